@@ -14,3 +14,18 @@ function textOf(error: unknown): string {
   if (fix !== undefined) lines.push(`  fix: ${fix}`);
   return [...lines, ...error.also.map(textOf)].join("\n");
 }
+
+export interface LoggedError {
+  /** One of `ErrorCode`, in the version that wrote the log. */
+  readonly code: string;
+  readonly message: string;
+  readonly fix: string | undefined;
+}
+
+/** Reads back the last error that `errorText` wrote into a log. */
+export function lastErrorIn(log: string): LoggedError | undefined {
+  const found = [...log.matchAll(/^(?:.+:\d+:\d+: )?error\[([a-z-]+)\]: (.+)((?:\n +.*)*)/gm)].at(-1);
+  if (found === undefined) return undefined;
+  const [, code = "", message = "", below = ""] = found;
+  return { code, message, fix: /^ +fix: (.+)$/m.exec(below)?.[1] };
+}

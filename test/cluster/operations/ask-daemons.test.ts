@@ -29,7 +29,7 @@ afterAll(async () => {
 
 /** Marathon's, as its unit and its own words say it, where it listens on that port. */
 async function marathon(more: Readonly<Record<string, string>> = {}, onPort = port) {
-  const said = { "words marathon.service": "Cannot read /etc/marathon/conf/zk" };
+  const said = { "words marathon.service": "error[bad-flag]: Cannot read /etc/marathon/conf/zk" };
   const address = `mesos-master-ip=127.0.0.1\nmarathon-http_port=${onPort}`;
   const around = { services, depth: "services", masters: [], isMaster: false, now: () => now } as const;
   const found = await askDaemons(host, look({ units: unit("marathon", more), address, ...said }), around);

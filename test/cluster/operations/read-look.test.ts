@@ -1,10 +1,14 @@
 /** What hosts print when they are looked at → what is known of them. */
+
 import { spawnSync } from "node:child_process";
 import { describe, expect, test } from "vitest";
+import { errorText } from "../../../src/base/error-text.ts";
+import { ProvisionError } from "../../../src/base/errors.ts";
 import { settingsIn, urlOf } from "../../../src/cluster/operations/look/addresses.ts";
 import { lookScript } from "../../../src/cluster/operations/look/look-script.ts";
 import { lastWords } from "../../../src/cluster/operations/look/read-services.ts";
 import { services } from "../../../src/cluster/services/services.ts";
+import { hostError } from "../../../src/scheduler/host-error.ts";
 import { ago } from "./support/cluster.ts";
 import { look, seconds, startedAt, unit } from "./support/printed-look.ts";
 
@@ -228,10 +232,19 @@ describe("a service", () => {
     ],
     [
       "marathon",
-      "Cannot listen on 10.0.0.1:8080: another process does",
+      errorText(
+        hostError(
+          Object.assign(new Error(), {
+            code: "EADDRINUSE",
+            syscall: "listen",
+            address: "10.0.0.1",
+            port: 8080,
+          }),
+        ),
+      ),
       { port: 8080, pid: 13, program: "python3", unit: undefined },
     ],
-    ["marathon", "Cannot read 10.0.0.1:8080", undefined],
+    ["marathon", "error[bad-flag]: Cannot listen on 10.0.0.1:8080: only root may", undefined],
   ])("of %s that says %j tells who has its port", (name, said, rival) => {
     const listeners = [
       '22 1 users:(("sshd",pid=1,fd=3)) 0::/system.slice/ssh.service',
@@ -267,9 +280,22 @@ describe("a service", () => {
   });
 
   test("says why it ended, and what to do", () => {
-    const words = {
-      "words marathon.service": "Cannot listen on port 8080: it is taken\n  fix: --http_port 8081",
-    };
+    const ended = (state: string, fix: string) =>
+      errorText(
+        new ProvisionError({
+          code: "bad-flag",
+          action: "listen on port 8080",
+          state,
+          why: "binding failed",
+          fix,
+        }),
+      );
+    const log = [
+      ended("only root may", "be root"),
+      "Started marathon.service.",
+      ended("it is taken", "--http_port 8081"),
+    ];
+    const words = { "words marathon.service": log.join("\n") };
     const report = reportOf("marathon", { ActiveState: "activating", NRestarts: "7" }, words);
     expect(report).toMatchObject({
       state: "activating",
@@ -297,7 +323,7 @@ describe("a service", () => {
   });
 
   test.each([
-    ["Started a.service.\nerror: x\nCannot do it\nerror: y", "Cannot do it"],
+    ["Started a.service.\nerror: x\n/etc/a:1:2: error[bad-flag]: Cannot do it\nerror: y", "Cannot do it"],
     ["java.io.IOException: a\nbye", "java.io.IOException: a"],
     [
       "a.service: Main process exited, code=killed\na.service: Failed with result 'x'.",

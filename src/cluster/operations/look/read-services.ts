@@ -1,4 +1,6 @@
 /** systemd's units and their processes → how each service fares, as far as its host can say without asking it. */
+import type { ErrorCode } from "../../../base/error-codes.ts";
+import { lastErrorIn } from "../../../base/error-text.ts";
 import type { Service } from "../../services/services.ts";
 import type { ServiceReport } from "../cluster-report.ts";
 
@@ -116,7 +118,7 @@ function reportOf(
       : lastWords(text(`words ${unitName}.service`)),
     isHalted: isStopped,
     rival: rivalIn(text(`words ${unitName}.service`), text("listeners")),
-    advice: adviceIn(text(`words ${unitName}.service`)),
+    advice: lastErrorIn(text(`words ${unitName}.service`))?.fix,
     enabled: unit.get("UnitFileState") === "enabled",
     restarts: Number(unit.get("NRestarts") ?? 0),
     since: time("StateChangeTimestamp"),
@@ -169,12 +171,12 @@ const changedSince = (
 const usualWords =
   /\.service: (?:Main process exited|Failed with result|Scheduled restart|Consumed|Start request)|^(?:Started|Stopped|Starting|Stopping|Failed to start) |^SLF4J: /;
 
-/** The last line that tells of an error: our daemons say "Cannot …"; others have their words for it. */
+/** The last line that tells of an error: our daemons mark it; others have their words for it. */
 export function lastWords(text: string): string | undefined {
   const lines = text.split("\n").filter((line) => line.trim() !== "");
   const own = lines.filter((line) => !usualWords.test(line));
   return (
-    own.findLast((line) => line.startsWith("Cannot ")) ??
+    lastErrorIn(text)?.message ??
     // The end of a stack trace of Java.
     own.findLast((line) => line.startsWith("Caused by: "))?.replace(/^Caused by: (?:[\w.$]+: )?/, "") ??
     own.findLast((line) => /error|fail|exception|refused|denied|invalid|no such|unable/i.test(line)) ??
@@ -183,13 +185,19 @@ export function lastWords(text: string): string | undefined {
   );
 }
 
-/** "[0.0.0.0:80]", "Cannot listen on 10.0.0.1:8080", "binding to port 0.0.0.0/0.0.0.0:2181" */
-const soughtPorts = /(?:\[|listen on |binding to port )[^ \]]*:(\d+)/g;
+/** HAProxy says "[0.0.0.0:80]", ZooKeeper "binding to port 0.0.0.0/0.0.0.0:2181". */
+const soughtByOthers = /(?:\[|binding to port )[^ \]]*:(\d+)/g;
+
+/** The ports that a service could not get. */
+function takenPorts(words: string): readonly (string | undefined)[] {
+  const own = lastErrorIn(words);
+  if (own?.code === ("port-in-use" satisfies ErrorCode)) return [/:(\d+): /.exec(own.message)?.[1]];
+  return /in use/i.test(words) ? [...words.matchAll(soughtByOthers)].map(([, port]) => port) : [];
+}
 
 /** `PORT PID users:(("nginx",pid=7,fd=3)) 0::/system.slice/nginx.service`: those who listen. */
 function rivalIn(words: string, listeners: string): ServiceReport["rival"] {
-  if (!/in use|another process does/i.test(words)) return undefined;
-  const sought = new Set([...words.matchAll(soughtPorts)].map(([, port]) => port));
+  const sought = new Set(takenPorts(words));
   for (const line of listeners.split("\n")) {
     const [, port = "", pid, program = "", group = ""] =
       /^(\d+) (\d+) \S*?"([^"]*)"\S* (.*)$/.exec(line) ?? [];
@@ -199,6 +207,3 @@ function rivalIn(words: string, listeners: string): ServiceReport["rival"] {
   }
   return undefined;
 }
-
-/** What a daemon of ours says to do about it. */
-const adviceIn = (text: string): string | undefined => /^ *fix: (.+)$/m.exec(text)?.[1];
