@@ -22,7 +22,7 @@ import {
   type Validity,
 } from "./certificate-orders.ts";
 import type { Problem } from "./problem.ts";
-import { runCommand } from "./run-command.ts";
+import { type CommandResult, failureText, runCommand } from "./run-command.ts";
 
 export interface AcmeOptions {
   /** Holds account.pem, a key that all fronts share, and gets what comes of it. */
@@ -172,9 +172,9 @@ export class AcmeCertificates {
         ],
         opensslTimeoutMs,
       );
-      if (!request.isSuccess) return refusalIn(request.output);
+      if (!request.isSuccess) return refusalIn(request);
       const order = await runCommand([...this.#options.order, folder], orderTimeoutMs);
-      if (!order.isSuccess) return refusalIn(order.output);
+      if (!order.isSuccess) return refusalIn(order);
       const [own, chain] = [await readFile(key, "utf8"), await readFile(issued, "utf8")];
       const certificate = new X509Certificate(chain);
       if (!certificate.checkPrivateKey(createPrivateKey(own)) || certificate.checkHost(host) === undefined)
@@ -215,10 +215,10 @@ interface Refusal {
 }
 
 /** What acme-tiny printed: an authority's problem document, or that there was no answer. */
-function refusalIn(output: string): Refusal {
-  const lines = output.split("\n").filter((line) => line.trim() !== "" && !/^\(exit code/.test(line));
-  const last = lines.at(-1)?.trim() ?? output;
-  if (/^\(SIG[A-Z]+\)$/.test(last)) return { failure: "cut-off", why: last };
+function refusalIn(ended: CommandResult): Refusal {
+  const { output, signal } = ended;
+  if (signal) return { failure: "cut-off", why: `(${signal})` };
+  const last = output.split("\n").at(-1)?.trim() || failureText(ended);
   const away = /<urlopen error (?:\[Errno -?\d+\] )?(.+)>$/.exec(last)?.[1];
   if (away !== undefined) return { failure: "unreachable", why: `the authority cannot be reached: ${away}` };
   const detail = /["']detail["']: (["'])(.+?)\1/.exec(output)?.[2] ?? last;

@@ -10,7 +10,7 @@ import { hasCode } from "../../base/system-error.ts";
 import { pause } from "../../base/timers.ts";
 import { syncFolder } from "../sync-folder.ts";
 import { markOf } from "./config-text.ts";
-import { runCommand } from "./run-command.ts";
+import { failureText, runCommand } from "./run-command.ts";
 import { adjustHaproxy, askHaproxy, lostSections } from "./running-haproxy.ts";
 
 export interface InstallOptions {
@@ -101,8 +101,8 @@ export async function checkConfig(
   const temporary = `${config}.new`;
   try {
     await writeLike(temporary, text, config);
-    const { isSuccess, output } = await runCommand([...check, temporary], checkTimeoutMs);
-    if (!isSuccess) return alertsIn(output) || output;
+    const checked = await runCommand([...check, temporary], checkTimeoutMs);
+    if (!checked.isSuccess) return alertsIn(checked.output) || failureText(checked);
     await onceSound?.(temporary);
     return undefined;
   } finally {
@@ -121,8 +121,8 @@ async function keep(config: string, current: string): Promise<void> {
 
 /** Undefined: HAProxy runs it. */
 async function load(text: string, { reload, loadTimeoutMs }: InstallOptions): Promise<Installed | undefined> {
-  const { isSuccess, output } = await runCommand(reload, reloadTimeoutMs);
-  if (!isSuccess) return { outcome: "refused", by: "reload", output };
+  const reloaded = await runCommand(reload, reloadTimeoutMs);
+  if (!reloaded.isSuccess) return { outcome: "refused", by: "reload", output: failureText(reloaded) };
   const startMs = performance.now();
   let reloadAtMs = startMs + reloadAgainMs;
   while (performance.now() - startMs < loadTimeoutMs) {

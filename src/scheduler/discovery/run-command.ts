@@ -2,8 +2,11 @@ import { spawn } from "node:child_process";
 
 export interface CommandResult {
   readonly isSuccess: boolean;
-  /** What it printed on both streams, and how it ended if not well. */
+  /** What it printed on both streams, or why it could not be started. */
   readonly output: string;
+  /** Both are missing if it could not be started. */
+  readonly code?: number | null;
+  readonly signal?: NodeJS.Signals | null;
 }
 
 const maxOutputChars = 8_000;
@@ -27,9 +30,12 @@ export function runCommand(argv: readonly string[], timeoutMs: number): Promise<
     child.stdout.on("data", take);
     child.stderr.on("data", take);
     child.once("error", (error) => resolve({ isSuccess: false, output: error.message }));
-    child.once("close", (code, signal) => {
-      if (code === 0) resolve({ isSuccess: true, output: output.trim() });
-      else resolve({ isSuccess: false, output: `${output}\n(${signal ?? `exit code ${code}`})`.trim() });
-    });
+    child.once("close", (code, signal) =>
+      resolve({ isSuccess: code === 0, output: output.trim(), code, signal }),
+    );
   });
 }
+
+/** For people: what a command that failed has printed, and how it ended. */
+export const failureText = ({ output, code, signal }: CommandResult): string =>
+  code === undefined ? output : `${output}\n(${signal ?? `exit code ${code}`})`.trim();

@@ -4,6 +4,7 @@ import type { Clock, Random } from "../../base/clock.ts";
 import { every, type Timer } from "../../base/timers.ts";
 import type { HostTls } from "../host-tls.ts";
 import type { FrameworkInfo } from "../mesos/protocol/framework.ts";
+import { saysFrameworkRemoved } from "../mesos/protocol/refusal-words.ts";
 import type { Store } from "../store.ts";
 import type { EventHub } from "./api/event-hub.ts";
 import { History } from "./api/history.ts";
@@ -107,8 +108,7 @@ export class LeaderTerm {
       onDisconnected: () => engine.post({ type: "disconnected" }),
       onError: (text) => {
         log(`the master refuses the framework: ${text}`);
-        // In the words of Mesos: its protocol has no code for it.
-        if (/has been removed/i.test(text)) engine.post({ type: "frameworkRemoved" });
+        if (saysFrameworkRemoved(text)) engine.post({ type: "frameworkRemoved" });
       },
       log,
     });

@@ -13,6 +13,7 @@ import { type OpenStream, openRecordStream, StreamRefused } from "../../http/ope
 import { type HostPort, originOf } from "../../http/origin.ts";
 import { listHeader } from "../../mesos/protocol/agent-link.ts";
 import type { FrameworkInfo } from "../../mesos/protocol/framework.ts";
+import { saysUnreadableCall } from "../../mesos/protocol/refusal-words.ts";
 import {
   ignoredEventTypes,
   type SchedulerEvent,
@@ -351,7 +352,7 @@ export class SchedulerDriver {
 
   #onRefusal(call: MesosCall | undefined, { status, message = "" }: CallAnswer): void {
     const answer = `answered ${status} ${message.slice(0, 200)}`;
-    if (call === undefined || status !== 400 || !isUnreadable.test(answer)) throw new Error(answer);
+    if (call === undefined || status !== 400 || !saysUnreadableCall(message)) throw new Error(answer);
     this.#onUnreadable(call, answer);
   }
 }
@@ -360,9 +361,6 @@ interface CallAnswer {
   readonly status: number;
   readonly message?: string;
 }
-
-/** How masters begin their answer to a call that they cannot read; all others mean that the subscription is void. */
-const isUnreadable = /failed to (?:parse|convert|validate)/i;
 
 /** Keeps records until it is opened, then passes them on at once. */
 class Inbox {

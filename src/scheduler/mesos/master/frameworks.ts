@@ -1,5 +1,7 @@
 /** Frameworks come, go away for a while, fail over, and leave for good. */
+
 import { type FrameworkInfo, rolesOf } from "../protocol/framework.ts";
+import { frameworkRemoved } from "../protocol/refusal-words.ts";
 import { id, isUsableId } from "../protocol/wire.ts";
 import { apart } from "./apart.ts";
 import type { Framework } from "./cluster-state.ts";
@@ -18,7 +20,7 @@ export function subscribe(turn: Turn, stream: string, call: SubscribeCall): Answ
     turn.act({
       do: "send-event",
       stream,
-      event: { type: "ERROR", error: { message: "Framework has been removed" } },
+      event: { type: "ERROR", error: { message: frameworkRemoved } },
     });
     turn.act({ do: "close-stream", stream });
     return accepted;

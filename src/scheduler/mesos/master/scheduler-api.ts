@@ -9,6 +9,7 @@ import type { HttpRequest } from "../../http/request.ts";
 import { emptyResponse, type HttpResponse, jsonResponse, textResponse } from "../../http/response.ts";
 import { jsonType, readJson, refuseRequest } from "../daemon/json-call.ts";
 import { listHeader, maxInList, streamIdHeader } from "../protocol/agent-link.ts";
+import { unreadableCall } from "../protocol/refusal-words.ts";
 import { schedulerCallSchema } from "../protocol/scheduler-call.ts";
 import { listOf, parseWire, WireError } from "../protocol/wire.ts";
 import { onLeader } from "./leader-guard.ts";
@@ -29,7 +30,7 @@ async function answer(daemon: MasterDaemon, request: HttpRequest): Promise<HttpR
   const call = await readJson(request, (json) =>
     Array.isArray(json) ? parseWire(listSchema, json) : parseWire(schedulerCallSchema, json),
   );
-  if ("problem" in call) return textResponse(400, unreadable(call.problem));
+  if ("problem" in call) return textResponse(400, unreadableCall(call.problem));
   if (!request.accepts(jsonType)) return textResponse(406, `Expecting 'Accept' to allow ${jsonType}`);
   const stream = request.header(streamIdHeader);
   if (Array.isArray(call.value)) return await answerAll(daemon, stream, call.value);
@@ -39,8 +40,6 @@ async function answer(daemon: MasterDaemon, request: HttpRequest): Promise<HttpR
     return textResponse(400, `Subscribe calls should not include the '${streamIdHeader}' header`);
   return subscribe(daemon, call.value);
 }
-
-const unreadable = (problem: string): string => `Failed to parse body into Scheduler::Call: ${problem}`;
 
 /** Each as if it had come alone; what became of them is told only where one was refused. */
 async function answerAll(
@@ -60,7 +59,7 @@ function answerOne(daemon: MasterDaemon, stream: string | undefined, json: unkno
     if (call.type === "SUBSCRIBE") return { status: 400, message: "A list holds no SUBSCRIBE" };
     return daemon.ask({ is: "call", stream, call });
   } catch (error) {
-    if (error instanceof WireError) return { status: 400, message: unreadable(error.message) };
+    if (error instanceof WireError) return { status: 400, message: unreadableCall(error.message) };
     throw error;
   }
 }
