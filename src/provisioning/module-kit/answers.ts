@@ -17,6 +17,27 @@ export const linesOf = (text: string): readonly string[] =>
 /** The lines that a question's script printed. */
 export const linesSaid = ({ stdout }: ScriptAnswer): readonly string[] => linesOf(textOf(stdout));
 
+/**
+ * A script that tells several things prints "NAME VALUE" on a line for each, so that a line more or less moves nothing.
+ * A name may stand alone, or come several times.
+ */
+export interface NamedLines {
+  has(name: string): boolean;
+  /** The first value; empty where there is none. */
+  one(name: string): string;
+  all(name: string): readonly string[];
+}
+
+export function namedLines({ stdout }: ScriptAnswer): NamedLines {
+  // Not linesOf: a carriage return belongs to the value.
+  const lines = textOf(stdout).split("\n");
+  const all = (name: string) =>
+    lines
+      .filter((line) => line === name || line.startsWith(`${name} `))
+      .map((line) => line.slice(name.length + 1));
+  return { has: (name) => all(name).length > 0, one: (name) => all(name)[0] ?? "", all };
+}
+
 export interface Output {
   readonly code: number;
   readonly stdout: string;

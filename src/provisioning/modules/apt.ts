@@ -2,7 +2,7 @@ import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
 import type { PackageAnswer, ScriptAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { linesOf, linesSaid, outcomeOutput } from "../module-kit/answers.ts";
+import { linesOf, linesSaid, namedLines, outcomeOutput } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Answered, Diff, ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
@@ -181,14 +181,15 @@ function read(
   known: AptState | undefined,
 ): AptState {
   const said = (answer: ScriptAnswer | undefined) => (answer === undefined ? [] : linesSaid(answer));
-  const [lists = "0", fetchedAt = "0"] = said(answers.lists).filter((line) => /^\d+$/.test(line));
+  const lists = answers.lists && namedLines(answers.lists);
+  const fetchedAt = Number(lists?.one("fetched") ?? 0);
   const simulation = said(answers.simulation);
   return {
     holder: holderOf(said(answers.lists)),
-    isInterrupted: said(answers.lists).includes("interrupted"),
-    lists: Number(lists),
-    fetchedAt: Number(fetchedAt),
-    isRenewed: known !== undefined && known.fetchedAt !== Number(fetchedAt),
+    isInterrupted: lists?.has("interrupted") ?? false,
+    lists: Number(lists?.one("lists") ?? 0),
+    fetchedAt,
+    isRenewed: known !== undefined && known.fetchedAt !== fetchedAt,
     simulation: simulation.filter((line) => /^[A-Z]/.test(line) && !isRefusal(line)),
     summary: simulation.find((line) => /^\d/.test(line)),
     refusals: simulation.filter(isRefusal),

@@ -1,7 +1,7 @@
 import type { z } from "zod";
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { bytesOf, linesOf, textOf } from "../module-kit/answers.ts";
+import { bytesOf, linesOf, namedLines, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { planAttributes, statOf } from "../module-kit/attributes.ts";
 import { makeFolder } from "../module-kit/copy-file.ts";
@@ -116,9 +116,9 @@ interface KeyState {
 
 /** The user's home decides the path, so the host puts it together. */
 function ask(given: KeyArgs, context: ModuleContext) {
-  const show = `h=$(getent passwd "$1" | cut -d: -f6); p=\${2:-$h/.ssh/authorized_keys}; printf '%s\\n' "$p"
-[ -e "$p" ] && stat -L -c '%a %U %G' -- "$p" || echo; d=$(dirname -- "$p"); [ -d "$d" ] && stat -c '%a %U %G' -- "$d" || echo
-cat -- "$p" 2>/dev/null`;
+  const show = `h=$(getent passwd "$1" | cut -d: -f6); p=\${2:-$h/.ssh/authorized_keys}; printf 'path %s\\n' "$p"
+[ -e "$p" ] && stat -L -c 'file %a %U %G' -- "$p"; d=$(dirname -- "$p"); [ -d "$d" ] && stat -c 'folder %a %U %G' -- "$d"
+{ cat -- "$p" 2>/dev/null; echo; } | LC_ALL=C sed 's/^/line /'`;
   const path = given.path === undefined ? "" : hostPath(given.path, context);
   return {
     user: { of: "user", name: given.user },
@@ -137,15 +137,15 @@ function pathAnswer(line: string, type: "file" | "directory"): PathAnswer {
   return { stat: { exists: true, type, mode: Number.parseInt(mode, 8), owner, group, ...none } };
 }
 
-function read({ user, fetched, ...said }: Answered<ReturnType<typeof ask>>): KeyState {
-  const [path = "", file = "", folder = "", ...lines] = textOf(said.file.stdout).split("\n");
+function read({ user, fetched, file }: Answered<ReturnType<typeof ask>>): KeyState {
+  const said = namedLines(file);
   return {
     home: user.exists ? user.home : undefined,
     group: user.primaryGroup ?? String(user.gid ?? ""),
-    path,
-    stat: pathAnswer(file, "file"),
-    folder: pathAnswer(folder, "directory"),
-    file: lines.join("\n"),
+    path: said.one("path"),
+    stat: pathAnswer(said.one("file"), "file"),
+    folder: pathAnswer(said.one("folder"), "directory"),
+    file: said.all("line").join("\n"),
     fetched,
   };
 }

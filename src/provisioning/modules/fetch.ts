@@ -1,4 +1,4 @@
-import { linesSaid } from "../module-kit/answers.ts";
+import { namedLines } from "../module-kit/answers.ts";
 import { defineArgs, flag, path } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { baseName, hostPath, joinPath } from "../module-kit/host-path.ts";
@@ -24,7 +24,8 @@ const notThere = "the remote file does not exist, not transferring, ignored";
 const noFolders = "remote file is a directory, fetch cannot work on directories";
 
 /** What Ansible registers; whether to fetch at all is told by SHA-256. */
-const sumsSh = '[ -f "$1" ] || exit 0; sha1sum <"$1" | cut -d" " -f1; md5sum <"$1" | cut -d" " -f1';
+const sumsSh =
+  '[ -f "$1" ] || exit 0; for a in sha1 md5; do echo "$a $("$a"sum <"$1" | cut -d" " -f1)"; done';
 
 export default defineModule({
   kind: "host",
@@ -46,7 +47,7 @@ export default defineModule({
     current: fileQuestion(hostPath(args.src, context), { diff: false, follow: true }),
     sums: { of: "script", sh: sumsSh, args: [hostPath(args.src, context)] },
   }),
-  read: ({ current, sums }) => ({ current, sums: linesSaid(sums) }),
+  read: ({ current, sums }) => ({ current, sums: namedLines(sums) }),
   plan(args, { current }, context) {
     const path = hostPath(args.src, context);
     if (!current.stat.exists) {
@@ -71,14 +72,14 @@ export default defineModule({
     const to = localPath(args, context);
     return { steps: [{ do: "fetch", why: `fetch ${path}`, path, to }], diffs: [] };
   },
-  result: ({ current, sums: [sha1 = "", md5 = ""] }, { changed }, args, context) =>
+  result: ({ current, sums }, { changed }, args, context) =>
     current.stat.exists && current.stat.type === "file"
       ? {
           src: hostPath(args.src, context),
           dest: localPath(args, context),
-          checksum: sha1,
-          remote_checksum: sha1,
-          md5sum: md5,
+          checksum: sums.one("sha1"),
+          remote_checksum: sums.one("sha1"),
+          md5sum: sums.one("md5"),
           remote_md5sum: null,
           file: changed ? undefined : hostPath(args.src, context),
         }

@@ -2,7 +2,7 @@ import type { z } from "zod";
 import { compact } from "../../base/compact.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
-import { textOf } from "../module-kit/answers.ts";
+import { namedLines } from "../module-kit/answers.ts";
 import { defineArgs, flag, path, text, whole } from "../module-kit/arguments.ts";
 import {
   askAfter,
@@ -97,7 +97,8 @@ interface GetState {
 }
 
 const isAddress = (value: string): boolean => /^(?:https?|file):\/\//.test(value);
-const digestSh = `for f do if [ -f "$f" ] && command -v "$0" >/dev/null; then "$0" <"$f" | cut -d' ' -f1; else echo; fi; done`;
+const digestSh = `say() { if [ -f "$2" ] && command -v "$0" >/dev/null; then echo "$1 $("$0" <"$2" | cut -d' ' -f1)"; fi; }
+say dest "$1"; say inside "$2"`;
 const fileName = (given: GetArgs): string => nameInUrl(given.url);
 const placesOf = (given: GetArgs, context: ModuleContext): readonly string[] => {
   const dest = hostPath(given.dest, context);
@@ -161,10 +162,10 @@ function read(
   if (local === undefined) throw new Error("nothing was asked of the host");
   const isInside = isFolder(given, local.dest);
   const [dest = "", inside = ""] = placesOf(given, context);
-  const [own = "", inner = ""] = textOf(local.digests.stdout).split("\n");
+  const digests = namedLines(local.digests);
   const target = isInside
-    ? { path: inside, answer: local.inside, digest: inner }
-    : { path: dest, answer: local.dest, digest: own };
+    ? { path: inside, answer: local.inside, digest: digests.one("inside") }
+    : { path: dest, answer: local.dest, digest: digests.one("dest") };
   const answer = file === undefined ? sent.answer : fileAnswer(given.url, file);
   const list = listFile === undefined ? sent.list : textAnswer(given.checksum ?? "", listFile);
   return { target, isInside, client: client ?? known?.client, answer, list };

@@ -1,9 +1,12 @@
 import { namesOf } from "../host/facts-system.ts";
-import { bytesOf, linesSaid } from "../module-kit/answers.ts";
+import { bytesOf, namedLines } from "../module-kit/answers.ts";
 import { defineArgs, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing } from "../module-kit/plan.ts";
+
+const namesSh = `printf 'now %s\\nsaved %s\\n' "$(hostname)" "$(head -n 1 /etc/hostname 2>/dev/null)"
+sed 's/^/hosts /' /etc/hosts 2>/dev/null; exit 0`;
 
 export default defineModule({
   kind: "host",
@@ -25,12 +28,12 @@ export default defineModule({
   reads: "host",
   ask: () => ({
     of: "script",
-    sh: "hostname; head -n 1 /etc/hostname 2>/dev/null | grep . || echo; cat /etc/hosts 2>/dev/null; exit 0",
+    sh: namesSh,
     args: [],
   }),
   read(answer) {
-    const [now = "", saved = "", ...hosts] = linesSaid(answer);
-    return { now, saved: saved.trim(), hosts: hosts.join("\n") };
+    const said = namedLines(answer);
+    return { now: said.one("now"), saved: said.one("saved").trim(), hosts: said.all("hosts").join("\n") };
   },
   /** Not by hostnamectl, which fails where /etc/hostname is mounted, as in containers. */
   plan({ name }, { now, saved }): Plan {

@@ -1,6 +1,6 @@
 import type { JsonObject } from "../../base/json.ts";
 import type { PathAnswer } from "../host/question.ts";
-import { textOf } from "../module-kit/answers.ts";
+import { type NamedLines, namedLines } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { digestAlgorithms } from "../module-kit/digest.ts";
@@ -8,19 +8,19 @@ import { hostPath } from "../module-kit/host-path.ts";
 import { nothing } from "../module-kit/plan.ts";
 import { statResult } from "../module-kit/stat-result.ts";
 
-/** What the acting user may do, where a link leads, the checksum, the mime type: a line each, empty when unknown. */
+/** $1 the path, $2 the algorithm; $3 to $5 are empty unless the mime type, following links and flags are wanted. */
 const moreSh = `f=$1
 a=; [ -r "$f" ] && a=r; [ -w "$f" ] && a=\${a}w; [ -x "$f" ] && a=\${a}x
-printf '%s\\n' "$a"
-if [ -L "$f" ]; then readlink -f -- "$f" || echo; else echo; fi
-if [ -n "$2" ] && [ -f "$f" ] && { [ ! -L "$f" ] || [ "$4" = follow ]; }; then "$2"sum <"$f" | cut -d' ' -f1; else echo; fi
-if [ -n "$3" ] && command -v file >/dev/null; then file -b --mime -- "$f"; else echo; fi
-if [ -n "$5" ] && command -v lsattr >/dev/null; then lsattr -vd -- "$f" 2>/dev/null || echo; else echo; fi
-stat \${4:+-L} -c '%o %b %t %T' -- "$f" 2>/dev/null`;
+echo "access $a"
+if [ -L "$f" ]; then printf 'source %s\\n' "$(readlink -f -- "$f")"; fi
+if [ -n "$2" ] && [ -f "$f" ] && { [ ! -L "$f" ] || [ "$4" = follow ]; }; then echo "checksum $("$2"sum <"$f" | cut -d' ' -f1)"; fi
+if [ -n "$3" ] && command -v file >/dev/null; then printf 'mime %s\\n' "$(file -b --mime -- "$f")"; fi
+if [ -n "$5" ] && command -v lsattr >/dev/null; then printf 'flags %s\\n' "$(lsattr -vd -- "$f" 2>/dev/null)"; fi
+stat \${4:+-L} -c 'blocks %o %b %t %T' -- "$f" 2>/dev/null`;
 
 interface StatState {
   readonly answer: PathAnswer;
-  readonly more: readonly string[];
+  readonly more: NamedLines;
 }
 
 function mimeOf(said: string): JsonObject {
@@ -82,7 +82,7 @@ interface StatArgs {
 function resultOf(path: string, { answer, more }: StatState, args: StatArgs): JsonObject {
   const { stat } = answer;
   if (!stat.exists) return { exists: false };
-  const [access = "", source = "", checksum = "", mime = "", flags = "", blocks = ""] = more;
+  const access = more.one("access");
   return {
     exists: true,
     path,
@@ -90,11 +90,11 @@ function resultOf(path: string, { answer, more }: StatState, args: StatArgs): Js
     readable: access.includes("r"),
     writeable: access.includes("w"),
     executable: access.includes("x"),
-    ...(stat.type === "link" ? { lnk_source: source, lnk_target: answer.linkTarget ?? "" } : {}),
-    ...(checksum === "" ? {} : { checksum }),
-    ...blocksOf(blocks),
-    ...(args.get_mime ? mimeOf(mime) : {}),
-    ...(args.get_attributes ? flagsOf(flags) : {}),
+    ...(stat.type === "link" ? { lnk_source: more.one("source"), lnk_target: answer.linkTarget ?? "" } : {}),
+    ...(more.one("checksum") === "" ? {} : { checksum: more.one("checksum") }),
+    ...blocksOf(more.one("blocks")),
+    ...(args.get_mime ? mimeOf(more.one("mime")) : {}),
+    ...(args.get_attributes ? flagsOf(more.one("flags")) : {}),
   };
 }
 
@@ -135,7 +135,7 @@ export default defineModule({
       more: { of: "script", sh: moreSh, args: [path, algorithm, ...flags] },
     };
   },
-  read: ({ answer, more }): StatState => ({ answer, more: textOf(more.stdout).split("\n") }),
+  read: ({ answer, more }): StatState => ({ answer, more: namedLines(more) }),
   plan: () => nothing,
   result: (current, _outcome, args, context) => ({
     stat: resultOf(hostPath(args.path, context), current, args),

@@ -1,15 +1,15 @@
 import type { Step } from "../host/step.ts";
-import { bytesOf, linesSaid } from "../module-kit/answers.ts";
+import { bytesOf, namedLines } from "../module-kit/answers.ts";
 import { choice, defineArgs, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 
 /** The zone by its link, by Debian's file, whether the zone exists, and what /etc/adjtime says of the clock. */
-const zoneSh = `readlink /etc/localtime | sed -n 's,^.*/zoneinfo/,,p' | grep . || echo
-head -n 1 /etc/timezone 2>/dev/null | grep . || echo
-[ -z "$1" ] || [ -f "/usr/share/zoneinfo/$1" ] && echo yes || echo no
-sed -n 3p /etc/adjtime 2>/dev/null`;
+const zoneSh = `readlink /etc/localtime | sed -n 's,^.*/zoneinfo/,link ,p'
+printf 'file %s\\n' "$(head -n 1 /etc/timezone 2>/dev/null)"
+[ -z "$1" ] || [ -f "/usr/share/zoneinfo/$1" ] && echo exists
+printf 'clock %s\\n' "$(sed -n 3p /etc/adjtime 2>/dev/null)"`;
 
 export default defineModule({
   kind: "host",
@@ -26,8 +26,14 @@ export default defineModule({
   reads: "host",
   ask: (args) => ({ of: "script", sh: zoneSh, args: [args.name ?? ""] }),
   read(answer) {
-    const [link = "", file = "", exists = "", clock = ""] = linesSaid(answer);
-    return { zone: link || file, file, exists: exists === "yes", isLocal: clock === "LOCAL" };
+    const said = namedLines(answer);
+    const file = said.one("file").trim();
+    return {
+      zone: said.one("link") || file,
+      file,
+      exists: said.has("exists"),
+      isLocal: said.one("clock") === "LOCAL",
+    };
   },
   plan(args, state, context): Plan {
     if (!state.exists) {

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import type { z } from "zod";
-import { linesOf, linesSaid, outcomeOutput } from "../module-kit/answers.ts";
+import { linesOf, namedLines, outcomeOutput } from "../module-kit/answers.ts";
 import { choice, decimal, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
 import { askAfter } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -74,16 +74,18 @@ const args = defineArgs(
 const isHash = (password: string): boolean =>
   /^!{0,2}\$[^$]+\$.+/.test(password) || /^[*!x]*$/.test(password) || /^[./0-9A-Za-z]{13}$/.test(password);
 
-/** A line each: shadow, own group of that name, group asked for, home, key; then the groups that there are not. */
-const moreSh = `getent shadow "$1" 2>/dev/null || echo
-getent group "$1" >/dev/null 2>&1 && echo yes || echo no
-if [ -n "$2" ]; then getent group "$2" | cut -d: -f1 | grep . || echo; else echo; fi
-h=$3; [ -n "$h" ] || h=$(getent passwd "$1" | cut -d: -f6); [ -n "$h" ] && [ -d "$h" ] && echo yes || echo no
-k=$4; case $k in /*) ;; *) k=$h/$k;; esac; [ -e "$k" ] && echo yes || echo no
-cat -- "$k.pub" 2>/dev/null || echo
-ssh-keygen -l -f "$k.pub" 2>/dev/null || echo
-hostname; shift 4
-for g; do getent group "$g" >/dev/null 2>&1 || printf '%s\\n' "$g"; done`;
+/** $1 the user, $2 the group asked for, $3 the home, $4 the key's file; then the other groups. */
+const moreSh = `printf 'shadow %s\\n' "$(getent shadow "$1" 2>/dev/null)"
+getent group "$1" >/dev/null 2>&1 && echo own-group
+[ -z "$2" ] || printf 'group %s\\n' "$(getent group "$2" | cut -d: -f1)"
+h=$3; [ -n "$h" ] || h=$(getent passwd "$1" | cut -d: -f6); [ -n "$h" ] && [ -d "$h" ] && echo home
+k=$4; case $k in /*) ;; *) k=$h/$k;; esac; [ -e "$k" ] && echo key
+if [ -f "$k.pub" ]; then
+  printf 'public-key %s\\n' "$(head -n 1 -- "$k.pub" 2>/dev/null)"
+  printf 'fingerprint %s\\n' "$(ssh-keygen -l -f "$k.pub" 2>/dev/null | head -n 1)"
+fi
+printf 'host %s\\n' "$(hostname)"; shift 4
+for g; do getent group "$g" >/dev/null 2>&1 || printf 'unknown-group %s\\n' "$g"; done`;
 
 type UserArgs = z.infer<typeof args>;
 
@@ -98,29 +100,19 @@ function ask(args: UserArgs) {
 }
 
 function read({ user, more, parent }: Answered<ReturnType<typeof ask>>): UserState {
-  const [
-    shadow = "",
-    ownGroup,
-    groupName = "",
-    home,
-    key,
-    publicKey = "",
-    fingerprint = "",
-    host = "",
-    ...unknown
-  ] = linesSaid(more);
+  const said = namedLines(more);
   return {
     user,
-    shadow: readShadow(shadow),
-    hasOwnGroup: ownGroup === "yes",
-    groupName,
-    hasHome: home === "yes",
+    shadow: readShadow(said.one("shadow")),
+    hasOwnGroup: said.has("own-group"),
+    groupName: said.one("group"),
+    hasHome: said.has("home"),
     hasParent: parent?.stat.exists !== false,
-    hasKey: key === "yes",
-    publicKey,
-    fingerprint,
-    host,
-    unknownGroups: unknown,
+    hasKey: said.has("key"),
+    publicKey: said.one("public-key").trimEnd(),
+    fingerprint: said.one("fingerprint"),
+    host: said.one("host"),
+    unknownGroups: said.all("unknown-group"),
   };
 }
 

@@ -150,10 +150,10 @@ export const holderOf = (lines: readonly string[]): string | undefined =>
 
 /** Number of package lists, then when they were last fetched (seconds since the epoch, 0: never). */
 export const listsSh = `n=0; for f in /var/lib/apt/lists/*_Packages* /var/lib/apt/lists/*_Sources*; do [ -e "$f" ] && n=$((n+1)); done
-echo "$n"
+echo "lists $n"
 for f in /var/lib/apt/periodic/update-success-stamp /var/lib/apt/lists; do
   [ -e "$f" ] && stat -c %Y -- "$f"
-done | sort -n | tail -n 1
+done | sort -n | sed -n '$s/^/fetched /p'
 ${heldSh}
 ${interruptedSh}`;
 

@@ -1,6 +1,6 @@
 /** apt's deb argument: a package file that lies on the host, or an address that it is fetched from. */
 import type { Step } from "../../host/step.ts";
-import { linesSaid } from "../../module-kit/answers.ts";
+import { namedLines } from "../../module-kit/answers.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
 import { digestOf } from "../../module-kit/digest.ts";
 import { hostPath } from "../../module-kit/host-path.ts";
@@ -32,7 +32,7 @@ const debSh = `drop() { case $2 in "$3"|always) rm -f -- "$1";; esac; exit 0; }
 n=$(dpkg-deb -f "$1" Package 2>/dev/null) && [ -n "$n" ] || drop "$@" needless
 v=$(dpkg-deb -f "$1" Version)
 i=$(dpkg-query -W -f='\${db:Status-Status} \${Version}\\n' "$n" 2>/dev/null | sed -n 's/^installed //p')
-printf '%s\\n' "$n" "$v" "$i"
+printf '%s %s\\n' name "$n" version "$v" installed "$i"
 [ "$v" != "$i" ] || drop "$@" needless
 drop "$@" no`;
 
@@ -68,8 +68,13 @@ export function readDeb({ file, fetched }: Answered<ReturnType<typeof askDeb>>):
     };
   }
   if (file === undefined) return { known: "nothing" };
-  const [name, version = "", installed = ""] = linesSaid(file);
-  return { known: "package", state: { name, version, installed } };
+  const said = namedLines(file);
+  const state = {
+    name: said.one("name") || undefined,
+    version: said.one("version"),
+    installed: said.one("installed"),
+  };
+  return { known: "package", state };
 }
 
 export function planDeb(
