@@ -6,24 +6,37 @@ import { parseJmespath } from "../../../src/provisioning/vars/expressions/jmespa
 import { jsonText } from "../../../src/provisioning/vars/expressions/json-text.ts";
 import { parsePythonJson } from "../../../src/provisioning/vars/expressions/parse-json.ts";
 
-/**
- * What Python's jmespath answers, as Python's json writes it; null where it refuses the query. The library
- * `jmespath` answers 13 of these otherwise: it makes 1 of 1.0, rounds long numbers, and knows `__proto__`.
- */
+/** What Python's jmespath answers, as Python's json writes it; null where it refuses the query. */
 const cases = JSON.parse(readFileSync(join(import.meta.dirname, "../../cases/jmespath.json"), "utf8")) as {
   readonly data: string;
   readonly answers: Readonly<Record<string, string | null>>;
 };
-const data = parsePythonJson(cases.data);
+
+const answer = (query: string, data: string) =>
+  jsonText(parseJmespath(query)(parsePythonJson(data)), {
+    indent: undefined,
+    sortKeys: false,
+    ascii: false,
+    separators: [", ", ": "],
+  });
 
 test.each(Object.entries(cases.answers))("%s", (query, want) => {
-  const answer = () =>
-    jsonText(parseJmespath(query)(data), {
-      indent: undefined,
-      sortKeys: false,
-      ascii: false,
-      separators: [", ", ": "],
-    });
-  if (want === null) expect(answer).toThrow(Fault);
-  else expect(answer()).toBe(want);
+  if (want === null) expect(() => answer(query, cases.data)).toThrow(Fault);
+  else expect(answer(query, cases.data)).toBe(want);
 });
+
+/**
+ * Whoever wants a library in place of our code tries these first. Given copies of the data, and with numbers mapped
+ * back, `jmespath` 0.16 fails the first three and `@jmespath-community/jmespath` 1.3 all four.
+ */
+test.each([
+  ["ports are sorted as numbers", "sort([].port)", '[{"port": 443}, {"port": 80}]', "[80, 443]"],
+  ["a version keeps its fraction", "[version, count]", '{"version": 2.0, "count": 2}', "[2.0, 2]"],
+  [
+    "long ids stay apart",
+    "[]",
+    "[1234567890123456789, 1234567890123456790]",
+    "[1234567890123456789, 1234567890123456790]",
+  ],
+  ["dates are compared", "[?@ < '2025-01-01']", '["2024-05-01", "2025-05-01"]', '["2024-05-01"]'],
+])("%s", (_claim, query, data, want) => expect(answer(query, data)).toBe(want));

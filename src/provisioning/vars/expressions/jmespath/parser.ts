@@ -1,6 +1,6 @@
 /**
- * Parses JMESPath into a function of the data. The library `jmespath` would do, but for numbers: it has only JavaScript's,
- * so that `version: 2.0` comes out as 2, and a long id rounded.
+ * Parses JMESPath into a function of the data. No library is used, as those of npm give playbooks other answers than
+ * Python's does, without an error: test/provisioning/vars/jmespath.test.ts has examples.
  */
 import { compareText, equals } from "../compare.ts";
 import { sliceItems } from "../members.ts";
