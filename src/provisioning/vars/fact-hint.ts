@@ -20,7 +20,7 @@ export interface FactHint {
   readonly fix: string;
 }
 
-/** Undefined: the name is no fact's, and near to none. */
+/** Undefined if the name is no fact's, and near to none. */
 export function factHint(name: string): FactHint | undefined {
   const [, fact] = /^ansible_(\w+)$/.exec(name) ?? [];
   if (fact === undefined) return undefined;

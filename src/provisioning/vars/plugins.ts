@@ -36,6 +36,6 @@ export interface Plugins {
   /** Whether there may be such a plugin. Nothing is started to find out. */
   mayHave(kind: PluginKind, name: string, near: readonly string[]): boolean;
   call(call: PluginCall): PluginAnswer;
-  /** An object in JSON. Undefined: no plugin finds variables. */
+  /** An object in JSON. Undefined if no plugin finds variables. */
   variables(wanted: VariablesWanted): PluginAnswer | undefined;
 }

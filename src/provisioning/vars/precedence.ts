@@ -37,7 +37,7 @@ export interface ScopeParts {
   /** The last file first. */
   readonly varsFiles?: Layers;
   readonly varsPrompt?: Layer | undefined;
-  /** Of several plays only to explain them: a run is in one. */
+  /** The play's `vars`. A run has one such layer; only `--explain` gives those of several plays. */
   readonly playVars?: Layers;
   /** `ansible_facts` and its names; facts set with cacheable. */
   readonly facts?: Layer | undefined;
@@ -74,7 +74,7 @@ export class LayeredScope implements Scope {
   readonly layers: Layers;
   readonly #missing: ((name: string) => void) | undefined;
 
-  /** Undefined: a map replaces a weaker one whole. */
+  /** Merged variables by name. Undefined unless maps are merged; then a map replaces a weaker one whole. */
   readonly #merged: Map<string, Variable | undefined> | undefined;
 
   /** `missing` hears of each name that no layer has. */

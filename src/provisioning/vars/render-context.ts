@@ -27,7 +27,7 @@ export interface RenderContext {
   readonly allowCommands?: boolean | undefined;
 }
 
-/** Of ansible.cfg. */
+/** The settings of ansible.cfg that concern templates. */
 export interface TemplateSettings {
   /** What `ansible_managed` says: `{file}`, `{host}`, `{uid}`, and `%Y` and its kin of the template's time. */
   readonly managed?: string | undefined;
@@ -39,7 +39,7 @@ export interface HostDirectory {
   names(): Iterable<string>;
   /** Hosts of a pattern, as in `hosts:`; what is not there is no host. Throws ProvisionError. */
   matching?(pattern: string): readonly string[];
-  /** Undefined: there is no such host. */
+  /** Undefined if there is no such host. */
   context(name: string): RenderContext | undefined;
 }
 

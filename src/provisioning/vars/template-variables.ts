@@ -1,8 +1,10 @@
 /** What a template file is told of itself, by the module and the lookup `template`. */
+
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import type { JsonValue } from "../../base/json.ts";
 import { ownName } from "../../base/own-name.ts";
+import { pythonTime } from "../python/python-time.ts";
 import { makeDateTime } from "./expressions/date-time.ts";
 import type { TemplateSettings } from "./render-context.ts";
 
@@ -34,9 +36,3 @@ export function templateVariables(
     template_destpath: dest ?? null,
   };
 }
-
-/** Local time as Python writes it: "2026-01-02 03:04:05.678000". */
-const pythonTime = (ms: number): string => {
-  const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
-  return `${local.toISOString().replace("T", " ").replace("Z", "")}000`;
-};

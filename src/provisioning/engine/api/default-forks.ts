@@ -13,9 +13,9 @@ export interface Carrier {
 const hostsPerCore = 100;
 /** A connection with its answers takes 0.4 MiB; facts and templates may take as much again. */
 const bytesPerHost = 1024 * 1024;
-/** Its socket, and a file that is being read for it. */
+/** Each host needs two open files: its socket, and a file that is being read for it. */
 const filesPerHost = 2;
-/** The program's own: modules, terminal, logs, a name server. */
+/** Open files that the program needs for itself: modules, terminal, logs, a name server. */
 const filesKept = 64;
 const fewest = 5;
 const most = 500;
@@ -41,7 +41,10 @@ function openFileLimit(): number {
   }
 }
 
-/** Where the system does not tell (it is no Linux), the usual smallest one. */
+/**
+ * Reads the limit from the text of /proc/self/limits. Without that (not on Linux), the smallest usual limit is
+ * assumed.
+ */
 export function openFilesIn(limits: string): number {
   const [, soft] = /^Max open files\s+(\d+|unlimited)/m.exec(limits) ?? [];
   return soft === "unlimited" ? Number.POSITIVE_INFINITY : Number(soft ?? 256);

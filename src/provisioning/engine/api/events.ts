@@ -24,7 +24,7 @@ export interface ShownFailure {
   readonly fix?: string | undefined;
   readonly argv?: readonly string[];
   readonly code?: number;
-  /** Last lines. */
+  /** The last lines that the program printed. */
   readonly stderr?: string;
   readonly stdout?: string;
   readonly error?: ProvisionError;

@@ -35,7 +35,7 @@ export interface RunRequest {
   readonly taskTimeoutSeconds?: number | undefined;
   /** What `any_errors_fatal` is where no play, block or task says it. Default false. */
   readonly anyErrorsFatal?: boolean;
-  /** Of plays that do not say it. Default linear. */
+  /** The strategy of plays that name none. Default linear. */
   readonly strategy?: string | undefined;
   /** error_on_missing_handler = False: a task may notify a handler that does not exist. Default false. */
   readonly pardonsMissingHandlers?: boolean;
@@ -53,7 +53,7 @@ export interface RunRequest {
   /** Puts a question to the user (vars_prompt, pause); absent: there is no terminal. */
   readonly prompt?: (question: string, hidden: boolean) => Promise<string>;
   readonly openVault?: OpenVault;
-  /** The same for files that tasks send: whatever bytes are in them. */
+  /** Decrypts files that tasks send, which need not be text. */
   readonly openVaultFile?: OpenVaultFile;
   /** Grows while the run goes: passwords in arguments and variables, to be masked wherever text leaves the program. */
   readonly secrets?: Set<string>;
@@ -99,7 +99,7 @@ export interface RunEnvironment {
   readonly clock: Clock;
   readonly openSession: OpenSession;
   readonly loadModule: (name: string) => Promise<AnyModule>;
-  /** Filters, tests and lookups of others. */
+  /** Filters, tests and lookups that are not built in. */
   readonly plugins?: Plugins;
   readonly random: () => number;
   readonly env: Readonly<Record<string, string | undefined>>;

@@ -18,7 +18,7 @@ export const limits = {
   stepTimeoutMs: 3_600_000,
   /** Answers about services, ports, processes and scripts are believed for so long. */
   volatileAnswerAgeMs: 10_000,
-  /** All others: somebody else may be at work on the host too. */
+  /** All other answers expire too, as somebody else may be at work on the host. */
   steadyAnswerAgeMs: 60_000,
   /** A step that takes longer on any host makes the answers of all hosts old (rule: answers age). */
   slowStepMs: 5_000,
@@ -41,7 +41,7 @@ export const limits = {
   bulkHeldBytes: 33_554_432,
   includeDepth: 60,
   fetchBytes: 4 * 1024 ** 3,
-  /** What rsync lists of one task. */
+  /** The most that rsync may print for one task. */
   rsyncOutputBytes: 67_108_864,
   reconnectPauseMs: 1_000,
   /** From an interrupt until connections are closed: programs on the hosts are ended meanwhile. */

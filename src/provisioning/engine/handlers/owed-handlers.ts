@@ -34,7 +34,8 @@ export function showOwed(state: PlayState, host: HostState, machine: Machine): v
 }
 
 /**
- * Has them run at the next flush. Called after pre_tasks: a handler may fail because of a wrong configuration, and these
+ * Makes the owed handlers run at the next flush. Called after pre_tasks: a handler may fail because of a wrong
+ * configuration, and these
  * tasks must have the chance to mend it first.
  */
 export function notifyOwed(host: HostState): void {

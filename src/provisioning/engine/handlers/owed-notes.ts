@@ -127,7 +127,7 @@ export function readOwed(stdout: Uint8Array): readonly FoundNote[] {
 /** A host's text is not to be trusted: only what reads as a note is one. */
 function parseNote(text: string): OwedNote | undefined {
   try {
-    // It begins with a brace.
+    // The text begins with a brace, so it parses to an object or not at all.
     const { playbook, role, handler } = JSON.parse(text) as Record<string, unknown>;
     if (typeof playbook !== "string" || typeof role !== "string" || typeof handler !== "string")
       return undefined;

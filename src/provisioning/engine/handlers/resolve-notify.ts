@@ -11,7 +11,8 @@ import type { TaskPoint } from "../state/play-point.ts";
 import type { StatementContext } from "../state/statement-context.ts";
 
 /**
- * In no order: handlers run in the order of their definition. An unknown name is an error, as its handler would never
+ * The handlers that a task notifies, in no order: handlers run in the order of their definition. An unknown name
+ * is an error, as its handler would never
  * run.
  */
 export function notifiedBy(point: TaskPoint, variables: TaskVariables): readonly Handler[] {

@@ -17,7 +17,7 @@ export const actingUserOf = (become: Become | null, env: Env): ActingUser => ({
   key: JSON.stringify([become?.user ?? null, become?.method, become?.flags, become?.exe, env]),
 });
 
-/** Root, as a task becomes him, or else by plain sudo: for what he alone may remove. */
+/** Acts as root, by the task's become method or else by plain sudo. It is used to remove what only root may remove. */
 export const rootBy = (become: Become | null): ActingUser =>
   actingUserOf(become?.user === "root" ? become : { user: "root", method: "sudo" }, {});
 

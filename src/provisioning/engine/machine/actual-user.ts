@@ -5,14 +5,14 @@ import type { ShellExpansion } from "./shell-expansion.ts";
 
 type Base = HostFacts["base"];
 
-/** Nobody becomes the user that he is already: that needs no shell of its own. */
+/** Drops a `become` to the login user, which needs no shell of its own. */
 export function actualUser(actingUser: ActingUser, loginUser: string | undefined): ActingUser {
   const { become } = actingUser;
   if (become === null || become.user !== loginUser) return actingUser;
   return (become.flags ?? []).length > 0 ? actingUser : actingUserOf(null, actingUser.env);
 }
 
-/** `actual`: from actualUser. His number and home are looked up when somebody asks. */
+/** The base facts for `actual`, a result of actualUser. Its uid and home are looked up only when they are read. */
 export function baseFor(actual: ActingUser, base: Base, paths: ShellExpansion): Base {
   const user = actual.become?.user;
   if (user === undefined) return base;
@@ -28,7 +28,7 @@ export function baseFor(actual: ActingUser, base: Base, paths: ShellExpansion): 
   };
 }
 
-/** What the first message told; undefined: he must be asked. */
+/** The user's home if the first message told it. Undefined if the user's shell must be asked. */
 export function knownHome({ become }: ActingUser, { home, rootHome }: Base): string | undefined {
   if (become?.user === undefined) return home;
   return become.user === "root" ? rootHome : undefined;

@@ -8,7 +8,7 @@ import { KeyedMutex } from "./keyed-mutex.ts";
 export interface Stored {
   readonly answer: Answer;
   readonly epoch: number;
-  /** By a clock that never jumps. */
+  /** When the answer came, by the monotonic clock. */
   readonly atMs: number;
 }
 
@@ -35,9 +35,9 @@ export class MachineState {
 }
 
 export interface AnswerAges {
-  /** Of answers that change by themselves. */
+  /** How long answers that change by themselves are believed. */
   readonly volatileMs: number;
-  /** Of all others: somebody else may be at work on the machine too. */
+  /** How long all other answers are believed: somebody else may be at work on the machine too. */
   readonly steadyMs: number;
 }
 

@@ -8,26 +8,26 @@ import type { ActingUser } from "./acting-user.ts";
 /** Runs a script that changes nothing. Gives what it prints. */
 type Look = (script: string, actingUser: ActingUser) => Promise<Uint8Array>;
 
-/** One file with all of them: where the task says, as Debian has it, as Red Hat has it. */
+/** Prints the host's bundle of certificate authorities: the one that the task names, else Debian's, else Red Hat's. */
 const authoritiesScript = ({ SSL_CERT_FILE = "" }: Env): string =>
   `for f in ${shellQuote(SSL_CERT_FILE)} /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt
 do [ ! -f "$f" ] || exec cat -- "$f"; done`;
 
 const proxiesScript = "env | grep -i '^[a-z]*_proxy='";
 
-/** Of lines NAME=VALUE. */
+/** Reads lines of the form NAME=VALUE. */
 const variablesIn = (lines: Uint8Array): Env => {
   const found = new TextDecoder().decode(lines).matchAll(/^(\w+)=(.*)$/gm);
   return Object.fromEntries([...found].map(([, name = "", value = ""]) => [name, value] as const));
 };
 
-/** No proxy can reach it for the host. */
+/** A loopback address is never asked through a proxy, which would reach its own loopback. */
 const isLoopback = (url: string): boolean =>
   /^(localhost|127\..*|\[::1\])$/.test(URL.parse(url)?.hostname ?? "");
 
 export class HostRequests {
   readonly #look: Look;
-  /** By who acts. */
+  /** The proxy variables of each acting user. */
   readonly #proxies = new Map<string, Env>();
 
   constructor(look: Look) {
@@ -43,7 +43,10 @@ export class HostRequests {
     return ca.length === 0 ? answer : session.http({ ...request, tls: { ...request.tls, ca } }, env);
   }
 
-  /** What the host gives to who logs in (/etc/environment): the same as long as the shell lasts. */
+  /**
+   * The proxy variables of the user's login (/etc/environment). They are read once, as they do not change while
+   * the shell lasts.
+   */
   async #proxiesOf(actingUser: ActingUser): Promise<Env> {
     const known =
       this.#proxies.get(actingUser.key) ?? variablesIn(await this.#look(proxiesScript, actingUser));

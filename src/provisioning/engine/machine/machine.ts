@@ -103,7 +103,7 @@ export class Machine {
     return this.#contact.base;
   }
 
-  /** The same as it is for another user who acts: his name, his number and his home. */
+  /** The base facts with the name, uid and home of the acting user. */
   baseOf(actingUser: ActingUser): HostFacts["base"] {
     return baseFor(this.#actual(actingUser), this.base, this.paths);
   }

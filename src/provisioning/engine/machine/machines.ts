@@ -23,7 +23,7 @@ export interface MachinesOptions {
 }
 export interface Contact {
   readonly base: HostFacts["base"];
-  /** The same for all names of one machine. */
+  /** Identifies the machine, whichever host name it is reached by. */
   readonly machineId: string;
   readonly networkMounts: readonly string[];
 }

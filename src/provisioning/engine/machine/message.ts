@@ -48,7 +48,7 @@ export interface Heard {
   readonly answers: Answers | undefined;
   readonly epoch: number;
   readonly atMs: number;
-  /** The steps before them ended well. */
+  /** True if the steps before the questions ended well. */
   readonly isWhole: boolean;
 }
 

@@ -16,11 +16,11 @@ export class NotExpanded extends Error {
   }
 }
 
-/** Stands among the paths for the number of the user who acts: his shell is asked for it in the same way. */
+/** A pseudo path that expands to the acting user's uid, so that the shell is asked for it as for any path. */
 const ownUid = "$UID of the user who acts";
 
 export interface ShellOfUser {
-  /** Undefined where only his own shell knows it. */
+  /** The acting user's home. Undefined if only that user's shell knows it. */
   homeOf(actingUser: ActingUser): string | undefined;
   run(actingUser: ActingUser, frames: readonly Frame[]): Promise<readonly FrameResult[]>;
 }

@@ -14,7 +14,7 @@ import { limits } from "../api/time-limits.ts";
 export type FramedStep = Extract<Step, { do: "run" | "write" }>;
 type WriteStep = Extract<Step, { do: "write" }>;
 
-/** What was found at a path. Undefined: it was not asked. */
+/** What was found at a path. Undefined if it was not asked. */
 export type Found = (path: string) => PathStat | "nothing" | undefined;
 
 /** Steps that share one script. */

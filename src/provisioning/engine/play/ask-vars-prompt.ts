@@ -23,7 +23,7 @@ export async function askVarsPrompt(
   return answers;
 }
 
-/** As many as Ansible takes. */
+/** The rounds of hashing that Ansible uses. */
 const rounds = { sha256: 535_000, sha512: 656_000 } as const;
 
 function encrypted({ encrypt }: VarsPrompt, password: string): string {

@@ -99,7 +99,7 @@ async function askEarly(machine: Machine, { host, facts }: Early): Promise<reado
 function answered(result: FrameResult | undefined): FrameResult {
   if (result !== undefined && !result.timedOut) return result;
   throw new ProvisionError({
-    // Whoever says nothing at all was not reached.
+    // A host that does not answer in time counts as unreachable.
     code: "connection-timeout",
     action: "learn what the host is",
     state: "it did not answer in time",

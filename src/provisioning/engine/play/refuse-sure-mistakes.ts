@@ -41,7 +41,7 @@ function hasHosts(request: RunRequest, play: Play): boolean {
   return new ErrorCollector().attempt(() => targetsOf(run, play).length > 0) === true;
 }
 
-/** If the play has hosts. */
+/** The statements that a run is sure to reach, provided that the play has hosts. */
 export function surelyReached(play: Play, choice: TagChoice): readonly UpcomingStatement[] {
   const around = aroundPlay(play);
   return reachedIn(
@@ -84,7 +84,7 @@ function isSure({ statement, around }: UpcomingStatement, choice: TagChoice): bo
   );
 }
 
-/** Written out: a variable may hold an empty list. */
+/** True only if the loop's items are written out, as a variable may hold an empty list. */
 const hasItems = ({ form, over }: Loop): boolean =>
   /^(?:loop|items)$/.test(form) &&
   over.kind === "list" &&

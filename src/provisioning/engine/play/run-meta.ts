@@ -77,7 +77,7 @@ async function applyOne(
   }
 }
 
-/** Who was not reached takes part again at once, who had failed from the next play on. */
+/** After clear_host_errors, an unreachable host takes part again at once, and a failed one from the next play on. */
 function afterPardon(stop: Stop | undefined): Stop | undefined {
   if (stop === undefined || stop.why === "unreachable") return undefined;
   return stop.why === "ended" ? stop : { why: "ended", isGone: true, isPardoned: true };

@@ -37,7 +37,7 @@ export async function runStatements(
       missedFrom.delete(host);
       for (const makeUp of host.missed.splice(0)) await makeUp();
       await runPart(host, from, index + 1);
-      // Lost again meanwhile.
+      // The host may have become unreachable again meanwhile.
       if (isUnreached(host)) missedFrom.set(host, index + 1);
     }
   }

@@ -16,7 +16,7 @@ const keywords = {
   ansible_port: "port",
   ansible_connection: "connection",
 } as const;
-/** Names of before Ansible 2.0. */
+/** The names that these variables had before Ansible 2.0. */
 const older: Readonly<Record<string, string>> = {
   ansible_ssh_host: "ansible_host",
   ansible_ssh_port: "ansible_port",

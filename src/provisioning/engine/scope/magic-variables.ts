@@ -98,7 +98,7 @@ const makers: Readonly<Record<string, Make<MagicRequest>>> = {
       .exec(around?.roles.at(-1)?.role.dir ?? "")?.[1]
       ?.replace("/", "."),
   ansible_parent_role_names: ({ around }) => {
-    // Those that include or import it: a role that depends on it is none.
+    // Parents are the roles that include or import this one. A role that only depends on it is no parent.
     const [, ...parents] = (around?.roles ?? [])
       .filter(({ isDependent }) => isDependent !== true)
       .toReversed();

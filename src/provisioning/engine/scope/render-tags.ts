@@ -103,7 +103,7 @@ function scopeOfTags(tagged: TaggedPlay, { includeParams, roles }: StatementCont
 
 const keptFiles = new WeakMap<TaggedPlay, readonly ReadonlyMap<string, Variable>[]>();
 
-/** The last one first. */
+/** The play's vars_files, the last one first. */
 function varsFilesOf(tagged: TaggedPlay): readonly ReadonlyMap<string, Variable>[] {
   const known = keptFiles.get(tagged);
   if (known !== undefined) return known;

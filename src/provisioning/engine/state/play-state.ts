@@ -19,7 +19,7 @@ export interface PlayStart {
   readonly batch: readonly HostState[];
   /** Hosts of the whole play, over all batches. */
   readonly allHosts: readonly HostState[];
-  /** Of the play's own tasks. */
+  /** The context of the play's own tasks. */
   readonly around: StatementContext;
   /** What was answered to vars_prompt. */
   readonly playVars: ReadonlyMap<string, Variable>;
@@ -37,7 +37,7 @@ export interface PlayState extends PlayStart {
   readonly varsFiles: Map<HostState, ReadonlyMap<string, Variable>>;
   /** Hosts for which one of these files was passed over, since its name needs facts. */
   readonly lackVarsFiles: Set<HostState>;
-  /** Of tasks with a throttle, which hosts may come to one by one. */
+  /** One limiter for each task with `throttle`. It is kept here because hosts may reach the task at different times. */
   readonly throttles: Map<Task, LimitFunction>;
   isEnded: boolean;
   /** The run ends after this batch. */

@@ -12,7 +12,7 @@ export interface RoleInUse {
   readonly once?: string | undefined;
   /** See Block.use. */
   readonly use?: string | undefined;
-  /** It is here because it depends on the next one. */
+  /** This role is in the list only because it depends on the next one. */
   readonly isDependent?: true;
 }
 

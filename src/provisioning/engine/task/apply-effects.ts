@@ -1,6 +1,8 @@
 /** Effects of tasks on the run itself: variables, hosts, groups, facts, a pause, a line that is shown. */
+
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
+import { pythonTime } from "../../python/python-time.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
 import { flagOf } from "../scope/keyword-values.ts";
@@ -15,7 +17,7 @@ import { skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 const belowVerbosity: TaskOutcome = {
   ...skippedOutcome("Verbosity threshold not met."),
-  // The action's own word for it.
+  // This is the key under which Ansible's action registers it.
   result: { changed: false, failed: false, skipped: true, skipped_reason: "Verbosity threshold not met." },
 };
 
@@ -188,10 +190,4 @@ function pauseResult(startedAtMs: number, endedAtMs: number, unit: "seconds" | "
   const stop = pythonTime(endedAtMs);
   const stdout = `Paused for ${length} ${unit}`;
   return { start, stop, delta: Math.trunc(seconds), rc: 0, stdout, stderr: "" };
-}
-
-/** The controller's own time, as Python writes it: 2026-01-31 09:05:00.250000. */
-function pythonTime(ms: number): string {
-  const at = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
-  return `${at.toISOString().slice(0, -1).replace("T", " ")}000`;
 }

@@ -62,7 +62,7 @@ const ofOthers = "m";
 
 const programs: ReadonlySet<string> = new Set(["command", "shell"]);
 
-/** Parts of them work on the controller: Ansible does not take them as jobs either. */
+/** These modules cannot run as jobs, as parts of them work on the controller. Ansible refuses them too. */
 const withoutJobs: ReadonlySet<string> = new Set([
   "assemble",
   "copy",

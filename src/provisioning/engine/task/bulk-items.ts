@@ -29,7 +29,7 @@ export interface BulkRequest {
   readonly machine: Machine;
   readonly actingUser: ActingUser;
   readonly loop: LoopProgress;
-  /** Of the item at hand. */
+  /** The steps of the current item. */
   readonly steps: readonly Step[];
   readonly questions: readonly Question[];
   readonly answers: Answers;
@@ -157,7 +157,7 @@ function deliveryOf(
   return steps.every(isRepeatable) ? { by: "runs", steps } : { by: "itself" };
 }
 
-/** What was found at a path. Undefined: it was not asked. */
+/** What was found at a path. Undefined if it was not asked. */
 export function foundAt(path: string, { questions, answers }: Pick<BulkItem, "questions" | "answers">) {
   const at = questions.findIndex((question) => question.of === "path" && question.path === path);
   const answer = answers[at];

@@ -93,7 +93,7 @@ function readLocal(path: string, search: FileSearch): SourceAnswer {
 
 const withHome = (path: string): string => (path.startsWith("~/") ? join(homedir(), path.slice(2)) : path);
 
-/** Of what may not be there yet. A slash at the end stays. */
+/** Resolves a path that need not exist yet against the playbook's folder. A slash at the end stays. */
 export function besidePlaybook(path: string, { folders }: FileSearch): string {
   const given = withHome(path);
   return isAbsolute(given) ? given : join(folders.at(-1) ?? ".", given);

@@ -21,7 +21,7 @@ export interface LoopProgress {
   readonly index: number;
   /** Items whose steps travelled with those of an earlier one. */
   readonly done: Map<number, DoneItem>;
-  /** The same, in a message whose answer was lost. */
+  /** Items whose steps travelled in a message whose answer was lost. */
   readonly mayBeDone: Map<number, LostSteps>;
   /** Off once not all items of a bulk were done: the rest goes one by one. */
   readonly bulks: { areOff: boolean };

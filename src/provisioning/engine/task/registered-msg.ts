@@ -18,7 +18,7 @@ export class ToldError extends ProvisionError {
   }
 }
 
-/** Undefined: the error's own message will do. */
+/** Undefined if the error's own message will do. */
 export function wordsOf(error: ProvisionError): string | undefined {
   if (error instanceof ToldError) return error.msg;
   const { cause } = error;
@@ -26,7 +26,7 @@ export function wordsOf(error: ProvisionError): string | undefined {
   const { missing, located, through } = cause;
   if (missing === undefined || missing.of === "demand") return cause.message;
   const lack = lackOf(missing);
-  // Of a variable that is a template itself, that is named as well.
+  // If the mistake is in a variable that is a template itself, that template is named as well.
   const said = through.length === 0 || located?.text === undefined ? lack : `${located.text}: ${lack}`;
   const condition = located?.expression;
   return condition === undefined

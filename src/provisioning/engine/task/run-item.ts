@@ -170,12 +170,11 @@ function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome):
   } catch (error) {
     return unjudged(work, outcome, "changed_when_result", error);
   }
-  const { failure: _old, ...rest } = outcome;
   return {
-    ...rest,
+    ...outcome,
     changed,
     failed,
-    ...(failed && failure !== undefined ? { failure } : {}),
+    failure: failed ? failure : undefined,
     result: {
       ...outcome.result,
       changed,
@@ -185,7 +184,7 @@ function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome):
   };
 }
 
-/** Nobody can say what came of it: then it has failed, and what it did is known all the same. */
+/** If changed_when or failed_when cannot be evaluated, the task has failed, but its result is kept. */
 function unjudged(
   { play }: HostTask,
   outcome: TaskOutcome,

@@ -29,7 +29,7 @@ export interface MetaRequest {
   readonly action: string;
 }
 
-/** They are done once for all hosts, and their result is the first host's alone. */
+/** These modules run once for all hosts, and only the first host gets their result. */
 const onFirstHost: ReadonlySet<string> = new Set(["add_host", "pause"]);
 
 /** Gives the meta actions that hosts came to. */
@@ -184,7 +184,7 @@ class TaskRun {
     return status;
   }
 
-  /** ignore_errors, ignore_unreachable. Of a loop each item that failed is asked: they may speak of it. */
+  /** ignore_errors, ignore_unreachable. In a loop they are evaluated for each failed item, as they may use `item`. */
   async #ignores(host: HostState, outcome: TaskOutcome, items: readonly ItemOutcome[]): Promise<boolean> {
     if (outcome.unreachable) return this.#asked("ignoreUnreachable", host);
     if (!outcome.failed) return false;

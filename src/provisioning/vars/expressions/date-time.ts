@@ -41,7 +41,7 @@ class DateTime extends PyObject {
   get #date(): Date {
     return new Date(this.wallMs);
   }
-  /** Where it lies among others. */
+  /** The number by which times are ordered. */
   get lineMs(): number {
     return this.wallMs;
   }
@@ -183,7 +183,7 @@ export class WrittenTime extends DateTime {
     this.typeName = typeName;
     this.#zone = zone === undefined ? "" : offsetText(zone).replace(/(?=..$)/, ":");
   }
-  /** Two of different zones may be the same moment. */
+  /** Times of different zones are ordered by the moment that they mean. */
   override get lineMs(): number {
     return this.wallMs - (this.offset ?? 0) * 60_000;
   }

@@ -11,7 +11,7 @@ export function exponentText(value: number, digits: number): string {
   return cut === undefined ? value.toExponential(Math.min(digits, mostDigits)) : `${cut}e${power}`;
 }
 
-/** Undefined: it is no half, or goes up. */
+/** Rounds an exact half down to its even neighbour. Undefined if the number is no exact half, or must be rounded up. */
 function cutAtEven(exact: string, digits: number): string | undefined {
   const end = exact.indexOf(".") + (digits === 0 ? 0 : digits + 1);
   const isHalf = /^\.?50*$/.test(exact.slice(end));

@@ -244,7 +244,7 @@ function evaluateTerm(node: Expression, evaluation: Evaluation): Value {
   try {
     return evaluation.runtime.renderNode({ kind: "scalar", value, span: { file: "", line: 1, column: 1 } });
   } catch (error) {
-    // Its place is that of the lookup.
+    // A mistake in it is reported at the place of the lookup.
     throw error instanceof Fault ? error.movedTo(node.at) : error;
   }
 }

@@ -12,7 +12,7 @@ export interface Missing {
   readonly owner?: string | undefined;
 }
 interface Help {
-  /** Something to type. */
+  /** What the user can type to mend it. */
   readonly fix?: string | undefined;
   readonly missing?: Missing | undefined;
 }
@@ -50,7 +50,7 @@ export class Fault extends Error {
   }
 }
 
-/** Undefined: there is no name like it. */
+/** Undefined if there is no name like it. */
 export function nameFix(name: string, names: Iterable<string>): string | undefined {
   const near = nearest(name, names);
   return near === undefined ? undefined : `write "${near}" instead of "${name}"`;

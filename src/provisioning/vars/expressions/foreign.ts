@@ -7,7 +7,7 @@ import type { RenderContext } from "../render-context.ts";
 import { parsePythonJson } from "./parse-json.ts";
 import { type CallArgs, Fault, toData, Undefined, type Value } from "./value.ts";
 
-/** Undefined: nobody has one of that name. */
+/** Undefined if nobody has one of that name. */
 export function callForeign(
   kind: PluginKind,
   name: string,

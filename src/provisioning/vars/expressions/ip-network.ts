@@ -48,7 +48,7 @@ export class IpNetwork {
   }
 }
 
-/** Undefined: the text is no address and no network. */
+/** Undefined if the text is no address and no network. */
 export function parseIpNetwork(text: string): IpNetwork | undefined {
   const [address = "", mask, ...rest] = text.split("/");
   if (rest.length > 0) return undefined;

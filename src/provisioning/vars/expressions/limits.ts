@@ -16,7 +16,7 @@ export const expressionLimits = {
   integerBits: 16_384,
   /** Digits of a text that is read as a whole number, as in Python. */
   integerDigits: 4300,
-  /** Seconds that lookup("pipe") waits for its command. */
+  /** How long lookup("pipe") waits for its command. */
   pipeTimeoutMs: 60_000,
   /** Bytes that a lookup may read of one file or command. */
   lookupBytes: 64 * 1024 * 1024,

@@ -12,7 +12,7 @@ interface MemberSource {
   readonly name: string;
 }
 
-/** Undefined: it is no member of a variable of the scope, or only rendering tells. */
+/** Undefined if it is no member of a variable of the scope, or only rendering tells. */
 export function memberSource(
   node: Expression,
   evaluation: Evaluation,
@@ -31,7 +31,7 @@ export function memberSource(
   return child === undefined ? undefined : { node: child, name: `${outer.name}.${String(key)}` };
 }
 
-/** Whether it is worth what is written. */
+/** True if the node's value is just what is written, so that it needs no rendering. */
 export const isPlain = (node: SourceNode): node is ScalarNode =>
   node.kind === "scalar" &&
   node.tag === undefined &&

@@ -246,7 +246,7 @@ export class Renderer implements Runtime {
     const front = new Map(
       [...variables].map(([name, value]) => [name, dataVariable(toData(value), "template")] as const),
     );
-    // What a file in a file looks at is not followed further.
+    // For a template that is rendered within another one, it is not tracked which variables are used.
     if (this.#front !== undefined) this.#front.isSeen = true;
     const { scope } = this.context;
     const byNames = keptBehind.get(scope) ?? new Map<string, Kept>();
@@ -314,7 +314,10 @@ export class Renderer implements Runtime {
     };
   }
 
-  /** Of a file that is imported without context: it knows what every template knows, and what it is given. */
+  /**
+   * The evaluation for a file that is imported without context: it sees the global functions and its arguments,
+   * but no variables.
+   */
   #withoutVariables(evaluation: Evaluation): Evaluation {
     return { ...evaluation, name: (name, at) => this.#general(name, at), member: () => undefined };
   }

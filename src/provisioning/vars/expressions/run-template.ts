@@ -21,7 +21,7 @@ interface LoadedTemplate {
 
 /** What a template needs of the one who renders it: other files, and a count of nested calls. */
 export interface TemplateHost {
-  /** Parses the file that `include`, `import` or `extends` names. Undefined: there is no such file. */
+  /** Parses the file that `include`, `import` or `extends` names. Undefined if there is no such file. */
   load(names: readonly string[]): LoadedTemplate | undefined;
   readonly calls: { depth: number };
 }

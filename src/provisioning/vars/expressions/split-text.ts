@@ -2,9 +2,9 @@
 import { Fault } from "./value.ts";
 
 export interface SplitOptions {
-  /** Undefined: runs of blanks, and none at the ends. */
+  /** Without a separator, the text is split at runs of blanks, and blanks at its ends are dropped. */
   readonly separator: string | undefined;
-  /** Negative: all. */
+  /** The most cuts to make; a negative number means no limit. */
   readonly most: number;
   readonly fromRight: boolean;
 }
@@ -22,7 +22,7 @@ export function splitText(text: string, options: SplitOptions): string[] {
   return [...parts.slice(0, most), parts.slice(most).join(separator)];
 }
 
-/** Blanks around the part that is not split any more go on its side of the last cut alone. */
+/** Splits at runs of blanks. As in Python, the unsplit rest loses its blanks only on the side of the last cut. */
 function splitBlanks(text: string, { most, fromRight }: SplitOptions): string[] {
   const words = [...text.matchAll(/\S+/g)];
   if (most < 0 || words.length <= most) return words.map(([word]) => word);

@@ -52,7 +52,7 @@ export class TokenReader {
     this.#index++;
     return token.value;
   }
-  /** Something stands behind a whole expression. */
+  /** The error for text that follows a complete expression. */
   unexpectedBehind(end: string): Fault {
     const { token } = this;
     const fix = token.type === "name" ? `write "| ${token.value}" if it is a filter` : undefined;

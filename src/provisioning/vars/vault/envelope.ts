@@ -36,7 +36,7 @@ export function parseEnvelope(text: string, span?: Span): Envelope {
   return { id: id ?? defaultVaultId, salt, hmac, ciphertext };
 }
 
-/** What was never encrypted is not shown: it was meant to be secret. */
+/** Describes the first line for an error. Text that is no vault header is not quoted, as it was meant to be secret. */
 const firstLine = (first: string): string =>
   isVaultText(first) ? `its first line is ${JSON.stringify(first.slice(0, 60))}` : "it is not encrypted";
 

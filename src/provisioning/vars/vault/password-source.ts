@@ -10,7 +10,7 @@ import { isVaultText } from "../../source/readable-text.ts";
 import { defaultVaultId } from "./envelope.ts";
 import type { VaultSecret } from "./vault.ts";
 
-/** Seconds a password program may take: it may ask a person or a service. */
+/** How long a password program may take: it may ask a person or a service. */
 const programTimeoutMs = 120_000;
 
 export interface VaultSource {
@@ -122,7 +122,7 @@ function runProgram(path: string, id: string | undefined, fail: Fail): Buffer {
   } catch (error) {
     const { status, stderr, code } = error as { status?: number | null; stderr?: Buffer; code?: string };
     const said = stderr?.toString("utf8").trim().split("\n").at(-1) ?? "";
-    // A file of a Windows disk is executable, and no program.
+    // Every file on a Windows disk looks executable, though it may be no program.
     if (code === "ENOEXEC" || code === "EACCES")
       throw fail(`"${path}" is executable, and no program`, `chmod -x ${path}`, error);
     throw fail(

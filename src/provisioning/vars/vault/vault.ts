@@ -136,13 +136,19 @@ export class Vault {
   }
 }
 
-/** Keys and certificates are shorter; looking for every line of more would cost more than it guards. */
+/**
+ * Only files up to this size are masked. Keys and certificates fit, and searching all output for the lines of
+ * larger files would be slow.
+ */
 const maskedFileBytes = 65_536;
 
 /** Shorter words would mask half of the output. */
 const leastSecretLength = 4;
 
-/** A value whole; of YAML the scalars of each line. Words like true are no secrets, templates are not values yet. */
+/**
+ * The texts to mask: the whole value and, if it is YAML, the scalars of each line. Words like true are no secrets,
+ * templates are not values yet.
+ */
 function secretsIn(plaintext: string): string[] {
   const lines = plaintext.split("\n").map((line) => line.replace(/^\s*(?:- )?(?:[\w."'-]+:\s+)?/, "").trim());
   const values = lines.map((line) => line.replace(/^(['"])(.*)\1$/, "$2"));

@@ -57,7 +57,7 @@ const bcrypt: Kind = {
   saltLength: 22,
   salt: /^[A-Za-z0-9./]{22}$/,
   rounds: 12,
-  // Each more takes twice as long.
+  // Each further round doubles the time.
   mostRounds: 14,
   hash({ password, salt, rounds, ident }) {
     if (rounds < 4) throw new Fault("password_hash goes at least 4 rounds with bcrypt");

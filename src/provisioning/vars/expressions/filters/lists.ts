@@ -112,7 +112,7 @@ const groupby: Filter = (input, call) => {
   return groups.map(({ name, members }) => Group.pair(name, members));
 };
 
-/** What groupby gives: a pair that Jinja also names. */
+/** What groupby gives: a pair whose members are also called `grouper` and `list`. */
 class Group extends Tuple {
   static pair(name: Value, members: readonly Value[]): Group {
     const made = new Group();

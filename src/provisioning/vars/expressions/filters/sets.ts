@@ -7,7 +7,7 @@ import { type Filter, flagOf, parameters, wholeOf } from "../runtime.ts";
 import { Fault, hashKey, isList, isMapping, tuple, Undefined, type Value } from "../value.ts";
 import { lookInto } from "./attribute.ts";
 
-/** Membership by hash where values can be keys, by comparison where they cannot. */
+/** Looks up members by hash where values can be keys, by comparison where they cannot. */
 class ValueSet {
   readonly #hashed = new Set<unknown>();
   readonly #others: Value[] = [];

@@ -154,7 +154,7 @@ const escapeMarkup = textFilter((text) => {
   return escaped;
 });
 
-/** The signs that `escape` writes, and numbers. */
+/** Decodes the entities that `escape` writes, and numeric ones. */
 const unescaped = (text: string): string =>
   text.replace(/&(?:#(\d{1,6})|(amp|lt|gt|quot|nbsp));/g, (whole, code?: string, name?: string) =>
     code === undefined ? (entities[name ?? ""] ?? whole) : String.fromCodePoint(Number(code)),

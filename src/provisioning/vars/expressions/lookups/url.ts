@@ -26,7 +26,7 @@ process.stdin.on("data", (part) => { text += part; }).on("end", async () => {
   }
 });`;
 
-/** Beyond what the request itself may take. */
+/** Time for that Node to start, on top of the request's own time limit. */
 const startMs = 5000;
 
 export const url: Lookup = (call) =>
