@@ -7,6 +7,10 @@ export const shells = [
   { name: "bash", argv: ["bash", "--posix"] },
   { name: "busybox sh", argv: ["busybox", "sh"] },
 ] as const;
+export type TestShell = (typeof shells)[number];
+
+/** What takes too long in all shells runs in Debian's own in the fast tier, and in the others in the slow one. */
+export const [usualShell, ...otherShells] = shells;
 
 export function runScript(argv: readonly string[], { script, stdin }: HostScript, env = process.env) {
   const [program = "sh", ...args] = argv;

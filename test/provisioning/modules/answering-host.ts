@@ -170,7 +170,7 @@ function answer(questions: readonly Question[], one: Case): readonly Answer[] {
   });
 }
 
-/** Long scripts are tested by running them (module-law.slow.test.ts): here they are only named. */
+/** Long scripts are tested by running them (law-in-shell.ts): here they are only named. */
 const shownWord = (word: string): string =>
   word.includes("\n") || word.length > 160 ? "…" : shellQuote(word);
 

@@ -1,4 +1,4 @@
-/** The far end of a shell's channel, whose every word a test gives: what a real sh does is in frames.slow.test.ts. */
+/** The far end of a shell's channel, whose every word a test gives: what a real sh does is in frames-in-shell.ts. */
 import type { Channel, ChannelEvents } from "../../../src/provisioning/transport/channel.ts";
 
 export class ScriptedHost implements Channel {

@@ -1,25 +1,14 @@
+/** Asks the real Ansible whether what template-files.test.ts compares with is true. `-u` records anew. */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { JsonObject } from "../../../src/base/json.ts";
-import { renderTemplateFile } from "../../../src/provisioning/vars/render.ts";
 import { because, whyNoAnsible } from "../../support/because.ts";
-import { contextOf } from "./contexts.ts";
+import { folder, names, recordingOf, variables } from "./template-files.ts";
 
-const folder = join(import.meta.dirname, "../../cases/expressions/template-files");
-const names = readdirSync(folder).filter((name) => name.endsWith(".j2"));
 const out = mkdtempSync(join(tmpdir(), "provision-templates-"));
 afterAll(() => rmSync(out, { recursive: true }));
-
-const variables: JsonObject = {
-  name: "web",
-  l: [1, 2, 3],
-  d: { b: 2, a: 1, nested: { x: "y" } },
-  regex_test: "hello world",
-  tree: [{ n: "a", c: [{ n: "b" }, { n: "c", c: [{ n: "d" }] }] }, { n: "e" }],
-};
 
 /** All of them at once: starting Ansible is what takes time. */
 function ansible(): void {
@@ -41,15 +30,12 @@ function ansible(): void {
   if (run.status !== 0) throw new Error(run.stdout + run.stderr);
 }
 
-describe.skipIf(because(whyNoAnsible))(
-  "a .j2 file is rendered as Ansible's module template renders it",
-  () => {
-    beforeAll(ansible);
-    test.each(names)("%s", (name) => {
-      const text = readFileSync(join(folder, name), "utf8");
-      const context = contextOf({ data: variables }, { searchPath: [folder] });
-      const own = renderTemplateFile({ text, file: join(folder, name), language: "j2" }, context);
-      expect(own).toBe(readFileSync(join(out, name), "utf8"));
-    });
-  },
-);
+describe.skipIf(because(whyNoAnsible))("the recordings of Ansible are true", () => {
+  beforeAll(ansible);
+  // As JSON, so that no editor changes the ends of lines.
+  test.each(names)("%s", (name) =>
+    expect(`${JSON.stringify(readFileSync(join(out, name), "utf8"))}\n`).toMatchFileSnapshot(
+      recordingOf(name),
+    ),
+  );
+});

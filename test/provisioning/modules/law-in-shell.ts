@@ -1,0 +1,36 @@
+/** The cases of cases/modules/law, on this machine's own files and in a real shell. */
+import { spawnSync } from "node:child_process";
+import { chmodSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, test } from "vitest";
+import { because } from "../../support/because.ts";
+import { lawCases, obey, whyNot } from "./law-case.ts";
+import { LocalHost, localFacts } from "./local-host.ts";
+
+export const root = mkdtempSync(join(tmpdir(), "provision-law-"));
+chmodSync(root, 0o755);
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+/** Their programs take seconds to start. */
+export const isSlowModule = (module: string): boolean => module === "pip" || module === "npm";
+
+export function testLaw(
+  shell: readonly [string, ...string[]],
+  isChosen: (module: string) => boolean = () => true,
+): void {
+  const [program] = shell;
+  const isMissing = spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0;
+  describe.each([...lawCases("law")].filter(([module]) => isChosen(module)))("%s", (module, cases) => {
+    const indexed = cases.map((law, index) => ({ ...law, index }));
+    test.skipIf(because(isMissing && `${program} is missing`)).for(indexed)(
+      "$claim",
+      async (law, { skip }) => {
+        if (because(whyNot(law))) skip();
+        const folder = join(root, `${program}-${module}-${law.index}`);
+        const host = new LocalHost({ shell, facts: localFacts(folder) });
+        await obey(law, { host, module, folder, controllerFolder: `${folder}.controller` });
+      },
+    );
+  });
+}

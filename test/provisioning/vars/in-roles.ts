@@ -1,0 +1,74 @@
+/** Expressions as roles have them: each line of cases/expressions/in-roles/X.txt, with Ansible's answer in X.ansible.txt. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { ProvisionError } from "../../../src/base/errors.ts";
+import type { JsonObject, JsonValue } from "../../../src/base/json.ts";
+import { contextOf, renderText, span } from "./contexts.ts";
+
+export interface Answer {
+  readonly value?: JsonValue;
+  readonly error?: string;
+}
+export const folder = join(import.meta.dirname, "../../cases/expressions");
+const read = (name: string): string => readFileSync(join(folder, "in-roles", name), "utf8");
+export const variables = JSON.parse(read("variables.json")) as JsonObject;
+
+export function ours(text: string): Answer {
+  try {
+    const context = contextOf(
+      { data: structuredClone(variables) },
+      { searchPath: [folder], env: process.env },
+    );
+    return { value: renderText(text, span, context) };
+  } catch (error) {
+    if (!(error instanceof ProvisionError)) throw error;
+    return { error: error.message };
+  }
+}
+
+/** Of one expression alone we keep the type; Ansible makes text of everything but lists, mappings and truth values. */
+export function isSame(theirs: JsonValue, own: JsonValue): boolean {
+  if (JSON.stringify(theirs) === JSON.stringify(own)) return true;
+  if (typeof theirs !== "string" || typeof own === "object" || typeof own === "string")
+    return theirs === "" && own === null;
+  return typeof own === "boolean"
+    ? theirs === (own ? "True" : "False")
+    : theirs === String(own) || (Number(theirs) === own && /\.0$|e/.test(theirs));
+}
+
+export const topics = ["filters", "text", "language", "network", "lookups", "mixed"];
+export const linesIn = (name: string): readonly string[] => read(name).trimEnd().split("\n");
+
+/** Where we differ on purpose: what we give, and why. Ansible's own answer is another. */
+export const meant: readonly (readonly [template: string, value: JsonValue | "an error", why: string])[] = [
+  ["{{ '[1, NaN]' | from_json }}", "an error", "JSON has no NaN"],
+  ["{{ '!!!' | b64decode }}", "an error", "what is no base64 is a mistake"],
+  ["{{ masters.append('m4') }}{{ masters }}", "an error", "a variable is nobody's to change"],
+  ["{{ app.env.update({'Z': 9}) }}", "an error", "a variable is nobody's to change"],
+  ["{{ 'foo=bar=baz' | regex_replace('=', ':', count=1) }}", "foo:bar=baz", "as in newer Ansible"],
+  ["{{ app | attr('name') }}", "web", "members are data"],
+  ["{{ query('sequence', start=1, end=3) }}", ["1", "2", "3"], "named arguments count"],
+  ["{{ '{{' }} {{ '}}' }}", "{{ }}", "Ansible fails"],
+];
+
+/** Ansible's rounds of hashing take a second each time. */
+export const isSlow = (template: string): boolean => template.includes("password_hash");
+
+/** The lines of a topic for which we do not give what Ansible gave. */
+export function differences(topic: string, isChosen: (template: string) => boolean): readonly string[] {
+  const templates = linesIn(`${topic}.txt`);
+  const theirs = linesIn(`${topic}.ansible.txt`).map((line) => JSON.parse(line) as Answer);
+  if (theirs.length !== templates.length)
+    return [`${topic}: in-roles.slow.test.ts records new lines, with -u`];
+  return templates.flatMap((template, index) => {
+    if (!isChosen(template)) return [];
+    const [wanted, own] = [theirs[index] ?? {}, ours(template)];
+    const agrees =
+      wanted.error === undefined
+        ? own.error === undefined && isSame(wanted.value ?? null, own.value ?? null)
+        : own.error !== undefined;
+    return agrees
+      ? []
+      : [`${template}\n  Ansible: ${JSON.stringify(wanted)}\n  ours:    ${JSON.stringify(own)}`];
+  });
+}
