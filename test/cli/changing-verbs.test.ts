@@ -1,0 +1,215 @@
+/** Verbs that change a cluster: what they do in which order. The lock, the run and the daemons are stand-ins that take notes. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeEach, describe, expect, test, vi } from "vitest";
+import { ProvisionError } from "../../src/base/errors.ts";
+import type { CliIo } from "../../src/cli/io.ts";
+import { runCommandLine } from "../../src/cli/main.ts";
+import type { Prepared } from "../../src/cli/prepare-run.ts";
+import type { UserFile } from "../../src/scheduler/http/users.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { packageRoot } from "../support/provision.ts";
+
+const fresh = () => ({
+  done: [] as string[],
+  told: {} as Record<string, unknown>,
+  runCode: 0,
+  duringRun: (): void => undefined,
+  lock: new AbortController(),
+  isLocked: false,
+  zooKeepers: { m1: "leader", m2: "follower", m3: "follower" } as Record<string, string>,
+  users: {} as UserFile,
+  away: [] as string[],
+});
+let world = fresh();
+beforeEach(() => {
+  world = fresh();
+});
+const note = async (what: string): Promise<void> => void world.done.push(what);
+const lockedError = () =>
+  new ProvisionError({ code: "cluster-locked", action: "go on", state: "bob is at work" });
+
+vi.mock("../../src/cluster/operations/cluster-lock.ts", () => ({
+  lockCluster: ({
+    what,
+    steals,
+    masters,
+  }: {
+    what: string;
+    steals: boolean;
+    masters: { name: string }[];
+  }) => {
+    void note(`${steals ? "steal" : "lock"} ${masters.map(({ name }) => name)}: ${what}`);
+    const taken = world.isLocked ? Promise.reject(lockedError()) : Promise.resolve();
+    return { taken, lost: world.lock.signal, release: () => note("release") };
+  },
+}));
+vi.mock("../../src/cli/report-run.ts", () => ({
+  reportRun: async ({ request }: Prepared, _options: unknown, io: CliIo) => {
+    const told = [...request.extraVars].map(([name, one]) => [name, one.kind === "data" ? one.value : null]);
+    world.told = { ...Object.fromEntries(told), limit: request.limit };
+    world.duringRun();
+    await note(`${io.signal.aborted ? "break off" : "run"} ${request.playbooks[0]?.file.split("/").at(-1)}`);
+    return world.runCode;
+  },
+}));
+vi.mock("../../src/cli/open.ts", () => ({
+  openFrom: async () => ({ marathon: "http://marathon", mesos: "http://mesos", close: () => note("close") }),
+}));
+vi.mock("../../src/cluster/operations/drain-agents.ts", () => ({
+  drainAgents: async ({ hosts, mesosUrl }: { hosts: string[]; mesosUrl: string }) => {
+    await note(`drain ${hosts} at ${mesosUrl}`);
+    return { offerAgain: () => note("offer again"), markGone: () => note("mark gone") };
+  },
+  offerDrained: ({ hosts }: { hosts: string[] }) => note(`offer ${hosts}`),
+}));
+vi.mock("../../src/cluster/operations/look/look-at-hosts.ts", () => ({
+  lookAtHosts: async ({ hosts }: { hosts: { name: string }[] }) =>
+    hosts.map(({ name }) => ({ host: name, zooKeeper: world.zooKeepers[name], services: [] })),
+}));
+vi.mock("../../src/cluster/operations/user-file.ts", () => ({
+  changeUsers: async (
+    _masters: unknown,
+    _signal: unknown,
+    change: (users: UserFile) => UserFile | undefined,
+  ) => {
+    world.users = change(world.users) ?? world.users;
+    return world.away;
+  },
+}));
+vi.mock("../../src/provisioning/transport/open-session.ts", () => ({
+  openSession: () =>
+    Promise.reject(new ProvisionError({ code: "connection-refused", action: "connect", state: "off" })),
+}));
+
+const dir = mkdtempSync(join(tmpdir(), "provision-changing-"));
+writeFileSync(join(dir, "hosts.ini"), "[mesos_masters]\nm1\nm2\nm3\n[mesos_slaves]\ns1\ns2\n");
+afterAll(() => rmSync(dir, { recursive: true }));
+
+async function provision(words: string, ...typed: string[]) {
+  const io = capturedIo({
+    cwd: dir,
+    packageRoot,
+    env: { HOME: dir },
+    prompt: async () => typed.shift() ?? "",
+  });
+  const code = await runCommandLine([...words.split(" "), "-i", "hosts.ini"], io);
+  return { code, out: io.output(), errors: io.errors() };
+}
+
+describe("slaves", () => {
+  const drained = "drain s2 at http://mesos";
+  test.each([
+    ["stop mesos-slave -l s2", 0, [drained, "run stop.yml", "offer again", "close"]],
+    ["stop mesos-slave -l s2 --now", 0, ["run stop.yml"]],
+    ["stop mesos-slave", 0, ["run stop.yml"]],
+    ["stop haproxy -l m1", 0, ["run stop.yml"]],
+    ["restart mesos-slave -l s2", 0, ["run restart.yml"]],
+    ["start mesos-slave -l s2", 0, ["run start.yml", "offer s2", "close"]],
+    ["start mesos-slave -l s2", 2, ["run start.yml"]],
+    ["decommission s2", 0, [drained, "run decommission.yml", "mark gone", "close"]],
+    ["decommission s2", 2, [drained, "run decommission.yml", "offer again", "close"]],
+  ])("%s, whose run ends with %d, under the lock: %j", async (words, runCode, done) => {
+    world.runCode = runCode;
+    const { code, errors } = await provision(words);
+    const lock = `lock m1,m2,m3: ${words.split(" ").slice(0, 2).join(" ")}`;
+    expect([code, world.done], errors).toEqual([runCode, [lock, ...done, "release"]]);
+  });
+
+  test.each(["stop mesos-slave -l s2", "decommission s2"])(
+    "%s --check neither locks nor drains",
+    async (words) => {
+      await provision(`${words} --check`);
+      expect(world.done).toEqual([expect.stringMatching(/^run /)]);
+    },
+  );
+
+  test("only the host that leaves is run on, and what to do next is said", async () => {
+    const { errors } = await provision("decommission s2");
+    expect(world.told).toMatchObject({ leaving: "s2", limit: ["s2"] });
+    expect(errors).toContain("take s2 out of the inventory");
+  });
+});
+
+describe("masters", () => {
+  test("the leader restarts last, and those that are down first and together", async () => {
+    await provision("restart zookeeper");
+    expect(world.told).toMatchObject({
+      service_name: "zookeeper",
+      service_hosts: "m2,m3,m1",
+      service_batches: [1],
+    });
+    world.zooKeepers = { m1: "leader", m2: "none", m3: "none" };
+    await provision("restart zookeeper");
+    expect(world.told).toMatchObject({ service_hosts: "m2,m3,m1", service_batches: [2, 1] });
+    await provision("restart zookeeper -l m3");
+    expect(world.told).toMatchObject({ service_hosts: "m3" });
+  });
+
+  test.each(["stop zookeeper -l m1", "decommission m1"])("%s never costs the quorum", async (words) => {
+    world.zooKeepers["m3"] = "none";
+    expect((await provision(words)).errors).toContain("error[still-needed]");
+    expect(world.done.slice(1)).toEqual(["release"]);
+  });
+
+  test("one that the others can do without leaves, and another is to take its place", async () => {
+    expect((await provision("decommission m3")).errors).toContain("in the place of m3");
+  });
+});
+
+describe("the lock", () => {
+  test.each(["renew", "restart zookeeper", "decommission s2", "user remove ann"])(
+    "of somebody else keeps %s from doing anything",
+    async (words) => {
+      world.isLocked = true;
+      expect((await provision(words)).errors).toContain("bob is at work");
+      expect(world.done).toEqual([`lock m1,m2,m3: ${words}`, "release"]);
+    },
+  );
+
+  test("is stolen on demand", async () => {
+    await provision("renew --steal-lock");
+    expect(world.done).toEqual(["steal m1,m2,m3: renew", "run renew.yml", "release"]);
+  });
+
+  test("that is lost interrupts the run, which says who has it", async () => {
+    world.duringRun = () => world.lock.abort(lockedError());
+    expect(await provision("renew")).toMatchObject({
+      code: 130,
+      errors: expect.stringContaining("bob is at work"),
+    });
+    expect(world.done).toContain("break off renew.yml");
+  });
+});
+
+describe("users", () => {
+  test("are added with a password that is shown once and not stored, listed, and removed", async () => {
+    const { code, out } = await provision("user add ann --rights deploy --group /a,/b");
+    const [, password = ""] = /^password +(\S{32})$/m.exec(out) ?? [];
+    expect([code, out]).toEqual([0, expect.stringContaining(`token      ann.${password}\n`)]);
+    expect(JSON.stringify(world.users)).not.toContain(password);
+    await provision("user add bob");
+    expect((await provision("user list")).out).toMatch(/^ann +deploy +\/a, \/b\nbob +read +\/\n$/);
+    await provision("user remove ann");
+    expect(Object.keys(world.users)).toEqual(["bob"]);
+    expect((await provision("user remove ann")).errors).toContain('nobody is called "ann"');
+  });
+
+  test.each([
+    [["eleven char"], "shorter than 12"],
+    [["twelve chars", "twelve other"], "differ"],
+  ])("the password %j is refused", async (typed, said) => {
+    expect((await provision("user add ann --password", ...typed)).errors).toContain(said);
+    expect(world.users).toEqual({});
+  });
+
+  test("a typed password is not shown, and a master that missed it is named", async () => {
+    world.away = ["m2"];
+    expect(await provision("user add ann --password", "twelve chars", "twelve chars")).toEqual({
+      code: 4,
+      out: "ann: read, all apps\n",
+      errors: expect.stringMatching(/^m2 could not be told/),
+    });
+  });
+});

@@ -1,0 +1,177 @@
+/** What a rehearsal does in which order, and that it fails where something does not hold. Hosts and runs are stand-ins. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { afterAll, beforeEach, expect, test, vi } from "vitest";
+import { runCommandLine } from "../../src/cli/main.ts";
+import type { PlaybookResult, PlaybookRun } from "../../src/cluster/operations/run-playbook.ts";
+import type { Fault } from "../../src/cluster/rehearsal/fault.ts";
+import type { Watched } from "../../src/cluster/rehearsal/watch-apps.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { packageRoot } from "../support/provision.ts";
+
+const dir = mkdtempSync(join(tmpdir(), "provision-rehearse-"));
+writeFileSync(join(dir, "hosts.ini"), "[mesos_masters]\nm1\nm2\n[mesos_slaves]\ns1\n");
+afterAll(() => rmSync(dir, { recursive: true }));
+
+const fresh = () => ({
+  done: [] as string[],
+  runs: 0,
+  /** By the number of the run, from 1. */
+  results: {} as Record<number, Partial<PlaybookResult>>,
+  restartCode: 0,
+  postStatus: 201,
+  requests: 0,
+});
+let world = fresh();
+beforeEach(() => {
+  world = fresh();
+});
+const note = async (what: string): Promise<void> => void world.done.push(what);
+
+vi.mock("../../src/cluster/rehearsal/docker-engine.ts", () => ({
+  engineAccess: async () => "usable",
+  ensureDockerEngine: () => note("engine"),
+}));
+vi.mock("../../src/cluster/rehearsal/images.ts", () => ({
+  helloImage: "hello",
+  ensureHostImage: async () => "host:1",
+  ensureHelloImage: (base: string) => note(`hello on ${base}`),
+}));
+vi.mock("../../src/base/run-program.ts", () => ({ runProgram: async () => "", ProgramFailed: Error }));
+vi.mock("../../src/cluster/rehearsal/hosts.ts", () => ({
+  stateFolder: () => dir,
+  startHosts: async ({ names, small }: { names: string[]; small: string[] }) => {
+    await note(`start ${names}, small: ${small}`);
+    const addresses = new Map(names.map((name) => [name, `${name}.net`]));
+    return {
+      addresses,
+      inventoryFile: "containers.ini",
+      add: async ([name = ""]: string[]) => addresses.set(name, `${name}.net`),
+      remove: () => note("remove"),
+      whileHit: async ({ text }: Fault, work: () => Promise<void>) => {
+        await note(text);
+        await work();
+        await note("mend");
+      },
+    };
+  },
+}));
+vi.mock("../../src/cluster/rehearsal/fetch-text.ts", () => {
+  const fetchText = async ({ url }: { url: string }) => {
+    if (url === "http://marathon/v2/apps") return { status: world.postStatus, body: "no" };
+    const slaves = [1, 2].map((cpus) => ({ hostname: `s${cpus}`, resources: { cpus, mem: 100 } }));
+    const body = url === "http://mesos/slaves" ? JSON.stringify({ slaves }) : `www ${world.requests++ % 3}`;
+    return { status: 200, body };
+  };
+  const fetchUntil = async (request: { url: string }, isFine: (answer: unknown) => boolean) => {
+    const answer = await fetchText(request);
+    if (!isFine(answer)) throw new Error(`${request.url} never answers as wanted`);
+    return answer;
+  };
+  return { fetchText, fetchUntil };
+});
+vi.mock("../../src/cluster/rehearsal/watch-apps.ts", () => ({
+  watchApps: (_what: string, { proxy }: Watched) => note(`watch at ${proxy}`),
+  allAnswer: ({ proxy, urls }: Watched) => note(`ask ${proxy} for ${urls.map(({ host }) => host)}`),
+}));
+vi.mock("../../src/cli/playbook-runner.ts", () => ({
+  playbookRunner:
+    () =>
+    async ({ playbooks, inventories }: PlaybookRun) => {
+      await note(`run ${[...playbooks, ...inventories].map((file) => basename(file)).join(" ")}`);
+      return { exitCode: 0, changes: [], ...world.results[++world.runs] };
+    },
+}));
+vi.mock("../../src/cli/cluster.ts", () => ({
+  clusterCommand: async (argv: string[]) => {
+    await note(argv.slice(0, 2).join(" "));
+    return world.restartCode;
+  },
+}));
+vi.mock("../../src/cli/open.ts", () => ({
+  openCluster: async () => ({
+    marathon: "http://marathon",
+    mesos: "http://mesos",
+    close: () => note("close"),
+  }),
+}));
+
+async function rehearse(...words: string[]) {
+  const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir } });
+  const code = await runCommandLine(["rehearse", "hosts.ini", "--name", "t", ...words], io);
+  return { code, out: io.output(), errors: io.errors() };
+}
+
+test("hosts are provisioned twice, serve an app through a fault, restart ZooKeeper, get a slave, and go", async () => {
+  const { code, out, errors } = await rehearse("--fault", "disk-full:m1", "--check", "http://shop/");
+  expect([code, errors]).toEqual([0, ""]);
+  const asks = (master: string) => `ask ${master}.net for www.example.com,shop`;
+  expect(world.done).toEqual([
+    "engine",
+    "hello on host:1",
+    "start m1,m2,s1, small: m1",
+    "run site.yml hosts.ini containers.ini",
+    "run site.yml hosts.ini containers.ini",
+    "run load-hello.yml hosts.ini containers.ini",
+    asks("m1"),
+    "disk-full:m1",
+    "watch at m2.net",
+    "mend",
+    asks("m1"),
+    asks("m2"),
+    "restart zookeeper",
+    "run site.yml hosts.ini added.ini containers.ini",
+    "close",
+    "remove",
+  ]);
+  expect(readFileSync(join(dir, "added.ini"), "utf8")).toBe("[mesos_slaves]\ns2\n");
+  expect(out).toMatch(/answered by 3 instances.*3 cpus and 200 MB on 2 slaves.*the rehearsal held\n$/s);
+});
+
+const changed = (host: string, role: string) => ({ changes: [{ host, role, task: "a task" }] });
+
+test.each<[string, Partial<typeof world>]>([
+  ["provision the hosts: it ended with exit code 2", { results: { 1: { exitCode: 2 } } }],
+  ["a second time: it ended with exit code 4", { results: { 2: { exitCode: 4 } } }],
+  ["changed something again: m1: a task", { results: { 2: changed("m1", "firewall") } }],
+  ["load the app's image", { results: { 3: { exitCode: 2 } } }],
+  ["Marathon answered 422", { postStatus: 422 }],
+  ["restart ZooKeeper: it ended with exit code 2", { restartCode: 2 }],
+  ["provision the added host", { results: { 4: { exitCode: 2 } } }],
+  ["leave the other hosts as they are", { results: { 4: changed("m1", "haproxy") } }],
+])("it fails with %j, writes its report and takes the hosts down", async (said, happens) => {
+  Object.assign(world, happens);
+  const { code, errors } = await rehearse("--junit", "report.xml");
+  expect([code === 0, errors, world.done.at(-1)]).toEqual([false, expect.stringContaining(said), "remove"]);
+  expect(readFileSync(join(dir, "report.xml"), "utf8")).toContain("<failure");
+});
+
+test.each([changed("s2", "haproxy"), changed("m1", "firewall")])(
+  "a new slave may bring %j",
+  async (result) => {
+    world.results = { 4: result };
+    expect((await rehearse()).code).toBe(0);
+  },
+);
+
+test("--keep leaves the hosts, and says how to remove them", async () => {
+  expect((await rehearse("--keep")).out).toContain("provision rehearse --remove --name t\n");
+  expect(world.done).not.toContain("remove");
+});
+
+test("--prepare starts no host", async () => {
+  await rehearse("--prepare");
+  expect(world.done).toEqual(["engine", "hello on host:1"]);
+});
+
+test.each([
+  ["--check https://shop/", "an address that HAProxy serves"],
+  ["--fault kill:s1 --fault disk-full:s1", "has small disks"],
+  ["more.ini", "stands after the inventory"],
+])("%s is refused before anything is started", async (words, said) => {
+  expect([(await rehearse(...words.split(" "))).errors, world.done]).toEqual([
+    expect.stringContaining(said),
+    [],
+  ]);
+});
