@@ -66,3 +66,18 @@ test("the report has each step, and what it failed of", async () => {
     "",
   ]);
 });
+
+test.each([
+  ["kill:m1", [/^kill m1$/], [/^start m1$/, /^exec m1 timeout .*is-active --quiet ssh/]],
+  ["pause:m1", [/^pause m1$/], [/^unpause m1$/]],
+  [
+    "disk-full:m1",
+    [/^exec m1 sh -c .*\/var\/lib\/mesos .*cat \/dev\/zero/],
+    [/^exec m1 sh -c rm .*mesos\/\.full/],
+  ],
+])("%s hits the host, and is mended", (text, hit, mend) => {
+  const commands = dockerCommands(readFault(text, known), (container) => ({ container, address: "" }));
+  const like = (pattern: RegExp) => expect.stringMatching(pattern);
+  expect(commands.hit.map((argv) => argv.join(" "))).toEqual(hit.map(like));
+  expect(commands.mend.map((argv) => argv.join(" "))).toEqual(mend.map(like));
+});

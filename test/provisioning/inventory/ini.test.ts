@@ -129,3 +129,10 @@ describe("an INI inventory", () => {
     expect(orderOf(`${groups}[a:vars]\nansible_group_priority=10`)).toEqual(["all", "b", "c", "a"]);
   });
 });
+
+test("a host keeps its port where it is named again, with that port or without one, and cannot have two", () => {
+  expect(read("[a]\nh:22\n[b]\nh\n[c]\nh:22\n").hosts.get("h")?.vars.get("ansible_port")).toMatchObject({
+    node: { value: 22 },
+  });
+  expect(refusal("[a]\nh:22\n[b]\nh:23\n").message).toContain("22");
+});

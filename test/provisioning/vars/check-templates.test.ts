@@ -26,3 +26,15 @@ describe("a check without values", () => {
     ]);
   });
 });
+
+test("what a plugin may bring is no mistake, wherever it stands", () => {
+  const mayHave = (kind: string, name: string) => kind === "filter" && name === "ours";
+  const text = "x | ours | theirs";
+  const found = [
+    checkCondition(text, span, mayHave),
+    checkNode(nodeOf({ a: [`{{ ${text} }}`] }), mayHave),
+    checkTemplateFile("x.j2", `{{ ${text} }}`, mayHave),
+  ];
+  for (const errors of found)
+    expect(errors.map(({ state }) => state)).toEqual(['there is no filter "theirs"']);
+});

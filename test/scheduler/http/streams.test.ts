@@ -188,3 +188,8 @@ describe("over the wire", () => {
     await broken;
   });
 });
+
+test("a record may be as long as the limit, and no byte longer", () => {
+  expect(new RecordDecoder(3).push(encodeRecord("abc")).map(String)).toEqual(["abc"]);
+  expect(() => new RecordDecoder(3).push(encodeRecord("abcd"))).toThrow("more than 3");
+});

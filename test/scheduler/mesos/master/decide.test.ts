@@ -414,6 +414,24 @@ describe("reconciliation", () => {
     expect(ask(stage, [{ task_id: id("t9"), agent_id: id("O") }, { task_id: id("t8") }])).toEqual([]);
   });
 
+  test.each([
+    ["admitted", []],
+    ["unreachable", ["TASK_UNREACHABLE"]],
+    ["gone", ["TASK_GONE_BY_OPERATOR"]],
+  ] as const)(
+    "a task of an agent that was %s before is %j, however long strangers are waited for",
+    (standing, states) => {
+      const stage = new Stage({
+        records: [{ id: "O", hostname: "h", ip: "1", port: 1, standing, since: 5 }],
+      });
+      stage.framework("f1", partitionAware);
+      Object.assign(stage.core.state, { strangersUntil: 0 });
+      expect(ask(stage, [{ task_id: id("t9"), agent_id: id("O") }]).map(({ state }) => state)).toEqual(
+        states,
+      );
+    },
+  );
+
   test("an agent whose record was lost has as long to bring its tasks back", () => {
     const stage = new Stage();
     stage.framework("f1", partitionAware);

@@ -1,0 +1,32 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { removeShared } from "../../src/base/remove-shared.ts";
+import { SharedFolder } from "../../src/base/shared-folder.ts";
+
+let top = "";
+beforeEach(() => {
+  top = mkdtempSync(join(tmpdir(), "provision-remove-"));
+  for (const folder of ["doomed/a/deep", "doomed/b", "kept"]) {
+    mkdirSync(join(top, folder), { recursive: true });
+    writeFileSync(join(top, folder, "file"), "");
+  }
+  symlinkSync(join(top, "kept"), join(top, "doomed/link"));
+});
+afterEach(() => rmSync(top, { recursive: true }));
+
+test("a tree goes, but not what its links lead to; what is not there is no error", async () => {
+  await using folder = await SharedFolder.open(top);
+  await removeShared(folder, "doomed");
+  await removeShared(folder, "doomed");
+  expect(readdirSync(top, { recursive: true })).toEqual(["kept", "kept/file"]);
+});
+
+test("a folder that cannot be entered does not keep the others, and its error is thrown at the end", async () => {
+  await using folder = await SharedFolder.open(top);
+  const enter = folder.folder.bind(folder);
+  vi.spyOn(folder, "folder").mockImplementationOnce(enter).mockRejectedValueOnce(new Error("a bad disk"));
+  await expect(removeShared(folder, "doomed")).rejects.toThrow("a bad disk");
+  expect(readdirSync(top).toSorted()).toEqual([expect.stringMatching(/^\.removed-/), "kept"]);
+});

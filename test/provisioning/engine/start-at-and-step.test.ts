@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import type { RunRequest } from "../../../src/provisioning/engine/api/run-request.ts";
+import { runWithoutHosts, shown } from "../../support/run-playbook.ts";
+
+const playbook = `- hosts: all
+  gather_facts: false
+  roles: [web]
+  tasks:
+    - {name: install it, debug: {msg: two}}
+    - {name: start it, debug: {msg: three}}
+    - {name: look, debug: {msg: four}}
+`;
+const files = { "roles/web/tasks/main.yml": "- {name: prepare, debug: {msg: one}}\n" };
+const run = async (request: Partial<RunRequest>) =>
+  shown(await runWithoutHosts({ playbook, files, request }))
+    .join(" ")
+    .replaceAll("a: ", "");
+
+test.each([
+  ["start it", "three four"],
+  ["* it", "two three four"],
+  ["web : prepare", "one two three four"],
+])("--start-at-task %j runs %s", async (startAtTask, ran) => {
+  expect(await run({ startAtTask })).toBe(ran);
+});
+
+test.each([
+  ["strat it", '--start-at-task "start it"'],
+  ["something else", "--list-tasks"],
+])("--start-at-task %j, which no task is called, suggests %s", async (startAtTask, fix) => {
+  await expect(run({ startAtTask })).rejects.toMatchObject({ code: "no-task", fix });
+});
+
+test("--step runs what is agreed to, and asks no more after continue", async () => {
+  const answers = ["yes", "no", "continue"] as const;
+  const asked: string[] = [];
+  const confirmTask = async (task: string) => answers[asked.push(task) - 1] ?? "no";
+  expect(await run({ confirmTask })).toBe("one three four");
+  expect(asked).toEqual(["prepare", "install it", "start it"]);
+});

@@ -1,0 +1,77 @@
+/** When a task is drawn while it runs, and that it is wiped before anything else appears. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
+import type { Reporter } from "../../../src/provisioning/reporting/reporter.ts";
+import { terminalReporter } from "../../../src/provisioning/reporting/terminal-reporter.ts";
+
+let screen: string[];
+let reporter: Reporter;
+
+vi.mock("../../../src/provisioning/reporting/live-task.ts", () => ({
+  showLive: (title: string, hosts: string[]) => {
+    screen.push(`draw ${title} on ${hosts}`);
+    return {
+      progress: (host: string, what: string) => screen.push(`${host}: ${what}`),
+      done: (host: string) => screen.push(`${host} done`),
+      end: async () => screen.push("wipe"),
+    };
+  },
+}));
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  screen = [];
+  const write = () => void (screen.at(-1) === "print" || screen.push("print"));
+  const look = { colour: false, columns: 80, verbosity: 0, profile: false, cwd: "/" };
+  reporter = terminalReporter({ ...look, kind: "terminal", write, mask: (text) => text });
+});
+afterEach(() => void vi.useRealTimers());
+
+const tell = (event: object) => reporter.report({ atMs: 0, elapsedMs: 0, id: 1, ...event } as EngineEvent);
+const start = () =>
+  tell({ type: "task-start", task: "install", module: "apt", hosts: ["a", "b", "c"], place: "" });
+const ended = (host: string, item?: string) =>
+  tell({ type: "task-host", host, item, status: "ok", steps: [], diffs: [], result: {} });
+const aMoment = () => vi.advanceTimersByTimeAsync(150);
+
+test("a quick task is never drawn", async () => {
+  start();
+  await vi.advanceTimersByTimeAsync(149);
+  ended("a");
+  tell({ type: "task-end" });
+  await aMoment();
+  expect(screen).toEqual(["print"]);
+});
+
+test("a slow one shows the hosts that are still at it, and is wiped before its line is printed", async () => {
+  start();
+  ended("a");
+  await aMoment();
+  tell({ type: "task-progress", host: "b", what: "unpacking" });
+  tell({ type: "task-progress", id: 2, host: "b", what: "of another task" });
+  ended("b", "an item");
+  ended("c");
+  tell({ type: "task-end" });
+  await reporter.close();
+  expect(screen).toEqual(["draw install on b,c", "b: unpacking", "c done", "wipe", "print"]);
+});
+
+test("hosts that are slow to connect are drawn until the last one is there", async () => {
+  for (const host of ["a", "b"]) tell({ type: "connect", host, state: "connecting" });
+  await aMoment();
+  for (const host of ["a", "b"]) tell({ type: "connect", host, state: "connected" });
+  await aMoment();
+  expect(screen).toEqual(["draw connecting on a,b", "a done", "b done", "wipe"]);
+});
+
+test("a question has the screen to itself, and the task is drawn again after it", async () => {
+  start();
+  await aMoment();
+  const release = await reporter.hold?.();
+  await aMoment();
+  expect(screen).toEqual(["draw install on a,b,c", "wipe"]);
+  release?.();
+  await aMoment();
+  await reporter.close();
+  expect(screen.slice(2)).toEqual(["draw install on a,b,c", "wipe"]);
+});

@@ -1,0 +1,23 @@
+import { homedir, hostname } from "node:os";
+import { expect, test, vi } from "vitest";
+import { expandPath } from "../../../src/provisioning/transport/ssh-tokens.ts";
+
+const values = { host: "10.0.0.1", original: "web", port: 2222, user: "ann" };
+
+test.each([
+  ["%r@%h:%p for %n", {}, "ann@10.0.0.1:2222 for web"],
+  ["%k<%j>", {}, "10.0.0.1<>"],
+  ["%k<%j>", { alias: "key", jump: "gate" }, "key<gate>"],
+  ["%%h %z", {}, "%h %z"],
+  ["~/a/~ %d", {}, `${homedir()}/a/~ ${homedir()}`],
+  ["~ann/%l/%i", {}, `~ann/${hostname()}/${process.getuid?.()}`],
+  ["$\u007bKEYS}/$\u007bNOT_SET}", {}, "/keys/$\u007bNOT_SET}"],
+])("%s with %j is %s", (text, more, want) => {
+  vi.stubEnv("KEYS", "/keys");
+  expect(expandPath(text, { ...values, ...more })).toBe(want);
+});
+
+test("%C tells apart connections that differ in host, port, user or jump", () => {
+  const others = [{}, { host: "h" }, { port: 1 }, { user: "u" }, { jump: "j" }];
+  expect(new Set(others.map((other) => expandPath("%C", { ...values, ...other }))).size).toBe(others.length);
+});

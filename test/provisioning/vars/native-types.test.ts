@@ -1,0 +1,16 @@
+import { expect, test } from "vitest";
+import { contextOf, renderText, span } from "./contexts.ts";
+
+test.each([
+  ["{{ 1 + 1 }}", "2", 2],
+  ["{{ 1 }}{{ 2 }}", "12", 12],
+  ["{{ none }}", "", null],
+  ["a{{ none }}", "a", "aNone"],
+  ["[{{ 1 }}, {'a': 'b'}]", [1, { a: "b" }], [1, { a: "b" }]],
+  ["'{{ 1 }}'", "'1'", "'1'"],
+  [" {{ 1 }}", " 1", " 1"],
+  ["{{ 12 | string }}", "12", "12"],
+])("%j is %j, and with jinja2_native %j", (text, usual, native) => {
+  expect(renderText(text, span, contextOf({}))).toEqual(usual);
+  expect(renderText(text, span, contextOf({}, { settings: { native: true } }))).toEqual(native);
+});
