@@ -1,4 +1,4 @@
-/** What is said to Marathon and Mesos while a slave's tasks go elsewhere. With real ones: drain-agents.slow.test.ts. */
+/** What is said to Marathon and Mesos while a slave's tasks go elsewhere. With real ones: drain-agents.integration.test.ts. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer as createTcpServer } from "node:net";
 import { pipeline } from "node:stream";
