@@ -91,9 +91,10 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
     force: options.has("force"),
     withDependencies: !options.has("no-deps"),
     ignoreErrors: options.has("ignore-errors"),
-    server: (url = standard) => new GalaxyServer(url, url === standard ? token : undefined, io.signal),
+    server: (url = standard) => new GalaxyServer(url, url === standard ? token : undefined, io),
     reader,
     signal: io.signal,
+    env: io.env,
     tell: (line) => io.stdout(`${stripControls(line)}\n`),
     tellError: (error) => io.stderr(`${formatError(error, { colour: io.colour, cwd: io.cwd })}\n`),
   });

@@ -6,13 +6,13 @@ import { createHash } from "node:crypto";
 import { createWriteStream } from "node:fs";
 import { cp, lstat, mkdir, readdir, readlink, rm } from "node:fs/promises";
 import { dirname, join, relative, resolve } from "node:path";
-import { Readable, Transform } from "node:stream";
+import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import type { ReadableStream } from "node:stream/web";
 import { ProvisionError } from "../../base/errors.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
 import { ProgramFailed, runProgram } from "../../base/run-program.ts";
 import { reasonOf } from "../../base/system-error.ts";
+import { bodyOf, get, type Network } from "./get.ts";
 import type { Origin } from "./requirements.ts";
 
 export interface BringOptions {
@@ -22,6 +22,7 @@ export interface BringOptions {
   /** Of an archive, as the server tells it. */
   readonly sha256?: string | undefined;
   readonly signal: AbortSignal;
+  readonly env: Network["env"];
 }
 
 export type KnownOrigin = Exclude<Origin, { readonly from: "server" }>;
@@ -89,13 +90,8 @@ async function archiveOf(address: string, options: BringOptions): Promise<string
   });
   try {
     const signal = AbortSignal.any([options.signal, AbortSignal.timeout(downloadTimeoutMs)]);
-    const answer = await fetch(address, { signal });
-    if (!answer.ok || answer.body === null)
-      throw new Error(`it answered ${answer.status} ${answer.statusText}`);
-    // Tests of the console bring the types of browsers, whose streams go by the same name.
-    await pipeline(Readable.fromWeb(answer.body as ReadableStream), counted, createWriteStream(file), {
-      signal,
-    });
+    const answer = await get(new URL(address), { env: options.env, signal });
+    await pipeline(bodyOf(answer), counted, createWriteStream(file), { signal });
   } catch (error) {
     options.signal.throwIfAborted();
     throw failed(`download ${shown}`, networkReason(error));
@@ -106,7 +102,7 @@ async function archiveOf(address: string, options: BringOptions): Promise<string
   return file;
 }
 
-/** Fetch says "fetch failed", and why in its cause. */
+/** A request that was ended says so, and why in its cause. */
 export const networkReason = (error: unknown): string =>
   reasonOf(error instanceof Error && error.cause instanceof Error ? error.cause : error);
 

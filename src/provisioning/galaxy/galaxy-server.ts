@@ -1,8 +1,10 @@
 /** A Galaxy server's word on where the archive of a role or collection lies. Its API: /api/, then v1 for roles, v3 for collections. */
+import type { Readable } from "node:stream";
 import { z } from "zod";
 import { ProvisionError } from "../../base/errors.ts";
 import { compareLoose, compareSemantic } from "../vars/expressions/tests/version.ts";
 import { failed, networkReason } from "./bring-tree.ts";
+import { bodyOf, get, type Network } from "./get.ts";
 
 export interface Artifact {
   readonly version: string;
@@ -48,13 +50,13 @@ const artifactShape = z.object({
 export class GalaxyServer {
   readonly #url: string;
   readonly #token: string | undefined;
-  readonly #signal: AbortSignal;
+  readonly #network: Network;
   #paths: Promise<Readonly<Record<string, string>>> | undefined;
 
-  constructor(url: string, token: string | undefined, signal: AbortSignal) {
+  constructor(url: string, token: string | undefined, network: Network) {
     this.#url = url.replace(/\/*$/, "/").replace(/\/api\/$/, "/");
     this.#token = token;
-    this.#signal = signal;
+    this.#network = network;
   }
 
   async role(name: string, wanted: string | undefined): Promise<Artifact> {
@@ -121,15 +123,15 @@ export class GalaxyServer {
     // The token is for this server alone, wherever its answers point.
     const isOwn = address.origin === new URL(this.#url).origin;
     try {
-      const answer = await fetch(address, {
-        headers: isOwn && this.#token !== undefined ? { Authorization: `Token ${this.#token}` } : {},
-        signal: AbortSignal.any([this.#signal, AbortSignal.timeout(requestTimeoutMs)]),
-      });
-      if (answer.status === 404) return shape.parse({ results: [] });
-      if (!answer.ok) throw new Error(`it answered ${answer.status} ${answer.statusText}`);
-      return shape.parse(JSON.parse(await textOf(answer)));
+      const signal = AbortSignal.any([this.#network.signal, AbortSignal.timeout(requestTimeoutMs)]);
+      const headers =
+        isOwn && this.#token !== undefined ? { Authorization: `Token ${this.#token}` } : undefined;
+      const answer = await get(address, { env: this.#network.env, signal }, headers);
+      if (answer.statusCode !== 404) return shape.parse(JSON.parse(await textOf(bodyOf(answer))));
+      answer.destroy();
+      return shape.parse({ results: [] });
     } catch (error) {
-      this.#signal.throwIfAborted();
+      this.#network.signal.throwIfAborted();
       const why =
         error instanceof z.ZodError ? "its answer is none of a Galaxy server" : networkReason(error);
       throw new ProvisionError({
@@ -152,9 +154,9 @@ export class GalaxyServer {
   }
 }
 
-async function textOf(answer: Response): Promise<string> {
+async function textOf(answer: Readable): Promise<string> {
   let text = "";
-  for await (const part of answer.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+  for await (const part of answer.setEncoding("utf8")) {
     text += part;
     if (text.length > mostCharacters) throw new Error(`it says more than ${mostCharacters} characters`);
   }

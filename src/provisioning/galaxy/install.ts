@@ -27,6 +27,8 @@ export interface InstallOptions {
   readonly server: (url?: string) => GalaxyServer;
   readonly reader: RequirementsReader;
   readonly signal: AbortSignal;
+  /** Names the proxies. */
+  readonly env: NodeJS.ProcessEnv;
   readonly tell: (line: string) => void;
   readonly tellError: (error: ProvisionError) => void;
 }
@@ -67,7 +69,13 @@ async function installRole(role: Requirement, options: InstallOptions): Promise<
   const [folder = "roles"] = options.rolesPath;
   return inWorkFolder(folder, async (workFolder) => {
     const { origin, version, sha256 } = await located(role, options);
-    const tree = await bringTree(origin, { workFolder, version, sha256, signal: options.signal });
+    const tree = await bringTree(origin, {
+      workFolder,
+      version,
+      sha256,
+      signal: options.signal,
+      env: options.env,
+    });
     const root = await roleRoot(tree, name);
     await mkdir(join(root, "meta"), { recursive: true });
     const info = `install_date: ${new Date().toUTCString()}\nversion: ${JSON.stringify(version ?? "")}\n`;
@@ -92,7 +100,12 @@ async function installCollection(wanted: Requirement, options: InstallOptions): 
   const [folder = "collections"] = options.collectionsPath;
   return inWorkFolder(folder, async (workFolder) => {
     const found = await located(wanted, options);
-    const tree = await bringTree(found.origin, { ...found, workFolder, signal: options.signal });
+    const tree = await bringTree(found.origin, {
+      ...found,
+      workFolder,
+      signal: options.signal,
+      env: options.env,
+    });
     const further: Requirement[] = [];
     for (const root of await collectionRoots(tree, wanted.name)) {
       const collection = readCollection(root);

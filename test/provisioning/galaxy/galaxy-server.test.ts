@@ -31,6 +31,26 @@ describe("a Galaxy server", () => {
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
 
+  test("is reached through the proxy of the environment, unless no_proxy names it", async () => {
+    const heard: string[] = [];
+    const proxy = await answering(({ url = "" }) => {
+      heard.push(url);
+      return { available_versions: {}, results: [] };
+    });
+    const ask = (env: NodeJS.ProcessEnv) =>
+      new GalaxyServer("http://127.0.0.1:1", undefined, { env, signal: new AbortController().signal }).role(
+        "a.b",
+        undefined,
+      );
+    await expect(ask({ http_proxy: proxy, no_proxy: "127.0.0.1" })).rejects.toMatchObject({
+      code: "transfer-failed",
+    });
+    await expect(ask({ HTTP_PROXY: proxy.replace("http://", "") })).rejects.toMatchObject({
+      code: "unknown-role",
+    });
+    expect(heard).toEqual(["http://127.0.0.1:1/api/", expect.stringContaining("/roles/")]);
+  });
+
   test("gets its token, and no other server does that its answers point to", async () => {
     const heard: (readonly [string, string | undefined])[] = [];
     const other = await answering(({ headers }) => {
@@ -43,7 +63,7 @@ describe("a Galaxy server", () => {
       if (url.includes("?")) return { data: [{ version: "1.0.0" }], links: { next: `${other}/more` } };
       return { version: "1.1.0", download_url: "/acme-one-1.1.0.tar.gz" };
     });
-    const galaxy = new GalaxyServer(own, "secret", new AbortController().signal);
+    const galaxy = new GalaxyServer(own, "secret", { env: {}, signal: new AbortController().signal });
     expect(await galaxy.collection("acme.one")).toEqual({
       version: "1.1.0",
       address: `${own}/acme-one-1.1.0.tar.gz`,

@@ -7,6 +7,8 @@ import { contextOf, renderText, span } from "./contexts.ts";
 const serving = `
 require("node:http").createServer((asked, answer) => {
   if (asked.url === "/none") answer.statusCode = 404;
+  if (asked.url === "/moved") return answer.writeHead(302, { location: "/auth" }).end();
+  if (asked.url.startsWith("http:")) return answer.end("for " + asked.url);
   answer.end(asked.url === "/auth" ? asked.headers.authorization : "one\\n{{ 7 * 7 }}\\n");
 }).listen(0, "127.0.0.1", function () { console.log(this.address().port); });`;
 
@@ -27,6 +29,17 @@ test("lines that an address answers are data", () => {
   expect(at("query('url', base)")).toEqual(["one", "{{ 7 * 7 }}"]);
   expect(at("lookup('url', base, split_lines=false)")).toBe("one\n{{ 7 * 7 }}\n");
   expect(at("lookup('url', base ~ '/auth', username='a', password='b')")).toBe("Basic YTpi");
+});
+
+test("a redirect is followed", () => {
+  expect(at("lookup('url', base ~ '/moved', username='a', password='b')")).toBe("Basic YTpi");
+});
+
+test("the proxy of the environment is asked", () => {
+  const context = contextOf({}, { env: { http_proxy: base } });
+  expect(renderText("{{ lookup('url', 'http://127.0.0.1:1/x') }}", span, context)).toBe(
+    "for http://127.0.0.1:1/x",
+  );
 });
 
 test("what cannot be read says why", () => {

@@ -1,5 +1,6 @@
 /** `lookup("url", …)`: what an address answers, read by the controller. */
 import { execFileSync } from "node:child_process";
+import { proxyVariables } from "../../../../base/proxy-variables.ts";
 import { splitLines } from "../../../python/split-lines.ts";
 import { expressionLimits } from "../limits.ts";
 import type { Lookup, LookupCall } from "../lookup.ts";
@@ -13,13 +14,25 @@ import { Fault, isMapping, mappingEntries } from "../value.ts";
 const fetching = `
 let text = "";
 process.stdin.on("data", (part) => { text += part; }).on("end", async () => {
-  const { url, headers, limit, timeoutMs } = JSON.parse(text);
+  const { url, headers, limit, timeoutMs, proxyEnv } = JSON.parse(text);
+  const signal = AbortSignal.timeout(timeoutMs);
+  const ask = async (at, redirects) => {
+    const { get, Agent } = require(at.protocol === "https:" ? "node:https" : "node:http");
+    const own = Object.entries(headers).filter(([name]) => at.origin === new URL(url).origin || !/^(authorization|cookie)$/i.test(name));
+    const options = { agent: new Agent({ proxyEnv }), headers: { "user-agent": "provision", ...Object.fromEntries(own) }, signal };
+    const answer = await new Promise((done, fail) => get(at, options, done).on("error", fail));
+    if (answer.statusCode < 300) return answer;
+    answer.destroy();
+    if (answer.statusCode < 400 && answer.headers.location && redirects < 10) return ask(new URL(answer.headers.location, at), redirects + 1);
+    throw new Error("it answered " + answer.statusCode + " " + answer.statusMessage);
+  };
   try {
-    const answer = await fetch(url, { headers, signal: AbortSignal.timeout(timeoutMs) });
-    if (!answer.ok) throw new Error("it answered " + answer.status + " " + answer.statusText);
-    const body = Buffer.from(await answer.arrayBuffer());
-    if (body.length > limit) throw new Error("its answer has more than " + limit + " bytes");
-    process.stdout.write(body);
+    let length = 0;
+    for await (const part of await ask(new URL(url), 0)) {
+      length += part.length;
+      if (length > limit) throw new Error("its answer has more than " + limit + " bytes");
+      process.stdout.write(part);
+    }
   } catch (error) {
     process.stderr.write(error.cause?.message || error.cause?.code || error.message);
     process.exitCode = 1;
@@ -43,9 +56,11 @@ function read(address: string, call: LookupCall): string {
   const timeoutMs = wholeOf(call.options.get("timeout"), 10) * 1000;
   const request = { url: address, headers: headersOf(call), limit: expressionLimits.lookupBytes, timeoutMs };
   const checks = flagOf(call.options.get("validate_certs"), true);
+  const isProxied = flagOf(call.options.get("use_proxy"), true);
+  const proxyEnv = proxyVariables(isProxied ? (call.renderer.context.env ?? {}) : {});
   try {
     return execFileSync(process.execPath, ["-e", fetching], {
-      input: JSON.stringify(request),
+      input: JSON.stringify({ ...request, proxyEnv }),
       encoding: "utf8",
       env: { ...process.env, NODE_OPTIONS: "", ...(checks ? {} : { NODE_TLS_REJECT_UNAUTHORIZED: "0" }) },
       maxBuffer: expressionLimits.lookupBytes,
