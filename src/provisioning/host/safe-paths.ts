@@ -64,13 +64,25 @@ const grow = `
 grow() { case $1 in */?*) [ -d "\${1%/*}/." ] || { grow "\${1%/*}" "$2"; cd -P -- "$2"; };; esac
 reach "$1" follow; [ -d "./$n" ] || mkdir -- "./$n" || [ -d "./$n" ]; }`;
 
+const kernel = "/proc/sys/kernel";
+
+/**
+ * sweep START BOOT: a host that lost power has left its private folders behind. Their names tell host and boot, so that
+ * none is taken that is in use, by another host on the same file system either. Only where nobody else can give that
+ * name to a folder.
+ */
+const sweep = `
+sweep() { [ -z "$2" ] || for x in ./"$1"????????+*; do case $x in ./"$1$2"+*) continue;; esac
+if [ -d "$x" ] && [ ! -L "$x" ] && [ -O "$x" ] && (firm .); then rm -rf "$x" 2>/dev/null; fi; done; }`;
+
 /**
  * Makes a folder v in this one that nobody else enters, and goes into it. Some file systems give all files to one user, or
  * have no modes: they are told by a file that is held open, and q says that owner and mode are not ours to set. How far
  * it went is k, so that `clean` removes nothing else: 1 is in some folder of that name, 2 in ours, 3 one below it.
  */
 const makePrivate = `
-private() { k=0 q= w=$$; read -r w 2>/dev/null </proc/sys/kernel/random/uuid; w=.provision-$w; v=\${PWD%/}/$w
+private() { k=0 q= w=$$ v= e=; { read -r w <${kernel}/random/uuid; read -r e <${kernel}/random/boot_id; read -r v <${kernel}/hostname; } 2>/dev/null
+case $v in *[!A-Za-z0-9.-]*) v=;; esac; v=.provision-$v+ e=\${e%%-*}; sweep "$v" "$e"; w=$v$e+$w; v=\${PWD%/}/$w
 trap clean EXIT; trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 141' PIPE; trap 'exit 143' TERM
 e=$(mkdir -m 700 "$w" 2>&1) || fail "this user cannot write in $PWD: \${e##*: }"
 cd -P "./$w" 2>/dev/null && k=1 && [ "$PWD" = "$v" ] || fail "$v was changed meanwhile"
@@ -84,6 +96,6 @@ rmdir "$w"; w=; } 2>/dev/null; }`;
 const publish = `
 publish() { mv -f -- "$@" .. && cd -P .. && { rmdir "$w" 2>/dev/null; w=; }; }`;
 
-export const safePathsSh = [fail, firm, ours, reach, walk, grow, makePrivate, publish]
+export const safePathsSh = [fail, firm, ours, reach, walk, grow, sweep, makePrivate, publish]
   .map((text) => text.trim())
   .join("\n");

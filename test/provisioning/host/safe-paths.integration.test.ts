@@ -12,7 +12,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
+import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { compileRuns } from "../../../src/provisioning/host/compile-runs.ts";
@@ -59,6 +59,18 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
     expect(statSync(at("home", "f"))).toMatchObject({ uid: user, gid: 0 });
     expect([read("home", "f"), modeOf("home", "f")]).toEqual(["new\n", "640"]);
     expect(readdirSync(home)).toEqual(["f", "releases"]);
+  });
+
+  test("private folders of this host's earlier boots go, where nobody else could have named one so", () => {
+    const boot = readFileSync("/proc/sys/kernel/random/boot_id", "utf8").slice(0, 8);
+    const left = `.provision-${hostname()}+earlier0+x`;
+    const inUse = [`.provision-${hostname()}+${boot}+x`, ".provision-another.host+earlier0+x"];
+    for (const folder of ["etc", "home"]) {
+      for (const name of [left, ...inUse]) mkdirSync(at(folder, name, "half"), { recursive: true });
+      expect(write(at(folder, "f")).code).toBe(0);
+    }
+    expect(readdirSync(at("etc")).sort()).toEqual([...inUse, "f", "secret"].sort());
+    expect(readdirSync(home)).toContain(left);
   });
 
   test("links that stay with the user are followed", () => {
