@@ -1,11 +1,12 @@
-/** --tags and --skip-tags that no task has: a run that does nothing, or too much, says nothing about the typo. */
-import type { ProvisionError } from "../base/errors.ts";
+/**
+ * --tags and --skip-tags that no task has: a run that does nothing, or too much, says nothing about the typo. They are only
+ * told, as scripts give the same tags to many playbooks.
+ */
 import { nearest } from "../base/nearest.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import { isChosen } from "../provisioning/engine/api/tag-choice.ts";
 import { type ListedPlay, type ListedTask, listPlays } from "../provisioning/engine/list-plays.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage } from "./parse-options.ts";
 
 const special: ReadonlySet<string> = new Set(["all", "tagged", "untagged", "always", "never"]);
 
@@ -19,12 +20,13 @@ export function checkTags(request: RunRequest, io: CliIo): void {
   const isOpen = found.some((play) => play.isOpen);
   const isIncluding = tasks.some(({ isInclude, tags }) => isInclude && isChosen(tags, request.tags));
   const misspelt = only.find(isMissing);
-  if (misspelt !== undefined && !isOpen && !isIncluding) throw noSuchTag(misspelt, known);
+  const isTold = misspelt !== undefined && !isOpen && !isIncluding;
+  if (isTold) io.stderr(`${noSuchTag(misspelt, known)}\n`);
   const unskipped = isOpen || isIncluding ? undefined : skip.find(isMissing);
   if (unskipped !== undefined)
     io.stderr(`--skip-tags: no task has the tag "${unskipped}" (${listed(known)})\n`);
   const isEmpty = tasks.length > 0 && !tasks.some(({ tags }) => isChosen(tags, request.tags));
-  if (isEmpty && !isOpen) throw nothingChosen(request.tags, known);
+  if (isEmpty && !isOpen && !isTold) io.stderr(`${nothingChosen(request.tags)} (${listed(known)})\n`);
 }
 
 interface PlayTags {
@@ -39,24 +41,16 @@ function tagsOfPlay(play: ListedPlay): PlayTags {
   return { tags: [...play.tags, ...tasks.flatMap(({ tags }) => tags)], tasks, isOpen: play.hasPrompts };
 }
 
-function noSuchTag(tag: string, known: ReadonlySet<string>): ProvisionError {
+function noSuchTag(tag: string, known: ReadonlySet<string>): string {
   const near = nearest(tag, [...known]);
-  return badUsage(
-    `no task has the tag "${tag}"`,
-    listed(known),
-    near === undefined ? undefined : `--tags ${near}`,
-  );
+  return `--tags: no task has the tag "${tag}" (${near === undefined ? listed(known) : `--tags ${near}?`})`;
 }
 
-const nothingChosen = ({ only, skip }: RunRequest["tags"], known: ReadonlySet<string>): ProvisionError =>
-  badUsage(
-    `${[
-      ...(only.length === 0 ? [] : [`--tags ${only.join(",")}`]),
-      ...(skip.length === 0 ? [] : [`--skip-tags ${skip.join(",")}`]),
-    ].join(" with ")} leaves no task to run`,
-    listed(known),
-    "--list-tags shows them by play",
-  );
+const nothingChosen = ({ only, skip }: RunRequest["tags"]): string =>
+  `${[
+    ...(only.length === 0 ? [] : [`--tags ${only.join(",")}`]),
+    ...(skip.length === 0 ? [] : [`--skip-tags ${skip.join(",")}`]),
+  ].join(" with ")} leaves no task to run`;
 
 const mostTagsShown = 40;
 

@@ -3,8 +3,8 @@ import { resolve } from "node:path";
 import { nearest } from "../base/nearest.ts";
 import type { ConnectionDefaults } from "../provisioning/engine/api/run-request.ts";
 import {
+  becomeMethodNamed,
   becomeMethodWords,
-  isBecomeMethod,
   usualBecomeMethod,
 } from "../provisioning/transport/become-methods.ts";
 import { readPasswordFile } from "../provisioning/vars/vault/password-source.ts";
@@ -20,9 +20,10 @@ export async function connectionOf(
   const user = options.value("user") ?? config.remoteUser;
   const connection = connectionKind(options.value("connection") ?? config.connection);
   const seconds = options.number("timeout", 1) ?? config.timeoutSeconds;
-  const method = options.value("become-method") ?? config.becomeMethod;
-  if (method !== undefined && !isBecomeMethod(method)) {
-    throw badUsage(`--become-method is "${method}"`, `it is ${becomeMethodWords}`);
+  const named = options.value("become-method") ?? config.becomeMethod;
+  const method = becomeMethodNamed(named);
+  if (named !== undefined && method === undefined) {
+    throw badUsage(`--become-method is "${named}"`, `it is ${becomeMethodWords}`);
   }
   const password = await loginPassword(options, io, config);
   const becomePassword = await passwordOfBecome(options, io, {

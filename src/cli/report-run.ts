@@ -53,14 +53,13 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
         // A connection that we gave up ourselves is no news.
         const isOurs = io.signal.aborted && event.type === "connect" && event.state === "failed";
         if (event.type === "play-start" && event.hosts.length > 0) hasPlayed = true;
-        const isEmpty = event.type === "run-end" && event.exitCode === 0 && isNothing();
-        if (!isOurs && !isEmpty) reporter.report(event);
+        if (!isOurs) reporter.report(event);
       },
       io.signal,
     );
     const playbooks = request.playbooks.map(({ file }) => file);
     const tookPart = summary.recap.map(({ host }) => host);
-    if (summary.exitCode === 0 && isNothing()) throw noneLeft(request.limit ?? []);
+    if (summary.exitCode === 0 && isNothing()) io.stderr(noneLeft(request.limit ?? []));
     rememberFailed(io, { playbooks, sources }, { failed: summary.failedHosts, tookPart });
     return summary;
   } finally {
@@ -99,14 +98,8 @@ const canDoWithoutHosts = ({ request }: Prepared): boolean =>
     ),
   );
 
-const noneLeft = (limit: readonly string[]): ProvisionError =>
-  new ProvisionError({
-    code: "no-hosts",
-    action: `limit the run by "${limit.join(",")}"`,
-    state: "no play is for any of these hosts",
-    why: "--limit leaves hosts out of a play, and puts none in",
-    fix: "--list-hosts shows the hosts of each play",
-  });
+const noneLeft = (limit: readonly string[]): string =>
+  `--limit ${limit.join(",")}: no play is for any of these hosts (--list-hosts shows the hosts of each play)\n`;
 
 const noHosts = (sources: readonly string[]): ProvisionError =>
   new ProvisionError({

@@ -21,7 +21,7 @@ async function told(files: Readonly<Record<string, string>>, argv: readonly stri
     }
     const io = capturedIo({ cwd: dir, env: { HOME: dir }, packageRoot: dir });
     const code = await runCommandLine(argv, io);
-    const said = code === 0 ? "only seen when it runs\n" : io.errors();
+    const said = code === 0 && io.errors() === "" ? "only seen when it runs\n" : io.errors();
     return said.replaceAll(`${dir}/`, "").replaceAll(dir, ".");
   } finally {
     rmSync(around, { recursive: true, force: true });

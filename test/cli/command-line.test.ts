@@ -85,7 +85,7 @@ describe("exit codes", () => {
     [["hosts.ini", "good.yml", "--frks", "3"], 1],
     [["hosts.ini", "good.yml", "--start-at-task", "nope"], 1],
     [["hosts.ini", "good.yml", "--tags", "x"], 0],
-    [["hosts.ini", "good.yml", "--tags", "xx"], 1],
+    [["hosts.ini", "good.yml", "--tags", "xx"], 0],
     [["hosts.ini", "good.yml", "--tags", "untagged"], 0],
     [["--help"], 0],
     [[], 1],

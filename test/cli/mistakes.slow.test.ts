@@ -13,12 +13,22 @@ const withoutFix: ReadonlySet<string> = new Set([
   "with_dict over a list",
 ]);
 
+/** Ansible runs them, and so do we. */
+const warnedOf = new Set([
+  "--limit outside of the play",
+  "a user's password in plain text",
+  "a file mode without quotes and zero",
+  "a password with a hash sign",
+  "--tags that match nothing",
+]);
+
 async function told(mistake: WrittenMistake): Promise<string> {
   const { code, text } = await tell(mistake);
-  expect([1, 2, 4], mistake.name).toContain(code);
-  expect(text, mistake.name).toMatch(/error\[|place:/);
+  const isWarned = warnedOf.has(mistake.name);
+  expect(isWarned ? [0] : [1, 2, 4], mistake.name).toContain(code);
+  expect(text, mistake.name).toMatch(isWarned ? /warning|^--\w+.*: no /m : /error\[|place:/);
   expect(text, mistake.name).not.toMatch(/error\[defect\]|^ +at .*:\d+:\d+\)$|s3cr/m);
-  if (!withoutFix.has(mistake.name)) expect(text, mistake.name).toMatch(/fix:/);
+  if (!isWarned && !withoutFix.has(mistake.name)) expect(text, mistake.name).toMatch(/fix:/);
   return `=== ${mistake.name} (exit code ${code})\n${text}`;
 }
 
@@ -27,7 +37,8 @@ test("what --syntax-check cannot see is told by a run", async () => {
   const texts: string[] = [];
   for (const [name, files, argv = ["localhost,", "site.yml", "--syntax-check"]] of mistakes) {
     const written = Object.entries(files).map(([file, text]) => ({ name: file, flags: [], text }));
-    if ((await tell({ name, argv, files: written })).code !== 0) continue;
+    const checked = await tell({ name, argv, files: written });
+    if (checked.code !== 0 || /argument "\w+" is /.test(checked.text)) continue;
     const run = [...argv.filter((word) => word !== "--syntax-check"), "-c", "local"];
     texts.push(await told({ name, argv: run, files: written }));
   }

@@ -73,9 +73,9 @@ describe("a tag that matches nothing", () => {
     [["--tags", "one,two"], 'no task has the tag "two"'],
     [["--tags", "inner"], 'no task has the tag "inner"'],
     [["--tags", "one", "--skip-tags", "one"], "--tags one with --skip-tags one leaves no task to run"],
-  ])("%j is refused, and the tags are listed", async (options, state) => {
-    const { code, out, err } = await provision("hosts.ini", "site.yml", ...options);
-    expect([code, out]).toEqual([1, ""]);
+  ])("%j is told, with the tags that there are", async (options, state) => {
+    const { code, err } = await provision("hosts.ini", "site.yml", ...options);
+    expect(code).toBe(0);
     expect(err).toContain(state);
     expect(err).toContain("the tags are more, one, quiet");
   });

@@ -7,9 +7,11 @@ import { dirname, isAbsolute, join } from "node:path";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { ErrorCollector, ProvisionError } from "../../base/errors.ts";
 import { fileFix } from "../../base/file-fix.ts";
-import type { JsonValue } from "../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import { statPath } from "../../base/stat-path.ts";
+import { areForAnsible } from "../module-kit/argument-problem.ts";
+import { doubtsOf } from "../module-kit/arguments.ts";
 import type { AnyModule } from "../module-kit/module.ts";
 import type {
   Condition,
@@ -202,7 +204,10 @@ class Checker {
       ...(task.args.freeForm && { [module.freeForm ?? "free_form"]: free }),
     };
     const parsed = module.args.safeParse(all);
-    if (!parsed.success) this.#tell(task, badArguments(task, titleOf(task), parsed.error.issues));
+    if (parsed.success)
+      this.doubtful.push(...doubtsOf(module.args, all as JsonObject).map((said) => doubted(task, said)));
+    else if (task.standIn === undefined || !areForAnsible(parsed.error.issues))
+      this.#tell(task, badArguments(task, titleOf(task), parsed.error.issues));
   }
 
   /** The task fails when it is reached. */
@@ -239,6 +244,14 @@ class Checker {
       if (node !== undefined) for (const error of checkNode(node, this.#mayHave)) this.errors.add(error);
   }
 }
+
+const doubted = (task: Task, state: string): ProvisionError =>
+  new ProvisionError({
+    code: "bad-argument",
+    action: `be sure of task "${titleOf(task)}"`,
+    state,
+    span: task.span,
+  });
 
 const missing = (path: string, places: readonly string[], source: SourceNode | undefined): ProvisionError =>
   new ProvisionError({

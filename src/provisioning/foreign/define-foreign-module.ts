@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { z } from "zod";
-import { isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
+import { type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { newNonce } from "../host/compile-questions.ts";
 import type { Step } from "../host/step.ts";
@@ -13,7 +13,9 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { digestOf } from "../module-kit/digest.ts";
 import type { AnyModule, ModuleContext, Plan, TaskCall } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
+import { reprData } from "../python/repr.ts";
 import { type Archive, programArchive, pythonArchive } from "./archive.ts";
+import { broughtSource, doesWithout, sourceOf } from "./companions.ts";
 import { ansibleVersion, type FoundModule } from "./find-module.ts";
 import { askPlaces, bringArchive, type HostPlaces, readPlaces } from "./host-places.ts";
 import { livePythonArgv, programArgv, pythonArgv } from "./host-program.ts";
@@ -38,21 +40,38 @@ export function defineForeignModule(found: FoundModule): AnyModule {
     reads: "host",
     alwaysActs: true,
     judgesItself: true,
+    sources: (args) => ({ src: sourceOf(found, args) }),
     ask: (_args, context) => askPlaces(archive.name, interpreterOf("python", callOf(context))),
     read: readPlaces,
     plan(args, host, context): Plan {
       const call = callOf(context);
-      if (found.companion !== undefined) return withoutCompanion(found.name, found.companion);
+      if (found.companion !== undefined && !doesWithout(found, call))
+        return withoutCompanion(found.name, found.companion);
       if (style.kind === "powershell") return refuse("it is written for Windows");
       if (host.python === undefined && needsPython(style)) return withoutPython(call);
       const bring = host.hasArchive ? [] : bringArchive(host.folder, archive.name, archive.bytes());
-      const told = { ...args, ...internals(found.name, version, host, context) };
-      const run = { do: "run", why: `run ${found.name}`, okCodes: everyCode, secret: call.noLog } as const;
+      const src = broughtSource(args, host.folder, context);
+      if (src !== undefined && "refused" in src) return refuse(src);
+      const told = { ...args, ...src?.args, ...internals(found.name, version, host, context) };
+      const run = {
+        do: "run",
+        why: `run ${found.name}`,
+        okCodes: everyCode,
+        secret: call.noLog,
+        isTold: true,
+      } as const;
       const step: Step = { ...run, ...commandOf(found, style, archive, host, told, context) };
       // Python modules know what to leave out in check mode. Nobody knows of others whether they do.
-      return { steps: [...bring, step], diffs: [], unchanged: style.kind === "python" };
+      const steps = [...bring, ...(src?.before ?? []), step, ...(src?.after ?? [])];
+      return { steps, diffs: [], unchanged: style.kind === "python" };
     },
-    result: (_host, outcome) => readAnswer(outcomeOutput({ ...outcome, steps: outcome.steps.slice(-1) })),
+    result: (_host, outcome) =>
+      readAnswer(
+        outcomeOutput({
+          ...outcome,
+          steps: outcome.steps.filter(({ step }) => step.do === "run" && step.isTold),
+        }),
+      ),
   });
 }
 
@@ -121,20 +140,8 @@ function commandOf(
 /** name='value' …, as sh reads it. */
 const pairsOf = (args: JsonObject): string =>
   Object.entries(args)
-    .map(([name, value]) => `${name}=${shellQuote(typeof value === "string" ? value : pythonText(value))}`)
+    .map(([name, value]) => `${name}=${shellQuote(typeof value === "string" ? value : reprData(value))}`)
     .join(" ");
-
-/** As Python shows a value. */
-function pythonText(value: JsonValue): string {
-  if (value === null) return "None";
-  if (typeof value === "boolean") return value ? "True" : "False";
-  if (typeof value === "string") return `'${value.replace(/[\\']/g, "\\$&")}'`;
-  if (Array.isArray(value)) return `[${value.map((each: JsonValue) => pythonText(each)).join(", ")}]`;
-  if (!isJsonObject(value)) return String(value);
-  return `{${Object.entries(value)
-    .map(([name, each]) => `${pythonText(name)}: ${pythonText(each)}`)
-    .join(", ")}}`;
-}
 
 /** What Ansible tells every module beside its arguments. */
 function internals(

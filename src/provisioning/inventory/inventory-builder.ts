@@ -39,6 +39,7 @@ export class InventoryBuilder {
   readonly #groups = new Map<string, GroupDraft>();
   readonly #hosts = new Map<string, HostDraft>();
   readonly #validNames: boolean;
+  readonly #doubts: Parameters<Warn>[] = [];
 
   constructor(validNames = false) {
     this.#validNames = validNames;
@@ -77,7 +78,7 @@ export class InventoryBuilder {
     for (const name of names) {
       const known = this.#hosts.get(name);
       if (known === undefined) this.#hosts.set(name, newHost(name, file, span, port));
-      else if (port !== undefined && port !== known.port) throw otherPort(known, port, file, span);
+      else if (port !== undefined && port !== known.port) this.doubt(otherPort(known, port), span);
       const draft = this.#group(group);
       draft.hosts.add(name);
       this.#hosts.get(name)?.groups.add(draft.name);
@@ -109,10 +110,14 @@ export class InventoryBuilder {
     this.#hosts.get(host)?.vars.set(name, variable(node, `inventory line of host ${host}`));
   }
 
+  /** Of what is read as Ansible reads it, and is probably meant otherwise. */
+  readonly doubt: Warn = (...said) => void this.#doubts.push(said);
+
   build(sources: readonly string[], warn: Warn = () => undefined): Inventory {
     this.#attachToAll();
     this.#settleUngrouped();
     this.#tellSharedNames(warn);
+    for (const said of this.#doubts) warn(...said);
     const depths = this.#depths();
     const hosts = [...this.#hosts.values()].map((draft): [string, InventoryHost] => [
       draft.name,
@@ -227,14 +232,11 @@ function newHost(name: string, file: string, span: Span | undefined, port: numbe
   return { name, vars, groups: new Set(), file, declaredAt: span, port };
 }
 
-function otherPort(known: HostDraft, port: number, file: string, span: Span | undefined): Error {
+function otherPort(known: HostDraft, port: number): string {
   const { name, declaredAt } = known;
   const place = declaredAt === undefined ? known.file : `${declaredAt.file}:${declaredAt.line}`;
   const before = known.port === undefined ? "without one" : `with port ${known.port}`;
-  return inventoryError(file, span, `host "${name}" is given port ${port}, and was named ${before}`, {
-    why: `it was first named in ${place}; Ansible passes over ports that come later`,
-    fix: `ansible_port=${port}`,
-  });
+  return `port ${port} does not count: host "${name}" was named ${before} in ${place} (write ansible_port=${port})`;
 }
 
 const variable = (node: SourceNode, layer: string): Variable => ({

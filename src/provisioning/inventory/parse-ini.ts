@@ -155,10 +155,11 @@ class IniReader {
         why: "a backslash makes the next character literal; lines cannot be continued",
       });
     }
-    throw inventoryError(file, span, 'a "#" stands inside a word', {
-      why: "Ansible would silently drop it and the rest of the line",
-      fix: "put the word in quotes, or a blank before a comment",
-    });
+    this.#builder.doubt(
+      'the line ends at this "#": put the word in quotes, or a blank before a comment',
+      span,
+    );
+    return this.#words({ ...line, text: line.text.slice(0, split.at) });
   }
 
   #variable(line: Line): void {

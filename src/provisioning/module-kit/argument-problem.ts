@@ -1,4 +1,5 @@
 /** What is wrong with an argument, and what to type instead: said by whoever finds it. */
+import type { z } from "zod";
 import { nearest } from "../../base/nearest.ts";
 
 export interface ArgumentProblem {
@@ -7,19 +8,26 @@ export interface ArgumentProblem {
   readonly fix?: string | ((name: string) => string) | undefined;
   /** In the words that conditions of playbooks look for in `msg`: see argument-words.ts. */
   readonly says?: string | ((name: string) => string) | undefined;
+  /** Nothing is wrong with it, but only Ansible's module of this name can do it. */
+  readonly isForAnsible?: boolean | undefined;
 }
 
 /** As zod keeps it. */
-export const issueOf = ({ message, fix, says }: ArgumentProblem) =>
-  ({ code: "custom", message, params: { fix, says } }) as const;
+export const issueOf = ({ message, fix, says, isForAnsible }: ArgumentProblem) =>
+  ({ code: "custom", message, params: { fix, says, isForAnsible } }) as const;
+
+export const areForAnsible = (issues: readonly z.core.$ZodIssue[]): boolean =>
+  issues.some((issue) => issue.code === "custom" && issue.params?.["isForAnsible"] === true);
 
 export class Refused extends Error implements ArgumentProblem {
   readonly fix: ArgumentProblem["fix"];
   readonly says: ArgumentProblem["says"];
-  constructor({ message, fix, says }: ArgumentProblem) {
+  readonly isForAnsible: ArgumentProblem["isForAnsible"];
+  constructor({ message, fix, says, isForAnsible }: ArgumentProblem) {
     super(message);
     this.fix = fix;
     this.says = says;
+    this.isForAnsible = isForAnsible;
   }
 }
 

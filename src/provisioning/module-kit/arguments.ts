@@ -6,6 +6,7 @@
 import { z } from "zod";
 import { Float, isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import { nearest } from "../../base/nearest.ts";
+import { reprData } from "../python/repr.ts";
 import {
   type ArgumentProblem,
   isMissing,
@@ -17,7 +18,7 @@ import {
   wantsOneOf,
   wantsType,
 } from "./argument-problem.ts";
-import { type Mode, readMode } from "./file-mode.ts";
+import { doubtOfMode, type Mode, readMode } from "./file-mode.ts";
 
 // A task's arguments are parsed once or a few times: compiling a parser for each module would take longer (20 ms a run).
 z.config({ jitless: true });
@@ -34,13 +35,17 @@ export interface ArgumentInfo {
   readonly secret?: boolean;
   /** Null is a value, too. */
   readonly takesNull?: boolean;
+  readonly doubt?: Doubt | undefined;
 }
 
+/** Of a value that is taken as Ansible takes it: why it is probably not what was meant. */
+type Doubt = (value: JsonValue) => string | undefined;
 type Read<T> = (value: JsonValue) => T;
 interface Common {
   readonly aliases?: readonly string[];
   readonly secret?: boolean;
   readonly takesNull?: boolean;
+  readonly doubt?: Doubt;
   /** Where it is required, and a module of Ansible has words of its own for that. */
   readonly whenMissing?: string;
 }
@@ -55,6 +60,17 @@ interface FieldOptions extends Common {
   readonly default?: JsonValue;
 }
 
+const doubtOfText: Doubt = (value) => {
+  if (Array.isArray(value))
+    return `is a list, and is taken as the text that Python shows of it: for a task each, loop with "{{ item }}" here`;
+  return isJsonObject(value) ? "is a mapping, and is taken as the text that Python shows of it" : undefined;
+};
+const doubtsByKind: Readonly<Record<string, Doubt>> = {
+  text: doubtOfText,
+  path: doubtOfText,
+  mode: doubtOfMode,
+};
+
 export function field<T>(kind: string, read: Read<T>, choices?: readonly string[]): MakeField<T> {
   const make = (about: string, options: FieldOptions = {}): z.ZodType<T | undefined> => {
     const info: ArgumentInfo = {
@@ -66,6 +82,7 @@ export function field<T>(kind: string, read: Read<T>, choices?: readonly string[
       choices,
       secret: options.secret,
       takesNull: options.takesNull,
+      doubt: options.doubt ?? doubtsByKind[kind],
     };
     return z
       .unknown()
@@ -97,10 +114,8 @@ export function readText(value: JsonValue): string {
 }
 
 function readPlainText(value: JsonValue): string {
-  if (Array.isArray(value))
-    throw new Refused(wants("text", value, 'one task for all: loop over them, with "{{ item }}" here'));
-  if (value === null || isJsonObject(value)) throw new Refused(wants("text", value));
-  return readText(value);
+  if (value === null) throw new Refused(wants("text", value));
+  return Array.isArray(value) || isJsonObject(value) ? reprData(value) : readText(value);
 }
 
 const trueWords = new Set(["yes", "on", "true", "1", "1.0", "y", "t"]);
@@ -169,12 +184,12 @@ export function readMap(value: JsonValue): JsonObject {
   throw new Refused(wants("a map", value));
 }
 
-/** An argument of Ansible's that is not taken, and why: said before any host is touched. */
+/** An argument of Ansible's that is not taken, and why. Where Ansible is installed, its own module does such a task. */
 export const refused = (why: string, options: Common & { readonly unless?: JsonValue } = {}) =>
   field<undefined>("refused", (value) => {
     if (value === options.unless) return undefined;
-    throw new Refused({ message: why });
-  })(`Not taken: it ${why}.`, options);
+    throw new Refused({ message: why, isForAnsible: true });
+  })(`Left to the installed Ansible's module. Without one it ${why}.`, options);
 
 export const text: MakeField<string> = field("text", readPlainText);
 /** Text, or data that is written as JSON (copy's content). */
@@ -337,46 +352,14 @@ export function argumentsOf(args: z.ZodType): ReadonlyMap<string, ArgumentInfo> 
   return new Map(Object.entries(shape).map(([name, type]) => [name, infoOf(type)]));
 }
 
-/** Values of a task that must be masked wherever text leaves the program: passwords, passphrases. */
-export function secretsOf(schema: z.ZodType, args: unknown): readonly string[] {
-  const given = isJsonObject(args) ? args : {};
-  const named = secretNames(schema)
-    .map((name) => given[name])
-    .filter((value): value is string => typeof value === "string" && value !== "");
-  const headers = isJsonObject(given.headers) ? given.headers : {};
-  return [...named, ...Object.values(given).flatMap(urlPasswords), ...secretHeaders(headers)];
-}
-
-/** scheme://user:PASSWORD@host, as it is written and as it is meant. */
-function urlPasswords(value: JsonValue | undefined): readonly string[] {
-  if (typeof value !== "string" || !value.includes("://")) return [];
-  const found = value.matchAll(/:\/\/[^\s/:@]*:([^\s/@]+)@/g);
-  return [...found].flatMap(([, password = ""]) => [password, decoded(password)]);
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
-/** Values of headers whose names say that they are for one pair of eyes, without the scheme ("Bearer"). */
-const secretHeaders = (headers: JsonObject): readonly string[] =>
-  Object.entries(headers)
-    .filter(([name]) => /authorization|cookie|token|secret|password|api-?key/i.test(name))
-    .map(([, value]) => String(value).replace(/^\w+ (?=\S)/, ""))
-    .filter((value) => value !== "");
-
-const secretNamesOf = new WeakMap<z.ZodType, readonly string[]>();
-
-function secretNames(schema: z.ZodType): readonly string[] {
-  const known = secretNamesOf.get(schema);
-  if (known !== undefined) return known;
-  const names = [...(argumentsOf(schema) ?? [])]
-    .filter(([, info]) => info.secret === true)
-    .map(([name]) => name);
-  secretNamesOf.set(schema, names);
-  return names;
+/** Warnings of arguments that were taken. `given` is as the task has them, by any of their names. */
+export function doubtsOf(schema: z.ZodType, given: JsonObject): readonly string[] {
+  return Object.entries(shapes.get(schema) ?? {}).flatMap(([name, type]) => {
+    const { doubt, aliases } = infoOf(type);
+    return [name, ...aliases].flatMap((spelling) => {
+      const value = given[spelling];
+      const said = value === undefined ? undefined : doubt?.(value);
+      return said === undefined ? [] : [`argument "${spelling}" ${said}`];
+    });
+  });
 }

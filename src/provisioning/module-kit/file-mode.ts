@@ -29,24 +29,17 @@ function isNested(bits: number): boolean {
   return bits <= 0o7777 && (user | group) === user && (group | other) === group && (user & 4) !== 0;
 }
 
-/** `mode: 0644` reaches us as 420. `mode: 644` would be 01204: the classic trap, refused. */
 function readNumericMode(value: number): { readonly mode: Mode } | { readonly refused: ArgumentProblem } {
-  if (!Number.isInteger(value) || value < 0 || value > 0o7777) {
-    return { refused: wants('a mode like "0644"', value) };
-  }
+  const isMode = Number.isInteger(value) && value >= 0 && value <= 0o7777;
+  return isMode ? { mode: { kind: "octal", bits: value } } : { refused: wants('a mode like "0644"', value) };
+}
+
+/** `mode: 0644` reaches us as 420. `mode: 644` is 01204: the classic trap. */
+export function doubtOfMode(value: JsonValue): string | undefined {
+  if (typeof value !== "number" || value === 0o777) return undefined;
   const digits = String(value);
-  const meant = /^[0-7]{3,4}$/.test(digits) ? Number.parseInt(digits, 8) : -1;
-  const plausible = isNested(value) && value <= 0o777;
-  if (meant >= 0 && isNested(meant) && value !== 0o777) {
-    const other = plausible ? ` or "0${value.toString(8)}"` : "";
-    return {
-      refused: {
-        message: `has the decimal number ${value}, which would be mode 0${value.toString(8)}`,
-        fix: `write "0${digits}"${other}`,
-      },
-    };
-  }
-  return { mode: { kind: "octal", bits: value } };
+  if (!/^[0-7]{3,4}$/.test(digits) || !isNested(Number.parseInt(digits, 8))) return undefined;
+  return `is the decimal number ${value}, which is mode 0${value.toString(8)}: write "0${digits}" if that is meant`;
 }
 
 /** As ls writes them: drwxr-sr-t. */

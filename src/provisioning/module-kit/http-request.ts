@@ -162,7 +162,7 @@ export function wrongUrl(url: string): ArgumentProblem | undefined {
     return { message: `"${url}" is not an address`, fix };
   }
   const isHttp = ["http:", "https:"].includes(parsed.protocol);
-  return isHttp ? undefined : { message: `"${url}" is not http or https` };
+  return isHttp ? undefined : { message: `"${url}" is not http or https`, isForAnsible: true };
 }
 
 /** Headers as Ansible registers them: lower case, dashes as underscores, a whole address for location, cookies apart. */

@@ -17,6 +17,10 @@ const args = defineArgs(
     }),
     marker: text("The lines around the block; {mark} becomes marker_begin and marker_end.", {
       default: "# {mark} ANSIBLE MANAGED BLOCK",
+      doubt: (value) =>
+        String(value).includes("{mark}")
+          ? undefined
+          : "has no {mark}: the block's two ends cannot be told apart, and each run adds it once more",
     }),
     marker_begin: text("What {mark} becomes in the first marker.", { default: "BEGIN" }),
     marker_end: text("What {mark} becomes in the last marker.", { default: "END" }),
@@ -27,10 +31,6 @@ const args = defineArgs(
   },
   {
     exclusive: [["insertbefore", "insertafter"]],
-    check: (args) =>
-      args.marker.includes("{mark}") || args.marker_begin === args.marker_end
-        ? undefined
-        : "marker must contain {mark}, or the block's two ends cannot be told apart",
   },
 );
 type BlockArgs = z.infer<typeof args>;

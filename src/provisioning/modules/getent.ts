@@ -41,7 +41,8 @@ export default defineModule({
       ? refuse(told(`the database "${args.database}" has no key "${args.key}"`, msg))
       : nothing;
   },
-  result(answer, _outcome, args) {
+  result(answer, { failed }, args) {
+    if (failed) return {};
     const separator = args.split ?? (colonDatabases.includes(args.database) ? ":" : /\s+/);
     const rows = linesSaid(answer).map((line) => line.split(separator));
     const found = Object.fromEntries(rows.map(([name = "", ...fields]) => [name, fields]));

@@ -79,6 +79,7 @@ const general: Readonly<Record<string, Load>> = {
   ini_file: () => import("./ini-file.ts"),
   modprobe: () => import("./modprobe.ts"),
   npm: () => import("./npm.ts"),
+  shutdown: () => import("./shutdown.ts"),
   timezone: () => import("./timezone.ts"),
   ufw: () => import("./ufw.ts"),
 };
@@ -157,4 +158,6 @@ export const catalogue = {
   /** Undefined: any name goes (set_fact, add_host). */
   argumentNames: (module: string): readonly string[] | undefined =>
     moduleArguments[module]?.names?.split(" "),
+  argumentsForAnsible: (module: string): readonly string[] =>
+    moduleArguments[module]?.forAnsible?.split(" ") ?? [],
 };

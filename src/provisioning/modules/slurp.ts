@@ -18,25 +18,29 @@ export default defineModule({
   plan(args, current, context) {
     const path = hostPath(args.src, context);
     if (current.content !== undefined) return nothing;
+    if (current.contentTooLarge === true)
+      return {
+        steps: [{ do: "run", why: `read ${path}`, argv: ["cat", "--", path], secret: true }],
+        diffs: [],
+      };
     const why = !current.stat.exists
       ? "does not exist"
-      : current.contentTooLarge === true
-        ? "is too long for a variable: fetch brings it to the controller"
-        : current.stat.type === "file"
-          ? "may not be read"
-          : `is a ${current.stat.type}`;
+      : current.stat.type === "file"
+        ? "may not be read"
+        : `is a ${current.stat.type}`;
     const missing = told(`"${path}" ${why}`, `file not found: ${path}`);
     if (!current.stat.exists) return refuse(missing);
     const isFolder = current.stat.type === "directory";
     const msg = `source is a directory and must be a file: ${path}`;
     return refuse(isFolder ? told(`"${path}" ${why}`, msg) : `"${path}" ${why}`);
   },
-  result: (current, _outcome, args, context): JsonObject =>
-    current.content === undefined
-      ? {}
-      : {
-          content: Buffer.from(current.content).toString("base64"),
-          encoding: "base64",
-          source: hostPath(args.src, context),
-        },
+  result(current, { failed, steps }, args, context): JsonObject {
+    const content = current.content ?? steps[0]?.result.stdout;
+    if (failed || content === undefined) return {};
+    return {
+      content: Buffer.from(content).toString("base64"),
+      encoding: "base64",
+      source: hostPath(args.src, context),
+    };
+  },
 });

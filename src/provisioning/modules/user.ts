@@ -10,65 +10,57 @@ import { keyFileOf, planUser, readShadow, type UserState } from "./parts/user-pl
 
 const ofOthers = "Of other systems; has no effect.";
 
-const args = defineArgs(
-  {
-    name: text("The user.", { required: true, aliases: ["user"] }),
-    state: choice(["present", "absent"])("Shall the user be there?", { default: "present" }),
-    uid: whole("Number of the user."),
-    non_unique: flag("Allow a number that another user has.", { default: false }),
-    group: text("The user's own group, by name or number."),
-    groups: list("Further groups. With append these are added, otherwise they are all there are."),
-    append: flag("Keep groups that the task does not name.", { default: false }),
-    comment: text("Full name."),
-    home: path("Home folder."),
-    create_home: flag("Make the home folder.", { default: true, aliases: ["createhome"] }),
-    move_home: flag("Move the home folder when it changes.", { default: false }),
-    skeleton: path("What a new home folder is filled from."),
-    shell: path("Login shell."),
-    password: text("The password's hash, as `mkpasswd -m sha-512` or the filter password_hash make it.", {
-      secret: true,
-    }),
-    update_password: choice(["always", "on_create"])("Set the password of users that are there already?", {
-      default: "always",
-    }),
-    password_lock: flag("Lock or unlock the password."),
-    password_expire_max: whole("Days after which the password must be changed."),
-    password_expire_min: whole("Days before which it may not be changed."),
-    password_expire_warn: whole("Days before that the user is warned."),
-    expires: decimal("When the account expires, in seconds since the epoch; below 0: never."),
-    system: flag("Take a number of those for the system.", { default: false }),
-    umask: text("umask for the new home folder."),
-    local: flag("Of hosts with central users: change the local files. That is always so here.", {
-      default: false,
-    }),
-    force: flag("With absent: also when the user is logged in. With generate_ssh_key: a new key each time.", {
-      default: false,
-    }),
-    remove: flag("With absent: remove the home folder and mail too.", { default: false }),
-    generate_ssh_key: flag("Make an SSH key for the user.", { default: false }),
-    ssh_key_type: choice(["rsa", "ed25519", "ecdsa", "dsa"])("Kind of key.", { default: "rsa" }),
-    ssh_key_bits: whole("Size of the key."),
-    ssh_key_file: path("Where the key goes, relative to the home. Default: .ssh/id_TYPE."),
-    ssh_key_comment: text("The key's comment. Default: ansible-generated on HOST."),
-    ssh_key_passphrase: text("The key's passphrase. Default: none.", { secret: true }),
-    seuser: text("SELinux user. Accepted for roles that set it; hosts without SELinux have none."),
-    login_class: text(ofOthers),
-    authorization: text(ofOthers),
-    profile: text(ofOthers),
-    role: text(ofOthers),
-    hidden: flag(ofOthers),
-  },
-  {
-    check(args) {
-      const { password } = args;
-      if (password === undefined || isHash(password)) return undefined;
-      return {
-        message: "password must be a hash; the filter password_hash('sha512') makes one",
-        fix: "write \"{{ … | password_hash('sha512') }}\"",
-      };
-    },
-  },
-);
+const args = defineArgs({
+  name: text("The user.", { required: true, aliases: ["user"] }),
+  state: choice(["present", "absent"])("Shall the user be there?", { default: "present" }),
+  uid: whole("Number of the user."),
+  non_unique: flag("Allow a number that another user has.", { default: false }),
+  group: text("The user's own group, by name or number."),
+  groups: list("Further groups. With append these are added, otherwise they are all there are."),
+  append: flag("Keep groups that the task does not name.", { default: false }),
+  comment: text("Full name."),
+  home: path("Home folder."),
+  create_home: flag("Make the home folder.", { default: true, aliases: ["createhome"] }),
+  move_home: flag("Move the home folder when it changes.", { default: false }),
+  skeleton: path("What a new home folder is filled from."),
+  shell: path("Login shell."),
+  password: text("The password's hash, as `mkpasswd -m sha-512` or the filter password_hash make it.", {
+    secret: true,
+    doubt: (value) =>
+      isHash(String(value))
+        ? undefined
+        : `is no hash, so nobody can log in with it: write "{{ … | password_hash('sha512') }}"`,
+  }),
+  update_password: choice(["always", "on_create"])("Set the password of users that are there already?", {
+    default: "always",
+  }),
+  password_lock: flag("Lock or unlock the password."),
+  password_expire_max: whole("Days after which the password must be changed."),
+  password_expire_min: whole("Days before which it may not be changed."),
+  password_expire_warn: whole("Days before that the user is warned."),
+  expires: decimal("When the account expires, in seconds since the epoch; below 0: never."),
+  system: flag("Take a number of those for the system.", { default: false }),
+  umask: text("umask for the new home folder."),
+  local: flag("Of hosts with central users: change the local files. That is always so here.", {
+    default: false,
+  }),
+  force: flag("With absent: also when the user is logged in. With generate_ssh_key: a new key each time.", {
+    default: false,
+  }),
+  remove: flag("With absent: remove the home folder and mail too.", { default: false }),
+  generate_ssh_key: flag("Make an SSH key for the user.", { default: false }),
+  ssh_key_type: choice(["rsa", "ed25519", "ecdsa", "dsa"])("Kind of key.", { default: "rsa" }),
+  ssh_key_bits: whole("Size of the key."),
+  ssh_key_file: path("Where the key goes, relative to the home. Default: .ssh/id_TYPE."),
+  ssh_key_comment: text("The key's comment. Default: ansible-generated on HOST."),
+  ssh_key_passphrase: text("The key's passphrase. Default: none.", { secret: true }),
+  seuser: text("SELinux user. Accepted for roles that set it; hosts without SELinux have none."),
+  login_class: text(ofOthers),
+  authorization: text(ofOthers),
+  profile: text(ofOthers),
+  role: text(ofOthers),
+  hidden: flag(ofOthers),
+});
 
 /** crypt's forms, and the marks for "no password can be right". */
 const isHash = (password: string): boolean =>

@@ -15,12 +15,12 @@ import {
   keyOf,
   nameAt,
   nodeAt,
+  notifyAt,
   overlay,
   pairEntries,
   partSpan,
   readListen,
   readMap,
-  readSeveral,
   readText,
   textNode,
   unknownKeyword,
@@ -247,16 +247,11 @@ function importTasks(request: IncludeRequest): Block {
     block: readTaskFile({ path, entry, context: knowing(context, { taskVars: own }) }),
     rescue: [],
     always: [],
-    notify: notifyOf(map),
+    notify: notifyAt(map),
     listen: [],
     role: context.role,
   };
 }
-
-const notifyOf = (map: MapNode): readonly SourceNode[] => {
-  const node = nodeAt(map, "notify");
-  return node === undefined ? [] : readSeveral(node);
-};
 
 /** `include: file.yml a=1`: what is no argument of the import itself is a variable. */
 function paramsOf(args: MapNode): MapNode | undefined {
@@ -287,7 +282,7 @@ function importRole(request: IncludeRequest): Block {
     },
     knowing(context, { taskVars: inherited.vars }),
   );
-  return { ...roleBlock(role, map.span, context, inherited), ...inherited, notify: notifyOf(map) };
+  return { ...roleBlock(role, map.span, context, inherited), ...inherited, notify: notifyAt(map) };
 }
 
 const loopedImport = (entry: MapEntry): ProvisionError =>

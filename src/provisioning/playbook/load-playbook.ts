@@ -192,7 +192,9 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
     }
   }
   const { errors } = outer;
-  errors.attempt(() => checkChoice("strategy", nodeAt(map, "strategy"), ["linear", "free", "host_pinned"]));
+  errors.attempt(() =>
+    checkChoice("strategy", nodeAt(map, "strategy"), ["linear", "free", "host_pinned", "debug"]),
+  );
   errors.attempt(() => checkChoice("order", nodeAt(map, "order"), orders));
   const inherited = readInherited(map);
   checkModuleDefaults(inherited.moduleDefaults, outer);

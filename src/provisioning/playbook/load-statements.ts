@@ -10,19 +10,19 @@ import { baseDirOf, type LoadContext } from "./load-context.ts";
 import { importStatement, includeStatement, isImportKeyword, isIncludeKeyword } from "./load-include.ts";
 import { isLoopKeyword, loadLoop } from "./load-loop.ts";
 import type { Block, Statement, Task } from "./model.ts";
-import { readAction, strayArgument } from "./read-action.ts";
+import { readAction, standInFor, strayArgument } from "./read-action.ts";
 import { inheritedKeywords, isInherited, readInherited } from "./read-inherited.ts";
 import {
   entryOf,
   keyOf,
   nameAt,
   nodeAt,
+  notifyAt,
   readConditions,
   readList,
   readListen,
   readNames,
   readText,
-  severalAt,
   textNode,
   unknownKeyword,
   wrongShape,
@@ -92,7 +92,7 @@ function loadBlock(map: MapNode, outer: LoadContext): Block {
     rescue: loadStatements("rescue", rescue, forgiving),
     always: loadStatements("always", nodeAt(map, "always"), forgiving),
     rolling,
-    notify: severalAt(map, "notify"),
+    notify: notifyAt(map),
     listen: names(map, "listen"),
     role: context.role,
   };
@@ -121,6 +121,7 @@ function loadTask(map: MapNode, context: LoadContext): Task {
   const unknown = unknownArguments(shown, module, args, context);
   if (!mayFail) for (const error of unknown) context.errors.note(error);
   checkModuleDefaults(inherited.moduleDefaults, context);
+  const standIn = standInFor(module, args, context);
   return {
     kind: "task",
     ...inherited,
@@ -131,12 +132,13 @@ function loadTask(map: MapNode, context: LoadContext): Task {
     span: name?.span ?? map.span,
     action,
     module,
+    ...(standIn === undefined ? {} : { standIn }),
     args,
     loop: loadLoop(map, context),
     ...outcome,
     ...(mayFail ? { mayFail } : {}),
     unknownArguments: unknown,
-    notify: severalAt(map, "notify"),
+    notify: notifyAt(map),
     listen: readListen(map, context.inHandlers),
     ...optional(map, ["retries", "delay", "async", "poll", "rolling"]),
     role: context.role,

@@ -155,6 +155,8 @@ export interface Task extends Inherited, MayFail {
   /** As written, e.g. "ansible.builtin.apt"; `module` is the short name. */
   readonly action: string;
   readonly module: string;
+  /** Ansible's own module of that name, where the arguments may turn out to be beyond ours. */
+  readonly standIn?: string;
   readonly args: TaskArgs;
   readonly loop: Loop | undefined;
   readonly register: string | undefined;
@@ -177,6 +179,9 @@ export interface Task extends Inherited, MayFail {
   /** The folder that relative paths start from: role dir, or the playbook's. */
   readonly baseDir: string;
 }
+
+export const modulesOfTask = ({ module, standIn }: Task): readonly string[] =>
+  standIn === undefined ? [module] : [module, standIn];
 
 export interface TaskArgs {
   /** `module: {a: 1}` or `key=value` forms, split. */
@@ -275,4 +280,6 @@ export interface ModuleCatalogue {
   freeFormArgument(module: string): string | undefined;
   /** Argument names incl. aliases, for checks at load time. */
   argumentNames(module: string): readonly string[] | undefined;
+  /** Those of them that only Ansible's own module carries out. */
+  argumentsForAnsible(module: string): readonly string[];
 }

@@ -4,7 +4,7 @@ import { nearest } from "../../base/nearest.ts";
 import type { MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
 import type { LoadContext } from "./load-context.ts";
-import type { TaskArgs } from "./model.ts";
+import type { ModuleSearch, TaskArgs } from "./model.ts";
 import {
   entryOf,
   keyOf,
@@ -77,9 +77,9 @@ function readOldAction(entry: MapEntry, map: MapNode, context: LoadContext): Act
 }
 
 /** The name under which a module is loaded, by any spelling of it. Undefined: nobody has it. */
-export function moduleNamed(name: string, { options, role, playbookDir, collections }: LoadContext) {
-  const { catalogue } = options;
-  const search = { near: [...(role === undefined ? [] : [role.dir]), playbookDir], collections };
+export function moduleNamed(name: string, context: LoadContext) {
+  const { catalogue } = context.options;
+  const search = searchOf(context);
   return (
     catalogue.foreign?.beside(name, search) ??
     catalogue.resolve(name) ??
@@ -87,6 +87,25 @@ export function moduleNamed(name: string, { options, role, playbookDir, collecti
     (Object.hasOwn(elsewhere, shortName(name)) ? undefined : catalogue.foreign?.find(name, search))
   );
 }
+
+const searchOf = ({ role, playbookDir, collections }: LoadContext): ModuleSearch => ({
+  near: [...(role === undefined ? [] : [role.dir]), playbookDir],
+  collections,
+});
+
+/** See Task.standIn. It is looked for only where the text of the task gives a reason, as that reads many files. */
+export function standInFor(module: string, { map }: TaskArgs, context: LoadContext): string | undefined {
+  const { catalogue } = context.options;
+  const names = catalogue.argumentsForAnsible(module);
+  const isBeyond = (entry: MapEntry): boolean =>
+    names.includes(keyOf(entry)) ||
+    (keyOf(entry) === "url" &&
+      entry.value.kind === "scalar" &&
+      /^(?:ftp|file):/.test(String(entry.value.value)));
+  if (names.length === 0 || !map.entries.some(isBeyond)) return undefined;
+  return catalogue.foreign?.find(module, searchOf(context));
+}
+
 /** Old playbooks name the module by what the host has: package and service find that out themselves. */
 const ofThisHost = (text: string): string =>
   text.replace(

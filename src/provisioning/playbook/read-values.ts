@@ -136,7 +136,7 @@ function refuseBadName(entry: MapEntry): void {
 /** One of a few words, where it is written and not rendered. */
 export function checkChoice(what: string, node: SourceNode | undefined, choices: readonly string[]): void {
   if (node === undefined || node.kind !== "scalar") return;
-  const text = String(node.value).replace(/^ansible\.builtin\./, "");
+  const text = String(node.value).replace(/^(?:ansible\.(?:builtin|legacy)\.|mitogen_)/, "");
   if (node.value === null || text.includes("{{") || choices.includes(text)) return;
   const near = nearest(text, choices);
   throw new ProvisionError({
@@ -170,6 +170,12 @@ export const severalAt = (map: MapNode, key: string): readonly SourceNode[] => {
   const node = nodeAt(map, key);
   return node === undefined ? [] : readSeveral(node);
 };
+
+/** An empty list is kept as a node that names nobody: it takes the place of what a block around it says. */
+export function notifyAt(map: MapNode): readonly SourceNode[] {
+  const node = nodeAt(map, "notify");
+  return node?.kind === "list" && node.items.length === 0 ? [node] : severalAt(map, "notify");
+}
 
 /** One or several: `notify: a` and `notify: [a, b]`. */
 export function readSeveral(node: SourceNode): readonly SourceNode[] {

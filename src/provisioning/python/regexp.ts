@@ -82,6 +82,7 @@ class Translation {
   #at = 0;
   #flags: Flags;
   readonly #outer: Flags[] = [];
+  readonly #parts: string[] = [];
 
   constructor(text: string, flags: Flags) {
     this.#text = text;
@@ -89,9 +90,11 @@ class Translation {
   }
 
   source(): string {
-    let source = "";
-    while (this.#at < this.#text.length) source += this.#next();
-    return source;
+    while (this.#at < this.#text.length) {
+      const part = this.#next();
+      if (part !== "") this.#parts.push(part);
+    }
+    return this.#parts.join("");
   }
 
   /** Takes what the sticky pattern finds here. */
@@ -130,10 +133,22 @@ class Translation {
   }
 
   #quantifier([whole, low = "", comma = "", high = ""]: RegExpExecArray): string {
-    if (this.#take(/\+/y)) throw new NotTranslatable("possessive quantifiers (a++) are not understood");
+    if (this.#take(/\+/y)) {
+      if (!whole.startsWith("{"))
+        return this.#possessive(whole === "+" ? "1" : "0", whole === "?" ? "1" : "");
+      return this.#possessive(low || "0", comma === "" ? low : high);
+    }
     const lazy = this.#take(/\?/y) === undefined ? "" : "?";
     if (!whole.startsWith("{")) return `${whole}${lazy}`;
     return `{${low === "" ? "0" : low}${comma}${high}}${lazy}`;
+  }
+
+  /** A character that is repeated and gives nothing back: as often as it may, or until no more of it follow. */
+  #possessive(least: string, most: string): string {
+    const one = this.#parts.pop() ?? "";
+    if (!/^(?:[A-Za-z0-9]$|\[|\\)/.test(one))
+      throw new NotTranslatable("possessive quantifiers of groups, (…)++, are not understood");
+    return `(?:${most === "" ? "" : `${one}{${most}}|`}${one}{${least},${most}}(?!${one}))`;
   }
 
   #group(): string {

@@ -1,4 +1,16 @@
-/** `repr()` of text and of floats, to the byte. */
+/** `repr()` of text, of floats and of plain data, to the byte. */
+import { isJsonObject, type JsonValue } from "../../base/json.ts";
+
+export function reprData(value: JsonValue): string {
+  if (value === null) return "None";
+  if (typeof value === "boolean") return value ? "True" : "False";
+  if (typeof value === "string") return reprString(value);
+  if (Array.isArray(value)) return `[${value.map(reprData).join(", ")}]`;
+  if (!isJsonObject(value)) return String(value);
+  const entries = Object.entries(value).map(([name, each]) => `${reprString(name)}: ${reprData(each)}`);
+  return `{${entries.join(", ")}}`;
+}
+
 const named: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t", "\\": "\\\\" };
 export function reprString(text: string): string {
   const quote = text.includes("'") && !text.includes('"') ? '"' : "'";

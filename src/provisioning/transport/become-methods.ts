@@ -3,7 +3,8 @@ const becomeMethods = ["sudo", "su"] as const;
 export type BecomeMethod = (typeof becomeMethods)[number];
 export const usualBecomeMethod: BecomeMethod = "sudo";
 
-export const isBecomeMethod = (word: unknown): word is BecomeMethod =>
-  becomeMethods.some((method) => method === word);
+/** By its short name or its full one. */
+export const becomeMethodNamed = (name: unknown): BecomeMethod | undefined =>
+  becomeMethods.find((method) => method === String(name).replace(/^ansible\.(?:builtin|legacy)\./, ""));
 
 export const becomeMethodWords = becomeMethods.join(" or ");

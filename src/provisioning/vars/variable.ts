@@ -34,3 +34,6 @@ export const inFrontOf = (scope: Scope, front: ReadonlyMap<string, Variable>): S
     for (const name of scope.names()) if (!front.has(name)) yield name;
   },
 });
+
+/** What set_fact or register has set. */
+export const setVariable = (value: JsonValue): Variable => dataVariable(value, "set_fact or register");

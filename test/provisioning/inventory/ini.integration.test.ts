@@ -69,8 +69,6 @@ function ours(inventory: Inventory): unknown {
 
 /** What Ansible passes over without a word is refused here. */
 const stricter = [
-  'a "#" stands inside a word',
-  "is given port",
   "is a host and a group",
   "is no whole number",
   "would hold itself",
@@ -89,7 +87,11 @@ test.skipIf(because(whyNoAnsible))(
       try {
         const builder = new InventoryBuilder();
         parseIni(text, "hosts.ini", builder);
-        const found = ours(builder.build([]));
+        const inventory = builder.build([]);
+        // Ansible gives the variables of such a host to the group of its name, its address too.
+        if ([...inventory.hosts].some(([name, { vars }]) => vars.size > 0 && inventory.groups.has(name)))
+          return [];
+        const found = ours(inventory);
         return JSON.stringify(sorted(found)) === JSON.stringify(sorted(expected))
           ? []
           : [{ text, found, expected }];

@@ -27,7 +27,6 @@ function refusal(text: string): ProvisionError {
 
 /** text, line:column, a part of the message. */
 const mistakes: readonly (readonly [string, string, string])[] = [
-  ["h a=b#c d=1", "1:6", '"#" stands inside a word'],
   ["h a = 1", "1:3", '"a" is no key=value'],
   ["h 'a b", "1:3", "a quote is opened"],
   ["h a=b\\", "1:6", "a backslash stands at the end"],
@@ -65,7 +64,7 @@ describe("an INI inventory", () => {
   });
 
   test("tells all its mistakes at once, but none of what follows from one", () => {
-    const { also, span } = refusal("h a b=1\n[web:\nw1 x\n[db]\nd[1:]\nd2 x=1#2\n");
+    const { also, span } = refusal("h a b=1\n[web:\nw1 x\n[db]\nd[1:]\nd2 x=1'2\n");
     expect([span, ...also.map((each) => each.span)].map((each) => `${each?.line}:${each?.column}`)).toEqual([
       "1:3",
       "2:1",

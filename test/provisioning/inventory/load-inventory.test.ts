@@ -79,21 +79,23 @@ describe("an inventory", () => {
     expect(places).toEqual(["/a.ini:2", "/b.yml:4", "z,:1"]);
   });
 
-  test("that gives a host another port later is refused, and the same one is not", async () => {
+  test("that gives a host another port later is warned of, and the same one is not", async () => {
     const folder = filesIn({
       "a.ini": "x:22\n[g]\nx:22\ny",
       "b.ini": "x:23",
       "c.yml": "all: {hosts: {y:24: }}",
     });
+    const said: string[] = [];
     const port = async (...sources: string[]): Promise<unknown> => {
-      const { hosts } = await loadInventory(sources, { cwd: folder });
+      const { hosts } = await loadInventory(sources, { cwd: folder, warn: (message) => said.push(message) });
       return hosts.get("x")?.vars.get("ansible_port");
     };
     expect(await port("a.ini")).toMatchObject({ node: { value: 22 } });
-    await expect(port("a.ini", "b.ini")).rejects.toThrow(
-      'host "x" is given port 23, and was named with port 22',
-    );
-    await expect(port("a.ini", "c.yml")).rejects.toMatchObject({ fix: "ansible_port=24" });
+    expect(await port("a.ini", "b.ini", "c.yml")).toMatchObject({ node: { value: 22 } });
+    expect(said).toEqual([
+      expect.stringContaining('port 23 does not count: host "x" was named with port 22'),
+      expect.stringContaining("write ansible_port=24"),
+    ]);
   });
 
   test("that is INI under a YAML ending says so", async () => {

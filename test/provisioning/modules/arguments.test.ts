@@ -1,13 +1,14 @@
 import { describe, expect, test } from "vitest";
+import { secretsOf } from "../../../src/provisioning/module-kit/argument-secrets.ts";
 import { invocationOf, wordsOfIssues } from "../../../src/provisioning/module-kit/argument-words.ts";
 import {
   choice,
   defineArgs,
+  doubtsOf,
   flag,
   list,
   map,
   mode,
-  secretsOf,
   text,
   whole,
 } from "../../../src/provisioning/module-kit/arguments.ts";
@@ -71,9 +72,16 @@ describe("arguments", () => {
     expect(read({ name: "x", upgrade: "all" })).toEqual(['upgrade: wants one of no, yes, dist, not "all"']);
   });
 
-  test.each([644, 755, 600, 1777, 400, 440])("the decimal number %j is refused as a mode", (given) => {
-    const [issue] = schema.safeParse({ name: "x", mode: given }).error?.issues ?? [];
-    expect(issue).toMatchObject({ params: { fix: expect.stringContaining(`"0${given}"`) } });
+  test.each([644, 755, 600, 1777, 400, 440])("the decimal number %j is a mode, and doubted", (given) => {
+    expect(read({ name: "x", mode: given })).toMatchObject({ mode: { bits: given } });
+    expect(doubtsOf(schema, { name: "x", mode: given })).toEqual([expect.stringContaining(`"0${given}"`)]);
+  });
+
+  test("a password that is no hash is doubted, and not repeated", async () => {
+    const { args } = await loadModule("user");
+    expect(doubtsOf(args, { name: "x", password: "$6$salt$hash" })).toEqual([]);
+    const [doubt] = doubtsOf(args, { name: "x", password: "swordfish" });
+    expect([doubt?.includes("is no hash"), doubt?.includes("swordfish")]).toEqual([true, false]);
   });
 
   test.each([0o644, 0o755, 0o600, 0o640, 0o777, 0o700, 0o664])(

@@ -6,6 +6,7 @@ import { lawCases } from "./law-case.ts";
 /** Modules that no host here can be asked to obey. */
 const exempt: Readonly<Record<string, string>> = {
   dnf: "Debian's dnf has no repositories to install from; its case files stand for it",
+  shutdown: "no second run finds the host",
 };
 
 const sets = ["law", "container", "more-packages", "systemd-host", "docker", "databases"];

@@ -53,7 +53,7 @@ describe("means what Python's re means", () => {
 test.each([
   ["(", "unterminated group"],
   ["a\\q", "there is no escape \\q"],
-  ["a++b", "possessive quantifiers (a++) are not understood"],
+  ["(a)++b", "possessive quantifiers of groups, (…)++, are not understood"],
   ["(a)(?(1)b|c)", "conditions, (?(1)…), are not understood"],
   ["(?>a)", "atomic groups, (?>…), are not understood"],
   ["a(?i)b", "flags such as (?i) stand at the beginning"],

@@ -15,13 +15,25 @@ import type { StatementContext } from "../state/statement-context.ts";
  * is an error, as its handler would never
  * run.
  */
-export function notifiedBy(point: TaskPoint, variables: TaskVariables): readonly Handler[] {
+export const notifiedBy = (point: TaskPoint, variables: TaskVariables): readonly Handler[] =>
+  notifiedIfThere(point, variables, (error) => {
+    throw error;
+  });
+
+/** For a task that may change nothing, where a name that no handler has does no harm. */
+export function notifiedIfThere(
+  point: TaskPoint,
+  variables: TaskVariables,
+  onUnknown: (error: ProvisionError) => void = () => undefined,
+): readonly Handler[] {
   const found = new Set<Handler>();
   const { task, around } = point;
   // The innermost counts: a task's own takes the place of those that stand around it.
   for (const node of task.notify.length > 0 ? task.notify : around.notify) {
     for (const name of namesIn(node, variables)) {
-      for (const handler of handlersNamed(point, name, node)) found.add(handler);
+      const named = handlersNamed(point, name, node);
+      if (named instanceof ProvisionError) onUnknown(named);
+      else for (const handler of named) found.add(handler);
     }
   }
   return [...found];
@@ -36,7 +48,11 @@ function namesIn(node: SourceNode, variables: TaskVariables): readonly string[] 
   return (Array.isArray(value) ? value : [value]).filter((each) => each !== null && each !== "").map(String);
 }
 
-function handlersNamed(point: TaskPoint, name: string, node: SourceNode): readonly Handler[] {
+function handlersNamed(
+  point: TaskPoint,
+  name: string,
+  node: SourceNode,
+): readonly Handler[] | ProvisionError {
   const { play, task, host } = point;
   const listening = play.handlers.filter(({ handler }) => handler.listen.includes(name));
   // A handler's name may hold variables of its own.
@@ -63,7 +79,7 @@ function handlersNamed(point: TaskPoint, name: string, node: SourceNode): readon
   if (all.length > 0) return all.map(({ handler }) => handler);
   if (play.run.request.pardonsMissingHandlers) return [];
   const near = nearest(name, play.handlers.map(titleOf));
-  throw new ProvisionError({
+  return new ProvisionError({
     code: "unknown-handler",
     action: `notify "${name}"`,
     state: "no handler of the play has this name or listens to it",

@@ -1,5 +1,7 @@
 /** Includes that cannot be carried out: counted, shown and, where a task would be, forgiven. */
+
 import type { IncludeRole, IncludeTasks } from "../../playbook/model.ts";
+import { setVariable } from "../../vars/variable.ts";
 import type { TaskStatus } from "../api/events.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { taskTitle } from "../scope/task-titles.ts";
@@ -25,7 +27,7 @@ interface WhereItFailed {
 export function failTask(work: FailedInclude, { host, around }: WhereItFailed, error: unknown): void {
   const { play, include } = work;
   const outcome = outcomeOfError(error);
-  if (include.register !== undefined) host.setVars.set(include.register, outcome.result);
+  if (include.register !== undefined) host.setVars.set(include.register, setVariable(outcome.result));
   if (flagOf(keyword(around, include, "ignoreErrors"), { play, host, around })) {
     host.count("ignored");
     tellFailure(work, host, outcome, "ignored");

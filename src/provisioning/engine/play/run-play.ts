@@ -128,7 +128,7 @@ async function runByStrategy(state: PlayState, sections: readonly Section[]): Pr
       ? (run.request.strategy ?? "linear")
       : hostVariables(state, first).text(play.strategy);
   // Mitogen's strategies have the same order of tasks. They differ in how tasks are sent.
-  switch (strategy.replace(/^(?:ansible\.builtin\.|mitogen_)/, "")) {
+  switch (strategy.replace(/^(?:ansible\.(?:builtin|legacy)\.|mitogen_)/, "")) {
     case "linear":
     case "debug":
       return runSections(state, sections, batch);

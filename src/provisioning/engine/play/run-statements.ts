@@ -2,7 +2,9 @@
  * The order of a play: every statement ends on all of its hosts before the next one begins (rule: lockstep). Blocks,
  * with their rescue and always, are gone through here. One task on its hosts is task/run-task.ts.
  */
+
 import type { Block, Statement, Task } from "../../playbook/model.ts";
+import { setVariable } from "../../vars/variable.ts";
 import { wholeNumberOf } from "../scope/keyword-values.ts";
 import { forgiveFatal } from "../state/halt-play.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
@@ -97,8 +99,8 @@ async function runRescue(play: PlayState, block: Block, point: Point): Promise<v
     if (stop?.why !== "failed") continue;
     // A handler's failure was noted as final. If the handler was flushed in this block, the rescue takes that back.
     play.run.failures.delete(host.name);
-    host.setVars.set("ansible_failed_result", stop.result);
-    host.setVars.set("ansible_failed_task", { name: "", action: "", ...stop.task?.() });
+    host.setVars.set("ansible_failed_result", setVariable(stop.result));
+    host.setVars.set("ansible_failed_task", setVariable({ name: "", action: "", ...stop.task?.() }));
   }
   forgiveFatal(play);
   await runStatements(play, block.rescue, point);

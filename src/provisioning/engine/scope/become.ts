@@ -3,7 +3,7 @@
  * over them.
  */
 import { ProvisionError } from "../../../base/errors.ts";
-import { becomeMethodWords, isBecomeMethod, usualBecomeMethod } from "../../transport/become-methods.ts";
+import { becomeMethodNamed, becomeMethodWords, usualBecomeMethod } from "../../transport/become-methods.ts";
 import type { Become } from "../../transport/session.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import type { HostPoint } from "../state/play-point.ts";
@@ -23,16 +23,17 @@ export function becomeOf(point: HostPoint, variables: TaskVariables, target = po
   if (!isTrue(wanted ?? defaults.become)) return null;
   const user =
     own.get("ansible_become_user") ?? keywordValue(point, "becomeUser", variables) ?? defaults.becomeUser;
-  const method =
+  const named =
     own.get("ansible_become_method") ??
     keywordValue(point, "becomeMethod", variables) ??
     defaults.becomeMethod ??
     usualBecomeMethod;
-  if (!isBecomeMethod(method)) {
+  const method = becomeMethodNamed(named);
+  if (method === undefined) {
     throw new ProvisionError({
       code: "bad-argument",
       action: `become ${String(user ?? "root")}`,
-      state: `become_method is "${String(method)}"`,
+      state: `become_method is "${String(named)}"`,
       span: keyword(around, task, "becomeMethod")?.span,
       why: `become_method is ${becomeMethodWords}`,
     });

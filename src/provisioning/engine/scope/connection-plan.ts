@@ -73,6 +73,10 @@ const connections: Readonly<Record<string, ConnectionPlan["connection"]>> = {
   local: "local",
   docker: "docker",
   "ansible.builtin.ssh": "ssh",
+  "ansible.builtin.paramiko_ssh": "ssh",
+  "ansible.legacy.ssh": "ssh",
+  "ansible.legacy.local": "local",
+  "community.general.docker": "docker",
   "ansible.builtin.local": "local",
   "community.docker.docker": "docker",
 };

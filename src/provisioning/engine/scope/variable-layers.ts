@@ -109,9 +109,7 @@ const magicLayer = (request: MagicRequest): Layer => ({
 
 /** A snapshot: names that are registered later are seen by later scopes only. */
 function setLayer(host: HostState): ReadonlyMap<string, Variable> {
-  return new Map(
-    [...host.setVars].map(([name, value]) => [name, dataVariable(value, "set_fact or register")]),
-  );
+  return new Map(host.setVars);
 }
 
 const prefix = "ansible_";

@@ -1,5 +1,5 @@
 /** A host of the inventory during a run: what it said, what was set for it, how it fares. */
-import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import type { JsonObject } from "../../../base/json.ts";
 import type { FactKind } from "../../host/fact-subsets.ts";
 import type { FactRequest } from "../../host/facts-script.ts";
 import type { Become } from "../../transport/session.ts";
@@ -55,7 +55,7 @@ export class HostState {
   /** Learnt by modules (getent, service_facts, …), without the prefix. Tasks see them beside the gathered ones. */
   moduleFacts: JsonObject = {};
   /** Values of register and set_fact. They are data: never rendered. */
-  readonly setVars = new Map<string, JsonValue>();
+  readonly setVars = new Map<string, Variable>();
   readonly includeVars = new Map<string, Variable>();
   /** An expression that touches a fact has it gathered. Off for hosts of plays with gather_facts: false only. */
   gathersOnDemand = false;

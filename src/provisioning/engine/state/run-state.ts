@@ -45,6 +45,7 @@ export class RunState {
   readonly pauses = new Map<Task, Promise<string>>();
   readonly #emit: EmitEvent;
   readonly #hosts = new Map<string, HostState>();
+  readonly #told = new Set<string>();
   readonly #modules = new Map<string, AnyModule>();
   readonly #barriers = new Set<string>();
   #taskIds = 0;
@@ -86,7 +87,13 @@ export class RunState {
     this.#emit({ atMs: this.clock.now(), ...event } as EngineEvent);
   }
 
-  readonly tell: Warn = (message, span) => this.warn(message, span && `${span.file}:${span.line}`);
+  readonly tell: Warn = (message, span) => {
+    const place = span && `${span.file}:${span.line}`;
+    // What is odd in a text is so for every host and item.
+    if (this.#told.has(`${place} ${message}`)) return;
+    this.#told.add(`${place} ${message}`);
+    this.warn(message, place);
+  };
 
   warn(message: string, place?: string): void {
     this.emit({ type: "warning", message, place });

@@ -3,6 +3,8 @@
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { pythonTime } from "../../python/python-time.ts";
+import type { MapNode } from "../../source/node.ts";
+import { keepingTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
 import { flagOf } from "../scope/keyword-values.ts";
@@ -42,7 +44,7 @@ async function applyEffect(
   const targets = targetsOf(work, outcome);
   switch (effect.effect) {
     case "set-facts":
-      for (const target of targets) setFacts(target, effect.facts, effect.cacheable);
+      for (const target of targets) setFacts(target, effect, work.task.args.map);
       return outcome;
     case "add-facts":
       for (const target of targets) {
@@ -114,8 +116,13 @@ function targetsOf(work: HostTask, outcome: TaskOutcome): readonly HostState[] {
 const bareNames = (facts: JsonObject): JsonObject =>
   Object.fromEntries(Object.entries(facts).map(([name, value]) => [name.replace(/^ansible_/, ""), value]));
 
-function setFacts(host: HostState, facts: JsonObject, cacheable: boolean): void {
-  for (const [name, value] of Object.entries(facts)) host.setVars.set(name, value);
+function setFacts(
+  host: HostState,
+  { facts, cacheable }: Extract<Effect, { effect: "set-facts" }>,
+  written: MapNode,
+): void {
+  for (const [name, value] of Object.entries(facts))
+    host.setVars.set(name, keepingTimes(value, name, written));
   if (cacheable) host.facts = { ...(host.facts ?? {}), ...bareNames(facts) };
 }
 

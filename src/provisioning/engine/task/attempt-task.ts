@@ -2,12 +2,13 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { invocationOf } from "../../module-kit/argument-words.ts";
+import { doubtsOf } from "../../module-kit/arguments.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { Session } from "../../transport/session.ts";
 import { limits } from "../api/time-limits.ts";
 import { showOwed } from "../handlers/owed-handlers.ts";
-import { isNeverChanged, notifiedBy } from "../handlers/resolve-notify.ts";
+import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
 import type { Machine } from "../machine/machine.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
@@ -37,16 +38,23 @@ export async function attemptTask(
   loop?: LoopProgress,
 ): Promise<TaskOutcome> {
   const prepared = prepareTask(work, variables);
-  // Handlers are looked up first, so that an unknown name is an error before anything is done. A module that only looks
-  // never changes anything, so it notifies nobody, unless changed_when says otherwise.
+  for (const doubt of doubtsOf(prepared.module.args, prepared.given))
+    work.play.run.tell(doubt, work.task.span);
+  // A module that only looks never changes anything, so it notifies nobody, unless changed_when says otherwise.
   const { module } = prepared;
   const onlyLooks = (module.kind === "controller" || module.readOnly === true) && !work.task.changedWhen;
-  const notified = onlyLooks || isNeverChanged(work.task) ? [] : notifiedBy(work, variables);
+  const unknown: ProvisionError[] = [];
+  const notified =
+    onlyLooks || isNeverChanged(work.task)
+      ? []
+      : notifiedIfThere(work, variables, (error) => unknown.push(error));
   const job = jobOf(work, variables);
   const outcome =
     prepared.module.kind === "controller"
       ? runOnController(work, prepared, prepared.module, variables)
       : await runOnMachine(work, prepared, { variables, loop, notified, job });
+  for (const { message, fix, span } of unknown)
+    work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
   return prepared.delegatedTo === undefined ? outcome : { ...outcome, delegatedTo: prepared.delegatedTo };
 }
 
@@ -120,6 +128,8 @@ async function runOnMachine(
       registers: work.task.register !== undefined && !isDetached,
       call: context.call && { ...context.call, isJob: isDetached },
     },
+    // Without changed_when a step is a change, whose handler would be missed: that is an error before it is taken.
+    beforeChange: work.task.changedWhen === undefined ? () => void notifiedBy(work, variables) : undefined,
     done: job === undefined ? loop?.done.get(loop.index) : undefined,
     mayBeDone: job === undefined ? loop?.mayBeDone.get(loop.index) : undefined,
   };

@@ -5,9 +5,10 @@
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Env } from "../../host/step.ts";
-import type { ArgumentProblem } from "../../module-kit/argument-problem.ts";
+import { type ArgumentProblem, areForAnsible } from "../../module-kit/argument-problem.ts";
+import { secretsOf } from "../../module-kit/argument-secrets.ts";
 import { wordsOfIssues } from "../../module-kit/argument-words.ts";
-import { secretsOf, textNames } from "../../module-kit/arguments.ts";
+import { textNames } from "../../module-kit/arguments.ts";
 import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { Become } from "../../transport/session.ts";
@@ -62,7 +63,6 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
     keywordValue(point, "timeout", variables) ?? play.run.request.taskTimeoutSeconds ?? 0,
   );
   return {
-    module,
     ...argsOf(module, point, variables),
     target,
     delegatedTo: target === host ? undefined : delegatedTo,
@@ -86,7 +86,7 @@ function argsOf(
   module: AnyModule,
   { play, task, around }: TaskPoint,
   variables: TaskVariables,
-): Pick<PreparedTask, "args" | "given"> {
+): Pick<PreparedTask, "module" | "args" | "given"> {
   const given: Record<string, JsonValue> = { ...moduleDefaults(task, around, variables) };
   if (task.args.variable !== undefined)
     Object.assign(given, objectOf(variables.value(task.args.variable), task));
@@ -101,9 +101,13 @@ function argsOf(
   const parsed = module.args.safeParse(given);
   if (parsed.success) {
     for (const secret of secretsOf(module.args, parsed.data)) play.run.request.secrets?.add(secret);
-    return { args: parsed.data, given };
+    return { module, args: parsed.data, given };
   }
   const { issues } = parsed.error;
+  if (task.standIn !== undefined && areForAnsible(issues)) {
+    for (const secret of secretsOf(module.args, given)) play.run.request.secrets?.add(secret);
+    return { module: play.run.module(task.standIn), args: given, given };
+  }
   throw new WrongArguments(
     badArguments(task, taskTitle(task, variables), issues),
     wordsOfIssues(task.action, module.args, issues),

@@ -24,6 +24,8 @@ export interface ModuleRequest {
   readonly module: Module<unknown, unknown>;
   readonly args: unknown;
   readonly context: Omit<ModuleContext, "round" | "elapsedMs" | "known">;
+  /** May throw, to keep the change from being made. */
+  readonly beforeChange?: (() => void) | undefined;
   /** Steps that travelled with those of an earlier item. */
   readonly done?: DoneSteps | undefined;
   /** Steps that travelled in a message whose answer was lost. If the host is right now, they may have made it so. */
@@ -191,7 +193,10 @@ class ModuleRun {
     if (plan.hasChanged === true) this.#changed = true;
     if (plan.steps.length === 0) return this.#lookAgain(plan);
     const looksOnly = plan.unchanged === true || this.#request.module.readOnly === true;
-    if (!looksOnly) this.#changed = true;
+    if (!looksOnly) {
+      this.#request.beforeChange?.();
+      this.#changed = true;
+    }
     if (context.check && !looksOnly) return {};
     const ended = await this.#act(plan, context);
     if (ended === "lost") {

@@ -2,14 +2,16 @@
  * One task on all of its hosts, as many at once as forks and throttle allow. It has ended on all of them before this
  * returns (rule: lockstep).
  */
+
 import pLimit, { type LimitFunction } from "p-limit";
 import { ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import type { JsonObject } from "../../../base/json.ts";
-import type { Task } from "../../playbook/model.ts";
+import { modulesOfTask, type Task } from "../../playbook/model.ts";
+import { setVariable } from "../../vars/variable.ts";
 import type { TaskStatus } from "../api/events.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
-import { isNeverChanged, notifiedBy } from "../handlers/resolve-notify.ts";
+import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
 import { flagOf, wholeNumberOf } from "../scope/keyword-values.ts";
 import { hasChosenTags } from "../scope/render-tags.ts";
 import { taskTitle } from "../scope/task-titles.ts";
@@ -42,7 +44,7 @@ export async function runTask(play: PlayState, task: Task, point: Point): Promis
     taskTitle(task, variablesOf({ play, host: first, around, task })),
   );
   if (task.module !== "meta" && !(await play.run.startAtAndStep.admits(title, task.role?.name))) return [];
-  await play.run.loadModules([task.module]);
+  await play.run.loadModules(modulesOfTask(task));
   play.run.pauses.delete(task);
   return new TaskRun(play, task, point, title).run(first);
 }
@@ -212,7 +214,7 @@ class TaskRun {
   #register(host: HostState, outcome: TaskOutcome): void {
     const { register } = this.#task;
     if (register === undefined) return;
-    host.setVars.set(register, outcome.result);
+    host.setVars.set(register, setVariable(outcome.result));
     if (outcome.wouldAct || outcome.unsure) host.unmadeResults.add(register);
     else host.unmadeResults.delete(register);
     if (outcome.unsure && isNeverChanged(this.#task)) host.unchangedResults.add(register);
@@ -237,7 +239,7 @@ class TaskRun {
             changed: isDue && !item.outcome.skipped,
           }));
     for (const { seen, changed } of parts) {
-      for (const handler of notifiedBy(point, seen)) {
+      for (const handler of changed ? notifiedBy(point, seen) : notifiedIfThere(point, seen)) {
         if (changed) host.notified.add(handler);
         else host.notedInVain.add(handler);
       }

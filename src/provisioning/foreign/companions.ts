@@ -1,0 +1,56 @@
+/**
+ * Some modules have a part that runs inside Ansible, on the controller. Where all that it does is to bring `src` to the
+ * host, that is done here.
+ */
+import { randomUUID } from "node:crypto";
+import { basename } from "node:path";
+import type { JsonObject } from "../../base/json.ts";
+import type { Refusal } from "../../base/refusal.ts";
+import type { Step } from "../host/step.ts";
+import type { ModuleContext, SourceRequest, TaskCall } from "../module-kit/module.ts";
+import { isTrue } from "../vars/is-true.ts";
+import type { FoundModule } from "./find-module.ts";
+
+const bringing: ReadonlySet<string> = new Set([
+  "ansible.modules.unarchive",
+  "ansible.modules.uri",
+  "ansible_collections.ansible.posix.plugins.modules.patch",
+]);
+
+/** The companion of iptables_state takes back rules that lock us out, and only in a task with async. */
+export const doesWithout = ({ pythonName }: FoundModule, { isJob }: TaskCall): boolean =>
+  bringing.has(pythonName) || (pythonName.endsWith(".general.plugins.modules.iptables_state") && !isJob);
+
+export function sourceOf({ pythonName }: FoundModule, args: JsonObject): SourceRequest | undefined {
+  const { src, remote_src: isThere = false, copy = true } = args;
+  if (!bringing.has(pythonName) || typeof src !== "string" || isTrue(isThere) || !isTrue(copy))
+    return undefined;
+  return { from: "file", path: src, in: "files" };
+}
+
+interface Brought {
+  /** In the place of the task's. */
+  readonly args: JsonObject;
+  readonly before: readonly Step[];
+  readonly after: readonly Step[];
+}
+
+/** Tasks of several hosts may bring the same file to one delegate, so each has a name of its own. */
+export function broughtSource(
+  args: JsonObject,
+  folder: string,
+  { sources: { src } }: ModuleContext,
+): Brought | Refusal | undefined {
+  if (src === undefined) return undefined;
+  if (src.kind !== "file" && src.kind !== "large") return { refused: `"${String(args["src"])}" is no file` };
+  const path = `${folder}/${randomUUID()}-${basename(String(args["src"]))}`;
+  const from =
+    src.kind === "file"
+      ? { bytes: src.bytes }
+      : { file: src.file, sha256: src.sha256, sizeBytes: src.sizeBytes };
+  return {
+    args: { src: path },
+    before: [{ do: "write", why: "bring src", path, from, mode: "0600" }],
+    after: [{ do: "run", why: "remove src", argv: ["rm", "-f", "--", path] }],
+  };
+}

@@ -1,0 +1,48 @@
+/** Which values of a task's arguments are secrets. */
+import type { z } from "zod";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { argumentsOf } from "./arguments.ts";
+
+/** Values of a task that must be masked wherever text leaves the program: passwords, passphrases. */
+export function secretsOf(schema: z.ZodType, args: unknown): readonly string[] {
+  const given = isJsonObject(args) ? args : {};
+  const named = secretNames(schema)
+    .map((name) => given[name])
+    .filter((value): value is string => typeof value === "string" && value !== "");
+  const headers = isJsonObject(given.headers) ? given.headers : {};
+  return [...named, ...Object.values(given).flatMap(urlPasswords), ...secretHeaders(headers)];
+}
+
+/** scheme://user:PASSWORD@host, as it is written and as it is meant. */
+function urlPasswords(value: JsonValue | undefined): readonly string[] {
+  if (typeof value !== "string" || !value.includes("://")) return [];
+  const found = value.matchAll(/:\/\/[^\s/:@]*:([^\s/@]+)@/g);
+  return [...found].flatMap(([, password = ""]) => [password, decoded(password)]);
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+/** Values of headers whose names say that they are for one pair of eyes, without the scheme ("Bearer"). */
+const secretHeaders = (headers: JsonObject): readonly string[] =>
+  Object.entries(headers)
+    .filter(([name]) => /authorization|cookie|token|secret|password|api-?key/i.test(name))
+    .map(([, value]) => String(value).replace(/^\w+ (?=\S)/, ""))
+    .filter((value) => value !== "");
+
+const secretNamesOf = new WeakMap<z.ZodType, readonly string[]>();
+
+function secretNames(schema: z.ZodType): readonly string[] {
+  const known = secretNamesOf.get(schema);
+  if (known !== undefined) return known;
+  const names = [...(argumentsOf(schema) ?? [])]
+    .filter(([, info]) => info.secret === true)
+    .flatMap(([name, { aliases }]) => [name, ...aliases]);
+  secretNamesOf.set(schema, names);
+  return names;
+}

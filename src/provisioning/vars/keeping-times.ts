@@ -1,0 +1,39 @@
+/** A date that is written in a set_fact stays a date, though the arguments of a module hold it as text. */
+import type { Span } from "../../base/errors.ts";
+import { Float, isJsonObject, type JsonValue } from "../../base/json.ts";
+import type { MapNode, SourceNode } from "../source/node.ts";
+import { setVariable, type Variable } from "./variable.ts";
+
+/** `value` is what the member `name` of `written` was rendered to. */
+export function keepingTimes(value: JsonValue, name: string, written: MapNode): Variable {
+  const variable = setVariable(value);
+  const node = memberOf(written, name);
+  if (node === undefined || !hasTime(node)) return variable;
+  return { kind: "template", node: settled(value, node, node.span), origin: variable.origin };
+}
+
+const memberOf = (node: SourceNode | undefined, name: string): SourceNode | undefined =>
+  node?.kind === "map" ? node.entries.findLast(({ key }) => String(key.value) === name)?.value : undefined;
+
+function hasTime(node: SourceNode): boolean {
+  if (node.kind === "scalar") return node.time === true;
+  return (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).some(hasTime);
+}
+
+/** The value as a node of which nothing is rendered again, with the times that stand in `node`. */
+function settled(value: JsonValue, node: SourceNode | undefined, span: Span): SourceNode {
+  if (node?.kind === "scalar" && node.time === true) return node;
+  if (Array.isArray(value)) {
+    const written = node?.kind === "list" && node.items.length === value.length ? node.items : [];
+    return { kind: "list", items: value.map((item, at) => settled(item, written[at], span)), span };
+  }
+  if (isJsonObject(value)) {
+    const entries = Object.entries(value).map(([name, member]) => ({
+      key: { kind: "scalar", value: name, tag: "!unsafe", span } as const,
+      value: settled(member, memberOf(node, name), span),
+    }));
+    return { kind: "map", entries, span };
+  }
+  if (value instanceof Float) return { kind: "scalar", value: value.value, float: true, span };
+  return { kind: "scalar", value: value as string | number | boolean | null, tag: "!unsafe", span };
+}
