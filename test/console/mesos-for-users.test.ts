@@ -27,7 +27,7 @@ test.each([
   const [route] = mesosForUsers([{ method, path, handle: () => emptyResponse(200) } as Route]);
   const query = new URLSearchParams({ path: file });
   for (const [name, user] of Object.entries(users)) {
-    const ask = () => route?.handle({ user, query } as Partial<HttpRequest> as HttpRequest);
+    const ask = () => route?.handle({ user, query } as unknown as HttpRequest);
     if (allowed.split(", ").includes(name)) expect(ask(), name).toMatchObject({ status: 200 });
     else expect(ask, name).toThrow(expect.objectContaining({ status: 403 }));
   }
