@@ -35,7 +35,7 @@ export interface Prepared {
 }
 
 /** What makes the screen wait while a question stands on it; set by who draws. */
-export interface ScreenHold {
+interface ScreenHold {
   hold: (() => Promise<() => void>) | undefined;
 }
 

@@ -11,11 +11,11 @@ interface FlagBase<Kind extends FlagKind> {
   /** Shown to nobody. */
   readonly isSecret?: true;
 }
-export interface FlagWithDefault<Kind extends FlagKind> extends FlagBase<Kind> {
+interface FlagWithDefault<Kind extends FlagKind> extends FlagBase<Kind> {
   /** Written as a user would write it. */
   readonly default: string;
 }
-export interface FlagWithoutDefault<Kind extends FlagKind> extends FlagBase<Kind> {
+interface FlagWithoutDefault<Kind extends FlagKind> extends FlagBase<Kind> {
   readonly default?: undefined;
 }
 export type Flag =

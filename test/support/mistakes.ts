@@ -22,7 +22,7 @@ const folder = join(import.meta.dirname, "../cases/mistakes");
 /** Of every file that is encrypted. */
 const vaultPassword = "right77";
 
-export interface MistakeFile {
+interface MistakeFile {
   readonly name: string;
   readonly flags: readonly string[];
   readonly text: string;

@@ -25,7 +25,7 @@ const vaulted = encryptVault(Buffer.from("secret: hidden\nother: {a: 1}\n"), {
   password: () => Buffer.from(password),
 });
 
-export const project: Readonly<Record<string, string>> = {
+const project: Readonly<Record<string, string>> = {
   "ansible.cfg":
     "[defaults]\ninventory = hosts.ini\nroles_path = roles\nforks = 5\ntimeout = 10\n\n[ssh_connection]\nssh_args = -o ControlMaster=auto\n",
   "hosts.ini":

@@ -70,7 +70,7 @@ export interface ServiceReport {
   readonly dropIns?: readonly string[] | undefined;
 }
 
-export interface Rival {
+interface Rival {
   readonly port: number;
   readonly pid: number;
   readonly program: string;
@@ -142,7 +142,7 @@ export interface FileSystem {
   readonly fullFolders?: readonly { readonly path: string; readonly kb: number; readonly files: number }[];
 }
 
-export interface LookedUpName {
+interface LookedUpName {
   readonly name: string;
   /** None: nobody there knows it. */
   readonly addresses: readonly string[];
@@ -159,7 +159,7 @@ export interface ShutPort {
 }
 
 /** What ZooKeeper's files say on a host. */
-export interface EnsembleFiles {
+interface EnsembleFiles {
   readonly myId: string | undefined;
   /** The names or addresses of zoo.cfg by their ids. */
   readonly servers: ReadonlyMap<string, string>;

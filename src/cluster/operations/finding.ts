@@ -3,7 +3,7 @@ import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 
 /** The worst first: nothing can be scheduled; something is not served; it will not be, soon; it differs from its roles. */
 const weights = ["outage", "failure", "risk", "drift"] as const;
-export type Weight = (typeof weights)[number];
+type Weight = (typeof weights)[number];
 
 /** Stands for a finding's host in its texts: hosts with the same fault are told together. */
 export const there = "{hosts}";

@@ -48,7 +48,7 @@ export interface OpenCluster {
   close(): Promise<void>;
 }
 
-export const www = {
+const www = {
   id: "www",
   cpus: ".25",
   mem: 64,

@@ -22,7 +22,7 @@ export interface Service {
   readonly carriedBy?: "majority" | "one";
 }
 
-export type HealthProbe =
+type HealthProbe =
   | { readonly by: "http"; readonly port: number; readonly path: string }
   /** Exit code 0 is healthy. */
   | { readonly by: "command"; readonly argv: readonly string[] };

@@ -35,7 +35,7 @@ export interface Task {
   readonly healthCheckResults?: readonly HealthCheckResult[];
 }
 
-export interface HealthCheckResult {
+interface HealthCheckResult {
   readonly alive: boolean;
   readonly lastFailure: string | null;
   readonly lastFailureCause: string | null;

@@ -2,7 +2,7 @@
 import { mostAtOnce, type Piece, readNews, type Sandbox } from "./log.ts";
 
 /** What stands before each line: what an id ends with. */
-export const shortName = ({ task }: Sandbox): string => task.slice(-6);
+const shortName = ({ task }: Sandbox): string => task.slice(-6);
 
 /** Each is asked every second. */
 export const mostInstances = 20;

@@ -4,7 +4,7 @@ import { useContext, useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { RequestRefused } from "./call.ts";
 import { readAgain } from "./live.ts";
 
-export interface Question {
+interface Question {
   readonly title: string;
   readonly text: string;
   /** What the button says that does it. */

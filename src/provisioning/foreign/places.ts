@@ -21,7 +21,7 @@ export interface ForeignPlaces {
   readonly plugins: PluginFolders;
 }
 
-export type PluginFolders = Readonly<Record<PluginKind, readonly string[]>>;
+type PluginFolders = Readonly<Record<PluginKind, readonly string[]>>;
 
 export interface ConfiguredPlaces {
   /** Empty ones are not set. */

@@ -156,7 +156,7 @@ export interface SpooledBody {
  * What a failure says in words, where it is told apart: nobody answered in time, the host's sshd carries nothing, or no
  * known authority has signed the server's certificate.
  */
-export type FailedBy = "timeout" | "sshd" | "trust";
+type FailedBy = "timeout" | "sshd" | "trust";
 export interface HttpAnswer {
   readonly status: number;
   /** The server's words beside the status: "Not Found". */

@@ -119,7 +119,7 @@ export interface Role {
 }
 
 /** Tasks and includes whose failure is forgiven, rescued or judged: what is wrong with them is told at their turn. */
-export interface MayFail {
+interface MayFail {
   readonly mayFail?: true;
 }
 
@@ -252,7 +252,7 @@ export interface IncludeRole extends Inherited, MayFail {
   }): RoleInvocation & { readonly handlers: readonly Statement[] };
 }
 
-export interface ForeignCatalogue {
+interface ForeignCatalogue {
   /** Of `library/` beside the role or the playbook, which counts before what is built in. */
   beside(name: string, search: ModuleSearch): string | undefined;
   find(name: string, search: ModuleSearch): string | undefined;

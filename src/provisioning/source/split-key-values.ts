@@ -1,5 +1,5 @@
 /** Ansible's `key=value key2="a b"` argument text: quotes and jinja braces keep their blanks. */
-export interface KeyValues {
+interface KeyValues {
   readonly pairs: readonly KeyValue[];
   /** What is no pair, with its own spacing: `echo "a  b"`. */
   readonly rest: string;

@@ -6,7 +6,7 @@ import type { Ssh2 } from "./load-ssh2.ts";
 import { certificatesOfAgent, certified, isCertified, readCertificate } from "./ssh-certificates.ts";
 import type { SshSettings } from "./ssh-settings.ts";
 
-export interface Attempt {
+interface Attempt {
   /** As shown to the user: `key "~/.ssh/id_rsa"`. */
   readonly label: string;
   readonly method: AnyAuthMethod;

@@ -9,7 +9,7 @@ export type Variable =
   | { readonly kind: "data"; readonly value: JsonValue; readonly origin: Origin };
 
 /** Where a variable comes from, for `--explain` and for error messages. */
-export interface Origin {
+interface Origin {
   readonly layer: string;
   readonly span?: Span | undefined;
 }

@@ -93,7 +93,7 @@ export interface Route {
   readonly app: string;
 }
 
-export interface AppIdRoute {
+interface AppIdRoute {
   readonly id: string;
   readonly backend: string;
 }
@@ -109,7 +109,7 @@ export interface PoolView {
   readonly rules: readonly string[];
   readonly servers: readonly ServerView[];
 }
-export type BackendView = PoolView;
+type BackendView = PoolView;
 export interface ServiceView extends PoolView {
   readonly bind: string;
   /** What follows the address: " transparent", " ssl crt …". */

@@ -24,7 +24,7 @@ export interface InstallOptions {
 }
 
 /** load: it was told to read the file, and goes on with the one before. */
-export type RefusedBy = "check" | "reload" | "load";
+type RefusedBy = "check" | "reload" | "load";
 
 export type Installed =
   /** adjusted: replaced, without a reload. */

@@ -28,7 +28,7 @@ export interface Route {
   readonly handle: Handler;
 }
 
-export interface ServerLimits {
+interface ServerLimits {
   readonly maxBodyBytes: number;
   /** How far the reader of a streamed answer may fall behind before it is dropped. */
   readonly maxPendingBytes: number;

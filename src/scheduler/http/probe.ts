@@ -16,7 +16,7 @@ export interface ProbeTarget {
   readonly keepsBody?: boolean;
 }
 
-export interface ProbeOutcome extends Partial<HttpAnswer> {
+interface ProbeOutcome extends Partial<HttpAnswer> {
   readonly failure?: string;
   /** Nobody looked, for want of files, memory, ports or names here. It tells nothing of the task. */
   readonly isMissed?: true;

@@ -7,7 +7,7 @@ import { LeaderElection } from "../zookeeper/leader-election.ts";
 import { takeOverNodes } from "../zookeeper/take-over-nodes.ts";
 import { ZooKeeperClient } from "../zookeeper/zookeeper-client.ts";
 
-export interface LeadershipWatcher {
+interface LeadershipWatcher {
   elected(): void;
   deposed(why: string): void;
 }

@@ -27,7 +27,7 @@ const namesByNumber: Readonly<Record<number, ServerErrorName>> = {
   [-127]: "Throttled",
 };
 
-export type ServerErrorName =
+type ServerErrorName =
   | "SystemError"
   | "RuntimeInconsistency"
   | "ConnectionLoss"

@@ -7,7 +7,7 @@ import { act } from "preact/test-utils";
 import { expect, onTestFinished, vi } from "vitest";
 
 /** What a path answers, with or without its query; a function is asked each time. */
-export type Answers = Readonly<Record<string, unknown>>;
+type Answers = Readonly<Record<string, unknown>>;
 
 export class Refusal {
   readonly status: number;

@@ -37,7 +37,7 @@ export interface Logs {
   /** Which hosts could not be read to their end, and why. */
   readonly done: Promise<readonly LostLog[]>;
 }
-export interface LostLog {
+interface LostLog {
   readonly host: string;
   readonly why: string;
   readonly isUnreachable: boolean;

@@ -46,7 +46,7 @@ export interface AppView {
   readonly deployingSince?: number | undefined;
 }
 
-export interface InstanceView {
+interface InstanceView {
   readonly id: string;
   readonly host: string;
   readonly state: string;

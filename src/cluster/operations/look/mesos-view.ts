@@ -37,7 +37,7 @@ export interface AgentView {
   readonly total: ResourceView;
   readonly used: ResourceView;
 }
-export interface ResourceView {
+interface ResourceView {
   readonly cpus: number;
   readonly memMb: number;
 }

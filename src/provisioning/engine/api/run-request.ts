@@ -90,12 +90,12 @@ export interface ConnectionDefaults {
   readonly askSecret?: (question: string) => Promise<string>;
 }
 
-export type SshArgumentsName = "ssh_args" | "ssh_common_args" | "ssh_extra_args";
+type SshArgumentsName = "ssh_args" | "ssh_common_args" | "ssh_extra_args";
 
 export type OpenVaultFile = (ciphertext: string, span: Span) => Uint8Array;
 
 /** The world that the engine runs in, given so that tests give their own. */
-export interface RunEnvironment {
+interface RunEnvironment {
   readonly clock: Clock;
   readonly openSession: OpenSession;
   readonly loadModule: (name: string) => Promise<AnyModule>;

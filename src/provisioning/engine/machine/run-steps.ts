@@ -27,7 +27,7 @@ import {
 } from "./steps-to-scripts.ts";
 
 /** The connection of the machine that the steps are for. */
-export interface Connection {
+interface Connection {
   session(): Promise<Session>;
   dropSession(): Promise<void>;
   exchange(shell: Shell, frames: readonly Frame[], timing: Timing): Promise<readonly FrameResult[]>;

@@ -9,7 +9,7 @@ import type { Answered, ModuleContext, Plan } from "../../module-kit/module.ts";
 import { nothing, refuse } from "../../module-kit/plan.ts";
 import { type AptOptions, aptGet, aptStep } from "./apt-command.ts";
 
-export interface DebState {
+interface DebState {
   /** Undefined: there is no such package file. */
   readonly name: string | undefined;
   readonly version: string;

@@ -1,5 +1,5 @@
 /** registry:5000/team/web:1.2 → its parts. A colon before a slash begins a port. */
-export interface ImageName {
+interface ImageName {
   readonly repository: string;
   /** A tag, or a digest (sha256:…). */
   readonly tag: string | undefined;

@@ -2,7 +2,7 @@
 import type { JsonObject } from "../../../base/json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
 
-export type Binding = { readonly HostIp: string; readonly HostPort: string };
+type Binding = { readonly HostIp: string; readonly HostPort: string };
 export type Bindings = Readonly<Record<string, readonly Binding[]>>;
 
 const form =

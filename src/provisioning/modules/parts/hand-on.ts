@@ -7,7 +7,7 @@ import { type ArgumentInfo, argumentsOf, raw } from "../../module-kit/arguments.
 import type { AnyModule, Module, ModuleContext } from "../../module-kit/module.ts";
 import { refuse } from "../../module-kit/plan.ts";
 
-export interface Receiver {
+interface Receiver {
   readonly module: AnyModule;
   readonly args: Readonly<Record<string, unknown>>;
 }

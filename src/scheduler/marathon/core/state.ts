@@ -85,7 +85,7 @@ export interface Complaint {
   readonly since: number;
 }
 
-export interface PendingKill {
+interface PendingKill {
   /** When it was asked for first, by the leader's monotonic clock. */
   readonly since: number;
   readonly attempts: number;
@@ -109,7 +109,7 @@ export interface KnownAgent extends Place {
   readonly seenAt: number;
 }
 
-export interface Link {
+interface Link {
   readonly connected: boolean;
   readonly suppressed: boolean;
   readonly revivedAt: number;

@@ -75,14 +75,7 @@ export interface Container {
   readonly portMappings?: readonly PortMapping[];
 }
 
-export type HealthProtocol =
-  | "HTTP"
-  | "HTTPS"
-  | "TCP"
-  | "COMMAND"
-  | "MESOS_HTTP"
-  | "MESOS_HTTPS"
-  | "MESOS_TCP";
+type HealthProtocol = "HTTP" | "HTTPS" | "TCP" | "COMMAND" | "MESOS_HTTP" | "MESOS_HTTPS" | "MESOS_TCP";
 export interface HealthCheck {
   readonly protocol: HealthProtocol;
   readonly path?: string;

@@ -5,7 +5,7 @@ import type { Container, DockerContainer, PortMapping, Volume } from "./app.ts";
 import type { JsonReader } from "./json-reader.ts";
 import { idleParameters, ofContainer, ofDocker, ofVolume } from "./unsupported.ts";
 
-export type OldNetwork = "BRIDGE" | "HOST" | "NONE" | "USER";
+type OldNetwork = "BRIDGE" | "HOST" | "NONE" | "USER";
 
 export interface ReadContainer {
   readonly container: Container;

@@ -22,7 +22,7 @@ export const defaultAgentSettings: AgentSettings = {
   maxCompletedTasks: 1_000,
 };
 
-export type ContainerKind = "command" | "docker";
+type ContainerKind = "command" | "docker";
 
 /** A process that outlives the agent, recognisable after a restart. */
 export interface RunningProcess {

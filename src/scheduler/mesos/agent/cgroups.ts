@@ -9,7 +9,7 @@ import { mostProcesses, mostProcessesOfAll } from "./most-processes.ts";
 import { readProc } from "./process-table.ts";
 import { splitUsage, statField, type Usage, unifiedUsage } from "./usage.ts";
 
-export interface ContainerLimits {
+interface ContainerLimits {
   readonly cpus: number;
   readonly memMb: number;
   /** How many tasks its app has on this host. */

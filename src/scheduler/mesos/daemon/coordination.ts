@@ -7,7 +7,7 @@ export interface Electorate {
   /** All that stand, for show. Left out where a master stands alone. */
   contenders?(): Promise<readonly MasterInfo[]>;
 }
-export interface ElectionWatcher {
+interface ElectionWatcher {
   elected(): void;
   /** Leadership is over, or can no longer be sure: act at once. The candidacy is over with it. */
   deposed(why: string): void;

@@ -36,7 +36,7 @@ export type OperatorRequest =
   | { readonly want: "teardown"; readonly frameworkId: string }
   | { readonly want: AgentOrder; readonly agentId: string };
 
-export type Continuation =
+type Continuation =
   | { readonly step: "admit"; readonly session: string; readonly hello: AgentHello }
   | { readonly step: "give-up" }
   | { readonly step: "nothing" };

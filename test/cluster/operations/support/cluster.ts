@@ -15,7 +15,7 @@ export const now: number = Date.parse("2026-01-02T03:04:05Z");
 export const ago = (seconds: number): number => now - seconds * 1000;
 const long = ago(86_400);
 
-export const details = (more: Partial<HostDetails> = {}): HostDetails => ({
+const details = (more: Partial<HostDetails> = {}): HostDetails => ({
   clockAheadMs: { least: -300, most: 300 },
   isWhole: true,
   machine: "x86_64",
@@ -100,7 +100,7 @@ export interface Cluster {
   readonly apps?: readonly AppView[];
 }
 
-export const off: HostReport["trouble"] = { kind: "unreachable", said: "there was no answer within 6 s" };
+const off: HostReport["trouble"] = { kind: "unreachable", said: "there was no answer within 6 s" };
 
 const usualHosts = { m1: {}, m2: {}, m3: {}, s1: {}, s2: {} };
 
