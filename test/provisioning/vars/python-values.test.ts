@@ -5,3 +5,9 @@ import { pythonValues } from "./python-values.ts";
 test.each(pythonValues)("%s prints what Python does", (expression, prints) => {
   expect(renderText(`<{{ ${expression} }}>`, span, contextOf({}))).toBe(`<${prints}>`);
 });
+
+// Not among those above: Jinja's compiler cannot write these numbers as constants, so Ansible cannot be asked that way.
+test("numbers that are not finite are written as Python's json writes them", () => {
+  const text = "{{ ['inf', '-inf', 'nan'] | map('float') | to_json }}";
+  expect(renderText(text, span, contextOf({}))).toBe("[Infinity, -Infinity, NaN]");
+});

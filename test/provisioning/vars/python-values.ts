@@ -319,5 +319,4 @@ export const pythonValues: readonly (readonly [expression: string, prints: strin
     "'YES' is truthy(convert_bool=true) ~ 'Off' is truthy(convert_bool=true) ~ 5 is truthy(convert_bool=true)",
     "TrueFalseTrue",
   ],
-  ["['inf' | float, '-inf' | float, 'nan' | float] | to_json", "[Infinity, -Infinity, NaN]"],
 ];
