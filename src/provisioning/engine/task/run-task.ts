@@ -56,7 +56,9 @@ class TaskRun {
   readonly #title: string;
   readonly #id: number;
   readonly #metas: MetaRequest[] = [];
+  /** A meta action is shown and counted only for hosts on which it fails. */
   readonly #isQuiet: boolean;
+  #isShown = false;
 
   constructor(play: PlayState, task: Task, point: Point, title: string) {
     this.#play = play;
@@ -73,7 +75,7 @@ class TaskRun {
     const startedAt = run.clock.monotonic();
     const once = await this.#asked("runOnce", first);
     const group = once || onFirstHost.has(this.#task.module) ? [first] : hosts;
-    this.#emitStart(group);
+    if (!this.#isQuiet) this.#emitStart(group);
     const throttle = keyword(around, this.#task, "throttle");
     const most =
       throttle === undefined
@@ -86,7 +88,7 @@ class TaskRun {
     await forEachAtMost(run.request.forks, group, (host) =>
       throttled === undefined ? work(host) : throttled(() => work(host)),
     );
-    if (!this.#isQuiet)
+    if (this.#isShown)
       run.emit({ type: "task-end", id: this.#id, elapsedMs: run.clock.monotonic() - startedAt });
     return this.#metas;
   }
@@ -100,7 +102,8 @@ class TaskRun {
   }
 
   #emitStart(hosts: readonly HostState[]): void {
-    if (this.#isQuiet) return;
+    if (this.#isShown) return;
+    this.#isShown = true;
     const task = this.#task;
     this.#play.run.emit({
       type: "task-start",
@@ -173,7 +176,7 @@ class TaskRun {
   #settle(host: HostState, outcome: TaskOutcome, isIgnored: boolean): TaskStatus {
     const { around } = this.#point;
     const status = this.#statusOf(outcome, isIgnored);
-    if (!this.#isQuiet) host.count(status, outcome.changed);
+    if (!this.#isQuiet || outcome.failed) host.count(status, outcome.changed);
     if (status !== "skipped") noteRole(this.#play, around, host);
     if (status === "unreachable") {
       host.stop = { why: "unreachable" };
@@ -272,7 +275,8 @@ class TaskRun {
   }
 
   #emitHost(ended: Ended): void {
-    if (this.#isQuiet) return;
+    if (this.#isQuiet && !ended.outcome.failed) return;
+    this.#emitStart(this.#point.hosts);
     const event = this.#hostEvent(ended);
     const isLoop = this.#task.loop !== undefined;
     // The items have told these already.

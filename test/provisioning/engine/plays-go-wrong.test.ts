@@ -1,0 +1,84 @@
+/** What a play does about values and includes that go wrong. No host is needed for it. */
+import { expect, test } from "vitest";
+import { failures, outcomes, runWithoutHosts, shown } from "../../support/run-playbook.ts";
+
+const run = (tasks: string, ofPlay = "", files: Record<string, string> = {}) =>
+  runWithoutHosts({
+    playbook: `- {hosts: all, gather_facts: false, ${ofPlay} tasks: [${tasks}]}`,
+    inventory: "a\n",
+    files,
+  });
+
+test("a name that cannot be rendered is shown as written, and the task runs", async () => {
+  expect(outcomes(await run('{name: "for {{ nope }}", debug: {msg: x}}'))).toEqual(["for {{ nope }} a ok"]);
+});
+
+test("a failure by failed_when names its conditions; a task that they let pass has none", async () => {
+  const ran = await run(
+    "{fail: {msg: no matter}, failed_when: false}, {debug: {msg: x}, failed_when: [1 < 2, 2 < 3]}",
+  );
+  expect(failures(ran)).toEqual(["failed_when: 1 < 2 and 2 < 3"]);
+});
+
+test.each(["failed_when", "changed_when"])(
+  "a %s that cannot be evaluated fails the task, and is registered",
+  async (when) => {
+    const ran = await run(`{debug: {msg: x}, ${when}: nope, register: r, ignore_errors: true},
+    {debug: {msg: "{{ r.failed }} {{ 'nope' in r.${when}_result }}"}}`);
+    expect(shown(ran).at(-1)).toBe("a: True True");
+  },
+);
+
+test.each([
+  [
+    "{include_tasks: none.yml, when: nope, ignore_errors: true}, {debug: {msg: on}}",
+    { ignored: 1, failed: 0 },
+  ],
+  [
+    "{block: [{include_tasks: none.yml, when: nope}], rescue: [{debug: {msg: on}}]}",
+    { rescued: 1, failed: 0 },
+  ],
+  ["{include_tasks: none.yml, when: nope}, {debug: {msg: on}}", { ok: 0, failed: 1 }],
+])("an include whose condition cannot be evaluated counts like a task: %s", async (tasks, counts) => {
+  expect((await run(tasks)).summary.recap).toMatchObject([counts]);
+});
+
+test("a host that is not reached counts as that, unless the play ignores it", async () => {
+  const recapOf = async (ignores: boolean) =>
+    (
+      await runWithoutHosts({
+        playbook: `- {hosts: all, ignore_unreachable: ${ignores}, tasks: [{debug: {msg: x}}]}`,
+      })
+    ).summary.recap;
+  expect(await recapOf(false)).toMatchObject([{ unreachable: 1, ignored: 0, ok: 0 }]);
+  expect(await recapOf(true)).toMatchObject([{ unreachable: 0, ignored: 1 }]);
+});
+
+test.each([
+  ["{debug: {msg: x}}", "serial: many,", "serial"],
+  ["{debug: {msg: x}}", "strategy: \"{{ 'fast' }}\",", "fast"],
+  ["{debug: {msg: x}, tags: \"{{ {'a': 1} }}\"}", "", "tag"],
+])("%s with %j ends the run with an error about %s", async (tasks, ofPlay, word) => {
+  await expect(run(tasks, ofPlay)).rejects.toMatchObject({
+    name: "ProvisionError",
+    message: expect.stringContaining(word),
+  });
+});
+
+test("arguments may come from a variable, which must hold a mapping", async () => {
+  const ran = await run(
+    '{debug: "{{ good }}"}, {debug: null, args: "{{ bad }}"}',
+    "vars: {good: {msg: fine}, bad: [1]},",
+  );
+  expect([shown(ran), ran.summary.exitCode]).toEqual([["a: fine"], 2]);
+});
+
+test.each([
+  ["{meta: end_play, when: nope}", '"nope" is undefined'],
+  [`{meta: "{{ 'sleep' }}"}`, '"sleep"'],
+])("%s never fails a host in silence", async (task, said) => {
+  const ran = await run(`{meta: noop}, ${task}`);
+  expect([outcomes(ran), failures(ran)]).toEqual([["meta a failed"], [expect.stringContaining(said)]]);
+  expect(ran.summary.recap).toMatchObject([{ ok: 0, failed: 1 }]);
+  expect(ran.events.filter(({ type }) => type === "task-end")).toHaveLength(1);
+});
