@@ -15,6 +15,20 @@ describe("did you mean", () => {
     expect(nearest(given, candidates)).toBe(wanted);
   });
 
+  test.each([
+    ["omde", "moed", "mdoe"],
+    ["ode", "mde", "mod"],
+    ["xmode", "moxde", "modex"],
+    ["xode", "moxe", "modx"],
+  ])("one slip counts as one, at the start (%s), at the end or within (%s, %s)", (...slips) => {
+    for (const slip of slips) expect(nearest(slip, ["mode"]), slip).toBe("mode");
+  });
+
+  test("one edit in three letters is near enough, and of two that are as near the first is meant", () => {
+    expect([nearest("abcdxx", ["abcdef"]), nearest("abcxx", ["abcde"])]).toEqual(["abcdef", undefined]);
+    expect(nearest("abcdef", ["abcdxx", "abcdex", "abcdey"])).toBe("abcdex");
+  });
+
   test("a stranger's text of megabytes is near to nothing, and not gone through to say so", () => {
     expect(nearest("x".repeat(100_000_000), ["state", "mode", "template"])).toBeUndefined();
   });

@@ -85,6 +85,7 @@ vi.mock("../../src/provisioning/transport/open-session.ts", () => ({
 
 const dir = mkdtempSync(join(tmpdir(), "provision-changing-"));
 writeFileSync(join(dir, "hosts.ini"), "[mesos_masters]\nm1\nm2\nm3\n[mesos_slaves]\ns1\ns2\n");
+writeFileSync(join(dir, "small.ini"), "[mesos_masters]\nm1\n");
 afterAll(() => rmSync(dir, { recursive: true }));
 
 async function provision(words: string, ...typed: string[]) {
@@ -94,7 +95,10 @@ async function provision(words: string, ...typed: string[]) {
     env: { HOME: dir },
     prompt: async () => typed.shift() ?? "",
   });
-  const code = await runCommandLine([...words.split(" "), "-i", "hosts.ini"], io);
+  const code = await runCommandLine(
+    [...words.split(" "), ...(words.includes(" -i ") ? [] : ["-i", "hosts.ini"])],
+    io,
+  );
   return { code, out: io.output(), errors: io.errors() };
 }
 
@@ -151,6 +155,11 @@ describe("masters", () => {
     world.zooKeepers["m3"] = "none";
     expect((await provision(words)).errors).toContain("error[still-needed]");
     expect(world.done.slice(1)).toEqual(["release"]);
+  });
+
+  test("a service of masters and slaves is started on the masters where there are no slaves", async () => {
+    await provision("start haproxy -i small.ini");
+    expect(world.told).toMatchObject({ service_hosts: "mesos_masters" });
   });
 
   test("one that the others can do without leaves, and another is to take its place", async () => {

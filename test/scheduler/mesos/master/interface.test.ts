@@ -125,3 +125,35 @@ test.each([
   expect(await send()).toContain("501 Not Implemented");
   expect(logged.filter((line) => line.startsWith(start))).toHaveLength(1);
 });
+
+test.each([
+  ["/api/v1/agent-link", {}, 400, "Not a hello of an agent"],
+  ["/api/v1/agent-link/messages", { type: "PING" }, 400, "Not a message of an agent"],
+  ["/api/v1/agent-link/messages", { type: "PONG" }, 400, "to be present"],
+  ["/api/v1", {}, 400, "Failed to parse body into Call"],
+  ["/api/v1", { type: "SET_QUOTA" }, 501, "does not answer SET_QUOTA"],
+  ["/api/v1", { type: "TEARDOWN", teardown: { framework_id: { value: "F" } } }, 400, "No framework found"],
+  [
+    "/api/v1",
+    { type: "MARK_AGENT_GONE", mark_agent_gone: { agent_id: { value: "A" } } },
+    404,
+    "No agent found",
+  ],
+  ["/maintenance/schedule", [], 400, "Expecting a maintenance schedule"],
+  ["/machine/down", {}, 400, "Expecting a list of machines"],
+])("POST %s of %j is refused with %d", async (path, json, status, text) => {
+  expect(await ask("POST", path, json)).toEqual([status, expect.stringContaining(text)]);
+});
+
+test("GET_STATE is what the calls for its parts say", async () => {
+  const parts = {
+    get_agents: { agents: [], recovered_agents: [] },
+    get_frameworks: { frameworks: [], completed_frameworks: [] },
+    get_tasks: { tasks: [], unreachable_tasks: [], completed_tasks: [] },
+    get_executors: { executors: [] },
+  };
+  for (const [name, part] of Object.entries({ ...parts, get_state: parts })) {
+    const type = name.toUpperCase();
+    expect(await ask("POST", "/api/v1", { type })).toEqual([200, { type, [name]: part }]);
+  }
+});

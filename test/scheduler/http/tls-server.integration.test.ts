@@ -1,0 +1,41 @@
+import { once } from "node:events";
+import { rmSync, writeFileSync } from "node:fs";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { HostTls } from "../../../src/scheduler/host-tls.ts";
+import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
+import { createTlsServer } from "../../../src/scheduler/http/tls-server.ts";
+import { TestAuthority } from "../../support/certificates.ts";
+
+const authority = new TestAuthority();
+const folder = authority.certify({ role: "slave" });
+const tls = new HostTls(folder);
+const server = createTlsServer(tls, {}).on("request", ({ socket }, response) => {
+  response.setHeader("Connection", "close").end("encrypted" in socket ? "over TLS" : "in plain text");
+});
+await once(server.listen(0, "127.0.0.1"), "listening");
+afterAll(() => {
+  server.close();
+  authority.remove();
+});
+
+async function ask(scheme: string, peers = tls.hosts): Promise<string> {
+  const url = `${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const { status, bytes } = await requestBytes({ url, tls: scheme === "https" ? peers : undefined });
+  return `${status} ${bytes.toString()}`;
+}
+
+test("a host of the cluster is answered; who wants a master does not take a slave for one", async () => {
+  expect(await ask("https")).toBe("200 over TLS");
+  await expect(ask("https", tls.masters)).rejects.toThrow(/master/);
+});
+
+test("plain text is told how to come in, and is served only while the cluster changes over", async () => {
+  const refusal = /^403 This port speaks TLS.*provision open/;
+  expect(await ask("http")).toMatch(refusal);
+  writeFileSync(join(folder, "plain-text"), "");
+  expect([await ask("http"), await ask("https")]).toEqual(["200 in plain text", "200 over TLS"]);
+  rmSync(join(folder, "plain-text"));
+  expect(await ask("http")).toMatch(refusal);
+});
