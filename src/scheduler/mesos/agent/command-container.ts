@@ -1,6 +1,6 @@
 /** Command tasks: a process group under its supervisor, limited by cgroups where the host can. */
 
-import { later } from "../../../base/timers.ts";
+import { later, pause } from "../../../base/timers.ts";
 import { type Account, findAccount } from "../daemon/account-names.ts";
 import type { Log } from "../daemon/coordination.ts";
 import type { FrameworkInfo } from "../protocol/framework.ts";
@@ -9,7 +9,7 @@ import type { CommandInfo } from "../protocol/task.ts";
 import type { AgentTask, RunningProcess } from "./agent-state.ts";
 import type { Cgroups } from "./cgroups.ts";
 import { fetchAll } from "./fetcher.ts";
-import { hasStartedOne, isAlive, killOrphans, signalGroup } from "./process-table.ts";
+import { hasOrphans, hasStartedOne, isAlive, killOrphans, signalGroup } from "./process-table.ts";
 import type { ContainerWays, Preparation } from "./run-container.ts";
 import { makeSandbox } from "./sandbox.ts";
 import type { Exit } from "./supervisor.ts";
@@ -84,6 +84,7 @@ const argvOf = (command: CommandInfo | undefined): readonly string[] => {
 };
 
 const startPollMs = 10;
+const gracePollMs = 50;
 
 /** Its supervisor lives through signals: one that comes before the command runs would be lost. */
 function terminate(process: RunningProcess): void {
@@ -93,9 +94,14 @@ function terminate(process: RunningProcess): void {
 }
 
 export function commandWays(around: ContainerSurroundings, cgroups: Cgroups | undefined): ContainerWays {
-  const explain = (task: AgentTask, exit: Exit): Promise<Ending> => {
+  /** The containers that were asked to end, and whose time for that is not over. */
+  const inGrace = new Set<string>();
+  const explain = async (task: AgentTask, exit: Exit, signal: AbortSignal): Promise<Ending> => {
+    // The shell of `cmd` ends at the signal at once. The time is for the program that it started.
+    while (inGrace.has(task.containerId) && !signal.aborted && task.process && hasOrphans(task.process))
+      await pause(gracePollMs, signal);
     const isOutOfMemory = exit.exitCode !== 0 && cgroups?.wasOutOfMemory(task.containerId) === true;
-    return Promise.resolve(isOutOfMemory ? { ...exit, ...memoryExceeded } : exit);
+    return isOutOfMemory ? { ...exit, ...memoryExceeded } : exit;
   };
   const surroundingsOf = (task: AgentTask, framework: FrameworkInfo) => {
     const account = accountOf(task, framework.user, around.switchUser);
@@ -141,14 +147,17 @@ export function commandWays(around: ContainerSurroundings, cgroups: Cgroups | un
         network_infos: [{ ip_addresses: [{ protocol: "IPv4", ip_address: around.ip }] }],
         executor_pid: task.process?.pid,
       }),
-    salvage: (task) => explain(task, { signal: "Killed" }),
+    salvage: (task, signal) => explain(task, { signal: "Killed" }, signal),
     explain,
     stop(task, hard) {
       if (task.process === undefined) return;
+      if (hard) inGrace.delete(task.containerId);
+      else inGrace.add(task.containerId);
       if (!hard) terminate(task.process);
       else if (isAlive(task.process)) signalGroup(task.process.pid, "SIGKILL");
     },
     tidy(task) {
+      inGrace.delete(task.containerId);
       if (task.process !== undefined) killOrphans(task.process);
       cgroups?.leave(task.containerId);
     },

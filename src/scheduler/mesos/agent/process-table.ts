@@ -59,8 +59,8 @@ export function hasStartedOne(shell: number): boolean {
   return children.split(" ").some((pid) => pid !== "" && readProc(`/proc/${pid}/cmdline`) !== own);
 }
 
-/** To a whole process group. False: it is gone. */
-export function signalGroup(leader: number, signal: NodeJS.Signals): boolean {
+/** To a whole process group; 0 only asks. False: it is gone. */
+export function signalGroup(leader: number, signal: NodeJS.Signals | 0): boolean {
   try {
     process.kill(-leader, signal);
     return true;
@@ -95,6 +95,10 @@ function sharesRoot(pid: string): boolean {
     return hasCode(error, "EACCES") && process.getuid?.() === 0;
   }
 }
+
+/** Whether a leader that is gone left anything behind in its group. */
+export const hasOrphans = (leader: RunningProcess): boolean =>
+  leader.bootId === thisBoot() && identifyProcess(leader.pid) === undefined && signalGroup(leader.pid, 0);
 
 /** Kills what a leader that is gone left behind in its group. Any number from before a reboot is another's. */
 export function killOrphans(leader: RunningProcess): void {

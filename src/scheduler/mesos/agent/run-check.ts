@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { isExhausted } from "../../../base/system-error.ts";
 import { pause } from "../../../base/timers.ts";
+import { pastShell } from "./past-shell.ts";
 import { killLeftBy, signalGroup } from "./process-table.ts";
 import { processTurn } from "./process-turn.ts";
 
@@ -30,13 +31,11 @@ const script = 'read -r _; "$@" </dev/null; exit $?';
  * The exit code. Undefined: it could not be started, was killed, or took too long. Throws the system's error where the host
  * has no more processes or files.
  */
-export async function runCheck(
-  { argv: [program = "", ...args], directory: cwd, env, account, confine }: CheckCommand,
-  limits: CheckLimits,
-): Promise<number | undefined> {
+export async function runCheck(command: CheckCommand, limits: CheckLimits): Promise<number | undefined> {
   await processTurn();
-  const argv = ["-c", script, "provision-check", program, ...args];
-  const child = spawn("/bin/sh", argv, {
+  const { directory: cwd, account, confine } = command;
+  const { argv, env } = pastShell(command);
+  const child = spawn("/bin/sh", ["-c", script, "provision-check", ...(argv.length === 0 ? [""] : argv)], {
     cwd,
     env,
     detached: true,

@@ -13,6 +13,7 @@ import { makeFolder } from "../../../base/make-folder.ts";
 import { hasCode } from "../../../base/system-error.ts";
 import { pause } from "../../../base/timers.ts";
 import type { RunningProcess } from "./agent-state.ts";
+import { pastShell } from "./past-shell.ts";
 import { identifyProcess, isAlive, nameOfSupervisor } from "./process-table.ts";
 import { processTurn } from "./process-turn.ts";
 import { type LogLimits, openTaskLogs } from "./task-logs.ts";
@@ -49,7 +50,8 @@ export interface Supervised {
 
 /** Spawned and waiting; call `go` once the process is written down. */
 export async function supervise(command: SupervisedCommand): Promise<Supervised> {
-  const { argv, directory, runFolder, env, account, logLimits } = command;
+  const { directory, runFolder, account, logLimits } = command;
+  const { argv, env } = pastShell(command);
   makeFolder(runFolder, 0o700);
   await writeFile(join(runFolder, statusFile), blankStatus, { mode: 0o600 });
   const [stdout, stderr] = await openTaskLogs({ runFolder, sandbox: directory, account, limits: logLimits });

@@ -99,6 +99,40 @@ test("a kill is never lost, in whatever moment of a task's start it comes", asyn
   }
 });
 
+const stdoutOf = async (id: string): Promise<string> => {
+  const agent = cluster.agents[0];
+  return agent === undefined ? "" : readFileSync(join(await sandboxOf(agent, id), "stdout"), "utf8");
+};
+
+test("variables arrive as they are, whatever a shell would make of their names", async () => {
+  const given = { "discovery.type": "a  b\n$HOME", "-u": "", go: "on", PWD: "/app", OPTIND: "z", IFS: "x" };
+  const variables = Object.entries(given).map(([name, value]) => ({ name, value }));
+  const command = { shell: false, value: "env", arguments: ["env", "-0"], environment: { variables } };
+  await offerWith((resources) => resources.scalar("mem") > 100);
+  framework.launch({ id: "names", command });
+  await framework.state("names", "TASK_FINISHED");
+  const seen = await stdoutOf("names");
+  expect(seen.split("\0")).toEqual(
+    expect.arrayContaining(variables.map(({ name, value }) => `${name}=${value}`)),
+  );
+  expect(seen).not.toContain("PROVISION_VARIABLE");
+});
+
+test.each([
+  ["has its grace period, though that shell ends at once", 3_600e9, "sleep 0.3; echo saved; exit", "saved\n"],
+  ["is killed at the end of its grace period", 0.1e9, "sleep 1000", ""],
+])("a program that the shell of a command started %s", async (_what, nanoseconds, atSignal, said) => {
+  const id = `graceful${++launched}`;
+  const value = `sh -c 'trap "${atSignal}" TERM; echo ready; while :; do sleep 0.05; done'; echo after`;
+  await offerWith((resources) => resources.scalar("mem") > 100);
+  framework.launch({ id, command: { value }, kill_policy: { grace_period: { nanoseconds } } });
+  await framework.state(id, "TASK_RUNNING");
+  await cluster.until(async () => (await stdoutOf(id)) === "ready\n");
+  await framework.kill(id);
+  await framework.state(id, "TASK_KILLED");
+  expect(await stdoutOf(id)).toBe(`ready\n${said}`);
+});
+
 test("a task that listens on ports which it was not given ends when another one gets them", async () => {
   const listen = `exec ${process.execPath} -e 'require("net").createServer().listen(${port}, () => console.log("listens"))'`;
   const hasPort = (id: string) => async (): Promise<boolean> => {
