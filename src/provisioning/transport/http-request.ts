@@ -90,6 +90,11 @@ function exchange({ url, request, socket, signal, proxy }: Exchange): Promise<An
     });
     outgoing.once("error", (error) => reject(signal.aborted ? signal.reason : error));
     outgoing.once("response", (incoming) => answered(incoming, request).then(resolve, reject));
+    // Unheard, this answer closes the request without an error, and not even the signal would end the wait.
+    outgoing.once("upgrade", (_incoming, upgraded) => {
+      upgraded.destroy();
+      reject(new Error("it changes to another protocol"));
+    });
     outgoing.end(request.body);
   });
 }

@@ -107,6 +107,12 @@ function openOnce(options: CallOptions, ownConnection: boolean): Promise<Incomin
       stopTimers();
       fail(error.message, error);
     });
+    // Unheard, this answer closes the request without an error, and not even an abort would end the wait.
+    request.once("upgrade", (_response, socket) => {
+      stopTimers();
+      socket.destroy();
+      fail("it changes to another protocol, unasked");
+    });
     let early = 0;
     request.on("information", () => {
       early += 1;

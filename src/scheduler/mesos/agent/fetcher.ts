@@ -143,6 +143,10 @@ async function openDownload(url: string, fetching: Fetching, redirects = 0): Pro
   return await openDownload(new URL(location, url).href, fetching, redirects + 1);
 }
 
+/** A device has no end, and a pipe or a file of /proc may let its reader wait for ever. */
+const readScript = `if test -e "$1" && ! test -f "$1"; then echo "$1 is no regular file" >&2; exit 1; fi
+exec dd if="$1" iflag=nonblock bs=64K status=none`;
+
 /** With the rights of the task's user: another's secrets are none of its business. */
 async function readLocal(
   path: string,
@@ -150,7 +154,7 @@ async function readLocal(
   save: (source: Readable) => Promise<void>,
 ): Promise<void> {
   // Whoever writes must be there before it ends: what nobody reads by then is lost.
-  const reader = spawn("cat", ["--", path], {
+  const reader = spawn("/bin/sh", ["-c", readScript, "sh", path], {
     env: environment,
     stdio: ["ignore", "pipe", "pipe"],
     signal,
@@ -159,7 +163,13 @@ async function readLocal(
   await Promise.all([endOf(reader), save(reader.stdout)]);
 }
 
-const writeScript = `umask 022; mkdir -p -- "$(dirname -- "$1")" && cat >"$1" && if test -n "$2"; then chmod 755 -- "$1"; fi`;
+/** An archive before it may have left a link or a pipe in the file's place, or a link on the way there. */
+const writeScript = `umask 022
+folder=$1
+while folder=\${folder%/*}; test "$folder" != .; do
+  if test -L "$folder"; then echo "$folder is a link" >&2; exit 1; fi
+done
+mkdir -p -- "\${1%/*}" && rm -f -- "$1" && cat >"$1" && if test -n "$2"; then chmod 755 -- "$1"; fi`;
 
 async function write(source: Readable, name: string, isProgram: boolean, fetching: Fetching): Promise<void> {
   const { directory: cwd, signal, writer } = fetching;

@@ -99,6 +99,35 @@ test("what a failure says has no password in it, whoever says it", async () => {
   expect(why).not.toContain("cret");
 });
 
+test("a device or a pipe is not fetched", async () => {
+  for (const value of ["file:///dev/null", made("pipe", "mkfifo pipe")])
+    await expect(fetchInto([{ value }])).rejects.toThrow("is no regular file");
+});
+
+test("no file is written through a link that an archive left, not even to where everybody may write", async () => {
+  const open = join(base, "open");
+  execFileSync("sh", ["-ec", 'umask 0; mkdir "$0"; echo untouched >"$0/file"', open]);
+  const links = {
+    value: made("l.tar", `ln -s ${open} way; ln -s ${open}/file file; tar -cf l.tar way file`),
+  };
+  const value = made("file", "echo fetched >file");
+  await expect(fetchInto([links, { value }, { value, output_file: "way/sub/new" }])).rejects.toThrow(
+    "./way is a link",
+  );
+  expect(readdirSync(open)).toEqual(["file"]);
+  expect(readFileSync(join(open, "file"), "utf8")).toBe("untouched\n");
+  expect(readFileSync(join(sandbox, "file"), "utf8")).toBe("fetched\n");
+});
+
+test("a server that changes to another protocol is not waited for", async () => {
+  await using server = createServer((_request, answer) =>
+    answer.writeHead(101, { Connection: "upgrade", Upgrade: "other" }).end(),
+  );
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const value = `http://127.0.0.1:${(server.address() as AddressInfo).port}/file`;
+  await expect(fetchInto([{ value }])).rejects.toThrow("it changes to another protocol");
+});
+
 describe.skipIf(because(whyNotRoot))("as root", () => {
   const victim = (): string => join(base, "host/victim");
   beforeEach(() => {
@@ -141,7 +170,7 @@ describe.skipIf(because(whyNotRoot))("as root", () => {
   test("a fetch leaves a reserve on the disk, and says that it is full", async () => {
     execFileSync("mount", ["-t", "tmpfs", "-o", "size=300m,mode=755", "none", sandbox]);
     try {
-      const uris = [{ value: "/dev/zero", output_file: "endless" }];
+      const uris = [{ value: made("endless", "truncate -s 100G endless") }];
       await expect(fetchInto(uris, { diskReserveBytes: 250 * 1024 * 1024 })).rejects.toThrow(
         "the disk is full",
       );
