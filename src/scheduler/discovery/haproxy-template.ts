@@ -7,6 +7,9 @@ const balanced = `{{#each this.rules}}
 {{/if}}
 {{#if this.healthPath}}
     option httpchk GET {{this.healthPath}}
+{{#if @root.checksName}}
+    http-check send ver HTTP/1.1 hdr host localhost
+{{/if}}
     timeout check {{this.healthTimeoutS}}s
 {{/if}}
 {{#each this.servers}}

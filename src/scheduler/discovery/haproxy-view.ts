@@ -54,6 +54,8 @@ export interface HaproxyView {
   readonly mostConnections: number | null;
   /** Whether this version can tell who is refused that his connection ends, which is then not kept for his next request. */
   readonly endsRefused: boolean;
+  /** Whether this version can name a host in a health check, as Marathon does: many servers refuse a request without. */
+  readonly checksName: boolean;
   /** Whether a GET that a server left without an answer goes to another one. */
   readonly repeatsReads: boolean;
   /** Whether it lets nobody else listen beside it. Older versions need that for a reload that loses nothing. */

@@ -48,6 +48,7 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
     connectTimeoutMs: options.connectTimeoutMs ?? defaultConnectTimeoutMs,
     mostConnections: options.mostConnections ?? null,
     endsRefused: isAtLeast(options, 2, 2),
+    checksName: isAtLeast(options, 2, 2),
     repeatsReads: repeatsReads(options),
     keepsPortsToItself: isAtLeast(options, 2, 0),
     startsPastLimits: isAtLeast(options, 2, 3),
