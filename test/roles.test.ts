@@ -349,6 +349,35 @@ describe("what the roles lay down", () => {
     expect(ofRuntime("scheduler_runtime_is_new", vars)).toBe(isNew);
   });
 
+  const runsWith = (play: Play, name: string, vars: JsonObject): boolean => {
+    const roles = rolesOf(play);
+    const context = contextOf({ masters: 1, slaves: 1, vars, serviceManager: "systemd" }, "master1", roles);
+    const tasks = roles.flatMap((role) => [...tasksOf(role.tasks)]);
+    const task = tasks.findLast((each) => textOf(each.name) === name) ?? expect.fail(name);
+    return task.when.every(({ expression, span }) => evaluateCondition(expression, span, context));
+  };
+
+  test.each([
+    ["a quorum stands", "zookeeper_service", masters],
+    ["mesos-master answers", "mesos_master_service", masters],
+    ["marathon answers", "marathon_service", masters],
+    ["mesos-slave answers", "mesos_slave_service", slaves],
+    ["HAProxy stays up", "haproxy_started", slaves],
+  ])("of a service that ends again and again a run asks whether %s", (name, registered, play) => {
+    const isAsked = (ActiveState: string): boolean =>
+      runsWith(play, name, { ...builtin, [registered]: { changed: false, status: { ActiveState } } });
+    expect(["activating", "active"].map(isAsked)).toEqual([true, false]);
+  });
+
+  test("a runtime with a file that is lost or cut short is brought anew", () => {
+    const goes = (stat: JsonObject): boolean =>
+      runsWith(slaves, "a damaged runtime makes way", {
+        ...builtin,
+        scheduler_runtime_files: { results: [{ item: { key: "daemons.mjs", value: 9 }, stat }] },
+      });
+    expect([goes({ size: 9 }), goes({ size: 1 }), goes({ exists: false })]).toEqual([false, true, true]);
+  });
+
   test("a new version must do what the one before did", () => {
     const answers: JsonValue[] = [
       { item: { unit: "mesos-master" }, status: 200 },

@@ -57,6 +57,7 @@
         name: haproxy
         state: started
         enabled: true
+      register: haproxy_started
   rescue:
     # The file may ask for an address or a port that this host does not have any more. One bridge at a time.
     - name: haproxy.cfg is mended
@@ -74,6 +75,7 @@
         name: haproxy
         state: started
         enabled: true
+      register: haproxy_started
 
 - name: the bridge's unit
   template:
@@ -95,6 +97,20 @@
     state: started
   register: haproxy_bridge_service
   when: haproxy_bridge == "daemon"
+
+# One that ends and is started again and again must not count as running. The bridge has had its turn to mend the file.
+- name: HAProxy stays up
+  command:
+    argv:
+      - sh
+      - -c
+      - systemctl -q is-active haproxy || { journalctl -q -u haproxy -o cat -n 40 | grep ALERT | tail -n 3 >&2; exit 1; }
+  register: haproxy_stays
+  changed_when: false
+  until: haproxy_stays.rc == 0
+  retries: 30
+  delay: 1
+  when: not ansible_check_mode and haproxy_started.status.ActiveState | default('') == 'activating'
 
 - name: the bridge's unit, if there was a daemon before
   stat:

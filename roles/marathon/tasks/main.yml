@@ -90,4 +90,6 @@
 
 # One that cannot work ends and is started again and again: it must not count as running.
 - import_tasks: answers.yml
-  when: marathon_service is changed and not ansible_check_mode
+  when: >-
+    not ansible_check_mode and
+    (marathon_service is changed or marathon_service.status.ActiveState | default('') == 'activating')

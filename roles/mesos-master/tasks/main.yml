@@ -70,4 +70,6 @@
 
 # One that cannot work ends and is started again and again: it must not count as running.
 - import_tasks: answers.yml
-  when: mesos_master_service is changed and not ansible_check_mode
+  when: >-
+    not ansible_check_mode and
+    (mesos_master_service is changed or mesos_master_service.status.ActiveState | default('') == 'activating')

@@ -140,4 +140,6 @@
 
 # One that cannot work ends and is started again and again: it must not count as running.
 - import_tasks: answers.yml
-  when: mesos_slave_service is changed and not ansible_check_mode
+  when: >-
+    not ansible_check_mode and
+    (mesos_slave_service is changed or mesos_slave_service.status.ActiveState | default('') == 'activating')

@@ -7,6 +7,24 @@
     group: root
     mode: "0755"
 
+- name: whether the runtime is whole
+  stat:
+    path: "{{ scheduler_runtime_dir }}/{{ scheduler_runtime.version }}/{{ item.key }}"
+    get_checksum: false
+  loop: "{{ scheduler_runtime.sizes | default({}) | dict2items }}"
+  loop_control:
+    label: "{{ item.key }}"
+  register: scheduler_runtime_files
+
+# Daemons that run go on; those that end again and again come up with their next start.
+- name: a damaged runtime makes way
+  file:
+    path: "{{ scheduler_runtime_dir }}/{{ scheduler_runtime.version }}"
+    state: absent
+  when: >-
+    scheduler_runtime_files.results | map(attribute='stat.size', default=-1) | list
+    != scheduler_runtime_files.results | map(attribute='item.value') | list
+
 - name: runtime unpacked
   unarchive:
     src: "{{ scheduler_runtime.archive }}"

@@ -185,4 +185,5 @@
   until: zookeeper_status.rc == 0
   retries: "{{ zookeeper_quorum_retries }}"
   delay: "{{ zookeeper_quorum_delay_s }}"
-  when: zookeeper_service is changed
+  # One that ends and is started again and again is "activating" in between.
+  when: zookeeper_service is changed or zookeeper_service.status.ActiveState | default('') == 'activating'

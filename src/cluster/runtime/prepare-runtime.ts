@@ -30,6 +30,8 @@ export interface Runtime {
   /** 16 hex digits. */
   readonly version: string;
   readonly archive: string;
+  /** Of its files, by their paths in it: so a run finds one that was lost or cut short on a host. */
+  readonly sizes: Readonly<Record<string, number>>;
 }
 
 /** What the layout of the archive is; a change of it makes every host take the runtime anew. */
@@ -41,7 +43,12 @@ export async function prepareRuntime(request: RuntimeRequest): Promise<Runtime> 
   const daemons = await daemonBundle();
   const version = runtimeVersion(request.cpu, node.integrity, daemons);
   const archive = join(request.cacheDir, `runtime-${version}.tar.gz`);
-  if (existsSync(archive)) return { version, archive };
+  const sizes = {
+    "daemons.mjs": daemons.length,
+    "bin/node": statSync(node.file).size,
+    ...Object.fromEntries(programs.map((program) => [`bin/${program}`, launcher(program).length])),
+  };
+  if (existsSync(archive)) return { version, archive, sizes };
   request.onProgress?.(`making the runtime archive ${version} (once for this version)`);
   await mkdir(request.cacheDir, { recursive: true });
   const work = join(request.cacheDir, `.work-${randomBytes(6).toString("hex")}`);
@@ -52,7 +59,7 @@ export async function prepareRuntime(request: RuntimeRequest): Promise<Runtime> 
     await rm(work, { recursive: true, force: true });
   }
   await removeOldArchives(request.cacheDir);
-  return { version, archive };
+  return { version, archive, sizes };
 }
 
 const keptArchives = 4;

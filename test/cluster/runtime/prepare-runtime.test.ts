@@ -49,8 +49,11 @@ test("an archive is made once for what goes in, and the newest four are kept", a
     cacheDir,
     onProgress: (text: string) => told.push(text),
   } as const;
-  const { version, archive } = await prepareRuntime(request);
-  expect(await prepareRuntime(request)).toEqual({ version, archive });
+  const { version, archive, sizes } = await prepareRuntime(request);
+  expect(await prepareRuntime(request)).toEqual({ version, archive, sizes });
+  const inDetail = execFileSync("tar", ["-tvzf", archive], { encoding: "utf8" });
+  const files = [...inDetail.matchAll(/^-\S+ +\S+ +(\d+) .*[.]part\/(.+)$/gm)];
+  expect(sizes).toEqual(Object.fromEntries(files.map(([, size, path]) => [path, Number(size)])));
   expect(told).toEqual([expect.stringContaining(version)]);
   expect(readdirSync(cacheDir).sort()).toEqual(
     [...["2", "3", "4"].map((digit) => digit.repeat(16)), version]
