@@ -59,11 +59,16 @@ export async function standaloneCommand(argv: readonly string[], io: CliIo): Pro
   });
   io.stdout(greeting(cluster, workDir, given.has("keep-tasks")));
   const keepTasks = given.has("keep-tasks");
+  // A terminal that is closed ends it as Ctrl-C does: else its tasks would run on with nobody to end them.
+  const hangUp = new AbortController();
+  const hungUp = (): void => hangUp.abort();
+  process.on("SIGHUP", hungUp);
   try {
-    await untilStopped(io.signal);
+    await untilStopped(AbortSignal.any([io.signal, hangUp.signal]));
   } finally {
     io.stdout(keepTasks ? "\nStopping; tasks run on.\n" : "\nStopping, and ending the tasks.\n");
     await cluster.stop({ keepTasks });
+    process.off("SIGHUP", hungUp);
   }
   return exitCodes.fine;
 }
