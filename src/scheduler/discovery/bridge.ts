@@ -32,6 +32,7 @@ import { mostConnectionsOfApp } from "./most-connections.ts";
 import { ProblemReport, type ProblemReportOptions } from "./problem-report.ts";
 import { type RenderedHaproxy, renderHaproxy } from "./render-haproxy.ts";
 import { RestlessApps } from "./restless-apps.ts";
+import { withTables } from "./route-tables.ts";
 import { runCommand } from "./run-command.ts";
 import { askHaproxy, isHaproxyThere, lostSections } from "./running-haproxy.ts";
 import type { ServedApp } from "./served-app.ts";
@@ -223,7 +224,7 @@ export class Bridge {
     );
     const { text, ...more } =
       unbindable.size === 0 ? first : renderHaproxy(apps, { ...options, unbindable }, template);
-    return { text: await withCertificateState(text), ...more };
+    return { text: await withCertificateState(withTables(text, this.#install.config)), ...more };
   }
 
   /** Without the apps that haproxy refuses, if it refuses any. */

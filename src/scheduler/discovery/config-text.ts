@@ -1,10 +1,12 @@
 /** What a haproxy.cfg says, found again in its text: whoever wrote its template. */
 import { createHash } from "node:crypto";
 
-/** Who is served where: "server NAME", "listen NAME", "use_backend NAME if …". */
+/** Who is served where: "server NAME", "listen NAME", "use_backend NAME if …", also where a table stands for it. */
 export function claimsIn(config: string): ReadonlySet<string> {
   return new Set(
-    [...config.matchAll(/^\s*((?:server|listen) \S+|use_backend .+)/gm)].map(([, claim = ""]) => claim),
+    [...config.matchAll(/^\s*(?:# (?=use_backend))?((?:server|listen) \S+|use_backend .+)/gm)].map(
+      ([, claim = ""]) => claim,
+    ),
   );
 }
 

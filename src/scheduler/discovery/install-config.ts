@@ -10,6 +10,7 @@ import { hasCode } from "../../base/system-error.ts";
 import { pause } from "../../base/timers.ts";
 import { syncFolder } from "../sync-folder.ts";
 import { markOf } from "./config-text.ts";
+import { layTables } from "./route-tables.ts";
 import { failureText, runCommand } from "./run-command.ts";
 import { adjustHaproxy, askHaproxy, lostSections } from "./running-haproxy.ts";
 
@@ -100,6 +101,11 @@ export async function checkConfig(
 ): Promise<string | undefined> {
   const temporary = `${config}.new`;
   try {
+    await layTables(config, [
+      text,
+      (await readText(config)) ?? "",
+      (await readText(formerPath(config))) ?? "",
+    ]);
     await writeLike(temporary, text, config);
     const checked = await runCommand([...check, temporary], checkTimeoutMs);
     if (!checked.isSuccess) return alertsIn(checked.output) || failureText(checked);

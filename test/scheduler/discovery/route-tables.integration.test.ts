@@ -1,0 +1,75 @@
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test, vi } from "vitest";
+import { claimsIn } from "../../../src/scheduler/discovery/config-text.ts";
+import { checkConfig } from "../../../src/scheduler/discovery/install-config.ts";
+import { renderHaproxy } from "../../../src/scheduler/discovery/render-haproxy.ts";
+import { withTables } from "../../../src/scheduler/discovery/route-tables.ts";
+import type { ServedApp } from "../../../src/scheduler/discovery/served-app.ts";
+import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
+import { because } from "../../support/because.ts";
+import { startHaproxy, whyNoHaproxy } from "../../support/haproxy.ts";
+import { freePorts } from "../../support/zookeeper.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "provision-tables-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+const config = join(folder, "haproxy.cfg");
+const [frontPort = 0, appIdPort = 0] = await freePorts(2);
+
+const appOf = (id: string, labels: Record<string, string>): ServedApp => ({
+  id,
+  labels,
+  ports: [{ servicePort: 0, protocol: "tcp", healthPath: undefined }],
+  hasHealthChecks: false,
+  instances: [],
+});
+
+/** Each backend answers with its name. */
+function plainConfig(count: number): string {
+  const apps = [
+    ...Array.from({ length: count }, (_, n) => appOf(`/shop/a${n}`, { HAPROXY_0_VHOST: `h${n}.org` })),
+    appOf("/api", { HAPROXY_0_VHOST: "h7.org", HAPROXY_0_PATH: "/api" }),
+    appOf("/rest", { HAPROXY_0_VHOST: "*.org" }),
+  ];
+  const options = { frontPort, appIdPort, runAs: null, adminSocket: join(folder, "admin.sock") };
+  return renderHaproxy(apps, options).text.replace(
+    /^backend (\S+)$/gm,
+    "$&\n    http-request return content-type text/plain string $1",
+  );
+}
+
+test("the rules that a request passes are as many for 600 apps as for 60, and who had a name keeps it", () => {
+  const rulesIn = (text: string) => withTables(text, config).match(/^ +use_backend/gm)?.length;
+  expect([60, 600].map(plainConfig).map(rulesIn)).toEqual([5, 5]);
+  const plain = plainConfig(60);
+  expect([...claimsIn(withTables(plain, config))]).toEqual(expect.arrayContaining([...claimsIn(plain)]));
+  expect(withTables(plainConfig(3), config)).toBe(plainConfig(3));
+});
+
+test.skipIf(because(whyNoHaproxy))(
+  "tables lead where the rules did, and stay while a file names them",
+  async () => {
+    const lay = (text: string) => checkConfig(text, { config, check: ["true"] });
+    const text = withTables(plainConfig(60), config);
+    await lay(text);
+    writeFileSync(config, text);
+    await lay(withTables(plainConfig(61), config));
+    await lay(withTables(plainConfig(62), config));
+    expect(readdirSync(folder).filter((name) => name.endsWith(".map"))).toHaveLength(6);
+    const proxy = startHaproxy(config);
+    const ask = async (headers: Record<string, string>, path = "/", port = frontPort): Promise<string> =>
+      (await requestBytes({ url: `http://127.0.0.1:${port}${path}`, headers })).bytes.toString();
+    try {
+      await vi.waitFor(() => ask({}), { timeout: 60_000 });
+      expect(await ask({ Host: "H7.org:80" })).toBe("app:shop_a7");
+      expect(await ask({ Host: "h7.org" }, "/api/x")).toBe("app:api");
+      expect(await ask({ Host: "a59-shop.org" })).toBe("app:shop_a59");
+      expect(await ask({ Host: "other.org" })).toBe("app:rest");
+      expect(await ask({ Host: "other.net" })).toContain("503");
+      expect(await ask({ "X-Marathon-App-Id": "/shop/a3" }, "/", appIdPort)).toBe("app:shop_a3");
+    } finally {
+      await proxy.stop();
+    }
+  },
+);
