@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { sshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
 import { options } from "./sessions.ts";
 
@@ -121,4 +121,11 @@ test("any blocks and options mean the same to both", async () => {
     ),
     { numRuns: 150 },
   );
+});
+
+test("the name of the file may begin with the home folder", async () => {
+  vi.stubEnv("HOME", folder);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  writeFileSync(join(folder, "at-home"), "Port 2200\n");
+  expect(await byUs("~/at-home", [], "web")).toMatchObject({ port: "2200" });
 });

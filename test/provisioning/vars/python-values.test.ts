@@ -11,3 +11,8 @@ test("numbers that are not finite are written as Python's json writes them", () 
   const text = "{{ ['inf', '-inf', 'nan'] | map('float') | to_json }}";
   expect(renderText(text, span, contextOf({}))).toBe("[Infinity, -Infinity, NaN]");
 });
+
+test("a time stands in JSON as Ansible's encoder writes it, with a T", () => {
+  const text = "{{ ['2026-01-02 03:04:05' | to_datetime] | to_json }}";
+  expect(renderText(text, span, contextOf({}))).toBe('["2026-01-02T03:04:05"]');
+});

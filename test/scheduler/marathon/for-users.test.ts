@@ -118,3 +118,34 @@ test("he hears of events that are about his apps alone", () => {
     "deployment_info",
   );
 });
+
+test("whatever a handler reads, hears or asks for goes through the user's rights", async () => {
+  const { state } = shared();
+  const ran: Command[] = [];
+  const whole = {
+    info: {},
+    state: () => state,
+    run: async (command: Command) => ran.push(command),
+    history: (id: string) => [id],
+    hub: {
+      listen: (hear: (event: object) => void) =>
+        [{ appId: "/team-a/www" }, { appId: "/team-b/db" }, {}].map(hear),
+    },
+  } as unknown as ApiContext;
+  let own = whole;
+  const [route] = forUsers((context) => {
+    own = context;
+    return [{ method: "GET", path: "/", handle: () => textResponse(200, "") }];
+  }, whole);
+  await route?.handle({ user: ann } as HttpRequest);
+  expect([...own.state().apps.keys()]).toEqual(["/team-a/www"]);
+  expect([own.history("/team-a/www"), own.history("/team-b/db")]).toEqual([["/team-a/www"], []]);
+  const heard: unknown[] = [];
+  own.hub.listen((event) => void heard.push(event));
+  expect(heard).toEqual([{ appId: "/team-a/www" }]);
+  const removal = (id: string): Command => ({ kind: "deleteGroup", id, force: false });
+  await own.run(removal("/team-a"));
+  await expect(own.run(removal("/team-b"))).rejects.toThrow(ApiError);
+  expect(ran).toEqual([removal("/team-a")]);
+  expect(() => own.abdicate()).toThrow(ApiError);
+});
