@@ -25,7 +25,7 @@ export async function runtimeVars(
   const runtimes: Record<string, JsonObject> = {};
   for (const [machine, cpu] of Object.entries(cpuOf)) {
     const runtime = await runtimeAtHand(cpu, io);
-    if (runtime !== undefined) runtimes[machine] = { version: runtime.version, archive: runtime.archive };
+    if (runtime !== undefined) runtimes[machine] = { ...runtime };
   }
   return { scheduler_runtimes: runtimes };
 }
