@@ -69,7 +69,7 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
         kind: "service-crashing",
         weight: "failure",
         after: reasons(host, name),
-        what: `${name} on ${there} ends again and again: ${restarts} times so far${words}`,
+        what: `${name} on ${there} ends again and again${words}`,
         fix: `${clear}${type("run", `-l ${there}`)} && ${restart}  # ${
           advice === undefined ? `${type(`logs ${name} -l ${there}`)} says why it ends` : `it says: ${advice}`
         }`,
