@@ -27,6 +27,7 @@ const specs: readonly OptionSpec[] = [
   { long: "prepare", help: "only make Docker and the images ready" },
   { long: "name", takes: "NAME", help: "of the hosts, to tell rehearsals apart (one for each clone)" },
   { long: "playbook", takes: "FILE", help: "what to provision with (site.yml)" },
+  { long: "base", takes: "IMAGE", help: "what your hosts run: ubuntu:22.04, debian:trixie (ubuntu:24.04)" },
   {
     long: "fault",
     takes: "FAULT",
@@ -54,7 +55,7 @@ export async function rehearseCommand(argv: readonly string[], io: CliIo): Promi
     throw badUsage(`--name is "${id}"`, "it is made of a-z, 0-9 and -");
   if (options.has("prepare")) {
     const { prepareRehearsal } = await import("../cluster/rehearsal/rehearse.ts");
-    await prepareRehearsal(say);
+    await prepareRehearsal(say, options.value("base"));
     return exitCodes.fine;
   }
   if (options.has("remove")) {
@@ -127,6 +128,7 @@ async function requestOf(
     checks: options.all("check").map(readCheck),
     step: (name, work) => steps.run(name, work),
     playbook,
+    base: options.value("base"),
     keep: options.has("keep"),
     say,
     runPlaybook: playbookRunner(passed, io),

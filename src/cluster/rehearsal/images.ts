@@ -1,7 +1,7 @@
 /**
  * The two images of a rehearsal, built once and reused: a bare host, and the app that it serves. The tag is a hash of
- * the recipe, so a changed recipe is built anew. Base: ubuntu:24.04 where a registry answers, otherwise the
- * distribution of this machine through debootstrap.
+ * the recipe, so a changed recipe is built anew. The base comes from a registry where one answers, otherwise from the
+ * mirror of this machine's distribution through debootstrap.
  */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -30,12 +30,16 @@ async function recipeTag(...folders: readonly string[]): Promise<string> {
   return hash.digest("hex").slice(0, 12);
 }
 
-/** The name of the host image; built when it is not there. */
-export async function ensureHostImage(say: Say): Promise<string> {
+/**
+ * The name of the host image; built when it is not there. `wanted` is an image such as debian:trixie; without it ubuntu:24.04,
+ * or the release of this machine.
+ */
+export async function ensureHostImage(say: Say, wanted?: string): Promise<string> {
   const folder = recipe("host-image");
-  const image = `provision/host:${await recipeTag(folder)}`;
+  const suffix = wanted === undefined ? "" : `-${wanted.replaceAll(/[^\w.-]/g, "-").slice(-100)}`;
+  const image = `provision/host:${await recipeTag(folder)}${suffix}`;
   if (await imageExists(image)) return image;
-  const base = (await pullBase(say)) ?? (await debootstrapBase(say));
+  const base = (await pullBase(wanted ?? registryImage, say)) ?? (await debootstrapBase(wanted, say));
   say(`building the host image ${image} (about a minute, once)`);
   await build({ folder, image, args: { BASE: base } });
   return image;
@@ -75,17 +79,17 @@ async function imageExists(image: string): Promise<boolean> {
   return (await runProgram("docker", ["image", "ls", "--quiet", image])).trim() !== "";
 }
 
-async function pullBase(say: Say): Promise<string | undefined> {
-  if (await imageExists(registryImage)) return registryImage;
-  say(`looking for the base image ${registryImage} in the registry`);
+async function pullBase(image: string, say: Say): Promise<string | undefined> {
+  if (await imageExists(image)) return image;
+  say(`looking for the base image ${image} in the registry`);
   try {
-    await runProgram("docker", ["manifest", "inspect", registryImage], {
+    await runProgram("docker", ["manifest", "inspect", image], {
       signal: AbortSignal.timeout(registryProbeMs),
     });
-    await runProgram("docker", ["pull", "--quiet", registryImage], {
+    await runProgram("docker", ["pull", "--quiet", image], {
       signal: AbortSignal.timeout(registryTimeoutMs),
     });
-    return registryImage;
+    return image;
   } catch (error) {
     say(
       `no registry answers (${reasonOf(error)}): building the base image with debootstrap (about a minute, once)`,
@@ -99,8 +103,23 @@ function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-async function debootstrapBase(say: Say): Promise<string> {
-  const { codename, mirror } = await distribution();
+/** The release that debootstrap is to make in the place of an image. Throws where this machine's mirror cannot have it. */
+export function codenameFor(wanted: string | undefined, own: Pick<Distribution, "id" | "codename">): string {
+  if (wanted === undefined) return own.codename;
+  const [, id, codename] = /^([a-z]+):([a-z]+)$/.exec(wanted) ?? [];
+  if (id === own.id && codename !== undefined) return codename;
+  throw new ProvisionError({
+    code: "no-docker",
+    action: "build the base image of the rehearsal",
+    state: `no registry has "${wanted}" for us`,
+    why: `without one, releases of ${own.id} can be built, which are named by their code names`,
+    fix: `--base ${own.id}:${own.codename}`,
+  });
+}
+
+async function debootstrapBase(wanted: string | undefined, say: Say): Promise<string> {
+  const { mirror, ...own } = await distribution();
+  const codename = codenameFor(wanted, own);
   const image = `provision/base:${codename}`;
   if (await imageExists(image)) return image;
   await ensureDebootstrap(say);
@@ -123,7 +142,7 @@ async function ensureDebootstrap(say: Say): Promise<void> {
     throw new ProvisionError({
       code: "no-docker",
       action: "build the base image of the rehearsal",
-      state: `no registry has "${registryImage}" for us, and debootstrap needs root`,
+      state: `no registry has the image for us, and debootstrap needs root`,
       why: "the hosts of a rehearsal start from an image: pulled, or else built by debootstrap",
       fix: "sudo ./provision rehearse",
     });
@@ -137,9 +156,17 @@ async function ensureDebootstrap(say: Say): Promise<void> {
   }
 }
 
+interface Distribution {
+  /** "debian" */
+  readonly id: string;
+  readonly codename: string;
+  readonly mirror: string;
+}
+
 /** Which release this machine runs, and the mirror that its apt uses for it. */
-async function distribution(): Promise<{ codename: string; mirror: string }> {
+async function distribution(): Promise<Distribution> {
   const release = await readFile("/etc/os-release", "utf8");
+  const id = /^ID="?([a-z]+)"?$/m.exec(release)?.[1] ?? "";
   const codename = /^VERSION_CODENAME="?([a-z]+)"?$/m.exec(release)?.[1] ?? "";
   const printed = await runProgram("apt-get", [
     "indextargets",
@@ -157,7 +184,7 @@ async function distribution(): Promise<{ codename: string; mirror: string }> {
       fix: "sudo apt-get update",
     });
   }
-  return { codename, mirror };
+  return { id, codename, mirror };
 }
 
 function failed(what: string, cause: unknown): ProvisionError {

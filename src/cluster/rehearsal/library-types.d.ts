@@ -7,6 +7,8 @@ export interface RehearsalOptions {
   readonly inventory: string;
   /** What to provision with: site.yml, unless others are named. None at all: the hosts stay bare. */
   readonly playbooks?: readonly string[];
+  /** The image that hosts start from, as for `provision rehearse --base`: "debian:trixie". */
+  readonly base?: string;
   /** Hosts whose daemons write to small disks of their own, which `disk-full:HOST` fills. */
   readonly smallDisks?: readonly string[];
   /** Told what is going on, a line at a time. */

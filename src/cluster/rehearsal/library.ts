@@ -25,6 +25,7 @@ export const rehearse: typeof library.rehearse = async ({
   name,
   inventory,
   playbooks,
+  base,
   smallDisks = [],
   say = () => undefined,
 }) => {
@@ -36,7 +37,7 @@ export const rehearse: typeof library.rehearse = async ({
     process.cwd(),
     ...(playbooks ?? []).map((each) => dirname(resolve(each))),
   ]);
-  const image = await prepareRehearsal(say);
+  const image = await prepareRehearsal(say, base);
   const hosts = await startHosts({ id: name, image, names, small: smallDisks, keep: false, say });
   const env = commandEnvironment(process.env, [file, hosts.inventoryFile]);
   const provision = (...args: readonly string[]): Promise<string> =>

@@ -26,6 +26,8 @@ export interface RehearsalRequest {
   readonly masters: readonly string[];
   readonly slaves: readonly string[];
   readonly playbook: string;
+  /** The image that hosts start from, where it is not the usual one. */
+  readonly base: string | undefined;
   readonly keep: boolean;
   /** What happens to hosts while the app is asked for. */
   readonly faults: readonly Fault[];
@@ -62,16 +64,18 @@ const appTimeoutMs = 60_000;
 const requestCount = 40;
 
 /** Engine and images, so that a later rehearsal (or test) starts at once. */
-export async function prepareRehearsal(say: Say): Promise<string> {
+export async function prepareRehearsal(say: Say, base?: string): Promise<string> {
+  if (base !== undefined && !/^\w[\w./:@-]*$/.test(base))
+    throw rehearsalError("start the hosts", `"${base}" is no name of an image, such as debian:trixie`);
   await ensureDockerEngine(say);
-  const image = await ensureHostImage(say);
+  const image = await ensureHostImage(say, base);
   await ensureHelloImage(image, say);
   return image;
 }
 
 export async function rehearse(request: RehearsalRequest): Promise<void> {
   const { say, step } = request;
-  const image = await step("make Docker and the images ready", () => prepareRehearsal(say));
+  const image = await step("make Docker and the images ready", () => prepareRehearsal(say, request.base));
   const hosts = await step("start the hosts", () => startRehearsalHosts(request, image));
   let failed = true;
   try {

@@ -16,8 +16,8 @@ RUN id ubuntu >/dev/null 2>&1 || useradd --create-home --shell /bin/bash ubuntu
 RUN echo 'ubuntu ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/ubuntu && chmod 0440 /etc/sudoers.d/ubuntu \
  && mkdir -p -m 0700 /root/.ssh /home/ubuntu/.ssh && chown ubuntu: /home/ubuntu/.ssh \
  && rm -f /etc/ssh/ssh_host_* && : > /etc/machine-id
-COPY host-keys.service /etc/systemd/system/host-keys.service
-RUN systemctl enable host-keys.service ssh.service \
+COPY host-keys.service network-settings.service /etc/systemd/system/
+RUN systemctl enable host-keys.service network-settings.service ssh.service \
  && systemctl mask systemd-udevd.service systemd-udevd-kernel.socket systemd-udevd-control.socket \
     getty.target console-getty.service systemd-logind.service apt-daily.timer apt-daily-upgrade.timer
 VOLUME /var/lib/docker

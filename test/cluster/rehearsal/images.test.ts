@@ -1,0 +1,20 @@
+import { expect, test } from "vitest";
+import { codenameFor } from "../../../src/cluster/rehearsal/images.ts";
+import { prepareRehearsal } from "../../../src/cluster/rehearsal/rehearse.ts";
+
+const own = { id: "debian", codename: "bookworm" };
+
+test("without a registry, hosts run this machine's release, or another one of its distribution", () => {
+  expect([codenameFor(undefined, own), codenameFor("debian:trixie", own)]).toEqual(["bookworm", "trixie"]);
+});
+
+test.each(["ubuntu:noble", "debian:13", "example.com/debian:trixie"])(
+  "%s is never something else",
+  (image) => {
+    expect(() => codenameFor(image, own)).toThrow(`no registry has "${image}"`);
+  },
+);
+
+test("what Docker would take for an option is no image", async () => {
+  await expect(prepareRehearsal(() => undefined, "--help")).rejects.toThrow("no name of an image");
+});
