@@ -6,6 +6,19 @@
     install_recommends: false
     cache_valid_time: "{{ base_package_lists_max_age_s | default(604800) }}"
 
+- name: whether its command came with it
+  stat:
+    path: /usr/bin/docker
+  register: docker_command
+
+# Since Debian 13 it is a package of its own, which docker.io only recommends.
+- name: the command docker is installed
+  apt:
+    name: docker-cli
+    install_recommends: false
+    cache_valid_time: "{{ base_package_lists_max_age_s | default(604800) }}"
+  when: docker_package.split("=")[0] == "docker.io" and not docker_command.stat.exists and not ansible_check_mode
+
 - name: a place for its configuration
   file:
     path: /etc/docker

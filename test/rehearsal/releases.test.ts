@@ -1,0 +1,43 @@
+/** Other releases than that of the other tests: their nft, Docker, HAProxy, ZooKeeper and systemd are other programs. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test, vi } from "vitest";
+import { runProgram } from "../../src/base/run-program.ts";
+import { stateFolder } from "../../src/cluster/rehearsal/hosts.ts";
+import { rehearse } from "../../src/cluster/rehearsal/library.ts";
+import { knock } from "../support/closed-ports.ts";
+import { packageRoot } from "../support/provision.ts";
+
+const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
+const name = `releases-${process.pid}`;
+const settling = { timeout: 180_000, interval: 2_000 };
+// Without a registry only releases of this machine's distribution can be had.
+const [older, newer] = /^ID=ubuntu$/m.test(readFileSync("/etc/os-release", "utf8"))
+  ? ["ubuntu:jammy", "ubuntu:noble"]
+  : ["debian:bullseye", "debian:trixie"];
+
+test.runIf(isLong).each([
+  { base: older, isLocked: false },
+  { base: newer, isLocked: true },
+])("$base becomes a closed cluster that serves a container", async ({ base, isLocked }) => {
+  const inventory = join(import.meta.dirname, "shop/inventory.ini");
+  await using cluster = await rehearse({ name, inventory, base });
+  const again = await cluster.provision("run", "--plain");
+  expect(again).not.toMatch(/^\S+ changed /m);
+  expect(again.includes("knows no TLS")).toBe(!isLocked);
+
+  const archive = join(stateFolder(name), "hello.tar");
+  await runProgram("docker", ["save", "--output", archive, "provision/hello:latest"]);
+  const load = join(packageRoot, "src/cluster/rehearsal/playbooks/load-hello.yml");
+  await cluster.provision("run", load, "-e", `hello_archive=${archive}`);
+  await cluster.provision("app", "deploy", join(import.meta.dirname, "shop/hello.yml"));
+  await expect.poll(() => cluster.get("http://hello.example.com/"), settling).toMatchObject({ status: 200 });
+  await vi.waitFor(() => cluster.provision("doctor", "-T", "60"), settling);
+
+  const marathon = (): Promise<string> => knock(cluster.addresses["master1"] ?? "", 8080);
+  expect(await marathon()).toBe("ECONNREFUSED");
+  await cluster.shell("master1", "nft delete table inet provision");
+  await expect.poll(marathon).toBe("ECONNREFUSED");
+  const restarts = await cluster.shell("master1", "systemctl show -p NRestarts provision-firewall");
+  expect(restarts.trim()).toBe("NRestarts=0");
+});
