@@ -19,7 +19,8 @@ import {
   parseOptions,
 } from "./parse-options.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
-import { connectionOptions, inventoryOptions, variableOptions } from "./run-options.ts";
+import { connectionOptions, inventoryOptions, lockOptions, variableOptions } from "./run-options.ts";
+import { showAdminPassword } from "./user.ts";
 
 interface Opened extends LedService {
   /** Of the inventory, where its port is another one. */
@@ -49,6 +50,8 @@ const specs: readonly OptionSpec[] = [
   ...variableOptions,
   ...connectionOptions,
   { long: "port", takes: "PORT", help: "listen here (its usual port, or a free one)" },
+  { long: "password", help: "open nothing: print the password of admin, for clients that come without ssh" },
+  ...lockOptions,
   { long: "help", short: "h", help: "say this" },
 ];
 
@@ -66,6 +69,7 @@ export async function openCommand(argv: readonly string[], io: CliIo): Promise<n
       "marathon and mesos have an interface",
       `provision open ${/[./,]/.test(unknown) ? `-i ${unknown}` : "marathon"}`,
     );
+  if (options.has("password")) return await showAdminPassword(options, io);
   const port = options.number("port", 1, 65_535);
   if (port !== undefined && chosen.length > 1)
     throw badUsage(

@@ -1,6 +1,8 @@
 /** `provision user …`: people who use the cluster by password, without a login on its hosts. */
 import { randomBytes } from "node:crypto";
+import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
+import { authorityCertificate } from "../cluster/operations/host-identity.ts";
 import { changeUsers } from "../cluster/operations/user-file.ts";
 import { groupPath, hashPassword, rights, type UserFile, userName } from "../scheduler/http/users.ts";
 import { mastersAsRoot } from "./gather-cluster.ts";
@@ -34,6 +36,7 @@ provision user list
 Who is added again gets another password, and the rights that are said then.`;
 
 const fewestChars = 12;
+const newPassword = (): string => randomBytes(24).toString("base64url");
 
 export async function userCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
@@ -75,7 +78,7 @@ async function list(options: ParsedOptions, io: CliIo): Promise<number> {
 async function add(name: string, options: ParsedOptions, io: CliIo): Promise<number> {
   const may = rightsIn(options);
   const isOwn = options.has("password");
-  const password = isOwn ? await askPassword(name, io) : randomBytes(24).toString("base64url");
+  const password = isOwn ? await askPassword(name, io) : newPassword();
   const user = { ...may, password: await hashPassword(password) };
   const code = await change({ what: `user add ${name}`, options, io }, (users) => ({
     ...users,
@@ -85,6 +88,45 @@ async function add(name: string, options: ParsedOptions, io: CliIo): Promise<num
   if (!isOwn)
     io.stdout(`password   ${password}\ntoken      ${name}.${password}\nThey are shown this once.\n`);
   return code;
+}
+
+/** `provision open --password`: that of the user admin, who is made when he is first asked for. */
+export async function showAdminPassword(options: ParsedOptions, io: CliIo): Promise<number> {
+  const { request } = await prepareRun({ options, io, playbooks: () => [] });
+  let password: string | undefined;
+  await changeUsers(mastersAsRoot(request, io), io.signal, (users) => {
+    password = keptPassword(users);
+    return undefined;
+  });
+  let code: number = exitCodes.fine;
+  if (password === undefined) {
+    const kept = newPassword();
+    const admin = { rights: "admin", groups: ["/"], password: await hashPassword(kept), kept } as const;
+    code = await change({ what: "open --password", options, io }, (users) => {
+      // Somebody else may have asked meanwhile.
+      password = keptPassword(users) ?? kept;
+      return { admin, ...users };
+    });
+  }
+  if (password === undefined) return code;
+  io.stdout(`${password}\n`);
+  io.stderr(
+    "It is the password of admin, by HTTPS at ports 8080 and 5050 of the masters, from the cluster's hosts and from cluster_allow.\n" +
+      `Clients know the cluster by ${authorityCertificate} of any host. For another password: provision user remove admin\n`,
+  );
+  return code;
+}
+
+/** Undefined: there is no admin yet. */
+export function keptPassword({ admin }: UserFile): string | undefined {
+  if (admin === undefined || admin.kept !== undefined) return admin?.kept;
+  throw new ProvisionError({
+    code: "bad-usage",
+    action: "show the password of admin",
+    state: "he was made by provision user add",
+    why: "the masters keep only a hash of such a password",
+    fix: "provision user remove admin, then this again: it makes another one",
+  });
 }
 
 async function remove(name: string, options: ParsedOptions, io: CliIo): Promise<number> {

@@ -58,7 +58,8 @@ function endWithPlainText(socket: Socket, tls: HostTls): void {
 
 function refusePlainText(socket: Socket): void {
   const text =
-    "This port speaks TLS, with the cluster's own certificates. People come in by: provision open\n";
+    "This port speaks TLS, with the cluster's own certificates. People come in by: provision open\n" +
+    "Programs come by https://, with a password: provision open --password\n";
   const head = ["HTTP/1.1 403 Forbidden", "Content-Type: text/plain; charset=utf-8", "Connection: close"];
   socket.resume().end(`${head.join("\r\n")}\r\n\r\n${text}`);
 }

@@ -27,30 +27,36 @@ export const userName = /^[A-Za-z0-9][\w@-]{0,63}$/;
 export const groupPath = /^\/([a-z0-9.-]+(\/[a-z0-9.-]+)*)?$/;
 const hashed = /^scrypt:([\w-]+):([\w-]+)$/;
 
-type Entry = Omit<User, "name" | "isStill"> & { readonly password: string };
+interface Entry extends Omit<User, "name" | "isStill"> {
+  /** Hashed. */
+  readonly password: string;
+  /** The password itself, for `provision open --password`. Who can read it there can read the master's key, too. */
+  readonly kept?: string | undefined;
+}
 /** By name. */
 export type UserFile = Readonly<Record<string, Entry>>;
 
-/** A line each: `ann deploy /team-a,/shared scrypt:…`. Throws where one is none. */
+/** A line each: `ann deploy /team-a,/shared scrypt:…`, and behind it a password that is kept. Throws where one is none. */
 export const parseUsers = (text: string): UserFile =>
   Object.fromEntries(
     text
       .split("\n")
       .filter((line) => line !== "")
       .map((line, index) => {
-        const [name = "", said, path = "", password = ""] = line.split(" ");
+        const [name = "", said, path = "", password = "", kept] = line.split(" ");
         const right = rights.find((each) => each === said);
         const groups = path.split(",");
         const isRight =
           userName.test(name) && groups.every((each) => groupPath.test(each)) && hashed.test(password);
         if (!isRight || right === undefined) throw new Error(`line ${index + 1} names no user`);
-        return [name, { rights: right, groups, password }];
+        return [name, { rights: right, groups, password, kept }];
       }),
   );
 
 export const formatUsers = (users: UserFile): string =>
   Object.entries(users)
-    .map(([name, user]) => `${name} ${user.rights} ${user.groups.join()} ${user.password}\n`)
+    .map(([name, user]) => [name, user.rights, user.groups.join(), user.password, user.kept])
+    .map((words) => `${words.join(" ").trimEnd()}\n`)
     .join("");
 
 const cost: ScryptOptions = { N: 2 ** 15, r: 8, p: 1, maxmem: 64 * 1024 * 1024 };
