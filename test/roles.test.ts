@@ -309,6 +309,70 @@ describe("what the roles lay down", () => {
     expect(evaluateCondition(`certificates_signer == "master${signs}"`, every.span, context)).toBe(true);
   });
 
+  const [has, lacks] = [true, false].map((exists) => ({ certificates_host: { stat: { exists } } }));
+  const bareWith = (stdout: string): JsonObject => ({ ...lacks, certificates_zookeeper: { stdout } });
+  const [new1, old1] = [bareWith("3.10"), bareWith("3.4")];
+  const elsewhere = (...results: JsonObject[]): JsonObject => ({ certificates_elsewhere: { results } });
+  test.each<[string, Record<string, JsonObject | undefined>, JsonObject, string]>([
+    ["bare hosts", { master1: new1, master2: new1, slave1: lacks }, {}, ""],
+    ["a plan, before package lists are there", { master1: bareWith(""), master2: bareWith("") }, {}, ""],
+    ["an old ZooKeeper", { master1: new1, master2: old1 }, {}, "ZooKeeper 3.4 on master2 knows no TLS"],
+    ["plain text, and a master missing", { master1: new1 }, {}, "reaches all masters"],
+    ["plain text, by tags", { master1: new1, master2: new1 }, { ansible_run_tags: ["haproxy"] }, "tags"],
+    ["a daemon left out", { master1: new1, master2: new1 }, { ansible_skip_tags: ["marathon"] }, "tags"],
+    ["Docker left out", { master1: new1, master2: new1 }, { ansible_skip_tags: ["docker"] }, ""],
+    ["locked links, by tags", { master1: lacks, master2: has }, { ansible_run_tags: ["haproxy"] }, ""],
+    ["a slave that has a certificate", { slave1: has }, {}, ""],
+    ["a slave's from elsewhere", { master1: old1, master2: old1, slave1: has }, {}, "knows no TLS"],
+    ["a new slave", { slave1: lacks }, elsewhere({ unreachable: true }, { stat: { exists: true } }), ""],
+    ["one of a plain cluster", { slave1: lacks }, elsewhere({ stat: { exists: false } }), "all masters"],
+  ])("unless it is said, links are locked where they can be: %s", (_, hosts, more, why) => {
+    const vars = {
+      hostvars: JSON.parse(JSON.stringify(hosts)),
+      ansible_play_hosts: Object.keys(hosts),
+      ansible_run_tags: ["all"],
+      ansible_skip_tags: [],
+      certificates_elsewhere: { skipped: true },
+      ...more,
+    };
+    const context = contextOf(
+      { masters: 2, slaves: 1, vars, serviceManager: "systemd" },
+      "slave1",
+      rolesOf(every),
+    );
+    const says = why === "" ? 'certificates_hindered_by == ""' : `"${why}" in certificates_hindered_by`;
+    expect(evaluateCondition(says, every.span, context)).toBe(true);
+  });
+
+  test.each<[JsonObject, boolean]>([
+    [{}, true],
+    [{ cluster_access: "open" }, false],
+    [{ cluster_access: "open", cluster_tls: true }, true],
+    [{ scheduler_source: "package" }, false],
+    [{ cluster_tls: "false" }, false],
+  ])("with %j locks are wanted: %s", (vars, isWanted) => {
+    const context = contextOf(
+      { masters: 1, slaves: 0, vars, serviceManager: "systemd" },
+      "master1",
+      rolesOf(every),
+    );
+    expect(evaluateCondition("certificates_wanted | bool", every.span, context)).toBe(isWanted);
+  });
+
+  test("a run of slaves alone has its certificates signed by a master that answers", () => {
+    const results = [
+      { item: "master1", unreachable: true },
+      { item: "master2", stdout: steady },
+    ];
+    const vars = { hostvars: { master1: {}, master2: {} }, certificates_found_elsewhere: { results } };
+    const context = contextOf(
+      { masters: 2, slaves: 1, vars, serviceManager: "systemd" },
+      "slave1",
+      rolesOf(every),
+    );
+    expect(evaluateCondition('certificates_signer == "master2"', every.span, context)).toBe(true);
+  });
+
   test("provision renew ends well only where the authority before is trusted no more", () => {
     const file = join(root, "src/cluster/operations/playbooks/renew.yml");
     const { plays } = loadPlaybook(file, { catalogue, rolesPath: [join(root, "roles")] });
@@ -391,7 +455,8 @@ describe("what the roles lay down", () => {
   });
 
   test("and do besides, on a bare master and a bare slave", async () => {
-    const cluster: Cluster = { masters: 3, slaves: 2, vars: builtin, serviceManager: "systemd" };
+    const vars = { ...builtin, cluster_tls: true };
+    const cluster: Cluster = { masters: 3, slaves: 2, vars, serviceManager: "systemd" };
     expectGolden("steps-master.txt", await stepsOf(masters, cluster, "master1"));
     expectGolden("steps-slave.txt", await stepsOf(slaves, cluster, "slave1"));
     expectGolden("steps-every.txt", await stepsOf(every, cluster, "master1"));
@@ -425,6 +490,7 @@ describe("what the roles lay down", () => {
   test("on every host first, a firewall", () => {
     const vars = {
       ...builtin,
+      cluster_tls: false,
       cluster_allow: ["10.8.0.0/16", "2001:db8:8::/48"],
       firewall_members: "add element inet provision members { 10.0.0.1 } # master1",
     };

@@ -115,8 +115,8 @@ ${line({ mesos_cluster: name })}
 # Who may talk to ZooKeeper, Mesos and Marathon besides the cluster's own hosts.
 # cluster_allow: [10.8.0.0/16]
 
-# true: all links between the hosts speak TLS, with certificates that they make themselves.
-# cluster_tls: true
+# The links between the hosts speak TLS, with certificates that they make themselves. false: plain text, behind the firewall.
+# cluster_tls: false
 
 # PEM files with certificate and key, or a folder of them, beside the inventory: their hosts are then served by HTTPS.
 # haproxy_certificate_files: certificates

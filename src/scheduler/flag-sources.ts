@@ -48,7 +48,7 @@ function resolveFlag(spec: Spec, setting: Setting): string | undefined {
       state: `the built-in ${spec.name} does not do what "${wish}" asks for`,
       why: "a setting that protects or changes the cluster must not be lost in silence",
       fix: saysWhoMay.test(written)
-        ? "leave it out: cluster_tls: true in the inventory locks all links, and provision user add gives people passwords and rights"
+        ? "leave it out: the role certificates locks all links, and provision user add gives people passwords and rights"
         : "leave it out, or run the original by scheduler_source: package",
     });
   }

@@ -72,11 +72,13 @@ async function running(app: string, count: number): Promise<Task[]> {
   }
 }
 
-/** What a daemon of a host answers when it is asked from there. */
-const answerOn = async (name: string, port: number, path: string): Promise<string> =>
-  (await linesOf(name, `busybox wget -q -O - http://${address(name)}:${port}${path} && echo fine`)).join(
-    "\n",
-  );
+/** What a daemon of a host answers when it is asked from there, with the host's certificate; "fine" behind a 200. */
+async function answerOn(name: string, port: number, path: string): Promise<string> {
+  const at = `${address(name)}:${port}`;
+  const client = `sudo timeout 20 openssl s_client -quiet -connect ${at} -cert /etc/provision/tls/host.pem`;
+  const lines = await linesOf(name, `printf 'GET ${path} HTTP/1.0\\r\\nHost: ${at}\\r\\n\\r\\n' | ${client}`);
+  return [...lines, ...(lines[0]?.includes(" 200 ") ? ["fine"] : [])].join("\n");
+}
 
 async function answersOn(name: string, port: number, path: string, wanted = /fine$/): Promise<void> {
   const deadline = performance.now() + appTimeoutMs;
@@ -424,28 +426,25 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
     expect(await fromSlave3()).toMatch(/connection refused/i);
   });
 
-  test("cluster_access: open takes the firewall away, which is told, and closed brings it back", async () => {
-    const open = await siteRun("--tags", "firewall", "-e", "cluster_access=open");
-    expect([open.code, open.stdout]).toEqual([0, expect.stringContaining("cluster_access is open: whoever")]);
-    expect(await knock(address("master1"), 8080)).toBe("open");
-    expect((await siteRun("--tags", "firewall")).code).toBe(0);
-    expect(await knocks()).toEqual(refused);
-  });
-
-  test("cluster_tls locks every link of a cluster that runs: no task ends, and a container on the host's network gets nowhere", async () => {
-    const before = await allTasks();
-    const watch = watchApp(`http://${address("master1")}/`, "www.example.com");
-    const locked = (): Promise<Ran> => siteRun("-e", "cluster_tls=true");
-    const ran = await timed("changing over to TLS", locked);
-    expect(ran.code, ran.stderr + ran.stdout.slice(-3000)).toBe(0);
-    expect(await watch.stop()).toBeGreaterThan(50);
-    expect(watch.failures).toEqual([]);
-    expect(await allTasks()).toEqual(before);
-    expect(changesOf(await locked())).toEqual([]);
-    await vi.waitFor(async () => expect(await diagnosisOf(inventoryArgs())).toEqual([]), settling);
+  test("a container on the host's network is a stranger all the same", async () => {
     const ask = `/bin/busybox wget -O - http://${address("master1")}:8080/v2/apps`;
     const said = await linesOf("slave1", `sudo docker run --rm --network host provision/hello ${ask} 2>&1`);
     expect(said.join()).toContain("403 Forbidden");
+  });
+
+  test("the password of admin stays the same, and lets in a client on any host", async () => {
+    const show = (): Promise<Ran> =>
+      provision(["open", "--password", ...inventoryArgs()], { timeoutMs: appTimeoutMs });
+    const { code, stdout, stderr } = await show();
+    expect([code, stdout], stderr).toEqual([0, expect.stringMatching(/^[\w-]{32}\n$/)]);
+    expect((await show()).stdout).toBe(stdout);
+    const ask = async (password: string): Promise<number | null> => {
+      const args = `url=https://master2:8080/v2/apps ca_path=/etc/provision/tls/ca.pem force_basic_auth=true url_username=admin url_password=${password}`;
+      const argv = ["task", "slave1", ...inventoryArgs(), "-m", "uri", "-a", args];
+      return (await provision(argv, { timeoutMs: appTimeoutMs })).code;
+    };
+    await expect.poll(() => ask(stdout.trim())).toBe(0);
+    expect(await ask("another")).toBe(2);
   });
 
   test("who comes by password has his own rights, even through the door of those who may all", async () => {
@@ -476,9 +475,8 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
         await allTasks(),
         watchApp(`http://${address("master1")}/`, "www.example.com"),
       ];
-      const locked = ["-e", "cluster_tls=true"];
       const ran = await timed("another authority", () =>
-        provision(["renew", ...inventoryArgs(), ...locked, "--json"], { timeoutMs: provisionTimeoutMs }),
+        provision(["renew", ...inventoryArgs(), "--json"], { timeoutMs: provisionTimeoutMs }),
       );
       expect(ran.code, ran.stderr + ran.stdout.slice(-3000)).toBe(0);
       expect(await watch.stop()).toBeGreaterThan(50);
@@ -486,21 +484,43 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
       expect(await allTasks()).toEqual(before);
       expect((await signers()).flat()).not.toContain(old[0]);
       expect(await linesOf("slave1", "grep -c BEGIN /etc/provision/tls/ca.pem")).toEqual(["2"]);
-      expect(changesOf(await siteRun(...locked))).toEqual([]);
+      expect(changesOf(await siteRun())).toEqual([]);
       expect(await diagnosisOf(inventoryArgs())).toEqual([]);
     },
   );
 
-  test("without cluster_tls the links go back to plain text, and no task ends", async () => {
+  /** A whole run that nobody notices, and behind which the same again has nothing to do. */
+  async function changeOver(what: string, ...more: string[]): Promise<Ran> {
     const before = await allTasks();
     const watch = watchApp(`http://${address("master1")}/`, "www.example.com");
-    const ran = await timed("going back to plain text", () => siteRun());
+    const ran = await timed(what, () => siteRun(...more));
     expect(ran.code, ran.stderr + ran.stdout.slice(-3000)).toBe(0);
     expect(await watch.stop()).toBeGreaterThan(50);
     expect(watch.failures).toEqual([]);
     await vi.waitFor(async () => expect(await allTasks()).toEqual(before), settling);
-    expect(changesOf(await siteRun())).toEqual([]);
-    expect(await diagnosisOf(inventoryArgs())).toEqual([]);
+    expect(changesOf(await siteRun(...more))).toEqual([]);
+    return ran;
+  }
+  const asStranger = async (): Promise<number> =>
+    (await fetchText({ url: `http://${address("master1")}:8080/v2/apps`, timeoutMs: 15_000 })).status;
+
+  test("cluster_access: open takes firewall and locks away, which is told, and no task ends", async () => {
+    const ran = await changeOver("opening the cluster", "-e", "cluster_access=open");
+    expect(ran.stdout).toContain("cluster_access is open: whoever");
+    expect(await asStranger()).toBe(200);
+  });
+
+  test("a run of some roles leaves the links as they are, and says so", async () => {
+    const ran = await siteRun("--tags", "haproxy,marathon");
+    expect([ran.code, changesOf(ran)]).toEqual([0, []]);
+    expect(ran.stdout).toContain("a run without tags locks them");
+  });
+
+  test("the next whole run closes a cluster that is open, and no task ends", async () => {
+    await changeOver("closing the cluster");
+    expect(await knocks()).toEqual(refused);
+    expect(await answerOn("master1", 8080, "/v2/apps")).toMatch(/fine$/);
+    await vi.waitFor(async () => expect(await diagnosisOf(inventoryArgs())).toEqual([]), settling);
   });
 });
 

@@ -182,7 +182,7 @@ describe("a daemon's flags", () => {
     [
       ["--authenticate_agents"],
       'Cannot start mesos-master with "authenticate_agents" from the command line: the built-in mesos-master does not do what "authenticate_agents" asks for',
-      expect.stringMatching(/^leave it out: cluster_tls: true .* provision user add/),
+      expect.stringMatching(/^leave it out: the role certificates .* provision user add/),
     ],
     [
       ["--root_submissions=false"],

@@ -14,13 +14,13 @@
       assert:
         that: certificates_kept_by == ""
         fail_msg: >-
-          the hosts of this cluster speak TLS, and cluster_tls is false: they go back to plain text all together, and
+          the hosts of this cluster speak TLS, and {{ certificates_left_for }}: they go back to plain text all together, and
           {{ certificates_kept_by }}. Or set cluster_tls to true
         quiet: true
 
     - name: what becomes of the links
       debug:
-        msg: "cluster_tls is false: the links between the hosts go back to plain text, and nobody comes by password any more"
+        msg: "{{ certificates_left_for }}: the links between the hosts go back to plain text, and nobody comes by password any more"
       run_once: true
 
     - name: hosts take plain text as well

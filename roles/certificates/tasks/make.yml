@@ -25,6 +25,27 @@
   check_mode: false
   when: inventory_hostname in certificates_masters
 
+# The first master may be the one that is down.
+- name: which masters sign for a run of slaves alone
+  command:
+    argv: [sh, -c, "{{ lookup('file', 'look.sh') }}", sh, "{{ certificates_authority }}"]
+  delegate_to: "{{ item }}"
+  loop: "{{ certificates_left_out }}"
+  run_once: true
+  register: certificates_found_elsewhere
+  changed_when: false
+  ignore_unreachable: true
+  when: ansible_play_hosts | intersect(certificates_masters) | length == 0
+
+- name: a master can sign
+  assert:
+    that: certificates_said | select | list | length > 0
+    fail_msg: >-
+      no master that can be reached has the cluster's authority, which signs the certificate of {{ inventory_hostname }}: run this
+      for all hosts, with the masters up
+    quiet: true
+  when: ansible_play_hosts | intersect(certificates_masters) | length == 0 and not ansible_check_mode
+
 - name: an authority is made once
   assert:
     that: certificates_found.stdout != "" or certificates_masters | difference(ansible_play_hosts) | length == 0

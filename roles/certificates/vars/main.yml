@@ -2,14 +2,48 @@ certificates_dir: /etc/provision/tls
 certificates_authority: /etc/provision/authority.pem
 certificates_masters: "{{ groups['mesos_masters'] | default([]) }}"
 certificates_role: "{{ 'master' if inventory_hostname in certificates_masters else 'slave' }}"
+certificates_left_out: "{{ certificates_masters | difference(ansible_play_hosts_all) }}"
 
+certificates_wanted: >-
+  {{ cluster_tls | default(cluster_access | default("closed") == "closed" and scheduler_source | default("builtin") == "builtin") }}
+# Masters tell whether the links are locked; in a run without any, a slave's own certificate does.
+certificates_seen_here: >-
+  {{ (ansible_play_hosts | intersect(certificates_masters) or [inventory_hostname])
+  | map("extract", hostvars, ["certificates_host", "stat", "exists"]) | select | list | length > 0 }}
+certificates_are_there: >-
+  {{ certificates_seen_here | bool or
+  certificates_elsewhere.results | default([]) | selectattr("stat", "defined") | selectattr("stat.exists") | list | length > 0 }}
+# Of a master whose ZooKeeper knows no TLS; empty: there is none.
+certificates_too_old: >-
+  {%- set old = namespace(said="") -%}
+  {%- for host in ansible_play_hosts | intersect(certificates_masters) -%}
+  {%- set version = hostvars[host].certificates_zookeeper.stdout | default("") -%}
+  {%- if version != "" and version is version("3.8", "<") -%}
+  {%- set old.said = "ZooKeeper " ~ version ~ " on " ~ host ~ " knows no TLS: give the masters Debian 12, Ubuntu 24.04 or newer" -%}
+  {%- endif -%}
+  {%- endfor -%}
+  {{ old.said }}
+# Why this run leaves links in plain text that nobody wants so; empty: it does not.
+certificates_hindered_by: >-
+  {{ "" if certificates_are_there | bool
+  else certificates_too_old if certificates_too_old != ""
+  else "a run that reaches all masters locks them" if certificates_masters | difference(ansible_play_hosts) | length > 0
+  else "a run without tags locks them" if "all" not in ansible_run_tags or ansible_skip_tags | intersect(certificates_tags) | length > 0
+  else "" }}
+certificates_tags: [certificates, zookeeper, scheduler-runtime, mesos-common, mesos-master, mesos-slave, marathon, haproxy]
+
+# What look.sh printed on each master, in their order; empty for one that was not asked, or did not answer.
+certificates_said: >-
+  {%- set said = namespace(list=[]) -%}
+  {%- for host in certificates_masters -%}
+  {%- set asked = (certificates_found_elsewhere | default({})).results | default([]) | selectattr("item", "equalto", host) -%}
+  {%- set said.list = said.list + [(asked | first | default({})).stdout | default(hostvars[host].certificates_found.stdout) | default("")] -%}
+  {%- endfor -%}
+  {{ said.list }}
 # Every master has the authority. The first that has what most have signs: one that was away may have an old one, and one
 # from elsewhere another. Of two, the newer one counts.
 certificates_signer: >-
-  {%- set said = namespace(list=[], most="", host=certificates_masters | first) -%}
-  {%- for host in certificates_masters -%}
-  {%- set said.list = said.list + [(hostvars[host].certificates_found | default({})).stdout | default("")] -%}
-  {%- endfor -%}
+  {%- set said = namespace(list=certificates_said, most="", host=certificates_masters | first) -%}
   {%- for own in said.list if own != "" -%}
   {%- set weight = "%03d %s" | format(said.list | select("equalto", own) | list | length, own) -%}
   {%- if weight > said.most -%}
@@ -61,3 +95,6 @@ certificates_kept_by: >-
   else "this run leaves roles out. Run it without tags" if ansible_run_tags != ["all"] or ansible_skip_tags | length > 0
   else "the daemons here are too old for that. Run it once with -e cluster_tls=true, which brings new ones"
   if certificates_daemons.rc != 0 else "" }}
+certificates_left_for: >-
+  {{ "cluster_access is open" if cluster_access | default("closed") == "open"
+  else "scheduler_source is package" if scheduler_source | default("builtin") == "package" else "cluster_tls is false" }}

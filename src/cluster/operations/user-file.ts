@@ -102,7 +102,7 @@ async function run({ master, session }: Entered, script: string, stdin = ""): Pr
     throw failed({
       state: `${master.name} speaks plain text with the other hosts`,
       why: "everybody on their network could read the passwords",
-      fix: "cluster_tls: true in group_vars/all.yml, then: provision INVENTORY",
+      fix: "provision INVENTORY  # without cluster_tls: false or cluster_access: open, it locks the links or says why not",
     });
   const words = Buffer.from(said?.stderr ?? []).toString("utf8");
   throw failed({ state: `${master.name}: ${words.trim() || "no answer in time"}` });

@@ -7,10 +7,15 @@
   vars:
     certificates_renew_authority: true
   pre_tasks:
+    - name: whether this host has a certificate
+      stat:
+        path: /etc/provision/tls/host.pem
+      register: renewed_host
+
     - name: there are certificates to renew
       assert:
-        that: cluster_tls | default(false) | bool
-        fail_msg: "the hosts of this cluster speak plain text: cluster_tls: true in group_vars/all.yml, then: provision INVENTORY"
+        that: ansible_play_hosts | map("extract", hostvars, ["renewed_host", "stat", "exists"]) | select | list | length > 0
+        fail_msg: "the hosts of this cluster speak plain text: provision INVENTORY gives them certificates, or says why not"
         quiet: true
   # Not of the play: a host that cannot be reached from the start is told by the last one.
   roles: [{role: certificates, any_errors_fatal: true}]

@@ -1,0 +1,2 @@
+dependencies:
+  - tls-common
