@@ -7,6 +7,7 @@ import type { HostFacts } from "../host/host-facts.ts";
 import type { AnswerOf, Answers, Question } from "../host/question.ts";
 import type { Env, Step, StepResult } from "../host/step.ts";
 import type { TemplateOptions } from "../vars/template-options.ts";
+import type { MetaAction } from "./meta-actions.ts";
 
 /** A question, or several with names, or a list of them. What need not be asked is undefined. */
 export type Asking = Question | undefined | readonly Asking[] | { readonly [name: string]: Asking };
@@ -303,7 +304,7 @@ export type Effect =
       readonly timeoutMs?: number;
       readonly factPath?: string;
     }
-  | { readonly effect: "meta"; readonly action: string }
+  | { readonly effect: "meta"; readonly action: MetaAction }
   | {
       readonly effect: "pause";
       readonly seconds: number | null;

@@ -13,7 +13,7 @@ import { decodeHostText, encodeHostText } from "../../host/host-text.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 import type { Become, Program, Session } from "../../transport/session.ts";
 import { limits } from "../api/time-limits.ts";
-import { farCommand } from "./far-rsync-command.ts";
+import { farCommand } from "./check-rsync-command.ts";
 
 export interface RsyncRequest {
   /** The machine that rsync is started on, as the login user. */

@@ -1,5 +1,5 @@
 /** `meta:` actions. They concern the order of the play, so they are carried out when all hosts have come to them. */
-import { ProvisionError } from "../../../base/errors.ts";
+import type { MetaAction } from "../../module-kit/meta-actions.ts";
 import { forgiveFatal } from "../state/halt-play.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { Point, RunStatements } from "../state/play-point.ts";
@@ -14,7 +14,7 @@ export async function applyMeta(
   point: Point,
   runStatements: RunStatements,
 ): Promise<void> {
-  const byAction = new Map<string, HostState[]>();
+  const byAction = new Map<MetaAction, HostState[]>();
   for (const { host, action } of requests) byAction.set(action, [...(byAction.get(action) ?? []), host]);
   for (const [action, hosts] of byAction) {
     if (action === "flush_handlers")
@@ -25,7 +25,7 @@ export async function applyMeta(
 
 async function applyOne(
   play: PlayState,
-  action: string,
+  action: Exclude<MetaAction, "flush_handlers">,
   hosts: readonly HostState[],
   around: StatementContext,
 ): Promise<void> {
@@ -68,12 +68,7 @@ async function applyOne(
       await Promise.all(hosts.map(({ name }) => play.run.machines.reset(name)));
       return;
     default:
-      throw new ProvisionError({
-        code: "bad-argument",
-        action: `carry out "meta: ${action}"`,
-        state: `there is no meta action "${action}"`,
-        why: "meta takes flush_handlers, end_host, end_play, end_batch, clear_facts, clear_host_errors, refresh_inventory, reset_connection, noop",
-      });
+      return action satisfies never;
   }
 }
 

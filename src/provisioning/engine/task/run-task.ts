@@ -7,6 +7,7 @@ import pLimit, { type LimitFunction } from "p-limit";
 import { ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import type { JsonObject } from "../../../base/json.ts";
+import type { MetaAction } from "../../module-kit/meta-actions.ts";
 import { modulesOfTask, type Task } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
 import type { TaskStatus } from "../api/events.ts";
@@ -28,7 +29,7 @@ import type { ItemOutcome, TaskOutcome } from "./task-outcome.ts";
 /** A meta action that a host came to. */
 export interface MetaRequest {
   readonly host: HostState;
-  readonly action: string;
+  readonly action: MetaAction;
 }
 
 /** These modules run once for all hosts, and only the first host gets their result. */

@@ -1,6 +1,7 @@
 /** The flags of `mesos-slave`. Defaults are Mesos's. */
 
 import type { DaemonSpec, FlagSet } from "../../daemon-spec.ts";
+import { durationText } from "../../flag-kinds.ts";
 import { usualPorts } from "../../usual-ports.ts";
 import {
   addressFlags,
@@ -8,6 +9,7 @@ import {
   sharedUnsupportedUnless,
   tlsVariables,
 } from "../daemon/addresses.ts";
+import { usualGarbage } from "./garbage.ts";
 
 export const agentFlags = {
   master: {
@@ -85,12 +87,12 @@ export const agentFlags = {
   gc_delay: {
     kind: "duration",
     summary: "how long sandboxes of ended tasks stay, at most",
-    default: "1weeks",
+    default: durationText(usualGarbage.gcDelayMs),
   },
   gc_disk_headroom: {
     kind: "number",
     summary: "part of the disk to keep free by removing sandboxes earlier",
-    default: "0.1",
+    default: String(usualGarbage.headroom),
   },
   registration_backoff_factor: {
     kind: "duration",

@@ -23,6 +23,9 @@ export interface GarbageOptions {
   readonly log: Log;
 }
 
+/** Unless the flags gc_delay and gc_disk_headroom say otherwise. */
+export const usualGarbage = { gcDelayMs: 7 * 86_400_000, headroom: 0.1 };
+
 /** How long a sandbox may stay: all of gc_delay on an empty disk, nothing on a full one. */
 const allowedAgeMs = (gcDelayMs: number, usage: number, headroom: number): number =>
   gcDelayMs * Math.max(0, 1 - headroom - usage);

@@ -22,15 +22,13 @@ import { type AgentIdentity, Checkpoint, type Recovered } from "./checkpoint.ts"
 import { openContainerizers } from "./containerizers.ts";
 import { usualReserveBytes } from "./disk-space.ts";
 import { watchDisk } from "./disk-watch.ts";
-import { collectGarbage } from "./garbage.ts";
+import { collectGarbage, usualGarbage } from "./garbage.ts";
 import { takeBackPorts } from "./stolen-ports.ts";
 
 export interface RunningAgent extends RunningDaemon {
   readonly port: number;
   readonly agentId: string | undefined;
 }
-
-const weekMs = 7 * 86_400_000;
 
 export async function runAgent(options: AgentOptions): Promise<RunningAgent> {
   const { log, tls } = options;
@@ -187,8 +185,8 @@ const tasksOf = (daemon: AgentDaemon): readonly AgentTask[] => [...daemon.state.
 
 const garbageOptions = (options: AgentOptions, workDir: string, daemon: AgentDaemon) => ({
   workDir,
-  gcDelayMs: options.gcDelayMs ?? weekMs,
-  headroom: options.gcDiskHeadroom ?? 0.1,
+  gcDelayMs: options.gcDelayMs ?? usualGarbage.gcDelayMs,
+  headroom: options.gcDiskHeadroom ?? usualGarbage.headroom,
   reserveBytes: options.diskReserveBytes ?? usualReserveBytes,
   inUse: () => new Set(tasksOf(daemon).map(({ directory }) => directory)),
   log: options.log,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { farCommand } from "../../../src/provisioning/engine/machine/far-rsync-command.ts";
+import { farCommand } from "../../../src/provisioning/engine/machine/check-rsync-command.ts";
 
 const planned = (options: readonly string[], sends = false) => ({
   argv: ["rsync", "--archive", "--delay-updates", ...options, "--out-format=%i %n", "/a/", "web:/srv/a b"],
