@@ -360,7 +360,7 @@ describe("what the roles lay down", () => {
   });
 
   test("a run of slaves alone has its certificates signed by a master that answers", () => {
-    const results = [
+    const results: JsonObject[] = [
       { item: "master1", unreachable: true },
       { item: "master2", stdout: steady },
     ];
