@@ -44,7 +44,7 @@ function secured(raw: Duplex, name: string, request: Asked, signal: AbortSignal)
   return new Promise((resolve, reject) => {
     const servername = isIP(name) === 0 ? { servername: name } : {};
     const pem = Object.fromEntries(
-      Object.entries(request.tls ?? {}).map(([what, bytes]) => [what, Buffer.from(bytes)]),
+      Object.entries(request.tls ?? {}).map(([what, bytes]) => [what, bytes && Buffer.from(bytes)]),
     );
     const socket = connectTls({
       socket: raw,

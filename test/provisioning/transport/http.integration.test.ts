@@ -156,6 +156,17 @@ test("a client's certificate opens what is closed without it, and a CA of one's 
   expect(await ask(url, { tls: { ca: cert, cert, key } })).toMatchObject({ status: 200 });
 });
 
+test("ca_path and client_cert each do without the other", async () => {
+  const [open, closed] = [
+    await secureServer({ wantsClient: false }),
+    await secureServer({ wantsClient: true }),
+  ];
+  const trusting = { cert: undefined, key: undefined, ca: open.cert };
+  expect(await ask(open.url, { tls: trusting })).toMatchObject({ status: 200 });
+  const showing = { cert: closed.cert, key: closed.key, ca: undefined };
+  expect(await ask(closed.url, { tls: showing, validateCerts: false })).toMatchObject({ status: 200 });
+});
+
 async function secureServer({ wantsClient }: { readonly wantsClient: boolean }) {
   const [keyFile, certFile] = [join(folder, "key.pem"), join(folder, "cert.pem")];
   const config = join(folder, "openssl.cnf");
