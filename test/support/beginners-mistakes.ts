@@ -32,6 +32,10 @@ export const mistakes: readonly Mistake[] = [
   ["unquoted braces", { "site.yml": P("    - debug:\n        msg: {{ foo }}\n") }],
   ["unquoted braces start", { "site.yml": P("    - command: {{ foo }} bar\n") }],
   ["when with braces undefined", { "site.yml": P('    - ping:\n      when: "{{ xy }}"\n') }],
+  [
+    "a broken variable that nothing uses",
+    { "site.yml": P('    - {ping: , vars: {mail: "{{ me@home }}"}}\n') },
+  ],
   ["mode 644", { "site.yml": P("    - copy: {content: x, dest: /tmp/settings, mode: 644}\n") }],
   ["mode bad", { "site.yml": P("    - copy: {content: x, dest: /tmp/settings, mode: rwx}\n") }],
   [

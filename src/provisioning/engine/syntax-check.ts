@@ -10,8 +10,8 @@ import { fileFix } from "../../base/file-fix.ts";
 import type { JsonObject, JsonValue } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import { statPath } from "../../base/stat-path.ts";
+import { doubtsOf } from "../module-kit/argument-doubts.ts";
 import { areForAnsible } from "../module-kit/argument-problem.ts";
-import { doubtsOf } from "../module-kit/arguments.ts";
 import type { AnyModule } from "../module-kit/module.ts";
 import type {
   Condition,
@@ -91,7 +91,7 @@ class Checker {
     this.#nodes([play.hosts, ...play.varsFiles, play.serial, play.strategy]);
     for (const invocation of play.roles) {
       this.#inherited(invocation);
-      this.#nodes([invocation.params]);
+      this.#variables([invocation.params]);
       this.#role(invocation.role);
     }
     this.statements([...play.preTasks, ...play.tasks, ...play.postTasks, ...play.handlers]);
@@ -101,7 +101,7 @@ class Checker {
   #role(role: Role): void {
     if (this.#seen.has(role)) return;
     this.#seen.add(role);
-    this.#nodes([role.defaults, role.vars]);
+    this.#variables([role.defaults, role.vars]);
     this.statements([...role.tasks, ...role.handlers]);
   }
 
@@ -161,8 +161,8 @@ class Checker {
 
   #inherited(inherited: Inherited): void {
     this.#conditions(inherited.when);
+    this.#variables([inherited.vars]);
     this.#nodes([
-      inherited.vars,
       ...(inherited.environment ?? []),
       inherited.become,
       inherited.becomeUser,
@@ -177,14 +177,9 @@ class Checker {
   #task(task: Task): void {
     for (const conditions of [task.changedWhen, task.failedWhen, task.until])
       this.#conditions(conditions ?? []);
-    this.#nodes([
-      task.args.map,
-      task.args.freeForm,
-      task.args.variable,
-      ...task.notify,
-      task.retries,
-      task.delay,
-    ]);
+    const { map, freeForm, variable } = task.args;
+    for (const error of this.#errorsIn([map, freeForm, variable, ...task.notify, task.retries, task.delay]))
+      this.#tell(task, error);
     this.#arguments(task);
     if (task.module === "template" && task.mayFail !== true) this.#template(task);
   }
@@ -230,7 +225,7 @@ class Checker {
       this.doubtful.push(missing(path, places, source));
     } else if (/\.(j2|hbs)$/.test(file)) {
       for (const error of checkTemplateFile(file, readFileSync(file, "utf8"), this.#mayHave))
-        this.errors.add(error);
+        this.#tell(task, error);
     }
   }
 
@@ -240,8 +235,16 @@ class Checker {
   }
 
   #nodes(nodes: readonly (SourceNode | undefined)[]): void {
-    for (const node of nodes)
-      if (node !== undefined) for (const error of checkNode(node, this.#mayHave)) this.errors.add(error);
+    for (const error of this.#errorsIn(nodes)) this.errors.add(error);
+  }
+
+  /** A variable is rendered when it is used, and that may be never. */
+  #variables(nodes: readonly (SourceNode | undefined)[]): void {
+    this.doubtful.push(...this.#errorsIn(nodes));
+  }
+
+  #errorsIn(nodes: readonly (SourceNode | undefined)[]): readonly ProvisionError[] {
+    return nodes.flatMap((node) => (node === undefined ? [] : checkNode(node, this.#mayHave)));
   }
 }
 

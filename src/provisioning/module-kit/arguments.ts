@@ -187,18 +187,19 @@ export function readMap(value: JsonValue): JsonObject {
 /** An argument of Ansible's that is not taken, and why. Where Ansible is installed, its own module does such a task. */
 export const refused = (why: string, options: Common & { readonly unless?: JsonValue } = {}) =>
   field<undefined>("refused", (value) => {
-    if (value === options.unless) return undefined;
+    if ((typeof options.unless === "boolean" ? readFlag(value) : value) === options.unless) return undefined;
     throw new Refused({ message: why, isForAnsible: true });
   })(`Left to the installed Ansible's module. Without one it ${why}.`, options);
 
 export const text: MakeField<string> = field("text", readPlainText);
 /** Text, or data that is written as JSON (copy's content). */
 export const content: MakeField<string> = field("text or data", readText);
-export const path: MakeField<string> = field("path", (value) => {
+export function readPath(value: JsonValue): string {
   const given = readPlainText(value);
   if (given.includes("\0")) throw new Refused({ message: "has a NUL byte in a path" });
   return given;
-});
+}
+export const path: MakeField<string> = field("path", readPath);
 export const flag: MakeField<boolean> = field("bool", readFlag);
 export const whole: MakeField<number> = field("int", readWhole);
 export const decimal: MakeField<number> = field("number", readNumber);
@@ -215,11 +216,21 @@ export const items: MakeField<readonly JsonValue[]> = field("list", (value) =>
 );
 
 /** Octal digits as text, the number that YAML made of 0644, or u=rw,g=r. */
-export const mode: MakeField<Mode> = field("mode", (value) => {
+export const mode: MakeField<Mode> = field("mode", modeIn);
+
+function modeIn(value: JsonValue): Mode {
   const result = readMode(value);
   if ("refused" in result) throw new Refused(result.refused);
   return result.mode;
-});
+}
+
+const isFlag = (value: JsonValue): boolean => /^(?:yes|no|true|false)$/i.test(String(value));
+
+/** Many write `directory_mode: yes`, in the belief that it makes copy take folders. */
+export const directoryMode = (about: string): z.ZodType<Mode | undefined> =>
+  field("mode", (value) => (isFlag(value) ? undefined : modeIn(value)))(about, {
+    doubt: (value) => (isFlag(value) ? 'has no effect: it wants a mode like "0755"' : doubtOfMode(value)),
+  });
 
 /** One of a few words. YAML's yes/no/true/false stand for such words too. */
 export const choice = <const C extends readonly string[]>(choices: C): MakeField<C[number]> =>
@@ -243,12 +254,16 @@ const booleanWord = (value: boolean, choices: readonly string[]): string =>
 type Shape = Readonly<Record<string, z.ZodType>>;
 type ArgsOf<S extends Shape> = { readonly [K in keyof S]: z.infer<S[K]> };
 const shapes = new WeakMap<z.ZodType, Shape>();
+const passingOver = new WeakSet<z.ZodType>();
+export const passesOver = (schema: z.ZodType): boolean => passingOver.has(schema);
 
 export interface Rules<Args> {
   /** At most one of each set may be given. */
   readonly exclusive?: readonly (readonly (keyof Args & string)[])[];
   /** At least one of each set must be given. */
   readonly oneOf?: readonly (readonly (keyof Args & string)[])[];
+  /** Ansible's module does not look at what else a task gives it: such arguments are only warned of. */
+  readonly passesOver?: boolean;
   /** Anything else: what is wrong. */
   readonly check?: (args: Args) => string | ArgumentProblem | undefined;
 }
@@ -260,21 +275,29 @@ export function defineArgs<S extends Shape>(shape: S, rules: Rules<ArgsOf<S>> = 
     nameOf.set(name, name);
     for (const alias of infoOf(type).aliases) nameOf.set(alias, name);
   }
+  const names = { nameOf, shape, passesOver: rules.passesOver === true };
   const schema = z
     .unknown()
-    .transform((given, context) => renamed(given, { nameOf, shape }, context))
+    .transform((given, context) => renamed(given, names, context))
     .pipe(z.strictObject(shape))
     .superRefine((args, context) => {
       for (const problem of broken(args as ArgsOf<S>, rules)) context.addIssue(issueOf(problem));
     }) as unknown as z.ZodType<ArgsOf<S>>;
   shapes.set(schema, shape);
+  if (names.passesOver) passingOver.add(schema);
   return schema;
 }
 
-/** Canonical names; those not given stand as undefined, so that every field is read. */
+interface Names {
+  readonly nameOf: ReadonlyMap<string, string>;
+  readonly shape: Shape;
+  readonly passesOver: boolean;
+}
+
+/** Canonical names; those not given stand as undefined, so that every field is read. An alias wins over the name. */
 function renamed(
   given: unknown,
-  { nameOf, shape }: { readonly nameOf: ReadonlyMap<string, string>; readonly shape: Shape },
+  { nameOf, shape, passesOver }: Names,
   context: z.RefinementCtx,
 ): Record<string, unknown> {
   if (!isJsonObject(given)) {
@@ -282,17 +305,13 @@ function renamed(
     return z.NEVER;
   }
   const result: Record<string, unknown> = {};
-  const spelling = new Map<string, string>();
   for (const name of nameOf.values()) result[name] = undefined;
   for (const [key, value] of Object.entries(given)) {
     const name = nameOf.get(key) ?? key;
     const type = shape[name];
     if (value === null && (type === undefined || infoOf(type).takesNull !== true)) continue;
-    const before = spelling.get(name);
-    if (before !== undefined) {
-      context.addIssue({ code: "custom", path: [key], message: `is given twice, also as "${before}"` });
-    }
-    spelling.set(name, key);
+    if (type === undefined && passesOver) continue;
+    if (key === name && result[name] !== undefined) continue;
     result[name] = value;
   }
   return result;
@@ -350,16 +369,4 @@ export function argumentsOf(args: z.ZodType): ReadonlyMap<string, ArgumentInfo> 
   const shape = shapes.get(args);
   if (shape === undefined) return undefined;
   return new Map(Object.entries(shape).map(([name, type]) => [name, infoOf(type)]));
-}
-
-/** Warnings of arguments that were taken. `given` is as the task has them, by any of their names. */
-export function doubtsOf(schema: z.ZodType, given: JsonObject): readonly string[] {
-  return Object.entries(shapes.get(schema) ?? {}).flatMap(([name, type]) => {
-    const { doubt, aliases } = infoOf(type);
-    return [name, ...aliases].flatMap((spelling) => {
-      const value = given[spelling];
-      const said = value === undefined ? undefined : doubt?.(value);
-      return said === undefined ? [] : [`argument "${spelling}" ${said}`];
-    });
-  });
 }

@@ -14,11 +14,11 @@ export function readMode(value: JsonValue): { readonly mode: Mode } | { readonly
   if (typeof value === "number") return readNumericMode(value);
   if (typeof value !== "string") return { refused: wants('a mode like "0644"', value) };
   if (value === "preserve") return { mode: { kind: "preserve" } };
-  if (/^(0o)?[0-7]{1,5}$/.test(value)) {
-    const bits = Number.parseInt(value.replace("0o", ""), 8);
-    if (bits <= 0o7777) return { mode: { kind: "octal", bits } };
-  }
-  if (symbolic.test(value)) return { mode: { kind: "symbolic", clauses: value } };
+  const digits = /^\s*(?:0o)?([0-7]{1,7})\s*$/.exec(value)?.[1];
+  // As stat prints it, "100644" also says that it is a file.
+  if (digits !== undefined) return { mode: { kind: "octal", bits: Number.parseInt(digits, 8) & 0o7777 } };
+  const clauses = value.replace(/,$/, "");
+  if (symbolic.test(clauses)) return { mode: { kind: "symbolic", clauses } };
   const refused = wants('a mode like "0644" or "u=rw,g=r"', value);
   return { refused: { ...refused, says: "mode must be in octal or symbolic form" } };
 }

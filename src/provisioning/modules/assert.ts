@@ -20,7 +20,8 @@ export default defineControllerModule({
       required: true,
       whenMissing: 'conditional required in "that" string',
     }),
-    fail_msg: raw("What to say when one is false.", { aliases: ["msg"] }),
+    fail_msg: raw("What to say when one is false."),
+    msg: raw("The same, where fail_msg is not given."),
     success_msg: raw("What to say when all are true."),
     quiet: flag("Say nothing of single expressions.", { default: false }),
   }),
@@ -30,8 +31,9 @@ export default defineControllerModule({
     for (const assertion of args.that) {
       const value = typeof assertion === "string" ? context.evaluate(assertion) : assertion;
       if (isTrue(value)) continue;
-      const msg = messageOf(args.fail_msg, "Assertion failed");
-      const why = args.fail_msg === undefined ? `Assertion failed: ${String(assertion)}` : undefined;
+      const given = args.fail_msg ?? args.msg;
+      const msg = messageOf(given, "Assertion failed");
+      const why = given === undefined ? `Assertion failed: ${String(assertion)}` : undefined;
       return { result: { assertion, evaluated_to: false, msg }, failed: true, why };
     }
     return { result: { msg: messageOf(args.success_msg, "All assertions passed") } };

@@ -1,7 +1,16 @@
 import type { z } from "zod";
 import type { Source } from "../host/step.ts";
 import { bytesOf } from "../module-kit/answers.ts";
-import { content, defineArgs, flag, mode, path, text } from "../module-kit/arguments.ts";
+import {
+  content,
+  defineArgs,
+  directoryMode,
+  field,
+  flag,
+  path,
+  readPath,
+  text,
+} from "../module-kit/arguments.ts";
 import { askAfter, attributeArgs } from "../module-kit/attributes.ts";
 import {
   askCopy,
@@ -35,7 +44,11 @@ import { askTree, planTree, type TreeGoal, type TreeState } from "./parts/copy-t
 
 const args = defineArgs(
   {
-    src: path("File or folder of the controller; with a slash at its end, what is in the folder."),
+    // Empty, as `item.src | default("")` makes it, is not given.
+    src: field(
+      "path",
+      (value) => readPath(value) || undefined,
+    )("File or folder of the controller; with a slash at its end, what is in the folder."),
     content: content("What the file shall hold, instead of src. Data other than text is written as JSON."),
     dest: path("Where to on the host. A folder when it ends with a slash or is one.", {
       required: true,
@@ -45,15 +58,14 @@ const args = defineArgs(
     force: flag("Replace a file that differs; otherwise only copy what is missing.", { default: true }),
     follow: flag("Write through a link at dest instead of replacing it.", { default: false }),
     local_follow: flag("Copy what links of a folder lead to, not the links.", { default: true }),
-    directory_mode: mode("Mode of the folders that are made."),
+    directory_mode: directoryMode("Mode of the folders that are made."),
     checksum: text("SHA-1 that src must have."),
     decrypt: flag("Open src when it is a vault file.", { default: true }),
     ...writeArgs,
     ...attributeArgs,
   },
   {
-    check({ src: given, content }) {
-      const src = given === "" ? undefined : given;
+    check({ src, content }) {
       if (src !== undefined && content !== undefined) {
         const says = "src and content are mutually exclusive";
         return { message: "only one of src, content may be given", fix: "keep one of them", says };

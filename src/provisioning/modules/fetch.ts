@@ -31,15 +31,18 @@ export default defineModule({
   kind: "host",
   name: "fetch",
   summary: "Copies a file of the host to the controller.",
-  args: defineArgs({
-    src: path("The file on the host.", { required: true }),
-    dest: path("Folder of the controller; the file goes to dest/HOST/src.", { required: true }),
-    flat: flag("Put the file at dest itself (below it when dest ends with a slash).", { default: false }),
-    fail_on_missing: flag("Fail when the host has no such file.", { default: true }),
-    validate_checksum: flag("Of Ansible; a transfer that is not whole always fails, and leaves nothing.", {
-      default: true,
-    }),
-  }),
+  args: defineArgs(
+    {
+      src: path("The file on the host.", { required: true }),
+      dest: path("Folder of the controller; the file goes to dest/HOST/src.", { required: true }),
+      flat: flag("Put the file at dest itself (below it when dest ends with a slash).", { default: false }),
+      fail_on_missing: flag("Fail when the host has no such file.", { default: true }),
+      validate_checksum: flag("Of Ansible; a transfer that is not whole always fails, and leaves nothing.", {
+        default: true,
+      }),
+    },
+    { passesOver: true },
+  ),
   example: "- name: keep each host's log here\n  fetch: {src: /var/log/dpkg.log, dest: logs}\n",
   reads: "host",
   sources: (args, context) => ({ dest: { from: "local", path: localPath(args, context) } }),

@@ -158,6 +158,7 @@ export const catalogue = {
   /** Undefined: any name goes (set_fact, add_host). */
   argumentNames: (module: string): readonly string[] | undefined =>
     moduleArguments[module]?.names?.split(" "),
+  passesOver: (module: string): boolean => moduleArguments[module]?.passesOver === true,
   argumentsForAnsible: (module: string): readonly string[] =>
     moduleArguments[module]?.forAnsible?.split(" ") ?? [],
 };

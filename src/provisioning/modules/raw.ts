@@ -6,10 +6,13 @@ export default defineModule({
   kind: "host",
   name: "raw",
   summary: "Runs text in the login shell's sh, with nothing around it.",
-  args: defineArgs({
-    cmd: text("What shall be run.", { required: true, aliases: ["free_form", "_raw_params"] }),
-    executable: path("The shell.", { default: "/bin/sh" }),
-  }),
+  args: defineArgs(
+    {
+      cmd: text("What shall be run.", { required: true, aliases: ["free_form", "_raw_params"] }),
+      executable: path("The shell.", { default: "/bin/sh" }),
+    },
+    { passesOver: true },
+  ),
   freeForm: "cmd",
   example: "- name: is there a python\n  raw: command -v python3 || true\n",
   reads: "host",

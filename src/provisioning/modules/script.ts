@@ -34,16 +34,19 @@ export default defineModule({
   kind: "host",
   name: "script",
   summary: "Runs a script of the controller on the host.",
-  args: defineArgs({
-    cmd: text("The script, found as files are, and its arguments.", {
-      required: true,
-      aliases: ["free_form", "_raw_params"],
-    }),
-    ...guardArgs,
-    chdir: path("Folder to run in."),
-    executable: text("A program that is given the script, such as python3 or `perl -w`."),
-    decrypt: flag("Open the script when it is a vault file.", { default: true }),
-  }),
+  args: defineArgs(
+    {
+      cmd: text("The script, found as files are, and its arguments.", {
+        required: true,
+        aliases: ["free_form", "_raw_params"],
+      }),
+      ...guardArgs,
+      chdir: path("Folder to run in."),
+      executable: text("A program that is given the script, such as python3 or `perl -w`."),
+      decrypt: flag("Open the script when it is a vault file.", { default: true }),
+    },
+    { passesOver: true },
+  ),
   freeForm: "cmd",
   example: "- name: tune the disk\n  script: tune.sh --device /dev/sda\n  args: {creates: /etc/tuned}\n",
   reads: "host",

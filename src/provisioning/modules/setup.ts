@@ -1,4 +1,4 @@
-import { defineArgs, list, path, whole } from "../module-kit/arguments.ts";
+import { defineArgs, flag, list, path, whole } from "../module-kit/arguments.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
 
 export default defineControllerModule({
@@ -13,6 +13,7 @@ export default defineControllerModule({
       },
     ),
     filter: list("Keep only facts whose names match one of these patterns (*, ?).", { default: [] }),
+    parallel: flag("Of Ansible's gather_facts; has no effect."),
     gather_timeout: whole("Seconds that gathering may take."),
     fact_path: path("Folder of the host with facts of its own.", { default: "/etc/ansible/facts.d" }),
   }),

@@ -1,7 +1,7 @@
 import type { JsonObject } from "../../base/json.ts";
 import type { PathAnswer } from "../host/question.ts";
 import { type NamedLines, namedLines } from "../module-kit/answers.ts";
-import { choice, defineArgs, flag, path } from "../module-kit/arguments.ts";
+import { choice, defineArgs, flag, path, refused } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { digestAlgorithms } from "../module-kit/digest.ts";
 import { hostPath } from "../module-kit/host-path.ts";
@@ -106,6 +106,7 @@ export default defineModule({
     path: path("The path.", { required: true, aliases: ["dest", "name"] }),
     follow: flag("Look at what a link leads to.", { default: false }),
     get_checksum: flag("Checksum of a file.", { default: true }),
+    get_md5: refused("is checksum_algorithm: md5 now", { unless: false }),
     checksum_algorithm: choice(digestAlgorithms)("Which checksum.", {
       default: "sha1",
       aliases: ["checksum", "checksum_algo"],

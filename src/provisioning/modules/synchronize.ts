@@ -50,6 +50,7 @@ const args = defineArgs(
     verify_host: flag(`${overOwn} this checks the key where src or dest names another host.`, {
       default: false,
     }),
+    ssh_args: text("Of Ansible; has no effect."),
     use_ssh_args: flag(`${overOwn} its options count always.`, { default: false }),
     ssh_connection_multiplexing: flag(`${overOwn} no other is made.`, { default: false }),
   },

@@ -1,7 +1,7 @@
 import type { z } from "zod";
 import type { Source } from "../host/step.ts";
 import { textOf } from "../module-kit/answers.ts";
-import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
+import { choice, defineArgs, directoryMode, flag, path, text } from "../module-kit/arguments.ts";
 import { askAfter, attributeArgs } from "../module-kit/attributes.ts";
 import {
   askCopy,
@@ -33,6 +33,10 @@ const args = defineArgs({
   }),
   force: flag("Replace a file that differs.", { default: true }),
   follow: flag("Write through a link at dest instead of replacing it.", { default: false }),
+  remote_src: flag("Of copy; has no effect."),
+  local_follow: flag("Of copy; has no effect."),
+  decrypt: flag("Of copy; has no effect."),
+  directory_mode: directoryMode("Of the folders that are made for it."),
   newline_sequence: choice(["\\n", "\\r", "\\r\\n", "\n", "\r", "\r\n"])("How lines end.", { default: "\n" }),
   output_encoding: text("What the file is written in: latin-1, cp1252, …", { default: "utf-8" }),
   block_start_string: text("Jinja: what starts a statement.", { default: "{%" }),

@@ -1,7 +1,7 @@
 import type { z } from "zod";
 import type { Step } from "../host/step.ts";
 import { linesSaid } from "../module-kit/answers.ts";
-import { choice, defineArgs, flag, text, whole } from "../module-kit/arguments.ts";
+import { choice, defineArgs, flag, refused, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
@@ -22,7 +22,7 @@ const args = defineArgs(
     delete: flag("Remove the rule.", { default: false }),
     route: flag("The rule is for forwarded traffic.", { default: false }),
     insert: whole("Number that the rule gets."),
-    insert_relative_to: choice(["zero"])("Only zero: counted from the start.", { default: "zero" }),
+    insert_relative_to: refused("is zero: insert counts from the first rule", { unless: "zero" }),
     log: flag("Log new connections of the rule.", { default: false }),
     from_ip: text("From which address.", { default: "any", aliases: ["from", "src"] }),
     from_port: text("From which port."),

@@ -51,7 +51,7 @@ export function unknownArguments(
   context: LoadContext,
 ): readonly ProvisionError[] {
   const names = context.options.catalogue.argumentNames(module);
-  if (names === undefined) return [];
+  if (names === undefined || context.options.catalogue.passesOver(module)) return [];
   const list = names.slice(0, shownNames).join(", ");
   const why =
     names.length === 0

@@ -280,6 +280,8 @@ export interface ModuleCatalogue {
   freeFormArgument(module: string): string | undefined;
   /** Argument names incl. aliases, for checks at load time. */
   argumentNames(module: string): readonly string[] | undefined;
-  /** Those of them that only Ansible's own module carries out. */
+  /** Other names are no error. */
+  passesOver(module: string): boolean;
+  /** Those of the names that only Ansible's own module carries out. */
   argumentsForAnsible(module: string): readonly string[];
 }

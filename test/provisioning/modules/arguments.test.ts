@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
+import { doubtsOf } from "../../../src/provisioning/module-kit/argument-doubts.ts";
 import { secretsOf } from "../../../src/provisioning/module-kit/argument-secrets.ts";
 import { invocationOf, wordsOfIssues } from "../../../src/provisioning/module-kit/argument-words.ts";
 import {
   choice,
   defineArgs,
-  doubtsOf,
   flag,
   list,
   map,
@@ -61,9 +61,11 @@ describe("arguments", () => {
     expect(read({ name: null })).toEqual(["name: is required"]);
   });
 
-  test("an alias stands for its name, but not beside it", () => {
+  test("an alias stands for its name, and wins beside it", () => {
     expect(read({ pkg: "x" })).toMatchObject({ name: "x" });
-    expect(read({ pkg: "x", name: "y" })).toContain('name: is given twice, also as "pkg"');
+    expect(doubtsOf(schema, { pkg: "x", name: "y" })).toEqual([
+      'argument "name" does not count: it is also given as "pkg"',
+    ]);
   });
 
   test("YAML's booleans stand for the words of a choice", () => {

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { argumentsOf } from "../../../src/provisioning/module-kit/arguments.ts";
+import { argumentsOf, passesOver } from "../../../src/provisioning/module-kit/arguments.ts";
 import { catalogue, loadModule, moduleNames } from "../../../src/provisioning/modules/index.ts";
 
 const tableFile = join(import.meta.dirname, "../../../src/provisioning/modules/parts/module-arguments.ts");
@@ -19,6 +19,7 @@ async function tableText(): Promise<string> {
       const parts = [
         ...(names === undefined ? [] : [`names: ${JSON.stringify(names.join(" "))}`]),
         ...(forAnsible.length === 0 ? [] : [`forAnsible: ${JSON.stringify(forAnsible.join(" "))}`]),
+        ...(passesOver(module.args) ? ["passesOver: true"] : []),
         ...(module.freeForm === undefined ? [] : [`freeForm: ${JSON.stringify(module.freeForm)}`]),
       ];
       return `  ${name}: { ${parts.join(", ")} },\n`.replace("{  }", "{}");
@@ -27,7 +28,7 @@ async function tableText(): Promise<string> {
   return `// Made from the modules by test/provisioning/modules/catalogue.test.ts: PROVISION_UPDATE=1 writes it anew.
 // Argument names with their aliases, so that a playbook can be checked without loading a module.
 // biome-ignore-all format: one module a line
-export const moduleArguments: Readonly<Record<string, { readonly names?: string; readonly forAnsible?: string; readonly freeForm?: string }>> = {
+export const moduleArguments: Readonly<Record<string, { readonly names?: string; readonly forAnsible?: string; readonly passesOver?: true; readonly freeForm?: string }>> = {
 ${rows.join("")}};
 `;
 }

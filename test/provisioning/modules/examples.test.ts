@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { isJsonObject, type JsonValue } from "../../../src/base/json.ts";
+import { passesOver } from "../../../src/provisioning/module-kit/arguments.ts";
 import { loadModule, moduleNames } from "../../../src/provisioning/modules/index.ts";
 
 test.each(moduleNames)("the example of %s is a task that the module takes", async (name) => {
@@ -21,7 +22,7 @@ test.each(moduleNames)("the example of %s is a task that the module takes", asyn
 
 test.each(moduleNames)("%s refuses an argument that it does not know", async (name) => {
   const module = await loadModule(name);
-  if (name === "set_fact" || name === "add_host") return;
+  if (name === "set_fact" || name === "add_host" || passesOver(module.args)) return;
   const result = module.args.safeParse({ no_such_argument: 1 });
   const issues = result.success ? [] : result.error.issues;
   expect(issues).toContainEqual(

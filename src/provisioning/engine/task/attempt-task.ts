@@ -1,8 +1,8 @@
 /** One attempt at a task (or at one item of its loop) on one host. */
 import { ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { doubtsOf } from "../../module-kit/argument-doubts.ts";
 import { invocationOf } from "../../module-kit/argument-words.ts";
-import { doubtsOf } from "../../module-kit/arguments.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { Session } from "../../transport/session.ts";

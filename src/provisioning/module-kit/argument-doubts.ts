@@ -1,0 +1,39 @@
+/** Warnings of arguments that are taken as Ansible takes them, and are probably not meant so. */
+import type { z } from "zod";
+import type { JsonObject } from "../../base/json.ts";
+import { nearest } from "../../base/nearest.ts";
+import { type ArgumentInfo, argumentsOf, passesOver } from "./arguments.ts";
+
+/** `given` is as the task has them, by any of their names. */
+export function doubtsOf(schema: z.ZodType, given: JsonObject): readonly string[] {
+  const known = bySpelling(schema);
+  return Object.entries(given).flatMap(([spelling, value]) => {
+    const argument = known.get(spelling);
+    if (argument === undefined) return passesOver(schema) ? [unknown(spelling, [...known.keys()])] : [];
+    const { name, aliases, doubt } = argument;
+    const isTwice = name === spelling && value !== null;
+    const alias = isTwice ? aliases.find((each) => (given[each] ?? null) !== null) : undefined;
+    const said = alias === undefined ? doubt?.(value) : `does not count: it is also given as "${alias}"`;
+    return said === undefined ? [] : [`argument "${spelling}" ${said}`];
+  });
+}
+
+function unknown(spelling: string, names: readonly string[]): string {
+  const near = nearest(spelling, names);
+  return `argument "${spelling}" is not known, and has no effect${near === undefined ? "" : `: write "${near}"`}`;
+}
+
+type Spellings = ReadonlyMap<string, ArgumentInfo & { readonly name: string }>;
+const kept = new WeakMap<z.ZodType, Spellings>();
+
+function bySpelling(schema: z.ZodType): Spellings {
+  const made =
+    kept.get(schema) ??
+    new Map(
+      [...(argumentsOf(schema) ?? [])].flatMap(([name, info]) =>
+        [name, ...info.aliases].map((spelling) => [spelling, { ...info, name }] as const),
+      ),
+    );
+  kept.set(schema, made);
+  return made;
+}
