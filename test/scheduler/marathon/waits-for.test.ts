@@ -72,3 +72,27 @@ test("a deployment that lasts tells so in its events, less and less often", () =
     waitsFor: [{ app: "/www", reasons: ["s1.local: 4 CPUs short"] }],
   });
 });
+
+test("instances of a host that fail the same check are told once, with the longest time", () => {
+  const world = new World();
+  const healthChecks = [{ protocol: "HTTP", path: "/up", gracePeriodSeconds: 300 }];
+  world.create({ ...app, instances: 2, healthChecks });
+  world.offer({ s1: { cpus: 2 } });
+  world.runAll("/www");
+  for (const { id } of world.instances("/www").toReversed()) {
+    const result = { appId: "/www", instanceId: id, check: 0, alive: false, cause: "answered 404" };
+    world.send({ type: "health", result });
+    world.wait(1_000);
+  }
+  expect(words(world)).toEqual(["s1.local: the check /up fails since 2 s: answered 404"]);
+});
+
+test("a check that came while the instance ran is waited for by its name", () => {
+  const world = new World();
+  world.create(app);
+  world.offer({ s1: {} });
+  world.runAll("/www");
+  world.wait(1_000);
+  world.update("/www", { healthChecks: [{ protocol: "HTTP", path: "/new" }] });
+  expect(words(world)).toEqual(["s1.local: the check /new has not answered yet"]);
+});

@@ -22,9 +22,8 @@ const mostTold = 3;
 export function waitsFor(state: MarathonState, appId: AppId, { monotonic }: Moment): readonly string[] {
   const instances = [...instancesOf(state, appId).values()];
   const ending = instances.filter((instance) => !isToLive(instance)).length;
-  const unready = instances.flatMap((instance) => unreadiness(state, instance, monotonic) ?? []);
   return [
-    ...atMost([...new Set(unready)]),
+    ...atMost(unreadyInWords(state, instances, monotonic)),
     ...launches(state, appId, monotonic),
     ...(ending === 0 ? [] : [`${ending} ${ending === 1 ? "instance is" : "instances are"} to end`]),
   ];
@@ -60,23 +59,47 @@ export function waitingApps(
 const atMost = (all: readonly string[]): readonly string[] =>
   all.length > mostTold ? [...all.slice(0, mostTold), `and ${all.length - mostTold} more`] : all;
 
-function unreadiness(state: MarathonState, instance: Instance, now: number): string | undefined {
-  if (!isToLive(instance) || isReady(state, instance, now)) return undefined;
+interface Unready {
+  readonly since: number;
+  readonly words: (since: string) => string;
+}
+
+/** Instances of one host that wait for the same are told once, by the one that has waited longest. */
+function unreadyInWords(
+  state: MarathonState,
+  instances: readonly Instance[],
+  now: number,
+): readonly string[] {
+  const longest = new Map<string, Unready>();
+  for (const instance of instances) {
+    if (!isToLive(instance) || isReady(state, instance, now)) continue;
+    const found = unreadiness(state, instance);
+    const kind = found.words("");
+    if (found.since < (longest.get(kind)?.since ?? Number.POSITIVE_INFINITY)) longest.set(kind, found);
+  }
+  return [...longest.values()].map(({ since, words }) => words(`since ${lasting(now - since)}`));
+}
+
+function unreadiness(state: MarathonState, instance: Instance): Unready {
   const { host, condition } = instance;
-  const sinceWords = `since ${lasting(now - instance.since)}`;
-  if (condition === "unreachable") return `${host}: cannot be reached ${sinceWords}`;
-  if (condition !== "running") return `${host}: an instance is starting ${sinceWords}`;
+  const told = (words: Unready["words"], since = instance.since): Unready => ({
+    since,
+    words: (time) => `${host}: ${words(time)}`,
+  });
+  if (condition === "unreachable") return told((since) => `cannot be reached ${since}`);
+  if (condition !== "running") return told((since) => `an instance is starting ${since}`);
   const { healthChecks = [], readinessChecks: [readiness] = [] } = rulesFor(state, instance) ?? {};
-  const complaint = checksOf(state, instance)?.complaint;
+  const { complaint, health = [] } = checksOf(state, instance) ?? {};
   if (complaint !== undefined) {
     const { protocol, path } = healthChecks[complaint.check] ?? {};
     const cause = complaint.cause === "" ? "" : `: ${complaint.cause}`;
-    return `${host}: the check ${path ?? protocol} fails since ${lasting(now - complaint.since)}${cause}`;
+    return told((since) => `the check ${path ?? protocol} fails ${since}${cause}`, complaint.since);
   }
-  const open = healthChecks.find((_, index) => checksOf(state, instance)?.health[index]?.alive !== true);
-  if (open !== undefined) return `${host}: the check ${open.path ?? open.protocol} has not answered yet`;
-  if (readiness !== undefined) return `${host}: not ready yet, says ${readiness.path}`;
-  return `${host}: an instance runs ${sinceWords}, and counts when it has done so for a while`;
+  // A check that came later counts as passed before it ever was.
+  const open = healthChecks.find((_, at) => !health[at]?.alive || health[at].firstSuccess === undefined);
+  if (open !== undefined) return told(() => `the check ${open.path ?? open.protocol} has not answered yet`);
+  if (readiness !== undefined) return told(() => `not ready yet, says ${readiness.path}`);
+  return told((since) => `an instance runs ${since}, and counts when it has done so for a while`);
 }
 
 /** What keeps missing instances from being launched. */
