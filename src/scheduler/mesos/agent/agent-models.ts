@@ -12,7 +12,7 @@ import { isTerminal, shownOf, type TaskInfo, type TaskState, type TaskStatus } f
 import type { AgentDaemon } from "./agent-daemon.ts";
 import type { AgentState, AgentTask, CompletedTask } from "./agent-state.ts";
 import type { Cgroups } from "./cgroups.ts";
-import { usageOfProcess } from "./usage.ts";
+import { type Usage, usageBySession, usageOfProcess } from "./usage.ts";
 
 export interface AgentSurroundingsShown {
   readonly daemon: AgentDaemon;
@@ -158,30 +158,44 @@ function taskModel(task: {
   };
 }
 
-export const containersModel = (daemon: AgentDaemon, cgroups: Cgroups | undefined): readonly Model[] =>
-  livingTasks(daemon).map((task) => ({
+export function containersModel(daemon: AgentDaemon, cgroups: Cgroups | undefined): readonly Model[] {
+  const tasks = livingTasks(daemon);
+  const usageOf = measurerOf(tasks, cgroups);
+  return tasks.map((task) => ({
     container_id: task.containerId,
     executor_id: task.info.task_id.value,
     executor_name: executorName(task.info),
     framework_id: task.frameworkId,
     source: task.info.task_id.value,
-    statistics: statisticsOf(task, cgroups),
+    statistics: statisticsOf(task, usageOf(task)),
     status: statusOf(task) ?? {},
   }));
+}
+
+function measurerOf(
+  tasks: readonly AgentTask[],
+  cgroups: Cgroups | undefined,
+): (task: AgentTask) => Usage | undefined {
+  const loose = cgroups === undefined ? tasks.filter(({ kind }) => kind !== "docker") : [];
+  const sessions = usageBySession(new Set(loose.flatMap(({ process }) => process?.pid ?? [])));
+  return (task) => {
+    const pid = statusOf(task)?.executor_pid;
+    const ofDocker = task.kind === "docker" && pid !== undefined ? usageOfProcess(pid) : undefined;
+    return ofDocker ?? cgroups?.usage(task.containerId) ?? sessions.get(task.process?.pid ?? 0);
+  };
+}
 
 const statusOf = (task: AgentTask): TaskStatus["container_status"] => task.statuses.at(-1)?.container_status;
 
 export const statisticsModel = (daemon: AgentDaemon, cgroups: Cgroups | undefined): readonly Model[] =>
   containersModel(daemon, cgroups).map(({ container_id: _id, status: _status, ...shown }) => shown);
 
-function statisticsOf(task: AgentTask, cgroups: Cgroups | undefined): Model {
+function statisticsOf(task: AgentTask, usage: Usage | undefined): Model {
   const resources = Resources.fromWire(task.info.resources);
-  const pid = statusOf(task)?.executor_pid;
-  const ofDocker = task.kind === "docker" && pid !== undefined ? usageOfProcess(pid) : undefined;
   return {
     cpus_limit: resources.scalar("cpus"),
     mem_limit_bytes: resources.scalar("mem") * 1024 * 1024,
-    ...(ofDocker ?? cgroups?.usage(task.containerId)),
+    ...usage,
     timestamp: systemClock.now() / 1000,
   };
 }

@@ -12,6 +12,8 @@ export const readProc = (path: string): string | undefined => {
   }
 };
 
+export const allPids = (): readonly string[] => readdirSync("/proc").filter((name) => /^\d+$/.test(name));
+
 let bootId: string | undefined;
 const thisBoot = (): string => {
   bootId ??= readProc("/proc/sys/kernel/random/boot_id")?.trim() ?? "";
@@ -45,7 +47,7 @@ function numberIn(pid: number, field: number): number | undefined {
 }
 
 /** The fields of /proc/<pid>/stat after the name, which may hold blanks and brackets: state is the first. */
-function statFields(pid: number): string[] | undefined {
+export function statFields(pid: number): string[] | undefined {
   const text = readProc(`/proc/${pid}/stat`);
   return text?.slice(text.lastIndexOf(")") + 2).split(" ");
 }
@@ -76,7 +78,7 @@ export const nameOfSupervisor = (runFolder: string): string => `${supervisorPref
 
 /** With all that they run: those below `runs` whose containers nobody knows, also where their folders are gone. */
 export function killStraySupervisors(runs: string, known: ReadonlySet<string>): void {
-  for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
+  for (const pid of allPids()) {
     const [, option, , name = ""] = readProc(`/proc/${pid}/cmdline`)?.split("\0") ?? [];
     if (option !== "-c" || !name.startsWith(supervisorPrefix)) continue;
     const runFolder = name.slice(supervisorPrefix.length);

@@ -1,8 +1,8 @@
-/** What a container uses, read from its cgroups, by the names that Mesos's statistics have for it. */
+/** What a container uses, read from its cgroups or its processes, by the names that Mesos's statistics have for it. */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { readProc } from "./process-table.ts";
+import { allPids, readProc, statFields } from "./process-table.ts";
 
 export type Usage = Readonly<Record<string, number>>;
 
@@ -56,4 +56,26 @@ export function usageOfProcess(pid: number, hierarchy = "/sys/fs/cgroup"): Usage
   const unified = /^0::(.*)$/m.exec(groups)?.[1];
   if (unified === undefined || !existsSync(join(hierarchy, "cgroup.controllers"))) return undefined;
   return unifiedUsage(join(hierarchy, unified));
+}
+
+/**
+ * Where there are no cgroups: what the processes of each session take together, by the session's leader. Memory that they
+ * share counts for each of them.
+ */
+export function usageBySession(leaders: ReadonlySet<number>): ReadonlyMap<number, Usage> {
+  const found = new Map<number, Usage>();
+  for (const pid of leaders.size === 0 ? [] : allPids()) {
+    const fields = (statFields(Number(pid)) ?? []).map(Number);
+    const session = fields[3] ?? 0;
+    if (!leaders.has(session)) continue;
+    const [user = 0, system = 0, childrensUser = 0, childrensSystem = 0] = fields.slice(11, 15);
+    const kilobytes = /^RssAnon:\s+(\d+)/m.exec(readProc(`/proc/${pid}/status`) ?? "")?.[1];
+    const plus = (name: string, more: number): number => (found.get(session)?.[name] ?? 0) + more;
+    found.set(session, {
+      mem_rss_bytes: plus("mem_rss_bytes", Number(kilobytes ?? 0) * 1024),
+      cpus_user_time_secs: plus("cpus_user_time_secs", (user + childrensUser) / ticksPerSecond),
+      cpus_system_time_secs: plus("cpus_system_time_secs", (system + childrensSystem) / ticksPerSecond),
+    });
+  }
+  return found;
 }
