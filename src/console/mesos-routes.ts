@@ -27,6 +27,8 @@ const ofMaster = {
   slaves: "/slaves",
   tasks: "/tasks",
   masters: "/ui/mesos/masters",
+  zookeeper: "/ui/mesos/zookeeper",
+  roles: "/roles",
   usage: "/ui/usage",
 };
 const ofAgent = ["state", "monitor/statistics", "files/browse", "files/read", "files/download"];

@@ -247,6 +247,7 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
         },
         { timeout: 30_000, interval: 300 },
       );
+      expect(String((await ask(masterPort, "/ui/mesos/zookeeper", of(master)))[1])).toContain("follower");
     });
     afterAll(() => rmSync(join(master, "users")));
 

@@ -17,8 +17,12 @@ interface AppLogsProps {
 
 export function AppLogs({ app, framework, file }: AppLogsProps) {
   const tasks = app.tasks ?? [];
-  const sandboxes = tasks.flatMap(({ id, slaveId, startedAt }) =>
-    framework === undefined || startedAt === undefined ? [] : [{ agent: slaveId, framework, task: id }],
+  const started = tasks.filter(({ startedAt }) => startedAt !== undefined);
+  // An app that fails at once has no instance at most times.
+  const failed = started.length === 0 ? app.lastTaskFailure : undefined;
+  const followed = failed === undefined ? started : [{ id: failed.taskId, slaveId: failed.slaveId }];
+  const sandboxes = followed.flatMap(({ id, slaveId }) =>
+    framework === undefined || slaveId === "" ? [] : [{ agent: slaveId, framework, task: id }],
   );
   const other = file === "stdout" ? "stderr" : "stdout";
   const log = useMergedLog(sandboxes, file);
@@ -29,7 +33,8 @@ export function AppLogs({ app, framework, file }: AppLogsProps) {
       </a>
       <span class="quiet">
         {tasks.length > mostInstances ? `${mostInstances} of ` : ""}
-        {plural(tasks.length, "instance")}; each line begins with the end of its instance's id
+        {failed === undefined ? plural(tasks.length, "instance") : "the instance that failed last"}; each line
+        begins with the end of its instance's id
       </span>
     </LogView>
   );

@@ -5,6 +5,7 @@ import { Chart, type Point } from "./chart.tsx";
 import { useHostLinks } from "./hosts.ts";
 import { Ago, Empty, Id, Lost, Meter, State, Table } from "./kit.tsx";
 import { useLive } from "./live.ts";
+import { MasterRows, ZooKeeperRows } from "./masters.tsx";
 import {
   type Agent,
   type Framework,
@@ -15,6 +16,7 @@ import {
   sumOf,
   type UsageHistory,
 } from "./mesos.ts";
+import { RoleRows } from "./roles.tsx";
 import { linkTo, type Place } from "./route.ts";
 import { TaskRows, type TaskView } from "./task-rows.tsx";
 import { compareNames, megabytes, number, plural } from "./text.ts";
@@ -22,7 +24,7 @@ import { replacePlace } from "./use-place.ts";
 import { VirtualRows } from "./virtual-rows.tsx";
 
 const mostLostNamed = 10;
-const tabs = ["agents", "tasks", "ended", "frameworks"] as const;
+const tabs = ["agents", "tasks", "ended", "frameworks", "roles", "masters"] as const;
 
 export function ClusterPage({ place }: { place: Place }) {
   const live = useLive<MasterState>("/ui/mesos/state", 3_000);
@@ -33,6 +35,7 @@ export function ClusterPage({ place }: { place: Place }) {
     return (
       <main>
         <Lost of={[live]} />
+        {live.error === undefined ? null : <ZooKeeperRows />}
       </main>
     );
   return (
@@ -64,6 +67,7 @@ export function ClusterPage({ place }: { place: Place }) {
           ))}
         </nav>
         <input
+          hidden={tab === "masters"}
           type="search"
           id="search"
           placeholder="Search"
@@ -93,6 +97,14 @@ function LeadText({ state }: { state: MasterState }) {
 function Tab({ tab, state, search }: { tab: (typeof tabs)[number]; state: MasterState; search: string }) {
   if (tab === "agents") return <Agents state={state} search={search} />;
   if (tab === "frameworks") return <Frameworks frameworks={state.frameworks} search={search} />;
+  if (tab === "roles") return <RoleRows frameworks={state.frameworks} search={search} />;
+  if (tab === "masters")
+    return (
+      <>
+        <MasterRows />
+        <ZooKeeperRows />
+      </>
+    );
   return <Tasks key={tab} state={state} isEnded={tab === "ended"} search={search} />;
 }
 

@@ -5,6 +5,7 @@ import type { Deployment, FailedDeployment } from "./marathon.ts";
 import { linkToApp } from "./route.ts";
 import { useShell } from "./shell.tsx";
 import { plural } from "./text.ts";
+import { LastWords } from "./why.tsx";
 
 const maxShown = 20;
 
@@ -57,7 +58,7 @@ export function LastFailed({ id, version = "", all }: LastFailedProps) {
       <p>
         The last deployment failed <Ago at={last.timestamp} /> ago: {last.reason}. {remedies[last.onFailure]}
       </p>
-      {last.stderr ? <pre>{last.stderr}</pre> : null}
+      {last.stderr ? <LastWords text={last.stderr} /> : null}
     </section>
   );
 }

@@ -6,7 +6,7 @@ import { call } from "./call.ts";
 import { useHostLinks } from "./hosts.ts";
 import { Ago, Empty, Id, State, Table } from "./kit.tsx";
 import { useLive } from "./live.ts";
-import type { App, Task } from "./marathon.ts";
+import type { App, HealthCheckResult, Task } from "./marathon.ts";
 import { type Usage, usageText } from "./measured.ts";
 import { hasEnded, type MesosTask, moodOf, wordOf } from "./mesos.ts";
 import { linkTo } from "./route.ts";
@@ -83,21 +83,41 @@ export function Instances({ app, path, framework }: InstancesProps) {
 const takes = (use: Usage | undefined): string => (use === undefined ? "" : usageText(use));
 
 function TaskState({ task, app }: { task: Task; app: App }) {
-  const failed = task.healthCheckResults?.find(({ alive }) => !alive);
+  const { healthCheckResults: results = [] } = task;
+  const isEach = isOfNow(app, task) && results.length === app.healthChecks.length;
+  const failed = results.find(({ alive }) => !alive);
   const isRunning = task.state === "TASK_RUNNING";
   const mood: Mood = failed !== undefined ? "bad" : moodOf(task.state);
   const word =
-    failed !== undefined
-      ? "unhealthy"
-      : isRunning && task.healthCheckResults?.length
-        ? "healthy"
-        : wordOf(task.state);
+    failed !== undefined ? "unhealthy" : isRunning && results.length > 0 ? "healthy" : wordOf(task.state);
   return (
     <>
       <State mood={mood}>{word}</State>
       {isOfNow(app, task) ? null : <span class="quiet"> of an older version</span>}
-      {failed?.lastFailureCause ? <div class="quiet">{failed.lastFailureCause}</div> : null}
+      {results.map((result, index) => (
+        // Checks without a result are left out of the list, and then nothing tells which is which.
+        <LastAnswer key={index} result={result} check={isEach ? app.healthChecks[index] : undefined} />
+      ))}
     </>
+  );
+}
+
+function LastAnswer({
+  result,
+  check,
+}: {
+  result: HealthCheckResult;
+  check?: App["healthChecks"][number] | undefined;
+}) {
+  const { lastSuccess, lastFailure, lastFailureCause } = result;
+  const hasFailed = (lastFailure ?? "") > (lastSuccess ?? "");
+  const at = hasFailed ? lastFailure : lastSuccess;
+  if (!at) return null;
+  return (
+    <div class="quiet">
+      {check?.path ?? check?.protocol ?? "a check"} {hasFailed ? "failed" : "passed"} <Ago at={at} /> ago
+      {hasFailed && lastFailureCause ? `: ${lastFailureCause}` : ""}
+    </div>
   );
 }
 

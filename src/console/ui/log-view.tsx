@@ -1,7 +1,7 @@
 /** A log that grows: followed at its end, or only the lines that are searched for. */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Piece, withoutColours } from "./log.ts";
+import { type Piece, plainText } from "./log.ts";
 import { plural } from "./text.ts";
 
 export interface ShownLog {
@@ -68,7 +68,7 @@ function Followed({ log }: { log: ShownLog }) {
       {log.isRead && log.pieces.length === 0 ? <span class="quiet">Nothing was written yet.</span> : null}
       {log.pieces.map((piece) => (
         // Each is a text of its own, so that what is selected stays so while others come.
-        <span key={piece.start}>{withoutColours(piece.text)}</span>
+        <span key={piece.start}>{plainText(piece.text)}</span>
       ))}
     </pre>
   );
@@ -77,7 +77,7 @@ function Followed({ log }: { log: ShownLog }) {
 const mostLines = 5_000;
 
 function Found({ pieces, search }: { pieces: readonly Piece[]; search: string }) {
-  const lines = withoutColours(pieces.map(({ text }) => text).join("")).split("\n");
+  const lines = plainText(pieces.map(({ text }) => text).join("")).split("\n");
   const wanted = search.toLowerCase();
   const found = lines.filter((line) => line.toLowerCase().includes(wanted));
   return (

@@ -91,13 +91,16 @@ export async function readNews(sandbox: Sandbox, file: string, before: readonly 
   return { pieces, isAnew };
 }
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: this is how terminals are told of colours
-const colours = /\u001b\[[\d;]*[A-Za-z]/g;
-export const withoutColours = (text: string): string => text.replace(colours, "");
+// biome-ignore lint/suspicious/noControlCharactersInRegex: this is how terminals are told of colours and titles
+const escapes = /\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b\n]*(?:\x07|\x1b\\))/g;
+const controls = /[^\P{Cc}\n\r\t]|[\u202a-\u202e\u2066-\u2069]/gu;
+
+/** Without what is meant for a terminal, and without what would show a line backwards. */
+export const plainText = (text: string): string => text.replace(escapes, "").replace(controls, "");
 
 export async function lastLines(sandbox: Sandbox, file: string, count: number): Promise<string> {
   const end = await sizeOf(sandbox, file);
   if (end === 0) return "";
   const { text } = await readPiece(sandbox, file, Math.max(0, end - 4_096), end);
-  return withoutColours(text).trimEnd().split("\n").slice(-count).join("\n");
+  return plainText(text).trimEnd().split("\n").slice(-count).join("\n");
 }

@@ -10,7 +10,10 @@ export interface App {
   readonly versionInfo: { readonly lastConfigChangeAt: string };
   readonly labels: Readonly<Record<string, string>>;
   readonly ports: readonly number[];
-  readonly healthChecks: readonly unknown[];
+  readonly healthChecks: readonly {
+    readonly protocol?: string | undefined;
+    readonly path?: string | undefined;
+  }[];
   readonly tasksStaged: number;
   readonly tasksRunning: number;
   readonly tasksHealthy: number;
@@ -35,8 +38,9 @@ export interface Task {
   readonly healthCheckResults?: readonly HealthCheckResult[];
 }
 
-interface HealthCheckResult {
+export interface HealthCheckResult {
   readonly alive: boolean;
+  readonly lastSuccess?: string | null | undefined;
   readonly lastFailure: string | null;
   readonly lastFailureCause: string | null;
 }

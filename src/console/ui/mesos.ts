@@ -97,7 +97,29 @@ export interface Masters {
     readonly hostname?: string;
     readonly host: string;
     readonly port: number;
+    readonly version?: string;
     readonly leads: boolean;
+  }[];
+}
+
+export interface ZooKeeper {
+  readonly servers: readonly {
+    readonly server: string;
+    /** Left out: it serves nobody. */
+    readonly mode?: string;
+    readonly nodes?: number;
+    readonly connections?: number;
+    readonly trouble?: string;
+  }[];
+}
+
+export interface Roles {
+  readonly roles: readonly {
+    readonly name: string;
+    readonly weight: number;
+    readonly frameworks: readonly string[];
+    /** What its frameworks use and are offered. */
+    readonly resources: Resources;
   }[];
 }
 

@@ -5,7 +5,7 @@ import { reasonText, waitsFor } from "./app-state.ts";
 import { call } from "./call.ts";
 import { LogLink } from "./instances.tsx";
 import { Ago, Table } from "./kit.tsx";
-import { lastLines } from "./log.ts";
+import { lastLines, plainText } from "./log.ts";
 import type { App, QueueEntry, TaskFailure, UnusedOffer } from "./marathon.ts";
 import { useShell } from "./shell.tsx";
 import { megabytes, number, plural } from "./text.ts";
@@ -80,7 +80,26 @@ function Failure({ failure, framework }: { failure: TaskFailure; framework: stri
         The last failure, <Ago at={timestamp} /> ago on {host}: {message || failure.state}.{" "}
         <LogLink agent={slaveId} framework={framework} task={taskId} app={appId} />
       </p>
-      {errors === "" ? null : <pre>{errors}</pre>}
+      {errors === "" ? null : <LastWords text={errors} />}
+    </>
+  );
+}
+
+const shownLines = 4;
+
+/** The end of what an instance wrote. More of it would push the app's tabs out of sight, so that is folded. */
+export function LastWords({ text }: { text: string }) {
+  const lines = plainText(text).trimEnd().split("\n");
+  const earlier = lines.slice(0, -shownLines);
+  return (
+    <>
+      {earlier.length === 0 ? null : (
+        <details>
+          <summary>{plural(earlier.length, "line")} before</summary>
+          <pre>{earlier.join("\n")}</pre>
+        </details>
+      )}
+      <pre>{lines.slice(-shownLines).join("\n")}</pre>
     </>
   );
 }

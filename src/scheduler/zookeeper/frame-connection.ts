@@ -7,9 +7,17 @@ import type { TlsPeers } from "../host-tls.ts";
 import { formatServer, type ZooKeeperServer } from "./connect-string.ts";
 import { type ConnectAnswer, type ConnectRequest, decodeConnect, encodeConnect } from "./protocol.ts";
 
-export interface FrameConnectionOptions {
+export interface Dialled {
   readonly server: ZooKeeperServer;
   readonly tls: TlsPeers | undefined;
+}
+
+export function dial({ server, tls }: Dialled): Socket {
+  const to = { host: server.host, port: server.port, noDelay: true, lookup: hostAddresses.lookup };
+  return tls === undefined ? connect(to) : connectTls({ ...to, ...tls.options() });
+}
+
+export interface FrameConnectionOptions extends Dialled {
   readonly hello: ConnectRequest;
   /** For the TCP connection, TLS and ZooKeeper's handshake together. */
   readonly connectTimeoutMs: number;
@@ -31,8 +39,7 @@ export interface FrameConnection {
 /** Rejects if the server cannot be reached or does not say hello in time. */
 export function openConnection(options: FrameConnectionOptions): Promise<FrameConnection> {
   const { server, hello, connectTimeoutMs, tls } = options;
-  const to = { host: server.host, port: server.port, noDelay: true, lookup: hostAddresses.lookup };
-  const socket = tls === undefined ? connect(to) : connectTls({ ...to, ...tls.options() });
+  const socket = dial(options);
   let why: Error | undefined;
   const fail = (error: Error): void => {
     why ??= error;

@@ -15,6 +15,7 @@ import {
   requests,
   type Stat,
 } from "./protocol.ts";
+import { askServer, type ServerState } from "./server-state.ts";
 import { Session, type SessionEvent } from "./session.ts";
 import type { Watcher, WatchKind } from "./watch-registry.ts";
 import { isZooKeeperError, serverError, ZooKeeperError } from "./zookeeper-error.ts";
@@ -61,6 +62,8 @@ const nothing = Buffer.alloc(0);
 export class ZooKeeperClient {
   readonly #session: Session;
   readonly #chroot: string;
+  readonly #options: ZooKeeperOptions;
+  #askingServers: Promise<readonly ServerState[]> | undefined;
   /** What its nodes are given. */
   readonly ownAcl: readonly Acl[];
   /** The servers know it by a certificate. */
@@ -86,6 +89,7 @@ export class ZooKeeperClient {
   private constructor(options: ZooKeeperOptions) {
     const chroot = (options.chroot ?? "").replace(/\/+$/, "");
     this.#chroot = chroot;
+    this.#options = options;
     this.isCertified = options.tls !== undefined;
     this.ownAcl = this.isCertified || options.auth !== undefined ? creatorAllAnyoneReadAcl : openAcl;
     this.#session = new Session({
@@ -122,6 +126,15 @@ export class ZooKeeperClient {
   /** When (monotonic clock) the newest request was sent that this session has had an answer to. */
   get lastAnsweredSentAt(): number {
     return this.#session.lastAnsweredSentAt;
+  }
+
+  /** Those who ask at the same time share the answer: a server takes only so many connections of one host. */
+  askServers(): Promise<readonly ServerState[]> {
+    const { servers, tls } = this.#options;
+    this.#askingServers ??= Promise.all(servers.map((server) => askServer({ server, tls }))).finally(() => {
+      this.#askingServers = undefined;
+    });
+    return this.#askingServers;
   }
 
   /** What becomes of the connection and the session. Returns how to stop listening. */

@@ -46,6 +46,39 @@ describe("the page of an app", () => {
     expect((await finds("instances")).getAttribute("aria-current")).toBe("page");
   });
 
+  test("shows the end of what a failed deployment wrote, without what is meant for terminals", async () => {
+    const stderr = "1\n2\n3\n4\n5\n\u001b]0;title\u0007\u001b[31m\u202esix\n";
+    const failed = {
+      id: "d",
+      timestamp: ago(30),
+      appId: "/shop/web",
+      reason: "no",
+      onFailure: "hold",
+      stderr,
+    };
+    await visit({ at, answers: answersFor(web(), { "/v2/deployments/failed": [failed] }) });
+    await sees("2 lines before");
+    expect(document.querySelector(".why > pre")?.textContent).toBe("3\n4\n5\nsix");
+  });
+
+  test("follows the instance that failed last where none runs", async () => {
+    const where = { appId: "/shop/web", taskId: "web.9", host: "slave1", slaveId: "S1" };
+    const lastTaskFailure = {
+      ...where,
+      message: "",
+      state: "TASK_FAILED",
+      timestamp: ago(1),
+      version: ago(9),
+    };
+    const answers = answersFor(web({ tasks: [], lastTaskFailure }), {
+      "/ui/mesos/agents/S1/files/read": (query: URLSearchParams) =>
+        query.get("offset") === "-1" ? { offset: 4, data: "" } : { offset: 0, data: "bye\n" },
+    });
+    await visit({ at: `${at}?tab=logs`, answers });
+    await sees("web.9 bye");
+    await sees("the instance that failed last");
+  });
+
   test("says that there is none of this name, and why its last deployment failed", async () => {
     const failed = { id: "d", timestamp: ago(30), appId: "/shop/web", reason: "it never was healthy" };
     const answers = answersFor(web(), {
@@ -152,18 +185,28 @@ describe("instances", () => {
   test("say how they fare, where, since when, and what they really take", async () => {
     const sick = { alive: false, lastFailure: ago(5), lastFailureCause: "timeout" };
     const tasks = [
-      instance("web.1", { ports: [31_000], healthCheckResults: [{ ...sick, alive: true }] }),
+      instance("web.1", {
+        ports: [31_000],
+        healthCheckResults: [{ ...sick, alive: true, lastSuccess: ago(2) }],
+      }),
       instance("web.2", { healthCheckResults: [sick], version: ago(9_000) }),
       instance("shop_web.instance-0123456789", { state: "TASK_STAGING", startedAt: undefined }),
     ];
     const measured = { timestamp: 1, mem_rss_bytes: 3 * 1024 * 1024 };
-    const answers = answersFor(web({ tasks }), {
+    const answers = answersFor(web({ tasks, healthChecks: [{ path: "/up" }] }), {
       "/ui/mesos/agents/S1/monitor/statistics": [{ executor_id: "web.1", statistics: measured }],
     });
     await visit({ at, answers });
     await rows("Instances", [
-      ["web.1", "healthy", "slave1:31000", "3 MB", "2 min", "LogsKill"],
-      ["web.2", "unhealthy of an older versiontimeout", "slave1", "", "2 min", "LogsKill"],
+      ["web.1", "healthy/up passed 2 s ago", "slave1:31000", "3 MB", "2 min", "LogsKill"],
+      [
+        "web.2",
+        "unhealthy of an older versiona check failed 5 s ago: timeout",
+        "slave1",
+        "",
+        "2 min",
+        "LogsKill",
+      ],
       ["…e-0123456789", "staging", "slave1", "", "2 min", "LogsKill"],
     ]);
     expect(await linkOf("slave1:31000")).toBe("http://10.0.0.1:31000");
@@ -241,7 +284,7 @@ describe("why an app has too few instances", () => {
     });
     await visit({ at, answers });
     await sees("It waits: 2 CPUs short.");
-    await sees("The last failure, 1 min ago on slave3: TASK_LOST. Logsline 5 line 6");
+    await sees("The last failure, 1 min ago on slave3: TASK_LOST. Logs4 lines beforeline 5 line 6");
     expect(pageText()).not.toContain("line 4");
   });
 });

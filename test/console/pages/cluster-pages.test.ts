@@ -12,6 +12,7 @@ import {
   now,
   once,
   pageText,
+  Refusal,
   rows,
   rowsOf,
   sees,
@@ -149,6 +150,33 @@ describe("the cluster", () => {
     await once(() =>
       expect(rowsOf("Ended tasks").map(([id]) => id)).toEqual(["gone.1", "web.new", "web.old"]),
     );
+  });
+
+  test("lists its roles, with what the frameworks of each hold", async () => {
+    const roles = [{ name: "*", weight: 2, frameworks: ["F1", "F9"], resources: marathon.used_resources }];
+    await visitCluster({ "/ui/mesos/roles": { roles } }, "#/cluster/roles");
+    await rows("Roles", [["*", "marathon, F9", "2", "1", "1 GB", "0 MB"]]);
+  });
+
+  test("lists its masters and the servers of ZooKeeper, and these also while nobody leads", async () => {
+    const servers = [
+      { server: "master1:2181", mode: "leader", nodes: 1_200, connections: 3 },
+      { server: "master2:2181", trouble: "no answer within 2 s" },
+    ];
+    const shown = [
+      ["master1:2181", "leader", "1,200", "3"],
+      ["master2:2181", "no answer within 2 s", "", ""],
+    ];
+    await visitCluster({ "/ui/mesos/zookeeper": { servers } }, "#/cluster/masters");
+    await rows("Masters", [
+      ["master1", "leads", "10.0.0.1:5050", ""],
+      ["10.0.0.2", "stands by", "10.0.0.2:5050", ""],
+    ]);
+    await rows("ZooKeeper", shown);
+    const nobody = new Refusal(503, { message: "No Mesos master leads" });
+    await visitCluster({ "/ui/mesos/zookeeper": { servers }, "/ui/mesos/state": nobody });
+    await sees("No Mesos master leads");
+    await rows("ZooKeeper", shown);
   });
 
   test("lists its frameworks, and leads to their own pages", async () => {

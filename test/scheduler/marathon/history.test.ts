@@ -31,7 +31,7 @@ test("what happened to an app and its instances is told in words, the newest fir
     "the deployment is done",
     "1 running",
     "1 provisioned",
-    "a deployment brings it to the number of instances that it is to have",
+    "a deployment scales it, or changes it without a restart",
   ]);
   expect(history.of("/www")[1]).toMatchObject({ host: "s1.local", timestamp: "2026-01-01T00:00:05.000Z" });
   expect(history.of("/other")).toEqual([]);

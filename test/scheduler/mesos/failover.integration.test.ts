@@ -63,6 +63,9 @@ describe.skipIf(because(whyNoZooKeeper))("three masters on a real ZooKeeper", ()
         (await mastersShown()).length === 3 &&
         (await requestJson({ url: `${other?.url}/state` })).status === 307,
     );
+    expect((await requestJson({ url: `${agent.url}/ui/mesos/zookeeper` })).json).toMatchObject({
+      servers: [{ mode: "standalone", nodes: expect.any(Number) as unknown }],
+    });
     const redirected = await requestJson({ url: `${other?.url}/state` });
     expect([redirected.status, redirected.headers.location]).toEqual([
       307,

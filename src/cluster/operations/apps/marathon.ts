@@ -51,7 +51,7 @@ const appSchema: z.ZodType<App> = z.looseObject({
   versionInfo: z.object({ lastConfigChangeAt: text }).default({ lastConfigChangeAt: "" }),
   labels: z.record(text, text).default({}),
   ports: z.array(z.number()).default([]),
-  healthChecks: z.array(z.unknown()).default([]),
+  healthChecks: z.array(z.looseObject({})).default([]),
   tasksStaged: count,
   tasksRunning: count,
   tasksHealthy: count,

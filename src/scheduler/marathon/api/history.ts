@@ -86,7 +86,7 @@ export class History {
 }
 
 const actions: Readonly<Record<string, string>> = {
-  ScaleApplication: "a deployment brings it to the number of instances that it is to have",
+  ScaleApplication: "a deployment scales it, or changes it without a restart",
   RestartApplication: "a deployment replaces its instances",
   StopApplication: "a deployment ends it",
 };

@@ -1,3 +1,4 @@
+import type { ServerState } from "../../zookeeper/server-state.ts";
 import type { MasterInfo } from "../protocol/master-info.ts";
 
 /** How a master becomes the leader: by an election in ZooKeeper, or at once when it is alone. */
@@ -6,6 +7,8 @@ export interface Electorate {
   stand(own: MasterInfo, watcher: ElectionWatcher): Candidacy;
   /** All that stand, for show. Left out where a master stands alone. */
   contenders?(): Promise<readonly MasterInfo[]>;
+  /** The servers that hold the election, for show as well. */
+  servers?(): Promise<readonly ServerState[]>;
 }
 interface ElectionWatcher {
   elected(): void;

@@ -29,6 +29,7 @@ export function zookeeperElectorate(where: InZooKeeper): ZooKeeperElectorate {
   return {
     ownPath: () => standing?.ownPath,
     contenders: () => readContenders(where),
+    servers: () => where.client.askServers(),
     stand(own, watcher) {
       const election = new LeaderElection({
         ...where,

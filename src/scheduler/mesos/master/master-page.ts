@@ -29,6 +29,9 @@ export function masterPages(
   return [
     ...consoleRoutes("master", "/"),
     get("/ui/mesos/masters", async () => jsonResponse(200, await mastersModel(daemon))),
+    get("/ui/mesos/zookeeper", async () =>
+      jsonResponse(200, { servers: (await daemon.options.electorate.servers?.()) ?? [] }),
+    ),
     get(
       "/ui/usage",
       onLeader(daemon, (_request, { state }) => jsonResponse(200, { points: [...state.usage.points] })),

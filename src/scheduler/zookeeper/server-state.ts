@@ -1,0 +1,40 @@
+/** What a server of the ensemble says of itself to the word `srvr`. It needs no session, so no quorum either. */
+import { later } from "../../base/timers.ts";
+import { formatServer } from "./connect-string.ts";
+import { type Dialled, dial } from "./frame-connection.ts";
+
+export type ServerState = {
+  readonly server: string;
+  /** leader, follower, observer or standalone. Left out: it serves nobody, and `trouble` says why. */
+  readonly mode?: string;
+  readonly nodes?: number;
+  readonly connections?: number;
+  readonly trouble?: string;
+};
+
+const timeoutMs = 2_000;
+const mostChars = 4_096;
+
+/** Never rejects. */
+export async function askServer(to: Dialled): Promise<ServerState> {
+  const server = formatServer(to.server);
+  const socket = dial(to).setEncoding("utf8");
+  const timer = later(timeoutMs, () => socket.destroy(new Error(`no answer within ${timeoutMs / 1000} s`)));
+  let said = "";
+  try {
+    socket.write("srvr");
+    for await (const text of socket) {
+      said += text;
+      if (said.length > mostChars) break;
+    }
+  } catch (error) {
+    // Some end the connection roughly once they have said it.
+    if (said === "") return { server, trouble: error instanceof Error ? error.message : String(error) };
+  } finally {
+    timer.stop();
+  }
+  const field = (name: string): string | undefined => new RegExp(`^${name}: (\\w+)`, "m").exec(said)?.[1];
+  const mode = field("Mode");
+  if (mode === undefined) return { server, trouble: said.trim().split("\n")[0] || "it says nothing" };
+  return { server, mode, nodes: Number(field("Node count")), connections: Number(field("Connections")) };
+}
