@@ -16,6 +16,28 @@ const findNamed = `(name) => {
   return all.find((one) => nameOf(one) === name && !one.disabled && one.checkVisibility());
 }`;
 
+/** Where to press it. A page lives on, and may move it away before the mouse is there: such a click does nothing. */
+const aimAt = `(found) => {
+  if (found === undefined) return undefined;
+  found.scrollIntoView({ block: "center", behavior: "instant" });
+  const { x, y, width, height } = found.getBoundingClientRect();
+  const at = { x: x + width / 2, y: y + height / 2 };
+  if (!found.contains(document.elementFromPoint(at.x, at.y))) return undefined;
+  let hasHit = false;
+  const watch = (event) => {
+    hasHit ||= found.contains(event.target);
+    if (hasHit) return;
+    event.preventDefault();
+    event.stopPropagation();
+  };
+  addEventListener("click", watch, true);
+  globalThis.hasMissed = () => {
+    removeEventListener("click", watch, true);
+    return !hasHit;
+  };
+  return at;
+}`;
+
 const keyCodes: Readonly<Record<string, number>> = {
   Enter: 13,
   Escape: 27,
@@ -94,20 +116,16 @@ export class Page {
 
   /** Presses a link, a button or a field with the mouse, as soon as there is one of that name. */
   async click(name: string): Promise<void> {
-    const place = await this.#soon(`a click on "${name}"`, async () => {
-      const found = await this.run(`(() => {
-        const found = (${findNamed})(${JSON.stringify(name)});
-        if (found === undefined) return undefined;
-        found.scrollIntoView({ block: "center", behavior: "instant" });
-        const { x, y, width, height } = found.getBoundingClientRect();
-        const at = { x: x + width / 2, y: y + height / 2 };
-        return found.contains(document.elementFromPoint(at.x, at.y)) ? at : undefined;
-      })()`);
-      return found as object | undefined;
+    await this.#soon(`a click on "${name}"`, async () => {
+      const place = await this.run(`(${aimAt})((${findNamed})(${JSON.stringify(name)}))`);
+      if (place === undefined) return undefined;
+      const mouse = { ...place, button: "left", clickCount: 1 };
+      await this.call("Input.dispatchMouseEvent", { ...mouse, type: "mousePressed" });
+      await this.call("Input.dispatchMouseEvent", { ...mouse, type: "mouseReleased" });
+      // A click that led to another page has hit.
+      const hasMissed = await this.run("globalThis.hasMissed?.()").catch(unlessBetweenPages);
+      return hasMissed === true ? undefined : true;
     });
-    const mouse = { ...place, button: "left", clickCount: 1 };
-    await this.call("Input.dispatchMouseEvent", { ...mouse, type: "mousePressed" });
-    await this.call("Input.dispatchMouseEvent", { ...mouse, type: "mouseReleased" });
   }
 
   /** Types over what a field holds. */

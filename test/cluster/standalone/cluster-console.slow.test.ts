@@ -48,6 +48,8 @@ describe.skipIf(because(whyNoChromium))("the console of Mesos", () => {
     await page.click("127.0.0.1");
     // The agent's page alone says this: on the list before it, the first link is the agent's, not a task's.
     await page.sees("Ended tasks");
+    // Also where there are no cgroups to count it.
+    await page.sees("really taken");
     await page.sees("web.");
     const task = await page.run(`document.querySelector("td.app a").innerText`);
     await page.click(String(task));
@@ -78,7 +80,7 @@ describe.skipIf(because(whyNoChromium))("the console of Mesos", () => {
   });
 
   test("on a narrow screen nothing has to be scrolled sideways", async () => {
-    for (const place of ["agents", "tasks", "ended", "frameworks"]) {
+    for (const place of ["agents", "tasks", "ended", "frameworks", "roles", "masters"]) {
       const page = await browser.open(`${cluster.master.url}/#/cluster/${place}`, { width: 390 });
       await page.sees("used");
       expect([place, await page.run("document.documentElement.scrollWidth <= 390")]).toEqual([place, true]);
@@ -87,10 +89,16 @@ describe.skipIf(because(whyNoChromium))("the console of Mesos", () => {
 
   test("axe finds nothing to mend, by day and by night", async () => {
     const axe = await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+    await requestJson({
+      url: `${cluster.marathon.url}/v2/apps`,
+      json: { id: "/large", cmd: "true", cpus: 99 },
+    });
     const places: readonly (readonly [string, string])[] = [
       [`${cluster.master.url}/#/cluster/agents`, "free"],
       [`${cluster.master.url}/#/cluster/tasks`, "running"],
+      [`${cluster.master.url}/#/cluster/masters`, "ZooKeeper"],
       [`${cluster.agent.url}/`, "running"],
+      [`${cluster.marathon.url}/ui/#/app/large`, "Roll back"],
       [`${cluster.marathon.url}/ui/#/apps`, "instances"],
       [`${cluster.marathon.url}/ui/#/app/web`, "Kill"],
       [`${cluster.marathon.url}/ui/#/app/web?tab=versions`, "Go back"],
@@ -104,6 +112,7 @@ describe.skipIf(because(whyNoChromium))("the console of Mesos", () => {
       );
       expect([place, found]).toEqual([place, []]);
     }
+    await requestJson({ url: `${cluster.marathon.url}/v2/apps/large?force=true`, method: "DELETE" });
   });
 
   test("an app is found and opened by keys alone, and their list is one of them", async () => {

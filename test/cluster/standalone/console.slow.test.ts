@@ -133,7 +133,7 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
     await page.sees("1 instance of /never failed, the last on");
     await page.click("history");
     await page.sees("failed: Failed to fetch all URIs");
-    await page.sees("a deployment brings it to the number of instances");
+    await page.sees("a deployment scales it");
   });
 
   test("a log is followed and searched, and a hostile line, id or label is only text", async () => {
@@ -144,6 +144,10 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
       cmd: `i=0; while [ $i -lt 9 ]; do echo "line $((i=i+1)) ${hostile}"; sleep 0.2; done; sleep 1000`,
       labels: { [hostile]: hostile },
     });
+    expect(await post({ id: hostile })).toMatchObject({ status: 422 });
+    const stranger = await open(`/app/${encodeURIComponent(hostile)}`);
+    await stranger.sees(hostile);
+    expect(await stranger.run("document.images.length")).toBe(0);
     const page = await open("/app/talking");
     await page.click("logs");
     await page.sees(`  line 2 ${hostile}`);
