@@ -428,9 +428,9 @@ describe("what the roles lay down", () => {
     ["mesos-slave answers", "mesos_slave_service", slaves],
     ["HAProxy stays up", "haproxy_started", slaves],
   ])("of a service that ends again and again a run asks whether %s", (name, registered, play) => {
-    const isAsked = (ActiveState: string): boolean =>
-      runsWith(play, name, { ...builtin, [registered]: { changed: false, status: { ActiveState } } });
-    expect(["activating", "active"].map(isAsked)).toEqual([true, false]);
+    const isAsked = (NRestarts: string): boolean =>
+      runsWith(play, name, { ...builtin, [registered]: { changed: false, status: { NRestarts } } });
+    expect(["3", "0"].map(isAsked)).toEqual([true, false]);
   });
 
   test("a runtime with a file that is lost or cut short is brought anew", () => {

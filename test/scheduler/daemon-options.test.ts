@@ -5,7 +5,7 @@ import { marathonSpec } from "../../src/scheduler/marathon/flags.ts";
 import { detectorOf, optionsOf as marathonOptions } from "../../src/scheduler/marathon/main.ts";
 import { agentSpec } from "../../src/scheduler/mesos/agent/flags.ts";
 import { optionsOf as agentOptions } from "../../src/scheduler/mesos/agent/main.ts";
-import { fixedMasterInfo } from "../../src/scheduler/mesos/daemon/addresses.ts";
+import { addressesOf, fixedMasterInfo } from "../../src/scheduler/mesos/daemon/addresses.ts";
 import { masterSpec } from "../../src/scheduler/mesos/master/flags.ts";
 import { settingsOf } from "../../src/scheduler/mesos/master/main.ts";
 
@@ -106,3 +106,11 @@ describe("a master's --weights", () => {
     expect(() => weights(text)).toThrow("is no weight of a role");
   });
 });
+
+test.each(["hostname", "advertise_ip"])(
+  "a daemon does not start with a %s that no master would take",
+  (flag) => {
+    const flags = { hostname_lookup: true, [flag]: "slave 1" } as Parameters<typeof addressesOf>[0];
+    expect(() => addressesOf(flags)).toThrow(`Cannot start with --${flag}: "slave 1" is no name or address`);
+  },
+);

@@ -110,7 +110,7 @@
   until: haproxy_stays.rc == 0
   retries: 30
   delay: 1
-  when: not ansible_check_mode and haproxy_started.status.ActiveState | default('') == 'activating'
+  when: not ansible_check_mode and haproxy_started.status.NRestarts | default(0) | int > 0
 
 - name: the bridge's unit, if there was a daemon before
   stat:

@@ -92,4 +92,4 @@
 - import_tasks: answers.yml
   when: >-
     not ansible_check_mode and
-    (marathon_service is changed or marathon_service.status.ActiveState | default('') == 'activating')
+    (marathon_service is changed or marathon_service.status.NRestarts | default(0) | int > 0)

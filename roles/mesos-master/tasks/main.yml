@@ -72,4 +72,4 @@
 - import_tasks: answers.yml
   when: >-
     not ansible_check_mode and
-    (mesos_master_service is changed or mesos_master_service.status.ActiveState | default('') == 'activating')
+    (mesos_master_service is changed or mesos_master_service.status.NRestarts | default(0) | int > 0)

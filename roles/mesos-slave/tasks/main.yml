@@ -142,4 +142,4 @@
 - import_tasks: answers.yml
   when: >-
     not ansible_check_mode and
-    (mesos_slave_service is changed or mesos_slave_service.status.ActiveState | default('') == 'activating')
+    (mesos_slave_service is changed or mesos_slave_service.status.NRestarts | default(0) | int > 0)

@@ -185,5 +185,5 @@
   until: zookeeper_status.rc == 0
   retries: "{{ zookeeper_quorum_retries }}"
   delay: "{{ zookeeper_quorum_delay_s }}"
-  # One that ends and is started again and again is "activating" in between.
-  when: zookeeper_service is changed or zookeeper_service.status.ActiveState | default('') == 'activating'
+  # One that ends and is started again and again must not count as running.
+  when: zookeeper_service is changed or zookeeper_service.status.NRestarts | default(0) | int > 0

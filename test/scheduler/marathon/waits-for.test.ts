@@ -35,7 +35,7 @@ test("a check that fails is told with its answer and for how long, also while it
   world.create({ ...app, healthChecks: [{ protocol: "HTTP", path: "/up", gracePeriodSeconds: 300 }] });
   world.offer({ s1: {} });
   world.runAll("/www");
-  expect(words(world)).toEqual(["s1.local: the check /up has not answered yet"]);
+  expect(words(world)).toEqual(["s1.local: the check /up has not passed yet"]);
   const [one] = world.instances("/www");
   const result = { appId: "/www", instanceId: one?.id ?? "", check: 0 };
   for (const _ of [1, 2]) {
@@ -94,5 +94,5 @@ test("a check that came while the instance ran is waited for by its name", () =>
   world.runAll("/www");
   world.wait(1_000);
   world.update("/www", { healthChecks: [{ protocol: "HTTP", path: "/new" }] });
-  expect(words(world)).toEqual(["s1.local: the check /new has not answered yet"]);
+  expect(words(world)).toEqual(["s1.local: the check /new has not passed yet"]);
 });

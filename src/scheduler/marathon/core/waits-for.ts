@@ -97,7 +97,7 @@ function unreadiness(state: MarathonState, instance: Instance): Unready {
   }
   // A check that came later counts as passed before it ever was.
   const open = healthChecks.find((_, at) => !health[at]?.alive || health[at].firstSuccess === undefined);
-  if (open !== undefined) return told(() => `the check ${open.path ?? open.protocol} has not answered yet`);
+  if (open !== undefined) return told(() => `the check ${open.path ?? open.protocol} has not passed yet`);
   if (readiness !== undefined) return told(() => `not ready yet, says ${readiness.path}`);
   return told((since) => `an instance runs ${since}, and counts when it has done so for a while`);
 }

@@ -4,6 +4,7 @@ import { networkInterfaces, hostname as osHostname } from "node:os";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { FlagSet, FlagValues } from "../../daemon-spec.ts";
 import { usualPorts } from "../../usual-ports.ts";
+import { hostNameSchema } from "../protocol/agent-link.ts";
 import type { MasterInfo } from "../protocol/master-info.ts";
 
 export const addressFlags = {
@@ -57,8 +58,17 @@ export interface Addresses {
   readonly allowedHosts: readonly string[];
 }
 
-/** Where to listen and what to call ourselves. */
+/** Where to listen and what to call ourselves. Throws ProvisionError for a name that no master would take. */
 export function addressesOf(flags: FlagValues<typeof addressFlags>): Addresses {
+  for (const flag of ["hostname", "advertise_ip"] as const)
+    if (flags[flag] !== undefined && !hostNameSchema.safeParse(flags[flag]).success)
+      throw new ProvisionError({
+        code: "bad-flag",
+        action: `start with --${flag}`,
+        state: `${JSON.stringify(flags[flag])} is no name or address of a host`,
+        why: "others dial it, and it stands in their logs and links",
+        fix: `--${flag}=${flag === "hostname" ? "slave1.example.com" : "10.0.0.5"}`,
+      });
   const bindIp = flags.ip ?? "0.0.0.0";
   const ip = flags.advertise_ip ?? (bindIp === "0.0.0.0" ? ownIp() : bindIp);
   return {

@@ -27,14 +27,14 @@ export const maxInList = 500;
 const unusable = { error: "it has an id that is not usable" };
 
 /** As a name in DNS may be, or an address: it stands in logs, pages and links, and the registrar writes it down. */
-const addressSchema = z
+export const hostNameSchema = z
   .string()
   .max(253)
   .regex(/^[\w.:%-]+$/, "no name or address of a host");
 
 const agentInfoSchema = z.object({
-  hostname: addressSchema,
-  ip: addressSchema,
+  hostname: hostNameSchema,
+  ip: hostNameSchema,
   port: z.int().min(0).max(65_535),
   resources: z.array(resourceSchema).default([]),
   attributes: z.array(attributeSchema).default([]),
