@@ -49,6 +49,13 @@ function su({ user, password, flags = [], exe = "su" }: Become): Launch {
     : { command, ready, prompt: { text: /[:：]\s*$/, password } };
 }
 
+/** Whether stderr ends with the prompt. sudo-rs, Ubuntu's sudo since 25.10, wraps ours: `[sudo: OURS] Password: `. */
+export function isAsked(prompt: string | RegExp, heard: string): boolean {
+  if (typeof prompt !== "string") return prompt.test(heard);
+  const [, behind] = heard.slice(heard.lastIndexOf("\n") + 1).split(`[sudo: ${prompt}`);
+  return behind === undefined ? heard.endsWith(prompt) : /^\] .*[:：] $/.test(behind);
+}
+
 export interface BecomeFailure {
   readonly become: Become;
   readonly host: string;
@@ -65,13 +72,13 @@ interface Reason {
 
 const reasons: readonly Reason[] = [
   {
-    when: /password is required|no password was provided|no askpass|authentication failure|Authentication failure/i,
+    when: /(password|authentication) is required|no password was provided|no askpass|authentication fail(ure|ed)/i,
     state: ({ become, passwordSent }) =>
       passwordSent ? `${become.method} refused the password` : `${become.method} wants a password`,
     fix: "run again with -K (--ask-become-pass), or set ansible_become_password",
   },
   {
-    when: /not in the sudoers file|may not run sudo|is not allowed to (execute|run)/,
+    when: /not in the sudoers file|may not run sudo|is not allowed to (execute|run)|I'm afraid I can't do that/,
     state: () => "the login user may not use sudo",
     fix: "add the login user to the sudo group on that host",
   },
@@ -81,7 +88,7 @@ const reasons: readonly Reason[] = [
     fix: 'add "Defaults !requiretty" to the sudoers file of that host',
   },
   {
-    when: /unknown user|user \S+ does not exist|No passwd entry/,
+    when: /unknown user|user \S+ (does not exist|not found)|No passwd entry/,
     state: ({ become }) => `the host has no user "${become.user}"`,
     fix: "a task before it makes one: user: {name: …}",
   },

@@ -5,7 +5,7 @@
 import { ProvisionError } from "../../base/errors.ts";
 import { newNonce } from "../host/compile-questions.ts";
 import { decodeHostText, encodeHostText } from "../host/host-text.ts";
-import { becomeFailed, type Launch } from "./become-command.ts";
+import { becomeFailed, isAsked, type Launch } from "./become-command.ts";
 import type { Channel } from "./channel.ts";
 import { limits } from "./limits.ts";
 import type { Become, Program, ProgramScript } from "./session.ts";
@@ -107,8 +107,7 @@ export class ChannelProgram implements Program {
     const { prompt } = launch;
     if (!prompt || this.#isGoing || this.#passwordSent) return;
     const heard = decodeHostText(this.stderr);
-    const isAsked = typeof prompt.text === "string" ? heard.endsWith(prompt.text) : prompt.text.test(heard);
-    if (!isAsked) return;
+    if (!isAsked(prompt.text, heard)) return;
     this.#passwordSent = true;
     this.#stderr = [];
     this.#stderrBytes = 0;

@@ -6,7 +6,7 @@
 import type { ProvisionError } from "../../base/errors.ts";
 import { newNonce } from "../host/compile-questions.ts";
 import { decodeHostText } from "../host/host-text.ts";
-import { becomeFailed, type Launch } from "./become-command.ts";
+import { becomeFailed, isAsked, type Launch } from "./become-command.ts";
 import type { Channel } from "./channel.ts";
 import { limits } from "./limits.ts";
 import { MarkReader } from "./mark-reader.ts";
@@ -278,8 +278,7 @@ export class ShellConnection {
   }
 
   #answerPrompt(prompt: NonNullable<Launch["prompt"]>, heard: string): void {
-    const isAsked = typeof prompt.text === "string" ? heard.endsWith(prompt.text) : prompt.text.test(heard);
-    if (!isAsked) return;
+    if (!isAsked(prompt.text, heard)) return;
     if (this.#passwordSent) {
       this.#askedAgain = true;
       this.#fail(this.#endedEarly(1, "the password was refused"));

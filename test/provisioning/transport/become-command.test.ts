@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { becomeFailed, launchOf } from "../../../src/provisioning/transport/become-command.ts";
+import { becomeFailed, isAsked, launchOf } from "../../../src/provisioning/transport/become-command.ts";
 
 const become = { user: "root", method: "sudo" } as const;
 const refused = (stderr: string, more = {}) =>
@@ -47,5 +47,29 @@ describe("becoming another user", () => {
 
   test("an unknown refusal is quoted", () => {
     expect(refused("something\nodd").state).toBe("sudo ended: 'something; odd'");
+  });
+});
+
+describe("sudo-rs", () => {
+  const ours = "[provision ab] password:";
+
+  test("gets the password once for each prompt, however that arrives in pieces", () => {
+    const said = `[sudo: ${ours}] Password: \nsudo: Authentication failed, try again.\n[sudo: ${ours}] Passwort: \n`;
+    const askedAt = [...said].flatMap((_, at) =>
+      isAsked(ours, said.slice(0, at + 1)) ? [said.slice(at - 9, at + 1)] : [],
+    );
+    expect(askedAt).toEqual(["Password: ", "Passwort: "]);
+    expect(isAsked(ours, "[sudo: another] Password: ")).toBe(false);
+  });
+
+  test.each([
+    ["sudo: interactive authentication is required", "sudo wants a password"],
+    ["sudo: I'm sorry ann. I'm afraid I can't do that", "the login user may not use sudo"],
+    ["sudo: user 'nix' not found", 'the host has no user "nix"'],
+  ])("is understood where it says: %s", (stderr, state) => {
+    const become = { method: "sudo", user: "nix" } as const;
+    expect(becomeFailed({ become, host: "h", stderr, passwordSent: false, askedAgain: false }).state).toBe(
+      state,
+    );
   });
 });
