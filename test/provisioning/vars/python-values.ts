@@ -319,4 +319,8 @@ export const pythonValues: readonly (readonly [expression: string, prints: strin
     "'YES' is truthy(convert_bool=true) ~ 'Off' is truthy(convert_bool=true) ~ 5 is truthy(convert_bool=true)",
     "TrueFalseTrue",
   ],
+  [
+    `'{"443": {"b": 1, "2": ["1", "0"]}, "a": 2, "80": 3}' | from_json | to_json`,
+    '{"443": {"b": 1, "2": ["1", "0"]}, "a": 2, "80": 3}',
+  ],
 ];
