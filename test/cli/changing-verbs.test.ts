@@ -222,3 +222,11 @@ describe("users", () => {
     });
   });
 });
+
+test.each([
+  ["follower", 0],
+  ["none", 2],
+])("status, where a master that answers has a ZooKeeper that is %s, ends with %d", async (part, code) => {
+  world.zooKeepers["m3"] = part;
+  expect((await provision("status --json")).code).toBe(code);
+});

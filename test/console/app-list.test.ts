@@ -119,3 +119,8 @@ describe("the state of an app", () => {
     expect(stateOf(app("/a", fields), queued)).toMatchObject({ word, ...(why && { why }) });
   });
 });
+
+test.each(["TEAM:Shop", "team:shop", "shop", "/WWW"])("a search for %s does not heed the case", (search) => {
+  const views = viewsOf([app("/www", { labels: { Team: "SHOP" } }), app("/db")], []);
+  expect(rowsOf(views, { ...everything, search })).toMatchObject([{ app: { id: "/www" } }]);
+});

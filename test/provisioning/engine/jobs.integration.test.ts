@@ -93,3 +93,10 @@ describe("jobs", () => {
     expect(outcomes(ran).at(-1)).toBe("there a ok");
   });
 });
+
+test("a job that says nothing of poll is waited for", async () => {
+  const ran = await run(`    - {command: echo done, async: 600, register: job}
+    - debug: {msg: "{{ job.stdout }}"}
+`);
+  expect(shown(ran)).toEqual(["a: done"]);
+});

@@ -82,3 +82,20 @@ test.each([
   expect(ran.summary.recap).toMatchObject([{ ok: 0, failed: 1 }]);
   expect(ran.events.filter(({ type }) => type === "task-end")).toHaveLength(1);
 });
+
+const option = "The task includes an option with an undefined variable. The error was:";
+
+test.each([
+  ['{debug: {msg: "{{ nope }}"}}', `${option} 'nope' is undefined`],
+  ['{debug: {msg: "{{ list[3] }}"}}', `${option} list object has no element 3`],
+  ['{debug: {msg: "{{ map.b }}"}}', `${option} 'dict object' has no attribute 'b'`],
+  ['{debug: {msg: "{{ lazy }}"}}', `${option} {{ nope }}: 'nope' is undefined`],
+  ["{debug: {msg: x}, when: nope > 1}", "The conditional check 'nope > 1' failed."],
+])("a rescue reads of %s what it would with Ansible", async (task, words) => {
+  const rescue = '{debug: {msg: "{{ ansible_failed_result.msg }}"}}';
+  const ran = await run(
+    `{block: [${task}], rescue: [${rescue}]}`,
+    'vars: {list: [1], map: {a: 1}, lazy: "{{ nope }}"},',
+  );
+  expect(shown(ran)).toEqual([expect.stringContaining(`a: ${words}`)]);
+});

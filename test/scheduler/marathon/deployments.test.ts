@@ -336,3 +336,18 @@ describe("deployments", () => {
     expect(world.state.apps.has("/c")).toBe(false);
   });
 });
+
+test("those who follow events hear of each step of a deployment, as it begins and as it ends", () => {
+  const world = new World();
+  world.up(app, { a1: {} });
+  const told = world.events
+    .map(({ eventType }) => eventType)
+    .filter((type) => type.startsWith("deployment_"));
+  expect(told.map((type) => type.slice("deployment_".length))).toEqual([
+    "info",
+    "step_success",
+    "info",
+    "step_success",
+    "success",
+  ]);
+});

@@ -88,3 +88,9 @@ test("a port says at Mesos whether it is the agent's or the task's own", () => {
   const scoped = (scope: string) => ({ labels: { labels: [{ key: "network-scope", value: scope }] } });
   expect(discovery?.ports?.ports).toMatchObject([scoped("host"), { number: 81, ...scoped("container") }]);
 });
+
+test("a port of two protocols is announced once for each", () => {
+  const task = launched({ cmd: "serve", portDefinitions: [{ port: 0, protocol: "udp,tcp", name: "dns" }] });
+  const ports = ["udp", "tcp"].map((protocol) => ({ protocol, name: "dns" }));
+  expect(task).toMatchObject({ discovery: { ports: { ports } } });
+});

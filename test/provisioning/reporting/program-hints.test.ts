@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+import { hintOf } from "../../../src/provisioning/reporting/program-hints.ts";
+
+test.each([
+  ["mkdir: cannot create directory '/a': Permission denied", "become: true on the task"],
+  ["missing required arguments: name", "give the module its name"],
+  ["Failed to import the required Python library (docker)", "installs the library"],
+  ["chown: invalid user: 'ann'", "user: {name: ann}"],
+  ["chown: invalid group: ':web'", "group: {name: web}"],
+  ["sh: 1: cd: can't cd to /srv", "file: {path: /srv, state: directory}"],
+  ["bash: line 1: cd: /srv: No such file or directory", "file: {path: /srv, state: directory}"],
+  ["sh: 1: exec: cd: not found", "chdir: FOLDER"],
+  ["sh: 1: exec: source: not found", "use the module shell"],
+  ["sh: 1: /opt/run: not found", "stat: {path: /opt/run}"],
+  ["bash: jq: command not found", "the package that brings jq"],
+  ["sh: 1: Syntax error: Unterminated quoted string", "close the quote"],
+  ["E: Unable to locate package ngnix", "apt: {name: ngnix, update_cache: true}"],
+  ["curl: (6) Could not resolve host: a", "getent hosts"],
+  ["Unit web.service not found.", 'brings "web"'],
+  ["cat: '$dir/a': No such file or directory", "{{ dir }}"],
+  ["sudo: a password is required", "-K asks"],
+  ["connect ECONNREFUSED 127.0.0.1:8080", "wait_for: {port: 8080}"],
+])("a program that says %j is answered with %j", (said, fix) => {
+  for (const failure of [{ message: said }, { message: "", stderr: said }, { message: "", stdout: said }])
+    expect(hintOf(failure)).toContain(fix);
+});
+
+test("a pipe is a mistake among the words of a command, but not among those given to a script", () => {
+  expect(hintOf({ message: "", argv: ["ps", "|", "wc"] })).toContain("| is of the shell");
+  expect(hintOf({ message: "", argv: ["sh", "-c", 'grep "$1" f', "sh", "|"] })).toBeUndefined();
+});

@@ -1,0 +1,21 @@
+import { expect, test } from "vitest";
+import { OwedWrites } from "../../../../src/scheduler/mesos/agent/owed-writes.ts";
+
+test("a write that fails is told once, and the newest of its name is tried until it succeeds", () => {
+  const [logged, written]: [string[], string[]] = [[], []];
+  const owed = new OwedWrites((line) => void logged.push(line));
+  let isFull = true;
+  const write = (text: string) => () => {
+    if (isFull) throw new Error("the disk is full");
+    written.push(text);
+  };
+  owed.attempt("task", write("old"));
+  expect(logged).toEqual(["task is not on disk yet: the disk is full"]);
+  owed.attempt("task", write("new"));
+  owed.retry();
+  expect([owed.has("task"), logged.length]).toEqual([true, 1]);
+  isFull = false;
+  owed.retry();
+  owed.retry();
+  expect([owed.has("task"), written]).toEqual([false, ["new"]]);
+});
