@@ -72,7 +72,9 @@ export interface Salvaged<T> {
  * number must not cost the rest of a message. Throws WireError when nothing of use is left.
  */
 export function salvageWire<T>(schema: z.ZodType<T>, value: unknown): Salvaged<T> {
+  const whole = safeParse(schema, value);
   const leftOut: string[] = [];
+  if (whole.success) return { value: whole.data, leftOut };
   let rest = withoutNulls(value);
   for (let cut = 0; cut < maxCuts; cut += 1) {
     const parsed = safeParse(schema, rest);
@@ -103,9 +105,17 @@ const memberOf = (holder: unknown, key: PropertyKey): unknown =>
     ? (holder as Record<PropertyKey, unknown>)[key]
     : undefined;
 
+const compiledSchemas = new WeakMap<z.ZodType, z.ZodType>();
+
+/** It reads the same, several times as fast: offers and updates come by the thousand. */
+function compiled<T>(schema: z.ZodType<T>): z.ZodType<T> {
+  if (!compiledSchemas.has(schema)) compiledSchemas.set(schema, z.compile(schema));
+  return compiledSchemas.get(schema) as z.ZodType<T>;
+}
+
 function safeParse<T>(schema: z.ZodType<T>, value: unknown): z.ZodSafeParseResult<T> {
   try {
-    return schema.safeParse(holdsNull(value) ? withoutNulls(value) : value);
+    return compiled(schema).safeParse(holdsNull(value) ? withoutNulls(value) : value);
   } catch (cause) {
     // Nested so deeply that the stack is too short for it.
     if (cause instanceof RangeError) throw new WireError("the message is nested too deeply");
