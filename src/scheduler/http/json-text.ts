@@ -42,6 +42,7 @@ const holdsList = (value: unknown, depth: number): value is object =>
   typeof value === "object" &&
   value !== null &&
   !Array.isArray(value) &&
+  !(value instanceof JsonText) &&
   (value instanceof JsonList || (depth > 0 && Object.values(value).some((one) => holdsList(one, depth - 1))));
 
 const textOf = (value: unknown): string =>
@@ -60,8 +61,10 @@ export function* jsonPieces(value: unknown, depth = answerDepth): Generator<stri
   if (value instanceof JsonList) {
     yield "[";
     for (const item of value) {
-      yield before;
-      yield* jsonPieces(item, itemDepth);
+      if (holdsList(item, itemDepth)) {
+        yield before;
+        yield* jsonPieces(item, itemDepth);
+      } else yield before + textOf(item);
       before = ",";
     }
     yield "]";
@@ -82,15 +85,25 @@ export function* jsonPieces(value: unknown, depth = answerDepth): Generator<stri
 }
 
 const turnMs = 10;
+const longestTurnMs = 50;
+
+/**
+ * Rests, and gives when the next turn ends. It is as long as all else has just taken, within bounds: on a busy daemon an
+ * answer would else get a tenth of the time, and take ten times as long.
+ */
+async function nextTurn(rest: () => Promise<void>): Promise<number> {
+  const began = performance.now();
+  await rest();
+  const now = performance.now();
+  return now + Math.min(longestTurnMs, Math.max(turnMs, now - began));
+}
 
 /** Items as they come, with a rest whenever they have taken a while. */
 export async function* inTurns<T>(items: Iterable<T>, rest: () => Promise<void>): AsyncGenerator<T> {
   let end = performance.now() + turnMs;
   for (const item of items) {
     yield item;
-    if (performance.now() < end) continue;
-    await rest();
-    end = performance.now() + turnMs;
+    if (performance.now() >= end) end = await nextTurn(rest);
   }
 }
 
@@ -120,9 +133,7 @@ export async function gatherText(
   for (const piece of pieces) {
     text += piece;
     if (text.length >= chunkChars) keep();
-    if (performance.now() < end) continue;
-    await rest();
-    end = performance.now() + turnMs;
+    if (performance.now() >= end) end = await nextTurn(rest);
   }
   keep();
   return chunks;

@@ -49,6 +49,23 @@ test("while a long list is made and written, all else has its turn", async () =>
   expect(size).toBe(bytes.length);
 });
 
+test("where all else takes long, a turn of the list is as long, within bounds", async () => {
+  let [now, made] = [0, 0];
+  vi.spyOn(performance, "now").mockImplementation(() => now);
+  const list = new JsonList(Array.from({ length: 30 }), () => {
+    made += 1;
+    now += 5;
+  });
+  const others = [30, 500, 0];
+  const madeAtRests: number[] = [];
+  const rest = async (): Promise<void> => {
+    madeAtRests.push(made);
+    now += others.shift() ?? 0;
+  };
+  await gatherText(jsonPieces(list), { rest, onBytes: () => undefined });
+  expect(madeAtRests.slice(0, 4)).toEqual([2, 8, 18, 20]);
+});
+
 test("an answer that nobody waits for any more is not made to its end", async () => {
   let [now, made] = [0, 0];
   vi.spyOn(performance, "now").mockImplementation(() => now);
