@@ -12,6 +12,7 @@
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import pLimit from "p-limit";
+import { pause } from "../../../src/base/timers.ts";
 import { whyNoChromium } from "../../support/chromium.ts";
 import { BenchCluster, type Daemon, until } from "./cluster.ts";
 import { measureFirstView } from "./first-view.ts";
@@ -43,6 +44,7 @@ const size = {
   tasks: Number(values.tasks ?? usual.tasks),
 };
 const postsAtOnce = 25;
+const firstPingMs = 17_000;
 const instancesPerApp = 5_000;
 
 const say = (text: string): void => void process.stderr.write(`${text}\n`);
@@ -58,6 +60,8 @@ async function run(cluster: BenchCluster): Promise<Results> {
   const leaders: Leaders = { master: await cluster.startMaster(), marathon: await cluster.startMarathon() };
   cluster.startAgents(size.agents);
   await cluster.untilMaster(leaders.master, (metrics) => metrics["master/slaves_active"] === size.agents);
+  // An agent opens its second connection to answer the first ping: a cluster that has been up for a minute has them all.
+  await pause(firstPingMs);
   let tasks = 0;
   const untilRunning = (more: number): Promise<void> => {
     tasks += more;
