@@ -8,7 +8,6 @@ import { fileFix } from "../base/file-fix.ts";
 import { statPath } from "../base/stat-path.ts";
 import { appsIn, idsIn, readAppFile, refuseTwice, type Said } from "../cluster/operations/apps/app-file.ts";
 import { compareHere, type SaidApp } from "../cluster/operations/apps/compare-here.ts";
-import { commonStart } from "../cluster/operations/apps/follow.ts";
 import {
   type App,
   MarathonRefused,
@@ -22,6 +21,7 @@ import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
 import { readableText } from "../provisioning/source/readable-text.ts";
 import { ApiError } from "../scheduler/marathon/model/api-error.ts";
+import { commonStart } from "../scheduler/marathon/model/path-id.ts";
 import type { AppCall } from "./app-call.ts";
 import { followToEnd } from "./app-follow.ts";
 import type { CliIo } from "./io.ts";

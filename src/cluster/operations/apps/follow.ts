@@ -2,6 +2,7 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import { pause } from "../../../base/timers.ts";
 import type { App } from "../../../console/ui/marathon.ts";
+import { commonStart } from "../../../scheduler/marathon/model/path-id.ts";
 import { type FailedDeployment, type Marathon, MarathonRefused, type Started, schemas } from "./marathon.ts";
 import { shortfall, waitingLines, withoutCountdown } from "./waiting-words.ts";
 
@@ -75,6 +76,7 @@ async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<L
   const deployments = await marathon.ask("/v2/deployments?embed=waitsFor", schemas.deployments, { action });
   const deployment = deployments.find(({ id }) => id === started.deploymentId);
   const wanted = new Set([...ids, ...(deployment?.affectedApps ?? [])]);
+  // Marathon lists the apps whose ids hold a text: one question for a whole group, and not for all others.
   const query = new URLSearchParams({ id: commonStart([...wanted]) });
   for (const embed of ["apps.tasks", "apps.lastTaskFailure"]) query.append("embed", embed);
   const found = await marathon.ask(`/v2/apps?${query}`, schemas.apps, { action });
@@ -113,12 +115,4 @@ function troubleIn(error: unknown, signal: AbortSignal): Look {
       : error instanceof ProvisionError && error.code === "connection-failed");
   if (!isPassing) throw error;
   return { apps: [], lines: [`Marathon does not answer: ${(error as ProvisionError).state}`] };
-}
-
-/** Marathon lists the apps whose ids hold a text: one question for a whole group, and not for all others. */
-export function commonStart(ids: readonly string[]): string {
-  const [first = ""] = ids;
-  let length = first.length;
-  for (const id of ids) while (!id.startsWith(first.slice(0, length))) length -= 1;
-  return first.slice(0, length);
 }

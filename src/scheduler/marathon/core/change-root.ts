@@ -11,7 +11,7 @@ import {
 } from "../model/app.ts";
 import type { Deployment } from "../model/deployment.ts";
 import { type InstanceId, isToLive } from "../model/instance.ts";
-import { ancestorsOf, isWithin } from "../model/path-id.ts";
+import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
 import { violation } from "../model/violation.ts";
 import { groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
 import { moveResults } from "./changed-checks.ts";
@@ -54,13 +54,18 @@ export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
     throw tooManyDeployments(draft.state.settings.maxRunningDeployments);
   }
   const version = draft.nextVersion();
-  const changes = changesOf(draft, change, version);
+  const ports = ServicePorts.of(draft.state);
+  const changes = changesOf(draft, change, { version, ports });
   const groups: WantedGroups = change.groups ?? new Map();
   const removed = groupsRemovedBy(draft.state, groups);
   putGroups(draft, groups, version);
   for (const one of changes) applyChange(draft, one, version);
-  const isNew = changes.some(({ from }) => from === undefined) || (change.groups?.size ?? 0) > 0;
-  if (isNew) refuseSharedIds(draft.state);
+  ports.keepFor(
+    draft.state,
+    changes.flatMap(({ from, to }) => (to === undefined ? (from ?? []) : [])),
+  );
+  const added = [...changes.flatMap(({ id, from }) => (from === undefined ? [id] : [])), ...groups.keys()];
+  if (added.length > 0) refuseSharedIds(draft.state, commonStart(added));
   const looked = [...changes, ...membersOf(draft.state, change.groups)];
   refuseThicket(looked, draft.state.groups);
   if (hasCycle(draft.state, looked)) {
@@ -99,21 +104,28 @@ export function dryRun(
     if (group === undefined) groups.delete(id);
     else groups.set(id, group);
   }
-  const changes = changesOf(draft, change, draft.nextVersion());
+  const changes = changesOf(draft, change, {
+    version: draft.nextVersion(),
+    ports: ServicePorts.of(draft.state),
+  });
   refuseThicket(changes, groups);
   return { steps: planSteps(changes, groups), plan: planApps(changes, change.apps.keys()) };
 }
 
-function changesOf(draft: Draft, { apps }: Pick<RootChange, "apps">, version: Version): readonly AppChange[] {
-  const ports = new ServicePorts(draft.state.apps.values(), draft.state.settings);
-  return [...apps].flatMap(([id, wanted]) => changeOf(draft, id, wanted, { version, ports }));
+/** What all apps of one change are given. */
+interface Given {
+  readonly version: Version;
+  readonly ports: ServicePorts;
 }
 
-/** An id names an app or a group, never both. */
-function refuseSharedIds({ apps, groups }: MarathonState): void {
+const changesOf = (draft: Draft, { apps }: Pick<RootChange, "apps">, given: Given): readonly AppChange[] =>
+  [...apps].flatMap(([id, wanted]) => changeOf(draft, id, wanted, given));
+
+/** An id names an app or a group, never both. `start`: what the new ones begin with; the others were looked at before. */
+function refuseSharedIds({ apps, groups }: MarathonState, start: string): void {
+  const near = [...apps.keys(), ...groups.keys()].filter((id) => id.startsWith(start));
   const clash =
-    [...groups.keys()].find((id) => apps.has(id)) ??
-    [...apps.keys(), ...groups.keys()].flatMap(ancestorsOf).find((id) => apps.has(id));
+    near.find((id) => apps.has(id) && groups.has(id)) ?? near.flatMap(ancestorsOf).find((id) => apps.has(id));
   if (clash === undefined) return;
   throw invalidObject([
     violation("/id", `Groups and Applications may not have the same identifier: ${clash}`),
@@ -155,7 +167,7 @@ function changeOf(
   draft: Draft,
   id: AppId,
   wanted: WantedApp | undefined,
-  { version, ports }: { readonly version: Version; readonly ports: ServicePorts },
+  { version, ports }: Given,
 ): readonly AppChange[] {
   const from = draft.state.apps.get(id);
   if (wanted === undefined) return from === undefined ? [] : [{ id, from, to: undefined }];

@@ -1,16 +1,18 @@
 /** Asks Mesos for offers when something waits to be launched, and for none when nothing does. */
 import { launchableAt } from "./backoff.ts";
 import type { Draft } from "./draft.ts";
-import { definitionOf } from "./state.ts";
+import { definitionOf, type MarathonState } from "./state.ts";
 
-/** At most one REVIVE in this time; what comes in between is asked for at the next tick. */
-const minReviveIntervalMs = 200;
+/**
+ * At most one REVIVE in this time; what comes in between is asked for at the next tick. Each has all agents offered anew,
+ * which is work for both sides: in a large cluster more is gathered.
+ */
+const reviveIntervalMs = ({ agents }: MarathonState): number => Math.min(1_000, Math.max(200, agents.size));
 
 export function adjustDemand(draft: Draft): void {
   const { link } = draft.state;
   if (!link.connected) return;
-  const wanted = wantedSince(draft);
-  if (wanted === undefined) {
+  if (wantTimes(draft).next().done === true) {
     // The first offers tell which agents there are; spreading needs to know.
     if (!link.suppressed && draft.state.agents.size > 0) {
       draft.call({ type: "SUPPRESS" });
@@ -18,22 +20,19 @@ export function adjustDemand(draft: Draft): void {
     }
     return;
   }
-  if (!link.suppressed && wanted <= link.revivedAt) return;
-  if (draft.monotonic - link.revivedAt < minReviveIntervalMs) return;
+  if (draft.monotonic - link.revivedAt < reviveIntervalMs(draft.state)) return;
+  if (!link.suppressed && ![...wantTimes(draft)].some((time) => time > link.revivedAt)) return;
   draft.call({ type: "REVIVE" });
   draft.patch({ link: { ...link, suppressed: false, revivedAt: draft.monotonic } });
 }
 
-/** When the newest of the present wants arose; undefined: nothing can be launched now. */
-function wantedSince(draft: Draft): number | undefined {
-  let newest: number | undefined;
-  if (draft.state.link.draining) return undefined;
-  for (const [appId, entry] of draft.state.queue) {
-    const definition = definitionOf(draft.state, appId, entry.version);
+/** Of each app that could be launched now, since when. */
+function* wantTimes({ state, monotonic }: Draft): Generator<number> {
+  if (state.link.draining) return;
+  for (const [appId, entry] of state.queue) {
+    const definition = definitionOf(state, appId, entry.version);
     if (definition === undefined) continue;
-    const readyAt = launchableAt(draft.state, definition);
-    if (readyAt > draft.monotonic) continue;
-    newest = Math.max(newest ?? 0, entry.raisedAt, readyAt);
+    const readyAt = launchableAt(state, definition);
+    if (readyAt <= monotonic) yield Math.max(entry.raisedAt, readyAt);
   }
-  return newest;
 }

@@ -1,8 +1,11 @@
 /** Service ports: one number for an app's port in the whole cluster. */
 import { type AppSpec, portsOf, usesHostNetwork } from "../model/app.ts";
-import type { Settings } from "./state.ts";
+import type { MarathonState, Settings } from "./state.ts";
 
 type PortRange = Pick<Settings, "servicePortMin" | "servicePortMax">;
+
+/** By the apps that they are of: who posts hundreds, one after another, has them counted once. */
+const kept = new WeakMap<MarathonState["apps"], ServicePorts>();
 
 /** Which numbers are given away, while one request after another asks for some. */
 export class ServicePorts {
@@ -16,6 +19,19 @@ export class ServicePorts {
     this.#settings = settings;
     this.#lowest = settings.servicePortMin;
     for (const app of apps) this.#count(app, 1);
+  }
+
+  /** The caller's own: if his change comes to nothing, the next one counts anew. */
+  static of({ apps, settings }: MarathonState): ServicePorts {
+    const found = kept.get(apps) ?? new ServicePorts(apps.values(), settings);
+    kept.delete(apps);
+    return found;
+  }
+
+  /** Once the apps are what they were assigned, and those that are `gone` are gone. */
+  keepFor({ apps }: MarathonState, gone: readonly AppSpec[]): void {
+    for (const app of gone) this.#count(app, -1);
+    kept.set(apps, this);
   }
 
   #count(app: AppSpec, by: 1 | -1): void {

@@ -55,3 +55,11 @@ export function idErrors(id: string): readonly string[] {
     return [`must not end with any of the reserved identifiers: ${reservedSegments.join(", ")}`];
   return [];
 }
+
+/** What all of them begin with. */
+export function commonStart(ids: readonly string[]): string {
+  const [first = ""] = ids;
+  let length = first.length;
+  for (const id of ids) while (!id.startsWith(first.slice(0, length))) length -= 1;
+  return first.slice(0, length);
+}

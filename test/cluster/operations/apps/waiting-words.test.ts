@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { commonStart } from "../../../../src/cluster/operations/apps/follow.ts";
 import {
   shortfall,
   waitingLines,
   withoutCountdown,
 } from "../../../../src/cluster/operations/apps/waiting-words.ts";
 import { warningsIn } from "../../../../src/console/ui/warnings.ts";
+import { commonStart } from "../../../../src/scheduler/marathon/model/path-id.ts";
 import { appOf, versions } from "./app-fixture.ts";
 
 const deploymentOf = (action = "ScaleApplication", ...ids: readonly string[]) => ({
