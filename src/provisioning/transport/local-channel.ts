@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { systemProblem } from "../../base/system-error.ts";
 import { type Channel, type ChannelEvents, roomIn } from "./channel.ts";
 
-export async function spawnChannel(program: string, args: readonly string[]): Promise<Channel> {
+export async function spawnChannel(program: string, args: readonly string[], cwd?: string): Promise<Channel> {
   // Its own process group, so that a hanging step can be killed with all it started.
-  const child = spawn(program, args, { detached: true, stdio: "pipe" });
+  const child = spawn(program, args, { detached: true, stdio: "pipe", cwd });
   await started(child);
   return new ProcessChannel(child);
 }

@@ -10,7 +10,7 @@ export async function openLocalSession(plan: ConnectionPlan): Promise<Session> {
     key: "local",
     plan,
     loginUser: ownName(),
-    openChannel: async ({ command }) => spawnChannel("/bin/sh", ["-c", command]),
+    openChannel: async ({ command }) => spawnChannel("/bin/sh", ["-c", command], plan.cwd),
     network: directNetwork,
     close: async () => undefined,
   });

@@ -131,6 +131,8 @@ export interface ConnectionPlan {
   readonly name: string;
   readonly connection: "ssh" | "local" | "docker";
   readonly host: string;
+  /** Of a local connection: where relative paths begin. */
+  readonly cwd?: string;
   readonly port?: number;
   readonly user?: string;
   readonly password?: string;

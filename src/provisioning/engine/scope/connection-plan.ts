@@ -33,14 +33,14 @@ interface Keywords {
   readonly connection?: JsonValue;
 }
 
-/** The way to the machine that a task acts on. Keywords speak of the task's own host, not of a delegate. */
+/** The way to the machine that a task acts on. Keywords count for a delegate too, where its variables say nothing. */
 export function connectionOf(
   point: HostPoint,
   variables: TaskVariables,
   target = point.host,
 ): ConnectionPlan {
-  if (target !== point.host) return planOf(point.play, target, hostVariables(point.play, target));
-  return planOf(point.play, target, variables, {
+  const own = target === point.host ? variables : hostVariables(point.play, target);
+  return planOf(point.play, target, own, {
     user: keywordValue(point, "remoteUser", variables),
     port: keywordValue(point, "port", variables),
     connection: keywordValue(point, "connection", variables),
@@ -49,7 +49,7 @@ export function connectionOf(
 
 /** Without the keywords of a play. */
 export function planOf(
-  { run }: PlayState,
+  { run, play }: PlayState,
   target: HostState,
   variables: TaskVariables,
   keywords: Keywords = {},
@@ -62,7 +62,7 @@ export function planOf(
     defaults: run.request.connection,
   });
   if (plan.password !== undefined) run.request.secrets?.add(plan.password);
-  return plan;
+  return plan.connection === "local" ? { ...plan, cwd: play.baseDir } : plan;
 }
 
 const connections: Readonly<Record<string, ConnectionPlan["connection"]>> = {
@@ -140,8 +140,8 @@ function connectionKind(
   request: ConnectionRequest,
   variable: string | undefined,
 ): ConnectionPlan["connection"] {
-  const given = variable ?? orUndefined(request.keywords.connection);
-  if (given === undefined) return request.isImplicit ? "local" : (request.defaults.connection ?? "ssh");
+  const given = variable ?? (request.isImplicit ? "local" : orUndefined(request.keywords.connection));
+  if (given === undefined) return request.defaults.connection ?? "ssh";
   const known = ownEntry(connections, given);
   if (known !== undefined) return known;
   throw new ProvisionError({

@@ -123,7 +123,8 @@ function create(args: UserArgs, state: UserState): readonly Step[] {
   add("-u", args.uid);
   if (args.uid !== undefined && args.non_unique) flags.push("-o");
   if (args.group !== undefined) add("-g", args.group);
-  else if (state.hasOwnGroup) add("-g", args.name);
+  // As with Ansible, a group of his name that was there before is not his own: he gets the host's usual one.
+  else if (state.hasOwnGroup) flags.push("-N");
   const groups = args.groups?.filter((name) => name !== "") ?? [];
   if (groups.length > 0) add("-G", groups.join(","));
   add("-c", args.comment);
