@@ -2,7 +2,7 @@
 import { structuredPatch } from "diff";
 import { useState } from "preact/hooks";
 import { call } from "./call.ts";
-import { asText, definitionOf } from "./definition.ts";
+import { definitionOf } from "./definition.ts";
 import { Ago, Empty } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { App } from "./marathon.ts";
@@ -46,7 +46,7 @@ function Comparison({ app, path, version, stay }: ComparisonProps) {
   const { act } = useShell();
   const past = useLive<object>(`${path}/versions/${encodeURIComponent(version)}`, 60_000);
   if (past.value === undefined) return <Empty>{past.error?.message ?? "…"}</Empty>;
-  const lines = changedLines(asText(definitionOf(app)), asText(definitionOf(past.value)));
+  const lines = changedLines(inOrder(app), inOrder(past.value));
   const goBack = async (): Promise<void> => {
     stay();
     await act((force) => call(`${path}?force=${force}`, "PUT", { version }));
@@ -73,6 +73,15 @@ function Comparison({ app, path, version, stay }: ComparisonProps) {
       )}
     </div>
   );
+}
+
+/** Fields by the alphabet: a version that was read from the store has them in another order, which is no change. */
+function inOrder(app: object): string {
+  const sorted = (_key: string, value: unknown): unknown =>
+    typeof value !== "object" || value === null || Array.isArray(value)
+      ? value
+      : Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+  return `${JSON.stringify(definitionOf(app), sorted, 2)}\n`;
 }
 
 const looks: Readonly<Record<string, string>> = { "+": "added", "-": "removed" };

@@ -317,10 +317,10 @@ describe("the other parts of an app's page", () => {
     const { version, ...now } = web();
     const before = (cpus: number) => ({ ...now, cpus });
     const path = (at: string | undefined) => `/v2/apps/shop/web/versions/${encodeURIComponent(at ?? "")}`;
-    const answers = answersFor(web(), {
+    const answers = answersFor(web({ labels: { a: "1", b: "2" } }), {
       "/v2/apps/shop/web/versions": { versions },
       [path(versions[1])]: before(2),
-      [path(versions[2])]: web(),
+      [path(versions[2])]: web({ labels: { b: "2", a: "1" } }),
     });
     const { changes } = await visit({ at: `${at}?tab=versions`, answers });
     await sees('- "cpus": 0.5, + "cpus": 2,');
