@@ -110,7 +110,9 @@ describe("a master's --weights", () => {
 test.each(["hostname", "advertise_ip"])(
   "a daemon does not start with a %s that no master would take",
   (flag) => {
-    const flags = { hostname_lookup: true, [flag]: "slave 1" } as Parameters<typeof addressesOf>[0];
+    const flags = { hostname_lookup: true, [flag]: "slave 1" } as unknown as Parameters<
+      typeof addressesOf
+    >[0];
     expect(() => addressesOf(flags)).toThrow(`Cannot start with --${flag}: "slave 1" is no name or address`);
   },
 );
