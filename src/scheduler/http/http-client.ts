@@ -16,6 +16,8 @@ export interface CallOptions {
   readonly body?: Uint8Array | string;
   /** For an https address of the cluster: by which certificates both sides know each other. */
   readonly tls?: TlsPeers | undefined;
+  /** For a call out of the cluster: makes its connection. */
+  readonly agent?: Agent;
   /** `user:password` for basic authentication. */
   readonly credentials?: string | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -69,7 +71,8 @@ function openOnce(options: CallOptions, ownConnection: boolean): Promise<Incomin
   if (options.tls?.isPlainText === true) url.protocol = "http:";
   const isTls = url.protocol === "https:";
   const send = isTls ? httpsRequest : httpRequest;
-  const agent = ownConnection ? false : isTls ? (options.tls?.agent() ?? tlsAgent) : plainAgent;
+  const agent =
+    options.agent ?? (ownConnection ? false : isTls ? (options.tls?.agent() ?? tlsAgent) : plainAgent);
   return new Promise((resolve, reject) => {
     let isSent = false;
     const about = {

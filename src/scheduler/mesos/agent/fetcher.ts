@@ -14,6 +14,7 @@ import { hideUrlPasswords } from "../../../base/hide-url-passwords.ts";
 import { openCall } from "../../http/http-client.ts";
 import type { CommandUri } from "../protocol/task.ts";
 import { keepingReserve } from "./disk-space.ts";
+import { downloadAgent } from "./download-agent.ts";
 import { processTurn } from "./process-turn.ts";
 import { firstLine, lastLine, runTool } from "./run-tool.ts";
 import { usualPath } from "./task-environment.ts";
@@ -92,14 +93,17 @@ const strangerIds = (): Ids => {
 
 async function fetchOne(uri: CommandUri, fetching: Fetching): Promise<void> {
   const name = outputName(uri);
-  const save = (source: Readable): Promise<void> => write(source, name, uri.executable === true, fetching);
+  const save = (source: Readable, mode: number): Promise<void> =>
+    write(source, name, uri.executable === true ? 0o755 : mode, fetching);
   if (/^https?:\/\//i.test(uri.value)) {
     const download = await openDownload(uri.value, fetching);
     await processTurn();
-    await save(download);
+    await save(download, 0o644);
   } else {
+    const path = localPath(uri.value, fetching.frameworksHome);
+    const mode = await modeOfCopy(path, fetching);
     await processTurn();
-    await readLocal(localPath(uri.value, fetching.frameworksHome), fetching, save);
+    await readLocal(path, fetching, (source) => save(source, mode));
   }
   if (uri.executable !== true && uri.extract !== false) await unpack(name, fetching);
 }
@@ -130,7 +134,16 @@ function localPath(value: string, home: string | undefined): string {
 async function openDownload(url: string, fetching: Fetching, redirects = 0): Promise<Readable> {
   const { signal, stallTimeoutMs } = fetching;
   const response = await openCall(
-    { url, signal, answerTimeoutMs: stallTimeoutMs, silenceTimeoutMs: stallTimeoutMs },
+    {
+      url,
+      signal,
+      agent: await downloadAgent(new URL(url), process.env),
+      headers: { Accept: "*/*", "User-Agent": "mesos-fetcher" },
+      // To pass over one silent name server takes five seconds by itself.
+      connectTimeoutMs: stallTimeoutMs,
+      answerTimeoutMs: stallTimeoutMs,
+      silenceTimeoutMs: stallTimeoutMs,
+    },
     true,
   );
   const status = response.statusCode ?? 0;
@@ -141,6 +154,16 @@ async function openDownload(url: string, fetching: Fetching, redirects = 0): Pro
     throw new Error(`the server answered ${status}`);
   if (redirects >= maxRedirects) throw new Error("redirected too often");
   return await openDownload(new URL(location, url).href, fetching, redirects + 1);
+}
+
+/** A script stays a program, and a key stays private. What is wrong with the file, its reader will say. */
+async function modeOfCopy(path: string, { account, signal }: Fetching): Promise<number> {
+  const { stdout } = await runTool("stat", ["-Lc", "%a", "--", path], {
+    env: environment,
+    signal,
+    ...account,
+  });
+  return (Number.parseInt(stdout, 8) & 0o755) | 0o400;
 }
 
 /** A device has no end, and a pipe or a file of /proc may let its reader wait for ever. */
@@ -169,11 +192,11 @@ folder=$1
 while folder=\${folder%/*}; test "$folder" != .; do
   if test -L "$folder"; then echo "$folder is a link" >&2; exit 1; fi
 done
-mkdir -p -- "\${1%/*}" && rm -f -- "$1" && cat >"$1" && if test -n "$2"; then chmod 755 -- "$1"; fi`;
+mkdir -p -- "\${1%/*}" && rm -f -- "$1" && cat >"$1" && chmod "$2" -- "$1"`;
 
-async function write(source: Readable, name: string, isProgram: boolean, fetching: Fetching): Promise<void> {
+async function write(source: Readable, name: string, mode: number, fetching: Fetching): Promise<void> {
   const { directory: cwd, signal, writer } = fetching;
-  const args = ["-c", writeScript, "sh", `./${name}`, isProgram ? "program" : ""];
+  const args = ["-c", writeScript, "sh", `./${name}`, mode.toString(8)];
   const child = spawn("/bin/sh", args, {
     cwd,
     env: environment,
@@ -200,10 +223,8 @@ async function endOf(child: ChildProcessByStdio<Writable | null, Readable | null
 /** In order: the first suffix that fits. Archives stay beside what came out of them. */
 const unpackers: readonly { readonly suffix: RegExp; readonly argv: (name: string) => readonly string[] }[] =
   [
-    { suffix: /\.(tar\.gz|tgz)$/, argv: (name) => ["tar", "-xzf", name] },
-    { suffix: /\.(tar\.bz2|tbz2)$/, argv: (name) => ["tar", "-xjf", name] },
-    { suffix: /\.(tar\.xz|txz)$/, argv: (name) => ["tar", "-xJf", name] },
-    { suffix: /\.tar$/, argv: (name) => ["tar", "-xf", name] },
+    // How it is packed tar sees by itself: names often say something else.
+    { suffix: /\.(tar(\.(gz|bz2|xz))?|tgz|tbz2|txz)$/, argv: (name) => ["tar", "-xf", name] },
     { suffix: /\.zip$/, argv: (name) => ["unzip", "-o", "-q", name] },
     { suffix: /\.gz$/, argv: (name) => ["gzip", "-dkf", name] },
   ];

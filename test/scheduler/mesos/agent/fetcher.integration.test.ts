@@ -11,10 +11,11 @@ import {
   writeFileSync,
 } from "node:fs";
 import { createServer, type Server } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { type FetchOptions, fetchAll } from "../../../../src/scheduler/mesos/agent/fetcher.ts";
 import { because, whyNotRoot } from "../../../support/because.ts";
 
@@ -28,7 +29,10 @@ beforeEach(() => {
   sandbox = join(base, "sandbox");
   mkdirSync(sandbox, { mode: 0o750 });
 });
-afterEach(() => rmSync(base, { recursive: true, force: true }));
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(base, { recursive: true, force: true });
+});
 
 const fetchInto = (uris: FetchOptions["uris"], more: Partial<FetchOptions> = {}): Promise<void> => {
   const { account } = more;
@@ -72,6 +76,41 @@ test("a .zip is unpacked, a .gz is expanded, and what extract or executable keep
   expect(readdirSync(sandbox).sort()).toEqual(["-run.gz", "a.zip", "plain", "plain.gz", "sub", "zipped"]);
   expect(readdirSync(join(sandbox, "sub"))).toEqual(["kept.gz"]);
   expect(statSync(join(sandbox, "-run.gz")).mode & 0o777).toBe(0o755);
+});
+
+test("an archive is unpacked though it is not packed as its name says", async () => {
+  await fetchInto([{ value: made("a.tgz", "echo inside >file; tar -cf a.tgz file") }]);
+  expect(readFileSync(join(sandbox, "file"), "utf8")).toBe("inside\n");
+});
+
+test.each([
+  ["755", 0o755],
+  ["600", 0o600],
+  ["4777", 0o755],
+])("a copy of a file of mode %s keeps what is harmless of it", async (mode, kept) => {
+  await fetchInto([{ value: made("file", `echo >file; chmod ${mode} file`) }]);
+  expect(statSync(join(sandbox, "file")).mode & 0o7777).toBe(kept);
+});
+
+test("a server is trusted once the host trusts its authority", async () => {
+  const request = "req -x509 -newkey ed25519 -nodes -subj /CN=files -addext subjectAltName=IP:127.0.0.1";
+  execFileSync("openssl", `${request} -keyout key -out cert`.split(" "), { cwd: base, stdio: "ignore" });
+  const [key, cert] = [readFileSync(join(base, "key")), readFileSync(join(base, "cert"))];
+  await using server = createTlsServer({ key, cert }, (_request, answer) => answer.end("ours"));
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const value = `https://127.0.0.1:${(server.address() as AddressInfo).port}/file`;
+  await expect(fetchInto([{ value }])).rejects.toThrow("self-signed");
+  vi.stubEnv("SSL_CERT_FILE", join(base, "cert"));
+  await fetchInto([{ value }]);
+  expect(readFileSync(join(sandbox, "file"), "utf8")).toBe("ours");
+});
+
+test("a download goes through the proxy that the agent's environment names", async () => {
+  await using proxy = createServer((request, answer) => answer.end(request.url));
+  await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+  vi.stubEnv("http_proxy", `127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+  await fetchInto([{ value: "http://files.invalid/file" }]);
+  expect(readFileSync(join(sandbox, "file"), "utf8")).toBe("http://files.invalid/file");
 });
 
 test.each(["..", "a/../..", "/etc/x", ""])("%j is no name to write to", async (output_file) => {
