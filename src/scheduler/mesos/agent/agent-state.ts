@@ -49,7 +49,8 @@ export interface AgentTask {
   /** Not checkpointed: when the first unacknowledged update is sent again. */
   retryAt: number;
   retryMs: number;
-  kill: { readonly deadline: number; hard: boolean } | undefined;
+  /** The deadline is by the clock of one process: the next one has none until it has set its own. */
+  kill: { deadline: number | undefined; hard: boolean } | undefined;
   healthy: boolean | undefined;
 }
 

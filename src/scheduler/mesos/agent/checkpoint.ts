@@ -191,7 +191,7 @@ export function readTask(json: unknown): AgentTask {
     healthy,
     retryAt: 0,
     retryMs: 0,
-    kill: wasKilled ? { deadline: 0, hard: false } : undefined,
+    kill: wasKilled ? { deadline: undefined, hard: false } : undefined,
   };
 }
 

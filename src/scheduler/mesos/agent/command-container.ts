@@ -94,11 +94,9 @@ function terminate(process: RunningProcess): void {
 }
 
 export function commandWays(around: ContainerSurroundings, cgroups: Cgroups | undefined): ContainerWays {
-  /** The containers that were asked to end, and whose time for that is not over. */
-  const inGrace = new Set<string>();
   const explain = async (task: AgentTask, exit: Exit, signal: AbortSignal): Promise<Ending> => {
     // The shell of `cmd` ends at the signal at once. The time is for the program that it started.
-    while (inGrace.has(task.containerId) && !signal.aborted && task.process && hasOrphans(task.process))
+    while (task.kill?.hard === false && !signal.aborted && task.process && hasOrphans(task.process))
       await pause(gracePollMs, signal);
     const isOutOfMemory = exit.exitCode !== 0 && cgroups?.wasOutOfMemory(task.containerId) === true;
     return isOutOfMemory ? { ...exit, ...memoryExceeded } : exit;
@@ -151,13 +149,10 @@ export function commandWays(around: ContainerSurroundings, cgroups: Cgroups | un
     explain,
     stop(task, hard) {
       if (task.process === undefined) return;
-      if (hard) inGrace.delete(task.containerId);
-      else inGrace.add(task.containerId);
       if (!hard) terminate(task.process);
       else if (isAlive(task.process)) signalGroup(task.process.pid, "SIGKILL");
     },
     tidy(task) {
-      inGrace.delete(task.containerId);
       if (task.process !== undefined) killOrphans(task.process);
       cgroups?.leave(task.containerId);
     },

@@ -190,14 +190,25 @@ function begin(turn: AgentTurn, task: AgentTask): void {
   turn.act({ do: "log", text: `task ${info.task_id.value} of ${frameworkId} launched` });
 }
 
+function graceMsOf({ state }: AgentTurn, task: AgentTask, policy?: KillPolicy): number {
+  const grace = policy?.grace_period ?? task.info.kill_policy?.grace_period;
+  return grace === undefined ? state.settings.killGraceMs : nanosecondsToMs(grace.nanoseconds);
+}
+
+/** A task that was ending when its agent was restarted has its grace period once more, and no second signal. */
+function deadlineOf(turn: AgentTurn, task: AgentTask): number {
+  if (task.kill === undefined) return Number.POSITIVE_INFINITY;
+  task.kill.deadline ??= turn.monotonic + graceMsOf(turn, task);
+  return task.kill.deadline;
+}
+
 /** A second kill with a shorter grace counts; the same again changes nothing. */
 function stop(turn: AgentTurn, task: AgentTask, policy: KillPolicy | undefined): void {
   if (isTerminal(task.state) || task.kill?.hard === true) return;
   const { state, monotonic, act } = turn;
-  const grace = policy?.grace_period ?? task.info.kill_policy?.grace_period;
-  const graceMs = grace === undefined ? state.settings.killGraceMs : nanosecondsToMs(grace.nanoseconds);
+  const graceMs = graceMsOf(turn, task, policy);
   const deadline = monotonic + graceMs;
-  if (task.kill !== undefined && task.kill.deadline <= deadline) return;
+  if (task.kill !== undefined && deadlineOf(turn, task) <= deadline) return;
   const isFirst = task.kill === undefined;
   task.kill = { deadline, hard: false };
   if (task.state === "TASK_STAGING") {
@@ -278,7 +289,7 @@ function tick(turn: AgentTurn): void {
     if (
       task.kill !== undefined &&
       !task.kill.hard &&
-      monotonic >= task.kill.deadline &&
+      monotonic >= deadlineOf(turn, task) &&
       !isTerminal(task.state)
     ) {
       task.kill.hard = true;

@@ -50,7 +50,9 @@ test("what was kept is recovered, but for when news are sent again; what was for
   checkpoint.forgetTask(other);
   const found = recover();
   expect(found).toMatchObject({ identity, frameworks: [framework] });
-  expect(found.tasks).toEqual([{ ...one, retryAt: 0, retryMs: 0, kill: { deadline: 0, hard: false } }]);
+  expect(found.tasks).toEqual([
+    { ...one, retryAt: 0, retryMs: 0, kill: { deadline: undefined, hard: false } },
+  ]);
   checkpoint.forgetFramework("F");
   expect(recover(checkpoint)).toEqual({ identity, frameworks: [], tasks: [] });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { readTask, storedTask } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
 import { helloOf } from "../../../../src/scheduler/mesos/agent/hello.ts";
 import type { AgentAction } from "../../../../src/scheduler/mesos/agent/turn.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
@@ -211,6 +212,18 @@ describe("a kill", () => {
       "TASK_KILLING",
       "TASK_KILLED",
     ]);
+  });
+
+  test("that a restart of the agent interrupts leaves the task its grace period", () => {
+    const desk = linked();
+    desk.launch("t1", "x", { kill_policy: { grace_period: { nanoseconds: 60e9 } } });
+    desk.started("t1");
+    desk.kill("t1");
+    const { tasks } = desk.state;
+    for (const [key, task] of tasks) tasks.set(key, readTask(JSON.parse(JSON.stringify(storedTask(task)))));
+    expect(kinds([...desk.happen({ is: "tick" }), ...desk.kill("t1")])).not.toContain("stop");
+    desk.monotonic += 60_000;
+    expect(desk.happen({ is: "tick" })).toContainEqual(expect.objectContaining({ do: "stop", hard: true }));
   });
 
   test("of a task that does not run yet is not told to be under way", () => {
