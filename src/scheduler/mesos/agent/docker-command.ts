@@ -127,9 +127,10 @@ function networkOf(container: ContainerInfo, extraPorts: readonly PortMapping[])
   const name = network === "USER" ? (networks?.[0]?.name ?? "bridge") : network.toLowerCase();
   const hasBridge = network === "BRIDGE" || network === "USER";
   const ports = hasBridge ? [...(docker?.port_mappings ?? []), ...extraPorts] : [];
+  // This option does not yield to its last word: the client would join both networks, or refuse.
+  const isChosen = docker?.parameters?.some(({ key }) => key === "net" || key === "network") === true;
   return [
-    "--net",
-    name,
+    ...(isChosen ? [] : ["--net", name]),
     ...(hostname !== undefined && network !== "HOST" ? ["--hostname", hostname] : []),
     ...ports.flatMap(({ host_port, container_port, protocol }) => [
       "-p",

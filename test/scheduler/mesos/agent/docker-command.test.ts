@@ -32,6 +32,13 @@ describe("docker run", () => {
     expect(run({})).toBe(`${head} -v /s:/mnt/mesos/sandbox --net host ${tail} img`);
   });
 
+  test.each(["net", "network"])("the parameter %s names the only network", (key) => {
+    const docker = { image: "img", parameters: [{ key, value: "weave" }] };
+    expect(run({ container: { type: "DOCKER", docker } })).toBe(
+      `${head} -v /s:/mnt/mesos/sandbox --${key}=weave ${tail} img`,
+    );
+  });
+
   test("a shell command overrides the entrypoint", () => {
     expect(run({ command: { value: "echo $A" } })).toContain(`--entrypoint /bin/sh ${tail} img -c echo $A`);
     expect(run({ command: { shell: false, value: "prog", arguments: ["x"] } })).toContain("img prog x");
