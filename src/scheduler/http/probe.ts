@@ -88,7 +88,11 @@ function probeTcp(target: ProbeTarget): Promise<ProbeOutcome> {
 const maxPieces = 200;
 const maxBytes = 64 * 1024;
 
-function probeHttp(target: ProbeTarget): Promise<ProbeOutcome> {
+/** HTTP or HTTPS over a connection that the caller has made. */
+export const probeOver = (socket: Socket, target: ProbeTarget): Promise<ProbeOutcome> =>
+  probeHttp(target, socket);
+
+function probeHttp(target: ProbeTarget, given?: Socket): Promise<ProbeOutcome> {
   const { protocol, host, port, path, keepsBody } = target;
   const { lookup } = hostAddresses;
   return new Promise((resolve) => {
@@ -96,8 +100,8 @@ function probeHttp(target: ProbeTarget): Promise<ProbeOutcome> {
     // Instances show certificates of their own making; the check asks whether they serve, not who they are.
     const servername = isIP(host) === 0 ? host : "";
     const socket = isTls
-      ? connectTls({ host, port, lookup, servername, rejectUnauthorized: false })
-      : connect({ host, port, lookup });
+      ? connectTls({ host, port, lookup, servername, rejectUnauthorized: false, socket: given })
+      : (given ?? connect({ host, port, lookup }));
     const end = (outcome: ProbeOutcome): void => {
       timer.stop();
       socket.destroy();
@@ -115,7 +119,9 @@ function probeHttp(target: ProbeTarget): Promise<ProbeOutcome> {
         end({ failure: reasonOf(error) });
       }
     };
-    socket.once(isTls ? "secureConnect" : "connect", () => socket.write(requestFor(host, port, path)));
+    const ask = (): void => void socket.write(requestFor(host, port, path));
+    if (socket === given) ask();
+    else socket.once(isTls ? "secureConnect" : "connect", ask);
     socket.on("data", (piece: Buffer) => {
       pieces.push(piece.subarray(0, maxBytes - size));
       size += piece.length;

@@ -2,9 +2,10 @@
 
 import { isExhausted } from "../../../base/system-error.ts";
 import { isLateHere, pause } from "../../../base/timers.ts";
-import { type ProbeTarget, probe, soonMs } from "../../http/probe.ts";
+import { type Probe, type ProbeTarget, probe, soonMs } from "../../http/probe.ts";
 import type { CommandInfo, HealthCheck, TaskStatus } from "../protocol/task.ts";
 import type { AgentTask } from "./agent-state.ts";
+import { listensInside, loopback, probeInside } from "./probe-inside.ts";
 import type { CheckLimits } from "./run-check.ts";
 
 export interface CheckTimes {
@@ -82,9 +83,10 @@ export async function checkHealth(checking: Checking): Promise<void> {
   const times = timesOf(check);
   const startedAt = performance.now();
   let course: CheckCourse = { failures: 0, hasBeenHealthy: task.healthy === true };
+  const way = { isInside: false };
   await pause(times.delayMs, signal);
   while (!signal.aborted) {
-    const passed = await passes(checking, { timeoutMs: times.timeoutMs, signal });
+    const passed = await passes(checking, { timeoutMs: times.timeoutMs, signal }, way);
     if (signal.aborted) return;
     const ageMs = performance.now() - startedAt;
     if (passed !== undefined) {
@@ -97,10 +99,10 @@ export async function checkHealth(checking: Checking): Promise<void> {
 }
 
 /** Undefined: the host had nothing left to look with, which is no fault of the task. */
-async function passes(checking: Checking, limits: CheckLimits): Promise<boolean | undefined> {
+async function passes(checking: Checking, limits: CheckLimits, way: Way): Promise<boolean | undefined> {
   const { check } = checking;
   const host = addressOf(checking);
-  if (check.http !== undefined) return await answersWell(host, check.http, limits.timeoutMs);
+  if (check.http !== undefined) return await passesHttp(checking, check.http, limits.timeoutMs, way);
   if (check.tcp !== undefined) {
     const target = {
       protocol: "TCP",
@@ -110,7 +112,10 @@ async function passes(checking: Checking, limits: CheckLimits): Promise<boolean 
       timeoutMs: limits.timeoutMs,
     } as const;
     const { failure, isMissed } = await probe(target);
-    return isMissed === true ? undefined : failure === undefined;
+    if (isMissed === true) return undefined;
+    // One whose queue is full listens as well, and has not refused.
+    const isRefused = failure?.includes("ECONNREFUSED") === true;
+    return failure === undefined || (isRefused && pidListening(checking, check.tcp.port) !== undefined);
   }
   const since = performance.now();
   try {
@@ -125,22 +130,53 @@ async function passes(checking: Checking, limits: CheckLimits): Promise<boolean 
   }
 }
 
+/** From inside each look costs processes: it is for the containers that pass no other way. */
+interface Way {
+  isInside: boolean;
+}
+
+type HttpCheck = NonNullable<HealthCheck["http"]>;
+
+async function passesHttp(
+  checking: Checking,
+  http: HttpCheck,
+  timeoutMs: number,
+  way: Way,
+): Promise<boolean | undefined> {
+  const deadline = performance.now() + timeoutMs;
+  if (!way.isInside) {
+    const passed = await answersWell(probe, addressOf(checking), http, deadline);
+    if (passed !== false || performance.now() >= deadline) return passed;
+  }
+  const pid = pidListening(checking, http.port);
+  if (pid === undefined) return false;
+  const passed = await answersWell(probeInside(pid), loopback, http, deadline);
+  way.isInside ||= passed === true;
+  return passed;
+}
+
+/** The first process of a container with a network of its own, where something listens on that port. */
+function pidListening({ task, containerStatus }: Checking, port: number): number | undefined {
+  const pid = containerStatus?.executor_pid;
+  return task.kind === "docker" && pid !== undefined && listensInside(pid, port) ? pid : undefined;
+}
+
 const maxRedirects = 10;
 
 /** Redirects are followed and certificates are not looked at, as the original has curl do it. */
 async function answersWell(
+  look: Probe,
   host: string,
-  { scheme = "http", port, path = "/", statuses = [] }: NonNullable<HealthCheck["http"]>,
-  timeoutMs: number,
+  { scheme = "http", port, path = "/", statuses = [] }: HttpCheck,
+  deadline: number,
 ): Promise<boolean | undefined> {
-  const deadline = performance.now() + timeoutMs;
   let url = URL.parse(`${scheme}://${host}:${port}${path.startsWith("/") ? path : `/${path}`}`);
   for (let redirects = 0; url !== null && redirects <= maxRedirects; redirects++) {
     const {
       status = 0,
       location,
       isMissed,
-    } = await probe({ ...targetOf(url), timeoutMs: deadline - performance.now() });
+    } = await look({ ...targetOf(url), timeoutMs: deadline - performance.now() });
     if (isMissed === true) return undefined;
     if (statuses.length > 0) return statuses.includes(status);
     if (location === undefined || status < 300) return status >= 200 && status < 400;
@@ -160,5 +196,5 @@ const targetOf = ({ protocol, hostname, port, pathname, search }: URL): Omit<Pro
 function addressOf({ task, containerStatus }: Checking): string {
   const network = task.info.container?.docker?.network ?? "HOST";
   const own = containerStatus?.network_infos?.[0]?.ip_addresses?.[0]?.ip_address;
-  return task.kind === "docker" && network !== "HOST" && own !== undefined ? own : "127.0.0.1";
+  return task.kind === "docker" && network !== "HOST" && own !== undefined ? own : loopback;
 }

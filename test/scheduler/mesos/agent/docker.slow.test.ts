@@ -96,6 +96,20 @@ describe.skipIf(because(problem))("a Docker task", () => {
     expect(readFileSync(join(await sandboxOf(agent, "t1"), "made"), "utf8")).toBe("made\n");
   });
 
+  test.each([
+    { type: "HTTP" as const, http: { port: 8080, path: "/page" } },
+    { type: "TCP" as const, tcp: { port: 8080 } },
+  ])("that listens on its own loopback alone passes a check by $type", async (check) => {
+    framework.launch({
+      id: "t1",
+      container: bridge,
+      command: { value: "echo >/page; exec busybox httpd -f -p 127.0.0.1:8080 -h /" },
+      health_check: { ...check, delay_seconds: 0, grace_period_seconds: 600 },
+    });
+    await framework.state("t1", "TASK_RUNNING", 40_000);
+    await framework.until(() => framework.statuses.some(({ healthy }) => healthy === true));
+  });
+
   test("its EXPOSEd port is published on its host port, and it is stopped on request", async () => {
     framework.launch({
       id: "t1",
