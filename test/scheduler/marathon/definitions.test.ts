@@ -64,6 +64,12 @@ describe("definitions that are taken", () => {
   });
 });
 
+test("who asks for a file to be cached is told that it is not", async () => {
+  const fetch = [{ uri: "http://files/a.tgz", cache: true }];
+  const posted = await send("POST", "/v2/apps", { id: "/cached", cmd: "x", fetch });
+  expect(warningsOf(posted)).toEqual([expect.stringContaining("/fetch(0)/cache has no effect")]);
+});
+
 describe("definitions that are refused", () => {
   const named = cases<Refused>("refused.yml").map(
     (one) => [JSON.stringify(one.app).slice(0, 150), one] as const,

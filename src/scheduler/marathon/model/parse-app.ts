@@ -187,11 +187,13 @@ const readFetchUri =
     const uri = item === undefined ? undefined : reader.required(item, "uri", path, reader.string);
     if (item === undefined || uri === undefined) return undefined;
     const flag = (key: string) => reader.optional(item, key, path, reader.boolean);
+    const cache = flag("cache") ?? false;
+    if (cache) reader.warn(`${path}/cache`, "has no effect: the file is fetched anew for each instance");
     return compact<FetchUri>({
       uri,
       extract: flag("extract") ?? true,
       executable: flag("executable") ?? false,
-      cache: flag("cache") ?? false,
+      cache,
       destPath: reader.optional(item, "destPath", path, reader.string),
     });
   };
