@@ -10,6 +10,7 @@ import { packageRoot } from "../support/provision.ts";
 
 const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
 const name = `releases-${process.pid}`;
+const inventory = join(import.meta.dirname, "shop/inventory.ini");
 const settling = { timeout: 180_000, interval: 2_000 };
 // Without a registry only releases of this machine's distribution can be had.
 const [older, newer] = /^ID=ubuntu$/m.test(readFileSync("/etc/os-release", "utf8"))
@@ -20,7 +21,6 @@ test.runIf(isLong).each([
   { base: older, isLocked: false },
   { base: newer, isLocked: true },
 ])("$base becomes a closed cluster that serves a container", async ({ base, isLocked }) => {
-  const inventory = join(import.meta.dirname, "shop/inventory.ini");
   await using cluster = await rehearse({ name, inventory, base });
   const again = await cluster.provision("run", "--plain");
   expect(again).not.toMatch(/^\S+ changed /m);
@@ -41,3 +41,19 @@ test.runIf(isLong).each([
   const restarts = await cluster.shell("master1", "systemctl show -p NRestarts provision-firewall");
   expect(restarts.trim()).toBe("NRestarts=0");
 });
+
+test.runIf(isLong)(
+  "a host whose head and sudo are written in Rust, as Ubuntu's since 25.10, tells its facts to root",
+  async () => {
+    await using cluster = await rehearse({ name, inventory, base: newer, playbooks: [] });
+    await cluster.shell(
+      "master1",
+      `set -e; apt-get -qq update; apt-get -qq install -y --no-install-recommends rust-coreutils sudo-rs
+    ln -sf /usr/lib/cargo/bin/coreutils/head /usr/lib/cargo/bin/sudo /usr/bin/
+    echo ubuntu:secret | chpasswd; echo 'ubuntu ALL=(ALL) ALL' >/etc/sudoers.d/ubuntu`,
+    );
+    const asRoot = ["-b", "-e", "ansible_become_password=secret"];
+    const facts = await cluster.provision("task", "master1", ...asRoot, "-m", "setup");
+    expect(facts).toContain('"ansible_user_id": "root"');
+  },
+);

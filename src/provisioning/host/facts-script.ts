@@ -102,10 +102,14 @@ const filesOf: Readonly<Record<FactKind, readonly string[]>> = {
 
 const fileBytes = 1024 * 1024;
 
-/** As for contents of files (ask-paths.ts): one `head`, with its own environ as the mark between them. */
+/**
+ * As for contents of files (ask-paths.ts): one `head`, with its own environ as the mark between them. The kernel's files go
+ * through `cat`: some refuse to be read, and uutils' `head` (Ubuntu since 25.10) ends at the first of those.
+ */
 const readFiles = `
-rf() { l= a=; for f do case $f in *[!A-Za-z0-9_./:@,+=-]*) continue;; esac; [ -f "$f" ] && [ -r "$f" ] && l="$l $f" a="$a $f /proc/self/environ"; done
-m files; printf '%s\\n' $l; m contents; [ -r /proc/self/environ ] && command -v head >/dev/null 2>&1 && { env -i N=$N head -q -c ${fileBytes} $a 2>/dev/null; m headed "$?"; return; }
+rf() { l= a= k= b=; for f do case $f in *[!A-Za-z0-9_./:@,+=-]*) continue;; esac; [ -f "$f" ] && [ -r "$f" ] || continue
+case $f in /proc/*|/sys/*) k="$k $f" b="$b $f /proc/self/environ";; *) l="$l $f" a="$a $f /proc/self/environ";; esac; done; l="$l $k"
+m files; printf '%s\\n' $l; m contents; [ -r /proc/self/environ ] && command -v head >/dev/null 2>&1 && { env -i N=$N head -q -c ${fileBytes} /dev/null $a; env -i N=$N cat /dev/null $b; return; } 2>/dev/null
 for f in $l; do m "one $f"; cat "$f" 2>/dev/null; done; }
 fq() { h=; [ -r /proc/sys/kernel/hostname ] && read -r h </proc/sys/kernel/hostname; [ -n "$h" ] || h=$(uname -n)
 while read -r i c r; do case $i in '#'*|'') continue;; esac; case " $c $r " in *" $h "*) return;; esac; done </etc/hosts 2>/dev/null
