@@ -9,7 +9,7 @@ import type { CommandInfo } from "../protocol/task.ts";
 import type { AgentTask, RunningProcess } from "./agent-state.ts";
 import type { Cgroups } from "./cgroups.ts";
 import { fetchAll } from "./fetcher.ts";
-import { hasOrphans, hasStartedOne, isAlive, killOrphans, signalGroup } from "./process-table.ts";
+import { findOrphan, hasStartedOne, isAlive, killOrphans, signalGroup } from "./process-table.ts";
 import type { ContainerWays, Preparation } from "./run-container.ts";
 import { makeSandbox } from "./sandbox.ts";
 import type { Exit } from "./supervisor.ts";
@@ -96,8 +96,13 @@ function terminate(process: RunningProcess): void {
 export function commandWays(around: ContainerSurroundings, cgroups: Cgroups | undefined): ContainerWays {
   const explain = async (task: AgentTask, exit: Exit, signal: AbortSignal): Promise<Ending> => {
     // The shell of `cmd` ends at the signal at once. The time is for the program that it started.
-    while (task.kill?.hard === false && !signal.aborted && task.process && hasOrphans(task.process))
+    let orphan: RunningProcess | undefined;
+    while (task.kill?.hard === false && !signal.aborted && task.process !== undefined) {
+      // To find one, all processes of the host are read.
+      if (orphan === undefined || !isAlive(orphan)) orphan = findOrphan(task.process);
+      if (orphan === undefined) break;
       await pause(gracePollMs, signal);
+    }
     const isOutOfMemory = exit.exitCode !== 0 && cgroups?.wasOutOfMemory(task.containerId) === true;
     return isOutOfMemory ? { ...exit, ...memoryExceeded } : exit;
   };

@@ -98,9 +98,18 @@ function sharesRoot(pid: string): boolean {
   }
 }
 
-/** Whether a leader that is gone left anything behind in its group. */
-export const hasOrphans = (leader: RunningProcess): boolean =>
-  leader.bootId === thisBoot() && identifyProcess(leader.pid) === undefined && signalGroup(leader.pid, 0);
+/**
+ * One of those that a leader which is gone left behind in its group. Who has ended does not count: init may bury him late, or
+ * in a container never.
+ */
+export function findOrphan(leader: RunningProcess): RunningProcess | undefined {
+  const isGone = leader.bootId === thisBoot() && identifyProcess(leader.pid) === undefined;
+  if (!isGone || !signalGroup(leader.pid, 0)) return undefined;
+  const members = allPids()
+    .map(Number)
+    .filter((pid) => groupOf(pid) === leader.pid);
+  return members.map(identifyProcess).find((member) => member !== undefined);
+}
 
 /** Kills what a leader that is gone left behind in its group. Any number from before a reboot is another's. */
 export function killOrphans(leader: RunningProcess): void {

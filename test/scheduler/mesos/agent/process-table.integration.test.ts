@@ -7,6 +7,7 @@ import { expect, test, vi } from "vitest";
 import { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
 import { stopContainer } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
 import {
+  findOrphan,
   hasStartedOne,
   identifyProcess,
   nameOfSupervisor,
@@ -25,6 +26,26 @@ test("a shell that waits for a word has not started its command, and then it has
     await vi.waitFor(() => expect(hasStartedOne(pid)).toBe(true), { timeout: 20_000 });
   } finally {
     process.kill(-pid, "SIGKILL");
+  }
+});
+
+test("who has ended and is not buried is no orphan to wait for", async () => {
+  // The inner shell leaves the group, and becomes a parent that never asks for its child.
+  const script = `read -r _; sh -c 'sleep 1000 & exec setsid sh -c "echo $$ $!; exec sleep 1000"' &`;
+  const shell = spawn("/bin/sh", ["-c", script], { detached: true, stdio: ["pipe", "pipe", "ignore"] });
+  const leader = identifyProcess(shell.pid ?? 0);
+  if (leader === undefined) throw new Error("no shell");
+  shell.stdin.end("\n");
+  const [[said]] = await Promise.all([once(shell.stdout, "data"), once(shell, "exit")]);
+  const [parent = Number.NaN, child = Number.NaN] = String(said).split(" ").map(Number);
+  try {
+    expect(findOrphan(leader)?.pid).toBe(child);
+    process.kill(child, "SIGKILL");
+    await vi.waitFor(() => expect(identifyProcess(child)).toBeUndefined(), { timeout: 20_000 });
+    expect([signalGroup(leader.pid, 0), findOrphan(leader)]).toEqual([true, undefined]);
+  } finally {
+    process.kill(parent, "SIGKILL");
+    signalGroup(leader.pid, "SIGKILL");
   }
 });
 
