@@ -6,7 +6,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants, existsSync } from "node:fs";
-import { appendFile, chown, type FileHandle, link, open, rm, unlink } from "node:fs/promises";
+import { appendFile, chown, type FileHandle, link, open, rm, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { SharedFolder } from "../../../base/shared-folder.ts";
@@ -46,7 +46,7 @@ put_aside() {
     [ ! -e "$from" ] || { mv -f "$from" "$name.$next" && show "$name.$next"; }
     next=$((next - 1))
   done
-  : >"$name" && show "$name"
+  : >"$name" && { chown --reference="$sandbox" "$name"; show "$name"; }
 }
 keep() {
   name=$1 max=$2 older=$3
@@ -114,6 +114,9 @@ async function openForWriting(pipe: string): Promise<FileHandle> {
 
 async function showIn({ runFolder, sandbox }: LogPlace, name: Stream): Promise<void> {
   await appendFile(join(runFolder, name), "");
+  // A command may say ">>stdout", and would not start at all where it may not.
+  const { uid, gid } = await stat(sandbox);
+  if (uid !== process.getuid?.()) await chown(join(runFolder, name), uid, gid);
   await using folder = await SharedFolder.open(sandbox);
   await unlink(folder.at(name)).catch((error: unknown) => {
     if (hasCode(error, "EISDIR"))

@@ -1,11 +1,20 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  chownSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { logsWritten, openTaskLogs } from "../../../../src/scheduler/mesos/agent/task-logs.ts";
-import { because } from "../../../support/because.ts";
+import { because, whyNotRoot } from "../../../support/because.ts";
 
 let base = "";
 const runFolder = (): string => join(base, "run");
@@ -48,6 +57,16 @@ test("however much is printed, the files keep to their limits, and the newest li
   const first = Number(kept[0]);
   expect(kept).toEqual(Array.from({ length: 300_001 - first }, (_, index) => String(first + index)));
 });
+
+test.skipIf(because(whyNotRoot))(
+  "the logs belong to the user of the sandbox, the first and later ones",
+  async () => {
+    chownSync(sandbox(), 65_534, 65_534);
+    await print("seq 1 100000", 100_000, 1);
+    const owners = ["stderr", "stdout", "stdout.1"].map((name) => statSync(join(sandbox(), name)).uid);
+    expect(owners).toEqual([65_534, 65_534, 65_534]);
+  },
+);
 
 test("a task that replaces its log by a link has nothing written through it", async () => {
   const victim = join(base, "victim");
