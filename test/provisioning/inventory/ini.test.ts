@@ -129,9 +129,15 @@ describe("an INI inventory", () => {
   });
 });
 
-test("a host keeps its port where it is named again, with that port or without one, and cannot have two", () => {
-  expect(read("[a]\nh:22\n[b]\nh\n[c]\nh:22\n").hosts.get("h")?.vars.get("ansible_port")).toMatchObject({
-    node: { value: 22 },
-  });
-  expect(refusal("[a]\nh:22\n[b]\nh:23\n").message).toContain("22");
+test.each([
+  ["h", 0],
+  ["h:22", 0],
+  ["h:23", 1],
+])("a host with the port 22 that is named again as %s keeps it, with %d warnings", (again, warnings) => {
+  const builder = new InventoryBuilder();
+  const warned: string[] = [];
+  parseIni(`[a]\nh:22\n[b]\n${again}\n`, "hosts.ini", builder);
+  const { hosts } = builder.build([], (text) => void warned.push(text));
+  expect(hosts.get("h")?.vars.get("ansible_port")).toMatchObject({ node: { value: 22 } });
+  expect(warned).toHaveLength(warnings);
 });
