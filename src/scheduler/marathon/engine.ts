@@ -68,7 +68,7 @@ interface Waiting {
 }
 
 /** How many events one commit may carry. */
-const maxBatchedEvents = 1_000;
+const maxBatchedEvents = 500;
 /**
  * A decision looks at all instances of the apps that it is about, be it for one event or for a hundred. So what nobody
  * waits for is gathered: for so long, and for several times as long as the decision before took, within a second.

@@ -62,15 +62,15 @@ describe("launching", () => {
 
   test("what is launched at once has a limit, and what was not looked at for that is offered again at once", () => {
     const world = new World();
-    world.create({ ...app, cpus: 0.01, mem: 1, instances: 1_100 });
-    const agents = Object.fromEntries(Array.from({ length: 600 }, (_, index) => [`a${index}`, {}]));
+    world.create({ ...app, cpus: 0.01, mem: 1, instances: 550 });
+    const agents = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`a${index}`, {}]));
     world.offer(agents);
-    expect(world.living("/www")).toHaveLength(500);
+    expect(world.living("/www")).toHaveLength(250);
     const [declined] = world.calls.flatMap((call) => (call.type === "DECLINE" ? [call.decline] : []));
     expect(declined).toMatchObject({ filters: { refuse_seconds: 0 } });
-    expect(declined?.offer_ids).toHaveLength(100);
+    expect(declined?.offer_ids).toHaveLength(50);
     for (let more = 0; more < 2; more += 1) world.offer(agents);
-    expect(world.living("/www")).toHaveLength(1_100);
+    expect(world.living("/www")).toHaveLength(550);
     const counts = Map.groupBy(world.living("/www"), ({ agentId }) => agentId);
     expect(Math.max(...[...counts.values()].map(({ length }) => length))).toBe(2);
   });

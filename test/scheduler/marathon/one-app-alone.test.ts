@@ -67,7 +67,7 @@ describe("what goes wrong for one app", () => {
   test("that wants a billion instances of nothing gets a thousand on a host", () => {
     const world = new World();
     world.create({ id: "nothing", cmd: "x", cpus: 0, mem: 0, instances: 1_000_000_000, portDefinitions: [] });
-    for (let round = 0; round < 5; round += 1) {
+    for (let round = 0; round < 10; round += 1) {
       world.offer({ a1: {}, a2: {} });
       world.wait(10_000);
     }

@@ -96,8 +96,8 @@ describe("an instance that comes up", () => {
 
   test("thousands of them cost no more than 400 looks a second", async () => {
     const world = new Watched();
-    const ids = ["a", "b", "c"];
-    for (const id of ids) launch(world, { ...withCheck(), id, instances: 500, cpus: 0.001, mem: 1 });
+    const ids = ["a", "b", "c", "d", "e", "f"];
+    for (const id of ids) launch(world, { ...withCheck(), id, instances: 250, cpus: 0.001, mem: 1 });
     expect(ids.flatMap((id) => world.instances(`/${id}`))).toHaveLength(1_500);
     await world.pass(30_000);
     expect(world.looks.length).toBeLessThan(30 * 400 + 1_500);

@@ -33,7 +33,7 @@ const declineWhileSpreadingMs = 500;
  * Nobody is answered while a decision is made: what is more waits for the next offers, which come at once. Only a turn of all
  * apps that has begun is finished: with more apps than this the last would wait for all the others.
  */
-const mostLaunchesAtOnce = 500;
+const mostLaunchesAtOnce = 250;
 
 interface Want {
   readonly definition: AppDefinition;
