@@ -104,7 +104,7 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
     ["an expired certificate", expired, "GET", 403, "Your certificate is refused: it has expired"],
     ["a foreign certificate", foreign, "GET", 403, "Your certificate is refused: it is not of this cluster"],
     ["a slave that deploys", slave, "POST", 403, "A slave may not ask for this: POST /v2/apps"],
-    ["a slave whose proxy looks for apps", slave, "GET", 200, '"apps":'],
+    ["a slave that asks for more than its proxy needs", slave, "GET", 403, "add ?view=routing"],
   ])("%s", async (_, folder, method, status, said) => {
     const answer = await ask(marathonPort, "/v2/apps", of(folder), method === "POST" ? app : undefined);
     expect(answer).toEqual([status, expect.stringContaining(said)]);
@@ -166,7 +166,51 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
     await expect(client.delete(`/mesos/${leader}`)).rejects.toThrow(forbidden);
     await expect(client.create("/marathon/state/apps")).rejects.toThrow(forbidden);
     await vi.waitFor(() => expect(client.create("/else")).rejects.toThrow(forbidden), { timeout: 30_000 });
+    for (const path of ["/zookeeper/else", "/zookeeper/quota/else"])
+      await expect(client.create(path)).rejects.toThrow(forbidden);
     await client.close();
+  });
+
+  test("a slave learns no secret of an app: not of Marathon, its events or ZooKeeper", async () => {
+    const stream = await openCall({
+      url: `https://localhost:${followerPort}/v2/events?view=routing`,
+      headers: { Accept: "text/event-stream" },
+      tls: of(slave),
+    });
+    await ask(marathonPort, "/v2/apps", of(master), { ...app, id: "/db", instances: 0, env: { PW: "hush" } });
+    let heard = "";
+    for await (const part of stream) {
+      heard += String(part);
+      if (/api_post_event.*\r\n\r\n/s.test(heard)) break;
+    }
+    const [, apps] = await ask(followerPort, "/v2/apps?view=routing", of(slave));
+    expect(apps).toContain("/db");
+    expect(`${heard}${apps}`).not.toContain("hush");
+    for (const path of ["/v2/apps", "/v2/events"])
+      expect((await ask(followerPort, path, of(slave)))[0]).toBe(403);
+    const [own, client] = [await connected(master), await connected(slave)];
+    const [version] = await own.getChildren("/marathon/state/versions/db");
+    await expect(client.getData(`/marathon/state/versions/db/${version}`)).rejects.toThrow(
+      "does not permit it",
+    );
+    await Promise.all([own.close(), client.close()]);
+  });
+
+  test("secrets that everybody could read are taken over, too", async () => {
+    const before = await connected(master);
+    await before.createRecursive("/read/state/app");
+    const client = await ZooKeeperClient.connect({
+      servers: zookeeper.servers,
+      tls: of(master),
+      chroot: "/read",
+      secretPath: "/state",
+    });
+    takeOverNodes(client, "/", (line) => expect.fail(line));
+    await vi.waitFor(async () => expect((await client.getAcl("/state")).acl).toHaveLength(1), {
+      timeout: 30_000,
+    });
+    expect((await client.getAcl("/state/app")).acl).toHaveLength(1);
+    await Promise.all([before.close(), client.close()]);
   });
 
   test("what stood there before the cluster had certificates is taken over by who leads", async () => {
@@ -386,7 +430,7 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
     });
 
     test("the daemons among themselves need none", async () => {
-      expect((await ask(marathonPort, "/v2/apps", of(slave)))[0]).toBe(200);
+      expect((await ask(marathonPort, "/v2/apps?view=routing", of(slave)))[0]).toBe(200);
       expect((await ask(followerPort, "/v2/apps", of(master)))[0]).toBe(200);
     });
   });

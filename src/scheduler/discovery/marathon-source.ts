@@ -53,7 +53,7 @@ export class MarathonSource {
 
   /** Follows the leader's events; a Marathon that does not lead says where it is. Throws NoMarathon. */
   async events(onEvent: () => void, signal: AbortSignal): Promise<OpenStream> {
-    return await this.#first((base) => this.#openEvents(`${base}/v2/events`, onEvent, signal));
+    return await this.#first((base) => this.#openEvents(`${base}/v2/events?view=routing`, onEvent, signal));
   }
 
   async #openEvents(url: string, onEvent: () => void, signal: AbortSignal): Promise<OpenStream> {

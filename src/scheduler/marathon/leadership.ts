@@ -60,6 +60,8 @@ export function soleLeadership(self: string): Leadership {
 /** After stepping down others get this long to be elected. */
 const restandMs = 1_000;
 const memberPrefix = "member_";
+/** All that Marathon stores. Definitions of apps hold passwords, so slaves do not read it. */
+export const statePath = "/state";
 
 export interface ZooKeeperLeadershipOptions {
   readonly address: ZooKeeperAddress;
@@ -86,6 +88,7 @@ export function zookeeperLeadership(options: ZooKeeperLeadershipOptions): ZooKee
     sessionTimeoutMs: options.sessionTimeoutMs,
     auth: address.auth,
     tls: options.tls?.masters,
+    secretPath: statePath,
     log,
   });
   const path = "/leader";

@@ -17,6 +17,7 @@ import { fixedMaster, masterInZooKeeper } from "./detector.ts";
 import type { MasterDetector } from "./driver/scheduler-driver.ts";
 import { type marathonFlags, marathonSpec } from "./flags.ts";
 import {
+  statePath,
   type ZooKeeperLeadership,
   type ZooKeeperLeadershipOptions,
   zookeeperLeadership,
@@ -76,7 +77,7 @@ function storeOf(zookeeper: () => ZooKeeperLeadership): Store {
   let store: ZooKeeperStore | undefined;
   const made = (): ZooKeeperStore => {
     const { client, ownPath } = zookeeper();
-    store ??= new ZooKeeperStore({ client, root: "/state", guard: ownPath });
+    store ??= new ZooKeeperStore({ client, root: statePath, guard: ownPath });
     return store;
   };
   return {

@@ -12,6 +12,7 @@ import { originOf } from "../http/origin.ts";
 import type { PagePolicy } from "../http/page-policy.ts";
 import { Passwords } from "../http/passwords.ts";
 import { proxyRequest } from "../http/proxy-request.ts";
+import { callerOf } from "../http/refuse-caller.ts";
 import type { HttpRequest } from "../http/request.ts";
 import { type HttpResponse, jsonResponse } from "../http/response.ts";
 import type { FrameworkInfo } from "../mesos/protocol/framework.ts";
@@ -280,6 +281,16 @@ class Marathon {
   /** The leader answers; the others pass on to it what is about the cluster, and wait a little for one to appear. */
   async #before(request: HttpRequest): Promise<HttpResponse | undefined> {
     if (!isForLeader(request.path)) return undefined;
+    // Here, as the leader hears it of a master when it is passed on.
+    if (
+      request.user === undefined &&
+      callerOf(request)?.role === "slave" &&
+      request.query.get("view") !== "routing"
+    )
+      throw message(
+        403,
+        "A slave is told what its proxy needs, and no variables or commands of apps: add ?view=routing, or come by a password of provision user add",
+      );
     if (request.header(eventHeader) !== undefined)
       throw message(403, "A callback URL for events leads to a Marathon");
     for (let attempt = 0; attempt < maxLeaderWaits; attempt += 1) {

@@ -48,9 +48,10 @@ const allPermissions = 31;
 const readPermission = 1;
 const maxInt = 2 ** 31 - 1;
 export const openAcl: readonly Acl[] = [{ permissions: allPermissions, scheme: "world", id: "anyone" }];
+export const creatorAloneAcl: readonly Acl[] = [{ permissions: allPermissions, scheme: "auth", id: "" }];
 /** Who created it may do all, everybody may read: what Mesos and Marathon use with credentials. */
 export const creatorAllAnyoneReadAcl: readonly Acl[] = [
-  { permissions: allPermissions, scheme: "auth", id: "" },
+  ...creatorAloneAcl,
   { permissions: readPermission, scheme: "world", id: "anyone" },
 ];
 

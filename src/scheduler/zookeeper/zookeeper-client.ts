@@ -6,6 +6,7 @@ import {
   type Acl,
   type CreateMode,
   creatorAllAnyoneReadAcl,
+  creatorAloneAcl,
   type MultiOperation,
   type MultiResult,
   openAcl,
@@ -28,6 +29,8 @@ export interface ZooKeeperOptions {
   readonly auth?: { readonly scheme: "digest"; readonly credentials: string } | undefined;
   /** Nodes that are made are then the certificate's own: others may read them. */
   readonly tls?: TlsPeers | undefined;
+  /** With `tls`: this node and those below it are not even read by others. */
+  readonly secretPath?: string | undefined;
   /** How long an operation may take, waiting for a connection included. */
   readonly operationTimeoutMs?: number;
   readonly maxOperations?: number;
@@ -66,6 +69,8 @@ export class ZooKeeperClient {
   #askingServers: Promise<readonly ServerState[]> | undefined;
   /** What its nodes are given. */
   readonly ownAcl: readonly Acl[];
+  /** Where others may not read either. */
+  readonly secretPath: string | undefined;
   /** The servers know it by a certificate. */
   readonly isCertified: boolean;
 
@@ -91,6 +96,7 @@ export class ZooKeeperClient {
     this.#chroot = chroot;
     this.#options = options;
     this.isCertified = options.tls !== undefined;
+    this.secretPath = this.isCertified ? options.secretPath : undefined;
     this.ownAcl = this.isCertified || options.auth !== undefined ? creatorAllAnyoneReadAcl : openAcl;
     this.#session = new Session({
       servers: options.servers,
@@ -179,7 +185,7 @@ export class ZooKeeperClient {
     data: Uint8Array = nothing,
     {
       mode = "persistent",
-      acl = this.ownAcl,
+      acl = this.aclOf(path),
     }: { readonly mode?: CreateMode; readonly acl?: readonly Acl[] } = {},
   ): Promise<string> {
     const created = await this.#session.submit({
@@ -202,7 +208,7 @@ export class ZooKeeperClient {
       path: full,
       data: nothing,
       mode: "persistent",
-      acl: this.ownAcl,
+      acl: this.#aclAt(full),
     });
     try {
       await this.#session.submit({
@@ -340,10 +346,21 @@ export class ZooKeeperClient {
     if (watch !== undefined) this.#session.watches.add(kind, this.#full(path), watch);
   }
 
+  /** What a node is given when this client makes it. */
+  aclOf(path: string): readonly Acl[] {
+    return this.#aclAt(this.#full(path));
+  }
+
+  #aclAt(full: string): readonly Acl[] {
+    const isSecret =
+      this.secretPath !== undefined && `${full}/`.startsWith(`${this.#full(this.secretPath)}/`);
+    return isSecret ? creatorAloneAcl : this.ownAcl;
+  }
+
   #complete(operation: Operation): MultiOperation {
     const path = this.#full(operation.path);
     if (operation.op === "create") {
-      const { data = nothing, mode = "persistent", acl = this.ownAcl } = operation;
+      const { data = nothing, mode = "persistent", acl = this.#aclAt(path) } = operation;
       return { op: "create", path, data, mode, acl };
     }
     return { ...operation, path, version: operation.version ?? anyVersion };

@@ -1,6 +1,6 @@
 /** /v2/events as a stream, and /v2/eventSubscriptions for the tools of before. */
 
-import { type EventWriter, eventStreamResponse } from "../../http/event-stream.ts";
+import { type EventWriter, eventStreamResponse, frameEvent } from "../../http/event-stream.ts";
 import type { Route } from "../../http/http-server.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { type HttpResponse, jsonResponse } from "../../http/response.ts";
@@ -62,6 +62,8 @@ function streamEvents(context: ApiContext, crowd: EventCrowd, request: HttpReque
     throw message(405, "This endpoint only answers with Accept: text/event-stream");
   }
   const types = new Set(request.query.all("event_type"));
+  // A proxy asks anew whatever has happened.
+  const isForProxy = request.query.get("view") === "routing";
   const remoteAddress = request.remoteAddress;
   const about = (eventType: string): MarathonEvent => ({
     eventType,
@@ -74,7 +76,9 @@ function streamEvents(context: ApiContext, crowd: EventCrowd, request: HttpReque
       const stop = context.hub.listen(
         (event, frame) => {
           if (types.size > 0 && !types.has(event.eventType)) return;
-          if (!writer.send(frame())) stop();
+          const { eventType } = event;
+          if (!writer.send(isForProxy ? frameEvent(eventType, JSON.stringify({ eventType })) : frame()))
+            stop();
         },
         () => writer.end(),
       );

@@ -13,6 +13,7 @@ import { readTree, type TreeNodes, writeTree } from "../../zookeeper/tree.ts";
 import { ZooKeeperClient } from "../../zookeeper/zookeeper-client.ts";
 import { readZooKeeperFlag } from "../../zookeeper/zookeeper-flag.ts";
 import { marathonSpec } from "../flags.ts";
+import { statePath } from "../leadership.ts";
 import { decodeBackup, encodeBackup } from "./backup-file.ts";
 
 const usage = `Usage: cluster-backup > FILE
@@ -32,7 +33,7 @@ export async function backupMain(argv: readonly string[], env: DaemonEnvironment
     etc: env.PROVISION_ETC ?? "/etc",
   });
   const tls = HostTls.in(values.tls_dir)?.masters;
-  const marathon = await openTree({ flag: "zk", address: values.zk, tls });
+  const marathon = await openTree({ flag: "zk", address: values.zk, tls, secretPath: statePath });
   const mesos = values.master.startsWith("zk://")
     ? await openTree({ flag: "master", address: values.master, tls })
     : undefined;
@@ -62,9 +63,10 @@ interface TreePlace {
   readonly flag: string;
   readonly address: string;
   readonly tls: TlsPeers | undefined;
+  readonly secretPath?: string;
 }
 
-async function openTree({ flag, address, tls }: TreePlace): Promise<ZooKeeperClient> {
+async function openTree({ flag, address, tls, secretPath }: TreePlace): Promise<ZooKeeperClient> {
   const { servers, path, auth } = readZooKeeperFlag(flag, address);
   if (path === "/")
     throw new ProvisionError({
@@ -73,7 +75,7 @@ async function openTree({ flag, address, tls }: TreePlace): Promise<ZooKeeperCli
       state: "its address has no path: all that anybody keeps there would count as the cluster's",
       fix: "write it like zk://host1:2181,host2:2181/marathon",
     });
-  return await ZooKeeperClient.connect({ servers, chroot: path, auth, tls, log: logToStderr });
+  return await ZooKeeperClient.connect({ servers, chroot: path, auth, tls, secretPath, log: logToStderr });
 }
 
 /** Marathon's, see `FencedStore`. One that was cut off meanwhile may hold what it read before, and must not go on from that. */
