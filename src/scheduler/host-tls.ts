@@ -145,7 +145,7 @@ export class HostTls {
         action: `take the host's certificate from "${this.#folder}" (flag tls_dir)`,
         state: reasonOf(cause),
         why: "host.pem holds its key and certificate, ca.pem the cluster's authority: the role certificates makes them",
-        fix: "provision INVENTORY --tags certificates",
+        fix: "provision INVENTORY --tags certificates,zookeeper",
         cause,
       });
     }

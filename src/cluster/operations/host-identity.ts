@@ -13,6 +13,8 @@ export const certificatesFolder = "/etc/provision/tls";
 export const hostCertificate = `${certificatesFolder}/host.pem`;
 /** Who signs comes first in it. */
 export const authorityCertificate = `${certificatesFolder}/ca.pem`;
+/** ZooKeeper's copy of the host's, which only its own role renews. */
+export const zooKeeperCertificate = "/etc/zookeeper/conf/host.pem";
 const answerTimeoutMs = 10_000;
 
 /** What the daemons read at their start; the file says that they go back. A host has its certificate before they do. */

@@ -51,7 +51,7 @@ export function refuseCaller(request: HttpRequest, { host, slavesMay }: TlsRight
     const why = reasons[String(socket.authorizationError)] ?? "it is not of this cluster";
     throw forbidden(
       `Your certificate is refused: ${why}`,
-      "provision INVENTORY --tags certificates renews it",
+      "provision INVENTORY --tags certificates,zookeeper renews it",
     );
   }
   const isItself = caller.role === host.holder.role && caller.names.join() === host.holder.names.join();

@@ -92,7 +92,7 @@ function inWords(error: Error): Error {
   const [, alert] = /ssl\/tls alert ([\w ]+)/.exec(error.message) ?? [];
   if (alert !== undefined)
     return new Error(
-      `it refuses this host's certificate (${alert}): provision INVENTORY --tags certificates`,
+      `it refuses this host's certificate (${alert}): provision INVENTORY --tags certificates,zookeeper`,
     );
   return hasCode(error, "ERR_SSL_WRONG_VERSION_NUMBER")
     ? new Error("it speaks plain text, and no TLS")

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import { diagnosisText } from "../../../src/cluster/operations/finding.ts";
 import type { Drift } from "../../../src/cluster/operations/findings/drift.ts";
-import { hostCertificate } from "../../../src/cluster/operations/host-identity.ts";
+import { hostCertificate, zooKeeperCertificate } from "../../../src/cluster/operations/host-identity.ts";
 import { agent, ago, app, type Cluster, diagnosed, now, reportOf } from "./support/cluster.ts";
 
 const wrong = (cluster: Cluster, drifts: readonly Drift[] = []): string[] =>
@@ -996,14 +996,17 @@ describe("HAProxy", () => {
     expect(diagnose({ ...rest, hosts: byHand }, String).map(({ kind }) => kind)).toEqual(["haproxy-stale"]);
   });
 
-  test("a host's own certificate that ends is renewed by a run, and ZooKeeper's copy with it", () => {
-    const certificates = [{ path: hostCertificate, startsAt: 0, endsAt: now + 86_400_000 * 3 }];
-    const [finding] = diagnosed({ hosts: { m2: { details: { certificates } } } });
-    expect(finding).toMatchObject({
-      why: "the cluster's other hosts will refuse what is served with it",
-      fix: "provision run --tags certificates,zookeeper",
-    });
-  });
+  test.each([hostCertificate, zooKeeperCertificate])(
+    "%s that ends is renewed by a run, with ZooKeeper's role",
+    (path) => {
+      const certificates = [{ path, startsAt: 0, endsAt: now + 86_400_000 * 3 }];
+      const [finding] = diagnosed({ hosts: { m2: { details: { certificates } } } });
+      expect(finding).toMatchObject({
+        why: "the cluster's other hosts will refuse what is served with it",
+        fix: "provision run --tags certificates,zookeeper",
+      });
+    },
+  );
 });
 
 describe("a finding as text", () => {

@@ -1,7 +1,12 @@
 /** What stands between users and apps that run. */
 
 import { type Finding, lengthText, there } from "../finding.ts";
-import { authorityCertificate, certificatesFolder, hostCertificate } from "../host-identity.ts";
+import {
+  authorityCertificate,
+  certificatesFolder,
+  hostCertificate,
+  zooKeeperCertificate,
+} from "../host-identity.ts";
 import { type Around, ailmentsOf, type DetailedHost, detailed, isYoung } from "./around.ts";
 
 export const haproxyFindings = (around: Around): readonly Finding[] => [
@@ -89,7 +94,8 @@ const certificateFindings = ({ host, details }: DetailedHost, { report, type }: 
     // Those that live for days are renewed by themselves when a third is left.
     if (leftMs > Math.min(usualMs, (endsAt - startsAt) / 4)) return [];
     const isOver = leftMs < 0;
-    const whoRefuse = path.startsWith(`${certificatesFolder}/`) ? "the cluster's other hosts" : "browsers";
+    const isForLinks = path.startsWith(`${certificatesFolder}/`) || path === zooKeeperCertificate;
+    const whoRefuse = isForLinks ? "the cluster's other hosts" : "browsers";
     return [
       {
         // No other host talks to this one any more.
@@ -121,7 +127,8 @@ const lostIdentity = ({ host, details }: DetailedHost, { type }: Around): readon
 
 function renewal(path: string, type: Around["type"]): string {
   // ZooKeeper has a copy of its own.
-  if (path === hostCertificate) return type("run --tags certificates,zookeeper");
+  if (path === hostCertificate || path === zooKeeperCertificate)
+    return type("run --tags certificates,zookeeper");
   if (path.startsWith(`${ownCertificates}/`))
     return `${type(`logs haproxy-bridge -l ${there}`)}  # says why it is not renewed`;
   if (path === authorityCertificate) return type("renew");

@@ -10,7 +10,7 @@ import { newNonce } from "../../../provisioning/host/compile-questions.ts";
 import { sectionPrologue } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";
 import { isLockedSh } from "../cluster-lock.ts";
-import { identityScript } from "../host-identity.ts";
+import { hostCertificate, identityScript, speaksTls, zooKeeperCertificate } from "../host-identity.ts";
 import { addressScript } from "./addresses.ts";
 import { haproxyScript } from "./haproxy-script.ts";
 
@@ -51,6 +51,7 @@ export function lookScript({ services, names, depth, busyMs }: LookRequest): str
   if (depth === "doctor")
     parts.push(
       zooKeeperScript,
+      certificateCopyScript,
       filesScript(services),
       resourcesScript,
       networkScript,
@@ -208,3 +209,8 @@ m told; read -r line 2>/dev/null </etc/mesos/zk && printf '%s\n' "\${line##*@}"
 m resolver; while read -r line; do printf '%s\\n' "$line"; done 2>/dev/null </etc/resolv.conf
 timeout 3 sh -c 'N=$1; shift; for n; do printf "\\n%s name %s\\n" "$N" "$n"; getent ahostsv4 "$n"; done' sh "$N" ${shellWords(names)}
 [ $? = 124 ] && printf 'slow\\n'`;
+
+/** Where it is the same as the host's, that one is told of. */
+const certificateCopyScript = `
+${speaksTls} && [ -r ${zooKeeperCertificate} ] && ! cmp -s ${hostCertificate} ${zooKeeperCertificate} &&
+  m "certificate ${zooKeeperCertificate}" && sed -n '/BEGIN CERT/,/END CERT/p' ${zooKeeperCertificate}`;
