@@ -1,6 +1,6 @@
 /** Another authority takes the place of the cluster's own: by the role's scripts, between daemons that go on running. */
 import { once } from "node:events";
-import { cpSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { TLSSocket } from "node:tls";
@@ -74,4 +74,13 @@ test("hosts know each other throughout, whichever follows first, and strangers s
   // A key of before is worth nothing once all have followed.
   cpSync(join(first, "ca.pem"), join(stolen, "ca.pem"));
   await vi.waitFor(async () => expect(await says(atFirst, stolen)).not.toBe("welcome"), { timeout: 20_000 });
+});
+
+test("a plan hears whether a certificate would be renewed, and makes no key", () => {
+  const folder = other.certify({ role: "slave" });
+  const files = readdirSync(folder);
+  expect(other.wouldRenew(folder, { role: "slave" })).toBe(false);
+  expect(other.wouldRenew(folder, { role: "slave", days: 100 })).toBe(true);
+  expect(other.wouldRenew(join(folder, "of-a-bare-host"), { role: "slave" })).toBe(true);
+  expect(readdirSync(folder)).toEqual(files);
 });

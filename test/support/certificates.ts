@@ -70,6 +70,14 @@ export class TestAuthority {
     this.#run("keep.sh", [folder, role, names], certificate);
   }
 
+  /** What a plan hears, where certificates are to hold for so many days. */
+  wouldRenew(
+    folder: string,
+    { role, names = "DNS:localhost,IP:127.0.0.1", days = 30 }: CertifiedHost,
+  ): boolean {
+    return this.#run("request.sh", [folder, role, names, String(days), "plan"]) !== "";
+  }
+
   remove(): void {
     rmSync(this.folder, { recursive: true, force: true });
   }

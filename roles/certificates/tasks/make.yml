@@ -137,6 +137,9 @@
   run_once: true
   register: certificates_trusted
   changed_when: false
+  # A plan looks, too, where there is an authority: of all that follows a command which it left out, it is unsure.
+  check_mode: false
+  when: not ansible_check_mode or certificates_signs | length > 0
 
 - name: the authority's certificates
   copy:
@@ -163,8 +166,10 @@
       - "{{ certificates_role }}"
       - "{{ certificates_own_names }}"
       - "{{ certificates_days }}"
+      - "{{ 'plan' if ansible_check_mode else 'make' }}"
   register: certificates_request
   changed_when: false
+  check_mode: false
 
 - name: a certificate for it
   command:
@@ -181,7 +186,7 @@
   delegate_to: "{{ certificates_signer }}"
   register: certificates_signed
   changed_when: false
-  when: certificates_request.stdout | default("") != ""
+  when: certificates_request.stdout != "" and not ansible_check_mode
 
 - name: the host's certificate
   command:
@@ -193,5 +198,5 @@
       - "{{ certificates_dir }}"
       - "{{ certificates_role }}"
       - "{{ certificates_own_names }}"
-    stdin: "{{ certificates_signed.stdout }}"
-  when: certificates_signed.stdout is defined
+    stdin: "{{ certificates_signed.stdout | default('') }}"
+  when: certificates_request.stdout != ""
