@@ -53,12 +53,13 @@ describe("the toolkit's own site", () => {
 
   // Whichever roles run, certificates looks whether the cluster's links are as they shall be.
   test("a role runs with what it depends on, and with nothing else", async () => {
-    expect(await rolesWith("--tags", "zookeeper")).toEqual(["certificates", "zookeeper"]);
+    expect(await rolesWith("--tags", "zookeeper")).toEqual(["certificates", "tls-common", "zookeeper"]);
     expect(await rolesWith("--tags", "mesos-master")).toEqual([
       "certificates",
       "mesos-common",
       "mesos-master",
       "scheduler-runtime",
+      "tls-common",
     ]);
   });
 

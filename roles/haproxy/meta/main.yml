@@ -1,5 +1,5 @@
 dependencies:
-  - tls-common
+  - {role: tls-common, tags: tls-common}
   # `provision restart` (which sets service_name) wants this role's restart tasks alone.
   - role: scheduler-runtime
     tags: scheduler-runtime

@@ -1,2 +1,2 @@
 dependencies:
-  - tls-common
+  - {role: tls-common, tags: tls-common}
