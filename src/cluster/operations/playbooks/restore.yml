@@ -2,8 +2,9 @@
 - name: bring a backup back
   hosts: mesos_masters
   become: true
-  gather_facts: false
   vars:
+    # Of the daemons' roles nothing is wanted but the tasks that are named.
+    service_name: marathon
     backup_copy: /run/provision-restore.backup
   tasks:
     - name: masters have the backup
@@ -39,3 +40,8 @@
           file:
             path: "{{ backup_copy }}"
             state: absent
+
+    - include_role:
+        name: "{{ item }}"
+        tasks_from: answers
+      loop: [mesos-master, marathon]
