@@ -28,7 +28,7 @@ afterAll(async () => {
 });
 
 /** An instance with what it has written. */
-function instance(id: string, stdout: string): object {
+function instance(id: string, stdout: string): { id: string; directory: string } {
   mkdirSync(join(folder, id), { recursive: true });
   writeFileSync(join(folder, id, "stdout"), stdout);
   return { id, directory: join(folder, id) };
@@ -106,4 +106,16 @@ test("what comes is followed: half a line waits for its end, and a new instance 
 test("an agent that cannot say what it runs is an error", async () => {
   state = { frameworks: 1 };
   await expect(linesOf()).rejects.toThrow("mesos-slave does not answer: HTTP 200");
+});
+
+test("who may not ask the agent what it runs reads the sandboxes that Marathon knows", async () => {
+  const own = instance("shop_www.own", "mine\n");
+  const { ask } = request({});
+  const refusing: typeof ask = async (path) => ({
+    ...(await ask(path)),
+    ...(path === "/state" && { status: 403 }),
+  });
+  expect(await linesOf({ ask: refusing, knownSandboxes: async () => [own] })).toEqual([
+    "s1 shop_www.own stdout: mine",
+  ]);
 });

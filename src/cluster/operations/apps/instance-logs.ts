@@ -3,7 +3,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { pause } from "../../../base/timers.ts";
 import type { App } from "../../../console/ui/marathon.ts";
 import type { HttpAnswer } from "../../../provisioning/host/question.ts";
-import { appLogsOf } from "../logs/app-logs.ts";
+import { appLogsOf, type Sandbox } from "../logs/app-logs.ts";
 import type { LogLine } from "../logs/log-line.ts";
 import { type Marathon, schemas } from "./marathon.ts";
 import { failureOf } from "./waiting-words.ts";
@@ -30,7 +30,7 @@ export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs)
   for (;;) {
     for (const [agent, host] of agentsOf(app)) {
       if (readers.has(agent)) continue;
-      const reader = readAgent(marathon, { agent, host }, wanted).catch((error: unknown) => {
+      const reader = readAgent(marathon, { agent, host, app: () => app }, wanted).catch((error: unknown) => {
         if (!signal.aborted) lost(`${host}: ${error instanceof Error ? error.message : String(error)}`);
       });
       readers.set(agent, reader);
@@ -50,18 +50,34 @@ function passedOver(error: unknown): undefined {
 
 async function readAgent(
   marathon: Marathon,
-  { agent, host }: { readonly agent: string; readonly host: string },
+  { agent, host, app }: { readonly agent: string; readonly host: string; readonly app: () => App },
   { id, lines, follow, signal, print }: InstanceLogs,
 ): Promise<void> {
   const ask = async (path: string): Promise<HttpAnswer> => {
     for (;;) {
       const answer = await askAgent(marathon, agent, path);
       // An agent that is away may come back.
-      if (answer.status === 200 || path !== "/state" || !follow || signal.aborted) return answer;
+      if ([200, 403].includes(answer.status) || path !== "/state" || !follow || signal.aborted) return answer;
       await pause(lookMs, signal);
     }
   };
-  for await (const line of appLogsOf({ host, ask, apps: [id], lines, follow, signal })) print(line);
+  let framework: string | null = null;
+  const knownSandboxes = async (): Promise<readonly Sandbox[]> => {
+    framework ??= (await marathon.ask("/v2/info", schemas.frameworkId, { action: `read the logs of ${id}` }))
+      .frameworkId;
+    return tasksOn(agent, app()).map((task) => ({
+      id: task,
+      directory: `/frameworks/${framework}/executors/${task}/runs/latest`,
+    }));
+  };
+  for await (const line of appLogsOf({ host, ask, apps: [id], lines, follow, signal, knownSandboxes }))
+    print(line);
+}
+
+/** The last that failed, and those that run. */
+function tasksOn(agent: string, { tasks = [], lastTaskFailure: failure }: App): readonly string[] {
+  const running = tasks.filter(({ slaveId }) => slaveId === agent).map(({ id }) => id);
+  return failure?.slaveId === agent ? [...new Set([failure.taskId, ...running])] : running;
 }
 
 async function askAgent(marathon: Marathon, agent: string, path: string): Promise<HttpAnswer> {

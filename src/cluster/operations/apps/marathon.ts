@@ -215,7 +215,9 @@ const noMarathon = (action: string, state: string): ProvisionError =>
     code: "connection-failed",
     action,
     state,
-    fix: "--url http://HOST:8080, or -i INVENTORY to go through ssh",
+    fix: /self-signed|unable to (?:verify|get)/.test(state)
+      ? "NODE_EXTRA_CA_CERTS=ca.pem before the command, with /etc/provision/tls/ca.pem of any host of the cluster"
+      : "--url http://HOST:8080, or -i INVENTORY to go through ssh",
   });
 
 function jsonOf(body: string): unknown {

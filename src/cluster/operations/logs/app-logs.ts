@@ -20,7 +20,11 @@ export interface AppLogRequest {
   readonly signal: AbortSignal;
   /** How far each file was read, by its path: another connection goes on from there. */
   readonly files?: Map<string, FileState>;
+  /** For who is bound to a group, and so may not ask the agent what it runs. */
+  readonly knownSandboxes?: () => Promise<readonly Sandbox[]>;
 }
+
+export type Sandbox = z.infer<typeof executorSchema>;
 
 const executorSchema = z.object({ id: z.string(), directory: z.string() });
 const frameworkSchema = z.object({
@@ -57,8 +61,9 @@ export async function* appLogsOf(request: AppLogRequest): AsyncGenerator<LogLine
   }
 }
 
-async function sandboxesOf({ ask, apps }: AppLogRequest): Promise<readonly z.infer<typeof executorSchema>[]> {
+async function sandboxesOf({ ask, apps, knownSandboxes }: AppLogRequest): Promise<readonly Sandbox[]> {
   const answer = await ask("/state");
+  if (answer.status === 403 && knownSandboxes !== undefined) return await knownSandboxes();
   const state = readJsonAnswer(stateSchema, answer);
   if (state === undefined)
     throw new Error(`mesos-slave does not answer: ${answer.failure ?? `HTTP ${answer.status}`}`);
