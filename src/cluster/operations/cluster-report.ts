@@ -125,6 +125,8 @@ export interface HostDetails {
   }[];
   /** Its daemons speak TLS, and their own certificate or whom they trust is not there. */
   readonly hasLostIdentity?: boolean;
+  /** The path of one for the links that no authority signed which the host trusts. */
+  readonly refusedCertificate?: string | undefined;
   /** What its bridge cannot serve; undefined where none runs. */
   readonly routing?: readonly Problem[] | undefined;
 }

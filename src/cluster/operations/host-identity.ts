@@ -2,6 +2,7 @@
  * Where the links of a cluster speak TLS, an operator speaks to its daemons as the host by which he comes, where he may
  * be root. What he needs for that stays in this process.
  */
+import { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { connect, type PeerCertificate } from "node:tls";
 import type { HttpRequest } from "../../provisioning/host/question.ts";
@@ -46,18 +47,43 @@ export async function identityOf(session: Session, become: Become | null): Promi
   return identity;
 }
 
-/** TLS over a connection that stands. `checkPeer` says what is wrong with who answers. */
+/** Whether one of the authorities signed the first certificate. What cannot be read was signed by nobody. */
+export function isSignedBy(pem: Uint8Array, authorities: Uint8Array): boolean {
+  const each = Buffer.from(authorities)
+    .toString("latin1")
+    .split(/(?=-----BEGIN CERTIFICATE-----)/);
+  return each.some((authority) => {
+    try {
+      return new X509Certificate(pem).verify(new X509Certificate(authority).publicKey);
+    } catch {
+      return false;
+    }
+  });
+}
+
+/**
+ * TLS over a connection that stands. `checkPeer` says what is wrong with who answers. The kernel takes connections for
+ * a frozen daemon too, so only `signal` ends the wait for that one.
+ */
 export function secured(
   socket: Duplex,
   identity: HostIdentity,
   checkPeer: (certificate: PeerCertificate) => Error | undefined = () => undefined,
+  signal: AbortSignal = AbortSignal.timeout(answerTimeoutMs),
 ): Promise<Duplex> {
   const { promise, resolve, reject } = Promise.withResolvers<Duplex>();
   const pem = Object.fromEntries(Object.entries(identity).map(([what, bytes]) => [what, Buffer.from(bytes)]));
   const secure = connect({ socket, ...pem, checkServerIdentity: (_, certificate) => checkPeer(certificate) });
   secure.once("secureConnect", () => resolve(secure)).once("error", reject);
   socket.once("close", () => reject(new Error("the connection ended before TLS stood")));
-  return promise;
+  const giveUp = (): void => {
+    reject(new Error("it takes the connection, and does not answer"));
+    secure.destroy();
+    socket.destroy();
+  };
+  if (signal.aborted) giveUp();
+  else signal.addEventListener("abort", giveUp, { once: true });
+  return promise.finally(() => signal.removeEventListener("abort", giveUp));
 }
 
 export const mustBeMaster = ({ subject }: PeerCertificate): Error | undefined =>

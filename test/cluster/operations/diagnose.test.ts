@@ -130,6 +130,10 @@ describe("no false alarm", () => {
         },
       },
     ],
+    [
+      "a service that ended again and again has run for a minute",
+      { hosts: { m2: { services: { marathon: { restarts: 29, startedAt: ago(61) } } } } },
+    ],
     ["a service was restarted months ago", { hosts: { s1: { services: { haproxy: { restarts: 9 } } } } }],
   ])("while %s", (_, cluster) => {
     expect(wrong(cluster)).toEqual([]);
@@ -581,7 +585,7 @@ describe("services", () => {
 
   test("a runtime that was mended is left alone, whatever the journal still tells", () => {
     const said = "exec: /opt/provision/current/bin/node: Permission denied";
-    const service = { restarts: 9, said, startedAt: ago(60) };
+    const service = { restarts: 9, said, startedAt: ago(45) };
     const found = diagnosed({ hosts: { s1: { services: { "mesos-slave": service } } } });
     expect(found.map(({ kind }) => kind)).toEqual(["service-crashing"]);
     expect(found[0]?.fix).not.toContain("rm ");
@@ -907,6 +911,11 @@ describe("Mesos and Marathon", () => {
       "is new, and serves",
       { running: 2, changedAt: ago(3600), hasEarlier: false },
       "provision app restart /www",
+    ],
+    [
+      "is still being changed",
+      { changedAt: ago(90), deployingSince: ago(90), hasEarlier: true },
+      "provision app rollback /www --force",
     ],
     ["ran for days", { changedAt: ago(200_000), hasEarlier: true }, "provision app restart /www"],
   ])("an app that is not well and %s is mended by another command", (_, more, command) => {

@@ -94,9 +94,9 @@ const clusters: Readonly<Record<string, Cluster>> = {
   "a port is shut to all": {
     hosts: Object.fromEntries(["m2", "m3", "s1", "s2"].map((host) => [host, shut(2181, "zookeeper", false)])),
   },
-  "a service ends again and again": service("haproxy", { restarts: 3, startedAt: ago(10 * minute - 1) }),
-  "a service ended twice": service("haproxy", { restarts: 2, startedAt: ago(minute) }),
-  "a service has recovered": service("haproxy", { restarts: 3, startedAt: ago(10 * minute) }),
+  "a service ends again and again": service("haproxy", { restarts: 3, startedAt: ago(minute - 1) }),
+  "a service ended twice": service("haproxy", { restarts: 2, startedAt: ago(1) }),
+  "a service has recovered": service("haproxy", { restarts: 3, startedAt: ago(minute) }),
   "a service says what to do": service("mesos-slave", {
     restarts: 9,
     startedAt: ago(1),

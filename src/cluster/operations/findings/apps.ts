@@ -73,7 +73,7 @@ function findingOf(app: AppView, ends: number, around: Around): Finding | undefi
       kind: "app-unhealthy",
       weight: "failure",
       what: `app ${id} fails its health check${complaint === undefined ? "" : `: ${complaint}`}`,
-      fix: mend(app, around, `${type(`app restart ${id}`)}  # ${logs} says how it fares`),
+      fix: mend(app, around, `${type(`app restart ${id}${forced(app)}`)}  # ${logs} says how it fares`),
     };
   if (waiting !== undefined && age(waiting.since) > startMs && running < wanted)
     return {
@@ -83,7 +83,7 @@ function findingOf(app: AppView, ends: number, around: Around): Finding | undefi
       weight: "failure",
       since: waiting.since,
       what: `app ${id} waits for a slave: ${whyNoOffer(waiting)}`,
-      fix: `${type(`app scale ${id} ${running}`)}  # as many as there is room for; or add a slave to the inventory, and run it`,
+      fix: `${type(`app scale ${id} ${running}${forced(app)}`)}  # as many as there is room for; or add a slave to the inventory, and run it`,
     };
   const stuck = app.instances.filter(
     ({ state, stagedAt }) => /STAGING|STARTING/.test(state) && age(stagedAt) > longStartMs,
@@ -96,7 +96,7 @@ function findingOf(app: AppView, ends: number, around: Around): Finding | undefi
       weight: running < wanted ? "failure" : "risk",
       since: Math.min(...stuck.map(({ stagedAt = report.at }) => stagedAt)),
       what: `app ${id} does not get to run on ${listed([...new Set(stuck.map(({ host }) => host))])}: what it needs is still fetched`,
-      fix: mend(app, around, `${type(`app restart ${id}`)}  # ${logs} says how it fares`),
+      fix: mend(app, around, `${type(`app restart ${id}${forced(app)}`)}  # ${logs} says how it fares`),
     };
   if (deployingSince !== undefined && age(deployingSince) > longDeploymentMs)
     return {
@@ -112,18 +112,18 @@ function findingOf(app: AppView, ends: number, around: Around): Finding | undefi
 
 const dayMs = 86_400_000;
 
+/** The deployment of an app that is not well never ends, and Marathon refuses other changes meanwhile. */
+const forced = ({ deployingSince }: AppView): string => (deployingSince === undefined ? "" : " --force");
+
 /** A change of the last day is taken back, and what is new rests if it serves nobody. What ran for long has another reason. */
-function mend(
-  { id, running, unhealthy, changedAt = 0, hasEarlier }: AppView,
-  { report, type }: Around,
-  otherwise: string,
-): string {
+function mend(app: AppView, { report, type }: Around, otherwise: string): string {
+  const { id, running, unhealthy, changedAt = 0, hasEarlier } = app;
   if (hasEarlier === undefined || report.at - changedAt > dayMs) return otherwise;
   if (!hasEarlier && running > unhealthy) return otherwise;
   const logs = `${type(`logs ${id}`)} says how it fares`;
   return hasEarlier
-    ? `${type(`app rollback ${id}`)}  # to its configuration before; ${logs}`
-    : `${type(`app scale ${id} 0`)}  # until it is mended; ${logs}`;
+    ? `${type(`app rollback ${id}${forced(app)}`)}  # to its configuration before; ${logs}`
+    : `${type(`app scale ${id} 0${forced(app)}`)}  # until it is mended; ${logs}`;
 }
 
 /** Marathon's words for what an offer lacked. */

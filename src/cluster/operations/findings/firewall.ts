@@ -13,4 +13,5 @@ export const firewallFindings = (around: Around): readonly Finding[] =>
       what: `ZooKeeper, Mesos and Marathon on ${there} answer everybody`,
       why: "whoever reaches their ports runs commands as root on every host",
       fix: around.type("run", "--tags firewall -e cluster_access=closed"),
+      after: [{ kind: "service-missing", host }],
     }));

@@ -14,6 +14,7 @@ export const haproxyFindings = (around: Around): readonly Finding[] => [
     ...fileFindings(host, around),
     ...certificateFindings(host, around),
     ...lostIdentity(host, around),
+    ...refusedIdentity(host, around),
   ]),
   ...unservedApps(around),
 ];
@@ -99,7 +100,10 @@ const certificateFindings = ({ host, details }: DetailedHost, { report, type }: 
     return [
       {
         // No other host talks to this one any more.
-        kind: isOver && path === hostCertificate ? "identity-lost" : "certificate-ends",
+        kind:
+          isOver && (path === hostCertificate || path === zooKeeperCertificate)
+            ? "identity-lost"
+            : "certificate-ends",
         weight: isOver ? "failure" : "risk",
         host,
         subject: path,
@@ -122,8 +126,31 @@ const lostIdentity = ({ host, details }: DetailedHost, { type }: Around): readon
           what: `${hostCertificate} or ${authorityCertificate} is not there on ${there}, or is damaged`,
           why: "its daemons cannot start without them, and the cluster's other hosts refuse it",
           fix: renewal(hostCertificate, type),
+          after: [{ kind: "service-missing", host }],
         },
       ];
+
+function refusedIdentity({ host, details }: DetailedHost, { type }: Around): readonly Finding[] {
+  const { refusedCertificate: path } = details;
+  if (path === undefined) return [];
+  const isCopy = path === zooKeeperCertificate;
+  return [
+    {
+      kind: "identity-lost",
+      weight: "failure",
+      host,
+      subject: path,
+      what: isCopy
+        ? `${path} on ${there} is not there, damaged, or of another authority`
+        : `${path} on ${there} is not signed by an authority in ${authorityCertificate}: one of them is foreign or damaged`,
+      why: `${isCopy ? "its ZooKeeper" : "it"} and the cluster's other hosts refuse each other`,
+      // Where the run brings back the very file that the server once read, it sees no reason to restart it.
+      fix: isCopy
+        ? `${renewal(path, type)} && ${type(`restart zookeeper -l ${there}`)}`
+        : renewal(path, type),
+    },
+  ];
+}
 
 function renewal(path: string, type: Around["type"]): string {
   // ZooKeeper has a copy of its own.

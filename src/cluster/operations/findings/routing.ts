@@ -31,6 +31,8 @@ export function routingFindings(around: Around): readonly Finding[] {
     const fix = app === undefined ? logs : `change or delete the app "${app}"`;
     const after = names.flatMap((host) => [
       { kind: "files-edited", host, subject: "haproxy-bridge" },
+      // What is no fault of an app may be that the bridge gets no answer.
+      ...(app === undefined ? [{ kind: "identity-lost", host }, { kind: "no-quorum" }] : []),
       ...["service-down", "service-hung", "haproxy-invalid"].map((kind) => ({
         kind,
         host,

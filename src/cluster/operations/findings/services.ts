@@ -2,6 +2,7 @@
 import { services } from "../../services/services.ts";
 import type { ClusterReport, ServiceReport } from "../cluster-report.ts";
 import { type Cause, type Finding, there } from "../finding.ts";
+import { certificatesFolder } from "../host-identity.ts";
 import {
   type Around,
   ailmentsOf,
@@ -47,9 +48,15 @@ const losses: Readonly<Record<string, string>> = {
 const unitOf = (service: string): string => services.find(({ name }) => name === service)?.unit ?? service;
 
 /** A file that its daemon cannot use. Where it belongs to a role, a run writes it anew. */
-const culpritIn = (said = ""): string | undefined => /(?: from| file) "?(\/etc\/[\w./-]+\w)/.exec(said)?.[1];
+function culpritIn(said = ""): string | undefined {
+  const path = /(?: from| file) "?(\/etc\/[\w./-]+\w)/.exec(said)?.[1];
+  // A run mends these where they lie, and the host's other daemons need them meanwhile.
+  return path?.startsWith(certificatesFolder) === true ? undefined : path;
+}
 
 const loopMs = 10 * 60_000;
+/** systemd keeps its count when the cause is gone: one that has run and answered for so long is out of its loop. */
+const recoveredMs = 60_000;
 const loopRestarts = 3;
 
 function notServing(host: string, service: ServiceReport, { report, type }: Around): readonly Finding[] {
@@ -61,7 +68,8 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
   // Somebody may have written it by hand, and want it back.
   const aside = `-b -- sh -c 'cp -b ${culprit} /root/ && rm ${culprit}'`;
   const clear = culprit === undefined ? "" : `${type(`exec ${there}`, aside)} && `;
-  const isYoung = startedAt !== undefined && report.at - startedAt < loopMs;
+  const isYoung =
+    startedAt !== undefined && report.at - startedAt < (state === "active" ? recoveredMs : loopMs);
   if (restarts >= loopRestarts && isYoung)
     return [
       {
@@ -233,8 +241,8 @@ function missingServices(detailedHost: DetailedHost, around: Around): readonly F
         ? `no service of the cluster is on ${there}`
         : `${missing.join(", ")} ${missing.length === 1 ? "is" : "are"} not installed on ${there}`,
       why: "the inventory counts on the host",
-      // A new host is let in by all others in the same run.
-      fix: isBare ? type("run") : type("run", `-l ${there}`),
+      // A new host is let in by all others in the same run; one without its firewall takes itself for new.
+      fix: has({ services }, "firewall") ? type("run", `-l ${there}`) : type("run"),
     },
   ];
 }

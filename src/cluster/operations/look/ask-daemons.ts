@@ -103,7 +103,7 @@ async function askZooKeeper(session: Session, { addresses, identity }: HostLook)
       Number(addresses.get("zookeeper") ?? usualPorts.zookeeper),
       signal,
     );
-    const socket = identity === undefined ? plain : await secured(plain, identity);
+    const socket = identity === undefined ? plain : await secured(plain, identity, undefined, signal);
     const said = await converse(socket, "srvr", signal);
     return modes.find((mode) => said.includes(`Mode: ${mode}`)) ?? "none";
   } catch {

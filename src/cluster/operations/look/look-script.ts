@@ -212,5 +212,5 @@ timeout 3 sh -c 'N=$1; shift; for n; do printf "\\n%s name %s\\n" "$N" "$n"; get
 
 /** Where it is the same as the host's, that one is told of. */
 const certificateCopyScript = `
-${speaksTls} && [ -r ${zooKeeperCertificate} ] && ! cmp -s ${hostCertificate} ${zooKeeperCertificate} &&
-  m "certificate ${zooKeeperCertificate}" && sed -n '/BEGIN CERT/,/END CERT/p' ${zooKeeperCertificate}`;
+${speaksTls} && grep -qs ${zooKeeperCertificate} /etc/zookeeper/conf/zoo.cfg && ! cmp -s ${hostCertificate} ${zooKeeperCertificate} &&
+  m "certificate ${zooKeeperCertificate}" && sed -n '/BEGIN CERT/,/END CERT/p' ${zooKeeperCertificate} 2>/dev/null`;

@@ -5,7 +5,14 @@ import { owedFolder } from "../../../provisioning/engine/api/owed-notes-on-hosts
 import { nonceOf, splitSections } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";
 import type { HostDetails, ServiceReport } from "../cluster-report.ts";
-import { authorityCertificate, type HostIdentity, hostCertificate, identityIn } from "../host-identity.ts";
+import {
+  authorityCertificate,
+  type HostIdentity,
+  hostCertificate,
+  identityIn,
+  isSignedBy,
+  zooKeeperCertificate,
+} from "../host-identity.ts";
 import { readRoutingProblems } from "../routing-problems.ts";
 import { type Addresses, settingsIn } from "./addresses.ts";
 import { readFileSystems } from "./read-file-systems.ts";
@@ -82,6 +89,8 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
         [authorityCertificate, identity?.ca] as const,
       ].flatMap(([path, pem]) => certificateIn(path, pem)),
       hasLostIdentity: identity === undefined && text("identity") !== "",
+      refusedCertificate:
+        identity && refusedOf(identity, sections.get(`certificate ${zooKeeperCertificate}`)),
       routing: readRoutingProblems(text("routing")),
     },
   };
@@ -148,6 +157,13 @@ const damageIn = (words: string): string | undefined =>
   /Unable to load database on disk/.test(words) && !/Permission denied|No space left|Read-only/.test(words)
     ? lastWords(words)
     : undefined;
+
+/** ZooKeeper's copy is printed only where it is not the host's. */
+function refusedOf({ cert, ca }: HostIdentity, copy: Uint8Array | undefined): string | undefined {
+  if (cert === undefined || ca === undefined) return undefined;
+  if (!isSignedBy(cert, ca)) return hostCertificate;
+  return copy === undefined || isSignedBy(copy, ca) ? undefined : zooKeeperCertificate;
+}
 
 function certificateIn(path: string, pem: Uint8Array | undefined): HostDetails["certificates"] {
   if (pem === undefined) return [];

@@ -169,7 +169,7 @@ const changedSince = (
 
 /** What systemd says of each end. */
 const usualWords =
-  /\.service: (?:Main process exited|Failed with result|Scheduled restart|Consumed|Start request)|^(?:Started|Stopped|Starting|Stopping|Failed to start) |^SLF4J: /;
+  /\.service: (?:Main process exited|Failed with result|Scheduled restart|Consumed|Start request|Unit process|Found left-over|This usually indicates)|^(?:Started|Stopped|Starting|Stopping|Failed to start) |^SLF4J: /;
 
 /** The last line that tells of an error: our daemons mark it; others have their words for it. */
 export function lastWords(text: string): string | undefined {
