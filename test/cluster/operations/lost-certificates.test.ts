@@ -47,8 +47,10 @@ test.each([
   expect(look({ identity, ...more }).details.refusedCertificate).toBe(refused);
 });
 
-test("ZooKeeper's copy is why it follows nobody", () => {
-  const details = { refusedCertificate: zooKeeperCertificate };
+test.each([
+  { refusedCertificate: zooKeeperCertificate },
+  { certificates: [{ path: zooKeeperCertificate, startsAt: ago(9000), endsAt: ago(60) }] },
+])("ZooKeeper's copy is why it follows nobody: %j", (details) => {
   expect(diagnosed({ hosts: { m2: { zooKeeper: "none", details } } })).toMatchObject([
     {
       kind: "identity-lost",

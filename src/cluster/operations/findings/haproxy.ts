@@ -109,7 +109,7 @@ const certificateFindings = ({ host, details }: DetailedHost, { report, type }: 
         subject: path,
         what: `the certificate ${path} on ${there} ${isOver ? `ended ${lengthText(-leftMs)} ago` : `ends in ${lengthText(leftMs)}`}`,
         why: `${whoRefuse} ${isOver ? "refuse" : "will refuse"} what is served with it`,
-        fix: renewal(path, type),
+        fix: isOver ? replacement(path, type) : renewal(path, type),
       },
     ];
   });
@@ -144,13 +144,16 @@ function refusedIdentity({ host, details }: DetailedHost, { type }: Around): rea
         ? `${path} on ${there} is not there, damaged, or of another authority`
         : `${path} on ${there} is not signed by an authority in ${authorityCertificate}: one of them is foreign or damaged`,
       why: `${isCopy ? "its ZooKeeper" : "it"} and the cluster's other hosts refuse each other`,
-      // Where the run brings back the very file that the server once read, it sees no reason to restart it.
-      fix: isCopy
-        ? `${renewal(path, type)} && ${type(`restart zookeeper -l ${there}`)}`
-        : renewal(path, type),
+      fix: replacement(path, type),
     },
   ];
 }
+
+/** Where the run brings back the very copy that ZooKeeper once read, it sees no reason to restart it. */
+const replacement = (path: string, type: Around["type"]): string =>
+  path === zooKeeperCertificate
+    ? `${renewal(path, type)} && ${type(`restart zookeeper -l ${there}`)}`
+    : renewal(path, type);
 
 function renewal(path: string, type: Around["type"]): string {
   // ZooKeeper has a copy of its own.
