@@ -19,7 +19,7 @@ export class AuditLog {
     this.#log = log;
   }
 
-  note(request: HttpRequest, { status, call }: HttpResponse): void {
+  note(request: HttpRequest, { status, call, about }: HttpResponse): void {
     if (isReading(request, call) || this.#isOneOfMany(status, request.user?.name)) return;
     const entry = compact({
       time: new Date().toISOString(),
@@ -31,6 +31,7 @@ export class AuditLog {
       method: request.method,
       path: request.path.slice(0, mostChars),
       call: call?.slice(0, mostChars),
+      about: about?.join(" ").slice(0, mostChars),
       status,
     });
     this.#log(`audit ${JSON.stringify(entry)}`);

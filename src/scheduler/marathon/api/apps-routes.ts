@@ -110,11 +110,12 @@ async function createApp(context: ApiContext, request: HttpRequest): Promise<Htt
     deployments: [{ id: result.deploymentId }],
     tasks: [],
   };
-  return jsonResponse(201, body, {
+  const headers = {
     Location: id,
     "Marathon-Deployment-Id": result.deploymentId ?? "",
     ...warningHeaders(warnings, result),
-  });
+  };
+  return { ...jsonResponse(201, body, headers), about: [id] };
 }
 
 /** A new app may name the version that it was copied with. */
@@ -208,7 +209,7 @@ async function updateMany(
   const result = await context.run({ kind: "updateApps", updates, partial, create, ...how });
   if (dryRun) return planResponse(result, warnings);
   tellChangesInPlace(context, request, result);
-  return deploymentResponse(result, { warnings });
+  return { ...deploymentResponse(result, { warnings }), about: updates.map(({ id }) => id) };
 }
 
 function showApp({ state, clock }: ApiContext, request: HttpRequest): HttpResponse {
