@@ -1,5 +1,5 @@
 /** An error as a daemon's log shows it: place, sentence and what to do; a stack only for a defect. */
-import { ProvisionError } from "./errors.ts";
+import { type Obstacle, ProvisionError } from "./errors.ts";
 import { hideUrlPasswords } from "./hide-url-passwords.ts";
 
 export const errorText = (error: unknown): string => hideUrlPasswords(textOf(error));
@@ -7,15 +7,17 @@ export const errorText = (error: unknown): string => hideUrlPasswords(textOf(err
 function textOf(error: unknown): string {
   if (!(error instanceof ProvisionError))
     return error instanceof Error ? (error.stack ?? error.message) : String(error);
-  const { span, code, message, why, fix } = error;
+  const { span, code, message, why, fix, obstacle } = error;
   const place = span === undefined ? "" : `${span.file}:${span.line}:${span.column}: `;
   const lines = [`${place}error[${code}]: ${message}`];
   if (why !== undefined) lines.push(`  why: ${why}`);
   if (fix !== undefined) lines.push(`  fix: ${fix}`);
+  if (obstacle?.file !== undefined) lines.push(`  file: ${obstacle.file}`);
+  if (obstacle?.port !== undefined) lines.push(`  port: ${obstacle.port}`);
   return [...lines, ...error.also.map(textOf)].join("\n");
 }
 
-export interface LoggedError {
+export interface LoggedError extends Obstacle {
   /** One of `ErrorCode`, in the version that wrote the log. */
   readonly code: string;
   readonly message: string;
@@ -27,5 +29,6 @@ export function lastErrorIn(log: string): LoggedError | undefined {
   const found = [...log.matchAll(/^(?:.+:\d+:\d+: )?error\[([a-z-]+)\]: (.+)((?:\n +.*)*)/gm)].at(-1);
   if (found === undefined) return undefined;
   const [, code = "", message = "", below = ""] = found;
-  return { code, message, fix: /^ +fix: (.+)$/m.exec(below)?.[1] };
+  const field = (name: string) => new RegExp(`^ +${name}: (.+)$`, "m").exec(below)?.[1];
+  return { code, message, fix: field("fix"), file: field("file"), port: Number(field("port")) || undefined };
 }

@@ -15,6 +15,14 @@ export interface Span {
   readonly sourceLine?: string;
 }
 
+/** What stands in a daemon's way, for `doctor`, which reads it from the log. */
+export interface Obstacle {
+  /** Without this file it would get further. */
+  readonly file?: string | undefined;
+  /** Somebody else has this port. */
+  readonly port?: number | undefined;
+}
+
 export interface ErrorFields {
   readonly code: ErrorCode;
   /** What we tried, for "Cannot <action>": `read task "data directory"`. */
@@ -26,6 +34,7 @@ export interface ErrorFields {
   readonly why?: string | undefined;
   /** Something to type. Left out rather than guessed. */
   readonly fix?: string | undefined;
+  readonly obstacle?: Obstacle | undefined;
   readonly cause?: unknown;
 }
 
@@ -36,6 +45,7 @@ export class ProvisionError extends Error {
   readonly span: Span | undefined;
   readonly why: string | undefined;
   readonly fix: string | undefined;
+  readonly obstacle: Obstacle | undefined;
   /** Further errors found by the same check, in order of appearance. */
   readonly also: readonly ProvisionError[];
 
@@ -48,6 +58,7 @@ export class ProvisionError extends Error {
     this.span = fields.span;
     this.why = fields.why;
     this.fix = fields.fix;
+    this.obstacle = fields.obstacle;
     this.also = also;
   }
 }
@@ -93,6 +104,7 @@ export class ErrorCollector {
         span: first.span,
         why: first.why,
         fix: first.fix,
+        obstacle: first.obstacle,
         cause: first.cause,
       },
       rest,

@@ -10,7 +10,7 @@ import { hideUrlPasswords } from "../base/hide-url-passwords.ts";
 import type { JsonObject } from "../base/json.ts";
 import type { ConfigurationSources, DaemonSpec, Flag, FlagSet, FlagValues } from "./daemon-spec.ts";
 import { flagKinds } from "./flag-kinds.ts";
-import { type Setting, settingsOf } from "./flag-sources.ts";
+import { obstacleOf, type Setting, settingsOf } from "./flag-sources.ts";
 
 export interface DaemonConfiguration<Flags extends FlagSet> {
   readonly values: FlagValues<Flags>;
@@ -68,6 +68,7 @@ function textOf(
     action: `read flag "${name}" of ${spec.name} from ${setting.from}`,
     state: `"${flag.isSecret === true ? "…" : hideUrlPasswords(text)}" is not ${kind.wanted}`,
     span: setting.span,
+    obstacle: obstacleOf(setting),
     why: `${name}: ${flag.summary}`,
     fix: `write it like --${name}=${kind.example}`,
   });
@@ -82,6 +83,7 @@ function contentOf(setting: Setting, path: string): string {
       action: `read flag "${setting.flag}" from ${setting.from}`,
       state: `the file "${path}" cannot be read`,
       span: setting.span,
+      obstacle: obstacleOf(setting),
       cause,
     });
   }

@@ -1,7 +1,7 @@
 /** Where a daemon's flags are said, each from the weakest to the strongest; see daemon-configuration.ts. */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
-import { type ErrorFields, ProvisionError, type Span } from "../base/errors.ts";
+import { isAbsolute, join } from "node:path";
+import { type ErrorFields, type Obstacle, ProvisionError, type Span } from "../base/errors.ts";
 import { nearest } from "../base/nearest.ts";
 import type { ConfigurationSources, DaemonSpec, FlagSet } from "./daemon-spec.ts";
 import { parseDefaultFile } from "./default-file.ts";
@@ -13,6 +13,9 @@ export interface Setting {
   readonly from: string;
   readonly span?: Span | undefined;
 }
+
+/** The file that says it; the command line and the environment are none. */
+export const obstacleOf = ({ from }: Setting): Obstacle => (isAbsolute(from) ? { file: from } : {});
 
 type Spec = DaemonSpec<FlagSet>;
 
@@ -85,6 +88,7 @@ const refused = (
     code: "unknown-flag",
     action: `start ${spec.name} with "${setting.flag}" from ${setting.from}`,
     span: setting.span,
+    obstacle: obstacleOf(setting),
     ...fields,
   });
 

@@ -13,6 +13,7 @@ const listenErrors: Readonly<Record<string, (port: number | undefined) => Omit<E
     code: "port-in-use",
     state: "another process does",
     fix: `ss -ltnp "sport = :${port}" names it`,
+    obstacle: { port },
   }),
   EADDRNOTAVAIL: () => ({
     code: "bad-flag",

@@ -222,3 +222,19 @@ function failure(work: () => unknown): ProvisionError {
   }
   throw new Error("nothing was refused");
 }
+
+test.each([
+  ["prot", "1"],
+  ["port", "many"],
+  ["zk", "file:///none"],
+])("an error of %s=%s names the file that says so, and none for the command line", (flag, value) => {
+  const failsBy = (argv: string[], obstacle: object) =>
+    expect(() => readDaemonConfiguration(spec, { argv, env: {}, etc })).toThrow(
+      expect.objectContaining({ obstacle }),
+    );
+  failsBy([`--${flag}=${value}`], {});
+  const file = join(etc, "mesos-master", flag);
+  mkdirSync(dirname(file));
+  writeFileSync(file, value);
+  failsBy([], { file });
+});

@@ -49,6 +49,8 @@ export interface ServiceReport {
   readonly isHalted?: boolean;
   /** What it says itself to do about that. */
   readonly advice?: string | undefined;
+  /** The file that it says it cannot use. */
+  readonly badFile?: string | undefined;
   readonly enabled: boolean;
   /** By systemd, since somebody started it. */
   readonly restarts: number;

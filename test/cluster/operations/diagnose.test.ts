@@ -545,24 +545,24 @@ describe("services", () => {
   });
 
   test.each([
-    [
-      "marathon",
-      'error[unknown-flag]: Cannot start marathon with "a" from /etc/marathon/conf/a: there is no flag "a"',
-      "/etc/marathon/conf/a",
-    ],
-    [
-      "docker",
-      "unable to configure the Docker daemon with file /etc/docker/daemon.json: invalid character '}'",
-      "/etc/docker/daemon.json",
-    ],
+    ["marathon", "/etc/marathon/conf/a"],
+    ["docker", "/etc/docker/daemon.json"],
   ])(
     "a file that keeps %s from starting is laid aside, and written anew where it belongs to a role",
-    (name, said, file) => {
-      const service = { state: "activating", restarts: 5, startedAt: ago(3), said, advice: "x" };
+    (name, file) => {
+      const service = { state: "activating", restarts: 5, startedAt: ago(3), badFile: file, advice: "x" };
       const host = name === "docker" ? "s1" : "m2";
       expect(diagnosed({ hosts: { [host]: { services: { [name]: service } } } })[0]?.fix).toBe(
         `provision exec ${host} -b -- sh -c 'cp -b ${file} /root/ && rm ${file}' && provision run -l ${host} && provision restart ${name} -l ${host}  # it says: x`,
       );
+    },
+  );
+
+  test.each(["/etc/provision/tls/host.pem", "/etc/a'; reboot; '", "/var/lib/x"])(
+    "%s is never laid aside",
+    (badFile) => {
+      const services = { marathon: { state: "failed", badFile } };
+      expect(diagnosed({ hosts: { m2: { services } } })[0]?.fix).toBe("provision restart marathon -l m2");
     },
   );
 

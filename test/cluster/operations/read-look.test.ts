@@ -255,6 +255,20 @@ describe("a service", () => {
     expect(reportOf(name, { ActiveState: "failed" }, sections)?.rival).toEqual(rival);
   });
 
+  const inAnyWords = { code: "bad-flag", action: "go on", state: "the file /etc/other is fine" } as const;
+  test.each([
+    ["marathon", errorText(new ProvisionError({ ...inAnyWords, obstacle: { file: "/etc/a" } })), "/etc/a"],
+    ["marathon", errorText(new ProvisionError(inAnyWords)), undefined],
+    [
+      "docker",
+      "unable to configure it with file /etc/docker/daemon.json: invalid",
+      "/etc/docker/daemon.json",
+    ],
+  ])("of %s that says %j tells which file is in its way", (name, said, file) => {
+    const sections = { [`words ${name}.service`]: said };
+    expect(reportOf(name, { ActiveState: "failed" }, sections)?.badFile).toBe(file);
+  });
+
   test.each([
     [{ ActiveState: "inactive" }, "S", "containerd, which it needs, is stopped"],
     [{}, "TS", "containerd, which it needs, was stopped (SIGSTOP)"],

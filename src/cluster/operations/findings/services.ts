@@ -48,10 +48,11 @@ const losses: Readonly<Record<string, string>> = {
 const unitOf = (service: string): string => services.find(({ name }) => name === service)?.unit ?? service;
 
 /** A file that its daemon cannot use. Where it belongs to a role, a run writes it anew. */
-function culpritIn(said = ""): string | undefined {
-  const path = /(?: from| file) "?(\/etc\/[\w./-]+\w)/.exec(said)?.[1];
+function culpritOf({ badFile = "" }: ServiceReport): string | undefined {
+  // It comes from a host's log, and goes into a command that somebody types.
+  if (!/^\/etc\/[\w./-]+$/.test(badFile)) return undefined;
   // A run mends these where they lie, and the host's other daemons need them meanwhile.
-  return path?.startsWith(certificatesFolder) === true ? undefined : path;
+  return badFile.startsWith(certificatesFolder) ? undefined : badFile;
 }
 
 const loopMs = 10 * 60_000;
@@ -64,7 +65,7 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
   const common = { host, subject: name, why: losses[name] ?? "it is part of the cluster" };
   const words = said === undefined ? "" : `: ${said}`;
   const restart = type(`restart ${name} -l ${there}`);
-  const culprit = culpritIn(said);
+  const culprit = culpritOf(service);
   // Somebody may have written it by hand, and want it back.
   const aside = `-b -- sh -c 'cp -b ${culprit} /root/ && rm ${culprit}'`;
   const clear = culprit === undefined ? "" : `${type(`exec ${there}`, aside)} && `;

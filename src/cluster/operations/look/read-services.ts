@@ -1,5 +1,4 @@
 /** systemd's units and their processes → how each service fares, as far as its host can say without asking it. */
-import type { ErrorCode } from "../../../base/error-codes.ts";
 import { lastErrorIn } from "../../../base/error-text.ts";
 import type { Service } from "../../services/services.ts";
 import type { ServiceReport } from "../cluster-report.ts";
@@ -119,6 +118,7 @@ function reportOf(
     isHalted: isStopped,
     rival: rivalIn(text(`words ${unitName}.service`), text("listeners")),
     advice: lastErrorIn(text(`words ${unitName}.service`))?.fix,
+    badFile: badFileIn(text(`words ${unitName}.service`)),
     enabled: unit.get("UnitFileState") === "enabled",
     restarts: Number(unit.get("NRestarts") ?? 0),
     since: time("StateChangeTimestamp"),
@@ -185,13 +185,20 @@ export function lastWords(text: string): string | undefined {
   );
 }
 
+/** Our daemons name it in a field; Docker says "with file /etc/docker/daemon.json". */
+function badFileIn(words: string): string | undefined {
+  const own = lastErrorIn(words);
+  if (own !== undefined) return own.file;
+  return /(?: from| file) "?(\/etc\/[\w./-]+\w)/.exec(lastWords(words) ?? "")?.[1];
+}
+
 /** HAProxy says "[0.0.0.0:80]", ZooKeeper "binding to port 0.0.0.0/0.0.0.0:2181". */
 const soughtByOthers = /(?:\[|binding to port )[^ \]]*:(\d+)/g;
 
 /** The ports that a service could not get. */
 function takenPorts(words: string): readonly (string | undefined)[] {
-  const own = lastErrorIn(words);
-  if (own?.code === ("port-in-use" satisfies ErrorCode)) return [/:(\d+): /.exec(own.message)?.[1]];
+  const own = lastErrorIn(words)?.port;
+  if (own !== undefined) return [String(own)];
   return /in use/i.test(words) ? [...words.matchAll(soughtByOthers)].map(([, port]) => port) : [];
 }
 
