@@ -3,11 +3,13 @@
  * long as it hears from us: however we end, the kernel frees it. All masters, as any of them may be off when another run
  * begins.
  */
+
 import { ProvisionError } from "../../base/errors.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { every, pause } from "../../base/timers.ts";
 import type { ReachableHost } from "../../provisioning/engine/hosts-without-play.ts";
 import { newNonce } from "../../provisioning/host/compile-questions.ts";
+import { bytesOf, namedLines } from "../../provisioning/module-kit/answers.ts";
 import type { Program, ProgramScript, Session } from "../../provisioning/transport/session.ts";
 import { timeText } from "./finding.ts";
 
@@ -157,9 +159,11 @@ function lockScript({
   steals,
   isAgain = false,
 }: Claim & { readonly isAgain?: boolean }): ProgramScript {
-  const words = [nonce, who, what].map((word) => shellQuote(word.replaceAll(/\s+/g, " "))).join(" ");
+  const words = [nonce, `who ${who}`, `what ${what}`]
+    .map((word) => shellQuote(word.replaceAll(/\s+/g, " ")))
+    .join(" ");
   const isOurs = `grep -qx ${nonce} $f`;
-  const sayWho = `printf '%s\\n' $$ "$(date +%s)" ${words} >$f`;
+  const sayWho = `printf '%s\\n' $$ "since $(date +%s)" ${words} >$f`;
   // The other run comes back at once, perhaps before we have the lock: by then the file must be ours.
   const orSteal = steals ? ` || { read -r p <$f; ${sayWho}; kill -KILL "$p"; flock -w 5 9; }` : "";
   const andNobodyCame = isAgain ? ` && { [ ! -s $f ] || ${isOurs}; }` : "";
@@ -168,22 +172,23 @@ function lockScript({
     script: [
       isAgain ? "" : `${isOurs} && exit 0; `,
       `{ { flock -w 1 9${orSteal}; }${andNobodyCame}; }`,
-      ` || { date +%s; head -c 2000 $f; exit ${deniedCode}; }; `,
+      ` || { echo "now $(date +%s)"; head -c 2000 $f; exit ${deniedCode}; }; `,
       `${sayWho}; echo ${heldWord}; `,
       `while [ -n "$(exec 9>&- 2>&-; timeout ${silenceS} head -c 1)" ]; do :; done`,
     ].join(""),
   };
 }
 
-function lockedBy(said: string): ProvisionError {
-  const [now, , since, , who = "", what = ""] = said.split("\n");
-  const lengthMs = (Number(now) - Number(since)) * 1000;
+function lockedBy(text: string): ProvisionError {
+  const said = namedLines({ stdout: bytesOf(text) });
+  const lengthMs = (Number(said.one("now")) - Number(said.one("since"))) * 1000;
   const at = Date.now();
-  const began = since === undefined || Number.isNaN(lengthMs) ? "" : ` since ${timeText(at - lengthMs, at)}`;
+  const began = !said.has("since") || Number.isNaN(lengthMs) ? "" : ` since ${timeText(at - lengthMs, at)}`;
+  const what = said.has("what") ? `: provision ${said.one("what")}` : "";
   return new ProvisionError({
     code: "cluster-locked",
     action: "change the cluster",
-    state: `${who || "somebody"} is at work on it${began}: provision ${what}`,
+    state: `${said.one("who") || "somebody"} is at work on it${began}${what}`,
     why: "two runs at once undo each other's work, and may end a quorum together",
     fix: "wait for its end, or type the same with --steal-lock: that ends the other run",
   });

@@ -1,7 +1,7 @@
 /** What must be known of a host before a module of others runs there: its Python, and where archives lie. */
 import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { linesSaid } from "../module-kit/answers.ts";
+import { namedLines } from "../module-kit/answers.ts";
 
 export interface HostPlaces {
   /** As it is called; undefined: there is none. */
@@ -23,7 +23,7 @@ const sh = `h=$HOME; [ -O "$h" ] || h=$(getent passwd "$(id -u)" | cut -d: -f6)
 if [ -O "$h" ] && [ -w "$h" ]; then d=$h/.provision/modules; else d=/tmp/.provision-$(id -u); fi
 a=$1 p=; if [ -n "$2" ]; then set -- "$2"; else set -- ${pythons.join(" ")}; fi
 for w do if command -v "\${w%% *}" >/dev/null 2>&1; then p=$w; break; fi; done
-printf '%s\\n' "$d" "$p"; if [ -O "$d" ] && [ ! -L "$d" ] && [ -f "$d/$a" ]; then echo yes; fi`;
+printf 'folder %s\\npython %s\\n' "$d" "$p"; if [ -O "$d" ] && [ ! -L "$d" ] && [ -f "$d/$a" ]; then echo archive; fi`;
 
 /** `python`: undefined where the host's own is looked for. */
 export const askPlaces = (archive: string, python: string | undefined): ScriptQuestion => ({
@@ -33,8 +33,12 @@ export const askPlaces = (archive: string, python: string | undefined): ScriptQu
 });
 
 export function readPlaces(answer: ScriptAnswer): HostPlaces {
-  const [folder = "", python = "", has] = linesSaid(answer);
-  return { folder, python: python === "" ? undefined : python, hasArchive: has === "yes" };
+  const said = namedLines(answer);
+  return {
+    folder: said.one("folder"),
+    python: said.one("python") || undefined,
+    hasArchive: said.has("archive"),
+  };
 }
 
 const makeFolderSh = `[ -O "$1" ] || { umask 077; mkdir -p -- "$1"; } || exit

@@ -28,7 +28,7 @@ export interface NamedLines {
   all(name: string): readonly string[];
 }
 
-export function namedLines({ stdout }: ScriptAnswer): NamedLines {
+export function namedLines({ stdout }: Pick<ScriptAnswer, "stdout">): NamedLines {
   // Not linesOf: a carriage return belongs to the value.
   const lines = textOf(stdout).split("\n");
   const all = (name: string) =>

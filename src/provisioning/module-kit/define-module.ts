@@ -32,7 +32,8 @@ export function defineModule<Args, Asked extends Asking, State, After extends As
 
 export const defineControllerModule = <Args>(module: ControllerModule<Args>): AnyModule => module;
 
-const isQuestion = (asking: object): asking is Question => "of" in asking;
+/** Questions may be named by paths, and a file may be called "of". */
+const isQuestion = (asking: object): asking is Question => "of" in asking && typeof asking.of === "string";
 
 function questionsIn(asking: Asking): readonly Question[] {
   if (asking === undefined) return [];

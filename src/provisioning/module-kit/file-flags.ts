@@ -1,7 +1,7 @@
 /** The argument `attributes` of modules that make a file: its flags, as chattr writes them. Asked only when it is given. */
-import type { ScriptQuestion } from "../host/question.ts";
+import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { linesSaid } from "./answers.ts";
+import { textOf } from "./answers.ts";
 import { defineModule } from "./define-module.ts";
 import type { AnyModule, Asking, HostModule, ModuleContext, Plan } from "./module.ts";
 import { refuse } from "./plan.ts";
@@ -17,14 +17,20 @@ export interface FlaggedFile<Args, State> {
   path(args: Args, state: State, context: ModuleContext): string | undefined;
 }
 
-type FlaggedAsked<Asked> = { readonly own: Asked; readonly flags: ScriptQuestion | undefined };
+type FlaggedAsked<Asked> = {
+  readonly own: Asked;
+  /** By path. */
+  readonly flags: Readonly<Record<string, ScriptQuestion>>;
+};
 interface FlaggedState<State> {
   readonly own: State;
   /** By path; none where nothing is, and where the file system knows no flags. */
   readonly flags: ReadonlyMap<string, string>;
 }
 
-const flagsSh = `for f do printf '%s\\n' "$(lsattr -d -- "$f" 2>/dev/null | head -n 1 | cut -d' ' -f1)"; done`;
+const flagsSh = `lsattr -d -- "$1" 2>/dev/null | head -n 1 | cut -d' ' -f1`;
+const askFlags = (paths: readonly string[]): Record<string, ScriptQuestion> =>
+  Object.fromEntries(paths.map((path) => [path, { of: "script", sh: flagsSh, args: [path] }]));
 
 /** A module that asks for the flags too, where some are given. */
 export function defineFlagged<
@@ -38,16 +44,11 @@ export function defineFlagged<
     ...module,
     ask: (args, context, known) => ({
       own: module.ask(args, context, known?.own),
-      flags:
-        args.attributes === undefined
-          ? undefined
-          : { of: "script", sh: flagsSh, args: file.candidates(args, context) },
+      flags: askFlags(args.attributes === undefined ? [] : file.candidates(args, context)),
     }),
     read(answers, args, context, known): FlaggedState<State> {
       const own = module.read(answers.own, args, context, known?.own);
-      if (answers.flags === undefined) return { own, flags: new Map() };
-      const said = linesSaid(answers.flags);
-      const flags = file.candidates(args, context).map((path, at) => [path, lettersOf(said[at])] as const);
+      const flags = Object.entries(answers.flags).map(([path, said]) => [path, lettersOf(said)] as const);
       return { own, flags: new Map(flags) };
     },
     plan(args, { own, flags }, context) {
@@ -61,7 +62,7 @@ export function defineFlagged<
   });
 }
 
-const lettersOf = (said = ""): string => said.replaceAll("-", "");
+const lettersOf = ({ stdout }: ScriptAnswer): string => textOf(stdout).trim().replaceAll("-", "");
 
 function withFlags(plan: Plan, path: string, wanted: string, before: string): Plan {
   const [, sign = "=", letters = ""] = /^([-+=]?)([A-Za-z]+)$/.exec(wanted) ?? [];

@@ -1,5 +1,5 @@
 import type { JsonObject } from "../../base/json.ts";
-import { bytesOf, linesSaid } from "../module-kit/answers.ts";
+import { bytesOf, namedLines } from "../module-kit/answers.ts";
 import { choice, content, defineArgs, flag, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
@@ -18,9 +18,10 @@ const types = [
   "title",
 ] as const;
 
-/** Unlike debconf-show it also answers for passwords. "0 VALUE" means that there is one. */
+/** Unlike debconf-show it also answers for passwords. Each command gets a line, with 0 in front where all is well. */
 const getSh = `command -v debconf-communicate >/dev/null || exit 7
-printf 'GET %s\\nFGET %s seen\\n' "$2" "$2" | debconf-communicate "$1" 2>/dev/null`;
+printf 'GET %s\\nFGET %s seen\\n' "$2" "$2" | debconf-communicate "$1" 2>/dev/null |
+  sed -n '1s/^0/value/p; 2s/^0 true$/seen/p'`;
 
 interface DebconfState {
   readonly hasDebconf: boolean;
@@ -62,12 +63,11 @@ export default defineModule({
   reads: "host",
   ask: (args) => ({ of: "script", sh: getSh, args: [args.name, args.question ?? ""] }),
   read(answer): DebconfState {
-    const [value = "", seen = ""] = linesSaid(answer);
-    const isKnown = value === "0" || value.startsWith("0 ");
+    const said = namedLines(answer);
     return {
       hasDebconf: answer.code !== 7,
-      value: isKnown ? value.slice(2) : undefined,
-      seen: seen === "0 true",
+      value: said.has("value") ? said.one("value") : undefined,
+      seen: said.has("seen"),
     };
   },
   plan(args, state): Plan {

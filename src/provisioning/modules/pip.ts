@@ -2,7 +2,7 @@ import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import type { Env, Step } from "../host/step.ts";
-import { linesSaid, outcomeOutput, outputResult, textOf } from "../module-kit/answers.ts";
+import { linesSaid, namedLines, outcomeOutput, outputResult, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath, joinPath } from "../module-kit/host-path.ts";
@@ -117,12 +117,10 @@ function read(
   { look, rehearsal }: { readonly look: ScriptAnswer; readonly rehearsal: ScriptAnswer | undefined },
   known: PipState | undefined,
 ): PipState {
-  const lines = linesSaid(look);
-  const end = lines.indexOf("");
   return {
     found: findings[look.code] ?? "yes",
-    pip: lines.slice(0, end),
-    installed: lines.slice(end + 1),
+    pip: namedLines(look).all("word"),
+    installed: linesSaid(look).filter((line) => /^\S+==/.test(line)),
     before: known?.installed,
     rehearsed: rehearsal,
   };

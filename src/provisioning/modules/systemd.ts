@@ -1,7 +1,7 @@
 import type { z } from "zod";
 import type { UnitAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { linesSaid } from "../module-kit/answers.ts";
+import { namedLines } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -35,8 +35,8 @@ type SystemdArgs = z.infer<typeof args>;
 
 /** Of a user's own systemd, and of what is set for all users: the unit question knows only the system's. */
 const scopedSh = `XDG_RUNTIME_DIR=\${XDG_RUNTIME_DIR:-/run/user/$(id -u)}; export XDG_RUNTIME_DIR
-systemctl "--$1" is-enabled -- "$2" 2>/dev/null | head -n 1 | grep . || echo unknown
-[ "$1" = global ] || systemctl --user show -- "$2"`;
+systemctl "--$1" is-enabled -- "$2" 2>/dev/null | sed 's/^/is-enabled /'
+[ "$1" = global ] || systemctl --user show -- "$2" | sed 's/^/property /'`;
 
 const scopeFlags = ({ scope }: SystemdArgs) => (scope === "system" ? [] : [`--${scope}`]);
 const runtimeEnv = (args: SystemdArgs, context: ModuleContext) =>
@@ -50,9 +50,10 @@ function ask({ name, scope }: SystemdArgs) {
 
 function read({ unit, scoped }: Answered<ReturnType<typeof ask>>, args: SystemdArgs): UnitAnswer | undefined {
   if (scoped === undefined) return unit;
-  const [enabled = "unknown", ...lines] = linesSaid(scoped);
+  const said = namedLines(scoped);
+  const enabled = said.one("is-enabled") || "unknown";
   const properties = Object.fromEntries(
-    lines.map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]),
+    said.all("property").map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]),
   );
   return {
     manager: "systemd",

@@ -17,8 +17,8 @@ else for p in "$3" /usr/bin/python3 python3; do [ -n "$p" ] && "$p" -c 'import p
 fi
 export LC_ALL=C PIP_DISABLE_PIP_VERSION_CHECK=1`;
 /**
- * Prints the words by which pip is called, an empty line, and name==version of what is installed. A Python before 3.8
+ * Prints "word …" for each word by which pip is called, and name==version of what is installed. A Python before 3.8
  * leaves the list to pip. Code 5: no environment, 6: no folder, 7: no pip.
  */
-export const listPackagesSh = `${findSh}; printf '%s\\n' "$@" ''
+export const listPackagesSh = `${findSh}; printf 'word %s\\n' "$@"
 if [ -n "$y" ] && "$y" -c '${listPython}' 2>/dev/null; then exit 0; fi; exec "$@" list --format=freeze`;

@@ -5,7 +5,7 @@
 import type { Refusal } from "../../../base/refusal.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../../host/question.ts";
 import type { Step } from "../../host/step.ts";
-import { bytesOf, linesSaid, textOf } from "../../module-kit/answers.ts";
+import { bytesOf, linesSaid, namedLines, textOf } from "../../module-kit/answers.ts";
 import { flag, path, text, whole } from "../../module-kit/arguments.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
 import { hostPath } from "../../module-kit/host-path.ts";
@@ -111,12 +111,15 @@ options() { { printf '[client]\\n%s\\n' "$early"; cat -- "$config" 2>/dev/null; 
 client() { program=$1; shift; HOME=/ "$program" "\${defaults:---defaults-extra-file}=$own" "$@"; }
 sql() { client "$(tool mariadb mysql)" --batch --binary-mode --local-infile=0 --default-character-set=utf8mb4 "$@"; }`;
 
-/** $1 SQL, $2 SQL whose answers are SQL again, then the logins. The first line tells which of them did. */
+/**
+ * $1 SQL, $2 SQL whose answers are SQL again, then the logins. "login N" tells which of them did; the
+ * server's answers follow it.
+ */
 const askSh = `${clientSh}
 tool mariadb mysql >/dev/null || exit 7
 first=$1 second=$2 at=0 all=; shift 2
 for login do printf '%s\\n' "$login" | options
-if said=$(echo 'DO 0;' | sql 2>&1); then echo "$at"
+if said=$(echo 'DO 0;' | sql 2>&1); then echo "login $at"
 printf '%s\\n' "$first" | sql || exit 9
 [ -z "$second" ] || { echo; printf '%s\\n' "$second" | sql -N --raw | sql -N; }; exit; fi
 at=$((at+1)) all="$all$said
@@ -182,7 +185,9 @@ export function readMysql(
       fix: `check login_user and login_password, login_unix_socket, and ${login.config_file}`,
     };
   if (answer.code !== 0) return { refused: `the database server did not answer: ${said}` };
-  const [at = "", ...lines] = linesSaid(answer);
+  const at = namedLines(answer).one("login");
+  const all = linesSaid(answer);
+  const lines = all.slice(all.indexOf(`login ${at}`) + 1);
   return { login: loginsOf(login, context)[Number(at)] ?? "", files: filesOf(login, context), lines };
 }
 
