@@ -1,14 +1,15 @@
 /** ZooKeeper, masters, Marathons and simulated agents, each a process of its own. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { join } from "node:path";
 import { pause } from "../../../src/base/timers.ts";
 import { HostTls } from "../../../src/scheduler/host-tls.ts";
-import { requestJson } from "../../../src/scheduler/http/request-json.ts";
+import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { DaemonUnderTest } from "../../support/daemon.ts";
 import { dieWithUs } from "../../support/die-with-us.ts";
 import { freePorts, startZooKeeper, type ZooKeeperEnsemble } from "../../support/zookeeper.ts";
-import { agentName, firstPort } from "./simulated-agent.ts";
+import { agentName, agentsPerCertificate, firstPort } from "./simulated-agent.ts";
 import { tellLongestTurn } from "./usage.ts";
 
 export interface Daemon {
@@ -99,21 +100,36 @@ export class BenchCluster {
     ]);
   }
 
-  startAgents(count: number): void {
+  /** Resolves when each has opened its second connection, to answer a ping: as in a cluster that has been up for a minute. */
+  async startAgents(count: number): Promise<void> {
     const argv = [join(import.meta.dirname, "agents.ts"), String(count), this.#at("mesos")];
-    const hosts = Array.from({ length: count }, (_, index) => `DNS:${agentName(firstPort + index)}`);
-    const names = ["IP:127.0.0.1", ...hosts].join();
-    const folder = this.#authority?.certify({ role: "slave", names }) ?? "";
-    this.#agents = spawn(process.execPath, [...argv, folder], { stdio: ["ignore", "inherit", "inherit"] });
-    dieWithUs(this.#agents);
+    const folders = Array.from({ length: Math.ceil(count / agentsPerCertificate) }, (_, group) => {
+      const first = firstPort + group * agentsPerCertificate;
+      const hosts = Array.from({ length: agentsPerCertificate }, (_, n) => `DNS:${agentName(first + n)}`);
+      return this.#authority?.certify({ role: "slave", names: ["IP:127.0.0.1", ...hosts].join() }) ?? [];
+    }).flat();
+    const agents = spawn(process.execPath, [...argv, ...folders], { stdio: ["ignore", "pipe", "inherit"] });
+    this.#agents = agents;
+    dieWithUs(agents);
+    await once(agents.stdout, "data", { signal: AbortSignal.timeout(waitMs) });
   }
 
   async ask(daemon: Daemon, path: string, json?: unknown): Promise<unknown> {
+    return JSON.parse((await this.askForBytes(daemon, path, json)).toString());
+  }
+
+  /** Until the last byte is here: what a client makes of it is the client's time. */
+  async askForBytes(daemon: Daemon, path: string, json?: unknown): Promise<Buffer> {
     const tls = this.#tls?.masters;
-    const url = `${tls === undefined ? "http" : "https"}://127.0.0.1:${daemon.port}${path}`;
-    const { status, json: answer } = await requestJson({ url, tls, json, timeoutMs: 60_000 });
-    if (status >= 300) throw new Error(`${path} answered ${status}: ${JSON.stringify(answer)}`);
-    return answer;
+    const { status, bytes } = await requestBytes({
+      url: `${tls === undefined ? "http" : "https"}://127.0.0.1:${daemon.port}${path}`,
+      tls,
+      headers: { Accept: "application/json", "Content-Type": "application/json" },
+      body: JSON.stringify(json),
+      timeoutMs: 60_000,
+    });
+    if (status >= 300) throw new Error(`${path} answered ${status}: ${bytes}`);
+    return bytes;
   }
 
   /** What the master counts, by its names of Mesos. */

@@ -73,7 +73,9 @@ async function askAllTheTime(
     const path = asked[turn % asked.length] ?? "";
     const began = performance.now();
     // One that is refused had to wait as well, and is said.
-    await cluster.ask(marathon, path).catch((error: unknown) => process.stderr.write(`${String(error)}\n`));
+    await cluster
+      .askForBytes(marathon, path)
+      .catch((error: unknown) => process.stderr.write(`${String(error)}\n`));
     slowest[path] = Math.max(slowest[path] ?? 0, performance.now() - began);
     await pause(askEveryMs, until);
   }

@@ -3,7 +3,7 @@
  *
  *   --small          a minute's worth, for trying
  *   --tls            all links speak TLS
- *   --profile=DIR    each process writes a CPU profile there; leaders are not killed
+ *   --profile=DIR    each process writes a CPU profile there; leaders are only stopped, not killed
  *   --session=40     seconds that leaders keep their place: more than the usual 10 where the machine is busy
  *   --agents=1000 --apps=500 --instances=5000 --tasks=50000
  *
@@ -12,7 +12,6 @@
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import pLimit from "p-limit";
-import { pause } from "../../../src/base/timers.ts";
 import { whyNoChromium } from "../../support/chromium.ts";
 import { BenchCluster, type Daemon, until } from "./cluster.ts";
 import { measureFirstView } from "./first-view.ts";
@@ -44,7 +43,6 @@ const size = {
   tasks: Number(values.tasks ?? usual.tasks),
 };
 const postsAtOnce = 25;
-const firstPingMs = 17_000;
 const instancesPerApp = 5_000;
 
 const say = (text: string): void => void process.stderr.write(`${text}\n`);
@@ -58,10 +56,7 @@ const app = (id: string, instances: number): object => ({
 
 async function run(cluster: BenchCluster): Promise<Results> {
   const leaders: Leaders = { master: await cluster.startMaster(), marathon: await cluster.startMarathon() };
-  cluster.startAgents(size.agents);
-  await cluster.untilMaster(leaders.master, (metrics) => metrics["master/slaves_active"] === size.agents);
-  // An agent opens its second connection to answer the first ping: a cluster that has been up for a minute has them all.
-  await pause(firstPingMs);
+  await cluster.startAgents(size.agents);
   let tasks = 0;
   const untilRunning = (more: number): Promise<void> => {
     tasks += more;
@@ -101,7 +96,7 @@ async function run(cluster: BenchCluster): Promise<Results> {
   });
   const memory = { marathon: memoryMiBOf(leaders.marathon.pid), master: memoryMiBOf(leaders.master.pid) };
   say(`memory with ${tasks} tasks: ${JSON.stringify(memory)}`);
-  const failovers = values.profile === undefined ? await measureFailovers(cluster, leaders, tasks) : {};
+  const failovers = await measureFailovers(cluster, leaders, tasks);
   return { size, tls: values.tls, posts, firstViewMs, launches, tasks, memory, failovers };
 }
 
@@ -114,6 +109,8 @@ async function measureFailovers(
   const measured: Record<string, Failover> = {};
   let { marathon, master } = leaders;
   for (const [signal, how] of [["SIGKILL", "killed"] as const, ["SIGTERM", "stopped"] as const]) {
+    // What is killed writes no profile.
+    if (signal === "SIGKILL" && values.profile !== undefined) continue;
     const nextMarathon = await cluster.startMarathon();
     measured[`marathon ${how}`] = await handOver(marathon, nextMarathon, signal, () =>
       nextMarathon.process.says("subscribed at"),

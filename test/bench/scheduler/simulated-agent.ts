@@ -28,6 +28,8 @@ const retryMs = 500;
 /** One host takes only so many instances of an app. */
 export const agentName = (port: number): string => `agent${port}`;
 export const firstPort = 10_000;
+/** One for each would take minutes to make, and one for all is so long that reading it is most of what is measured. */
+export const agentsPerCertificate = 20;
 
 export type Send = (options: RequestOptions) => ClientRequest;
 
@@ -49,6 +51,9 @@ export class SimulatedAgent {
   #session = "";
   readonly #outbox: AgentMessage[] = [];
   #isSending = false;
+  readonly #answered = Promise.withResolvers<void>();
+  /** The master has answered its first message: the second connection stands. */
+  readonly firstAnswer = this.#answered.promise;
 
   /** `from`: its own address on loopback, as a master takes only so many connections from one. */
   constructor(port: number, from: string, send: Send) {
@@ -163,6 +168,7 @@ export class SimulatedAgent {
     this.#isSending = master !== undefined && messages.length > 0;
     if (master === undefined || messages.length === 0) return;
     const request = this.#post(master, agentMessagesPath, messages, (answer) => {
+      this.#answered.resolve();
       // The connection is free a moment later: the next request would open another one.
       answer.resume().once("end", () => setImmediate(() => this.#sendAll()));
     });
