@@ -57,31 +57,41 @@ export function* jsonPieces(value: unknown, depth = answerDepth): Generator<stri
     yield textOf(value);
     return;
   }
-  let before = "";
-  if (value instanceof JsonList) {
-    yield "[";
-    for (const item of value) {
-      if (holdsList(item, itemDepth)) {
-        yield before;
-        yield* jsonPieces(item, itemDepth);
-      } else yield before + textOf(item);
-      before = ",";
-    }
-    yield "]";
-    return;
-  }
-  let text = "{";
-  for (const [key, field] of Object.entries(value)) {
-    if (field === undefined) continue;
-    text += `${before}${JSON.stringify(key)}:`;
+  yield* value instanceof JsonList ? listPieces(value) : objectPieces(value, depth);
+}
+
+function* listPieces(list: JsonList<unknown>): Generator<string> {
+  let before = "[";
+  for (const item of list) {
+    if (holdsList(item, itemDepth)) {
+      yield before;
+      yield* item instanceof JsonList ? listPieces(item) : objectPieces(item, itemDepth);
+    } else yield before + textOf(item);
     before = ",";
-    if (holdsList(field, depth - 1)) {
-      yield text;
-      yield* jsonPieces(field, depth - 1);
-      text = "";
-    } else text += textOf(field);
   }
-  yield `${text}}`;
+  yield before === "[" ? "[]" : "]";
+}
+
+/** Of one that holds a list. */
+function* objectPieces(object: object, depth: number): Generator<string> {
+  // Without a prototype, as a field may be called __proto__.
+  let plain: Record<string, unknown> = Object.create(null);
+  const takePlain = (): string => {
+    const text = JSON.stringify(plain).slice(1, -1);
+    plain = Object.create(null);
+    return text;
+  };
+  let before = "{";
+  for (const [key, field] of Object.entries(object)) {
+    if (field instanceof JsonText || holdsList(field, depth - 1)) {
+      const fields = takePlain();
+      yield `${before}${fields}${fields === "" ? "" : ","}${JSON.stringify(key)}:`;
+      yield* jsonPieces(field, depth - 1);
+      before = ",";
+    } else plain[key] = field;
+  }
+  const last = takePlain();
+  yield last === "" ? "}" : `,${last}}`;
 }
 
 const turnMs = 10;

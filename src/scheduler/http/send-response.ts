@@ -15,6 +15,8 @@ import type { StreamBacklog } from "./stream-backlog.ts";
 /** Smaller answers gain nothing from gzip. */
 const gzipFromBytes = 2048;
 const lookAgainMs = 1_000;
+/** Each write waits for a turn of the event loop, and on a busy daemon that is tens of milliseconds. */
+const writeBytes = 4 * 1024 * 1024;
 
 /** Those that wait hold their answer: one that is broken off meanwhile is let go. */
 const packing = pLimit(2);
@@ -76,13 +78,25 @@ async function sendWhole(
   const packed = await pack(request, chunks, response);
   response.setHeader("Content-Length", sizeOf(packed));
   if (request.method === "HEAD") response.end();
-  else if (packed.length === 1) response.end(packed[0]);
+  else if (sizeOf(packed) <= writeBytes) response.end(joined(packed));
   // A reader on this host takes all at once, and would have it written in one go.
-  else await pipeline(Readable.from(inTurns(packed, outgoing.rest)), response);
+  else
+    await pipeline(Readable.from(inTurns(writesOf(packed), outgoing.rest), { highWaterMark: 1 }), response);
 }
 
 type Chunks = readonly Uint8Array[];
 const sizeOf = (chunks: Chunks): number => chunks.reduce((sum, { length }) => sum + length, 0);
+const joined = (chunks: Chunks): Uint8Array => (chunks.length === 1 && chunks[0]) || Buffer.concat(chunks);
+
+function* writesOf(chunks: Chunks): Generator<Uint8Array> {
+  let [from, bytes] = [0, 0];
+  for (const [at, { length }] of chunks.entries()) {
+    bytes += length;
+    if (bytes < writeBytes && at < chunks.length - 1) continue;
+    yield joined(chunks.slice(from, at + 1));
+    [from, bytes] = [at + 1, 0];
+  }
+}
 
 async function encodeBody(
   body: Exclude<ResponseBody, { stream: unknown }>,

@@ -22,6 +22,9 @@ test.each([
       apps: new JsonList([id], (app) => ({ app, tasks: new JsonList([]) })),
     })),
   ],
+  ["lists side by side", { a: new JsonList([]), none: undefined, b: new JsonList([1]), last: undefined }],
+  ["a list of lists", new JsonList([1, 2], (id) => new JsonList([id]))],
+  ["a field that is called like a prototype", { ["__proto__"]: { a: 1 }, list: new JsonList([]) }],
   ["a list within a plain one", { all: [{ list: new JsonList([1]) }] }],
 ])("%s is written as JSON.stringify writes it", (_name, value) => {
   expect([...jsonPieces(value)].join("")).toBe(JSON.stringify(value) ?? "null");
