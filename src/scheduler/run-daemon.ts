@@ -3,6 +3,7 @@
  * opened is closed, and the process ends with 1, so that its service manager can start it anew. A signal ends it with 0
  * at any time, also while it is still starting.
  */
+import { setFlagsFromString } from "node:v8";
 import { errorText } from "../base/error-text.ts";
 import { hideUrlPasswords } from "../base/hide-url-passwords.ts";
 import { logText } from "../base/log-text.ts";
@@ -41,6 +42,8 @@ export async function runDaemon<Flags extends FlagSet>(daemon: Daemon<Flags>): P
   if (flags.wantsHelp || flags.wantsVersion) return 0;
   for (const warning of flags.warnings) logToStderr(warning);
   hideArguments(spec, argv);
+  // Left alone, V8 lets garbage grow to three times what is in use where a host has memory: it is the tasks' memory.
+  setFlagsFromString("--heap-growing-percent=50");
   return await untilEnded(spec.name, (around) => start(flags, around));
 }
 

@@ -1,6 +1,6 @@
 /** What an agent says of itself goes into every offer and every sum: one that says what cannot be is not let in. */
 import type { AgentHello } from "../protocol/agent-link.ts";
-import { Resources } from "../protocol/resources.ts";
+import { checkResources } from "../protocol/resources.ts";
 import { WireError } from "../protocol/wire.ts";
 
 /** Of attributes, resources and names as JSON: they travel with each offer. */
@@ -19,8 +19,8 @@ export function problemOfHello(hello: AgentHello): string | undefined {
   if (ofAttributes > maxAttributeChars)
     return `its attributes have ${ofAttributes} characters, more than ${maxAttributeChars}`;
   try {
-    Resources.fromWire(info.resources);
-    for (const task of tasks) Resources.fromWire(task.info.resources);
+    checkResources(info.resources);
+    for (const task of tasks) checkResources(task.info.resources);
     return undefined;
   } catch (error) {
     if (error instanceof WireError) return error.message;

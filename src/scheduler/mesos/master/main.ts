@@ -13,7 +13,10 @@ import { addressesOf } from "../daemon/addresses.ts";
 import { soleMaster } from "../daemon/coordination.ts";
 import { openLog } from "../daemon/log-file.ts";
 import { zookeeperElectorate } from "../daemon/zookeeper-coordination.ts";
+import { agentHelloSchema } from "../protocol/agent-link.ts";
 import { mesosVersion } from "../protocol/master-info.ts";
+import { schedulerCallSchema } from "../protocol/scheduler-call.ts";
+import { prepareWire } from "../protocol/wire.ts";
 import type { MasterSettings } from "./cluster-state.ts";
 import { type masterFlags, masterSpec } from "./flags.ts";
 import { type MasterOptions, runMaster } from "./run-master.ts";
@@ -31,6 +34,7 @@ export const masterMain = (argv: readonly string[], env: DaemonEnvironment): Pro
       const settings = settingsOf(values);
       const { log, path } = openLog("mesos-master", values.log_dir);
       const tls = HostTls.in(values.tls_dir);
+      prepareWire(agentHelloSchema, schedulerCallSchema);
       const { stop } = await runMaster({
         ...addressesOf(values),
         ...(await coordinationOf(values, { tls, log, onEnd })),

@@ -179,19 +179,22 @@ function put(map: Map<string, ResourceEntry>, entry: ResourceEntry, combine: typ
 const keyOf = ({ name, role, quantity: { kind }, special }: ResourceEntry): string =>
   `${name}\0${kind}\0${role}${special === undefined ? "" : `\0${JSON.stringify(special)}`}`;
 
+/** Throws what Resources.fromWire would, without adding anything up. */
+export const checkResources = (list: readonly Resource[]): void => list.forEach(entryFromWire);
+
 function entryFromWire(resource: Resource): ResourceEntry {
   const stack = resource.reservations ?? [];
   const role = stack.at(-1)?.role ?? resource.role ?? "*";
   const plain = stack.length <= 1 && (stack[0]?.type ?? "STATIC") === "STATIC";
   const reservations = plain ? oldReservation(resource, role) : stack;
   const { disk, revocable, shared } = resource;
-  const special = compact<SpecialProperties>({ reservations, disk, revocable, shared });
   const entry = {
     name: resource.name,
     role,
     quantity: withRealPorts(resource.name, quantityFromWire(resource)),
   };
-  return Object.keys(special).length === 0 ? entry : { ...entry, special };
+  if ((reservations ?? disk ?? revocable ?? shared) === undefined) return entry;
+  return { ...entry, special: compact<SpecialProperties>({ reservations, disk, revocable, shared }) };
 }
 
 /** The form of before refinement: `role` plus `reservation` for a dynamic one. */

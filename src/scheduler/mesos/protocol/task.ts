@@ -236,7 +236,7 @@ const containerStatusSchema = z.object({
 
 /** An update is kept and stored by all who hear of it: what goes beyond this is not worth it. */
 const maxMessageChars = 10_000;
-const maxStatusChars = 64 * 1024;
+const maxUnboundedChars = 48 * 1024;
 const shortTextSchema = z.string().max(255);
 
 const wholeStatusSchema = z.object({
@@ -261,10 +261,11 @@ const wholeStatusSchema = z.object({
 
 /** Whoever speaks at length is cut short, and still heard. */
 export const taskStatusSchema = wholeStatusSchema.transform((status): TaskStatus => {
+  if (status.message !== undefined) status.message = status.message.slice(0, maxMessageChars);
+  const unbounded = [status.data, status.labels, status.container_status];
+  if (JSON.stringify(unbounded).length <= maxUnboundedChars) return status;
   const { data, labels, container_status, ...rest } = status;
-  if (rest.message !== undefined) rest.message = rest.message.slice(0, maxMessageChars);
-  const whole = { ...status, ...rest };
-  return JSON.stringify(whole).length > maxStatusChars ? rest : whole;
+  return rest;
 });
 export type TaskStatus = z.infer<typeof wholeStatusSchema>;
 

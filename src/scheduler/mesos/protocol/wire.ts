@@ -113,6 +113,11 @@ function compiled<T>(schema: z.ZodType<T>): z.ZodType<T> {
   return compiledSchemas.get(schema) as z.ZodType<T>;
 }
 
+/** Ahead of their first use: it takes a third of a second, and a master that takes over has none to spare. */
+export function prepareWire(...schemas: readonly z.ZodType[]): void {
+  for (const schema of schemas) compiled(schema);
+}
+
 function safeParse<T>(schema: z.ZodType<T>, value: unknown): z.ZodSafeParseResult<T> {
   try {
     return compiled(schema).safeParse(holdsNull(value) ? withoutNulls(value) : value);
