@@ -215,7 +215,8 @@ async function serve(serving: Serving, incoming: IncomingMessage, response: Serv
   if (incoming.socket.destroyed) return;
   try {
     const answer = await answerOrError(serving, request);
-    if (request.user !== undefined || options.isRoutine?.(request) !== true)
+    const isShutOut = answer.status === 401 || answer.status === 403;
+    if (request.user !== undefined || isShutOut || options.isRoutine?.(request) !== true)
       serving.audit.note(request, answer);
     held.release(response);
     const common = {

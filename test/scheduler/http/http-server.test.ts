@@ -266,9 +266,11 @@ test("changes are noted in the log: who, what, and what came of it, without secr
     ["PUT", "/v2/apps?token=s3cret"],
   ] as const)
     await ask(method, path, "ann:s3cret");
+  await ask("POST", "/link");
   for (let count = 0; count < 50; count += 1) await ask("DELETE", `/v2/apps/${"x".repeat(2_000)}`);
-  const [link, first = "", ...refused] = log;
-  // What daemons do all day is noted where a person does it.
+  const [link, first = "", stranger, ...refused] = log;
+  // What daemons do all day is noted where a person does it, or a stranger tries to.
+  expect(stranger).toMatch(/"path":"\/link","status":401/);
   expect(link).toMatch(/"user":"ann".*"path":"\/link"/);
   expect(JSON.parse(first.replace(/^audit /, ""))).toEqual({
     time: expect.stringMatching(/^20..-/),
