@@ -208,6 +208,8 @@ export class Engine {
     const events = decisions.flatMap((decision) => decision.events);
     if (events.length > 0) this.#options.onEvents(events);
     for (const [{ resolve }, reply] of replies) resolve?.(reply);
+    // Without a commit to wait for, one decision would follow the other and nobody be answered between them.
+    if (operations.length === 0 && this.#waiting.length > 0) await new Promise(setImmediate);
   }
 
   #decide(run: readonly Waiting[], context: Context): Decision {

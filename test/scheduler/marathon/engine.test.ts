@@ -52,10 +52,12 @@ test("however long a decision took, the next one is a second away at most", asyn
   expect(declined).toEqual(["first", "second"]);
 });
 
-test("offers that come faster than one in each wait are caught up with", async () => {
+test("offers that come faster than one in each wait are caught up with, and all else has its turn between them", async () => {
   const { offer, declined } = await slowEngine();
   for (const name of ["a", "b", "c", "d"]) offer(name);
-  await vi.advanceTimersByTimeAsync(1_000);
+  await vi.advanceTimersToNextTimerAsync();
+  expect(declined).toEqual(["first", "a"]);
+  await vi.advanceTimersByTimeAsync(10);
   expect(declined).toEqual(["first", "a", "b", "c"]);
 });
 

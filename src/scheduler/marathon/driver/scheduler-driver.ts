@@ -53,8 +53,8 @@ const missedHeartbeats = 3;
 const connectTimeoutMs = 2_000;
 const maxQueuedCalls = 100_000;
 const acknowledgementsAtOnce = 16;
-/** Masters take 64 MB in one request, and a character may be three bytes. */
-const maxListChars = 8 * 1024 * 1024;
+/** While a list is written, and while the master reads it, neither answers anybody. */
+const maxListChars = 1024 * 1024;
 
 export class SchedulerDriver {
   readonly #options: DriverOptions;
