@@ -184,7 +184,9 @@ export class Bridge {
     const running = await askHaproxy(current);
     const hasNoSocket = running === undefined && !(await isHaproxyThere(current));
     const isDead = hasNoSocket && (await isHaproxyDead(current));
-    const isKnown = running?.mark !== undefined && running.mark === markOf(current);
+    // The marks need not be the same: a bridge before this one may have told HAProxy of servers, which changes no port.
+    // Nor need it answer in time. A port of another program that passed for its own would keep every file from being loaded.
+    const isKnown = markOf(current) !== undefined && (running === undefined || running.mark !== undefined);
     return {
       current,
       isAlive: running !== undefined,

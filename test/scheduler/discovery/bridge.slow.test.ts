@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { JsonObject, JsonValue } from "../../../src/base/json.ts";
 import { pause } from "../../../src/base/timers.ts";
 import { Bridge, type BridgeOptions } from "../../../src/scheduler/discovery/bridge.ts";
@@ -394,6 +394,19 @@ listen {{this.name}}
     expect(await haproxy.restart()).toBe(true);
     expect(await ask(other)).toBe("second");
     expect(await bridge.sync()).toEqual({ outcome: "unchanged" });
+  });
+
+  test("a bridge that starts anew after such a change still knows the ports of other programs", async () => {
+    await listenOn(other);
+    const bridge = new Bridge(options);
+    serve(app("/loser", other));
+    await bridge.sync();
+    const tasks = [{ id: "neighbour.2", host: "127.0.0.1", ports: [backendPort] }];
+    marathon.answer = { apps: [app("/neighbour", port, { tasks }), app("/loser", other)] };
+    expect(await bridge.sync()).toEqual({ outcome: "adjusted" });
+    vi.resetModules();
+    const anew = await import("../../../src/scheduler/discovery/bridge.ts");
+    expect((await new anew.Bridge(options).render()).text).not.toContain(`bind *:${other}`);
   });
 
   test("a host that an older configuration broke is healed", async () => {
