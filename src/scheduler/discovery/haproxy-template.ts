@@ -111,7 +111,7 @@ frontend http-in
     http-request return content-type text/plain lf-string "%[path,field(4,/)].{{front.acmeThumbprint}}" if { path_reg ^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$ }
 {{/if}}
     http-request set-header X-Forwarded-Proto https if { ssl_fc }
-    http-request set-var(txn.host) req.hdr(host),lower,field(1,:)
+    http-request set-var(txn.host) req.hdr(host),lower,field(1,:){{#if trimsHosts}},rtrim(.){{/if}}
     http-request set-var(txn.label) req.hdr(host),lower,field(1,:),field(1,.)
 {{#each front.certified}}
     http-request set-var(txn.certified) bool(true) if {{this}}

@@ -56,6 +56,8 @@ export interface HaproxyView {
   readonly endsRefused: boolean;
   /** Whether this version can name a host in a health check, as Marathon does: many servers refuse a request without. */
   readonly checksName: boolean;
+  /** Whether this version can take `example.com.` for `example.com`. */
+  readonly trimsHosts: boolean;
   /** Whether a GET that a server left without an answer goes to another one. */
   readonly repeatsReads: boolean;
   /** Whether it lets nobody else listen beside it. Older versions need that for a reload that loses nothing. */

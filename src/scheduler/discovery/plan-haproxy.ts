@@ -49,6 +49,7 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
     mostConnections: options.mostConnections ?? null,
     endsRefused: isAtLeast(options, 2, 2),
     checksName: isAtLeast(options, 2, 2),
+    trimsHosts: isAtLeast(options, 2, 2),
     repeatsReads: repeatsReads(options),
     keepsPortsToItself: isAtLeast(options, 2, 0),
     startsPastLimits: isAtLeast(options, 2, 3),
