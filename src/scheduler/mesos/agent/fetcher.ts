@@ -16,8 +16,9 @@ import type { CommandUri } from "../protocol/task.ts";
 import { keepingReserve } from "./disk-space.ts";
 import { downloadAgent } from "./download-agent.ts";
 import { processTurn } from "./process-turn.ts";
-import { firstLine, lastLine, runTool } from "./run-tool.ts";
+import { lastLine, runTool } from "./run-tool.ts";
 import { usualPath } from "./task-environment.ts";
+import { unpack } from "./unpack.ts";
 
 class FetchFailed extends Error {
   override readonly name = "FetchFailed";
@@ -46,7 +47,6 @@ interface Fetching extends FetchOptions {
 }
 
 const maxRedirects = 10;
-const unpackTimeoutMs = 600_000;
 const environment = { PATH: usualPath, LC_ALL: "C" };
 
 /** Throws FetchFailed naming the URI that could not be had. */
@@ -66,10 +66,10 @@ export async function fetchAll(options: FetchOptions): Promise<void> {
 
 async function fetchEach(fetching: Fetching): Promise<void> {
   const { uris, directory: path, diskReserveBytes: reserveBytes, signal } = fetching;
-  for (const uri of uris) {
+  for (const [at, uri] of uris.entries()) {
     try {
       await keepingReserve({ path, reserveBytes, signal }, (signal) =>
-        fetchOne(uri, { ...fetching, signal }),
+        fetchOne(uri, { ...fetching, signal }, at === 0),
       );
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
@@ -91,7 +91,7 @@ const strangerIds = (): Ids => {
   return { uid: number, gid: number };
 };
 
-async function fetchOne(uri: CommandUri, fetching: Fetching): Promise<void> {
+async function fetchOne(uri: CommandUri, fetching: Fetching, isFirst: boolean): Promise<void> {
   const name = outputName(uri);
   const save = (source: Readable, mode: number): Promise<void> =>
     write(source, name, uri.executable === true ? 0o755 : mode, fetching);
@@ -105,7 +105,9 @@ async function fetchOne(uri: CommandUri, fetching: Fetching): Promise<void> {
     await processTurn();
     await readLocal(path, fetching, (source) => save(source, mode));
   }
-  if (uri.executable !== true && uri.extract !== false) await unpack(name, fetching);
+  if (uri.executable === true || uri.extract === false) return;
+  const { directory: cwd, signal, writer } = fetching;
+  await unpack(name, { cwd, env: environment, signal, ...writer }, isFirst);
 }
 
 function outputName({ value, output_file }: CommandUri): string {
@@ -218,27 +220,4 @@ async function endOf(child: ChildProcessByStdio<Writable | null, Readable | null
   const [code] = await once(child, "close");
   if (code !== 0)
     throw new Error(said === "" ? `${child.spawnfile} ended with status ${code}` : lastLine(said));
-}
-
-/** In order: the first suffix that fits. Archives stay beside what came out of them. */
-const unpackers: readonly { readonly suffix: RegExp; readonly argv: (name: string) => readonly string[] }[] =
-  [
-    // How it is packed tar sees by itself: names often say something else.
-    { suffix: /\.(tar(\.(gz|bz2|xz))?|tgz|tbz2|txz)$/, argv: (name) => ["tar", "-xf", name] },
-    { suffix: /\.zip$/, argv: (name) => ["unzip", "-o", "-q", name] },
-    { suffix: /\.gz$/, argv: (name) => ["gzip", "-dkf", name] },
-  ];
-
-async function unpack(name: string, { directory, signal, writer }: Fetching): Promise<void> {
-  const [command, ...args] = unpackers.find(({ suffix }) => suffix.test(name))?.argv(`./${name}`) ?? [];
-  if (command === undefined) return;
-  const { exitCode, isMissing, stderr } = await runTool(command, args, {
-    cwd: directory,
-    env: environment,
-    signal,
-    timeoutMs: unpackTimeoutMs,
-    ...writer,
-  });
-  if (isMissing === true) throw new Error(`${command} is not installed on the agent's host`);
-  if (exitCode !== 0) throw new Error(`${command} could not unpack it: ${firstLine(stderr)}`);
 }

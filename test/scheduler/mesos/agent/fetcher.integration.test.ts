@@ -158,6 +158,42 @@ test("no file is written through a link that an archive left, not even to where 
   expect(readFileSync(join(sandbox, "file"), "utf8")).toBe("fetched\n");
 });
 
+const zipOf = (member: string): string =>
+  `python3 -c "import zipfile; i = zipfile.ZipInfo(r'${member}'); i.create_system = 0; zipfile.ZipFile('a.zip', 'w').writestr(i, 'inside')"`;
+
+test.each([
+  ["a.tar", "mkdir way; echo >way/new; tar -cf a.tar way/new"],
+  ["a.zip", zipOf("way/new")],
+])("nor does %s unpack through it", async (name, script) => {
+  const open = join(base, "open");
+  execFileSync("mkdir", ["-m", "777", open]);
+  const link = { value: made("l.tar", `ln -s ${open} way; tar -cf l.tar way`) };
+  await expect(fetchInto([link, { value: made(name, script) }])).rejects.toThrow("cannot overwrite");
+  expect(readdirSync(open)).toEqual([]);
+});
+
+test("a later archive adds to the folders of an earlier one, be they read-only, and its files win", async () => {
+  const archive = (name: string) => ({
+    value: made(
+      `${name}.tar`,
+      `mkdir d; echo ${name} | tee d/both >d/${name}; ln -s ${name} d/link; tar --mode=a-w -cf ${name}.tar d`,
+    ),
+  });
+  await fetchInto([archive("a"), archive("b")]);
+  expect(readdirSync(sandbox).sort()).toEqual(["a.tar", "b.tar", "d"]);
+  const texts = ["a", "both", "link"].map((name) => readFileSync(join(sandbox, "d", name), "utf8"));
+  expect(texts).toEqual(["a\n", "b\n", "b\n"]);
+  expect(statSync(sandbox).mode & 0o777).toBe(0o750);
+});
+
+test.each([
+  ["behind a script", `${zipOf("bin/run")}; { echo exit; cat a.zip; } >b; mv b a.zip`],
+  ["from Windows", zipOf("bin\\run")],
+])("a zip %s is unpacked", async (_what, script) => {
+  await fetchInto([{ value: made("a.zip", script) }]);
+  expect(readFileSync(join(sandbox, "bin/run"), "utf8")).toBe("inside");
+});
+
 test("a server that changes to another protocol is not waited for", async () => {
   await using server = createServer((_request, answer) =>
     answer.writeHead(101, { Connection: "upgrade", Upgrade: "other" }).end(),
