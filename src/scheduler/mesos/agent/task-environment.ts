@@ -22,7 +22,12 @@ export function taskEnvironment(
 ): Record<string, string> {
   const role = task.info.resources.find(({ allocation_info }) => allocation_info?.role !== undefined);
   const isDocker = task.kind === "docker";
+  const ip = agent.endpoint.replace(/:\d+$/, "");
+  // A container on another network has no address before it runs.
+  const isOnHost = (task.info.container?.docker?.network ?? "HOST") === "HOST";
   return {
+    LIBPROCESS_IP: ip,
+    ...(isOnHost && { MESOS_CONTAINER_IP: ip }),
     ...baseEnvironment(isDocker, agent.given),
     MESOS_SANDBOX: isDocker ? sandboxInContainer : task.directory,
     MESOS_DIRECTORY: task.directory,

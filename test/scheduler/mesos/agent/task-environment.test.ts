@@ -32,7 +32,7 @@ function environment({ kind, given, framework, allocationRole, variables = {} }:
   return taskEnvironment(
     task,
     { user: "u", name: "f", ...framework },
-    { agentId: "A", endpoint: "e", given },
+    { agentId: "A", endpoint: "10.0.0.7:5051", given },
   );
 }
 
@@ -56,6 +56,7 @@ test.each<[string, Case, object]>([
     { framework: { role: "web", checkpoint: true } },
     { MESOS_ALLOCATION_ROLE: "web", MESOS_CHECKPOINT: "1" },
   ],
+  ["its host's address", {}, { LIBPROCESS_IP: "10.0.0.7", MESOS_CONTAINER_IP: "10.0.0.7" }],
   ["no role", {}, { MESOS_ALLOCATION_ROLE: "*" }],
 ])("a task sees %s", (_what, task, seen) => {
   expect(environment(task)).toMatchObject(seen);
