@@ -1,5 +1,5 @@
 /** What is known of a task, on request. */
-import type { TaskState } from "../protocol/task.ts";
+import { isTerminal, type TaskState } from "../protocol/task.ts";
 import type { Framework, MesosTask } from "./cluster-state.ts";
 import { forFramework, statusOfMaster, tell } from "./tasks.ts";
 import type { Turn } from "./turn.ts";
@@ -37,12 +37,14 @@ function unknownState({ state, monotonic }: Turn, agentId: string | undefined): 
 
 function tellState(turn: Turn, framework: Framework, task: MesosTask, state: TaskState): void {
   const last = task.statuses.at(-1);
+  // A framework that was away hears of an end here first, and may keep nothing that it is told later.
+  const whyEnded = isTerminal(state) && last?.state === state ? last.message : undefined;
   const status = statusOfMaster(turn.date, {
     taskId: task.id,
     agentId: task.agentId,
     state: forFramework(framework, state),
     reason: "REASON_RECONCILIATION",
-    message: "Reconciliation: Latest task state",
+    message: whyEnded ?? "Reconciliation: Latest task state",
     healthy: last?.healthy,
   });
   if (last?.container_status !== undefined) status.container_status = last.container_status;

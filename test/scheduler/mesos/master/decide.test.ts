@@ -381,6 +381,12 @@ describe("reconciliation", () => {
     return statusesIn(stage.tape, "f1");
   };
 
+  test("an end that nobody has acknowledged is told with its own words", () => {
+    const stage = launched();
+    stage.update("a1", "M-0000", { taskId: "t1", state: "TASK_FAILED", message: "exited with status 3" });
+    expect(ask(stage, [])).toMatchObject([{ state: "TASK_FAILED", message: "exited with status 3" }]);
+  });
+
   test("an empty list asks for all", () => {
     expect(ask(launched(), [])).toMatchObject([
       { task_id: { value: "t1" }, state: "TASK_RUNNING", reason: "REASON_RECONCILIATION" },
