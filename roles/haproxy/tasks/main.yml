@@ -39,6 +39,32 @@
 - import_tasks: acme.yml
   when: haproxy_is_acme
 
+- name: what the bridge did before
+  slurp:
+    src: /etc/haproxy/bridge.json
+  register: haproxy_bridge_before
+  failed_when: false
+  no_log: true
+  when: haproxy_bridge != "none" and haproxy_front | bool
+
+# The bridge would serve all else, and no host name would lead to an app. Once the port is the front's, doctor looks after it.
+- name: the front's port is free
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        holder=$(ss -Hltnp "sport = :$0" | grep -v '"haproxy"' | cut -sd'"' -f2 | head -n 1)
+        [ -n "$holder" ] || exit 0
+        echo "$holder listens on port $0, where HAProxy shall lead host names to apps: stop it, or set another haproxy_front_port" >&2
+        exit 1
+      - "{{ haproxy_front_port }}"
+  changed_when: false
+  check_mode: false
+  when: >-
+    haproxy_bridge != "none" and haproxy_front | bool and
+    haproxy_bridge_before.content | default("") | b64decode is not search('"frontPort": ' ~ haproxy_front_port ~ ',')
+
 - name: what the bridge does
   copy:
     # What is not set comes out as empty text, which the bridge does not take.

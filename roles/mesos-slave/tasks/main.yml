@@ -8,6 +8,33 @@
     cache_valid_time: "{{ base_package_lists_max_age_s | default(604800) }}"
   when: scheduler_source == "builtin"
 
+- name: where it worked before
+  slurp:
+    src: /etc/mesos-slave/work_dir
+  register: mesos_slave_before
+  failed_when: false
+
+# In another folder it begins as a new slave: its tasks would run on unseen, beside those that replace them.
+- name: no tasks are left behind there
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        [ "$0" -ef "$1" ] && exit 0
+        ls "$0"/meta/tasks/*/*.json >/dev/null 2>&1 || exit 0
+        echo "its tasks are noted in $0, and would run on unseen with the work_dir $1. First: provision stop mesos-slave -l $2" >&2
+        exit 1
+      - "{{ mesos_slave_work_dir_before }}"
+      - "{{ mesos_slave_work_dir_now }}"
+      - "{{ inventory_hostname }}"
+  vars:
+    mesos_slave_work_dir_before: "{{ mesos_slave_before.content | default('') | b64decode | trim }}"
+    mesos_slave_work_dir_now: "{{ (mesos_slave_flags | combine(mesos_slave_extra_flags)).work_dir | default('') }}"
+  changed_when: false
+  check_mode: false
+  when: mesos_slave_work_dir_before not in ["", mesos_slave_work_dir_now]
+
 - name: directories
   file:
     path: "{{ item }}"
