@@ -305,3 +305,31 @@ test("thousands of groups are shown without going through all of them for each",
   });
   expect(apps.passes + groups.passes).toBeLessThan(10);
 });
+
+describe("a group that only an app's id has made", () => {
+  function emptied(): World {
+    const world = new World();
+    world.create(app("/team/shop/web"));
+    world.run({ kind: "deleteApp", id: "/team/shop/web", force: true });
+    return world;
+  }
+
+  test.each(["/team/shop", "/team"])("outlives the app, until %s is deleted", (id) => {
+    const world = emptied();
+    const remove = () => world.run({ kind: "deleteGroup", id, force: true });
+    expect(refusal(remove)).toBeUndefined();
+    expect(refusal(remove)).toMatchObject([404, expect.anything()]);
+  });
+
+  test.each(["/team/shop", "/team"])("gives way to an app %s once it is empty", (id) => {
+    const world = emptied();
+    world.create(app(id));
+    expect([ids(world), world.state.groups.size]).toEqual([[id], 0]);
+  });
+
+  test("does not while it has apps", () => {
+    const world = shop();
+    expect(refusal(() => world.create(app("/shop")))).toMatchObject([422, expect.anything()]);
+    expect(world.state.groups.size).toBe(3);
+  });
+});

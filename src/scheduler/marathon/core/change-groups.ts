@@ -2,6 +2,8 @@
 import { isDeepStrictEqual } from "node:util";
 import type { AppId, Version } from "../model/app.ts";
 import type { Deployment } from "../model/deployment.ts";
+import { ancestorsOf } from "../model/path-id.ts";
+import type { AppChange } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
 import type { GroupRecord, GroupSpec, MarathonState } from "./state.ts";
 
@@ -16,6 +18,16 @@ export function putGroups(draft: Draft, groups: WantedGroups, version: Version):
     const earlier = earlierOf(draft.state.groups.get(id), spec, version);
     draft.putGroup(id, spec && { ...spec, version, earlier });
   }
+}
+
+/** Empty groups give way to a new app of their name. Where one has apps, those keep the name and the change is refused. */
+export function groupsInTheWay({ groups }: MarathonState, changes: readonly AppChange[]): WantedGroups {
+  const added = new Set(changes.flatMap(({ id, from }) => (from === undefined ? [id] : [])));
+  if (added.size === 0) return new Map();
+  const inTheWay = [...groups.keys()].filter(
+    (id) => added.has(id) || ancestorsOf(id).some((above) => added.has(above)),
+  );
+  return new Map(inTheWay.map((id) => [id, undefined]));
 }
 
 function earlierOf(

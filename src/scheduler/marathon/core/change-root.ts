@@ -13,7 +13,7 @@ import type { Deployment } from "../model/deployment.ts";
 import { type InstanceId, isToLive } from "../model/instance.ts";
 import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
 import { violation } from "../model/violation.ts";
-import { groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
+import { groupsInTheWay, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
 import { moveResults } from "./changed-checks.ts";
 import type { CommandResult } from "./command.ts";
 import { hasCycle, refuseThicket } from "./dependencies.ts";
@@ -56,7 +56,7 @@ export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
   const version = draft.nextVersion();
   const ports = ServicePorts.of(draft.state);
   const changes = changesOf(draft, change, { version, ports });
-  const groups: WantedGroups = change.groups ?? new Map();
+  const groups: WantedGroups = new Map([...groupsInTheWay(draft.state, changes), ...(change.groups ?? [])]);
   const removed = groupsRemovedBy(draft.state, groups);
   putGroups(draft, groups, version);
   for (const one of changes) applyChange(draft, one, version);

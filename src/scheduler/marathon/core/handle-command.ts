@@ -10,7 +10,7 @@ import { changeRoot, dryRun, type WantedApp } from "./change-root.ts";
 import type { AppsUpdate, Command, CommandResult } from "./command.ts";
 import { cancelDeployment } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
-import { changeGroup, deleteGroup, enforceRole } from "./handle-group.ts";
+import { changeGroup, deleteApp, deleteGroup, enforceRole } from "./handle-group.ts";
 import { replaceInstance, stopInstance } from "./kill.ts";
 import { specOf } from "./spec-of.ts";
 import { definitionOf, instanceById } from "./state.ts";
@@ -25,7 +25,7 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
       return updateApps(draft, command);
     case "deleteApp":
       existing(draft, command.id);
-      return changeRoot(draft, { apps: new Map([[command.id, undefined]]), force: command.force });
+      return deleteApp(draft, command);
     case "restartApp": {
       const wanted = { spec: existing(draft, command.id), restart: "always" as const };
       return changeRoot(draft, { apps: new Map([[command.id, wanted]]), force: command.force });

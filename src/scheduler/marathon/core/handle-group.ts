@@ -23,7 +23,7 @@ interface Wanted {
 export const groupExists = (state: MarathonState, id: AppId): boolean =>
   id === root ||
   state.groups.has(id) ||
-  [...state.apps.keys()].some((app) => app !== id && isWithin(app, id));
+  [...state.apps.keys(), ...state.groups.keys()].some((inner) => inner !== id && isWithin(inner, id));
 
 const appsWithin = (state: MarathonState, id: AppId): readonly AppId[] =>
   [...state.apps.keys()].filter((app) => isWithin(app, id));
@@ -156,6 +156,18 @@ function childId(said: string | undefined, group: AppId, named: Set<AppId>, path
   if (errors.length > 0) throw invalidObject(errors.map((error) => violation(`${path}/id`, error)));
   named.add(id);
   return id;
+}
+
+/** A group outlives its last app, also one that nothing but the app's id has made. */
+export function deleteApp(draft: Draft, { id, force }: CommandOf<"deleteApp">): CommandResult {
+  const { apps, groups } = draft.state;
+  const group = parentOf(id);
+  const isHeld =
+    group === root || groups.has(group) || [...apps.keys()].some((app) => app !== id && isWithin(app, group));
+  const kept = new Map<AppId, GroupSpec>(
+    isHeld ? [] : [[group, { id: group, dependencies: [], enforceRole: undefined }]],
+  );
+  return changeRoot(draft, { apps: new Map([[id, undefined]]), groups: kept, force });
 }
 
 export function deleteGroup(draft: Draft, { id, force }: CommandOf<"deleteGroup">): CommandResult {
