@@ -185,6 +185,7 @@ describe("apps", () => {
       `501 {"message":"Pods are not supported: write each container as an app, in one group"}`,
     ],
     ["GET", "/v2/pods::status", undefined, "200 []"],
+    ["GET", "/v2/pods/::status", undefined, "200 []"],
     ["DELETE", "/v2/apps/www", undefined, `200 {"version":"<time>","deploymentId":"<uuid>"}`],
     [
       "POST",

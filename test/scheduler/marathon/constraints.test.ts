@@ -36,6 +36,7 @@ describe("constraints", () => {
     ["MAX_PER takes up to its number", rack("MAX_PER", "2"), at("h", "r1"), on("r1"), true],
     ["MAX_PER refuses one more", rack("MAX_PER", "2"), at("h", "r1"), on("r1", "r1"), false],
     ["IS takes the value", rack("IS", "r1"), at("h", "r1"), [], true],
+    ["IS takes a number however it is written", rack("IS", "2.0"), at("h", "2"), [], true],
     ["IS refuses another", rack("IS", "r1"), at("h", "r2"), [], false],
     ["GROUP_BY fills a value up to its share", rack("GROUP_BY", "2"), at("h", "r1"), on("r1"), true],
     [

@@ -19,6 +19,7 @@ test.each([
   ["(a)\\1", "it cannot be matched in linear time"],
   ["\\p{Alpha}+", "\\p is not supported"],
   ["\\\\p\\Qa.b\\E", "\\Q is not supported"],
+  ["(?i)web.*", "(?i) is not supported"],
   ["[a-z&&[^b]]", "&& is not supported"],
 ])("%s is refused", (source, ...why) => {
   expect(likePattern(source)).toEqual({ refused: [`'${source}' is not a valid regular expression`, ...why] });

@@ -96,3 +96,26 @@ test("a check that came while the instance ran is waited for by its name", () =>
   world.update("/www", { healthChecks: [{ protocol: "HTTP", path: "/new" }] });
   expect(words(world)).toEqual(["s1.local: the check /new has not passed yet"]);
 });
+
+test("a command that goes into the background is told what is wrong with it", () => {
+  const world = new World();
+  world.create({ ...app, backoffSeconds: 60 });
+  world.offer({ s1: {} });
+  for (const one of world.instances("/www")) world.status(one, "TASK_FINISHED");
+  expect(words(world).join()).toContain("ended with status 0");
+});
+
+test("a fixed port that no agent offers is named", () => {
+  const world = new World();
+  world.create({ ...app, ports: [80], requirePorts: true });
+  world.offer({ s1: {} });
+  expect(words(world).join()).toContain("port 80 is taken, or not among those that it offers");
+});
+
+test("a check that asks for no page is not named by one", () => {
+  const world = new World();
+  world.create({ ...app, healthChecks: [{ protocol: "COMMAND", command: { value: "true" } }] });
+  world.offer({ s1: {} });
+  world.runAll("/www");
+  expect(words(world)).toEqual(["s1.local: the check COMMAND has not passed yet"]);
+});

@@ -33,6 +33,15 @@ export const otherRoutes = (context: ApiContext): readonly Route[] => [
   { method: "GET", path: "/v2/plugins", handle: () => jsonResponse(200, { plugins: [] }) },
   { method: "GET", path: "/v2/pods", handle: () => jsonResponse(200, []) },
   { method: "GET", path: "/v2/pods::status", handle: () => jsonResponse(200, []) },
+  // As go-marathon and the command line of DC/OS spell it.
+  {
+    method: "GET",
+    path: "/v2/pods/:id",
+    handle: ({ params }) =>
+      params["id"] === "::status"
+        ? jsonResponse(200, [])
+        : jsonResponse(404, { message: "There are no pods" }),
+  },
   { method: "POST", path: "/v2/pods", handle: refusePod },
   { method: "GET", path: "/ping", handle: ping },
   { method: "GET", path: "/metrics", handle: (request) => showMetrics(context, request) },

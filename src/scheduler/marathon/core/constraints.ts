@@ -100,7 +100,7 @@ class Rule {
       case "MAX_PER":
         return here < Number(wanted);
       case "IS":
-        return value === wanted;
+        return value === wanted || (/^\d+(\.\d+)?$/.test(wanted) && value === scalarText(Number(wanted)));
       case "LIKE":
         return fullMatch(wanted, value);
       case "UNLIKE":
@@ -151,9 +151,11 @@ export function attributeTexts(attributes: readonly Attribute[]): Readonly<Recor
   return Object.fromEntries(attributes.map((attribute) => [attribute.name, attributeText(attribute)]));
 }
 
+const scalarText = (value: number): string => String(Math.round(value * 1000) / 1000);
+
 function attributeText(attribute: Attribute): string {
   if (attribute.text !== undefined) return attribute.text.value;
-  if (attribute.scalar !== undefined) return String(Math.round(attribute.scalar.value * 1000) / 1000);
+  if (attribute.scalar !== undefined) return scalarText(attribute.scalar.value);
   if (attribute.ranges !== undefined) {
     return `[${attribute.ranges.range.map(({ begin, end }) => `${begin}-${end}`).join(",")}]`;
   }

@@ -3,7 +3,7 @@
  * First what could end the waiting soonest.
  */
 import type { Moment } from "../../../base/clock.ts";
-import type { AppDefinition, AppId, Constraint } from "../model/app.ts";
+import { type AppDefinition, type AppId, type Constraint, type HealthCheck, portsOf } from "../model/app.ts";
 import type { Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { launchableAt } from "./backoff.ts";
@@ -91,16 +91,20 @@ function unreadiness(state: MarathonState, instance: Instance): Unready {
   const { healthChecks = [], readinessChecks: [readiness] = [] } = rulesFor(state, instance) ?? {};
   const { complaint, health = [] } = checksOf(state, instance) ?? {};
   if (complaint !== undefined) {
-    const { protocol, path } = healthChecks[complaint.check] ?? {};
+    const name = checkName(healthChecks[complaint.check]);
     const cause = complaint.cause === "" ? "" : `: ${complaint.cause}`;
-    return told((since) => `the check ${path ?? protocol} fails ${since}${cause}`, complaint.since);
+    return told((since) => `the check ${name} fails ${since}${cause}`, complaint.since);
   }
   // A check that came later counts as passed before it ever was.
   const open = healthChecks.find((_, at) => !health[at]?.alive || health[at].firstSuccess === undefined);
-  if (open !== undefined) return told(() => `the check ${open.path ?? open.protocol} has not passed yet`);
+  if (open !== undefined) return told(() => `the check ${checkName(open)} has not passed yet`);
   if (readiness !== undefined) return told(() => `not ready yet, says ${readiness.path}`);
   return told((since) => `an instance runs ${since}, and counts when it has done so for a while`);
 }
+
+/** Those that ask for no page have a path all the same. */
+const checkName = (check: HealthCheck | undefined): string | undefined =>
+  check?.protocol.includes("HTTP") === true ? check.path : check?.protocol;
 
 /** What keeps missing instances from being launched. */
 function launches(state: MarathonState, appId: AppId, now: number): readonly string[] {
@@ -138,7 +142,9 @@ function retryOf(state: MarathonState, appId: AppId, now: number): Retry | undef
 }
 
 function failureText(failure: TaskFailure | undefined): string {
-  if (failure === undefined) return "";
+  // The one end that puts launches off and is no failure.
+  if (failure === undefined)
+    return ", as an instance ended with status 0: its command has to stay in the foreground";
   return `, as an instance failed${failure.host === "" ? "" : ` on ${failure.host}`}: ${failure.message || failure.state}`;
 }
 
@@ -179,8 +185,16 @@ function obstacleOn(
     const worst = Math.max(...lacks.map(({ missing, wanted }) => missing / wanted));
     return { words: () => `${lacks.map(lackText).join(" and ")} short`, weight: worst };
   }
-  if (!free.hasPorts(definition, roles)) return { words: () => "the ports are taken", weight: 2 };
+  if (!free.hasPorts(definition, roles)) return { words: () => portsText(definition), weight: 2 };
   return { words: () => "has room, and is asked next", weight: 0 };
+}
+
+/** An offer does not tell a port that is taken from one that is never offered, as 80 mostly is. */
+function portsText(definition: AppDefinition): string {
+  const fixed = portsOf(definition).flatMap(({ hostPort }) => hostPort || []);
+  if (fixed.length === 0) return "the ports are taken";
+  const ports = atMost(fixed.map(String)).join(", ");
+  return `port ${ports} is taken, or not among those that it offers (mostly 31000-32000)`;
 }
 
 const constraintText = ({ field, operator, value = "" }: Constraint): string =>

@@ -43,5 +43,7 @@ function foreignTo(source: string): string | undefined {
   const escapes = [...source.matchAll(/\\(.)/gs)].map(([, char = ""]) => char);
   const letter = escapes.find((char) => /[A-Za-z]/.test(char) && !"dDwWsSbBtnrfxu".includes(char));
   if (letter !== undefined) return `\\${letter}`;
+  const flags = /(?<!\\)\(\?[a-z]+\)/.exec(source)?.[0];
+  if (flags !== undefined) return flags;
   return /\[[^\]]*&&/.test(source) ? "&&" : undefined;
 }
