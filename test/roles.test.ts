@@ -433,6 +433,15 @@ describe("what the roles lay down", () => {
     expect(["3", "0"].map(isAsked)).toEqual([true, false]);
   });
 
+  test("who has the front's port is asked until the bridge has been told of it", () => {
+    const isAsked = (port: number): boolean =>
+      runsWith(masters, "the front's port is free", {
+        ...builtin,
+        haproxy_bridge_before: { content: btoa(`{\n    "frontPort": ${port},\n`) },
+      });
+    expect([80, 8000].map(isAsked)).toEqual([false, true]);
+  });
+
   test("a runtime with a file that is lost or cut short is brought anew", () => {
     const goes = (stat: JsonObject): boolean =>
       runsWith(slaves, "a damaged runtime makes way", {

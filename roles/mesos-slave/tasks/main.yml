@@ -23,7 +23,8 @@
       - |
         [ "$0" -ef "$1" ] && exit 0
         ls "$0"/meta/tasks/*/*.json >/dev/null 2>&1 || exit 0
-        echo "its tasks are noted in $0, and would run on unseen with the work_dir $1. First: provision stop mesos-slave -l $2" >&2
+        echo "its tasks are noted in $0, and would run on unseen with the work_dir $1. They have to end first, while it runs:" >&2
+        echo "provision stop mesos-slave -l $2 moves them to other slaves; where there are none, scale their apps to 0" >&2
         exit 1
       - "{{ mesos_slave_work_dir_before }}"
       - "{{ mesos_slave_work_dir_now }}"
