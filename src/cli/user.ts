@@ -118,7 +118,7 @@ export async function showAdminPassword(options: ParsedOptions, io: CliIo): Prom
 }
 
 /** Undefined: there is no admin yet. */
-export function keptPassword({ admin }: UserFile): string | undefined {
+function keptPassword({ admin }: UserFile): string | undefined {
   if (admin === undefined || admin.kept !== undefined) return admin?.kept;
   throw new ProvisionError({
     code: "bad-usage",

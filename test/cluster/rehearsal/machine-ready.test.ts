@@ -1,0 +1,275 @@
+/** All that is run and said until Docker and the images are there, on machines that lack this or that. */
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
+import { packageRoot } from "../../../src/base/package-root.ts";
+import { ProgramFailed } from "../../../src/base/run-program.ts";
+import { ensureDockerEngine } from "../../../src/cluster/rehearsal/docker-engine.ts";
+import { ensureHelloImage, ensureHostImage } from "../../../src/cluster/rehearsal/images.ts";
+
+const machine = vi.hoisted(() => ({
+  course: [] as string[],
+  files: [] as string[],
+  /** By how a command begins; each is used once, and any other command prints nothing. */
+  answers: [] as [string, string | Error][],
+}));
+
+vi.mock("../../../src/base/run-program.ts", async (original) => ({
+  ...(await original<object>()),
+  runProgram: async (program: string, args: readonly string[]) => {
+    const command = [program, ...args].join(" ");
+    machine.course.push(`$ ${command}`);
+    const at = machine.answers.findIndex(([start]) => command.startsWith(start));
+    const answer = at === -1 ? "" : machine.answers.splice(at, 1)[0]?.[1];
+    if (answer instanceof Error) throw answer;
+    return answer;
+  },
+}));
+vi.mock("node:fs", async (original) => {
+  const fs = await original<typeof import("node:fs")>();
+  const isOfMachine = (path: string) => /^\/(usr\/s?bin|run)\//.test(path);
+  return {
+    ...fs,
+    existsSync: (path: string) => (isOfMachine(path) ? machine.files.includes(path) : fs.existsSync(path)),
+    openSync: () => 9,
+  };
+});
+vi.mock("node:fs/promises", () => ({
+  readdir: async () => ["Dockerfile"],
+  readFile: async (path: string) =>
+    path === "/etc/os-release" ? 'ID=debian\nVERSION_CODENAME="bookworm"\n' : "FROM x",
+  mkdtemp: async (start: string) => `${start}X`,
+  rm: async (path: string, how: object) => void machine.course.push(`rm ${path} ${JSON.stringify(how)}`),
+}));
+vi.mock("node:child_process", () => ({
+  spawn: (program: string, _args: unknown, how: object) => ({
+    unref: () => machine.course.push(`${program} & ${JSON.stringify(how)}`),
+  }),
+}));
+vi.mock("node:timers/promises", () => ({
+  setTimeout: async (ms: number) => void vi.advanceTimersByTime(ms),
+}));
+
+const say = (line: string): void => void machine.course.push(line);
+const fails = (output: string) => new ProgramFailed(["it"], "exit code 1", output);
+const asUser = (uid: number) => vi.spyOn(process, "getuid").mockReturnValue(uid);
+
+async function courseOf(work: Promise<unknown>): Promise<string> {
+  const end = await work.then(
+    (value) => `gives ${value}`,
+    (error: unknown) =>
+      error instanceof ProvisionError ? `${error.message}\nfix: ${error.fix}` : `${error}`,
+  );
+  return `\n${[...machine.course, end].join("\n").replaceAll(`${packageRoot}/src/cluster/rehearsal/`, "")}\n`;
+}
+
+beforeEach(() => {
+  Object.assign(machine, { course: [], files: [], answers: [] });
+  vi.useFakeTimers({ toFake: ["performance"] });
+  asUser(0);
+});
+afterEach(() => vi.useRealTimers());
+
+describe("the engine", () => {
+  const absent = (times: number) =>
+    Array.from({ length: times }, (): [string, Error] => ["docker version", fails("Cannot connect")]);
+
+  test("that answers is left alone", async () => {
+    expect(await courseOf(ensureDockerEngine(say))).toMatchInlineSnapshot(`
+      "
+      $ docker version --format {{.Server.Version}}
+      gives undefined
+      "
+    `);
+  });
+
+  test("that refuses this user is not installed again", async () => {
+    machine.answers = [["docker", fails("Permission denied")]];
+    expect(await courseOf(ensureDockerEngine(say))).toMatchInlineSnapshot(`
+      "
+      $ docker version --format {{.Server.Version}}
+      Cannot start the hosts of the rehearsal: the Docker Engine refuses this user
+      fix: sudo usermod -aG docker $USER   (then log in again), or run it with sudo
+      "
+    `);
+  });
+
+  test("is installed through sudo, and not started where its package did that", async () => {
+    asUser(1000);
+    machine.answers = [["docker", Object.assign(new Error("spawn"), { code: "ENOENT" })]];
+    expect(await courseOf(ensureDockerEngine(say))).toMatchInlineSnapshot(`
+      "
+      $ docker version --format {{.Server.Version}}
+      Docker Engine is missing: installing docker.io from the distribution (about a minute, once)
+      $ sudo -- apt-get -qq update
+      $ sudo -- apt-get -qq install -y --no-install-recommends docker.io iptables
+      $ docker version --format {{.Server.Version}}
+      gives undefined
+      "
+    `);
+  });
+
+  test("is started by systemd, and waited for", async () => {
+    machine.files = ["/usr/sbin/dockerd", "/run/systemd/system"];
+    machine.answers = absent(3);
+    expect(await courseOf(ensureDockerEngine(say))).toMatchInlineSnapshot(`
+      "
+      $ docker version --format {{.Server.Version}}
+      $ docker version --format {{.Server.Version}}
+      starting the Docker Engine with systemctl
+      $ systemctl start docker
+      $ docker version --format {{.Server.Version}}
+      $ docker version --format {{.Server.Version}}
+      gives undefined
+      "
+    `);
+  });
+
+  test("is started by hand where no init runs, by root alone", async () => {
+    machine.files = ["/usr/bin/dockerd"];
+    machine.answers = absent(2);
+    expect(await courseOf(ensureDockerEngine(say))).toMatchInlineSnapshot(`
+      "
+      $ docker version --format {{.Server.Version}}
+      $ docker version --format {{.Server.Version}}
+      starting the Docker Engine by hand, as no init runs here (log: /var/log/dockerd.log)
+      dockerd & {"detached":true,"stdio":["ignore",9,9]}
+      $ docker version --format {{.Server.Version}}
+      gives undefined
+      "
+    `);
+    asUser(1000);
+    machine.answers = absent(2);
+    await expect(ensureDockerEngine(say)).rejects.toMatchObject({ state: "no Docker Engine answers here" });
+  });
+
+  test("that never answers is given up after a minute", async () => {
+    machine.files = ["/usr/bin/dockerd"];
+    machine.answers = absent(1_000);
+    const began = performance.now();
+    await expect(ensureDockerEngine(say)).rejects.toMatchObject({ state: "no Docker Engine answers here" });
+    expect(performance.now() - began).toBe(60_500);
+  });
+
+  test("that cannot be installed is told with apt's last words", async () => {
+    machine.answers = [...absent(1), ["apt-get", fails("Reading lists\nE: no network")]];
+    expect(await courseOf(ensureDockerEngine(say))).toMatchInlineSnapshot(`
+      "
+      $ docker version --format {{.Server.Version}}
+      Docker Engine is missing: installing docker.io from the distribution (about a minute, once)
+      $ apt-get -qq update
+      Cannot start the hosts of the rehearsal: no Docker Engine answers here, and "apt-get -qq update" failed: E: no network
+      fix: sudo apt-get install docker.io
+      "
+    `);
+  });
+});
+
+describe("the image of hosts", () => {
+  const noRegistry: [string, Error] = ["docker manifest", fails("trying\nno such host")];
+  const mirror: [string, string] = ["apt-get indextargets", "file:/cd\nhttp://mirror/debian/\n"];
+
+  test("that is there is used", async () => {
+    machine.answers = [["docker image ls", "abc\n"]];
+    expect(await courseOf(ensureHostImage(say))).toMatchInlineSnapshot(`
+      "
+      $ docker image ls --quiet provision/host:4c20a83e64d4
+      gives provision/host:4c20a83e64d4
+      "
+    `);
+  });
+
+  test("is built on a base from the registry", async () => {
+    expect(await courseOf(ensureHostImage(say, "example.com/debian:13"))).toMatchInlineSnapshot(`
+      "
+      $ docker image ls --quiet provision/host:4c20a83e64d4-example.com-debian-13
+      $ docker image ls --quiet example.com/debian:13
+      looking for the base image example.com/debian:13 in the registry
+      $ docker manifest inspect example.com/debian:13
+      $ docker pull --quiet example.com/debian:13
+      building the host image provision/host:4c20a83e64d4-example.com-debian-13 (about a minute, once)
+      $ docker build --quiet --tag provision/host:4c20a83e64d4-example.com-debian-13 --build-arg BASE=example.com/debian:13 host-image
+      gives provision/host:4c20a83e64d4-example.com-debian-13
+      "
+    `);
+  });
+
+  test("is built on a base from debootstrap where no registry answers", async () => {
+    machine.answers = [noRegistry, mirror];
+    expect(await courseOf(ensureHostImage(say))).toMatchInlineSnapshot(`
+      "
+      $ docker image ls --quiet provision/host:4c20a83e64d4
+      $ docker image ls --quiet ubuntu:24.04
+      looking for the base image ubuntu:24.04 in the registry
+      $ docker manifest inspect ubuntu:24.04
+      no registry answers (no such host): building the base image with debootstrap (about a minute, once)
+      $ apt-get indextargets --format $(REPO_URI) Codename: bookworm
+      $ docker image ls --quiet provision/base:bookworm
+      installing debootstrap from the distribution
+      $ apt-get -qq install -y --no-install-recommends debootstrap
+      $ debootstrap --variant=minbase bookworm /var/tmp/provision-base-X http://mirror/debian/
+      $ sh -c tar -C "$1" -c . | docker import - "$2" sh /var/tmp/provision-base-X provision/base:bookworm
+      rm /var/tmp/provision-base-X {"recursive":true,"force":true}
+      building the host image provision/host:4c20a83e64d4 (about a minute, once)
+      $ docker build --quiet --tag provision/host:4c20a83e64d4 --build-arg BASE=provision/base:bookworm host-image
+      gives provision/host:4c20a83e64d4
+      "
+    `);
+  });
+
+  test.each(["ubuntu:24.04", "provision/base:bookworm"])("takes %s where it is there", async (base) => {
+    machine.answers = [noRegistry, mirror, [`docker image ls --quiet ${base}`, "abc"]];
+    const course = await courseOf(ensureHostImage(say));
+    expect(course).toContain(`--build-arg BASE=${base} `);
+    expect(course).not.toMatch(/\$ (debootstrap|docker pull)/);
+  });
+
+  test("leaves no folder behind a debootstrap that failed", async () => {
+    machine.files = ["/usr/sbin/debootstrap"];
+    machine.answers = [noRegistry, mirror, ["debootstrap", fails("E: no such release")]];
+    expect(await courseOf(ensureHostImage(say, "debian:nix"))).toMatchInlineSnapshot(`
+      "
+      $ docker image ls --quiet provision/host:4c20a83e64d4-debian-nix
+      $ docker image ls --quiet debian:nix
+      looking for the base image debian:nix in the registry
+      $ docker manifest inspect debian:nix
+      no registry answers (no such host): building the base image with debootstrap (about a minute, once)
+      $ apt-get indextargets --format $(REPO_URI) Codename: bookworm
+      $ docker image ls --quiet provision/base:nix
+      $ debootstrap --variant=minbase nix /var/tmp/provision-base-X http://mirror/debian/
+      rm /var/tmp/provision-base-X {"recursive":true,"force":true}
+      Cannot build the images of the rehearsal: debootstrap failed:
+      E: no such release
+      fix: undefined
+      "
+    `);
+  });
+
+  test.each([
+    [1000, [noRegistry, mirror], "no registry has the image for us, and debootstrap needs root"],
+    [0, [noRegistry], 'apt knows no mirror for the release "bookworm" of this machine'],
+    [0, [["docker build", fails("no space")]], "docker build failed:\nno space"],
+  ] as [number, typeof machine.answers, string][])(
+    "is not made for user %d: %#",
+    async (uid, answers, state) => {
+      asUser(uid);
+      machine.answers = [...answers];
+      await expect(ensureHostImage(say)).rejects.toMatchObject({ code: "no-docker", state });
+    },
+  );
+});
+
+test("the app's image is built once, and named latest each time", async () => {
+  await ensureHelloImage("host", say);
+  machine.answers = [["docker image ls", "abc"]];
+  expect(await courseOf(ensureHelloImage("host", say))).toMatchInlineSnapshot(`
+    "
+    $ docker image ls --quiet provision/hello:4c20a83e64d4
+    building the app's image provision/hello
+    $ docker build --quiet --tag provision/hello:4c20a83e64d4 --build-arg HOST=host hello-image
+    $ docker tag provision/hello:4c20a83e64d4 provision/hello:latest
+    $ docker image ls --quiet provision/hello:4c20a83e64d4
+    $ docker tag provision/hello:4c20a83e64d4 provision/hello:latest
+    gives undefined
+    "
+  `);
+});

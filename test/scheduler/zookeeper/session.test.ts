@@ -1,0 +1,263 @@
+/** All that a session sends and tells, and when, in front of servers that are in the test's hand. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { FrameConnectionOptions } from "../../../src/scheduler/zookeeper/frame-connection.ts";
+import { JuteWriter } from "../../../src/scheduler/zookeeper/jute.ts";
+import { requests, xid } from "../../../src/scheduler/zookeeper/protocol.ts";
+import { Session } from "../../../src/scheduler/zookeeper/session.ts";
+import type { ZooKeeperError } from "../../../src/scheduler/zookeeper/zookeeper-error.ts";
+
+const { open } = vi.hoisted(() => ({ open: vi.fn() }));
+vi.mock("../../../src/scheduler/zookeeper/frame-connection.ts", () => ({ openConnection: open }));
+vi.mock("../../../src/base/give-up.ts", () => ({ giveUp: (error: Error) => note(`ends: ${error.message}`) }));
+
+const names: Record<number, string> = { 2: "delete", 4: "read", 11: "ping", 100: "auth", 101: "watches" };
+let course: string[];
+let servers: { are: "up" | "silent" | "down" | "forgetful"; sessions: bigint; cut: () => void };
+let answer: (number: number, error?: number, body?: Buffer) => void;
+const note = (line: string): void => void course.push(`${Date.now()} ${line}`);
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const told = (): string => `\n${course.splice(0).join("\n")}\n`;
+
+async function connect({ server, hello, connectTimeoutMs, onFrame }: FrameConnectionOptions) {
+  note(`dial ${server.host} for ${connectTimeoutMs} ms: session ${hello.sessionId}, seen ${hello.lastZxid}`);
+  if (servers.are === "down") throw new Error("refused");
+  const closed = Promise.withResolvers<Error>();
+  servers.cut = () => closed.resolve(new Error("cut"));
+  answer = (number, error = 0, body = Buffer.alloc(0)) => {
+    const head = Buffer.alloc(16);
+    head.writeInt32BE(number, 0);
+    head.writeBigInt64BE(7n, 4);
+    head.writeInt32BE(error, 12);
+    onFrame(Buffer.concat([head, body]));
+  };
+  const isForgotten = servers.are === "forgetful" && hello.sessionId !== 0n;
+  return {
+    answer: {
+      timeoutMs: isForgotten ? 0 : 2_400,
+      sessionId: hello.sessionId || ++servers.sessions,
+      password: Buffer.alloc(16),
+    },
+    closed: closed.promise,
+    destroy: (why: string) => closed.resolve(new Error(why)),
+    write(frame: Buffer) {
+      const number = frame.readInt32BE(4);
+      const words = frame.toString("latin1", 12).match(/[a-z/:]{2,}/g) ?? [];
+      note([">", number, names[frame.readInt32BE(8)] ?? "close", ...words].join(" "));
+      if (number === xid.ping && servers.are === "up") answer(number);
+    },
+  };
+}
+
+async function begin(): Promise<Session> {
+  const session = new Session({
+    servers: ["a", "b"].map((host) => ({ host, port: 1 })),
+    sessionTimeoutMs: 6_000,
+    clock: { now: Date.now, monotonic: Date.now },
+    random: () => 0.999_999,
+    auth: [],
+    tls: undefined,
+    operationTimeoutMs: 1_500,
+    maxOperations: 3,
+    log: (line) => note(`log: ${line}`),
+    ownPath: (full) => full.replace("/root", ""),
+  });
+  session.listen((event) => note(Object.values(event).join(", ")));
+  await pass(0);
+  return session;
+}
+
+function submit(session: Session, what: "read" | "delete"): void {
+  const request = what === "read" ? requests.getData("/x", false) : requests.delete("/x", -1);
+  session.submit({ action: what, request, isRead: what === "read", decode: () => undefined }).then(
+    () => note(`${what} done`),
+    ({ reason, state, mayHaveHappened }: ZooKeeperError) =>
+      note(`${what} fails by ${reason}${mayHaveHappened ? " (unsure)" : ""}: ${state}`),
+  );
+}
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: 0 });
+  course = [];
+  servers = { are: "up", sessions: 0n, cut: () => undefined };
+  open.mockImplementation(connect);
+});
+afterEach(() => vi.useRealTimers());
+
+test("it pings within a sixth of its time, and leaves a server that is silent for a third", async () => {
+  const session = await begin();
+  await pass(850);
+  expect(session.lastAnsweredSentAt).toBe(800);
+  servers.are = "silent";
+  await pass(900);
+  expect(told()).toMatchInlineSnapshot(`
+    "
+    0 dial a for 2000 ms: session 0, seen 0
+    0 connected, true, a:1
+    400 > -2 ping
+    800 > -2 ping
+    1200 > -2 ping
+    1600 > -2 ping
+    1700 disconnected, silent for 900 ms
+    1700 log: ZooKeeper a:1 is waited for: silent for 900 ms
+    1700 dial b for 800 ms: session 1, seen 7
+    1700 log: ZooKeeper b:1 answers
+    1700 connected, false, b:1
+    "
+  `);
+});
+
+test("after a cut it logs in again, sets its watches and repeats reads, but never a change", async () => {
+  const session = await begin();
+  session.addAuth("digest", "ann:secret");
+  session.watches.add("data", "/root/w", (event) => note(`watch: ${event.type} ${event.path}`));
+  for (const what of ["delete", "read", "read", "read"] as const) submit(session, what);
+  await pass(0);
+  servers.cut();
+  await pass(10);
+  answer(xid.auth);
+  answer(xid.setWatches);
+  answer(4);
+  answer(5, -101);
+  answer(xid.watchEvent, 0, new JuteWriter().int(2).int(3).string("/root/w").finish());
+  await pass(0);
+  expect(told()).toMatchInlineSnapshot(`
+    "
+    0 dial a for 2000 ms: session 0, seen 0
+    0 connected, true, a:1
+    0 > -4 auth digest ann:secret
+    0 > 1 delete /x
+    0 > 2 read /x
+    0 > 3 read /x
+    0 read fails by Busy: 3 operations are waiting already
+    0 disconnected, cut
+    0 delete fails by ConnectionLoss (unsure): the connection was lost (cut); it may have happened
+    0 log: ZooKeeper a:1 is waited for: cut
+    0 dial b for 800 ms: session 1, seen 0
+    0 log: ZooKeeper b:1 answers
+    0 > -4 auth digest ann:secret
+    0 > -8 watches /root/w
+    0 connected, false, b:1
+    0 > 4 read /x
+    0 > 5 read /x
+    10 watch: deleted /w
+    10 read done
+    10 read fails by NoNode: the node does not exist
+    "
+  `);
+});
+
+test("a session that ZooKeeper has forgotten ends with its watches and operations, and a new one begins", async () => {
+  const session = await begin();
+  session.watches.add("children", "/root/w", (event) => note(`watch: ${event.type} ${event.path}`));
+  answer(xid.setWatches);
+  submit(session, "read");
+  servers.are = "forgetful";
+  servers.cut();
+  await pass(200);
+  expect(told()).toMatchInlineSnapshot(`
+    "
+    0 dial a for 2000 ms: session 0, seen 0
+    0 connected, true, a:1
+    0 > 1 read /x
+    0 disconnected, cut
+    0 log: ZooKeeper a:1 is waited for: cut
+    0 dial b for 800 ms: session 1, seen 7
+    0 expired, ZooKeeper says so
+    0 watch: lost /w
+    0 read fails by SessionExpired: the session has expired
+    0 log: ZooKeeper b:1 is waited for: the session has expired
+    200 dial a for 2000 ms: session 0, seen 0
+    200 log: ZooKeeper a:1 answers
+    200 connected, true, a:1
+    "
+  `);
+});
+
+test("without servers it pauses longer between rounds, says so once, and lets operations end in time", async () => {
+  servers.are = "down";
+  const session = await begin();
+  submit(session, "delete");
+  await pass(1_600);
+  servers.are = "up";
+  await pass(300);
+  expect(told()).toMatchInlineSnapshot(`
+    "
+    0 dial a for 2000 ms: session 0, seen 0
+    0 log: ZooKeeper a:1 is waited for: refused
+    0 dial b for 2000 ms: session 0, seen 0
+    0 log: ZooKeeper b:1 is waited for: refused
+    200 dial a for 2000 ms: session 0, seen 0
+    200 dial b for 2000 ms: session 0, seen 0
+    600 dial a for 2000 ms: session 0, seen 0
+    600 dial b for 2000 ms: session 0, seen 0
+    1200 dial a for 2000 ms: session 0, seen 0
+    1200 dial b for 2000 ms: session 0, seen 0
+    1500 delete fails by Timeout: no ZooKeeper server could be reached within 1500 ms
+    1800 dial a for 2000 ms: session 0, seen 0
+    1800 log: ZooKeeper a:1 answers
+    1800 connected, true, a:1
+    "
+  `);
+});
+
+test("a session of which no server has heard for six times its length is given up", async () => {
+  const session = await begin();
+  servers.are = "down";
+  servers.cut();
+  await pass(6 * 2_400 - 1);
+  expect([session.id, session.timeoutMs, session.isConnected]).toEqual([1n, 2_400, false]);
+  await pass(600);
+  expect([session.id, session.timeoutMs, session.lastAnsweredSentAt]).toEqual([0n, 6_000, -Infinity]);
+});
+
+test("what is not answered in time fails, and its late answer does no harm", async () => {
+  const session = await begin();
+  submit(session, "delete");
+  submit(session, "read");
+  await pass(1_500);
+  answer(1);
+  answer(2);
+  expect(() => answer(3)).toThrow("Answer 3 came where none was due");
+  expect(course.filter((line) => line.includes("fails"))).toMatchInlineSnapshot(`
+    [
+      "1500 delete fails by Timeout (unsure): ZooKeeper did not answer within 1500 ms; it may have happened",
+      "1500 read fails by Timeout: ZooKeeper did not answer within 1500 ms",
+    ]
+  `);
+});
+
+test("closing waits a second for the server; then nothing is sent or dialled any more", async () => {
+  const session = await begin();
+  session.watches.add("exists", "/root/w", (event) => note(`watch: ${event.type} ${event.path}`));
+  void session.close();
+  await pass(5_000);
+  submit(session, "read");
+  await session.close();
+  await pass(0);
+  expect(told()).toMatchInlineSnapshot(`
+    "
+    0 dial a for 2000 ms: session 0, seen 0
+    0 connected, true, a:1
+    0 > 1 close
+    400 > -2 ping
+    800 > -2 ping
+    1000 watch: lost /w
+    1000 closed, closed by this program
+    5000 read fails by Closed: the client is closed
+    "
+  `);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test("a password that is refused ends the session and the daemon", async () => {
+  await begin();
+  told();
+  answer(xid.auth, -115);
+  await pass(5_000);
+  expect(told()).toMatchInlineSnapshot(`
+    "
+    0 closed, ZooKeeper refused the credentials
+    0 ends: Cannot log in to ZooKeeper: ZooKeeper refused the credentials
+    "
+  `);
+});
