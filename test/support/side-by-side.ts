@@ -29,10 +29,11 @@ import { basename, dirname, join } from "node:path";
 import { type Outcome, outcomeOfAnsible, outcomeOfEvents } from "./outcome.ts";
 import { runHere } from "./run-here.ts";
 
-/** Files of cases that take a tenth of a second each, and no programs of the host: they are in the fast tier. */
+/** Files of cases that take some tenths of a second each, and no rare programs: they are in the fast tier. */
 export const quickCases: ReadonlySet<string> = new Set(
-  "errors expressions fatal filters late lookups magic misc names no-hosts none notify odd-but-fine tags truth"
-    .split(" ")
+  `data delegates empty-src errors expressions facts fatal filters folders generic late lookups magic misc names no-hosts
+  none not-reached notify odd-but-fine public-roles rare-arguments registered results search slips suites tags truth types`
+    .split(/\s+/)
     .map((name) => `${name}.txt`),
 );
 

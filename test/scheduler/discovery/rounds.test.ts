@@ -1,4 +1,4 @@
-/** When the bridge makes a round, by a clock in the test's hand. What a round does is in bridge.slow.test.ts. */
+/** When the bridge makes a round, by a clock in the test's hand. What a round does is in bridge.integration.test.ts. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
