@@ -133,6 +133,7 @@ function admit(turn: Turn, { record, session, hello, wasGivenUp }: Coming): void
   }
   attach(turn, agent, session, hello);
   takeOver(turn, agent, hello, wasGivenUp);
+  if (wasGivenUp) endUnreported(turn, agent);
   turn.act({ do: "log", text: `agent ${agentId} (${agent.hostname}) registered with ${agent.total}` });
 }
 
@@ -195,6 +196,24 @@ function attach(turn: Turn, agent: Agent, session: string, hello: AgentHello): v
       silence_limit_ms: agentPingTimeoutMs * maxAgentPingTimeouts,
     },
   });
+}
+
+/** What is still unreachable on an agent that is back is not there: its framework would wait for it for ever. */
+function endUnreported(turn: Turn, agent: Agent): void {
+  for (const framework of turn.state.frameworks.values())
+    for (const task of [...framework.unreachableTasks.values()]) {
+      if (task.agentId !== agent.id) continue;
+      const status = statusOfMaster(turn.date, {
+        taskId: task.id,
+        agentId: agent.id,
+        state: forFramework(framework, "TASK_GONE"),
+        reason: "REASON_SLAVE_REREGISTERED",
+        message: "The agent came back without the task",
+      });
+      recordStatus(turn, task, status, status.state);
+      tell(turn, framework, status);
+      completeTask(turn, task);
+    }
 }
 
 /** A launch that the agent does not know of went down a stream that ended, and will never be carried out. */
