@@ -7,13 +7,7 @@ import { ownEntry } from "../base/own-entry.ts";
 import { Marathon } from "../cluster/operations/apps/marathon.ts";
 import type { AppCall } from "./app-call.ts";
 import type { CliIo } from "./io.ts";
-import {
-  badUsage,
-  describeOptions,
-  type OptionSpec,
-  type ParsedOptions,
-  parseOptions,
-} from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { connectionOptions, inventoryOptions, variableOptions } from "./run-options.ts";
 
 interface Verb {
@@ -121,7 +115,7 @@ export async function appCommand(argv: readonly string[], io: CliIo): Promise<nu
   const specs = [...verb.specs, ...clusterOptions];
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(`${usageOf(name, verb)}\n${verb.summary}\n\n${describeOptions(specs, io.columns)}\n`);
+    io.stdout(helpText(`${usageOf(name, verb)}\n${verb.summary}`, specs, io.columns));
     return exitCodes.fine;
   }
   refuseWords(name, verb, words);
@@ -139,7 +133,7 @@ const usageOf = (name: string, { takes }: Verb): string => `provision app ${name
 function withoutVerb(argv: readonly string[], word: string | undefined, io: CliIo): number {
   if (word === "help" || parseOptions(allSpecs, argv).has("help")) {
     const lines = Object.entries(verbs).map(([name, verb]) => `${usageOf(name, verb)}\n    ${verb.summary}`);
-    io.stdout(`${lines.join("\n")}\n\n${describeOptions(clusterOptions, io.columns)}\n`);
+    io.stdout(helpText(`${lines.join("\n")}`, clusterOptions, io.columns));
     return exitCodes.fine;
   }
   const names = Object.keys(verbs);

@@ -7,7 +7,7 @@ import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { decodeBackup, describeBackup, maxBackupBytes } from "../scheduler/marathon/backup/backup-file.ts";
 import { mastersAsRoot } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, describeOptions, parseOptions, wrap } from "./parse-options.ts";
+import { badUsage, helpText, parseOptions } from "./parse-options.ts";
 import { prepareRun } from "./prepare-run.ts";
 import { connectionOptions, inventoryOptions, variableOptions } from "./run-options.ts";
 import { replaceFile } from "./vault-files.ts";
@@ -23,9 +23,7 @@ const specs = [
 export async function backupCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(
-      `provision backup [FILE] [-i INVENTORY]\n\n${wrap(about, io.columns).join("\n")}\n\n${describeOptions(specs, io.columns)}\n`,
-    );
+    io.stdout(helpText(`provision backup [FILE] [-i INVENTORY]\n\n${about}`, specs, io.columns));
     return exitCodes.fine;
   }
   const [file = usualName(new Date()), surplus] = options.rest;

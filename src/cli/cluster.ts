@@ -4,14 +4,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { nearest } from "../base/nearest.ts";
 import { type Service, services } from "../cluster/services/services.ts";
 import type { CliIo } from "./io.ts";
-import {
-  badUsage,
-  describeOptions,
-  type OptionSpec,
-  type ParsedOptions,
-  parseOptions,
-  wrap,
-} from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import {
   changeOptions,
   connectionOptions,
@@ -115,17 +108,14 @@ export async function clusterCommand([name = "", ...argv]: readonly string[], io
   if (verb === undefined) throw new Error(`the verb ${name} is gone`);
   const options = parseOptions(verb.specs, argv);
   if (!options.has("help")) return await verb.run(options, io);
-  io.stdout(
-    `${[
-      `provision ${verb.usage} [-i INVENTORY] [-l LIMIT]`,
-      "",
-      ...wrap(verb.about, io.columns),
-      "",
-      ...services.map(({ name: service, summary }) => `  ${service.padEnd(16)} ${summary}`),
-      "",
-      describeOptions(verb.specs, io.columns),
-    ].join("\n")}\n`,
-  );
+  const head = [
+    `provision ${verb.usage} [-i INVENTORY] [-l LIMIT]`,
+    "",
+    verb.about,
+    "",
+    ...services.map(({ name: service, summary }) => `  ${service.padEnd(16)} ${summary}`),
+  ];
+  io.stdout(helpText(head.join("\n"), verb.specs, io.columns));
   return exitCodes.fine;
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { exitCodes } from "../base/exit-codes.ts";
+import { foldLines } from "../base/fold-lines.ts";
 import type { Candidate, KnownVerbs } from "./complete-words.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, parseOptions } from "./parse-options.ts";
@@ -15,7 +16,7 @@ export async function completionCommand(
 ): Promise<number> {
   const options = parseOptions([{ long: "help", short: "h", help: "" }], argv);
   if (options.has("help")) {
-    io.stdout(help);
+    io.stdout(foldLines(help, io.columns));
     return exitCodes.fine;
   }
   const [name, surplus] = options.rest;
@@ -39,12 +40,14 @@ export async function completionCommand(
 
 const help = `provision completion bash|zsh|fish
 
-Prints a script that lets the shell complete commands, options, hosts, groups,
-services, tags and inventories.
+Prints a script that lets the shell complete commands, options, hosts, groups, services, tags and inventories.
 
-  bash   eval "$(provision completion bash)"      in ~/.bashrc
-  zsh    eval "$(provision completion zsh)"       in ~/.zshrc, after compinit
-  fish   provision completion fish | source       in ~/.config/fish/config.fish
+In ~/.bashrc:
+  eval "$(provision completion bash)"
+In ~/.zshrc, after compinit:
+  eval "$(provision completion zsh)"
+In ~/.config/fish/config.fish:
+  provision completion fish | source
 
   -h, --help   show this
 `;

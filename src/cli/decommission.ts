@@ -7,7 +7,7 @@ import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, withVars } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, describeOptions, type ParsedOptions, parseOptions, wrap } from "./parse-options.ts";
+import { badUsage, helpText, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { patienceOf } from "./patience.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
@@ -37,9 +37,7 @@ const staying: ReadonlySet<string> = new Set(["docker", "firewall"]);
 export async function decommissionCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(
-      `provision decommission HOST… [-i INVENTORY]\n\n${wrap(about, io.columns).join("\n")}\n\n${describeOptions(specs, io.columns)}\n`,
-    );
+    io.stdout(helpText(`provision decommission HOST… [-i INVENTORY]\n\n${about}`, specs, io.columns));
     return exitCodes.fine;
   }
   if (options.rest.length === 0)

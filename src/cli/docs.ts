@@ -1,6 +1,7 @@
 /** `provision docs [MODULE]`: what modules there are, and what one takes, from the modules themselves. */
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
+import { foldLines } from "../base/fold-lines.ts";
 import { nearest } from "../base/nearest.ts";
 import type { CliIo } from "./io.ts";
 import type { ModuleDocs } from "./module-docs.ts";
@@ -21,7 +22,7 @@ Lists the modules, or shows what the named ones take.
 export async function docsCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const parsed = parseOptions(options, argv);
   if (parsed.has("help")) {
-    io.stdout(usage);
+    io.stdout(foldLines(usage, io.columns));
     return exitCodes.fine;
   }
   const docs = await import("./module-docs.ts");

@@ -4,7 +4,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
 import { mapOf, place, runAdHoc, scalar } from "./ad-hoc.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, describeOptions, type OptionSpec, parseOptions } from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, parseOptions } from "./parse-options.ts";
 import { adHocOptions } from "./run-options.ts";
 
 const ofTask = {
@@ -21,7 +21,11 @@ export async function execCommand(argv: readonly string[], io: CliIo): Promise<n
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
     io.stdout(
-      `provision exec PATTERN [-i INVENTORY] [-b] -- COMMAND…\n\nOne word after -- goes through a shell, several are the command's own arguments.\n\n${describeOptions(specs, io.columns)}\n`,
+      helpText(
+        "provision exec PATTERN [-i INVENTORY] [-b] -- COMMAND…\n\nOne word after -- goes through a shell, several are the command's own arguments.",
+        specs,
+        io.columns,
+      ),
     );
     return exitCodes.fine;
   }

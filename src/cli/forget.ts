@@ -4,7 +4,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { adHocPlaybook, mapOf, scalar } from "./ad-hoc.ts";
 import type { CliIo } from "./io.ts";
-import { describeOptions, parseOptions } from "./parse-options.ts";
+import { helpText, parseOptions } from "./parse-options.ts";
 import { connectionOptions, inventoryOptions, outputOptions, variableOptions } from "./run-options.ts";
 
 const specs = [...inventoryOptions, ...variableOptions, ...connectionOptions, ...outputOptions];
@@ -12,7 +12,7 @@ const specs = [...inventoryOptions, ...variableOptions, ...connectionOptions, ..
 export async function forgetCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(`provision forget INVENTORY [HANDLER…]\n\n${describeOptions(specs, io.columns)}\n`);
+    io.stdout(helpText("provision forget INVENTORY [HANDLER…]", specs, io.columns));
     return exitCodes.fine;
   }
   const [first, ...others] = options.rest;

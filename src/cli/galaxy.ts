@@ -17,7 +17,7 @@ import { formatError } from "../provisioning/reporting/format-error.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { readAnsibleConfig } from "./ansible-config.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, describeOptions, type OptionSpec, parseOptions } from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, parseOptions } from "./parse-options.ts";
 
 const specs: readonly OptionSpec[] = [
   {
@@ -53,10 +53,8 @@ const publicServer = "https://galaxy.ansible.com/";
 export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(
-      `${usage}\n\nA NAME is one that a Galaxy server knows, an address (git+https://…, …tar.gz) or a path.\n\n`,
-    );
-    io.stdout(`${describeOptions(specs, io.columns)}\n`);
+    const about = "A NAME is one that a Galaxy server knows, an address (git+https://…, …tar.gz) or a path.";
+    io.stdout(helpText(`${usage}\n\n${about}`, specs, io.columns));
     return exitCodes.fine;
   }
   const [kind] = options.rest.filter((word, index) => index === 0 && /^(?:role|collection)$/.test(word));

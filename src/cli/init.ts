@@ -8,7 +8,7 @@ import { shellQuote } from "../base/shell-quote.ts";
 import { hasCode } from "../base/system-error.ts";
 import { readHosts, readName, readUser, type Start, splitHosts, startingFiles } from "./init-files.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, describeOptions, type OptionSpec, parseOptions } from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, parseOptions } from "./parse-options.ts";
 
 const options: readonly OptionSpec[] = [
   { long: "hosts", takes: "HOSTS", repeat: true, help: "their names, with commas; nothing is asked then" },
@@ -21,7 +21,11 @@ export async function initCommand(argv: readonly string[], io: CliIo): Promise<n
   const given = parseOptions(options, argv);
   if (given.has("help")) {
     io.stdout(
-      `provision init [DIR]\n\nWrites inventory.ini, group_vars/all.yml and site.yml for a new cluster, over nothing that is there.\n\n${describeOptions(options, io.columns)}\n`,
+      helpText(
+        "provision init [DIR]\n\nWrites inventory.ini, group_vars/all.yml and site.yml for a new cluster, over nothing that is there.",
+        options,
+        io.columns,
+      ),
     );
     return exitCodes.fine;
   }

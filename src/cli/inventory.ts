@@ -21,13 +21,7 @@ import { readExtraVars } from "./extra-vars.ts";
 import { usualInventory } from "./inventory-source.ts";
 import { InventoryView } from "./inventory-view.ts";
 import { type CliIo, warnOn } from "./io.ts";
-import {
-  badUsage,
-  describeOptions,
-  type OptionSpec,
-  type ParsedOptions,
-  parseOptions,
-} from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { variableOptions } from "./run-options.ts";
 import { openVaults } from "./vault-passwords.ts";
 
@@ -72,7 +66,11 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
   const given = parseOptions(inventoryOptionSpecs, argv);
   if (given.has("help")) {
     io.stdout(
-      `provision inventory [INVENTORY] --list | --host HOST [--explain VARIABLE] | --graph [GROUP]\n\n${describeOptions(inventoryOptionSpecs, io.columns)}\n`,
+      helpText(
+        "provision inventory [INVENTORY] --list | --host HOST [--explain VARIABLE] | --graph [GROUP]",
+        inventoryOptionSpecs,
+        io.columns,
+      ),
     );
     return exitCodes.fine;
   }

@@ -1,6 +1,7 @@
 /** The dispatch table: the first word is the verb, and only that verb's file is loaded. */
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
+import { foldLines } from "../base/fold-lines.ts";
 import { nearest } from "../base/nearest.ts";
 import type { CliIo, Command } from "./io.ts";
 import { processIo } from "./process-io.ts";
@@ -243,14 +244,14 @@ function overview(columns: number): string {
   const lines = beside.every((line) => line.length <= columns)
     ? beside
     : all.map(({ usage, summary }) => `  provision ${usage}\n      ${summary}`);
-  return `${[
+  const text = [
     "Turns bare hosts into what a playbook says, over SSH.",
     "",
     ...lines,
     "",
     "Without -i: $PROVISION_INVENTORY, else inventory.ini, else inventory/.",
-    "Exit codes: 0 fine, 1 nothing was run, 2 a host failed,",
-    "            4 a host could not be reached, 130 interrupted.",
+    "Exit codes: 0 fine, 1 nothing was run, 2 a host failed, 4 a host could not be reached, 130 interrupted.",
     "provision VERB --help lists the options of a command.",
-  ].join("\n")}\n`;
+  ];
+  return `${foldLines(text.join("\n"), columns)}\n`;
 }

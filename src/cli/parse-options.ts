@@ -1,5 +1,7 @@
 /** Options as a table: what a command takes is data, and so are its help and its "did you mean". */
+
 import { ProvisionError } from "../base/errors.ts";
+import { foldLines } from "../base/fold-lines.ts";
 import { nearest } from "../base/nearest.ts";
 
 export interface OptionSpec {
@@ -169,6 +171,10 @@ function unknownOption(specs: readonly OptionSpec[], given: string): ProvisionEr
   );
 }
 
+/** What `--help` prints: how a command is typed and what it does, then its options. */
+export const helpText = (head: string, specs: readonly OptionSpec[], columns: number): string =>
+  `${foldLines(head, columns)}\n\n${describeOptions(specs, columns)}\n`;
+
 const helpColumn = 34;
 
 /** One line an option, as `--help` prints it. */
@@ -188,7 +194,7 @@ export function describeOptions(specs: readonly OptionSpec[], columns = 100): st
     .join("\n");
 }
 
-export function wrap(text: string, width: number): string[] {
+function wrap(text: string, width: number): string[] {
   const lines: string[] = [];
   let line = "";
   for (const word of text.split(" ")) {

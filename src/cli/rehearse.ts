@@ -12,13 +12,7 @@ import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { clusterCommand } from "./cluster.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
-import {
-  badUsage,
-  describeOptions,
-  type OptionSpec,
-  type ParsedOptions,
-  parseOptions,
-} from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { throughSudo } from "./through-sudo.ts";
 
 const specs: readonly OptionSpec[] = [
@@ -44,7 +38,7 @@ const specs: readonly OptionSpec[] = [
 export async function rehearseCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(`provision rehearse [INVENTORY] [--keep]\n\n${describeOptions(specs, io.columns)}\n`);
+    io.stdout(helpText("provision rehearse [INVENTORY] [--keep]", specs, io.columns));
     return exitCodes.fine;
   }
   if (await needsRoot()) return await throughSudo(["rehearse", ...argv], io);

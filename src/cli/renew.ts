@@ -4,7 +4,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import { clusterPlaybook } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, describeOptions, parseOptions, wrap } from "./parse-options.ts";
+import { badUsage, helpText, parseOptions } from "./parse-options.ts";
 import { prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
 import {
@@ -30,9 +30,7 @@ const specs = [
 export async function renewCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(
-      `provision renew [-i INVENTORY]\n\n${wrap(about, io.columns).join("\n")}\n\n${describeOptions(specs, io.columns)}\n`,
-    );
+    io.stdout(helpText(`provision renew [-i INVENTORY]\n\n${about}`, specs, io.columns));
     return exitCodes.fine;
   }
   const [surplus] = options.rest;

@@ -5,7 +5,7 @@ import { decodeBackup, describeBackup } from "../scheduler/marathon/backup/backu
 import { findBackupProgram } from "./backup.ts";
 import { clusterPlaybook, withVars } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, describeOptions, parseOptions, wrap } from "./parse-options.ts";
+import { badUsage, helpText, parseOptions } from "./parse-options.ts";
 import { prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
 import {
@@ -32,9 +32,7 @@ const specs = [
 export async function restoreCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(
-      `provision restore FILE [-i INVENTORY]\n\n${wrap(about, io.columns).join("\n")}\n\n${describeOptions(specs, io.columns)}\n`,
-    );
+    io.stdout(helpText(`provision restore FILE [-i INVENTORY]\n\n${about}`, specs, io.columns));
     return exitCodes.fine;
   }
   const [file, surplus] = options.rest;

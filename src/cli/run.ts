@@ -8,7 +8,7 @@ import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, describeOptions, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, helpText, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
 import { allRunOptions } from "./run-options.ts";
@@ -124,12 +124,10 @@ export async function prepareVars(
 }
 
 const help = (io: CliIo, kind: RunKind): string =>
-  `${[
-    kind.plan === true ? "provision plan INVENTORY [PLAYBOOK…]" : "provision INVENTORY [PLAYBOOK…]",
-    "",
+  helpText(
     kind.plan === true
-      ? "Shows what would change on the hosts, and changes nothing."
-      : "Runs the playbooks (site.yml, when none is named) against the hosts of the inventory.",
-    "",
-    describeOptions(allRunOptions, io.columns),
-  ].join("\n")}\n`;
+      ? "provision plan INVENTORY [PLAYBOOK…]\n\nShows what would change on the hosts, and changes nothing."
+      : "provision INVENTORY [PLAYBOOK…]\n\nRuns the playbooks (site.yml, when none is named) against the hosts of the inventory.",
+    allRunOptions,
+    io.columns,
+  );

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { exitCodes } from "../base/exit-codes.ts";
 import { type Cpu, prepareRuntime } from "../cluster/runtime/prepare-runtime.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, describeOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, helpText, parseOptions } from "./parse-options.ts";
 import { cpuOf, runtimeCacheDir } from "./runtime-vars.ts";
 
 const cpuNamed = (name: string | undefined): Cpu => {
@@ -25,7 +25,7 @@ const specs = [{ long: "help", short: "h", help: "show this" }] as const;
 export async function runtimeCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(`provision runtime CPU\n\n${describeOptions(specs, io.columns)}\n`);
+    io.stdout(helpText("provision runtime CPU", specs, io.columns));
     return exitCodes.fine;
   }
   const cpu = cpuNamed(options.rest[0]);

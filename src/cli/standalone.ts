@@ -5,13 +5,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { ownState } from "../base/own-state.ts";
 import { usualPorts } from "../scheduler/usual-ports.ts";
 import type { CliIo } from "./io.ts";
-import {
-  badUsage,
-  describeOptions,
-  type OptionSpec,
-  type ParsedOptions,
-  parseOptions,
-} from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 
 const options: readonly OptionSpec[] = [
   {
@@ -35,7 +29,7 @@ const options: readonly OptionSpec[] = [
 export async function standaloneCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const given = parseOptions(options, argv);
   if (given.has("help")) {
-    io.stdout(`Usage: provision standalone [options]\n\n${describeOptions(options, io.columns)}\n`);
+    io.stdout(helpText("Usage: provision standalone [options]", options, io.columns));
     return exitCodes.fine;
   }
   if (given.rest.length > 0)

@@ -4,13 +4,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { parseYaml } from "../provisioning/source/parse-yaml.ts";
 import { mapOf, runAdHoc, scalar } from "./ad-hoc.ts";
 import type { CliIo } from "./io.ts";
-import {
-  badUsage,
-  describeOptions,
-  type OptionSpec,
-  type ParsedOptions,
-  parseOptions,
-} from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { adHocOptions } from "./run-options.ts";
 
 const specs: readonly OptionSpec[] = [
@@ -37,9 +31,7 @@ const usualPollSeconds = 15;
 export async function taskCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(
-      `provision task PATTERN [-i INVENTORY] -m MODULE -a ARGS\n\n${describeOptions(specs, io.columns)}\n`,
-    );
+    io.stdout(helpText("provision task PATTERN [-i INVENTORY] -m MODULE -a ARGS", specs, io.columns));
     return exitCodes.fine;
   }
   const [pattern, surplus] = options.rest;

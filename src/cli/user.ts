@@ -7,13 +7,7 @@ import { changeUsers } from "../cluster/operations/user-file.ts";
 import { groupPath, hashPassword, rights, type UserFile, userName } from "../scheduler/http/users.ts";
 import { mastersAsRoot } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import {
-  badUsage,
-  describeOptions,
-  type OptionSpec,
-  type ParsedOptions,
-  parseOptions,
-} from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { prepareRun } from "./prepare-run.ts";
 import { connectionOptions, inventoryOptions, lockOptions, variableOptions } from "./run-options.ts";
 import { whileLocked } from "./while-locked.ts";
@@ -41,7 +35,7 @@ const newPassword = (): string => randomBytes(24).toString("base64url");
 export async function userCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(`${usage}\n\n${describeOptions(specs, io.columns)}\n`);
+    io.stdout(helpText(usage, specs, io.columns));
     return exitCodes.fine;
   }
   const [verb, name, surplus] = options.rest;

@@ -10,13 +10,7 @@ import { parseVaultId, type VaultSource } from "../provisioning/vars/vault/passw
 import { encryptVault, type Vault, type VaultSecret } from "../provisioning/vars/vault/vault.ts";
 import { readAnsibleConfig } from "./ansible-config.ts";
 import type { CliIo } from "./io.ts";
-import {
-  badUsage,
-  describeOptions,
-  type OptionSpec,
-  type ParsedOptions,
-  parseOptions,
-} from "./parse-options.ts";
+import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { editPrivately } from "./vault-edit.ts";
 import { readFileBytes, replaceFile } from "./vault-files.ts";
 import { readVault, vaultSources } from "./vault-passwords.ts";
@@ -101,7 +95,7 @@ export async function vaultCommand(argv: readonly string[], io: CliIo): Promise<
 
 function help(columns: number): string {
   const usages = Object.values(verbs).map(({ usage }) => `  provision vault ${usage}`);
-  return `${usages.join("\n")}\n\n${describeOptions(vaultOptions, columns)}\n`;
+  return helpText(`${usages.join("\n")}`, vaultOptions, columns);
 }
 
 /** All passwords given; without any, one that is asked for. */

@@ -251,18 +251,16 @@ describe("what is said", () => {
     }
   });
 
-  test("every command has its help, which fits 80 columns", async () => {
-    const verbs =
-      "init run plan inventory exec task forget docs rehearse restart start stop decommission status logs doctor runtime vault user";
-    for (const columns of [80, 40])
-      for (const verb of [...verbs.split(" "), "standalone", "completion"]) {
-        const { code, out } = await provisionWith({ columns }, verb, "--help");
-        expect([verb, code, out.includes("--help")]).toEqual([verb, 0, true]);
-        const options = out.split("\n").filter((line) => /^ +-/.test(line));
-        for (const line of options) expect(line.length).toBeLessThanOrEqual(columns);
-      }
-    const { out } = await provisionWith({ columns: 80 }, "--help");
-    for (const line of out.split("\n")) expect(line.length).toBeLessThanOrEqual(80);
+  test.each([80, 40])("every command has its help, which fits %d columns", async (columns) => {
+    const { out: overview } = await provisionWith({ columns }, "--help");
+    const verbs = [...overview.matchAll(/^ {2}provision \[?(\w+)/gm)].map(([, verb = ""]) => [verb]);
+    expect(verbs.length).toBeGreaterThan(20);
+    for (const words of [[], ...verbs, ["app", "deploy"]]) {
+      const { code, out } = await provisionWith({ columns }, ...words, "--help");
+      // A path is not broken.
+      const wide = out.split("\n").filter((line) => line.length > columns && line.trim().includes(" "));
+      expect([words, code, out.includes("--help"), wide]).toEqual([words, 0, true, []]);
+    }
   });
 
   test.each([

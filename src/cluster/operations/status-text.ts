@@ -1,4 +1,5 @@
 /** A cluster at a glance: hosts × services, who leads, agents, apps. Pure. */
+import { foldLines } from "../../base/fold-lines.ts";
 import { type Palette, palette } from "../../provisioning/reporting/colour.ts";
 import { fittedName, visibleWidth } from "../../provisioning/reporting/fit-text.ts";
 import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
@@ -20,7 +21,7 @@ export function statusText(report: ClusterReport, view: StatusView): string {
   const paint = palette(view.colour);
   const blocks = [
     hostTable(report, view, paint),
-    ...(view.isWhole ? [agentTable(report, paint), appTable(report, paint), versionsOf(report)] : []),
+    ...(view.isWhole ? [agentTable(report, paint), appTable(report, paint), versionsOf(report, view)] : []),
   ];
   return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
 }
@@ -154,9 +155,12 @@ function titled(head: readonly string[], rows: readonly (readonly string[])[], p
   return lines.length === 0 ? "" : [paint.bold(title), ...lines].join("\n");
 }
 
-function versionsOf({ hosts }: ClusterReport): string {
+/** In one line where that fits, else each package in its own. */
+function versionsOf({ hosts }: ClusterReport, { columns }: StatusView): string {
   const found = hosts.flatMap(({ details }) => Object.entries(details?.packages ?? {}));
-  return [...Map.groupBy(found, ([name]) => name)]
-    .map(([name, same]) => `${name} ${listed([...new Set(same.map(([, version]) => version))])}`)
-    .join(", ");
+  const each = [...Map.groupBy(found, ([name]) => name)].map(
+    ([name, same]) => `${name} ${listed([...new Set(same.map(([, version]) => version))])}`,
+  );
+  const line = each.join(", ");
+  return line.length <= columns ? line : foldLines(each.join("\n"), columns);
 }

@@ -68,6 +68,17 @@ m1    -       ok       ok      ok    24h
 `);
 });
 
+test.each([80, 40])("versions fit %d columns", (columns) => {
+  const packages = {
+    "docker.io": "27.5.1-0ubuntu3~24.04.2",
+    haproxy: "2.8.5-1ubuntu3.4",
+    zookeeper: "3.9.1-1build1+esm1",
+  };
+  const text = statusText(reportOf({ hosts: { m1: { details: { packages } } } }), { ...view, columns });
+  expect(text.split("\n").filter(({ length }) => length > columns)).toEqual([]);
+  expect(text).toContain("haproxy 2.8.5-1ubuntu3.4");
+});
+
 test("colours stand around words, and take no room", () => {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: colours are control characters.
   const plain = statusText(ill, { ...view, colour: true }).replaceAll(/\x1b\[\d+m/g, "");
