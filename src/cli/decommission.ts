@@ -2,7 +2,7 @@
 
 import { exitCodes } from "../base/exit-codes.ts";
 import { planInterruption } from "../cluster/operations/restart-order.ts";
-import { type Service, services } from "../cluster/services/services.ts";
+import { type Service, services, staysOnLeaving } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, withVars } from "./gather-cluster.ts";
@@ -31,8 +31,6 @@ const specs = [
   ...changeOptions,
   ...lockOptions,
 ];
-/** Of use to others on the host, or their protection. */
-const staying: ReadonlySet<string> = new Set(["docker", "firewall"]);
 
 export async function decommissionCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
@@ -83,7 +81,8 @@ const membersOf = ({ inventory }: Prepared, group: string): readonly string[] =>
 const servicesOn = (prepared: Prepared, host: string): readonly Service[] =>
   services.filter(
     ({ name, hosts }) =>
-      !staying.has(name) && hosts.split(":").some((group) => membersOf(prepared, group).includes(host)),
+      !staysOnLeaving.has(name) &&
+      hosts.split(":").some((group) => membersOf(prepared, group).includes(host)),
   );
 
 /** The others must carry what ends here. */
@@ -107,9 +106,11 @@ async function refuseIfNeeded(
 }
 
 function nextStep(prepared: Prepared, hosts: readonly string[]): string {
-  const named = hosts.join(", ");
-  const isMaster = hosts.some((host) => membersOf(prepared, "mesos_masters").includes(host));
-  return isMaster
-    ? `Now put another host with its zoo_id in the place of ${named} in the inventory, and run provision for all.`
-    : `Now take ${named} out of the inventory, and run provision for all: the others shut it out then.`;
+  const masters = hosts.filter((host) => membersOf(prepared, "mesos_masters").includes(host));
+  const slaves = hosts.filter((host) => !masters.includes(host));
+  const edits = [
+    ...masters.map((host) => `put another host with its zoo_id in the place of ${host} in the inventory`),
+    ...(slaves.length === 0 ? [] : [`take ${slaves.join(", ")} out of the inventory`]),
+  ];
+  return `Now ${edits.join(", ")}, and run provision for all: the others shut out who left.`;
 }

@@ -4,8 +4,9 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { shellQuote } from "../base/shell-quote.ts";
 import { diagnose } from "../cluster/operations/diagnose.ts";
 import { diagnosisJson, diagnosisText, type HowToType } from "../cluster/operations/finding.ts";
+import { unseenIn } from "../cluster/operations/findings/unseen.ts";
 import { services } from "../cluster/services/services.ts";
-import { jsonLine } from "../provisioning/reporting/mask-secrets.ts";
+import { jsonLine, stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { findDrifts } from "./find-drifts.ts";
 import { gatherCluster, withoutPlace } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
@@ -24,11 +25,10 @@ export async function doctorCommand(options: ParsedOptions, io: CliIo): Promise<
       throw withoutPlace(error, "ask how the cluster fares", why);
     },
   );
-  const { drifts, why } = await findDrifts(prepared, report, { doneMs: patience.doneMs, io });
-  const busy = report.hosts.filter(({ details }) => details?.isWhole === false).map(({ host }) => host);
-  if (busy.length > 0) io.stderr(`not all was looked at on busy hosts: ${busy.join(", ")}\n`);
-  if (why !== undefined) io.stderr(`not compared with what the roles say: ${why}\n`);
-  const diagnoses = diagnose(report, howToType(options), drifts);
+  const comparison = await findDrifts(prepared, report, { doneMs: patience.doneMs, io });
+  const diagnoses = diagnose(report, howToType(options), comparison);
+  if (diagnoses[0]?.weight !== "unknown")
+    for (const line of unseenIn(report, comparison.gap)) io.stderr(`${stripControls(line)}\n`);
   if (options.has("json")) io.stdout(jsonLine({ findings: diagnoses.map(diagnosisJson) }));
   else {
     io.stdout(diagnoses.map((each) => diagnosisText(each, report.at)).join("\n"));

@@ -27,7 +27,11 @@ export async function withDrainedSlaves(
   { stop, comeBack }: { readonly stop: () => Promise<number>; readonly comeBack: boolean },
 ): Promise<number> {
   const { slaves, hosts } = slavesOf(prepared);
-  if (hosts.length === 0 || hosts.length === slaves.length) return await stop();
+  if (hosts.length === 0) return await stop();
+  if (hosts.length === slaves.length) {
+    io.stderr(`no slave is left to take over: ${tasksStay(comeBack)}\n`);
+    return await stop();
+  }
   const cluster = await openFrom(prepared, io);
   try {
     const drained = await drainAgents({
@@ -50,6 +54,12 @@ export async function withDrainedSlaves(
     await cluster.close();
   }
 }
+
+/** What becomes of the tasks of a slave that stops with them. */
+const tasksStay = (comeBack: boolean): string =>
+  `tasks run on where they are, and nothing watches or replaces them. ${
+    comeBack ? "provision start mesos-slave takes them up again" : "They end with their host"
+  }`;
 
 /** After `start` a slave gets tasks, also where a `stop` that was killed left it drained. */
 export async function offerStarted(prepared: Prepared, io: CliIo): Promise<void> {

@@ -1,8 +1,10 @@
 /** What a run would change on the hosts: the same playbook, in check mode, with the daemons that the hosts have. */
 
+import { ProvisionError } from "../base/errors.ts";
 import { atMost } from "../base/timers.ts";
 import type { ClusterReport } from "../cluster/operations/cluster-report.ts";
-import type { Drift } from "../cluster/operations/findings/drift.ts";
+import type { Comparison } from "../cluster/operations/findings/drift.ts";
+import { hasLeft } from "../cluster/operations/findings/left.ts";
 import type { EngineEvent } from "../provisioning/engine/api/events.ts";
 import { runPlaybooks } from "../provisioning/engine/run-playbooks.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
@@ -11,49 +13,64 @@ import type { Prepared } from "./prepare-run.ts";
 
 const leastMs = 2_000;
 
-export interface Drifts {
-  readonly drifts: readonly Drift[];
-  /** Why they are not all. */
-  readonly why?: string;
-}
-
 export async function findDrifts(
-  { request, inventory, load }: Prepared,
+  prepared: Prepared,
   report: ClusterReport,
   { doneMs, io }: { readonly doneMs: number; readonly io: CliIo },
-): Promise<Drifts> {
-  const hosts = report.hosts.filter(({ details, services }) => details !== undefined && services.length > 0);
+): Promise<Comparison> {
+  const hosts = report.hosts
+    .filter((host) => host.details !== undefined && host.services.length > 0 && !hasLeft(host))
+    .map(({ host }) => host);
   const budgetMs = doneMs - performance.now();
   if (hosts.length === 0) return { drifts: [] };
-  if (budgetMs < leastMs) return { drifts: [], why: "the hosts took too long to answer" };
+  if (budgetMs < leastMs) return { drifts: [], gap: "slow" };
   const changes = new Map<string, string[]>();
   const failures: string[] = [];
   const stop = new AbortController();
-  const running = runPlaybooks(
+  const signal = AbortSignal.any([io.signal, stop.signal]);
+  let isDone = false;
+  const running = check(prepared, { hosts, io, signal, emit: noteChanges(changes, failures) })
+    .catch((error: unknown) => {
+      // A mistake in the playbook is no reason to keep back what was found.
+      if (!(error instanceof ProvisionError)) throw error;
+      failures.push(error.state);
+    })
+    .then(() => {
+      isDone = !signal.aborted;
+    });
+  await atMost(budgetMs, running);
+  stop.abort();
+  const drifts = [...changes].map(([host, each]) => ({ host, paths: [...new Set(each)] }));
+  const [failure] = failures;
+  if (failure !== undefined) return { drifts, gap: { failure } };
+  return isDone ? { drifts } : { drifts, gap: "slow" };
+}
+
+interface Check {
+  readonly hosts: readonly string[];
+  readonly io: CliIo;
+  readonly emit: (event: EngineEvent) => void;
+  readonly signal: AbortSignal;
+}
+
+async function check(
+  { request, inventory, load }: Prepared,
+  { hosts, io, emit, signal }: Check,
+): Promise<void> {
+  await runPlaybooks(
     {
       ...request,
       playbooks: [load(defaultPlaybook(io, inventory))],
-      limit: hosts.map(({ host }) => host),
+      limit: hosts,
       check: true,
       diff: false,
       prompt: undefined,
       // A newer version on this machine is no fault of the hosts.
       tags: { ...request.tags, skip: [...request.tags.skip, "base", "firewall", "scheduler-runtime"] },
     },
-    noteChanges(changes, failures),
-    AbortSignal.any([io.signal, stop.signal]),
+    emit,
+    signal,
   );
-  let isDone = false;
-  await atMost(
-    budgetMs,
-    running.then(() => {
-      isDone = true;
-    }),
-  );
-  stop.abort();
-  const drifts = [...changes].map(([host, each]) => ({ host, paths: [...new Set(each)] }));
-  if (!isDone) return { drifts, why: "it took too long" };
-  return failures[0] === undefined ? { drifts } : { drifts, why: failures[0] };
 }
 
 /** Files alone: whether services run is known already, and packages may be newer elsewhere. */
@@ -67,7 +84,7 @@ export function noteChanges(
   return (event) => {
     if (event.type === "task-start") modules.set(event.id, event.module);
     if (event.type !== "task-host") return;
-    if (event.status === "failed")
+    if (event.status === "failed" || event.status === "unreachable")
       failures.push(`${event.host}: ${event.failure?.message ?? "a task failed"}`);
     if (event.status !== "would-change") return;
     if (!fileModules.has(modules.get(event.id) ?? "")) return;

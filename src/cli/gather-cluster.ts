@@ -62,17 +62,19 @@ export async function gatherCluster(
   const membersOf = (group: string): readonly string[] =>
     inventory.groups.has(group) ? matchPattern(group, inventory) : [];
   const masters = membersOf("mesos_masters");
+  const slaves = membersOf("mesos_slaves");
   const now = (): number => request.environment.clock.now();
   const reachable = reachAsRoot(prepared, hosts, { patience, io });
   const reports = await lookAtHosts({
     ...reachable,
     services,
     masters,
+    slaves,
     depth,
     now,
     toldMs: patience.toldMs,
   });
-  return { at: now(), hosts: reports, ensemble: masters, slaves: membersOf("mesos_slaves") };
+  return { at: now(), hosts: reports, ensemble: masters, slaves };
 }
 
 export interface Reachable {

@@ -129,6 +129,13 @@ describe("slaves", () => {
     },
   );
 
+  test.each(["stop mesos-slave", "decommission s1 s2"])(
+    "%s says what becomes of tasks that can go nowhere",
+    async (words) => {
+      expect((await provision(words)).errors).toContain("no slave is left to take over: tasks run on");
+    },
+  );
+
   test("only the host that leaves is run on, and what to do next is said", async () => {
     const { errors } = await provision("decommission s2");
     expect(world.told).toMatchObject({ leaving: "s2", limit: ["s2"] });
@@ -163,7 +170,8 @@ describe("masters", () => {
   });
 
   test("one that the others can do without leaves, and another is to take its place", async () => {
-    expect((await provision("decommission m3")).errors).toContain("in the place of m3");
+    const { errors } = await provision("decommission m3 s2");
+    expect(errors).toContain("in the place of m3 in the inventory, take s2 out");
   });
 });
 

@@ -1,6 +1,8 @@
 # usage: look.sh AUTHORITY
 # Prints since when this authority signs, in how many parts its file is (see authority.sh), a hash of whom hosts trust by it,
 # and "ends" where it has less than a third of its days left. Nothing where there is none.
+# Else openssl reads all public authorities at each start, which takes most of its time.
+export SSL_CERT_FILE=/dev/null
 [ -e "$1" ] || exit 0
 began=$(openssl x509 -in "$1" -noout -subject | sed 's/.* of //')
 trusted=$(sed -n '/BEGIN CERT/,/END CERT/p' "$1" | sha256sum | cut -d ' ' -f 1)

@@ -54,6 +54,8 @@ export interface ServiceReport {
   readonly enabled: boolean;
   /** By systemd, since somebody started it. */
   readonly restarts: number;
+  /** When systemd did that the last few times, the oldest first, as far as the journal tells. */
+  readonly restartedAt?: readonly number[] | undefined;
   /** When its state changed last. */
   readonly since?: number | undefined;
   readonly startedAt?: number | undefined;
@@ -104,7 +106,10 @@ export interface HostDetails {
   readonly kills: readonly { readonly at: number; readonly what: string }[];
   /** Handlers that an interrupted run left behind: when the last one was noted. */
   readonly owedSince?: number | undefined;
+  /** Of the masters. */
   readonly names: readonly LookedUpName[];
+  /** As many as there was time for. */
+  readonly slaveNames?: readonly LookedUpName[];
   /** By which its daemons are told to find the masters: /etc/mesos/zk. */
   readonly toldMasters: readonly string[];
   /** Its difference from UTC ("+0900") and, where it is set, its name ("Asia/Tokyo"). */
@@ -127,6 +132,10 @@ export interface HostDetails {
   }[];
   /** Its daemons speak TLS, and their own certificate or whom they trust is not there. */
   readonly hasLostIdentity?: boolean;
+  /** Of a master whose links are locked: whether it has what signs certificates. */
+  readonly canSign?: boolean | undefined;
+  /** Its ZooKeeper cannot read whom it is to trust among its servers. */
+  readonly distrustsMasters?: boolean;
   /** The path of one for the links that no authority signed which the host trusts. */
   readonly refusedCertificate?: string | undefined;
   /** What its bridge cannot serve; undefined where none runs. */
@@ -160,6 +169,8 @@ export interface ShutPort {
   readonly service: string;
   /** Packets are dropped: nobody even refuses. */
   readonly isSilent: boolean;
+  /** To large packets alone. */
+  readonly isNarrow?: boolean;
 }
 
 /** What ZooKeeper's files say on a host. */

@@ -3,28 +3,31 @@ import type { ClusterReport } from "./cluster-report.ts";
 import { type Diagnosis, type HowToType, sortByCause } from "./finding.ts";
 import { appFindings } from "./findings/apps.ts";
 import type { Around } from "./findings/around.ts";
-import { type Drift, driftFindings } from "./findings/drift.ts";
+import { type Comparison, driftFindings } from "./findings/drift.ts";
 import { firewallFindings } from "./findings/firewall.ts";
 import { haproxyFindings } from "./findings/haproxy.ts";
 import { hostFindings } from "./findings/hosts.ts";
+import { hasLeft, leftFindings } from "./findings/left.ts";
 import { mesosFindings } from "./findings/mesos.ts";
 import { networkFindings } from "./findings/network.ts";
 import { portFindings } from "./findings/ports.ts";
 import { routingFindings } from "./findings/routing.ts";
 import { owedFindings } from "./findings/runs.ts";
 import { serviceFindings } from "./findings/services.ts";
+import { unseenFindings } from "./findings/unseen.ts";
 import { versionFindings } from "./findings/versions.ts";
 import { zooKeeperFindings } from "./findings/zookeeper.ts";
 import { quorumOf } from "./quorum.ts";
 
-/** Empty: nothing is wrong. */
+/** Empty: all was looked at, and nothing is wrong. */
 export function diagnose(
   report: ClusterReport,
   type: HowToType,
-  drifts: readonly Drift[] = [],
+  { drifts, gap }: Comparison = { drifts: [] },
 ): readonly Diagnosis[] {
   const around: Around = { report, quorum: quorumOf(report), type };
-  return sortByCause([
+  const left = report.hosts.filter(hasLeft).map(({ host }) => host);
+  const found = [
     ...hostFindings(around),
     ...networkFindings(around),
     ...portFindings(around),
@@ -38,5 +41,8 @@ export function diagnose(
     ...appFindings(around),
     ...routingFindings(around),
     ...owedFindings(around),
-  ]);
+  ].filter(({ host }) => host === undefined || !left.includes(host));
+  const all = [...leftFindings(around), ...found];
+  // Beside a fault it would be a second finding for one cause: what is ill answers slowly, and fails a run.
+  return sortByCause(all.length > 0 ? all : unseenFindings(around, gap));
 }

@@ -1,8 +1,11 @@
 /** A fault of the cluster, and how it is told. */
 import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 
-/** The worst first: nothing can be scheduled; something is not served; it will not be, soon; it differs from its roles. */
-const weights = ["outage", "failure", "risk", "drift"] as const;
+/**
+ * The worst first: nothing can be scheduled; something is not served; it will not be, soon; it differs from its roles;
+ * it could not be looked at.
+ */
+const weights = ["outage", "failure", "risk", "drift", "unknown"] as const;
 type Weight = (typeof weights)[number];
 
 /** Stands for a finding's host in its texts: hosts with the same fault are told together. */

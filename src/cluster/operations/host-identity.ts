@@ -16,6 +16,10 @@ export const hostCertificate = `${certificatesFolder}/host.pem`;
 export const authorityCertificate = `${certificatesFolder}/ca.pem`;
 /** ZooKeeper's copy of the host's, which only its own role renews. */
 export const zooKeeperCertificate = "/etc/zookeeper/conf/host.pem";
+/** Whom ZooKeeper's servers trust among themselves. */
+export const mastersCertificate = `${certificatesFolder}/masters.pem`;
+/** By which masters sign certificates. It holds a key, which no look prints. */
+export const signingAuthority = "/etc/provision/authority.pem";
 const answerTimeoutMs = 10_000;
 
 /** What the daemons read at their start; the file says that they go back. A host has its certificate before they do. */

@@ -27,6 +27,9 @@ type HealthProbe =
   /** Exit code 0 is healthy. */
   | { readonly by: "command"; readonly argv: readonly string[] };
 
+/** What goes on where a host leaves the cluster: it is of use to others there, or their protection. */
+export const staysOnLeaving: ReadonlySet<string> = new Set(["docker", "firewall"]);
+
 const masters = "mesos_masters";
 const slaves = "mesos_slaves";
 

@@ -102,7 +102,7 @@ describe("a Marathon", () => {
     // It passes the question on, and so the answer is the leader's.
     expect(await ask(apps, "m2")).toEqual(follower);
     expect(await ask({ ...apps, "/v2/info": { ...info, elected: false } })).toEqual(follower);
-    expect(await ask({})).toEqual(follower);
+    expect(await ask({})).toEqual({ ...follower, isUntold: true });
     expect(await ask(apps)).toEqual({ ...follower, led: { apps: [] } });
   });
 

@@ -32,13 +32,13 @@ describe("no false alarm", () => {
   const whole = reportOf({});
   const only = (name: string) => ({ ...whole, hosts: whole.hosts.filter(({ host }) => host === name) });
 
-  test("while a host is too busy to tell of its services", () => {
+  test("of missing services, while a host is too busy to tell of them", () => {
     const busy = whole.hosts.map((host) =>
       host.host === "s1" && host.details
         ? { ...host, services: [], details: { ...host.details, isWhole: false } }
         : host,
     );
-    expect(diagnose({ ...whole, hosts: busy }, String)).toEqual([]);
+    expect(diagnose({ ...whole, hosts: busy }, String).map(({ kind }) => kind)).toEqual(["not-looked-at"]);
   });
 
   test.each(["m1", "m2", "s1"])("where %s alone was asked", (name) => {
@@ -611,7 +611,7 @@ describe("services", () => {
     }));
     // Its files are missing with it.
     const drifts = [{ host: "s1", paths: ["/etc/mesos-slave/ip"] }];
-    const found = diagnose({ ...rest, hosts: bare }, (command, after) => `${command} ${after}`, drifts);
+    const found = diagnose({ ...rest, hosts: bare }, (command, after) => `${command} ${after}`, { drifts });
     expect(found).toMatchObject([
       {
         kind: "service-missing",

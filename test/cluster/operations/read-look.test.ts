@@ -42,7 +42,7 @@ test("what a server says is not lost behind the places of Java's traces", () => 
   const host = `m() { :; }
 ill=marathon.service
 timeout() { shift; "$@"; }
-journalctl() { echo 'Unable to load database'; seq 100 | sed 's/^/\tat org.apache.Server.java:/'; echo ended; }
+journalctl() { case $* in *MESSAGE_ID*) return ;; esac; echo 'Unable to load database'; seq 100 | sed 's/^/\tat org.apache.Server.java:/'; echo ended; }
 `;
   const { stdout } = spawnSync("sh", ["-c", host + words.slice(0, words.indexOf("\ndone") + 5)], {
     encoding: "utf8",
@@ -197,6 +197,7 @@ describe("a service", () => {
       state: "active",
       enabled: true,
       restarts: 0,
+      restartedAt: [],
       isUnitStale: false,
       isHalted: false,
       since: startedAt,

@@ -29,6 +29,7 @@ export const isBeingProvisioned = ({ details }: DetailedHost, { report }: Around
 export const lostSlaves = ({ report }: Around): readonly Cause[] =>
   report.slaves.flatMap((host) => [
     { kind: "host-unreachable", host },
+    { kind: "host-left", host },
     { kind: "service-down", host, subject: "mesos-slave" },
     { kind: "service-hung", host, subject: "mesos-slave" },
     { kind: "service-crashing", host, subject: "mesos-slave" },
@@ -43,6 +44,7 @@ export const ailmentsOf = (host: string, subject?: string): readonly Cause[] => 
   { kind: "names-lost", host },
   { kind: "names-slow", host },
   { kind: "identity-lost", host },
+  { kind: "packets-lost", host },
   { kind: "files-edited", host, subject },
   { kind: "unit-overridden", host, subject },
 ];

@@ -10,6 +10,12 @@ export interface Drift {
   readonly paths: readonly string[];
 }
 
+export interface Comparison {
+  readonly drifts: readonly Drift[];
+  /** Why they may not be all: it took too long, or what went wrong. */
+  readonly gap?: "slow" | { readonly failure: string };
+}
+
 /** One for each service whose files they are: it is a cause of what befalls that service alone. */
 export function driftFindings(drifts: readonly Drift[], around: Around): readonly Finding[] {
   return detailed(around)
@@ -33,7 +39,11 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
           what: `${listed(own)} on ${there} ${own.length === 1 ? "is" : "are"} not as the inventory and the roles say`,
           why: "somebody edited the host, or the inventory and has not run it yet; the next run overwrites it",
           fix: `${around.type("run", `-l ${there}`)}  # "plan" instead of "run" shows the difference`,
-          after: [{ kind: "service-missing", host: host.host }],
+          after: [
+            { kind: "service-missing", host: host.host },
+            // Alone: its command mends no other file.
+            ...(own.length === 1 ? [{ kind: "identity-lost", host: host.host, subject: own[0] }] : []),
+          ],
         }),
       );
     });

@@ -5,6 +5,8 @@ import {
   authorityCertificate,
   certificatesFolder,
   hostCertificate,
+  mastersCertificate,
+  signingAuthority,
   zooKeeperCertificate,
 } from "../host-identity.ts";
 import { type Around, ailmentsOf, type DetailedHost, detailed, isYoung } from "./around.ts";
@@ -15,6 +17,8 @@ export const haproxyFindings = (around: Around): readonly Finding[] => [
     ...certificateFindings(host, around),
     ...lostIdentity(host, around),
     ...refusedIdentity(host, around),
+    ...lostAuthority(host, around),
+    ...lostTrust(host, around),
   ]),
   ...unservedApps(around),
 ];
@@ -129,6 +133,43 @@ const lostIdentity = ({ host, details }: DetailedHost, { type }: Around): readon
           after: [{ kind: "service-missing", host }],
         },
       ];
+
+const lostTrust = ({ host, details }: DetailedHost, { type }: Around): readonly Finding[] =>
+  details.distrustsMasters !== true
+    ? []
+    : [
+        {
+          kind: "identity-lost",
+          weight: "failure",
+          host,
+          subject: mastersCertificate,
+          what: `ZooKeeper on ${there} cannot read ${mastersCertificate}, or it is damaged`,
+          why: "it refuses the other servers, from its next start on at the latest",
+          fix: `${type("run --tags certificates")} && ${type(`restart zookeeper -l ${there}`)}`,
+        },
+      ];
+
+function lostAuthority({ host, details }: DetailedHost, around: Around): readonly Finding[] {
+  const { report, type } = around;
+  if (details.canSign !== false || !report.ensemble.includes(host)) return [];
+  const isGone =
+    detailed(around).filter((each) => each.details.canSign === false).length >= report.ensemble.length;
+  return [
+    {
+      kind: "authority-lost",
+      weight: "risk",
+      host,
+      subject: signingAuthority,
+      what: `${signingAuthority} is not there on ${there}, or is damaged`,
+      why: isGone
+        ? "no master can sign certificates any more: none is renewed, and no host is added"
+        : "certificates are signed with it, and one master less has it",
+      fix: isGone
+        ? `${type("run")}  # makes another authority; bring the file back instead, if you have a copy`
+        : `${type("run --tags certificates")}  # copies it from another master`,
+    },
+  ];
+}
 
 function refusedIdentity({ host, details }: DetailedHost, { type }: Around): readonly Finding[] {
   const { refusedCertificate: path } = details;

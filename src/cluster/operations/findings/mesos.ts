@@ -101,6 +101,7 @@ function agentFindings({ agents, awaited, electedAt }: LedMesos, around: Around)
             { kind: "name-apart", host, subject: master },
           ]),
           { kind: "two-leaders", subject: "mesos-master" },
+          { kind: "packets-lost" },
           ...ailmentsOf(host, "mesos-slave"),
           { kind: "service-stale", host, subject: "mesos-slave" },
         ],

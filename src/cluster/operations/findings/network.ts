@@ -12,12 +12,18 @@ export const networkFindings = (around: Around): readonly Finding[] => [
 ];
 
 const apartMs = 2_000;
+/** By the program that the host has for that. Small images have none. */
+const setClock =
+  "chronyc makestep || systemctl restart ntp || { apt-get install -y systemd-timesyncd && timedatectl set-ntp true && systemctl restart systemd-timesyncd; }";
 
 /** Only as far as is certain: how long a question took to arrive is not known. */
 function clocksApart(around: Around): readonly Finding[] {
   const hosts = detailed(around);
   const middles = hosts.map(({ details: { clockAheadMs } }) => (clockAheadMs.least + clockAheadMs.most) / 2);
-  const usual = middles.toSorted((a, b) => a - b)[Math.floor((middles.length - 1) / 2)] ?? 0;
+  const sorted = middles.toSorted((a, b) => a - b);
+  const [low = 0, high = 0] = [Math.floor, Math.ceil].map((round) => sorted[round((sorted.length - 1) / 2)]);
+  // Between as many, this machine's clock decides.
+  const usual = Math.abs(low) <= Math.abs(high) ? low : high;
   return hosts.flatMap(({ host, details: { clockAheadMs } }) => {
     const ahead = Math.max(clockAheadMs.least - usual, 0) || Math.min(clockAheadMs.most - usual, 0);
     if (Math.abs(ahead) < apartMs) return [];
@@ -28,10 +34,7 @@ function clocksApart(around: Around): readonly Finding[] {
         host,
         what: `the clock of ${host} is ${Math.round(Math.abs(ahead) / 1000)} s ${ahead > 0 ? "ahead of" : "behind"} the others`,
         why: "logs of several hosts cannot be compared, and certificates and sessions end at the wrong time",
-        fix: around.type(
-          `exec ${host}`,
-          "-b -- sh -c 'timedatectl set-ntp true && systemctl restart systemd-timesyncd'",
-        ),
+        fix: around.type(`exec ${host}`, `-b -- sh -c '${setClock}'`),
       },
     ];
   });
@@ -150,7 +153,22 @@ function namesApart(around: Around): readonly Finding[] {
         around,
       ),
     ),
+    ...slaveNameFindings(others, around),
   ];
+}
+
+/** Of slaves that Mesos has by the inventory's name: by that, Marathon and every HAProxy look for their tasks. */
+function slaveNameFindings(hosts: readonly DetailedHost[], around: Around): readonly Finding[] {
+  const agents = around.report.hosts.flatMap(({ mesos }) => mesos?.led?.agents ?? []);
+  return [...new Set(agents.map(({ hostname }) => hostname))].flatMap((name) => {
+    const lookups = hosts.flatMap(({ host, details: { slaveNames = [] } }) =>
+      slaveNames
+        .filter((each) => each.name === name)
+        .map(({ addresses }) => ({ host, addresses, isNeeded: false })),
+    );
+    const why = `its HAProxy and its daemons do not find the tasks on ${name}`;
+    return nameFindings(name, lookups, around).map((finding) => ({ ...finding, why }));
+  });
 }
 
 const knowing = (name: string, hosts: readonly DetailedHost[]): readonly string[] =>
@@ -213,7 +231,11 @@ const tellNames = (what: string): string =>
 const isLoopback = (address: string): boolean => address.startsWith("127.");
 
 function nameFindings(name: string, lookups: readonly Lookup[], around: Around): readonly Finding[] {
-  const usual = usualAddresses(lookups.filter(({ host }) => host !== name));
+  const own = detailed(around).find(({ host }) => host === name)?.details.address;
+  const usual = usualAddresses(
+    lookups.filter(({ host }) => host !== name),
+    own,
+  );
   const isAlone = around.report.ensemble.length === 1;
   return lookups.flatMap(({ host, addresses, isNeeded }) => {
     // A master takes itself for loopback, or for one of its own addresses: the first is wrong where others call it.
@@ -242,11 +264,12 @@ function nameFindings(name: string, lookups: readonly Lookup[], around: Around):
   });
 }
 
-/** What most of them say; none where nobody knows it. */
-function usualAddresses(lookups: readonly Pick<Lookup, "addresses">[]): readonly string[] {
+/** What most of them say, and of as many what its host has itself; none where nobody knows it. */
+function usualAddresses(lookups: readonly Pick<Lookup, "addresses">[], own = ""): readonly string[] {
   const known = lookups.map(({ addresses }) => addresses).filter((addresses) => addresses.length > 0);
   const alike = [...Map.groupBy(known, (addresses) => addresses.join()).values()];
-  return alike.toSorted((a, b) => b.length - a.length)[0]?.[0] ?? [];
+  const votes = (same: typeof known): number => same.length + (same[0]?.includes(own) === true ? 0.5 : 0);
+  return alike.toSorted((a, b) => votes(b) - votes(a))[0]?.[0] ?? [];
 }
 
 function mendName(name: string, address: string | undefined, { type }: Around): string {

@@ -1,6 +1,6 @@
 /** What the bridges (haproxy-bridge) say that they cannot serve, gathered over the hosts. Pure. */
-import { problemLine } from "../../../scheduler/discovery/problem.ts";
-import type { Finding } from "../finding.ts";
+import { type Problem, problemLine } from "../../../scheduler/discovery/problem.ts";
+import type { Cause, Finding } from "../finding.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
 
 const maxFindings = 20;
@@ -11,17 +11,34 @@ const lookAgainMs = 60_000;
 const isJustStarted = ({ services }: DetailedHost, { report }: Around): boolean =>
   services.some(({ service, startedAt = 0 }) => service === "haproxy" && report.at - startedAt < lookAgainMs);
 
+/** Its last words stay in their file. */
+const isStopped = ({ services }: DetailedHost): boolean =>
+  services.some(({ service, state }) => service === "haproxy-bridge" && state === "inactive");
+
+const withoutAnswer = (host: string): readonly Cause[] => [
+  ...["identity-lost", "names-lost", "names-slow", "name-apart"].map((kind) => ({ kind, host })),
+  { kind: "port-shut", subject: "marathon" },
+  ...["no-quorum", "host-cut", "packets-lost"].map((kind) => ({ kind })),
+];
+
+/** Of what is no app's fault each bridge has its own details: whom it asked first, and how long it waited. */
+const matterOf = ({ problem, line }: { readonly problem: Problem; readonly line: string }): string =>
+  problem.app === undefined ? line.replace(/: .*/s, "") : line;
+
 /** Each problem once, with the hosts that have it. */
 export function routingFindings(around: Around): readonly Finding[] {
   const { type } = around;
   const bridges = detailed(around).flatMap((host) => {
     const { routing } = host.details;
-    return routing === undefined || isJustStarted(host, around) ? [] : [{ host: host.host, routing }];
+    return routing === undefined || isStopped(host) || isJustStarted(host, around)
+      ? []
+      : [{ host: host.host, routing }];
   });
   const told = bridges.flatMap(({ host, routing }) =>
     routing.map((problem) => ({ host, problem, line: problemLine(problem) })),
   );
-  const findings = [...Map.groupBy(told, ({ line }) => line)].flatMap(([line, same]): readonly Finding[] => {
+  const findings = [...Map.groupBy(told, matterOf).values()].flatMap((same): readonly Finding[] => {
+    const line = same[0]?.line;
     const names = [...new Set(same.map(({ host }) => host))];
     // An address of one node is foreign to all others.
     if (same.every(({ problem }) => problem.isOfThisNode) && names.length < bridges.length) return [];
@@ -32,7 +49,7 @@ export function routingFindings(around: Around): readonly Finding[] {
     const after = names.flatMap((host) => [
       { kind: "files-edited", host, subject: "haproxy-bridge" },
       // What is no fault of an app may be that the bridge gets no answer.
-      ...(app === undefined ? [{ kind: "identity-lost", host }, { kind: "no-quorum" }] : []),
+      ...(app === undefined ? withoutAnswer(host) : []),
       ...["service-down", "service-hung", "haproxy-invalid"].map((kind) => ({
         kind,
         host,

@@ -11,6 +11,7 @@ import {
   isBeingProvisioned,
   isYoung,
 } from "./around.ts";
+import { isInLoop } from "./crash-loop.ts";
 
 export const serviceFindings = (around: Around): readonly Finding[] => [
   ...around.report.hosts
@@ -55,13 +56,8 @@ function culpritOf({ badFile = "" }: ServiceReport): string | undefined {
   return badFile.startsWith(certificatesFolder) ? undefined : badFile;
 }
 
-const loopMs = 10 * 60_000;
-/** systemd keeps its count when the cause is gone: one that has run and answered for so long is out of its loop. */
-const recoveredMs = 60_000;
-const loopRestarts = 3;
-
 function notServing(host: string, service: ServiceReport, { report, type }: Around): readonly Finding[] {
-  const { service: name, state, said, advice, restarts, startedAt, since, waitsFor, isHalted } = service;
+  const { service: name, state, said, advice, since, waitsFor, isHalted } = service;
   const common = { host, subject: name, why: losses[name] ?? "it is part of the cluster" };
   const words = said === undefined ? "" : `: ${said}`;
   const restart = type(`restart ${name} -l ${there}`);
@@ -69,9 +65,7 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
   // Somebody may have written it by hand, and want it back.
   const aside = `-b -- sh -c 'cp -b ${culprit} /root/ && rm ${culprit}'`;
   const clear = culprit === undefined ? "" : `${type(`exec ${there}`, aside)} && `;
-  const isYoung =
-    startedAt !== undefined && report.at - startedAt < (state === "active" ? recoveredMs : loopMs);
-  if (restarts >= loopRestarts && isYoung)
+  if (isInLoop(service, report.at))
     return [
       {
         ...common,

@@ -35,7 +35,12 @@ function quorumFindings(around: Around): readonly Finding[] {
             : lost.length > 0
               ? `start the hosts: ${lost.join(", ")}`
               : type("restart zookeeper"),
-        after: [...reasonsOf([...idle, ...lost]), ...missing(idle), ...missing(lost)],
+        after: [
+          ...notInstalled(idle, around),
+          ...reasonsOf([...idle, ...lost]),
+          ...missing(idle),
+          ...missing(lost),
+        ],
       },
     ];
   }
@@ -49,7 +54,7 @@ function quorumFindings(around: Around): readonly Finding[] {
         what: `ZooKeeper on ${there} runs and follows nobody`,
         why: "the quorum has one server less, and who asks this one gets no answer",
         fix: type(`restart zookeeper -l ${there}`),
-        after: reasonsOf([host]),
+        after: [...notInstalled([host], around), ...reasonsOf([host])],
       }),
     ),
     ...apart.map(
@@ -66,9 +71,18 @@ function quorumFindings(around: Around): readonly Finding[] {
   ];
 }
 
+const notInstalled = (hosts: readonly string[], { report }: Around): readonly Cause[] =>
+  report.hosts
+    .filter(
+      ({ host, services }) =>
+        hosts.includes(host) && !services.some(({ service }) => service === "zookeeper"),
+    )
+    .map(({ host }) => ({ kind: "service-missing", host }));
+
 const missing = (hosts: readonly string[]): readonly Cause[] =>
   hosts.flatMap((host) => [
     { kind: "host-unreachable", host },
+    { kind: "host-left", host },
     ...["service-down", "service-crashing", "service-hung"].map((kind) => ({
       kind,
       host,

@@ -145,5 +145,27 @@ async function findShutPorts(session: Session, { masters, isMaster }: Around): P
         return [{ host, port, service, isSilent: failedBy === "timeout" }];
       }),
   );
-  return (await Promise.all(checks)).flat();
+  return (await Promise.all([...checks, ...masters.map((host) => findNarrowWay(session, host))])).flat();
+}
+
+/** More than one packet of the usual size holds, and less than any server takes as a header. */
+const padding = "x".repeat(4_000);
+
+/** The same question twice, short and long. Any answer will do, a refusal too; a daemon that is slow is slow for both. */
+async function findNarrowWay(session: Session, host: string): Promise<readonly ShutPort[]> {
+  const port = usualPorts.master;
+  const ask = (headers: Readonly<Record<string, string>>): Promise<HttpAnswer> =>
+    session.http({
+      url: `http://${host}:${port}/health`,
+      method: "GET",
+      headers,
+      timeoutMs: answerTimeoutMs,
+      followRedirects: "none",
+      validateCerts: false,
+      maxBodyBytes,
+    });
+  const [long, short] = await Promise.all([ask({ "X-Padding": padding }), ask({})]);
+  const isNarrow =
+    long.failedBy === "timeout" && short.failure === undefined && short.elapsedMs < answerTimeoutMs / 2;
+  return isNarrow ? [{ host, port, service: "mesos-master", isSilent: true, isNarrow }] : [];
 }

@@ -14,12 +14,15 @@ import { readLook } from "./read-look.ts";
 
 /** Of its time; what it has begun then has the rest. */
 const busyShare = 0.6;
+/** Masters look up all slaves. If each slave did, the name servers would be asked too much. */
+const slavesLookedUpBySlaves = 20;
 
 export interface LookOptions {
   readonly hosts: readonly ReachableHost[];
   readonly services: readonly Service[];
   /** Of the whole inventory, by the names that the hosts have for them. */
   readonly masters: readonly string[];
+  readonly slaves?: readonly string[];
   readonly depth: Depth;
   /** What a host may take to answer, connecting included. */
   readonly toldMs: number;
@@ -55,11 +58,15 @@ async function question(
   host: ReachableHost,
   options: LookOptions & { readonly deadline: number },
 ): Promise<HostReport> {
-  const { services, masters, depth, now } = options;
+  const { services, masters, slaves = [], depth, now } = options;
+  const isMaster = masters.includes(host.name);
+  const slaveNames = slaves
+    .filter((name) => name !== host.name && !masters.includes(name))
+    .slice(0, isMaster ? undefined : slavesLookedUpBySlaves);
   const shell = await session.shell(host.become());
   const sentAt = now();
   const leftMs = Math.max(1_000, options.deadline - performance.now());
-  const script = lookScript({ services, depth, names: masters, busyMs: leftMs * busyShare });
+  const script = lookScript({ services, depth, names: masters, slaveNames, busyMs: leftMs * busyShare });
   const answers: FrameResult[] = [];
   await atMost(
     leftMs,
@@ -69,7 +76,7 @@ async function question(
   if (answer === undefined || answer.timedOut)
     return { host: host.name, services: [], trouble: slow(options.toldMs) };
   const look = readLook(answer.stdout, services, { sentAt, heardAt: now() });
-  const around: Around = { services, depth, masters, isMaster: masters.includes(host.name), now };
+  const around: Around = { services, depth, masters, isMaster, now };
   const { shutPorts, ...daemons } = await askDaemons(session, look, around);
   return {
     host: host.name,

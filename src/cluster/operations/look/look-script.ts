@@ -10,7 +10,14 @@ import { newNonce } from "../../../provisioning/host/compile-questions.ts";
 import { sectionPrologue } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";
 import { isLockedSh } from "../cluster-lock.ts";
-import { hostCertificate, identityScript, speaksTls, zooKeeperCertificate } from "../host-identity.ts";
+import {
+  hostCertificate,
+  identityScript,
+  mastersCertificate,
+  signingAuthority,
+  speaksTls,
+  zooKeeperCertificate,
+} from "../host-identity.ts";
 import { addressScript } from "./addresses.ts";
 import { haproxyScript } from "./haproxy-script.ts";
 
@@ -21,6 +28,8 @@ export interface LookRequest {
   readonly services: readonly Service[];
   /** Names by which hosts of the cluster reach each other: looked up on each of them. */
   readonly names: readonly string[];
+  /** Those by which it reaches tasks. */
+  readonly slaveNames?: readonly string[];
   readonly depth: Depth;
   /** A host that is busy tells what it has come to by then. */
   readonly busyMs: number;
@@ -40,7 +49,7 @@ const unitProperties = [
 ].join(",");
 
 /** Timestamps are seconds, by the host's own clock: `now` says what it shows. */
-export function lookScript({ services, names, depth, busyMs }: LookRequest): string {
+export function lookScript({ services, names, slaveNames = [], depth, busyMs }: LookRequest): string {
   const parts = [
     `PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"\n${sectionPrologue(newNonce())}${clockScript}`,
     unitsScript(services),
@@ -52,12 +61,13 @@ export function lookScript({ services, names, depth, busyMs }: LookRequest): str
     parts.push(
       zooKeeperScript,
       certificateCopyScript,
+      authorityScript,
       filesScript(services),
       resourcesScript,
       networkScript,
       killsScript,
       haproxyScript,
-      namesScript(names),
+      namesScript(names, slaveNames),
     );
   const untilLate = `read -r s t </proc/uptime; [ $((\${s%.*} - began)) -ge ${Math.ceil(busyMs / 1000)} ] && { m late; end; }`;
   return [...parts.flatMap((part) => [part, untilLate]), "end"].join("\n");
@@ -115,6 +125,8 @@ m programs; set --; for p in $pids; do set -- "$@" /proc/$p/exe; done; [ $# = 0 
 done; }
 for unit in $ill; do
   [ "$unit" != zookeeper.service ] || { m java; { timeout 3 java -version 2>&1; [ $? != 124 ] || echo late; } | head -n 3; }
+  # 5eb0…: what systemd says when it starts a unit again by itself.
+  m "restarts $unit"; timeout 2 journalctl -q --no-pager -n 3 -o short-unix UNIT="$unit" MESSAGE_ID=5eb03494b6584870a536b337290809b3 2>/dev/null
   # Of a trace of Java's the places are left out: they would take the room of what it says.
   m "words $unit"; timeout 2 journalctl -q --no-pager -n 200 -o cat -u "$unit" 2>/dev/null | sed '/^\tat /d' | tail -n 30
 done`;
@@ -173,6 +185,7 @@ const resourcesScript = `
 m memory; cat /proc/meminfo
 m mounts; cat /proc/mounts
 disks=$(timeout 3 df --output=pcent,ipcent,avail,target ${writtenPlaces} "$z" 2>/dev/null | awk '!seen[$4]++')
+[ -n "$disks" ] || m late
 m disks; printf '%s\\n' "$disks"
 printf '%s\\n' "$disks" | while read -r used inodes free place; do
   case "$used $inodes" in
@@ -204,13 +217,23 @@ timeout 3 journalctl -q --no-pager --since=-24h -o short-unix _TRANSPORT=kernel 
 grep -aE ' Out of memory: Killed| killed by the OOM killer'`;
 
 /** Where one takes too long, it is the last that is told of. */
-const namesScript = (names: readonly string[]): string => `
+const namesScript = (names: readonly string[], slaveNames: readonly string[]): string => `
 m told; read -r line 2>/dev/null </etc/mesos/zk && printf '%s\n' "\${line##*@}"
 m resolver; while read -r line; do printf '%s\\n' "$line"; done 2>/dev/null </etc/resolv.conf
-timeout 3 sh -c 'N=$1; shift; for n; do printf "\\n%s name %s\\n" "$N" "$n"; getent ahostsv4 "$n"; done' sh "$N" ${shellWords(names)}
-[ $? = 124 ] && printf 'slow\\n'`;
+lookup='N=$1 kind=$2; shift 2; for n; do printf "\\n%s %s %s\\n" "$N" $kind "$n"; getent ahostsv4 "$n"; done'
+timeout 3 sh -c "$lookup" sh "$N" name ${shellWords(names)}
+[ $? != 124 ] && { timeout 1 sh -c "$lookup" sh "$N" slave-name ${shellWords(slaveNames)}; [ $? != 124 ]; } || printf 'slow\\n'`;
 
 /** Where it is the same as the host's, that one is told of. */
 const certificateCopyScript = `
 ${speaksTls} && grep -qs ${zooKeeperCertificate} /etc/zookeeper/conf/zoo.cfg && ! cmp -s ${hostCertificate} ${zooKeeperCertificate} &&
   m "certificate ${zooKeeperCertificate}" && sed -n '/BEGIN CERT/,/END CERT/p' ${zooKeeperCertificate} 2>/dev/null`;
+
+/** Of masters whose links are locked. Exit codes from 126 on say that nobody looked. */
+const authorityScript = `
+${speaksTls} && [ -e /etc/default/mesos-master ] && m authority &&
+  { grep -qs 'END.* PRIVATE KEY' ${signingAuthority} && grep -qs 'END CERTIFICATE' ${signingAuthority} && echo there || echo lost; }
+grep -qs ${mastersCertificate} /etc/zookeeper/conf/zoo.cfg && {
+  setpriv --reuid=zookeeper --regid=zookeeper --init-groups grep -qs 'END CERTIFICATE' ${mastersCertificate} 2>/dev/null
+  case $? in 1 | 2) m distrusts-masters ;; esac
+}`;

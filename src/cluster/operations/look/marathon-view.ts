@@ -7,6 +7,8 @@ export interface MarathonView {
   /** "master2:8080"; undefined where it knows of none. */
   readonly leader: string | undefined;
   readonly version: string | undefined;
+  /** It leads, and did not tell of its apps. */
+  readonly isUntold?: true;
   /** What the leader alone can tell. */
   readonly led?:
     | {
@@ -133,7 +135,7 @@ export async function askMarathon(
     ask("/v2/deployments"),
   ]);
   const known = readJsonAnswer(appsSchema, apps);
-  if (known === undefined) return view;
+  if (known === undefined) return { ...view, isUntold: true };
   const waiting = readJsonAnswer(queueSchema, queue)?.queue ?? [];
   const changes = readJsonAnswer(deploymentsSchema, deployments) ?? [];
   const earlier = await earlierThan(known.apps, ask);

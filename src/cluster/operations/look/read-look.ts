@@ -74,6 +74,10 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
         }),
       owedSince: owedAt === 0 ? undefined : toHere(owedAt),
       names: sections.startingWith("name").map(([name, body]) => lookedUp(name, body.toString("utf8"))),
+      slaveNames: sections
+        .startingWith("slave-name")
+        .map(([name, body]) => lookedUp(name, body.toString("utf8")))
+        .filter(({ isSlow }) => !isSlow),
       toldMasters: [...text("told").matchAll(/([\w.-]+):\d+/g)].map(([, name = ""]) => name),
       address: settingsIn(text("address")).get("ip"),
       ...networkIn(settingsIn(text("network"))),
@@ -89,6 +93,8 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
         [authorityCertificate, identity?.ca] as const,
       ].flatMap(([path, pem]) => certificateIn(path, pem)),
       hasLostIdentity: identity === undefined && text("identity") !== "",
+      canSign: sections.get("authority") && text("authority") === "there",
+      distrustsMasters: sections.get("distrusts-masters") !== undefined,
       refusedCertificate:
         identity && refusedOf(identity, sections.get(`certificate ${zooKeeperCertificate}`)),
       routing: readRoutingProblems(text("routing")),

@@ -121,6 +121,9 @@ function reportOf(
     badFile: badFileIn(text(`words ${unitName}.service`)),
     enabled: unit.get("UnitFileState") === "enabled",
     restarts: Number(unit.get("NRestarts") ?? 0),
+    restartedAt: [...text(`restarts ${unitName}.service`).matchAll(/^(\d+)\.\d+ /gm)].map(([, seconds]) =>
+      toHere(Number(seconds) * 1000),
+    ),
     since: time("StateChangeTimestamp"),
     startedAt,
     program: process?.program,

@@ -1,0 +1,97 @@
+/** Which rule of a firewall, or which route, stands between hosts, and what takes it out. */
+import { BlockList, isIPv4 } from "node:net";
+import { type Around, type DetailedHost, detailed } from "./around.ts";
+
+export interface Rule {
+  /** The host that has it. */
+  readonly end: string;
+  readonly text: string;
+  /** To be typed there. */
+  readonly command: string;
+}
+
+export function addressOf(name: string, around: Around): string {
+  const hosts = detailed(around);
+  const own = hosts.find(({ host }) => host === name)?.details.address;
+  const looked = hosts.flatMap(({ details }) => details.names).find((each) => each.name === name);
+  return own ?? looked?.addresses[0] ?? name;
+}
+
+interface Between {
+  readonly host: string;
+  readonly from: readonly string[];
+  readonly ports: readonly number[];
+}
+
+/** One that names ports means theirs; one that names none means whom it names: by address, or by network. */
+function isMeant(rule: string, ports: readonly number[], addresses: readonly string[]): boolean {
+  const named = /ports? (.*)/.exec(rule)?.[1];
+  return named === undefined
+    ? addresses.some((address) => namesAddress(rule, address))
+    : ports.some((port) => namesPort(named, port));
+}
+
+/** Alone, in a list or in a range: "8080", "80,8000:9000", "{ 80, 8000-9000 }". */
+const namesPort = (rule: string, port: number): boolean =>
+  [...rule.matchAll(/\b(\d+)(?:[:-](\d+))?\b/g)].some(
+    ([, from, to = from]) => Number(from) <= port && port <= Number(to),
+  );
+
+const namesAddress = (rule: string, address: string): boolean =>
+  [...rule.matchAll(/\b(\d+\.\d+\.\d+\.\d+)(?:\/(\d+))?\b/g)].some(([, network = "", bits = "32"]) => {
+    if (isIPv4(network) && isIPv4(address) && Number(bits) <= 32) {
+      const list = new BlockList();
+      list.addSubnet(network, Number(bits), "ipv4");
+      return list.check(address);
+    }
+    return false;
+  });
+
+/** A rule and a route are taken out by their own words. Where none is meant, a policy may refuse all that no rule lets in. */
+export function ruleBetween({ host, from, ports }: Between, around: Around): Rule | undefined {
+  const ends: readonly DetailedHost[] = detailed(around)
+    .filter((each) => each.host === host || from.includes(each.host))
+    .toSorted((a, b) => Number(b.host === host) - Number(a.host === host));
+  const meant = ends.flatMap(({ host: end, details }) => {
+    const others = (end === host ? from : [host]).map((each) => addressOf(each, around));
+    return details.refusingRules
+      .filter((rule) => isMeant(rule.replace(/^nft .*? # /, ""), ports, others))
+      .map((rule) => ruleOf(end, rule));
+  });
+  const policies = ends
+    .filter(
+      (end) => end.host === host && end.details.refusingRules.some((rule) => rule.startsWith(":INPUT ")),
+    )
+    .map(({ details }) => ({
+      end: host,
+      text: "its policy refuses all that no rule lets in",
+      command: letIn(
+        from.map((each) => addressOf(each, around)),
+        details.refusingRules.some((rule) => rule.includes(" ufw")),
+      ),
+    }));
+  return [...meant, ...policies][0];
+}
+
+export const ruleOf = (end: string, rule: string): Rule => ({
+  end,
+  text: rule.replace(/^nft .*? # |# handle \d+$/g, "").trim(),
+  command: takeOut(rule),
+});
+
+export const mendRule = ({ end, command }: Rule, { type }: Around): string =>
+  type(`exec ${end}`, `-b -- ${command}`);
+
+/** These hosts alone: the policy may keep others out of much that is not the cluster's. */
+const letIn = (addresses: readonly string[], hasUfw: boolean): string =>
+  hasUfw
+    ? `sh -c 'for each in ${addresses.join(" ")}; do ufw allow from $each; done'`
+    : `iptables -I INPUT -s ${addresses.join(",")} -j ACCEPT`;
+
+function takeOut(rule: string): string {
+  if (rule.startsWith("nft ")) return rule.replace(/ # .*/s, "");
+  return (rule.startsWith("-A ") ? `iptables -D ${rule.slice(3)}` : `ip route del ${rule.trim()}`).replaceAll(
+    '"',
+    "",
+  );
+}

@@ -1,0 +1,45 @@
+/** What could not be looked at: it does not count as well. */
+import { type Finding, listed } from "../finding.ts";
+import { type Around, isYoung } from "./around.ts";
+import type { Comparison } from "./drift.ts";
+
+const uncompared = "files were not compared with what the roles say";
+
+/** A sentence for each. */
+export const unseenIn = (report: Around["report"], gap: Comparison["gap"]): readonly string[] => {
+  const busy = report.hosts.filter(({ details }) => details?.isWhole === false).map(({ host }) => host);
+  return [
+    ...(busy.length === 0 ? [] : [`not all was looked at on ${listed(busy)}: it took too long`]),
+    ...(isUntold(report, "mesos-master") ? ["Mesos did not tell of its slaves"] : []),
+    ...(isUntold(report, "marathon") ? ["Marathon did not tell of its apps"] : []),
+    ...(gap === undefined ? [] : [`${uncompared}: ${gap === "slow" ? "it took too long" : gap.failure}`]),
+  ];
+};
+
+/** No leader was heard, and one that may be it runs and did not say. */
+function isUntold({ hosts, at }: Around["report"], name: "mesos-master" | "marathon"): boolean {
+  const views = hosts
+    .filter(({ services }) =>
+      services.some((each) => each.service === name && each.state === "active" && !isYoung(each, at)),
+    )
+    .map((host) => (name === "marathon" ? host.marathon : host.mesos));
+  const isHeard = hosts.some((host) => (name === "marathon" ? host.marathon : host.mesos)?.led !== undefined);
+  return !isHeard && views.some((view) => view === undefined || "isUntold" in view);
+}
+
+export function unseenFindings({ report, type }: Around, gap: Comparison["gap"]): readonly Finding[] {
+  const unseen = unseenIn(report, gap);
+  if (unseen.length === 0) return [];
+  return [
+    {
+      kind: "not-looked-at",
+      weight: "unknown",
+      what: `nothing wrong was found, but ${unseen.join("; ")}`,
+      why: "what was not looked at may be well, or not",
+      fix:
+        typeof gap === "object"
+          ? `${type("plan")}  # shows where it fails`
+          : `${type("doctor", "-T 60")}  # gives it ten times as long`,
+    },
+  ];
+}

@@ -1,0 +1,145 @@
+/** One cause is one finding, however much follows from it; and what was not looked at is not well. */
+import { describe, expect, test } from "vitest";
+import type { ClusterReport } from "../../../src/cluster/operations/cluster-report.ts";
+import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
+import type { Comparison } from "../../../src/cluster/operations/findings/drift.ts";
+import { ago, type Changes, type Cluster, reportOf } from "./support/cluster.ts";
+import { look, seconds, unit } from "./support/printed-look.ts";
+
+const type = (command: string, after = ""): string => `${command} ${after}`.trim();
+const toldOf = (report: ClusterReport, comparison?: Comparison): readonly string[] =>
+  diagnose(report, type, comparison).map(({ kind, hosts, fix }) =>
+    `${kind} ${hosts.join()}: ${fix}`.replace(/ {2}#.*/, ""),
+  );
+const told = (cluster: Cluster): readonly string[] => toldOf(reportOf(cluster));
+const masters = ["m1", "m2", "m3"];
+
+describe("what was not looked at", () => {
+  test.each<[Comparison["gap"], string]>([
+    ["slow", "not-looked-at : doctor -T 60"],
+    [{ failure: "m1: no sudo" }, "not-looked-at : plan"],
+  ])("a comparison that ended with %j is told, unless something else is", (gap, said) => {
+    expect(toldOf(reportOf({}), { drifts: [], gap })).toEqual([said]);
+    expect(toldOf(reportOf({ hosts: { s1: "off" } }), { drifts: [], gap })).toHaveLength(1);
+  });
+
+  test.each<[Changes, string]>([
+    [{ mesos: undefined }, "Mesos did not tell of its slaves"],
+    [
+      { marathon: { leader: "m1:8080", version: "1.11", isUntold: true } },
+      "Marathon did not tell of its apps",
+    ],
+  ])("a leader that runs, and tells nothing: %j", (m1, said) => {
+    const found = diagnose(reportOf({ hosts: { m1 } }), type);
+    expect(found.map(({ what }) => what)).toEqual([`nothing wrong was found, but ${said}`]);
+  });
+});
+
+describe("between hosts", () => {
+  const shut = (host: string, more = {}) => ({
+    host,
+    port: 5050,
+    service: "mesos-master",
+    isSilent: true,
+    ...more,
+  });
+  const rule = "nft delete rule inet f out handle 4 # \t\ttcp dport 5050 drop # handle 4";
+
+  test.each([
+    [[rule], "traffic-dropped s1: exec s1 -b -- nft delete rule inet f out handle 4"],
+    [[], expect.stringMatching(/^traffic-dropped s1: /)],
+  ])("a host that reaches no master, by the rules %j", (refusingRules, said) => {
+    const details = { shutPorts: masters.map((host) => shut(host)), refusingRules };
+    expect(told({ hosts: { s1: { details } } })).toEqual([said]);
+  });
+
+  test("bridges that get no answer, each in its own words", () => {
+    const says = (why: string) => ({ details: { routing: [{ what: `no Marathon answers: ${why}` }] } });
+    expect(told({ hosts: { s1: says("m1 refused"), s2: says("m2 refused") } })).toHaveLength(1);
+  });
+
+  test("of two clocks the one is wrong that differs from this machine's", () => {
+    const report = reportOf({
+      hosts: { s1: { details: { clockAheadMs: { least: -9_000, most: -8_000 } } } },
+    });
+    const hosts = report.hosts.filter(({ host }) => host.startsWith("s"));
+    expect(toldOf({ ...report, hosts })).toEqual([expect.stringMatching(/^clock-apart s1/)]);
+  });
+
+  test("large packets that get lost are told of the host that all those ways have in common", () => {
+    const details = { shutPorts: [shut("m2", { isNarrow: true })] };
+    const m2 = { details: { card: { name: "ens3", mtu: 1500 } } };
+    expect(told({ hosts: { s1: { details }, s2: { details }, m2 } })).toEqual([
+      "packets-lost m2: exec m2 -b -- ip link set ens3 mtu 1280",
+    ]);
+  });
+
+  test("a slave's name that a master takes for another address: the slave's own decides between two", () => {
+    const sees = (address: string) => ({
+      details: { slaveNames: [{ name: "s1", addresses: [address], isSlow: false }] },
+    });
+    const hosts = { m1: sees("10.9.9.9"), s2: sees("10.0.0.8"), s1: { details: { address: "10.0.0.8" } } };
+    expect(told({ hosts })).toEqual([expect.stringMatching(/^name-apart m1: .*"10.0.0.8 s1"/)]);
+    // Mesos has it by another name: nobody asks for this one.
+    expect(told({ hosts, mesos: { agents: [], awaited: ["ip-10-0-0-8"] } })).toEqual([]);
+  });
+});
+
+describe("hosts that the inventory has, and the cluster has not", () => {
+  const ended = { state: "inactive", enabled: false };
+  const names = ["zookeeper", "mesos-master", "marathon", "mesos-slave", "haproxy", "haproxy-bridge"];
+  const services = Object.fromEntries(names.map((name) => [name, ended]));
+
+  test("those that were decommissioned, beside a service that somebody stopped elsewhere", () => {
+    const m3 = { services, zooKeeper: "none", mesos: undefined, marathon: undefined } as const;
+    const details = { routing: [{ what: "haproxy could not load the new configuration" }] };
+    expect(
+      told({
+        hosts: { m3, s1: { services, details }, s2: { services: { haproxy: { state: "inactive" } } } },
+      }),
+    ).toEqual([
+      "host-left m3: put another host in the place of m3 in the inventory, then run",
+      "service-down s2: start haproxy -l s2",
+      "host-left s1: take s1 out of the inventory, then run",
+    ]);
+  });
+
+  test.each([[["m3"]], [masters]])("bare ones: %j", (bare) => {
+    const report = reportOf({});
+    const hosts = report.hosts.map((each) =>
+      bare.includes(each.host)
+        ? ({ host: each.host, details: each.details, services: [], zooKeeper: "none" } as const)
+        : each,
+    );
+    expect(toldOf({ ...report, hosts })).toEqual([`service-missing ${bare.join()}: run`]);
+  });
+});
+
+test("an authority that is lost comes from another master, as long as one has it", () => {
+  const lost = { details: { canSign: look({ authority: "lost" }).details.canSign } };
+  expect(told({ hosts: { m2: lost } })).toEqual(["authority-lost m2: run --tags certificates"]);
+  expect(told({ hosts: { m1: lost, m2: lost, m3: lost } })).toEqual(["authority-lost m1,m2,m3: run"]);
+});
+
+test("a server that cannot read whom it trusts", () => {
+  const { distrustsMasters = false } = look({ "distrusts-masters": "" }).details;
+  const report = reportOf({ hosts: { m3: { zooKeeper: "none", details: { distrustsMasters } } } });
+  expect(toldOf(report, { drifts: [{ host: "m3", paths: ["/etc/provision/tls/masters.pem"] }] })).toEqual([
+    "identity-lost m3: run --tags certificates && restart zookeeper -l m3",
+  ]);
+});
+
+test.each([
+  ["every five minutes", [845, 545, 245], true],
+  ["every few seconds, until four minutes ago", [255, 250, 245], false],
+  ["every minute, until four minutes ago", [365, 305, 245], false],
+  ["on three days", [200_000, 100_000, 245], false],
+])("a service that ended %s (%j s ago) is in a loop: %s", (_, agos, isInLoop) => {
+  const journal = agos.map((each) => `${seconds(ago(each))}.000001 s1 systemd[1]: Scheduled restart job`);
+  const { services } = look({
+    units: unit("haproxy", { NRestarts: "3" }),
+    "restarts haproxy.service": journal.join("\n"),
+  });
+  const found = told({ hosts: { s1: { services: { haproxy: services[0] ?? {} } } } });
+  expect(found).toEqual(isInLoop ? [expect.stringMatching(/^service-crashing s1/)] : []);
+});
