@@ -6,7 +6,9 @@ import type { ClusterReport } from "../cluster/operations/cluster-report.ts";
 import type { Comparison } from "../cluster/operations/findings/drift.ts";
 import { hasLeft } from "../cluster/operations/findings/left.ts";
 import type { EngineEvent } from "../provisioning/engine/api/events.ts";
+import type { RunSummary } from "../provisioning/engine/api/run-request.ts";
 import { runPlaybooks } from "../provisioning/engine/run-playbooks.ts";
+import type { OpenSession } from "../provisioning/transport/session.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
 import type { Prepared } from "./prepare-run.ts";
@@ -25,25 +27,24 @@ export async function findDrifts(
   if (hosts.length === 0) return { drifts: [] };
   if (budgetMs < leastMs) return { drifts: [], gap: "slow" };
   const changes = new Map<string, string[]>();
-  const failures: string[] = [];
+  const failures = new Map<string, string>();
   const stop = new AbortController();
   const signal = AbortSignal.any([io.signal, stop.signal]);
-  let isDone = false;
-  const running = check(prepared, { hosts, io, signal, emit: noteChanges(changes, failures) })
-    .catch((error: unknown) => {
+  let gap: Comparison["gap"] = "slow";
+  const running = check(prepared, { hosts, io, signal, budgetMs, emit: noteChanges(changes, failures) }).then(
+    ({ failedHosts: [host] }) => {
+      if (signal.aborted) return;
+      gap = host === undefined ? undefined : { failure: `${host}: ${failures.get(host) ?? "it failed"}` };
+    },
+    (error: unknown) => {
       // A mistake in the playbook is no reason to keep back what was found.
       if (!(error instanceof ProvisionError)) throw error;
-      failures.push(error.state);
-    })
-    .then(() => {
-      isDone = !signal.aborted;
-    });
+      gap = { failure: error.state };
+    },
+  );
   await atMost(budgetMs, running);
   stop.abort();
-  const drifts = [...changes].map(([host, each]) => ({ host, paths: [...new Set(each)] }));
-  const [failure] = failures;
-  if (failure !== undefined) return { drifts, gap: { failure } };
-  return isDone ? { drifts } : { drifts, gap: "slow" };
+  return { drifts: [...changes].map(([host, each]) => ({ host, paths: [...new Set(each)] })), gap };
 }
 
 interface Check {
@@ -51,15 +52,24 @@ interface Check {
   readonly io: CliIo;
   readonly emit: (event: EngineEvent) => void;
   readonly signal: AbortSignal;
+  readonly budgetMs: number;
 }
 
 async function check(
   { request, inventory, load }: Prepared,
-  { hosts, io, emit, signal }: Check,
-): Promise<void> {
-  await runPlaybooks(
+  { hosts, io, emit, signal, budgetMs }: Check,
+): Promise<RunSummary> {
+  const { environment } = request;
+  // Tasks turn to masters that were not asked, or did not answer. One that hangs must not take all the time.
+  const openSession: OpenSession = (plan, abort) => {
+    const connectTimeoutMs = Math.min(plan.connectTimeoutMs, Math.round(budgetMs / 4));
+    const quick = { ...plan, connectTimeoutMs, isTimeoutGiven: true };
+    return environment.openSession(hosts.includes(plan.name) ? plan : quick, abort);
+  };
+  return await runPlaybooks(
     {
       ...request,
+      environment: { ...environment, openSession },
       playbooks: [load(defaultPlaybook(io, inventory))],
       limit: hosts,
       check: true,
@@ -78,14 +88,14 @@ const fileModules: ReadonlySet<string> = new Set(["copy", "template", "file", "l
 
 export function noteChanges(
   changes: Map<string, string[]>,
-  failures: string[],
+  failures: Map<string, string>,
 ): (event: EngineEvent) => void {
   const modules = new Map<number, string>();
   return (event) => {
     if (event.type === "task-start") modules.set(event.id, event.module);
     if (event.type !== "task-host") return;
     if (event.status === "failed" || event.status === "unreachable")
-      failures.push(`${event.host}: ${event.failure?.message ?? "a task failed"}`);
+      failures.set(event.host, event.failure?.message ?? "a task failed");
     if (event.status !== "would-change") return;
     if (!fileModules.has(modules.get(event.id) ?? "")) return;
     const { path, dest } = event.result;

@@ -1,10 +1,18 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
-import { noteChanges } from "../../src/cli/find-drifts.ts";
+import { findDrifts, noteChanges } from "../../src/cli/find-drifts.ts";
+import { parseOptions } from "../../src/cli/parse-options.ts";
+import { prepareRun } from "../../src/cli/prepare-run.ts";
 import type { EngineEvent } from "../../src/provisioning/engine/api/events.ts";
+import { reportOf } from "../cluster/operations/support/cluster.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { packageRoot } from "../support/provision.ts";
+import { inNewFolders } from "../support/run-playbook.ts";
 
 test("a run in check mode tells which files would change, and why not all are known", () => {
   const changes = new Map<string, string[]>();
-  const failures: string[] = [];
+  const failures = new Map<string, string>();
   const note = noteChanges(changes, failures);
   const start = (id: number, module: string) => ({ type: "task-start", id, module });
   const host = (id: number, status: string, more: object = {}) => ({
@@ -27,9 +35,29 @@ test("a run in check mode tells which files would change, and why not all are kn
     start(2, "service"),
     host(2, "would-change", { result: { path: "/etc/unit" } }),
     host(2, "failed", { failure: { message: "no sudo" } }),
-    host(2, "failed"),
+    host(2, "unreachable", { host: "m2" }),
   ];
   for (const event of events) note(event as unknown as EngineEvent);
   expect([...changes]).toEqual([["m1", ["/etc/a", "/etc/b", "/etc/edited"]]]);
-  expect(failures).toEqual(["m1: no sudo", "m1: a task failed"]);
+  expect(Object.fromEntries(failures)).toEqual({ m1: "no sudo", m2: "a task failed" });
+});
+
+let folder = "";
+inNewFolders((made) => {
+  folder = made;
+});
+
+test.each([
+  ["fail: {msg: no way}, ignore_errors: true", undefined],
+  ["fail: {msg: no way}", { failure: expect.stringMatching(/^m1: .*no way/) }],
+  ["coppy: {}", { failure: expect.stringContaining("coppy") }],
+])("a playbook with {%s} leaves the gap %j", async (task, gap) => {
+  const inventory = join(folder, "hosts.ini");
+  writeFileSync(inventory, "m1 ansible_connection=local\n");
+  writeFileSync(join(folder, "site.yml"), `[{hosts: all, gather_facts: false, tasks: [{${task}}]}]`);
+  const io = capturedIo({ cwd: folder, packageRoot, env: { HOME: folder, PATH: process.env["PATH"] } });
+  const prepared = await prepareRun({ options: parseOptions([], []), io, inventory, playbooks: () => [] });
+  const report = reportOf({});
+  const asked = { ...report, hosts: report.hosts.slice(0, 1) };
+  expect((await findDrifts(prepared, asked, { doneMs: performance.now() + 60_000, io })).gap).toEqual(gap);
 });

@@ -13,7 +13,7 @@ export interface Drift {
 export interface Comparison {
   readonly drifts: readonly Drift[];
   /** Why they may not be all: it took too long, or what went wrong. */
-  readonly gap?: "slow" | { readonly failure: string };
+  readonly gap?: "slow" | { readonly failure: string } | undefined;
 }
 
 /** One for each service whose files they are: it is a cause of what befalls that service alone. */
