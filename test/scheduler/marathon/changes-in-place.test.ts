@@ -178,7 +178,7 @@ test("a dry run of a group says in words what starts, stops and restarts, and wh
       "/shop/web: 2 → 3 instances, 2 instances will restart because of env and cmd",
       "/shop/db: nothing restarts for labels",
       "/shop/old: 2 instances will end, as nothing names it any more",
-      "/shop/same: stays as it is",
+      "/shop/same: stays as it is, and what is missing is tried again",
       "/shop/new: new, 2 instances will start",
     ]),
     changes: expect.arrayContaining([

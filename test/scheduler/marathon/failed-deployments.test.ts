@@ -94,9 +94,20 @@ describe("a deadline", () => {
     const { world } = changed({ deadlineSeconds: 60 });
     world.offer(agents);
     world.runAll("/www");
-    world.wait(60_000);
+    for (const ms of [5_000, 70_000]) world.wait(ms);
     expect(failed(world)[0]).toMatchObject({ onFailure: "hold", reason: expect.stringContaining("to end") });
     expect(world.state.apps.get("/www")?.cmd).toBe("bad");
+  });
+
+  test("leaves instances of before the time to end that their app gives them", () => {
+    const world = new World();
+    world.up({ ...app, taskKillGracePeriodSeconds: 300, ...strategy({ deadlineSeconds: 60 }) }, agents);
+    world.update("/www", { cmd: "better" });
+    world.offer(agents);
+    world.runAll("/www");
+    for (const ms of [5_000, 290_000]) world.wait(ms);
+    world.killAll("/www");
+    expect([world.deployments(), failed(world)]).toEqual([0, []]);
   });
 
   test("is Marathon's where the app says none, and none where the app says 0", () => {

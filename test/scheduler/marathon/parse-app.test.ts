@@ -346,13 +346,13 @@ describe("what does not fit is refused in Marathon's words", () => {
       { id: "a", cmd: "x", healthChecks: [{ protocol: "SMTP" }] },
       400,
       "/healthChecks(0)/protocol",
-      "error.unknown.enum.literal",
+      "error.unknown.enum.literal: one of HTTP, HTTPS, TCP, COMMAND, MESOS_HTTP, MESOS_HTTPS, MESOS_TCP",
     ],
     [
       { id: "a", cmd: "x", constraints: [["h", "NEAR"]] },
       400,
       "/constraints(0)(1)",
-      "error.unknown.enum.literal",
+      "error.unknown.enum.literal: one of UNIQUE, CLUSTER, GROUP_BY, LIKE, UNLIKE, MAX_PER, IS",
     ],
     [
       { id: "a", container: { type: "DOCKER", docker: {} } },

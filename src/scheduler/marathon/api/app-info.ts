@@ -1,10 +1,12 @@
 /** An app with what is going on around it, as much of it as a client wants embedded. */
+import type { Moment } from "../../../base/clock.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { JsonList } from "../../http/json-text.ts";
 import { readinessJson } from "../core/deployment-json.ts";
 import { isFresh } from "../core/reconcile-app.ts";
 import type { MarathonState } from "../core/state.ts";
 import { instancesOf } from "../core/state.ts";
+import { waitsFor } from "../core/waits-for.ts";
 import type { AppDefinition, AppId } from "../model/app.ts";
 import { appJson } from "../model/app-json.ts";
 import type { Instance } from "../model/instance.ts";
@@ -42,6 +44,18 @@ export function appInfo(state: MarathonState, app: AppDefinition, { embeds, now 
       : {}),
     ...(embeds.has("taskStats") ? { taskStats: taskStats(state, app, now) } : {}),
   };
+}
+
+/**
+ * Of apps in a deployment, or left by one that failed. Those that lack instances are explained by the queue: that takes a
+ * look at every agent.
+ */
+export function waitsInList(state: MarathonState, now: Moment): (app: AppDefinition) => object {
+  const failed = new Set([...state.failedDeployments.values()].map(({ version }) => version));
+  return ({ id, version }) =>
+    (state.deploying.has(id) || failed.has(version)) && !state.queue.has(id)
+      ? { waitsFor: waitsFor(state, id, now) }
+      : {};
 }
 
 /**

@@ -27,7 +27,7 @@ import {
   restarts,
   warningHeaders,
 } from "./api-context.ts";
-import { appInfo, embedsOf, routingInfo } from "./app-info.ts";
+import { appInfo, embedsOf, routingInfo, waitsInList } from "./app-info.ts";
 import { parseLabelSelector } from "./label-selector.ts";
 import { endpointLines, taskJson, taskText } from "./task-json.ts";
 
@@ -87,7 +87,11 @@ function listApps({ state, clock }: ApiContext, { query }: HttpRequest): HttpRes
     ? { unreadable: [...now.unreadable].filter((each) => isLeftAlone(now, each)) }
     : {};
   const isForProxy = query.get("view") === "routing";
-  const infoOf = (app: AppDefinition) => (isForProxy ? routingInfo(now, app) : appInfo(now, app, view));
+  const waitsOf = query.all("embed").includes("apps.waitsFor")
+    ? waitsInList(now, momentOf(clock))
+    : undefined;
+  const infoOf = (app: AppDefinition) =>
+    isForProxy ? routingInfo(now, app) : Object.assign(appInfo(now, app, view), waitsOf?.(app));
   return jsonResponse(200, { apps: new JsonList(apps, infoOf), ...unreadable });
 }
 

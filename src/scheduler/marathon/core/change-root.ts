@@ -10,7 +10,7 @@ import {
   type Version,
 } from "../model/app.ts";
 import type { Deployment } from "../model/deployment.ts";
-import { type InstanceId, isToLive } from "../model/instance.ts";
+import { type Instance, type InstanceId, isToLive } from "../model/instance.ts";
 import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
 import { violation } from "../model/violation.ts";
 import { groupsInTheWay, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
@@ -22,9 +22,11 @@ import { type AppChange, cancelDeployment, finishDeployment, planSteps, stepCloc
 import type { Draft } from "./draft.ts";
 import { keepVersion, putRemoved } from "./kept-versions.ts";
 import { planApps } from "./plan-words.ts";
+import { rulesFor } from "./readiness.ts";
 import { ServicePorts } from "./service-ports.ts";
 import { type GroupSpec, instancesOf, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
+import { type Unfinished, unfinishedOf } from "./unfinished.ts";
 
 export interface RootChange {
   /** undefined: the app goes. */
@@ -40,7 +42,7 @@ export interface WantedApp {
   /** Instances are replaced: all in any case, or after changes that could do without, too. */
   readonly restart?: "always" | "ifChanged" | undefined;
   /** A former definition comes back: instances from then need no restart. */
-  readonly configVersion?: Version;
+  readonly configVersion?: Version | undefined;
 }
 
 export interface DeploymentRef {
@@ -49,13 +51,14 @@ export interface DeploymentRef {
 }
 
 export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
+  const unfinished = unfinishedOf(draft.state, change.apps.keys(), draft.monotonic);
   unlock(draft, change);
   if (draft.state.deployments.size >= draft.state.settings.maxRunningDeployments) {
     throw tooManyDeployments(draft.state.settings.maxRunningDeployments);
   }
   const version = draft.nextVersion();
   const ports = ServicePorts.of(draft.state);
-  const changes = changesOf(draft, change, { version, ports });
+  const changes = changesOf(draft, change, { version, ports, unfinished });
   const groups: WantedGroups = new Map([...groupsInTheWay(draft.state, changes), ...(change.groups ?? [])]);
   const removed = groupsRemovedBy(draft.state, groups);
   putGroups(draft, groups, version);
@@ -107,6 +110,7 @@ export function dryRun(
   const changes = changesOf(draft, change, {
     version: draft.nextVersion(),
     ports: ServicePorts.of(draft.state),
+    unfinished: unfinishedOf(draft.state, change.apps.keys(), draft.monotonic),
   });
   refuseThicket(changes, groups);
   return { steps: planSteps(changes, groups), plan: planApps(changes, change.apps.keys()) };
@@ -116,6 +120,7 @@ export function dryRun(
 interface Given {
   readonly version: Version;
   readonly ports: ServicePorts;
+  readonly unfinished: ReadonlyMap<AppId, Unfinished>;
 }
 
 const changesOf = (draft: Draft, { apps }: Pick<RootChange, "apps">, given: Given): readonly AppChange[] =>
@@ -141,10 +146,11 @@ function newDeployment(
   return {
     id: draft.uuid(),
     version,
-    changes: changes.map(({ id, from, to }) => ({
+    changes: changes.map(({ id, from, to, unfinished }) => ({
       app: id,
       from: from?.version,
       to: to?.version,
+      ...(unfinished?.worked !== undefined && { worked: unfinished.worked }),
     })),
     steps: planSteps(changes, draft.state.groups),
     currentStep: 0,
@@ -167,20 +173,43 @@ function changeOf(
   draft: Draft,
   id: AppId,
   wanted: WantedApp | undefined,
-  { version, ports }: Given,
+  { version, ports, unfinished: open }: Given,
 ): readonly AppChange[] {
   const from = draft.state.apps.get(id);
-  if (wanted === undefined) return from === undefined ? [] : [{ id, from, to: undefined }];
+  const unfinished = open.get(id);
+  if (wanted === undefined) return from === undefined ? [] : [{ id, from, to: undefined, unfinished }];
   const spec = ports.assign(wanted.spec, from);
   if (portsOf(spec).some(({ servicePort }) => servicePort === 0))
     draft.warnings.push(`${id} has a port without a service port: all of them are given away`);
-  const to = stamped(spec, from, wanted, version);
   const living = [...instancesOf(draft.state, id).values()].filter((instance) => isToLive(instance));
+  const configVersion =
+    wanted.configVersion ??
+    (from === undefined || wanted.restart !== undefined
+      ? undefined
+      : stillRunning(draft.state, spec, from, living));
+  const to = stamped(spec, from, { ...wanted, configVersion }, version);
   if (from === undefined) return [{ id, from, to, hasLeftovers: living.length > 0 }];
-  if (!isUnchanged(from, to)) return [{ id, from, to }];
+  if (!isUnchanged(from, to)) return [{ id, from, to, unfinished }];
   // A deployment that was given up left some of before: whoever asks for the same again wants it finished.
-  const hasLeftovers = living.some(({ configVersion }) => configVersion !== to.lastConfigChangeAt);
-  return hasLeftovers ? [{ id, from, to, hasLeftovers }] : [];
+  const hasLeftovers = living.some((one) => one.configVersion !== to.lastConfigChangeAt);
+  if (hasLeftovers) return [{ id, from, to, hasLeftovers, unfinished }];
+  // Or it never came true: it is waited for once more, as the version that it is.
+  return unfinished === undefined ? [] : [{ id, from, to: from, unfinished }];
+}
+
+/** Who sends what an app was before goes back to it as well: instances that are of then need no restart. */
+function stillRunning(
+  state: MarathonState,
+  spec: AppSpec,
+  from: AppDefinition,
+  living: readonly Instance[],
+): Version | undefined {
+  if (!needsRestart(from, spec, false)) return undefined;
+  const oneOfEach = new Map(living.map((one) => [one.configVersion, one]));
+  return [...oneOfEach.values()].findLast((one) => {
+    const then = rulesFor(state, one);
+    return then?.lastConfigChangeAt === one.configVersion && !needsRestart(then, spec, false);
+  })?.configVersion;
 }
 
 const isUnchanged = (from: AppDefinition, to: AppDefinition): boolean =>
@@ -208,7 +237,8 @@ function stamped(
 
 function applyChange(draft: Draft, { id, from, to }: AppChange, version: Version): void {
   draft.dirty.add(id);
-  if (from !== undefined && to !== undefined) moveResults(draft, from, to);
+  if (from === to) return;
+  if (from !== undefined && to !== undefined) moveResults(draft, to);
   draft.set("apps", id, to);
   draft.writes.push({ kind: "app", id, version: to?.version });
   if (to === undefined) {

@@ -31,11 +31,16 @@ export function cameLater(state: MarathonState, instance: Instance, check: Healt
 }
 
 /** Before the app changes: results go to the places that their checks will have. */
-export function moveResults(draft: Draft, from: AppDefinition, to: AppDefinition): void {
+export function moveResults(draft: Draft, to: AppDefinition): void {
+  // Not always the app as it is now: it may go back to a configuration of which instances are left.
+  const from = draft.state.versions
+    .get(to.id)
+    ?.findLast((one) => one.lastConfigChangeAt === to.lastConfigChangeAt);
+  if (from === undefined) return;
   const isSame =
     from.healthChecks.length === to.healthChecks.length &&
     from.healthChecks.every((check, index) => looksAlike(check, to.healthChecks[index] as HealthCheck));
-  if (isSame || from.lastConfigChangeAt !== to.lastConfigChangeAt) return;
+  if (isSame) return;
   for (const instance of instancesOf(draft.state, to.id).values()) {
     if (instance.configVersion !== to.lastConfigChangeAt || instance.condition !== "running") continue;
     const checks = checksOf(draft.state, instance);

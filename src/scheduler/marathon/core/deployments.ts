@@ -16,6 +16,7 @@ import { forgetRemovedApps } from "./kept-versions.ts";
 import { isReady } from "./readiness.ts";
 import { isFresh, livingOf } from "./reconcile-app.ts";
 import { definitionOf, type GroupSpec, instancesOf, type MarathonState } from "./state.ts";
+import type { Unfinished } from "./unfinished.ts";
 
 export interface AppChange {
   readonly id: AppId;
@@ -23,6 +24,8 @@ export interface AppChange {
   readonly to: AppDefinition | undefined;
   /** Instances of a former app with this id are still living. */
   readonly hasLeftovers?: boolean;
+  /** `from` never came true. */
+  readonly unfinished?: Unfinished | undefined;
 }
 
 /**

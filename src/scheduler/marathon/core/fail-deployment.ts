@@ -3,16 +3,19 @@
  * failed. What is done then the app itself says.
  */
 import { ApiError } from "../model/api-error.ts";
-import type { AppDefinition, AppId, Remedy } from "../model/app.ts";
+import { type AppDefinition, type AppId, isSame, type Remedy } from "../model/app.ts";
 import {
   courseOf,
   type Deployment,
+  type DeploymentAction,
+  type DeploymentChange,
   type DeploymentFailure,
   type FailedDeployment,
 } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { groupsBefore } from "./change-groups.ts";
 import { changeRoot, type RootChange, type WantedApp } from "./change-root.ts";
+import { isPastItsEnd } from "./deaf-agents.ts";
 import { failureFieldsOf } from "./deployment-json.ts";
 import { cancelDeployment, isActionDone, isServing } from "./deployments.ts";
 import { Draft } from "./draft.ts";
@@ -63,9 +66,21 @@ export function overdueApp(state: MarathonState, deployment: Deployment, now: nu
   const workedMs = now - deployment.since;
   const late = deployment.steps[deployment.currentStep]?.find((action) => {
     const deadlineMs = deadlineOf(state, deployment, action.app) * 1000;
-    return deadlineMs > 0 && workedMs >= deadlineMs && !isActionDone(state, deployment, action, now);
+    return deadlineMs > 0 && workedMs >= deadlineMs && isLate(state, deployment, action, now);
   });
   return late?.app;
+}
+
+/** Where all serve, those of before have the time to end that their app gives them: that is no fault of the new. */
+function isLate(
+  state: MarathonState,
+  deployment: Deployment,
+  action: DeploymentAction,
+  now: number,
+): boolean {
+  if (isActionDone(state, deployment, action, now)) return false;
+  if (!isServing(state, deployment, action, now)) return true;
+  return [...instancesOf(state, action.app).values()].some((one) => isPastItsEnd(state, one, now));
 }
 
 /** In seconds. An app that goes is waited for without an end: there is nothing else to be done. */
@@ -161,8 +176,17 @@ function remedyFor(draft: Draft, deployment: Deployment, app: AppId): Wanted {
   if (remedy === "suspend")
     return { remedy, apps: new Map([[app, { spec: { ...definition, instances: 0 } }]]) };
   // New apps alone have nothing to go back to: whoever posted them finds them where he left them.
-  const isNew = deployment.changes.every(({ from }) => from === undefined);
+  const isNew = deployment.changes.every((change) => change.from === undefined || isRetry(state, change));
   return isNew ? held : { remedy, apps: formerApps(state, deployment, monotonic) };
+}
+
+const formerOf = (state: MarathonState, { app, from, worked }: DeploymentChange): AppDefinition | undefined =>
+  definitionOf(state, app, worked) ?? definitionOf(state, app, from);
+
+/** The same once more, and nothing else is known to have worked. */
+function isRetry(state: MarathonState, change: DeploymentChange): boolean {
+  const [before, after] = [formerOf(state, change), definitionOf(state, change.app, change.to)];
+  return before !== undefined && after !== undefined && isSame(before, after, (key) => key === "version");
 }
 
 function formerApps(
@@ -171,8 +195,9 @@ function formerApps(
   now: number,
 ): ReadonlyMap<AppId, WantedApp | undefined> {
   const found = new Map<AppId, WantedApp | undefined>();
-  for (const { app, from, to } of changes) {
-    const before = definitionOf(state, app, from);
+  for (const change of changes) {
+    const { app, from, to } = change;
+    const before = formerOf(state, change);
     if (before === undefined) {
       if (from === undefined) found.set(app, undefined);
       continue;
@@ -181,9 +206,9 @@ function formerApps(
     const isScaled = definitionOf(state, app, to)?.lastConfigChangeAt === configVersion;
     // Of those that an app was to have more, whatever serves already goes on.
     const serving = [...instancesOf(state, app).values()].filter(
-      (one) => isToLive(one) && isReady(state, one, now),
+      (one) => isToLive(one) && (isScaled || isFresh(one, before)) && isReady(state, one, now),
     );
-    const instances = isScaled ? Math.max(before.instances, serving.length) : before.instances;
+    const instances = Math.max(before.instances, serving.length);
     found.set(app, { spec: { ...before, instances }, configVersion });
   }
   return found;

@@ -49,10 +49,13 @@ function effectOf(change: AppChange | undefined): string {
   if (from === undefined) return `new, ${count(to.instances)} will start`;
   const scaled = from.instances === to.instances ? [] : [`${from.instances} → ${count(to.instances)}`];
   if (from.lastConfigChangeAt !== to.lastConfigChangeAt || hasLeftovers === true) {
-    const restarts = `${count(from.instances)} will restart ${causeText(restartCauses(from, to))}`;
+    const isBack = to.lastConfigChangeAt < from.lastConfigChangeAt;
+    const which = isBack ? "instances that are so already stay, others" : count(from.instances);
+    const restarts = `${which} will restart ${causeText(restartCauses(from, to))}`;
     return [...scaled, restarts.trimEnd()].join(", ");
   }
   const names = changedFields(from, to);
+  if (scaled.length + names.length === 0) return "stays as it is, and what is missing is tried again";
   return [...scaled, ...(names.length === 0 ? [] : [`nothing restarts for ${names.join(", ")}`])].join(", ");
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Moment } from "../../../base/clock.ts";
 import { type AppDefinition, type AppId, type Constraint, type HealthCheck, portsOf } from "../model/app.ts";
-import type { Deployment } from "../model/deployment.ts";
+import { courseOf, type Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { launchableAt } from "./backoff.ts";
 import { Placement } from "./constraints.ts";
@@ -12,8 +12,9 @@ import { isActionDone } from "./deployments.ts";
 import type { Lack } from "./free-resources.ts";
 import { knownAgents, rolesOf, stayingOf } from "./match-offers.ts";
 import { checksOf, isReady, rulesFor } from "./readiness.ts";
+import { isFresh } from "./reconcile-app.ts";
 import { instancesOf, type KnownAgent, type MarathonState, type TaskFailure } from "./state.ts";
-import { targetOf } from "./target.ts";
+import { deploymentOf, targetOf } from "./target.ts";
 
 /** Of agents and of instances, each. */
 const mostTold = 3;
@@ -26,7 +27,28 @@ export function waitsFor(state: MarathonState, appId: AppId, { monotonic }: Mome
     ...atMost(unreadyInWords(state, instances, monotonic)),
     ...launches(state, appId, monotonic),
     ...(ending === 0 ? [] : [`${ending} ${ending === 1 ? "instance is" : "instances are"} to end`]),
+    ...turn(state, appId),
+    ...leftBehind(state, appId, instances),
   ];
+}
+
+/** Of an app whose deployment is still at work on others. */
+function turn(state: MarathonState, appId: AppId): readonly string[] {
+  const deployment = deploymentOf(state, appId);
+  const first = deployment && courseOf(deployment, appId)?.actions[0];
+  if (deployment === undefined || first === undefined || first.step <= deployment.currentStep) return [];
+  const others = (deployment.steps[deployment.currentStep] ?? []).map(({ app }) => app);
+  return [`its turn comes after ${atMost(others).join(", ")}`];
+}
+
+/** Such an app looks well until an instance ends: the next one is of the definition that was given up. */
+function leftBehind(state: MarathonState, appId: AppId, instances: readonly Instance[]): readonly string[] {
+  const app = state.apps.get(appId);
+  if (app === undefined || state.deploying.has(appId)) return [];
+  const old = instances.filter((one) => isToLive(one) && !isFresh(one, app)).length;
+  if (old === 0) return [];
+  const which = `${old} ${old === 1 ? "instance is" : "instances are"} of an older version`;
+  return [`${which}, as a deployment was given up: deploy again, or go back`];
 }
 
 /** So many apps of one deployment are explained: it takes a look at every agent for each. */

@@ -15,6 +15,8 @@ export interface DeploymentChange {
   readonly from?: Version;
   /** The app's version after; absent: it goes. */
   readonly to?: Version;
+  /** Where `from` never came true: the version that did, to which a failure goes back. */
+  readonly worked?: Version;
 }
 
 export interface Deployment {

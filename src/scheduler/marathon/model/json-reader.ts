@@ -105,7 +105,7 @@ export class JsonReader {
   oneOf<T extends string>(...values: readonly T[]): Read<T> {
     return (value, path) => {
       const found = values.find((candidate) => candidate === value);
-      return found ?? this.fail(path, "error.unknown.enum.literal");
+      return found ?? this.fail(path, `error.unknown.enum.literal: one of ${values.join(", ")}`);
     };
   }
 

@@ -114,7 +114,11 @@ const readConstraint =
       return reader.fail(path, "error.constraint.size: a field, an operator and at most one value");
     }
     const operator = constraintOperators.find((name) => name === operatorName.toUpperCase());
-    if (operator === undefined) return reader.fail(`${path}(1)`, "error.unknown.enum.literal");
+    if (operator === undefined)
+      return reader.fail(
+        `${path}(1)`,
+        `error.unknown.enum.literal: one of ${constraintOperators.join(", ")}`,
+      );
     return argument === undefined || argument === ""
       ? { field, operator }
       : { field, operator, value: argument };

@@ -52,7 +52,9 @@ const failureShape = {
 export const deploymentShape = z.looseObject({
   id: text,
   version: text,
-  changes: z.array(z.looseObject({ app: text, from: text.optional(), to: text.optional() })),
+  changes: z.array(
+    z.looseObject({ app: text, from: text.optional(), to: text.optional(), worked: text.optional() }),
+  ),
   steps: z.array(z.array(z.looseObject({ action: text, app: text }))),
   currentStep: z.int().min(0),
   removedGroups: z.array(z.looseObject({ id: text, dependencies: z.array(text) })).optional(),

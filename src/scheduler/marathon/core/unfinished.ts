@@ -1,0 +1,51 @@
+/**
+ * Apps whose definition never came true: its deployment is under way, or was held. Who sends that definition again wants it
+ * finished, and a change on top of it that fails does not go back to it, but to what worked.
+ */
+import type { AppDefinition, AppId, Version } from "../model/app.ts";
+import { courseOf } from "../model/deployment.ts";
+import { isReady, rulesFor } from "./readiness.ts";
+import { isFresh, livingOf } from "./reconcile-app.ts";
+import type { MarathonState } from "./state.ts";
+import { deploymentOf } from "./target.ts";
+
+export interface Unfinished {
+  /** Absent: nothing is known to have worked better. */
+  readonly worked: Version | undefined;
+}
+
+export function unfinishedOf(
+  state: MarathonState,
+  ids: Iterable<AppId>,
+  now: number,
+): ReadonlyMap<AppId, Unfinished> {
+  const held = [...state.failedDeployments.values()].filter(({ remedy }) => remedy === "hold");
+  const found = new Map<AppId, Unfinished>();
+  for (const id of ids) {
+    const app = state.apps.get(id);
+    if (app === undefined) continue;
+    const living = livingOf(state, id, app, now);
+    const isOpen =
+      state.deploying.has(id) ||
+      held.some(
+        ({ version, app: failed }) => version === app.version || (failed === id && version > app.version),
+      );
+    if (!isOpen && living.every((one) => isFresh(one, app))) continue;
+    const isDone =
+      living.length === app.instances && living.every((one) => isFresh(one, app) && isReady(state, one, now));
+    if (!isDone) found.set(id, { worked: workedBefore(state, app, now) });
+  }
+  return found;
+}
+
+function workedBefore(state: MarathonState, app: AppDefinition, now: number): Version | undefined {
+  const deployment = deploymentOf(state, app.id);
+  // What a rollback is on its way to is what worked.
+  if (deployment?.reverts !== undefined) return undefined;
+  const change = deployment && courseOf(deployment, app.id)?.change;
+  if (change !== undefined) return change.worked ?? change.from;
+  const serving = livingOf(state, app.id, app, now).filter((one) => isReady(state, one, now));
+  const newest = serving.at(-1);
+  if (newest === undefined || serving.some((one) => isFresh(one, app))) return undefined;
+  return rulesFor(state, newest)?.version;
+}

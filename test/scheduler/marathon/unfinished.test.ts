@@ -1,0 +1,96 @@
+/** Changes on top of a deployment that never came true. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
+import { World } from "./support/world.ts";
+
+const app = { id: "www", cmd: "serve", cpus: 0.5, mem: 64, instances: 2 };
+const agents = { a1: { cpus: 100 } };
+const failing = (onFailure: string): JsonObject => ({ upgradeStrategy: { deadlineSeconds: 60, onFailure } });
+const ids = (world: World): readonly string[] => world.living("/www").map(({ id }) => id);
+const remedies = (world: World): readonly string[] =>
+  [...world.state.failedDeployments.values()].map(({ remedy }) => remedy);
+
+function running(): { world: World; before: readonly string[] } {
+  const world = new World();
+  world.up(app, agents);
+  return { world, before: ids(world) };
+}
+
+function hold(world: World): void {
+  world.update("/www", { cmd: "bad", ...failing("hold") });
+  world.wait(60_000);
+}
+
+describe("a deployment that fails goes back to what worked, where it came", () => {
+  const bad = (world: World, cmd = "bad") =>
+    world.update("/www", { cmd, ...failing("rollback") }, { force: true });
+  test.each<[string, (world: World) => unknown]>([
+    ["in the place of a bad one", (world) => bad(world)],
+    ["in the place of two", (world) => [bad(world), bad(world, "no better")]],
+    ["in the place of itself", (world) => bad(world, "worse")],
+    ["after one that was held", hold],
+  ])("%s", (_, first) => {
+    const { world, before } = running();
+    first(world);
+    bad(world, "worse");
+    world.wait(60_000);
+    expect([world.state.apps.get("/www")?.cmd, world.deployments(), ids(world)]).toEqual([
+      "serve",
+      0,
+      before,
+    ]);
+  });
+
+  test("in the place of a rollback", () => {
+    const { world } = running();
+    const atOnce = { upgradeStrategy: { deadlineSeconds: 60, minimumHealthCapacity: 0 } };
+    for (const cmd of ["bad", "worse"]) {
+      world.update("/www", { cmd, ...atOnce }, { force: true });
+      world.killAll("/www");
+      world.wait(60_000);
+      expect([world.state.apps.get("/www")?.cmd, world.deployments()]).toEqual(["serve", 1]);
+    }
+  });
+
+  test("in the place of one that served already", () => {
+    const { world } = running();
+    world.update("/www", { cmd: "better" });
+    world.offer(agents);
+    world.runAll("/www");
+    expect(world.deployments()).toBe(1);
+    bad(world);
+    world.wait(60_000);
+    expect(world.state.apps.get("/www")?.cmd).toBe("better");
+  });
+});
+
+test("the definition of before, sent in words, keeps the instances that are of it", () => {
+  const { world, before } = running();
+  hold(world);
+  world.update("/www", { cmd: "serve" });
+  expect([world.deployments(), ids(world)]).toEqual([0, before]);
+});
+
+test("a definition that never came true does not succeed by being sent again", () => {
+  const world = new World();
+  world.create({ ...app, healthChecks: [{ protocol: "TCP" }], ...failing("rollback") });
+  world.offer(agents);
+  world.runAll("/www");
+  world.update("/www", { cmd: "serve" }, { force: true });
+  world.wait(60_000);
+  world.update("/www", { cmd: "serve" });
+  world.wait(60_000);
+  expect(remedies(world)).toEqual(["hold", "hold"]);
+});
+
+test("an app says that it was left behind, or whose turn it is", () => {
+  const { world } = running();
+  hold(world);
+  expect(waitsFor(world.state, "/www", world)).toEqual([
+    "2 instances are of an older version, as a deployment was given up: deploy again, or go back",
+  ]);
+  const web = { id: "web", cmd: "x", dependencies: ["/shop/db"] };
+  world.group("/shop", { apps: [web, { id: "db", cmd: "x" }] });
+  expect(waitsFor(world.state, "/shop/web", world)).toEqual(["its turn comes after /shop/db"]);
+});
