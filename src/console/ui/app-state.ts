@@ -22,7 +22,7 @@ export const words: readonly AppState["word"][] = [
 ];
 
 export function stateOf(app: App, entry: QueueEntry | undefined): AppState {
-  const why = entry === undefined ? undefined : waitsFor(entry);
+  const why = entry === undefined ? app.waitsFor?.join("; ") || undefined : waitsFor(entry);
   const isShort = app.tasksRunning < app.instances;
   const failure = failureOfNow(app);
   const message = failure && (failure.message || failure.state);
@@ -34,7 +34,8 @@ export function stateOf(app: App, entry: QueueEntry | undefined): AppState {
   if (isUnproven && failure !== undefined) return { mood: "bad", word: "failing", why: reason };
   if (app.deployments.length > 0) return { mood: "wait", word: "deploying", why };
   if (isShort) return { mood: "wait", word: "waiting", why };
-  return app.instances === 0 ? { mood: "off", word: "suspended" } : { mood: "good", word: "running" };
+  if (app.instances === 0) return { mood: "off", word: "suspended" };
+  return { mood: "good", word: "running", ...(why !== undefined && { why }) };
 }
 
 /** What failed before the app's last change tells nothing of what it is now. Versions are times. */

@@ -64,10 +64,21 @@ export function LastFailed({ id, version = "", all }: LastFailedProps) {
 }
 
 function DeploymentItem({ deployment, marathon }: { deployment: Deployment; marathon: string }) {
-  const { act } = useShell();
+  const { act, ask } = useShell();
   const { id, affectedApps, currentActions, currentStep, totalSteps } = deployment;
   const path = `${marathon}/v2/deployments/${encodeURIComponent(id)}`;
   const actions = currentActions.map(({ action }) => action.replace("Application", "").toLowerCase());
+  const which = `${affectedApps.slice(0, 3).join(", ")}${affectedApps.length > 3 ? " and more" : ""}`;
+  const rollBack = async (): Promise<void> => {
+    const text = "Its apps go back to what they were before it. Those that it added are destroyed.";
+    if (await ask({ title: `Roll the deployment of ${which} back?`, text, yes: "Roll it back" }))
+      await act(() => call(path, "DELETE"));
+  };
+  const stop = async (): Promise<void> => {
+    const text = "What it has done stays. Instances of before are not replaced any more.";
+    if (await ask({ title: `Stop the deployment of ${which}?`, text, yes: "Stop it" }))
+      await act(() => call(`${path}?force=true`, "DELETE"));
+  };
   return (
     <li>
       <span class="what">
@@ -81,10 +92,10 @@ function DeploymentItem({ deployment, marathon }: { deployment: Deployment; mara
           {[...new Set(actions)].join(", ")}, step {currentStep} of {totalSteps}
         </span>
       </span>
-      <button type="button" onClick={() => void act(() => call(path, "DELETE"))}>
+      <button type="button" onClick={() => void rollBack()}>
         Roll back
       </button>
-      <button type="button" onClick={() => void act(() => call(`${path}?force=true`, "DELETE"))}>
+      <button type="button" onClick={() => void stop()}>
         Stop here
       </button>
     </li>

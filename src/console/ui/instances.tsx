@@ -36,10 +36,15 @@ export const LogLink = ({ agent, framework, task, app, children }: OfTask) =>
   );
 
 export function Instances({ app, path, framework }: InstancesProps) {
-  const { act } = useShell();
+  const { act, ask } = useShell();
   const tasks = app.tasks ?? [];
   const urlOf = useHostLinks(tasks.map(({ host }) => host));
   const usages = useActualUsage(tasks.map(({ slaveId }) => slaveId));
+  const kill = async ({ id, host }: Task): Promise<void> => {
+    const text = `${id} on ${host} will end, and another instance takes its place.`;
+    if (await ask({ title: `Kill this instance of ${app.id}?`, text, yes: "Kill it" }))
+      await act(() => call(`${path}/tasks/${encodeURIComponent(id)}`, "DELETE"));
+  };
   const columns = [
     { name: "Instance" },
     { name: "State" },
@@ -58,11 +63,7 @@ export function Instances({ app, path, framework }: InstancesProps) {
       <Ago key="age" at={task.startedAt ?? task.stagedAt} />,
       <span key="do" class="buttons">
         <LogLink agent={task.slaveId} framework={framework} task={task.id} app={app.id} />
-        <button
-          type="button"
-          class="danger"
-          onClick={() => void act(() => call(`${path}/tasks/${encodeURIComponent(task.id)}`, "DELETE"))}
-        >
+        <button type="button" class="danger" onClick={() => void kill(task)}>
           Kill
         </button>
       </span>,

@@ -10,6 +10,7 @@ import { FilesPage } from "./files-page.tsx";
 import { Keys } from "./keys.tsx";
 import { linkTo, type Place } from "./route.ts";
 import { ShellAround } from "./shell.tsx";
+import { ignoreClicksOnWhatJustCame } from "./steady-clicks.ts";
 import { usePlace, useScrolling } from "./use-place.ts";
 
 const { server = "marathon" } = document.body.dataset;
@@ -96,4 +97,5 @@ function Page({ page, place }: { page: string; place: Place }) {
   }
 }
 
+ignoreClicksOnWhatJustCame();
 render(<Console />, document.body);

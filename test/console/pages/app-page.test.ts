@@ -111,6 +111,9 @@ describe("what is done to an app", () => {
     await click("Suspend");
     await click("Restart");
     await click("Kill");
+    await sees("Kill this instance of /shop/web?web.1 on slave1 will end");
+    await click("Kill it");
+    await once(() => expect(changes).toHaveLength(4));
     expect(changes).toEqual([
       'PATCH /v2/apps/shop/web {"instances":5}',
       'PATCH /v2/apps/shop/web {"instances":0}',

@@ -2,7 +2,20 @@
 /** All apps, as a visitor finds his way through them. */
 import { describe, expect, test } from "vitest";
 import { app, deployment, instance } from "./answers.ts";
-import { ago, click, fill, finds, linkOf, misses, pageText, press, rows, sees, visit } from "./visit.ts";
+import {
+  ago,
+  click,
+  fill,
+  finds,
+  linkOf,
+  misses,
+  once,
+  pageText,
+  press,
+  rows,
+  sees,
+  visit,
+} from "./visit.ts";
 
 const failure = {
   appId: "/shop/jobs",
@@ -134,8 +147,14 @@ describe("a deployment under way", () => {
     await sees("1 deployment under way");
     await sees("/a/b/c and 2 more start, scale, step 1 of 2");
     await click("Roll back");
+    await sees("Roll the deployment of /a, /b, /c and more back?");
+    expect(changes).toEqual([]);
+    await click("Roll it back");
     await click("Stop here");
-    expect(changes).toEqual(["DELETE /v2/deployments/d1", "DELETE /v2/deployments/d1?force=true"]);
+    await click("Stop it");
+    await once(() =>
+      expect(changes).toEqual(["DELETE /v2/deployments/d1", "DELETE /v2/deployments/d1?force=true"]),
+    );
   });
 
   test("is one of the first twenty that are shown", async () => {
