@@ -7,12 +7,13 @@ import {
   changedLines,
   failedVersions,
   isOtherConfiguration,
+  neverServed,
   rollbackBody,
 } from "../cluster/operations/apps/rollback.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { AppCall } from "./app-call.ts";
 import { followToEnd } from "./app-follow.ts";
-import { existingApp } from "./app-look.ts";
+import { existingApp, notThere } from "./app-look.ts";
 import { badUsage } from "./parse-options.ts";
 
 const forced = ({ options }: AppCall): string => `force=${options.has("force")}`;
@@ -57,7 +58,8 @@ export async function rollBackApp(call: AppCall): Promise<number> {
   const { versions } = await marathon.ask(`${pathOf(app)}/versions`, schemas.versions, { action });
   const version = words[1];
   if (version !== undefined && !versions.includes(version))
-    throw badUsage(
+    throw notThere(
+      action,
       `${app.id} has no version "${version}"`,
       `its versions, the newest first: ${versions.join(", ")}`,
     );
@@ -84,10 +86,11 @@ async function versionBefore(call: AppCall, app: App, versions: readonly string[
   for (const version of versions) {
     if (version >= app.version || failed.has(version)) continue;
     const then = await readVersion(call, app, version);
-    if (isOtherConfiguration(then, app)) return then;
+    if (isOtherConfiguration(then, app) && !neverServed(then, app)) return then;
   }
-  throw badUsage(
-    `${app.id} never had another configuration`,
+  throw notThere(
+    `roll ${app.id} back`,
+    `${app.id} never had another configuration${failed.size === 0 ? "" : " but such as failed"}`,
     "there is nothing to go back to",
     `provision app destroy ${app.id} ends it`,
   );
@@ -100,7 +103,8 @@ export async function killInstance({ marathon, words, io }: AppCall): Promise<nu
   const meant = ids.includes(part) ? [part] : ids.filter((id) => id.includes(part));
   const [id] = meant;
   if (id === undefined || meant.length > 1)
-    throw badUsage(
+    throw notThere(
+      `kill an instance of ${app.id}`,
       id === undefined
         ? `${app.id} has no instance "${part}"`
         : `"${part}" may mean ${meant.length} instances`,

@@ -6,8 +6,16 @@ import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { fileFix } from "../base/file-fix.ts";
 import { statPath } from "../base/stat-path.ts";
-import { appsIn, idsIn, readAppFile, refuseTwice, type Said } from "../cluster/operations/apps/app-file.ts";
+import {
+  appsIn,
+  idsIn,
+  readAppFile,
+  refuseTwice,
+  type Said,
+  withInstances,
+} from "../cluster/operations/apps/app-file.ts";
 import { compareHere, type SaidApp } from "../cluster/operations/apps/compare-here.ts";
+import { failedDeployments } from "../cluster/operations/apps/follow.ts";
 import {
   type App,
   MarathonRefused,
@@ -28,9 +36,15 @@ import type { CliIo } from "./io.ts";
 
 export async function deployFiles(call: AppCall): Promise<number> {
   const { options, words, io } = call;
-  const all = (await Promise.all(words.map((file) => readOne(file, io)))).flat();
-  refuseTwice(all);
-  const now = await appsNow(call, all.flatMap(idsIn));
+  const said = (await Promise.all(words.map((file) => readOne(file, io)))).flat();
+  refuseTwice(said);
+  const ids = said.flatMap(idsIn);
+  const now = await appsNow(call, ids);
+  const counts = await countsBeforeFailure(
+    call,
+    now.filter(({ id, instances }) => instances === 0 && ids.includes(id)),
+  );
+  const all = said.map((one) => ({ ...one, json: withInstances(one, counts) }));
   const apps = all.filter(({ kind }) => kind === "app");
   const groups = all.filter(({ kind }) => kind === "group");
   const changes = [...(apps.length === 0 ? [] : [appsChange(apps, now)]), ...groups.map(groupChange)];
@@ -63,6 +77,25 @@ async function appsNow({ marathon }: AppCall, ids: readonly string[]): Promise<r
   const query = new URLSearchParams({ id: commonStart(ids) });
   const { apps } = await marathon.ask(`/v2/apps?${query}`, schemas.apps, { action: "look at the apps" });
   return apps;
+}
+
+/** How many instances apps had that a failed deployment suspended. With none, the next one would succeed whatever it brings. */
+async function countsBeforeFailure(
+  { marathon }: AppCall,
+  idle: readonly App[],
+): Promise<ReadonlyMap<string, number>> {
+  const counts = new Map<string, number>();
+  const failed = idle.length === 0 ? [] : await failedDeployments(marathon);
+  for (const { appId, version, onFailure } of failed) {
+    if (onFailure !== "suspend" || !idle.some(({ id }) => id === appId)) continue;
+    const [path, action] = [`/v2/apps${encodeURI(appId)}/versions`, `look at ${appId}`];
+    const { versions } = await marathon.ask(path, schemas.versions, { action });
+    // Else somebody has changed it since.
+    if (versions[1] !== version) continue;
+    const then = await marathon.ask(`${path}/${encodeURIComponent(version)}`, schemas.definition, { action });
+    counts.set(appId, then.instances);
+  }
+  return counts;
 }
 
 interface Change {

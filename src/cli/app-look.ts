@@ -1,5 +1,6 @@
 /** `provision app list | show | logs`: what changes nothing. */
 
+import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { nearest } from "../base/nearest.ts";
 import { listText, showText } from "../cluster/operations/apps/app-text.ts";
@@ -10,11 +11,14 @@ import { palette } from "../provisioning/reporting/colour.ts";
 import { jsonLine, stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { absoluteId } from "../scheduler/marathon/model/path-id.ts";
 import type { AppCall } from "./app-call.ts";
-import { badUsage } from "./parse-options.ts";
 
 export async function listApps({ marathon, options, io }: AppCall): Promise<number> {
   const action = "list the apps";
-  const { apps } = await marathon.ask("/v2/apps?embed=apps.lastTaskFailure", schemas.apps, { action });
+  const { apps } = await marathon.ask(
+    "/v2/apps?embed=apps.lastTaskFailure&embed=apps.waitsFor",
+    schemas.apps,
+    { action },
+  );
   if (options.has("json")) io.stdout(jsonLine(apps));
   else {
     const { queue } = await marathon.ask("/v2/queue?embed=waitsFor", schemas.queue, { action });
@@ -55,6 +59,10 @@ export async function appLogs({ marathon, options, words, io }: AppCall): Promis
   return isWhole ? exitCodes.fine : exitCodes.hostFailed;
 }
 
+/** The command line is well made, and names what Marathon has not. */
+export const notThere = (action: string, state: string, why?: string, fix?: string): ProvisionError =>
+  new ProvisionError({ code: "bad-usage", action, state, why, fix });
+
 /** By its id, with or without the first slash. */
 export async function existingApp(marathon: Marathon, word = ""): Promise<App> {
   const id = absoluteId(word);
@@ -68,7 +76,11 @@ export async function existingApp(marathon: Marathon, word = ""): Promise<App> {
   const { apps } = await marathon.ask("/v2/apps", schemas.apps, { action });
   const ids = apps.map((app) => app.id);
   const near = ids.find((each) => each.endsWith(id)) ?? nearest(id, ids);
-  throw badUsage(
+  const members = ids.filter((each) => each.startsWith(`${id}/`));
+  if (members.length > 0)
+    throw notThere(action, "it is a group, and no app", undefined, `name one of its apps, as ${members[0]}`);
+  throw notThere(
+    action,
     `there is no app ${id}`,
     near === undefined ? undefined : `there is ${near}`,
     near === undefined ? "provision app list names them" : `write ${near}`,

@@ -36,6 +36,26 @@ const file = (name: string, text: string): void => writeFileSync(join(folder, na
 const idle = "cmd: serve\ncpus: 0.1\nmem: 32\ninstances: 0\nhealthChecks: [{protocol: TCP}]\n";
 const shown = async (id: string): Promise<object> => JSON.parse((await app("show", id, "--json")).out);
 
+/** Without Mesos no deployment fails: one is told of in front of Marathon. */
+async function afterFailure(told: object, ...argv: readonly string[]): Promise<Said> {
+  const target = { host: "127.0.0.1", port: marathon.port, viaHeader: "X-Via", self: "past" };
+  const withFailure = createServer({
+    routes: [
+      { method: "GET", path: "/v2/deployments/failed", handle: () => jsonResponse(200, [told]) },
+      {
+        method: "*",
+        path: "/*path",
+        handle: (request) => proxyRequest(request, target),
+      },
+    ],
+    limits: { closeGraceMs: 50 },
+  });
+  const { port: there } = await withFailure.listen(0, "127.0.0.1");
+  const said = await app(...argv, "--url", `http://127.0.0.1:${there}`);
+  await withFailure.close();
+  return said;
+}
+
 describe("an app", () => {
   test("is planned, deployed and shown", async () => {
     expect((await app("list")).out).toContain("There are no apps");
@@ -79,24 +99,30 @@ describe("an app", () => {
     const answer = await fetch(`${marathon.url}/v2/apps/past/versions`);
     const [, failed = ""] = ((await answer.json()) as { readonly versions: readonly string[] }).versions;
     const told = { id: "d", appId: "/past", version: failed, reason: "x", onFailure: "rollback" };
-    const target = { host: "127.0.0.1", port: marathon.port, viaHeader: "X-Via", self: "past" };
-    const withFailure = createServer({
-      routes: [
-        { method: "GET", path: "/v2/deployments/failed", handle: () => jsonResponse(200, [told]) },
-        {
-          method: "*",
-          path: "/*path",
-          handle: (request) => proxyRequest(request, target),
-        },
-      ],
-      limits: { closeGraceMs: 50 },
-    });
-    const { port: there } = await withFailure.listen(0, "127.0.0.1");
-    const { code } = await app("rollback", "past", "--url", `http://127.0.0.1:${there}`);
-    await withFailure.close();
+    const { code } = await afterFailure(told, "rollback", "past");
     expect(code).toBe(0);
     expect(await shown("past")).toMatchObject({ labels: { team: "a" } });
     await app("destroy", "past");
+  });
+
+  test("gets its number back where a failed deployment suspended it, and else stays suspended", async () => {
+    const uncounted = "{id: /halt/web, cmd: serve}";
+    const put = (instances: number) =>
+      fetch(`${marathon.url}/v2/apps/halt/web?force=true`, {
+        method: "PUT",
+        body: JSON.stringify({ cmd: "serve", instances }),
+      });
+    const { version } = (await (await put(3)).json()) as { readonly version: string };
+    await put(0);
+    file("alone.yml", uncounted);
+    file("group.yml", `{id: /halt, apps: [${uncounted}]}`);
+    const told = { id: "d", appId: "/halt/web", version, reason: "x", onFailure: "suspend" };
+    for (const name of ["alone.yml", "group.yml"]) {
+      expect((await app("deploy", name, "--dry-run")).out).toBe("/halt/web: stays as it is\n");
+      expect((await afterFailure(told, "deploy", name, "--dry-run")).out).toContain("0 → 3 instances");
+    }
+    expect((await app("show", "halt")).errors).toContain("Cannot find /halt: it is a group, and no app");
+    await app("destroy", "halt/web");
   });
 
   test("is restarted, and has no instance to end", async () => {
@@ -136,6 +162,15 @@ test("a group is one deployment, which ends what its file no longer names", asyn
   );
   expect((await app("deploy", "shop.yml")).code).toBe(0);
   expect((await app("show", "/shop/db")).errors).toContain("there is no app /shop/db");
+});
+
+test("the list says what an app of a deployment waits for, also where that is its turn", async () => {
+  const apps = [
+    { id: "db", cmd: "x" },
+    { id: "web", cmd: "x", dependencies: ["/turns/db"] },
+  ];
+  await fetch(`${marathon.url}/v2/groups/turns`, { method: "PUT", body: JSON.stringify({ apps }) });
+  expect((await app("list")).out).toMatch(/^\/turns\/web .* its turn comes after \/turns\/db$/m);
 });
 
 test("a refused definition is told by its lines, and a word in vain is a warning", async () => {

@@ -65,6 +65,20 @@ function within(group: JsonObject, key: "apps" | "groups", base: string): Return
   });
 }
 
+/** With these numbers for apps that name none. */
+export function withInstances({ kind, id, json }: Named, counts: ReadonlyMap<string, number>): JsonObject {
+  const instances = counts.get(id);
+  if (kind === "app") return instances === undefined ? json : { instances, ...json };
+  const members = (key: "apps" | "groups", kind: Named["kind"]): JsonObject => {
+    const items = json[key];
+    if (!Array.isArray(items)) return {};
+    const filled = (one: JsonObject) =>
+      withInstances({ kind, id: absoluteId(String(one["id"] ?? ""), id), json: one }, counts);
+    return { [key]: items.map((one) => (isJsonObject(one) ? filled(one) : one)) };
+  };
+  return { ...json, ...members("apps", "app"), ...members("groups", "group") };
+}
+
 /** Of two definitions of one app only one would count. */
 export function refuseTwice(all: readonly Said[]): void {
   for (const [index, { id, node }] of all.entries()) {

@@ -1,6 +1,7 @@
 /** What is sent to bring an older version of an app back. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import type { JsonObject } from "../../../base/json.ts";
+import { isOfNow } from "../../../console/ui/app-state.ts";
 import { definitionOf } from "../../../console/ui/definition.ts";
 import { changedValues } from "../../../scheduler/marathon/core/changed-values.ts";
 import type { App, FailedDeployment } from "./marathon.ts";
@@ -34,6 +35,17 @@ export const failedVersions = (app: App, failed: readonly FailedDeployment[]): R
       .filter(({ appId, onFailure }) => appId === app.id || onFailure === "rollback")
       .map(({ version }) => version),
   );
+
+/** It came after all instances that serve, and has replaced none of them: a try before the one that is to be undone. */
+export function neverServed(then: App, app: App): boolean {
+  const serving = (app.tasks ?? []).filter(
+    ({ state, healthCheckResults: results = [] }) =>
+      state === "TASK_RUNNING" &&
+      (results.length > 0 || app.healthChecks.length === 0) &&
+      results.every(({ alive }) => alive),
+  );
+  return serving.length > 0 && !serving.some((task) => isOfNow(then, task));
+}
 
 /** Whether two versions of an app differ in more than how often it runs. */
 export function isOtherConfiguration(a: App, b: App): boolean {

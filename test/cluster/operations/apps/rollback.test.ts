@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import {
   changedLines,
   failedVersions,
+  neverServed,
   rollbackBody,
 } from "../../../../src/cluster/operations/apps/rollback.ts";
 import { appOf, versions } from "./app-fixture.ts";
@@ -28,6 +29,28 @@ test("what failed is nothing to go back to, unless another app failed and nothin
     { ...failed, version: "3", appId: "/db" },
   ];
   expect([...failedVersions(appOf({}), all)]).toEqual(["1", "2"]);
+});
+
+test("nor is a try that came after all instances that serve", () => {
+  const at = (lastConfigChangeAt: string) => appOf({ versionInfo: { lastConfigChangeAt } });
+  const task = {
+    id: "t",
+    appId: "/www",
+    host: "h",
+    slaveId: "s",
+    ports: [],
+    stagedAt: "",
+    state: "TASK_RUNNING",
+  };
+  const healthCheckResults = [{ alive: true, lastFailure: null, lastFailureCause: null }];
+  const now = appOf({
+    healthChecks: [{}],
+    tasks: [
+      { ...task, version: "1", healthCheckResults },
+      { ...task, version: "3" },
+    ],
+  });
+  expect([neverServed(at("2"), now), neverServed(at("1"), now)]).toEqual([true, false]);
 });
 
 test("each value that becomes another one is told", () => {
