@@ -38,8 +38,8 @@ export function binary(operator: BinaryOperator, left: Value, right: Value): Val
 }
 
 function objects(operator: BinaryOperator, left: Value, right: Value): Value | undefined {
-  if (left instanceof PyObject) return left.binary(operator, right);
-  return right instanceof PyObject ? right.binary(`r${operator}`, left) : undefined;
+  const made = left instanceof PyObject ? left.binary(operator, right) : undefined;
+  return made ?? (right instanceof PyObject ? right.binary(`r${operator}`, left) : undefined);
 }
 
 function sequences(operator: BinaryOperator, left: Value, right: Value): Value | undefined {

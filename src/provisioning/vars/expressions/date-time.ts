@@ -98,8 +98,12 @@ class DateTime extends PyObject {
   override binary(operator: string, other: Value): Value | undefined {
     if (other instanceof DateTime && operator === "-") return new TimeDelta(this.lineMs - other.lineMs);
     if (!(other instanceof TimeDelta)) return undefined;
-    if (operator === "+" || operator === "r+") return new DateTime(this.wallMs + other.ms, this.offset);
-    return operator === "-" ? new DateTime(this.wallMs - other.ms, this.offset) : undefined;
+    if (operator === "+" || operator === "r+") return this.at(this.wallMs + other.ms);
+    return operator === "-" ? this.at(this.wallMs - other.ms) : undefined;
+  }
+  /** Another time of the same zone. */
+  protected at(wallMs: number): DateTime {
+    return new DateTime(wallMs, this.offset);
   }
   override compareTo(other: PyObject): number | undefined {
     return other instanceof DateTime ? this.lineMs - other.lineMs : undefined;
@@ -174,14 +178,20 @@ class DateTime extends PyObject {
     });
   }
 }
-/** A date or a time that stands in YAML without quotes. What is written as `{{ it }}` is its text, as in Ansible. */
+/**
+ * A date or a time that stands in YAML without quotes, or was read with its zone. What is written as `{{ it }}` is its
+ * text, as in Ansible.
+ */
 export class WrittenTime extends DateTime {
-  override readonly typeName: string;
+  override readonly typeName: "date" | "datetime";
   readonly #zone: string;
   constructor(wallMs: number, zone: number | undefined, typeName: "date" | "datetime") {
     super(wallMs, zone);
     this.typeName = typeName;
     this.#zone = zone === undefined ? "" : offsetText(zone).replace(/(?=..$)/, ":");
+  }
+  protected override at(wallMs: number): DateTime {
+    return new WrittenTime(wallMs, this.offset, this.typeName);
   }
   /** Times of different zones are ordered by the moment that they mean. */
   override get lineMs(): number {
@@ -210,9 +220,13 @@ export function writtenTime(text: string): WrittenTime | string {
   const read = new Date(wallMs).toISOString().split(/\D/).map(Number);
   if (fields.some((field, index) => field !== read[index])) return text;
   if (zone === undefined) return new WrittenTime(wallMs, undefined, "date");
-  const [, sign, hours = 0, minutes = 0] = /^([-+])(\d+):?(\d*)$/.exec(zone) ?? [];
-  const east = (Number(hours) * 60 + Number(minutes)) * (sign === "-" ? -1 : 1);
-  return new WrittenTime(wallMs, zone === "" ? undefined : east, "datetime");
+  return new WrittenTime(wallMs, zone === "" ? undefined : eastOf(zone), "datetime");
+}
+
+/** Minutes east of UTC: of Z, +2, -05:30, +0200. */
+function eastOf(zone: string): number {
+  const [, sign, hours = 0, minutes = 0] = /^([-+])(\d\d?):?(\d*)$/.exec(zone) ?? [];
+  return (Number(hours) * 60 + Number(minutes)) * (sign === "-" ? -1 : 1);
 }
 
 const offsetText = (minutes: number): string =>
@@ -302,10 +316,13 @@ export function parseDateTime(text: string, pattern: string): DateTime {
   });
   const match = new RegExp(`^${source}$`).exec(text);
   if (match === null) throw new Fault(`"${text}" is no date of the form "${pattern}"`);
-  return dateFrom(Object.fromEntries(names.map((name, index) => [name, match[index + 1] ?? ""])));
+  const date = dateFrom(Object.fromEntries(names.map((name, index) => [name, match[index + 1] ?? ""])));
+  if (date === undefined) throw new Fault(`"${text}", read as "${pattern}", is in no calendar`);
+  return date;
 }
 
-function dateFrom(fields: Readonly<Record<string, string>>): DateTime {
+/** Undefined for the 30th of February, and its like. */
+function dateFrom(fields: Readonly<Record<string, string>>): DateTime | undefined {
   const number = (name: string, usual: number): number =>
     fields[name] === undefined ? usual : Number(fields[name]);
   if (fields.s !== undefined) return makeDateTime(number("s", 0) * 1000, false);
@@ -319,8 +336,15 @@ function dateFrom(fields: Readonly<Record<string, string>>): DateTime {
   const short = number("y", 0);
   const year = fields.y === undefined ? number("Y", 1900) : short + (short < 69 ? 2000 : 1900);
   const ms = fields.f === undefined ? 0 : Number(fields.f.padEnd(6, "0")) / 1000;
-  const day = fields.j === undefined ? number("d", number("e", 1)) : number("j", 1);
-  const wall =
-    Date.UTC(year, fields.j === undefined ? monthIndex : 0, day, hour, number("M", 0), number("S", 0)) + ms;
-  return new DateTime(wall);
+  const [minute, second] = [number("M", 0), number("S", 0)];
+  const wall = new Date(Date.UTC(1970, 0, 1, hour, minute, second));
+  // Not by Date.UTC, for which the year 1 is 1901.
+  if (fields.j === undefined) wall.setUTCFullYear(year, monthIndex, number("d", number("e", 1)));
+  else wall.setUTCFullYear(year, 0, number("j", 1));
+  if (hour > 23 || minute > 59 || second > 59) return undefined;
+  if (fields.j === undefined && wall.getUTCMonth() !== monthIndex) return undefined;
+  const wallMs = wall.getTime() + ms;
+  return fields.z === undefined
+    ? new DateTime(wallMs)
+    : new WrittenTime(wallMs, eastOf(fields.z), "datetime");
 }

@@ -1,22 +1,14 @@
 /** Names that every expression knows: functions, `omit`, `vars` and `hostvars`. A variable of the same name wins. */
+
 import { randomBytes } from "node:crypto";
 import { makeDateTime } from "./date-time.ts";
 import { limitItems } from "./limit-size.ts";
 import { callLookup } from "./lookups.ts";
 import { Cycler, Joiner, Namespace, NativeFunction } from "./loop.ts";
+import { pairsOf } from "./members.ts";
 import { flagOf, type Runtime, textOf, wholeOf } from "./runtime.ts";
 import { str } from "./text.ts";
-import {
-  type CallArgs,
-  Dict,
-  Fault,
-  isList,
-  isMapping,
-  mappingEntries,
-  PyObject,
-  Undefined,
-  type Value,
-} from "./value.ts";
+import { type CallArgs, Dict, Fault, PyObject, Undefined, type Value } from "./value.ts";
 
 /** What `omit` renders to. The engine leaves out arguments that are equal to it. */
 export const omitPlaceholder = `__omit_place_holder__${randomBytes(20).toString("hex")}`;
@@ -42,10 +34,7 @@ const globals: Readonly<Record<string, Global>> = {
   }),
   dict: open("dict", ({ args, kwargs }) => {
     const made = new Dict();
-    for (const source of args) {
-      const pairs = isMapping(source) ? mappingEntries(source) : isList(source) ? source.map(pairOf) : [];
-      for (const [key, value] of pairs) made.set(key, value);
-    }
+    for (const [key, value] of args.flatMap((source) => pairsOf(source, "dict"))) made.set(key, value);
     for (const [key, value] of kwargs) made.set(key, value);
     return made;
   }),
@@ -73,11 +62,6 @@ export function globalValue(name: string, renderer: Runtime): Value | undefined 
   if (!Object.hasOwn(globals, name)) return undefined;
   if (name === "hostvars" && renderer.context.hosts === undefined) return undefined;
   return globals[name]?.(renderer);
-}
-
-function pairOf(pair: Value): [Value, Value] {
-  if (!isList(pair) || pair.length !== 2) throw new Fault("dict() wants pairs");
-  return [pair[0] ?? null, pair[1] ?? null];
 }
 
 function range(start: number, stop: number, step: number): number[] {

@@ -9,6 +9,7 @@ import {
   isInt,
   isList,
   isMapping,
+  mappingEntries,
   mappingGet,
   mappingKeys,
   PyObject,
@@ -156,4 +157,13 @@ export function iterate(value: Value): readonly Value[] {
     if (items !== undefined) return [...items];
   } else if (isMapping(value)) return mappingKeys(value);
   throw new Fault(`'${typeName(value)}' object is not iterable: a list is wanted here`);
+}
+
+/** What `dict()` and `update()` take: a mapping, or a list of pairs. */
+export function pairsOf(source: Value, taker: string): readonly (readonly [Value, Value])[] {
+  if (isMapping(source)) return [...mappingEntries(source)];
+  return (isList(source) ? source : []).map((pair) => {
+    if (!isList(pair) || pair.length !== 2) throw new Fault(`${taker}() wants pairs`);
+    return [pair[0] ?? null, pair[1] ?? null];
+  });
 }

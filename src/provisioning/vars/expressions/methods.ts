@@ -2,11 +2,11 @@
 
 import { ownEntry } from "../../../base/own-entry.ts";
 import { splitLines } from "../../python/split-lines.ts";
-import { compare, equals } from "./compare.ts";
+import { compare, equals, truth } from "./compare.ts";
 import { formatText } from "./format-text.ts";
 import { limitText } from "./limit-size.ts";
 import { isOwn } from "./locals.ts";
-import { iterate, sliceOf } from "./members.ts";
+import { iterate, pairsOf, sliceOf } from "./members.ts";
 import { spend } from "./render-budget.ts";
 import { type Invocation, parameters, textOf, wholeOf } from "./runtime.ts";
 import { splitText, titleCase } from "./split-text.ts";
@@ -254,7 +254,7 @@ const listMethods: Readonly<Record<string, ListMethod>> = {
   },
   pop(list, call) {
     const index = wholeOf(parameters(call, ["index"])[0], -1);
-    const [taken] = growable(list, call).splice(index < 0 ? list.length + index : index, 1);
+    const [taken] = index < -list.length ? [] : growable(list, call).splice(index, 1);
     if (taken === undefined) throw new Fault("pop() from a list without that item");
     return taken;
   },
@@ -270,7 +270,8 @@ const listMethods: Readonly<Record<string, ListMethod>> = {
     return null;
   },
   sort(list, call) {
-    growable(list, call).sort((a, b) => compare(a, b, "sort"));
+    const sign = truth(parameters(call, ["reverse"])[0] ?? false) ? -1 : 1;
+    growable(list, call).sort((a, b) => sign * compare(a, b, "sort"));
     return null;
   },
   copy: (list) => [...list],
@@ -306,8 +307,8 @@ const mappingMethods: Readonly<Record<string, MappingMethod>> = {
   copy: (map) => Dict.of(mappingEntries(map)),
   update(map, call) {
     const target = changeable(map, call);
-    for (const source of call.args)
-      if (isMapping(source)) for (const [k, v] of mappingEntries(source)) target.set(k, v);
+    for (const [key, value] of call.args.flatMap((source) => pairsOf(source, "update")))
+      target.set(key, value);
     for (const [key, value] of call.kwargs) target.set(key, value);
     return null;
   },
