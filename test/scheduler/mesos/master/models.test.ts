@@ -1,9 +1,11 @@
 import { expect, test } from "vitest";
+import { jsonPieces } from "../../../../src/scheduler/http/json-text.ts";
 import { Query } from "../../../../src/scheduler/http/query.ts";
 import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
 import type { AgentRecord } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
 import type { MasterDaemon } from "../../../../src/scheduler/mesos/master/master-daemon.ts";
 import { masterMetrics } from "../../../../src/scheduler/mesos/master/metrics.ts";
+import { operatorApiRoute } from "../../../../src/scheduler/mesos/master/operator-api.ts";
 import {
   frameworksModel,
   rolesModel,
@@ -13,6 +15,7 @@ import {
   tasksModel,
 } from "../../../../src/scheduler/mesos/master/state-endpoints.ts";
 import type { FrameworkInfo } from "../../../../src/scheduler/mesos/protocol/framework.ts";
+import { Story } from "../../../support/story.ts";
 import { offersIn, running, Stage, taskOn } from "./stage.ts";
 
 /** Agent a1 runs t1, t2 and t3, of which t2 is over; a2 is there and offers, a3 went away. */
@@ -155,4 +158,30 @@ test("every field of every answer, as tools read them", async () => {
   await expect(`${JSON.stringify(answers, undefined, 1)}\n`).toMatchFileSnapshot(
     "../../../golden/mesos/master.json",
   );
+});
+
+test("every field of every answer of the operator API, and what its orders become", async () => {
+  const story = new Story();
+  const ask = (event: object) => {
+    story.tell("asks", event);
+    return { status: 200 };
+  };
+  const daemon = { core: cluster().core, startedAt: 2_000, tookOver: async () => undefined, ask };
+  const { handle } = operatorApiRoute(daemon as unknown as MasterDaemon, { ...around, flags: { zk: "z" } });
+  const agent = { agent_id: { value: "M-S0" } };
+  const orders = { teardown: { framework_id: { value: "F" } }, mark_agent_gone: agent };
+  const call = { ...orders, deactivate_agent: agent, reactivate_agent: agent };
+  const gets = "MASTER AGENTS FRAMEWORKS TASKS ROLES WEIGHTS FLAGS".split(" ").map((name) => `GET_${name}`);
+  for (const type of [...gets, ...Object.keys(call).map((name) => name.toUpperCase())]) {
+    story.step(type);
+    const text = async () => JSON.stringify({ type, ...call });
+    const request = { method: "POST", header: () => "application/json", text };
+    const { status, body } = await handle(request as unknown as HttpRequest);
+    story.tell("status", status);
+    if (body === undefined || !("json" in body)) continue;
+    const answer: object = JSON.parse([...jsonPieces(body.json)].join(""))[type.toLowerCase()];
+    for (const [name, part] of Object.entries(answer))
+      for (const item of [part].flat()) story.tell(name, item);
+  }
+  await story.is("master-operator-api");
 });

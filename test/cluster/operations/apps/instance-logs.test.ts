@@ -1,0 +1,136 @@
+/** What instances wrote, through a Marathon that passes on what its agents say. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { ProvisionError } from "../../../../src/base/errors.ts";
+import { lastWords, readInstanceLogs } from "../../../../src/cluster/operations/apps/instance-logs.ts";
+import type { Marathon } from "../../../../src/cluster/operations/apps/marathon.ts";
+import type { App } from "../../../../src/console/ui/marathon.ts";
+
+const on = (id: string, slaveId: string) => ({ id, taskId: id, slaveId, host: `host-${slaveId}` });
+const away = new ProvisionError({ code: "connection-failed", action: "ask", state: "it is away" });
+const version = "2026-01-01T00:00:00.000Z";
+const failed = { ...on("web.0", "A"), state: "TASK_FAILED", message: "exit 1", timestamp: version, version };
+let cluster: {
+  app: App;
+  files: Record<string, string>;
+  agents: Record<string, 200 | 403 | "away">;
+  leads: boolean;
+};
+
+function answerOf(url: URL): object | undefined {
+  const agent = url.pathname.split("/")[4];
+  if (url.pathname.endsWith("/state")) {
+    const all = [...(cluster.app.tasks ?? []), failed].filter(({ slaveId }) => slaveId === agent);
+    return { frameworks: [{ executors: all.map(({ id }) => ({ id, directory: `/x/${id}` })) }] };
+  }
+  const text = cluster.files[url.searchParams.get("path") ?? ""];
+  const offset = Number(url.searchParams.get("offset"));
+  if (text === undefined) return undefined;
+  return offset < 0 ? { offset: text.length, data: "" } : { offset, data: text.slice(offset) };
+}
+
+const marathon = {
+  async ask(path: string) {
+    if (!cluster.leads) throw away;
+    return path === "/v2/info" ? { frameworkId: "F" } : { app: structuredClone(cluster.app) };
+  },
+  async read(path: string) {
+    const url = new URL(path, "http://marathon");
+    const status = cluster.agents[url.pathname.split("/")[4] ?? ""];
+    if (status === "away") throw away;
+    if (status === 403 && path.endsWith("/state")) return { status, bytes: Buffer.alloc(0) };
+    const answer = answerOf(url);
+    return { status: answer === undefined ? 404 : 200, bytes: Buffer.from(JSON.stringify(answer ?? {})) };
+  },
+} as unknown as Marathon;
+
+const appWith = (tasks: readonly object[], more: object = {}) =>
+  ({
+    id: "/web",
+    instances: 3,
+    tasksRunning: 0,
+    version,
+    versionInfo: { lastConfigChangeAt: version },
+    tasks,
+    ...more,
+  }) as unknown as App;
+
+function read(follow: boolean) {
+  const seen: string[] = [];
+  const stop = new AbortController();
+  const done = readInstanceLogs(marathon, {
+    id: "/web",
+    lines: 2,
+    follow,
+    signal: stop.signal,
+    print: ({ host, source, text }) => seen.push(`${host} ${source}: ${text}`),
+    lost: (text) => seen.push(`lost ${text}`),
+  });
+  return { seen, stop, done };
+}
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  const files = { "/x/web.1/stdout": "1\n2\n3\n", "/x/web.2/stderr": "b\n" };
+  cluster = { app: appWith([on("web.1", "A")]), files, agents: { A: 200, B: 200 }, leads: true };
+});
+afterEach(() => vi.useRealTimers());
+
+test("the last lines of each instance are told, and an agent that is away is named", async () => {
+  cluster.app = appWith([on("web.1", "A"), on("web.2", "B"), on("web.3", "")]);
+  cluster.agents["B"] = "away";
+  const { seen, done } = read(false);
+  await done;
+  expect(seen.toSorted()).toEqual([
+    "host-A web.1 stdout: 2",
+    "host-A web.1 stdout: 3",
+    "lost host-B: mesos-slave does not answer: it is away",
+  ]);
+});
+
+test("who may not ask an agent what it runs reads the tasks that Marathon knows there, the failed one first", async () => {
+  cluster.app = appWith([on("web.1", "A"), on("web.2", "B")], { lastTaskFailure: failed });
+  cluster.agents = { A: 403, B: 403 };
+  const file = (task: string) => `/frameworks/F/executors/${task}/runs/latest/stdout`;
+  cluster.files = Object.fromEntries(["web.0", "web.1", "web.2"].map((task) => [file(task), "x\n"]));
+  const { seen, done } = read(false);
+  await done;
+  expect(seen.filter((line) => line.startsWith("host-A"))).toEqual([
+    "host-A web.0 stdout: x",
+    "host-A web.1 stdout: x",
+  ]);
+  expect(seen.filter((line) => !line.startsWith("host-A"))).toEqual(["host-B web.2 stdout: x"]);
+});
+
+test("following goes on without a leader, waits for an agent, and takes up new ones, each once", async () => {
+  const { seen, stop, done } = read(true);
+  const after = async (ms: number) => {
+    await vi.advanceTimersByTimeAsync(ms);
+    return seen.splice(0);
+  };
+  expect(await after(0)).toHaveLength(2);
+  cluster.leads = false;
+  cluster.files["/x/web.1/stdout"] += "4\n";
+  expect(await after(2_000)).toEqual(["host-A web.1 stdout: 4"]);
+  Object.assign(cluster, { leads: true, app: appWith([on("web.1", "A"), on("web.2", "B")]) });
+  cluster.agents["B"] = "away";
+  expect(await after(2_000)).toEqual([]);
+  cluster.agents["B"] = 200;
+  expect([await after(1_999), await after(1), await after(9_000)]).toEqual([
+    [],
+    ["host-B web.2 stderr: b"],
+    [],
+  ]);
+  cluster.agents["B"] = "away";
+  await after(1_000);
+  stop.abort();
+  await done;
+  expect(seen).toEqual([]);
+});
+
+test("last words are five lines of what the failed instance wrote to stderr, and none without a failure", async () => {
+  const { signal } = new AbortController();
+  Object.assign(cluster.files, { "/x/web.0/stdout": "out\n", "/x/web.0/stderr": "1\n2\n3\n4\n5\n6\n" });
+  expect(await lastWords(marathon, cluster.app, signal)).toEqual([]);
+  cluster.app = appWith([on("web.1", "A")], { lastTaskFailure: failed });
+  expect(await lastWords(marathon, cluster.app, signal)).toEqual(["2", "3", "4", "5", "6"]);
+});

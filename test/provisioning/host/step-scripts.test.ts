@@ -1,0 +1,155 @@
+/** The sh of each kind of step, whole but for the functions that all share. What it does is in steps.integration.test.ts. */
+import { expect, test } from "vitest";
+import { compileRuns, isRepeatable } from "../../../src/provisioning/host/compile-runs.ts";
+import { compileStep, readStepResult } from "../../../src/provisioning/host/compile-step.ts";
+import { limits } from "../../../src/provisioning/host/limits.ts";
+import { safePathsSh } from "../../../src/provisioning/host/safe-paths.ts";
+import type { Step } from "../../../src/provisioning/host/step.ts";
+
+type Run = Extract<Step, { do: "run" }>;
+type Write = Extract<Step, { do: "write" }>;
+const bytes = Buffer.from("text");
+const run = (command: string, more: Partial<Run> = {}): Run => ({
+  do: "run",
+  why: "",
+  argv: command.split(" "),
+  ...more,
+});
+const change = (command: string, more: Partial<Run> = {}): Run => run(command, { touches: [], ...more });
+const write = (more: Partial<Write> = {}): Write => ({
+  do: "write",
+  why: "",
+  path: "/f",
+  from: { bytes },
+  ...more,
+});
+const replaces = { uid: 1, gid: 2, mode: 0o7640 };
+
+const withoutFunctions = (script: string): string =>
+  script
+    .replace(`${safePathsSh}\n`, "")
+    .replace(/^(?:begin\(\).*clean; exit 0; \}|change\(\).*esac; \})\n/ms, "");
+
+const steps: Readonly<Record<string, Run | Write>> = {
+  "a program": run("prog a;b"),
+  "with all around it": run("prog", {
+    umask: "027",
+    cwd: "-d",
+    env: { A: "1 2", "b.c": "3" },
+    okCodes: [0, 2],
+    stdin: bytes,
+  }),
+  "by the clock": run("prog", { clock: true }),
+  "in the living shell": run("sh -c SCRIPT sh a b", { inShell: true, stdin: bytes }),
+  "rm of a task": run("rm x"),
+  "rm that reads": run("rm x", { stdin: bytes }),
+  "chown through a link": change("chown ann -- /a/ /"),
+  "chown of a link": change("chown -h ann -- /a"),
+  chmod: change("chmod 600 -- /a"),
+  touch: change("touch -- /a", { env: { TZ: "UTC" } }),
+  "a link": change("ln -s -- /to/ /a"),
+  "a new file": write(),
+  "in another's place": write({ replaces }),
+  "with an owner": write({ replaces, owner: "ann" }),
+  "with a group": write({ replaces, group: "staff" }),
+  "with everything": write({
+    replaces,
+    owner: "ann",
+    group: "staff",
+    mode: "0600",
+    validate: "check %s",
+    backup: true,
+  }),
+  "over a link, into the old file": write({ follow: false, intoOld: true }),
+  "from the controller": write({ from: { file: "/big", sha256: "", sizeBytes: 9 } }),
+  "from the host": write({ from: { hostFile: "/there", sha256: "", sizeBytes: 9 } }),
+};
+
+test("of each step, and of many at once", async () => {
+  const single = Object.entries(steps).map(([name, step]) => {
+    const { script, stdin, ...rest } = compileStep(step, "NONCE");
+    return `# ${name}: ${JSON.stringify({ ...rest, stdin: stdin?.length })}\n${withoutFunctions(script)}\n`;
+  });
+  const thing = (name: string) => [change(`mkdir -p -- /a/b/${name}`), change(`chmod 700 -- /a/b/${name}`)];
+  const many = [
+    [thing("x"), thing("y"), [change("ln -s -- /t /l")], [change("ln -s -- /t /m")]],
+    [[change("rm -- /x")], [change("rm -- y")]],
+  ].map((things) => `# ${things.length} things\n${withoutFunctions(compileRuns(things))}\n`);
+  await expect([...single, ...many].join("\n")).toMatchFileSnapshot("../../golden/step-scripts.txt");
+});
+
+test("content travels in the message up to a limit, and is streamed beyond", () => {
+  const ways = [0, 1].map((more) => {
+    const { stdin, stream } = compileStep(
+      write({ from: { bytes: Buffer.alloc(limits.inlineBytes + more) } }),
+    );
+    return [stdin?.length, stream?.sizeBytes];
+  });
+  expect(ways).toEqual([
+    [limits.inlineBytes, undefined],
+    [undefined, limits.inlineBytes + 1],
+  ]);
+});
+
+test("a program is given no more operands than it can take, by count and by length", () => {
+  const counts = (paths: readonly string[]) =>
+    [
+      ...compileRuns(paths.map((path) => [change(`rm -- ${path}`)])).matchAll(
+        /(?:then |^)rm -- (.*?)(?: &&|;)/gm,
+      ),
+    ].map(([, operands = ""]) => operands.split(" ").length);
+  expect(counts(Array(limits.argumentCount + 1).fill("/x"))).toEqual([limits.argumentCount, 1]);
+  const half = `/${"x".repeat(Math.floor((limits.argumentBytes / 2 - 1) / 3) - 1)}`;
+  expect(counts([half, half, half, half, half])).toEqual([2, 2, 1]);
+});
+
+test.each([
+  [change("rm -- /x"), true],
+  [change("mkdir -p -- /x"), true],
+  [change("mkdir -- /x"), false],
+  [change("rm /x"), false],
+  [change("mv -- /x /y"), false],
+  [run("rm -- /x"), false],
+  [change("rm -- /x", { cwd: "/" }), false],
+  [change("rm -- /x", { umask: "0" }), false],
+  [change("rm -- /x", { okCodes: [1] }), false],
+  [change("rm -- /x", { env: { "a.b": "" } }), false],
+  [write(), false],
+])("%j may run twice: %s", (step, may) => expect(isRepeatable(step)).toBe(may));
+
+const nonce = "a".repeat(32);
+const clock = { start: "1", end: "2" };
+test.each([
+  [run("p"), 0, `${nonce} began 1\nx`, { ok: true, code: 0, stdout: `${nonce} began 1\nx` }],
+  [run("p", { okCodes: [2] }), 0, "", { ok: false, code: 0, stdout: "" }],
+  [run("p", { clock: true }), 0, "x", { ok: true, code: 0, stdout: "x" }],
+  [run("p", { clock: true }), 1, `${nonce} began 1\nx`, { ok: false, code: 1, stdout: "x" }],
+  [
+    run("p", { clock: true }),
+    137,
+    `${nonce} began 1\nx${nonce} ended 2\ny`,
+    { ok: false, code: 137, stdout: "xy", clock },
+  ],
+  [
+    run("p", { clock: true }),
+    137,
+    `${nonce} began 1\n${nonce} ended killed2\n`,
+    { ok: false, code: -9, stdout: "", clock },
+  ],
+  [
+    write({ backup: true }),
+    0,
+    `${nonce} backup /f~\n`,
+    { ok: true, code: 0, stdout: `${nonce} backup /f~\n`, backupPath: "/f~" },
+  ],
+  [write(), 0, `${nonce} backup /f~\n`, { ok: true, code: 0, stdout: `${nonce} backup /f~\n` }],
+])("what came of step %#", (step, code, stdout, wanted) => {
+  const result = readStepResult(step, {
+    timedOut: false,
+    code,
+    stdout: Buffer.from(stdout),
+    stderr: bytes,
+    elapsedMs: 5,
+  });
+  expect({ ...result, stdout: String(result.stdout) }).toEqual({ ...wanted, stderr: bytes, elapsedMs: 5 });
+});

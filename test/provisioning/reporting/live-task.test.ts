@@ -1,0 +1,115 @@
+/** What the library that draws is told of a running task. Real terminals are in cli/terminal.integration.test.ts. */
+import { EventEmitter } from "node:events";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { showLive } from "../../../src/provisioning/reporting/live-task.ts";
+
+interface Line {
+  title: string;
+  isDone?: boolean;
+  task(context: undefined, line: object): unknown;
+}
+const library = vi.hoisted(() => ({ lines: [] as Line[], options: {} }));
+
+vi.mock("listr2", () => {
+  const start = (lines: readonly Line[]): Promise<unknown> =>
+    Promise.all(
+      lines.map(async (line) => {
+        library.lines.push(line);
+        await line.task(undefined, Object.assign(line, { newListr: start }));
+        line.isDone = true;
+      }),
+    );
+  return {
+    Listr: class {
+      readonly run: () => Promise<unknown>;
+      constructor(lines: readonly Line[], options: object) {
+        library.options = options;
+        this.run = () => start(lines);
+      }
+    },
+  };
+});
+
+const windowOf = (rows: number, columns: number) => {
+  const stdout = Object.assign(new EventEmitter(), { rows, columns, write: vi.fn() });
+  vi.spyOn(process, "stdout", "get").mockReturnValue(stdout as unknown as typeof process.stdout);
+  return stdout;
+};
+const drawn = async (ms = 0): Promise<string[]> => {
+  await vi.advanceTimersByTimeAsync(ms);
+  return library.lines.map(({ title, isDone }) => (isDone ? `✓ ${title}` : title));
+};
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  library.lines = [];
+  for (const name of ["XTERM_VERSION", "STY", "TERM"]) vi.stubEnv(name, undefined);
+});
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+test("hosts that have no row are counted, and in the end nothing is left", async () => {
+  const stdout = windowOf(8, 20);
+  const live = showLive("install", ["a", "b", "c", "d"], 20);
+  live.progress("a", "123456789");
+  live.progress("b", "1234567890");
+  live.progress("c", "unseen");
+  expect(await drawn()).toEqual(["install", "a: 123456789", "b: 12345678…", "and 2 more hosts"]);
+  for (const host of ["a", "c"]) live.done(host);
+  expect(await drawn()).toEqual(["install", "✓ a: 123456789", "b: 12345678…", "and 1 more hosts"]);
+  live.done("d");
+  expect((await drawn()).slice(2)).toEqual(["b: 12345678…", "✓ and 1 more hosts"]);
+  await live.end();
+  expect([library.lines.every(({ isDone }) => isDone), vi.getTimerCount(), stdout.eventNames()]).toEqual([
+    true,
+    0,
+    [],
+  ]);
+  expect(library.options).toMatchObject({
+    registerSignalListeners: false,
+    rendererOptions: { clearOutput: true },
+  });
+});
+
+test.each([
+  [3, 2, 3],
+  [8, 2, 3],
+  [50, 12, 13],
+  [50, 13, 14],
+  [50, 30, 14],
+])("a window of %d rows shows %d hosts in %d lines", async (rows, count, lines) => {
+  windowOf(rows, 80);
+  showLive(
+    "t",
+    Array.from({ length: count }, (_, at) => `h${at}`),
+    80,
+  );
+  expect(await drawn()).toHaveLength(lines);
+});
+
+test("from three seconds on its title says how long it has run, and gives way to that", async () => {
+  windowOf(24, 24);
+  showLive("a long title here", ["a"], 24);
+  expect([(await drawn(2_000))[0], (await drawn(1_000))[0], (await drawn(56_000))[0]]).toEqual([
+    "a long title he…",
+    "a long ti… (3 s)",
+    "a long t… (59 s)",
+  ]);
+});
+
+test.each([
+  [{}, 10, [["\u001b[4A\r\u001b[J\n\n"]]],
+  [{}, 12, []],
+  [{ TERM: "linux" }, 10, []],
+  [{ STY: "1" }, 10, []],
+  [{ XTERM_VERSION: "1" }, 10, []],
+])("with %j a window that is narrowed to %d columns is wiped by %j", (env, columns, written) => {
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  const stdout = windowOf(24, 80);
+  showLive("1234567890", ["12345678"], 80);
+  stdout.columns = columns;
+  stdout.emit("resize");
+  expect(stdout.write.mock.calls).toEqual(written);
+});
