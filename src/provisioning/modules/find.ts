@@ -123,7 +123,8 @@ function globRegExp(pattern: string): RegExp {
 
 const namePattern = (pattern: string, given: FindArgs): RegExp => {
   if (!given.use_regex) return globRegExp(pattern);
-  const compiled = pythonRegExp(`^(?:${pattern})`);
+  // Flags such as (?i) stay in front.
+  const compiled = pythonRegExp(pattern.replace(/^((?:\(\?[a-zA-Z]+\))*)(.*)$/s, "$1\\A(?:$2)"));
   return "regexp" in compiled ? compiled.regexp : /(?!)/;
 };
 

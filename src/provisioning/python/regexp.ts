@@ -1,11 +1,13 @@
 /**
  * Regular expressions as Ansible's users write them: Python's, translated to JavaScript's with the flag v. What differs
  * and is translated: \w, \d, \s, \b know all of Unicode, a dot and ^ and $ know no line end but \n, $ also stands before
- * a last newline, `]` may be the first of a class, a brace that is no quantifier is a brace, (?x), (?#…), (?P<…>…).
+ * a last newline, `]` may be the first of a class, a brace that is no quantifier is a brace, (?x), (?#…), (?P<…>…),
+ * (?>…), possessive repetitions, (?(1)…|…).
  */
 
 import type { Refusal } from "../../base/refusal.ts";
 import { pythonEscapes } from "./escapes.ts";
+import { hiddenName, renumbered, WithHiddenGroups } from "./hidden-groups.ts";
 
 export type PythonRegExp = { readonly regexp: RegExp } | Refusal;
 
@@ -41,7 +43,8 @@ export function pythonRegExp(pattern: string, flags = ""): PythonRegExp {
   const rest = [...flags].filter((letter) => !"imsuv".includes(letter)).join("");
   try {
     const source = new Translation(pattern.slice(leading.length), wanted).source();
-    return { regexp: new RegExp(source, `${rest}${has("i") ? "i" : ""}v`) };
+    const Kind = source.includes(`(?<${hiddenName}`) ? WithHiddenGroups : RegExp;
+    return { regexp: new Kind(source, `${rest}${has("i") ? "i" : ""}v`) };
   } catch (error) {
     if (error instanceof NotTranslatable || error instanceof SyntaxError) {
       return {
@@ -77,11 +80,22 @@ const escapes: Readonly<Record<string, string>> = {
   v: "\\v",
 };
 
+interface OpenGroup {
+  /** Those around it. */
+  readonly flags: Flags;
+  /** Its first part. */
+  readonly start: number;
+  readonly isAtomic?: true;
+  /** Of a condition whose `|` has not come yet: what holds where the condition does not. */
+  otherwise?: string | undefined;
+}
+
 class Translation {
   readonly #text: string;
   #at = 0;
   #flags: Flags;
-  readonly #outer: Flags[] = [];
+  readonly #open: OpenGroup[] = [];
+  #hidden = 0;
   readonly #parts: string[] = [];
 
   constructor(text: string, flags: Flags) {
@@ -94,7 +108,7 @@ class Translation {
       const part = this.#next();
       if (part !== "") this.#parts.push(part);
     }
-    return this.#parts.join("");
+    return renumbered(this.#parts.join(""));
   }
 
   /** Takes what the sticky pattern finds here. */
@@ -121,11 +135,8 @@ class Translation {
     if (char === "\\") return this.#escape(false);
     if (char === "[") return this.#class();
     if (char === "(") return this.#group();
-    if (char === ")") {
-      this.#flags = this.#outer.pop() ?? this.#flags;
-      return ")";
-    }
-    if (char === "|") return "|";
+    if (char === ")") return this.#close();
+    if (char === "|") return this.#alternative();
     if (char === ".") return this.#flags.dotAll ? "[^]" : "[^\\n]";
     if (char === "^") return this.#flags.multiline ? "(?<=\\n|^)" : "^";
     if (char === "$") return this.#flags.multiline ? "(?=\\n|$)" : "(?=\\n?$)";
@@ -133,39 +144,57 @@ class Translation {
   }
 
   #quantifier([whole, low = "", comma = "", high = ""]: RegExpExecArray): string {
-    if (this.#take(/\+/y)) {
-      if (!whole.startsWith("{"))
-        return this.#possessive(whole === "+" ? "1" : "0", whole === "?" ? "1" : "");
-      return this.#possessive(low || "0", comma === "" ? low : high);
-    }
-    const lazy = this.#take(/\?/y) === undefined ? "" : "?";
-    if (!whole.startsWith("{")) return `${whole}${lazy}`;
-    return `{${low === "" ? "0" : low}${comma}${high}}${lazy}`;
+    const count = whole.startsWith("{") ? `{${low === "" ? "0" : low}${comma}${high}}` : whole;
+    if (this.#take(/\+/y)) return this.#atomic(`${this.#parts.pop() ?? ""}${count}`);
+    return this.#take(/\?/y) === undefined ? count : `${count}?`;
   }
 
-  /** A character that is repeated and gives nothing back: as often as it may, or until no more of it follow. */
-  #possessive(least: string, most: string): string {
-    const one = this.#parts.pop() ?? "";
-    if (!/^(?:[A-Za-z0-9]$|\[|\\)/.test(one))
-      throw new NotTranslatable("possessive quantifiers of groups, (…)++, are not understood");
-    return `(?:${most === "" ? "" : `${one}{${most}}|`}${one}{${least},${most}}(?!${one}))`;
+  /** What a lookahead has matched is never given back. */
+  #atomic(inside: string): string {
+    const name = `${hiddenName}${this.#hidden++}`;
+    return `(?:(?=(?<${name}>${inside}))\\k<${name}>)`;
   }
 
   #group(): string {
     const reference = this.#take(/\?P=(\w+)\)/y);
     if (reference !== undefined) return `\\k<${reference[1]}>`;
-    this.#outer.push(this.#flags);
+    const group = { flags: this.#flags, start: this.#parts.length };
+    const [, asked] = this.#take(/\?\((\w+)\)/y) ?? [];
+    if (asked !== undefined) {
+      // At the end of the text only a group without a match is found again. One that matched nothing counts as such.
+      const isSet = `[^]*$(?!\\${/^\d/.test(asked) ? asked : `k<${asked}>`})`;
+      this.#open.push({ ...group, otherwise: `(?!${isSet})` });
+      return `(?:(?=${isSet})`;
+    }
+    const isAtomic = this.#take(/\?>/y) !== undefined;
+    this.#open.push(isAtomic ? { ...group, isAtomic } : group);
+    if (isAtomic) return "(?:";
     const named = this.#take(/\?P<([^>]*)>/y);
     if (named !== undefined) return `(?<${named[1]}>`;
     const plain = this.#take(/\?(?::|=|!|<=|<!)/y);
     if (plain !== undefined) return `(${plain[0]}`;
     const scoped = this.#take(/\?([aiLmsux]*)(?:-([imsx]+))?:/y);
     if (scoped !== undefined) return this.#scoped(scoped[1] ?? "", scoped[2] ?? "");
-    if (this.#take(/\?\(/y)) throw new NotTranslatable("conditions, (?(1)…), are not understood");
-    if (this.#take(/\?>/y)) throw new NotTranslatable("atomic groups, (?>…), are not understood");
     if (this.#take(/\?[a-zA-Z]+\)/y)) throw new NotTranslatable("flags such as (?i) stand at the beginning");
     if (this.#take(/\?/y)) throw new NotTranslatable("there is no such group");
     return "(";
+  }
+
+  #alternative(): string {
+    const group = this.#open.at(-1);
+    const otherwise = group?.otherwise ?? "";
+    if (group !== undefined) group.otherwise = undefined;
+    return `|${otherwise}`;
+  }
+
+  /** The group becomes one part, which a possessive repetition can take. */
+  #close(): string {
+    const group = this.#open.pop();
+    if (group === undefined) return ")";
+    this.#flags = group.flags;
+    const end = group.otherwise === undefined ? ")" : `|${group.otherwise})`;
+    const whole = this.#parts.splice(group.start).join("") + end;
+    return group.isAtomic ? this.#atomic(whole) : whole;
   }
 
   #scoped(on: string, off: string): string {
@@ -238,7 +267,7 @@ export type Replacement = { readonly expand: (match: RegExpMatchArray) => string
 
 /** A replacement with \1, \g<1> and \g<name>, as re.sub reads it, for matches of `regexp`. */
 export function pythonReplacement(template: string, regexp: RegExp): Replacement {
-  const groups = new RegExp(`${regexp.source}|`, "v").exec("");
+  const groups = new WithHiddenGroups(`${regexp.source}|`, "v").exec("");
   const parts: (string | { readonly group: string })[] = [];
   const pattern =
     /[^\\]+|\\(?:g<(?<named>[^>]*)>|(?<octal>0[0-7]{0,2}|[0-3][0-7]{2})|(?<number>[1-9]\d?)|(?<other>[\s\S]?))/g;
