@@ -18,7 +18,7 @@ import { digestOf } from "./digest.ts";
 import { defineFlagged } from "./file-flags.ts";
 import { decodeFile, encodeFile, type FileText } from "./file-text.ts";
 import { folderOf, hostPath } from "./host-path.ts";
-import type { AnyModule, ModuleResult, Outcome, Plan } from "./module.ts";
+import type { AnyModule, ModuleContext, ModuleResult, Outcome, Plan } from "./module.ts";
 import { nothing, refuse, told } from "./plan.ts";
 import { backupOf, planFile, writeArgs } from "./plan-file.ts";
 
@@ -46,8 +46,8 @@ interface EditState {
 export type Edited =
   | { readonly text: string; readonly msg: string; readonly more?: JsonObject }
   | Refusal
-  /** There is no file and none is wanted. */
-  | { readonly missing: string };
+  /** There is no file and none is wanted. `makesFolder`: its folder is made all the same, and later tasks may count on it. */
+  | { readonly missing: string; readonly makesFolder?: boolean };
 
 export interface Editor<Args extends EditArgs> {
   readonly name: string;
@@ -84,7 +84,7 @@ export function defineEditor<Args extends EditArgs>(editor: Editor<Args>): AnyMo
       },
       read: ({ file, folder }): EditState => ({ answer: file, hasFolder: folder?.stat.exists !== false }),
       after: (args, _state, context) => askAfter(hostPath(args.path, context)),
-      plan: (args, state, context) => planEdit(editor, args, state, hostPath(args.path, context)),
+      plan: (args, state, context) => planEdit(editor, args, state, context),
       result({ answer }, outcome, args, context) {
         const path = hostPath(args.path, context);
         const told = editor.tellsPath === true ? { ...pathAfter(outcome, statOf(answer), args), path } : {};
@@ -137,8 +137,9 @@ function planEdit<Args extends EditArgs>(
   editor: Editor<Args>,
   args: Args,
   { answer, hasFolder }: EditState,
-  path: string,
+  context: ModuleContext,
 ): Plan {
+  const path = hostPath(args.path, context);
   const unreadable = whyUnreadable(answer);
   if (statOf(answer)?.type === "directory")
     return refuse(
@@ -148,7 +149,10 @@ function planEdit<Args extends EditArgs>(
   const before = fileText(editor, args, answer);
   const edited = editInTime(editor, args, before?.text);
   if ("refused" in edited) return refuse(edited);
-  if ("missing" in edited) return nothing;
+  if ("missing" in edited) {
+    const isMade = edited.makesFolder === true && !hasFolder && !context.check;
+    return isMade ? { steps: [makeFolder(folderOf(path))], diffs: [], unchanged: true } : nothing;
+  }
   const encoding = before?.encoding ?? "utf-8";
   const bytes = encodeFile({ text: edited.text, encoding });
   if (bytes === undefined) {

@@ -14,9 +14,12 @@ import { nothing, refuse } from "../module-kit/plan.ts";
 
 const args = defineArgs({
   user: text("Who may log in with the key.", { required: true }),
-  key: text("The public key, several on lines of their own, or an address that lists them.", {
-    required: true,
-  }),
+  key: text(
+    "The public key, several on lines of their own, or an address (https://, file://) that lists them.",
+    {
+      required: true,
+    },
+  ),
   state: choice(["present", "absent"])("Shall the key be there?", { default: "present" }),
   path: path("The file. Default: ~/.ssh/authorized_keys of the user."),
   manage_dir: flag("Make the folder, and set its owner and mode.", { default: true }),
@@ -44,19 +47,33 @@ function readKey(line: string): Key | undefined {
   const match = keyType.exec(line);
   if (match === null) return undefined;
   const [, type = "", data = "", comment = ""] = match;
-  return { options: line.slice(0, match.index).trim(), type, data, comment: comment.trim() };
+  return {
+    options: line.slice(0, match.index).trim(),
+    type,
+    data,
+    comment: comment.trim().replace(/\s+/g, " "),
+  };
 }
 
+/** Without a comment the line ends with a blank, as Ansible's does. */
 const writeKey = ({ options, type, data, comment }: Key): string =>
-  [options, type, data, comment].filter((part) => part !== "").join(" ");
+  `${options === "" ? "" : `${options} `}${type} ${data} ${comment}`;
 
 const isAddress = (key: string): boolean => /^https?:\/\/\S+$/.test(key.trim());
+
+/** `file:///…` names a file of the host. */
+const keyFile = (key: string): string | undefined => /^file:\/\/(\/.*)$/.exec(key.trim())?.[1];
 
 /** The text with the keys; undefined while it has not been fetched. */
 function keyText(
   given: KeyArgs,
-  { fetched }: KeyState,
+  { fetched, keyLines }: KeyState,
 ): { readonly text: string } | { readonly fail: string } | undefined {
+  const file = keyFile(given.key);
+  if (file !== undefined)
+    return keyLines.length === 0
+      ? { fail: `"${file}" is no file that can be read` }
+      : { text: keyLines.join("\n") };
   if (!isAddress(given.key)) return { text: given.key };
   if (fetched === undefined) return undefined;
   const failure = fetched.failure ?? (fetched.status === 200 ? undefined : `it answered ${fetched.status}`);
@@ -81,48 +98,55 @@ function wantedKeys(text: string, given: KeyArgs): readonly Key[] | string {
   return keys;
 }
 
+/** As with Ansible, a key that differs in anything goes to the end, and a file that changes has each key and comment once. */
 function edited(file: string, wanted: readonly Key[], given: KeyArgs): string {
-  const same = (a: Key, b: Key) => a.type === b.type && a.data === b.data;
-  const lines = linesOf(file).map((line) => ({ line, key: readKey(line) }));
-  if (given.state === "absent") {
-    const kept = lines.filter(({ key }) => key === undefined || !wanted.some((own) => same(own, key)));
-    return tableOf(kept.map(({ line }) => line));
+  const lines = new Map<string, string>();
+  const put = (name: string, line: string): void => {
+    lines.delete(name);
+    lines.set(name, line);
+  };
+  for (const line of linesOf(file)) {
+    const key = readKey(line);
+    put(key?.data ?? line, key === undefined ? line : writeKey(key));
   }
-  const kept = given.exclusive
-    ? lines.filter(({ key }) => key !== undefined && wanted.some((own) => same(own, key)))
-    : lines;
-  const updated = kept.map(({ line, key }) => {
-    const own = key && wanted.find((other) => same(other, key));
-    if (own === undefined || key === undefined) return line;
-    const isSame =
-      own.options === key.options && (own.comment === key.comment || given.comment === undefined);
-    return isSame
-      ? line
-      : writeKey(given.comment === undefined ? { ...own, comment: own.comment || key.comment } : own);
-  });
-  const added = wanted.filter((own) => !kept.some(({ key }) => key !== undefined && same(own, key)));
-  return tableOf([...updated, ...added.map(writeKey)]);
+  const before = tableOf([...lines.values()]);
+  for (const key of wanted) {
+    if (given.state === "absent") lines.delete(key.data);
+    else if (!isSame(lines.get(key.data), key)) put(key.data, writeKey(key));
+  }
+  const isKept = (name: string): boolean =>
+    !given.exclusive || given.state === "absent" || wanted.some(({ data }) => data === name);
+  const after = tableOf([...lines].filter(([name]) => isKept(name)).map(([, line]) => line));
+  return after === before ? file : after;
+}
+
+/** The order of options means nothing. */
+function isSame(line: string | undefined, key: Key): boolean {
+  const sorted = (one: Key) => writeKey({ ...one, options: one.options.split(",").sort().join(",") });
+  const there = readKey(line ?? "");
+  return there !== undefined && sorted(there) === sorted(key);
 }
 
 interface KeyState {
   readonly home: string | undefined;
   readonly group: string;
   readonly file: string;
-  readonly stat: PathAnswer;
   readonly folder: PathAnswer;
   readonly path: string;
   readonly fetched: HttpAnswer | undefined;
+  readonly keyLines: readonly string[];
 }
 
 /** The user's home decides the path, so the host puts it together. */
 function ask(given: KeyArgs, context: ModuleContext) {
   const show = `h=$(getent passwd "$1" | cut -d: -f6); p=\${2:-$h/.ssh/authorized_keys}; printf 'path %s\\n' "$p"
-[ -e "$p" ] && stat -L -c 'file %a %U %G' -- "$p"; d=$(dirname -- "$p"); [ -d "$d" ] && stat -c 'folder %a %U %G' -- "$d"
-{ cat -- "$p" 2>/dev/null; echo; } | LC_ALL=C sed 's/^/line /'`;
+d=$(dirname -- "$p"); [ -d "$d" ] && stat -c 'folder %a %U %G' -- "$d"
+{ cat -- "$p" 2>/dev/null; echo; } | LC_ALL=C sed 's/^/line /'
+[ -z "$3" ] || { cat -- "$3" 2>/dev/null && echo; } | LC_ALL=C sed 's/^/key /'`;
   const path = given.path === undefined ? "" : hostPath(given.path, context);
   return {
     user: { of: "user", name: given.user },
-    file: { of: "script", sh: show, args: [given.user, path] },
+    file: { of: "script", sh: show, args: [given.user, path, keyFile(given.key) ?? ""] },
     fetched:
       isAddress(given.key) && context.round > 0
         ? download(given.key.trim(), { validate_certs: given.validate_certs })
@@ -130,11 +154,11 @@ function ask(given: KeyArgs, context: ModuleContext) {
   } satisfies Asking;
 }
 
-function pathAnswer(line: string, type: "file" | "directory"): PathAnswer {
+function folderAnswer(line: string): PathAnswer {
   const [mode = "", owner = "", group = ""] = line.split(" ");
   if (owner === "") return { stat: { exists: false } };
   const none = { uid: -1, gid: -1, size: 0, mtime: 0, atime: 0, ctime: 0, inode: 0, device: 0, nlink: 1 };
-  return { stat: { exists: true, type, mode: Number.parseInt(mode, 8), owner, group, ...none } };
+  return { stat: { exists: true, type: "directory", mode: Number.parseInt(mode, 8), owner, group, ...none } };
 }
 
 function read({ user, fetched, file }: Answered<ReturnType<typeof ask>>): KeyState {
@@ -143,10 +167,10 @@ function read({ user, fetched, file }: Answered<ReturnType<typeof ask>>): KeySta
     home: user.exists ? user.home : undefined,
     group: user.primaryGroup ?? String(user.gid ?? ""),
     path: said.one("path"),
-    stat: pathAnswer(said.one("file"), "file"),
-    folder: pathAnswer(said.one("folder"), "directory"),
+    folder: folderAnswer(said.one("folder")),
     file: said.all("line").join("\n"),
     fetched,
+    keyLines: said.all("key"),
   };
 }
 
@@ -159,38 +183,29 @@ function plan(given: KeyArgs, state: KeyState): Plan {
   const after = edited(state.file, wanted, given);
   const folder = folderOf(state.path);
   const owned = { owner: given.user, group: state.group };
+  // Owners and modes are set with a change of keys only: a playbook that gives them others afterwards stays quiet.
+  if (after === state.file) return nothing;
   const steps: Step[] = [];
   const folderStat = statOf(state.folder);
-  if (given.state === "present" && given.manage_dir) {
-    if (folderStat === undefined) {
-      steps.push(
-        makeFolder(folder),
-        attribute("chown", `${given.user}:${state.group}`, folder),
-        attribute("chmod", "0700", folder),
-      );
-    } else {
-      const mode = { kind: "octal", bits: 0o700 } as const;
-      steps.push(...planAttributes(folder, folderStat, { ...owned, mode }).steps);
-    }
-  }
-  const fileStat = statOf(state.stat);
-  const isWritten = after !== state.file || (fileStat === undefined && after !== "");
-  if (isWritten) {
-    steps.push({
-      do: "write",
-      why: `write ${state.path}`,
-      path: state.path,
-      from: { bytes: bytesOf(after) },
-      ...owned,
-      mode: "0600",
-      follow: given.follow,
-    });
-  } else if (fileStat !== undefined && given.manage_dir && given.state === "present") {
+  if (folderStat === undefined) steps.push(makeFolder(folder));
+  if (given.manage_dir) {
+    const mode = { kind: "octal", bits: 0o700 } as const;
     steps.push(
-      ...planAttributes(state.path, fileStat, { ...owned, mode: { kind: "octal", bits: 0o600 } }).steps,
+      ...(folderStat === undefined
+        ? [attribute("chown", `${given.user}:${state.group}`, folder), attribute("chmod", "0700", folder)]
+        : planAttributes(folder, folderStat, { ...owned, mode }).steps),
     );
   }
-  return { steps, diffs: isWritten ? [{ path: state.path, before: state.file, after }] : [] };
+  steps.push({
+    do: "write",
+    why: `write ${state.path}`,
+    path: state.path,
+    from: { bytes: bytesOf(after) },
+    ...owned,
+    mode: "0600",
+    follow: given.follow,
+  });
+  return { steps, diffs: [{ path: state.path, before: state.file, after }] };
 }
 
 const attribute = (program: string, value: string, path: string): Step => ({

@@ -38,7 +38,8 @@ type BlockArgs = z.infer<typeof args>;
 const withoutEnd = (line: string): string => line.replace(/\r?\n$/, "");
 
 function edit(before: string | undefined, args: BlockArgs): Edited {
-  if (before === undefined && args.state === "absent") return { missing: `File ${args.path} not present` };
+  if (before === undefined && args.state === "absent")
+    return { missing: `File ${args.path} not present`, makesFolder: args.create };
   if (before === undefined && !args.create) {
     return told(
       `"${args.path}" does not exist (create: true would make it)`,
@@ -97,9 +98,19 @@ function placeOf(lines: readonly string[], args: BlockArgs): number | Refusal {
   if (anchor === "EOF") return lines.length;
   const compiled = pythonRegExp(anchor);
   if ("refused" in compiled) return compiled;
-  const at = lines.findLastIndex((line) => compiled.regexp.test(line));
+  const isAfter = args.insertbefore === undefined;
+  const at = /^\(\?[a-zA-Z]*m/.test(anchor)
+    ? lineOfMatch(lines.join(""), compiled.regexp, isAfter)
+    : lines.findLastIndex((line) => compiled.regexp.test(line));
   if (at === -1) return lines.length;
-  return args.insertbefore === undefined ? at + 1 : at;
+  return isAfter ? at + 1 : at;
+}
+
+/** With (?m) an anchor may span lines, and its first match counts. */
+function lineOfMatch(text: string, anchor: RegExp, isEnd: boolean): number {
+  const match = anchor.exec(text);
+  if (match === null) return -1;
+  return text.slice(0, match.index + (isEnd ? match[0].length : 0)).split("\n").length - 1;
 }
 
 export default defineEditor({

@@ -2,6 +2,7 @@ import type { z } from "zod";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, list, path, text } from "../module-kit/arguments.ts";
 import { defineEditor, type Edited, editArgs } from "../module-kit/edit-file.ts";
+import { told } from "../module-kit/plan.ts";
 
 const args = defineArgs(
   {
@@ -44,7 +45,9 @@ const isBlank = (line: string): boolean => /^[ \t]*(?:[#;].*)?\n?$/.test(line);
 
 /** Where the section's lines begin, behind its head, and end. Of heads that follow each other the last one counts. */
 function placeOf(lines: readonly string[], section: string): readonly [number, number] | undefined {
-  const isHead = (line: string): boolean => section !== "" && line.startsWith(`[${section}]`);
+  const isHead = (line: string): boolean =>
+    section !== "" &&
+    (line.startsWith(`[${section}]`) || /^\[([^\]]*)\]/.exec(line)?.[1]?.trim() === section.trim());
   const first = lines.findIndex(isHead);
   if (section !== "" && first < 0) return undefined;
   const next = lines.findIndex((line, index) => index > first && line.startsWith("[") && !isHead(line));
@@ -59,7 +62,10 @@ interface Changed {
 
 function edit(before: string | undefined, given: IniArgs): Edited {
   if (before === undefined && !given.create)
-    return { refused: `"${given.path}" does not exist`, fix: "create: true makes it" };
+    return told(`"${given.path}" does not exist`, `Destination ${given.path} does not exist!`, {
+      fix: "create: true makes it",
+      registers: { rc: 257 },
+    });
   const text = (before ?? "").replace(/^\uFEFF/, "");
   // A file that is made begins with a blank line, as Ansible's does.
   const lines = `${text}${text.endsWith("\n") ? "" : "\n"}`.match(/[^\n]*\n/g) ?? [];
@@ -85,7 +91,9 @@ function edit(before: string | undefined, given: IniArgs): Edited {
 
 /** Less a missing last newline: it is added. */
 const unchanged = (before: string | undefined, lines: readonly string[]): Edited =>
-  before === undefined ? { missing: "OK" } : { text: before === "" ? before : lines.join(""), msg: "OK" };
+  before === undefined
+    ? { missing: "OK", makesFolder: true }
+    : { text: before === "" ? before : lines.join(""), msg: "OK" };
 
 const wantedValues = ({ value, values = [] }: IniArgs): string[] =>
   value === undefined ? [...new Set(values)] : [value];

@@ -5,7 +5,7 @@ import { defineEditor, type Edited, editArgs } from "../module-kit/edit-file.ts"
 import { told } from "../module-kit/plan.ts";
 import { pythonRegExp, pythonReplacement } from "../python/regexp.ts";
 
-const encodings = ["utf-8", "utf8", "latin-1", "latin1", "iso-8859-1"] as const;
+const encodings = ["utf-8", "utf8", "ascii", "latin-1", "latin1", "iso-8859-1"] as const;
 
 const args = defineArgs({
   ...editArgs,

@@ -44,7 +44,7 @@ const yesNo: Readonly<Record<string, string>> = {
   no: "0",
   off: "0",
 };
-const wantedValue = ({ value = "" }: SysctlArgs): string => yesNo[value.toLowerCase()] ?? collapsed(value);
+const wantedValue = ({ value = "" }: SysctlArgs): string => yesNo[value.toLowerCase()] ?? value.trim();
 
 /** net/ipv4/ip_forward and net.ipv4.ip_forward are one. */
 const sameName = (line: string, name: string): boolean => {
@@ -56,19 +56,25 @@ function edited(file: string, given: SysctlArgs): string {
   const lines = linesOf(file);
   const at = lines.findIndex((line) => sameName(line, given.name));
   const line = `${given.name}=${wantedValue(given)}`;
-  if (given.state === "absent") return tableOf(lines.filter((other) => !sameName(other, given.name)));
-  if (at === -1) return tableOf([...lines, line]);
-  const current = collapsed((lines[at] ?? "").replace(/^[^=]*=/, ""));
-  const others = lines.filter((other, index) => index <= at || !sameName(other, given.name));
-  if (current === wantedValue(given) && others.length === lines.length) return file;
-  return tableOf(others.with(at, current === wantedValue(given) ? (lines[at] ?? line) : line));
+  const others = lines.filter((other) => !sameName(other, given.name)).map(tidied);
+  if (given.state === "absent") return at === -1 ? file : tableOf(others);
+  if (at === -1) return tableOf([...others, line]);
+  const inForce = lines.findLast((other) => sameName(other, given.name)) ?? "";
+  if (inForce.replace(/^[^=]*=/, "").trim() === wantedValue(given)) return file;
+  return tableOf(others.toSpliced(at, 0, line));
+}
+
+/** As Ansible writes every line of a file that it changes: without blanks around it and around its `=`. */
+function tidied(line: string): string {
+  const at = /^\s*[#;]/.test(line) ? -1 : line.indexOf("=");
+  return at === -1 ? line.trim() : `${line.slice(0, at).trim()}=${line.slice(at + 1).trim()}`;
 }
 
 function plan(given: SysctlArgs, state: SysctlState): Plan {
   const after = edited(state.file, given);
   const isWritten = after !== state.file;
   const ignore = given.ignoreerrors ? ["-e"] : [];
-  const isLive = given.state === "absent" || state.live === wantedValue(given);
+  const isLive = given.state === "absent" || state.live === collapsed(wantedValue(given));
   const isUnknown = state.live === undefined && given.ignoreerrors;
   const steps: Step[] = [];
   // First of all: what the kernel refuses is not written down.
@@ -81,7 +87,7 @@ function plan(given: SysctlArgs, state: SysctlState): Plan {
     const from = { bytes: bytesOf(after) };
     steps.push({ do: "write", why: `write ${path}`, path, from, replaces: state.stat });
   }
-  if (given.reload && (isWritten || !(isLive || isUnknown || given.sysctl_set))) {
+  if (given.reload && (isWritten || !(isLive || isUnknown))) {
     steps.push({ do: "run", why: "load the settings", argv: ["sysctl", ...ignore, "-p", given.sysctl_file] });
   }
   return {

@@ -43,11 +43,12 @@ export default defineModule({
     const steps: Step[] = [];
     const run = (why: string, ...argv: readonly string[]) => steps.push({ do: "run", why, argv });
     const { name } = args;
-    const isRight = name === undefined || (state.zone === name && (state.file === "" || state.file === name));
+    const isRight =
+      name === undefined || (state.zone === name && (systemd || [name, ""].includes(state.file)));
     if (!isRight) {
       if (systemd) run(`set the zone ${name}`, "timedatectl", "set-timezone", name);
-      else run(`set the zone ${name}`, "ln", "-sf", `/usr/share/zoneinfo/${name}`, "/etc/localtime");
-      if (state.file !== "" || !systemd) {
+      else {
+        run(`set the zone ${name}`, "ln", "-sf", `/usr/share/zoneinfo/${name}`, "/etc/localtime");
         const from = { bytes: bytesOf(`${name}\n`) };
         steps.push({ do: "write", why: "write /etc/timezone", path: "/etc/timezone", from });
       }
