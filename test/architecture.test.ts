@@ -36,7 +36,13 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   "provisioning/playbook": ["base", "provisioning/source", "provisioning/vars"],
   "provisioning/galaxy": ["base", "provisioning/source", "provisioning/vars", "provisioning/playbook"],
   "provisioning/host": ["base"],
-  "provisioning/module-kit": ["base", "provisioning/python", "provisioning/host", templateOptions],
+  "provisioning/module-kit": [
+    "base",
+    "provisioning/python",
+    "provisioning/host",
+    templateOptions,
+    "provisioning/vars/plugins.ts",
+  ],
   "provisioning/modules": [
     "base",
     "provisioning/python",
@@ -47,6 +53,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   "provisioning/foreign": [
     "base",
     "provisioning/python",
+    "provisioning/source",
     "provisioning/vars",
     "provisioning/host",
     "provisioning/module-kit",

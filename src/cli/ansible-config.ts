@@ -7,14 +7,19 @@ import { nearest } from "../base/nearest.ts";
 import type { ConnectionDefaults } from "../provisioning/engine/api/run-request.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
 import { findConfig, parseConfig, type Setting } from "./ansible-config-file.ts";
+import type { FactCacheSettings } from "./fact-cache.ts";
 import type { CliIo } from "./io.ts";
 
 export interface AnsibleConfig {
+  readonly file?: string | undefined;
+  /** fact_caching = jsonfile. */
+  readonly factCache?: FactCacheSettings | undefined;
   readonly inventory: readonly string[];
   readonly rolesPath: readonly string[];
   readonly collectionsPath: readonly string[];
   readonly library: readonly string[];
   readonly moduleUtils: readonly string[];
+  readonly actionPlugins: readonly string[];
   readonly varsPlugins: readonly string[];
   readonly enabledVarsPlugins: readonly string[];
   readonly plugins: Readonly<Record<PluginKind, readonly string[]>>;
@@ -71,6 +76,7 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.collections_paths": "ANSIBLE_COLLECTIONS_PATHS",
   "defaults.library": "ANSIBLE_LIBRARY",
   "defaults.module_utils": "ANSIBLE_MODULE_UTILS",
+  "defaults.action_plugins": "ANSIBLE_ACTION_PLUGINS",
   "defaults.vars_plugins": "ANSIBLE_VARS_PLUGINS",
   "defaults.vars_plugins_enabled": "ANSIBLE_VARS_ENABLED",
   "defaults.filter_plugins": "ANSIBLE_FILTER_PLUGINS",
@@ -83,6 +89,10 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.jinja2_native": "ANSIBLE_JINJA2_NATIVE",
   "defaults.any_errors_fatal": "ANSIBLE_ANY_ERRORS_FATAL",
   "defaults.gathering": "ANSIBLE_GATHERING",
+  "defaults.fact_caching": "ANSIBLE_CACHE_PLUGIN",
+  "defaults.fact_caching_connection": "ANSIBLE_CACHE_PLUGIN_CONNECTION",
+  "defaults.fact_caching_prefix": "ANSIBLE_CACHE_PLUGIN_PREFIX",
+  "defaults.fact_caching_timeout": "ANSIBLE_CACHE_PLUGIN_TIMEOUT",
   "defaults.task_timeout": "ANSIBLE_TASK_TIMEOUT",
   "defaults.force_valid_group_names": "ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS",
   "defaults.strategy": "ANSIBLE_STRATEGY",
@@ -130,7 +140,18 @@ export function readAnsibleConfig(io: CliIo): AnsibleConfig {
       values.set(key, { text, span: { file: `$${name}`, line: 1, column: 1 } });
   }
   const read = new Settings(values, io);
-  return configOf(read);
+  return { ...configOf(read), file, factCache: factCacheOf(read, io) };
+}
+
+function factCacheOf(read: Settings, io: CliIo): FactCacheSettings | undefined {
+  const kind = (read.text("defaults.fact_caching") ?? "memory").replace(/^ansible\.builtin\./, "");
+  const folder = read.path("defaults.fact_caching_connection");
+  if (kind !== "jsonfile" && kind !== "memory")
+    io.stderr(`fact_caching = ${kind} is not used here: jsonfile is\n`);
+  if (kind !== "jsonfile" || folder === undefined) return undefined;
+  const seconds = Number(read.text("defaults.fact_caching_timeout") ?? 86_400);
+  const prefix = read.text("defaults.fact_caching_prefix") ?? "";
+  return { folder, prefix, keptMs: seconds > 0 ? seconds * 1000 : Number.POSITIVE_INFINITY };
 }
 
 function configOf(read: Settings): AnsibleConfig {
@@ -142,6 +163,7 @@ function configOf(read: Settings): AnsibleConfig {
     ),
     library: read.paths("defaults.library", /:/),
     moduleUtils: read.paths("defaults.module_utils", /:/),
+    actionPlugins: read.paths("defaults.action_plugins", /:/),
     varsPlugins: read.paths("defaults.vars_plugins", /:/),
     enabledVarsPlugins: read.words("defaults.vars_plugins_enabled"),
     plugins: {

@@ -1,7 +1,10 @@
 /** Options, ansible.cfg and files → a RunRequest, and the reporter that tells how it goes. Shared by all that run tasks. */
+import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { systemClock } from "../base/clock.ts";
+import { ErrorCollector, ProvisionError } from "../base/errors.ts";
+import type { Warn } from "../base/warn.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import { limits } from "../provisioning/engine/api/time-limits.ts";
 import { ForeignModules } from "../provisioning/foreign/foreign-modules.ts";
@@ -17,8 +20,9 @@ import { openSession } from "../provisioning/transport/open-session.ts";
 import { type AnsibleConfig, readAnsibleConfig } from "./ansible-config.ts";
 import { connectionOf } from "./connection-defaults.ts";
 import { readExtraVars } from "./extra-vars.ts";
+import { factCache } from "./fact-cache.ts";
 import { resolveFailed } from "./failed-hosts.ts";
-import { usualInventory } from "./inventory-source.ts";
+import { beginsOnController, usualInventory } from "./inventory-source.ts";
 import { type CliIo, warnOn } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import { openVaults, type Vaults } from "./vault-passwords.ts";
@@ -54,7 +58,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   const screen: ScreenHold = { hold: undefined };
   const io = askingAlone(fields.io, screen);
   const config = readAnsibleConfig(io);
-  const sources = sourcesOf(fields, config);
+  const { sources, lack } = await sourcesOf(fields, config);
   const vaults = await openVaults(options, io, config);
   const warn = warnOn(io);
   const reload = (): Promise<Inventory> =>
@@ -73,7 +77,10 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
       ...rolePlaces(io, config, places),
       ...vaults.decrypt,
     });
-  const playbooks = fields.playbooks(load, inventory);
+  const playbooks =
+    lack === undefined
+      ? fields.playbooks(load, inventory)
+      : withoutHosts(() => fields.playbooks(load, inventory), lack, warn);
   const limit = limitOf(fields, playbooks, sources);
   const request: RunRequest = {
     playbooks,
@@ -98,6 +105,8 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     strategy: config.strategy,
     pardonsMissingHandlers: config.pardonsMissingHandlers,
     templates: { managed: config.ansibleManaged, native: config.jinja2Native },
+    configFile: config.file,
+    factCache: config.factCache && factCache(config.factCache, options.has("flush-cache"), warn),
     verbosity: options.count("verbose"),
     askAhead: !options.has("no-ask-ahead"),
     connection: await connectionOf(options, io, config),
@@ -110,6 +119,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
       clock: systemClock,
       openSession,
       loadModule: (name) => foreign.load(name) ?? loadModule(name),
+      isInGroup: foreign.isInGroup,
       plugins: new PythonPlugins(places),
       random: Math.random,
       env: io.env,
@@ -131,9 +141,32 @@ const askingAlone = (io: CliIo, screen: ScreenHold): CliIo => ({
   },
 });
 
-function sourcesOf({ options, inventory, io }: PrepareFields, config: AnsibleConfig): readonly string[] {
+/** `lack`: why there are none. */
+async function sourcesOf(
+  { options, inventory, io }: PrepareFields,
+  config: AnsibleConfig,
+): Promise<{ readonly sources: readonly string[]; readonly lack?: ProvisionError }> {
   const given = [...(inventory === undefined ? [] : [inventory]), ...options.all("inventory")];
-  return given.length > 0 ? given : usualInventory(io, config);
+  try {
+    const sources = given.length > 0 ? given : usualInventory(io, config);
+    const isMissing = (source: string) => !source.includes(",") && !existsSync(resolve(io.cwd, source));
+    if (sources.every(isMissing)) await loadInventory(sources, { cwd: io.cwd });
+    return { sources };
+  } catch (error) {
+    if (!(error instanceof ProvisionError)) throw error;
+    return { sources: [], lack: error };
+  }
+}
+
+function withoutHosts(
+  load: () => readonly Playbook[],
+  lack: ProvisionError,
+  warn: Warn,
+): readonly Playbook[] {
+  const playbooks = new ErrorCollector().attempt(load);
+  if (playbooks === undefined || !beginsOnController(playbooks)) throw lack;
+  if (lack.code === "missing-file") warn(`${lack.message}: localhost is the only host`, undefined);
+  return playbooks;
 }
 
 /** Where `galaxy install` puts roles, the first one, and where others may have put some. */

@@ -7,6 +7,7 @@ import { createReporter } from "../provisioning/reporting/create-reporter.ts";
 import { maskSecrets } from "../provisioning/reporting/mask-secrets.ts";
 import type { ReporterOptions } from "../provisioning/reporting/reporter.ts";
 import { rememberFailed } from "./failed-hosts.ts";
+import { beginsOnController } from "./inventory-source.ts";
 import type { CliIo } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import type { Prepared } from "./prepare-run.ts";
@@ -27,7 +28,8 @@ export const reportRun = async (prepared: Prepared, options: ParsedOptions, io: 
 export async function runReported(run: ReportedRun): Promise<RunSummary> {
   const { prepared, options, io, watch } = run;
   const { request, sources } = prepared;
-  if (request.inventory.hosts.size === 0 && !canDoWithoutHosts(prepared)) throw noHosts(sources);
+  if (request.inventory.hosts.size === 0 && !beginsOnController(prepared.request.playbooks))
+    throw noHosts(sources);
   const reporter = await createReporter({
     kind: kindOf(run),
     oneLine: options.has("one-line"),
@@ -90,13 +92,6 @@ function kindOf({ options, io, showsOutputs }: ReportedRun): ReporterOptions["ki
     ? "terminal"
     : "plain";
 }
-
-const canDoWithoutHosts = ({ request }: Prepared): boolean =>
-  request.playbooks.every(({ plays }) =>
-    plays.every(
-      ({ hosts }) => hosts.kind === "scalar" && /^(localhost|127\.0\.0\.1|::1)$/.test(String(hosts.value)),
-    ),
-  );
 
 const noneLeft = (limit: readonly string[]): string =>
   `--limit ${limit.join(",")}: no play is for any of these hosts (--list-hosts shows the hosts of each play)\n`;

@@ -159,6 +159,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
     "-6",
     { sshArguments: { ssh_extra_args: "-6" } },
   ],
+  ["defaults", "action_plugins", "ANSIBLE_ACTION_PLUGINS", "a", { actionPlugins: [`${work}/a`] }],
   ["galaxy", "server", "ANSIBLE_GALAXY_SERVER", "https://g.example", { galaxyServer: "https://g.example" }],
   ["diff", "always", "ANSIBLE_DIFF_ALWAYS", "y", { diff: true }],
   ["tags", "run", "ANSIBLE_RUN_TAGS", "a,b", { tags: ["a", "b"] }],
@@ -178,8 +179,14 @@ describe.each(settings)("%s.%s, or $%s, as %j", (section, key, name, text, under
   });
 });
 
+test("facts are kept where the file says, for a day", () => {
+  const { config } = read({ cfg: "[defaults]\nfact_caching = jsonfile\nfact_caching_connection = kept\n" });
+  expect(config.factCache).toEqual({ folder: `${work}/kept`, prefix: "", keptMs: 86_400_000 });
+  expect(config.file).toBe(`${work}/ansible.cfg`);
+});
+
 test("each setting that is understood is tried above", () => {
-  const tried = settings.flatMap(([, , , , understood]) => Object.keys(understood));
+  const tried = ["factCache", "file", ...settings.flatMap(([, , , , understood]) => Object.keys(understood))];
   expect(Object.keys(read({}).config).filter((name) => !tried.includes(name))).toEqual([]);
 });
 

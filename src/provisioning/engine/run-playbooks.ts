@@ -6,6 +6,7 @@ import { nearest } from "../../base/nearest.ts";
 import type { EmitEvent } from "./api/events.ts";
 import type { RunRequest, RunSummary } from "./api/run-request.ts";
 import { limits } from "./api/time-limits.ts";
+import { keepFacts } from "./facts/cached-facts.ts";
 import { reportOwed } from "./handlers/owed-handlers.ts";
 import { createRunState } from "./play/create-run-state.ts";
 import { refuseSureMistakes } from "./play/refuse-sure-mistakes.ts";
@@ -40,6 +41,8 @@ export async function runPlaybooks(
     return summarize(run, startedAt, "Interrupted.");
   } finally {
     signal.removeEventListener("abort", closeOnAbort);
+    const { factCache } = request;
+    if (factCache !== undefined) for (const host of run.hosts()) keepFacts(factCache, host);
     await run.machines.close();
   }
 }

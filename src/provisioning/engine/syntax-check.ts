@@ -42,7 +42,10 @@ import { badArguments } from "./task/prepare-task.ts";
 export async function checkPlaybooks(request: RunRequest): Promise<readonly ProvisionError[]> {
   const near = request.playbooks.flatMap(({ plays }) => plays.map(({ baseDir }) => baseDir));
   const { plugins } = request.environment;
-  const checker = new Checker(near, (kind, name) => plugins?.mayHave(kind, name, near) === true);
+  const checker: Checker = new Checker(
+    near,
+    (kind, name) => plugins?.mayHave(kind, name, [...checker.roleDirs, ...near]) === true,
+  );
   for (const { plays } of request.playbooks) {
     for (const play of plays) {
       for (const name of modulesOf(play))
@@ -70,6 +73,8 @@ class Checker {
   readonly errors = new ErrorCollector();
   readonly modules = new Map<string, AnyModule>();
   readonly doubtful: ProvisionError[] = [];
+  /** Roles bring filters and lookups, wherever they lie. */
+  readonly roleDirs = new Set<string>();
   /** Statements that a run comes to whatever its hosts say. */
   readonly #sure = new Map<Statement, StatementContext>();
   /**
@@ -101,6 +106,7 @@ class Checker {
   #role(role: Role): void {
     if (this.#seen.has(role)) return;
     this.#seen.add(role);
+    this.roleDirs.add(role.dir);
     this.#variables([role.defaults, role.vars]);
     this.statements([...role.tasks, ...role.handlers]);
   }
@@ -109,6 +115,7 @@ class Checker {
     for (const statement of statements) {
       if (this.#seen.has(statement)) continue;
       this.#seen.add(statement);
+      if (statement.role !== undefined) this.roleDirs.add(statement.role.dir);
       this.#inherited(statement);
       if (statement.kind === "block") {
         this.statements([...statement.block, ...statement.rescue, ...statement.always]);
@@ -188,7 +195,7 @@ class Checker {
   #arguments(task: Task): void {
     const module = this.modules.get(task.module);
     if (module?.kind === "controller" && module.missing !== undefined)
-      this.#tell(task, unavailable(task, module.missing));
+      this.#tell(task, task.unknownArguments[0] ?? unavailable(task, module.missing));
     if (module === undefined || task.mayFail === true) return;
     if (task.args.variable !== undefined || task.moduleDefaults !== undefined) return;
     const given = staticValue(task.args.map);

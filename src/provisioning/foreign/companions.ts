@@ -21,6 +21,10 @@ const bringing: ReadonlySet<string> = new Set([
 export const doesWithout = ({ pythonName }: FoundModule, { isJob }: TaskCall): boolean =>
   bringing.has(pythonName) || (pythonName.endsWith(".general.plugins.modules.iptables_state") && !isJob);
 
+/** Its companion is all that there is to run, if that keeps to the controller. */
+export const isAction = ({ companion, pythonName }: FoundModule): boolean =>
+  companion !== undefined && !bringing.has(pythonName) && !pythonName.endsWith(".iptables_state");
+
 export function sourceOf({ pythonName }: FoundModule, args: JsonObject): SourceRequest | undefined {
   const { src, remote_src: isThere = false, copy = true } = args;
   if (!bringing.has(pythonName) || typeof src !== "string" || isTrue(isThere) || !isTrue(copy))

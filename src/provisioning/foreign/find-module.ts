@@ -32,7 +32,15 @@ export function findModule(name: string, search: ModuleSearch, usual: ForeignPla
   const places = withNear(usual, near);
   if (!/^\w+(\.\w+)*$/.test(name)) return undefined;
   if (name.includes(".")) return findByFullName(name, places);
+  const action = [
+    ...[...near, ...rolesBeside(near)].map((each) => join(each, "action_plugins")),
+    ...places.actionPlugins,
+  ]
+    .map((folder) => join(folder, `${name}.py`))
+    .find((file) => existsSync(file));
   const beside = findBeside(name, search, usual);
+  if (beside === undefined && action !== undefined)
+    return { found: { name, file: action, pythonName: "", moduleUtils: [], places, companion: action } };
   if (beside !== undefined) return { found: beside };
   for (const collection of collections) {
     const found = findByFullName(`${collection}.${name}`, places);
@@ -45,7 +53,7 @@ export function findModule(name: string, search: ModuleSearch, usual: ForeignPla
 }
 
 /** Collections may lie beside the playbook. */
-const withNear = (places: ForeignPlaces, near: readonly string[]): ForeignPlaces => ({
+export const withNear = (places: ForeignPlaces, near: readonly string[]): ForeignPlaces => ({
   ...places,
   collections: [
     ...near.map((folder) => join(folder, "collections/ansible_collections")),
@@ -64,7 +72,18 @@ export function findBeside(
     const file = fileIn(join(folder, "library"), name);
     if (file === undefined) continue;
     const moduleUtils = [folder, ...folders].map((each) => join(each, "module_utils"));
-    return { name, file, pythonName: `ansible.modules.${name}`, moduleUtils, places: withNear(usual, near) };
+    const found = {
+      name,
+      file,
+      pythonName: `ansible.modules.${name}`,
+      moduleUtils,
+      places: withNear(usual, near),
+    };
+    // A file that holds nothing but documentation stands for the action beside it.
+    const companion = join(folder, "action_plugins", `${name}.py`);
+    return existsSync(companion) && !readFileSync(file, "utf8").includes("AnsibleModule")
+      ? { ...found, companion }
+      : found;
   }
   return undefined;
 }
@@ -135,7 +154,10 @@ function findByFullName(name: string, places: ForeignPlaces, redirects = 0): Sea
       join(folder, isCore ? "modules" : "plugins/modules", ...rest.slice(0, -1)),
       rest.at(-1) ?? "",
     );
-    if (file !== undefined) return { found: inPackage({ name, file, folder, rest, isCore, places }) };
+    const action = join(folder, "plugins/action", `${rest.join("/")}.py`);
+    const either = file ?? (!isCore && existsSync(action) ? action : undefined);
+    if (either !== undefined)
+      return { found: inPackage({ name, file: either, folder, rest, isCore, places }) };
   }
   return undefined;
 }

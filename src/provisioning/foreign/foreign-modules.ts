@@ -1,6 +1,9 @@
 /** The modules of others that playbooks name, by names that no two of them share. Each is read when a task uses it. */
+import { readFileSync } from "node:fs";
 import type { AnyModule } from "../module-kit/module.ts";
-import { type FoundModule, findBeside, findModule, type ModuleSearch } from "./find-module.ts";
+import { isAction } from "./companions.ts";
+import { type FoundModule, findBeside, findModule, type ModuleSearch, withNear } from "./find-module.ts";
+import { isInGroup, modulesOfGroup } from "./module-groups.ts";
 import type { ForeignPlaces } from "./places.ts";
 
 type Known = { readonly found: FoundModule } | { readonly missing: string; readonly why?: string };
@@ -9,6 +12,7 @@ export class ForeignModules {
   readonly #places: ForeignPlaces;
   readonly #known = new Map<string, Known>();
   readonly #loaded = new Map<string, Promise<AnyModule>>();
+  readonly #groups = new Map<string, readonly string[] | undefined>();
 
   constructor(places: ForeignPlaces) {
     this.#places = places;
@@ -27,6 +31,24 @@ export class ForeignModules {
     return this.miss(name, found.gone);
   };
 
+  /** Whether the module that `find` has named declares all these arguments, and needs no part on the controller. */
+  takes = (name: string, names: readonly string[]): boolean => {
+    const known = this.#known.get(name);
+    if (known === undefined || !("found" in known) || known.found.companion !== undefined) return false;
+    const source = readFileSync(known.found.file, "utf8");
+    const declared = [...source.matchAll(/(\w+)=dict\(|aliases=\[([^\]]*)\]/g)].flatMap(
+      ([, own, aliases = ""]) => own ?? aliases.match(/\w+/g) ?? [],
+    );
+    return names.every((each) => declared.includes(each));
+  };
+
+  isInGroup = (module: string, group: string, playbookDir: string): boolean => {
+    const key = `${playbookDir} ${group}`;
+    if (!this.#groups.has(key))
+      this.#groups.set(key, modulesOfGroup(group, withNear(this.#places, [playbookDir])));
+    return isInGroup(module, group, this.#groups.get(key));
+  };
+
   /** Its task is refused when it is reached. */
   miss = (name: string, why?: string): string => {
     this.#known.set(name, { missing: name, why });
@@ -42,6 +64,8 @@ export class ForeignModules {
   }
 
   async #load(known: Known): Promise<AnyModule> {
+    if ("found" in known && isAction(known.found))
+      return (await import("./define-action.ts")).defineAction(known.found);
     if ("found" in known) {
       const { defineForeignModule } = await import("./define-foreign-module.ts");
       return defineForeignModule(known.found);

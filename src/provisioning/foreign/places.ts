@@ -17,6 +17,7 @@ export interface ForeignPlaces {
   /** Folders with plugins that find variables, and those that must be named to count. */
   readonly varsPlugins: readonly string[];
   readonly enabledVarsPlugins: readonly string[];
+  readonly actionPlugins: readonly string[];
   /** Folders with filters, tests and lookups in Python. */
   readonly plugins: PluginFolders;
 }
@@ -30,6 +31,7 @@ export interface ConfiguredPlaces {
   readonly moduleUtils: readonly string[];
   readonly varsPlugins: readonly string[];
   readonly enabledVarsPlugins: readonly string[];
+  readonly actionPlugins?: readonly string[];
   readonly plugins: PluginFolders;
 }
 
@@ -37,7 +39,15 @@ export interface ConfiguredPlaces {
 const readsVarsFiles = /^(?:ansible\.builtin\.)?host_group_vars$/;
 
 export function foreignPlaces(
-  { collectionsPath, library, moduleUtils, varsPlugins, enabledVarsPlugins, plugins }: ConfiguredPlaces,
+  {
+    collectionsPath,
+    library,
+    moduleUtils,
+    varsPlugins,
+    enabledVarsPlugins,
+    actionPlugins = [],
+    plugins,
+  }: ConfiguredPlaces,
   env: Readonly<Record<string, string | undefined>>,
 ): ForeignPlaces {
   const ansible = sitePackages(env)
@@ -58,6 +68,7 @@ export function foreignPlaces(
     moduleUtils: orUsual(moduleUtils, "plugins/module_utils"),
     varsPlugins: orUsual(varsPlugins, "plugins/vars"),
     enabledVarsPlugins: enabledVarsPlugins.filter((name) => !readsVarsFiles.test(name)),
+    actionPlugins: orUsual(actionPlugins, "plugins/action"),
     plugins: {
       filter: orUsual(plugins.filter, "plugins/filter"),
       test: orUsual(plugins.test, "plugins/test"),

@@ -1,8 +1,8 @@
 /**
- * Filters, tests, lookups and sources of variables in Python, by one process on the controller. It is started when an expression uses one, and
+ * Filters, tests, lookups, actions and sources of variables in Python, by one process on the controller. It is started when an expression uses one, and
  * does nothing but call them: names, variables and everything else are ours.
  */
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { pythonJson } from "../../base/json.ts";
@@ -13,6 +13,12 @@ import { routeIn } from "./routing.ts";
 
 const answerTimeoutMs = 60_000;
 
+/** Its own filters that are not built in, or not with all their ways. */
+const leftToAnsible: readonly string[] = [
+  "urlize",
+  ...["password_hash", "to_yaml", "to_nice_yaml"].map((name) => `ansible.builtin.${name}`),
+];
+
 /** A call a line; an answer a line. What plugins print goes elsewhere. */
 const program = String.raw`
 import json, os, sys
@@ -22,6 +28,7 @@ from ansible.plugins import loader
 if hasattr(loader, 'init_plugin_loader'): loader.init_plugin_loader()
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
+from ansible.utils.unsafe_proxy import wrap_var
 files = DataLoader()
 environment = Templar(loader=files, variables={}).environment
 near = set()
@@ -32,7 +39,33 @@ def plain(value):
     if isinstance(value, bytes): return value.decode('utf-8', 'replace')
     return [plain(v) for v in value] if hasattr(value, '__iter__') else str(value)
 
-def answer(kind, name, args, options, variables, lacksInput=False):
+class NoHost:
+    # It is asked what kind it is before a plugin does anything.
+    _shell = type('Shell', (), {'tmpdir': 'none', 'env_prefix': None})()
+    supports_persistence = socket_path = None
+    def __getattr__(self, name): raise NeedsHost()
+class NeedsHost(BaseException): pass
+def needs_host(*args, **options): raise NeedsHost()
+
+def act(name, given, options, variables):
+    from ansible.playbook.play_context import PlayContext
+    from ansible.playbook.task import Task
+    from ansible.plugins.action import ActionBase
+    ActionBase._execute_module = ActionBase._low_level_execute_command = ActionBase._transfer_file = needs_host
+    ActionBase._remove_tmp_path = lambda *args, **options: None
+    task, context = Task(), PlayContext()
+    task.action, task.args, task.diff = name, wrap_var(given), False
+    task.check_mode = context.check_mode = options['check']
+    task.get_search_path = lambda: variables['ansible_search_path']
+    action = loader.action_loader.get(name, task=task, connection=NoHost(), play_context=context, loader=files,
+        templar=Templar(loader=files, variables=variables), shared_loader_obj=loader)
+    if action is None: return {'unknown': True}
+    try: return {'json': json.dumps(plain(action.run(task_vars=variables)))}
+    except NeedsHost: return {'wants': 'host'}
+
+def answer(kind, name, args, options, variables, lacksInput=False, templates=()):
+    if variables: variables = {k: v if k in templates else wrap_var(v) for k, v in variables.items()}
+    if kind == 'action': return act(name, args[0], options, variables)
     if lacksInput: args[0] = environment.undefined()
     if kind == 'lookup':
         lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
@@ -86,7 +119,7 @@ child.stdout.setEncoding("utf8").on("data", (data) => {
 port.on("message", (line) => ended === undefined ? child.stdin.write(line + "\\n") : answer(ended));
 `;
 
-type Question = Omit<PluginCall, "near" | "kind"> & { readonly kind: PluginKind | "vars" };
+type Question = Omit<PluginCall, "near" | "kind"> & { readonly kind: PluginCall["kind"] | "vars" };
 
 interface Process {
   readonly port: MessagePort;
@@ -95,6 +128,7 @@ interface Process {
 
 export class PythonPlugins implements Plugins {
   readonly #places: ForeignPlaces;
+  readonly #ownFilters = new Map<string, ReadonlySet<string>>();
   #process: Process | undefined;
 
   constructor(places: ForeignPlaces) {
@@ -104,6 +138,7 @@ export class PythonPlugins implements Plugins {
   mayHave(kind: PluginKind, name: string, near: readonly string[]): boolean {
     const { ansible } = this.#places;
     if (ansible === undefined || !/^\w+(?:\.\w+)*$/.test(name)) return false;
+    if (kind === "filter" && leftToAnsible.includes(name)) return true;
     const [namespace = "", collection = "", plugin] = name.split(".");
     if (plugin !== undefined)
       return this.#collections(near).some((each) =>
@@ -115,6 +150,15 @@ export class PythonPlugins implements Plugins {
       routeIn(join(ansible, "config/ansible_builtin_runtime.yml"), kind, name).redirect !== undefined;
     const beside = this.#folders(near).map((folder) => join(folder, `${kind}_plugins`));
     return isAnsibles || [...beside, ...this.#places.plugins[kind]].some(hasPython);
+  }
+
+  hasOwnFilter(name: string, near: readonly string[]): boolean {
+    if (this.#places.ansible === undefined) return false;
+    return near.some((folder) => {
+      const names = this.#ownFilters.get(folder) ?? filtersIn(join(folder, "filter_plugins"));
+      this.#ownFilters.set(folder, names);
+      return names.has(name);
+    });
   }
 
   call({ near, ...call }: PluginCall): PluginAnswer {
@@ -150,6 +194,7 @@ export class PythonPlugins implements Plugins {
       ANSIBLE_COLLECTIONS_PATH: this.#collections(near).join(":"),
       ANSIBLE_VARS_ENABLED: enabledVarsPlugins.join(","),
       ANSIBLE_FILTER_PLUGINS: plugins.filter.join(":"),
+      ANSIBLE_ACTION_PLUGINS: this.#places.actionPlugins.join(":"),
       ANSIBLE_TEST_PLUGINS: plugins.test.join(":"),
       ANSIBLE_LOOKUP_PLUGINS: plugins.lookup.join(":"),
     };
@@ -175,6 +220,15 @@ export class PythonPlugins implements Plugins {
       ...this.#places.collections,
     ];
   }
+}
+
+/** By the look of the files, as nothing is started to find out: the names in what `def filters` returns. */
+function filtersIn(folder: string): ReadonlySet<string> {
+  const files = hasPython(folder) ? readdirSync(folder).filter((name) => name.endsWith(".py")) : [];
+  const tables = files.map(
+    (name) => /def filters\([^{]*\{([^}]*)/.exec(readFileSync(join(folder, name), "utf8"))?.[1] ?? "",
+  );
+  return new Set(tables.flatMap((table) => table.match(/(?<=['"])\w+(?=['"]\s*:)/g) ?? []));
 }
 
 const hasPython = (folder: string): boolean =>

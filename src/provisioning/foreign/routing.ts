@@ -3,6 +3,9 @@
  * long: only the lines of the one name are read.
  */
 import { existsSync, readFileSync } from "node:fs";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { parseYaml } from "../source/parse-yaml.ts";
+import { toPlain } from "../source/to-plain.ts";
 import type { PluginKind } from "../vars/plugins.ts";
 
 const sections = new Map<string, string>();
@@ -20,6 +23,26 @@ export function routeIn(file: string, kind: "modules" | "module_utils" | PluginK
   const redirect = /^\s*redirect:\s*["']?([\w.]+)/m.exec(entry)?.[1];
   const grave = below(entry, "tombstone");
   return { redirect, tombstone: grave === undefined ? undefined : warningIn(grave) };
+}
+
+/** The modules of a group of `module_defaults`, and the groups that it takes in. Undefined: the file has no such group. */
+export function groupIn(
+  file: string,
+  name: string,
+): { readonly modules: readonly string[]; readonly groups: readonly string[] } | undefined {
+  const text = existsSync(file) ? readFileSync(file, "utf8") : "";
+  const lines = /^action_groups:.*\n?(?:[ \t#\n].*\n?)*/m.exec(text)?.[0];
+  const { action_groups: all } = (lines === undefined ? {} : toPlain(parseYaml(lines, file))) as JsonObject;
+  const members = isJsonObject(all) ? all[name] : undefined;
+  if (!Array.isArray(members)) return undefined;
+  const extended = (member: JsonValue) =>
+    isJsonObject(member) && isJsonObject(member["metadata"])
+      ? (member["metadata"]["extend_group"] ?? [])
+      : [];
+  return {
+    modules: members.filter((member) => typeof member === "string"),
+    groups: members.flatMap(extended).map(String),
+  };
 }
 
 function sectionOf(file: string, kind: string): string {

@@ -6,6 +6,7 @@ import type { Refusal } from "../../base/refusal.ts";
 import type { HostFacts } from "../host/host-facts.ts";
 import type { AnswerOf, Answers, Question } from "../host/question.ts";
 import type { Env, Step, StepResult } from "../host/step.ts";
+import type { PluginAnswer } from "../vars/plugins.ts";
 import type { TemplateOptions } from "../vars/template-options.ts";
 import type { MetaAction } from "./meta-actions.ts";
 
@@ -255,6 +256,8 @@ export interface ControllerContext {
   readonly check: boolean;
   /** Evaluates a bare expression (assert's `that`, debug's `var`) in the task's scope. */
   evaluate(expression: string): JsonValue;
+  /** An action plugin, with the task's variables. Undefined: there is nobody to call it. */
+  callAction?(name: string, args: JsonObject): PluginAnswer | undefined;
 }
 export interface ControllerOutcome {
   readonly result: JsonObject;

@@ -22,7 +22,7 @@ export function checkModuleDefaults(defaults: MapNode | undefined, context: Load
       const args: TaskArgs = { map: { ...value, entries }, freeForm: undefined, variable: undefined };
       for (const error of unknownArguments("module_defaults", module, args, context)) warnOf(error, context);
     }
-    // Groups and modules of collections are of no use here, and no mistake.
+    // Groups and modules of collections may not be installed, which is no mistake.
     if (module !== undefined || name.startsWith("group/") || name.includes(".")) continue;
     const near = nearest(name, catalogue.names);
     context.errors.add(

@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { basename, join, resolve, sep } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
-import { isFolder, type LoadContext } from "./load-context.ts";
+import { findYaml, isFolder, type LoadContext } from "./load-context.ts";
 
 export interface FoundRole {
   readonly dir: string;
@@ -47,7 +47,7 @@ export function collectionAround(
   return root === undefined ? undefined : { root, name: `${namespace}.${name}` };
 }
 
-function collectionFolders({ playbookDir, options }: LoadContext): string[] {
+function collectionFolders({ playbookDir, options }: Pick<LoadContext, "playbookDir" | "options">): string[] {
   const around = collectionAround(playbookDir);
   const folders = [
     join(playbookDir, "collections"),
@@ -74,6 +74,19 @@ function collectionRole(name: string, context: LoadContext): FoundRole | undefin
     if (dir !== undefined && fullRoleName.test(full)) return { dir, name: full };
   }
   return undefined;
+}
+
+/** The file of NAMESPACE.COLLECTION.PLAYBOOK. */
+export function collectionPlaybook(
+  name: string,
+  context: Pick<LoadContext, "playbookDir" | "options">,
+): string | undefined {
+  const plain = name.replace(/\.ya?ml$/, "");
+  if (!fullRoleName.test(plain)) return undefined;
+  const [namespace = "", collection = "", ...path] = plain.split(".");
+  return collectionFolders(context)
+    .map((folder) => findYaml(join(folder, namespace, collection, "playbooks"), join(...path)))
+    .find((file) => file !== undefined);
 }
 
 /** "namespace.collection" of a role that lies in one. */

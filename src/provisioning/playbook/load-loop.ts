@@ -77,13 +77,15 @@ export function loadLoop(map: MapNode, context: LoadContext): Loop | undefined {
     const value = at(name);
     if (value === undefined) return undefined;
     const written = readText(name, value);
-    if (/^[A-Za-z_]\w*$/.test(written)) return written;
+    if (/^[A-Za-z_]\w*$/.test(written) || written.includes("{{")) return written;
     throw wrongShape(name, "text", value, "the name of a variable");
   };
   const flag = (name: string, otherwise: boolean): boolean => {
     const value = at(name);
     if (value === undefined) return otherwise;
     if (value.kind === "scalar" && typeof value.value === "boolean") return value.value;
+    // Whatever a template comes to: more is told of the loop than it may have asked for.
+    if (value.kind === "scalar" && String(value.value).includes("{{")) return true;
     throw wrongShape(name, "truth", value);
   };
   return {

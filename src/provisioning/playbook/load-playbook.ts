@@ -7,7 +7,7 @@ import { statPath } from "../../base/stat-path.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
 import { checkModuleDefaults } from "./check-arguments.ts";
-import { collectionAround } from "./find-role.ts";
+import { collectionAround, collectionPlaybook } from "./find-role.ts";
 import { importedName, knowing } from "./import-names.ts";
 import { freshContext, isFile, type LoadContext, type LoadOptions, readYamlFile } from "./load-context.ts";
 import { loadHandlers } from "./load-handlers.ts";
@@ -59,7 +59,11 @@ export const playKeywords: ReadonlySet<string> = new Set(playOnly);
 
 /** Throws ProvisionError with everything that is wrong, in `also`. */
 export function loadPlaybook(file: string, options: LoadOptions): Playbook {
-  const path = resolve(file);
+  const given = resolve(file);
+  const named = isFile(given)
+    ? undefined
+    : collectionPlaybook(basename(given), { playbookDir: dirname(given), options });
+  const path = named ?? given;
   const context = freshContext(options, path, loadStatements);
   const plays = context.errors.attempt(() => loadPlays(path, context)) ?? [];
   context.errors.throwIfAny();
@@ -135,7 +139,7 @@ const noPlaybook = (file: string, { span }: SourceNode): ProvisionError =>
 function loadEntry(node: SourceNode, context: LoadContext): Play[] {
   if (node.kind !== "map") throw wrongShape("a play", "mapping", node, "a mapping with hosts and tasks");
   const imported = node.entries.find((entry) =>
-    /^(ansible\.builtin\.)?(import_playbook|include)$/.test(keyOf(entry)),
+    /^(ansible\.(builtin|legacy)\.)?(import_playbook|include)$/.test(keyOf(entry)),
   );
   return imported === undefined ? [loadPlay(node, context)] : importPlaybook(node, imported.value, context);
 }
@@ -144,13 +148,20 @@ const importKeywords = ["import_playbook", "name", "vars", "tags", "when"];
 
 function importPlaybook(map: MapNode, value: SourceNode, context: LoadContext): Play[] {
   for (const entry of map.entries) {
-    const key = keyOf(entry).replace(/^ansible\.builtin\./, "");
+    const key = keyOf(entry).replace(/^ansible\.(builtin|legacy)\./, "");
     if (key === "include" || importKeywords.includes(key)) continue;
+    if (isInherited(key)) {
+      context.options.warn?.(
+        `"${key}" has no effect on an import of a playbook: it belongs to its plays`,
+        entry.key.span,
+      );
+      continue;
+    }
     context.errors.add(unknownKeyword("an import of a playbook", entry, importKeywords));
   }
   const { vars, tags, when } = readInherited(map);
   const { path, params } = importedPath(value, context, vars);
-  const file = resolve(context.fileDir, path);
+  const file = collectionPlaybook(path, context) ?? resolve(context.fileDir, path);
   if (context.importing.includes(file) || !isFile(file)) {
     throw new ProvisionError({
       code: context.importing.includes(file) ? "bad-task" : "missing-file",

@@ -11,7 +11,17 @@ import { findYaml, isFile, isFolder, type LoadContext, readYamlFile } from "./lo
 import { loadHandlers } from "./load-handlers.ts";
 import type { Block, Inherited, Role, RoleInvocation, Statement } from "./model.ts";
 import { isInherited, readInherited } from "./read-inherited.ts";
-import { keyOf, nodeAt, overlay, readList, readMap, readNames, wrongShape } from "./read-values.ts";
+import {
+  keyOf,
+  nodeAt,
+  overlay,
+  readList,
+  readMap,
+  readNames,
+  readText,
+  textNode,
+  wrongShape,
+} from "./read-values.ts";
 import { signatureOf } from "./role-dependencies.ts";
 
 export interface RoleRequest {
@@ -255,7 +265,7 @@ export function loadInvocation(node: SourceNode, context: LoadContext): RoleInvo
     return onceOnly({ kind: "role", tags: [], when: [], role, params: undefined, span: node.span });
   }
   if (node.kind !== "map") throw wrongShape("a role", "text", node, "a name, or a mapping with role: NAME");
-  const nameNode = nodeAt(node, "role") ?? nodeAt(node, "name");
+  const nameNode = nodeAt(node, "role") ?? nodeAt(node, "name") ?? nameOfSource(node);
   if (nameNode === undefined)
     throw wrongShape("a role", "text", node, "a name, or a mapping with role: NAME");
   const params = node.entries.filter(
@@ -273,6 +283,15 @@ export function loadInvocation(node: SourceNode, context: LoadContext): RoleInvo
     params: params.length === 0 ? undefined : { kind: "map", entries: params, span: node.span },
     span: node.span,
   });
+}
+
+/** A dependency may be written as Galaxy takes it, `src: git+https://…/web.git,v1,name`: it is installed by that name. */
+function nameOfSource(map: MapNode): SourceNode | undefined {
+  const node = nodeAt(map, "src");
+  if (node === undefined) return undefined;
+  const [source = "", , name] = readText("src", node).split(",");
+  const last = /:\/\/|@/.test(source) ? basename(source).replace(/\.(?:git|tar\.gz)$/, "") : source;
+  return textNode((name ?? last).trim(), node.span);
 }
 
 const onceOnly = (invocation: RoleInvocation): RoleInvocation =>

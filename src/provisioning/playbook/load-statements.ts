@@ -9,8 +9,9 @@ import { knowing } from "./import-names.ts";
 import { baseDirOf, type LoadContext } from "./load-context.ts";
 import { importStatement, includeStatement, isImportKeyword, isIncludeKeyword } from "./load-include.ts";
 import { isLoopKeyword, loadLoop } from "./load-loop.ts";
+import { namedByTemplate } from "./load-named-action.ts";
 import type { Block, Statement, Task } from "./model.ts";
-import { readAction, standInFor, strayArgument } from "./read-action.ts";
+import { newerModule, readAction, standInFor, strayArgument } from "./read-action.ts";
 import { inheritedKeywords, isInherited, readInherited } from "./read-inherited.ts";
 import {
   entryOf,
@@ -45,8 +46,11 @@ export function loadStatements(
   });
 }
 
-function loadStatement(node: SourceNode, context: LoadContext): Statement | undefined {
+function loadStatement(node: SourceNode, outer: LoadContext): Statement | undefined {
   if (node.kind !== "map") throw wrongShape("a task", "mapping", node);
+  const collections = names(node, "collections");
+  const context =
+    collections.length === 0 ? outer : { ...outer, collections: [...collections, ...outer.collections] };
   if (entryOf(node, "block") !== undefined) return loadBlock(node, context);
   const include = node.entries.find((entry) => isIncludeKeyword(keyOf(entry)));
   checkIncludeKeywords(node, include, context);
@@ -54,7 +58,7 @@ function loadStatement(node: SourceNode, context: LoadContext): Statement | unde
   const imported = node.entries.find((entry) => isImportKeyword(keyOf(entry)));
   checkIncludeKeywords(node, imported, context);
   if (imported !== undefined) return importStatement({ map: node, entry: imported, context });
-  return loadTask(node, context);
+  return namedByTemplate(node, context) ?? loadTask(node, context);
 }
 
 function checkIncludeKeywords(map: MapNode, include: MapEntry | undefined, context: LoadContext): void {
@@ -105,7 +109,8 @@ const names = (map: MapNode, key: string): readonly string[] => {
 
 function loadTask(map: MapNode, context: LoadContext): Task {
   const candidates = map.entries.filter((entry) => !isTaskKeyword(entry));
-  const { action, module, args, isLocal } = readAction(map, candidates, context);
+  const { action, module: named, args, isLocal, slip } = readAction(map, candidates, context);
+  const module = newerModule(named, args, context) ?? named;
   for (const entry of candidates) {
     if (keyOf(entry) === action) continue;
     const isArgument = context.options.catalogue.argumentNames(module)?.includes(keyOf(entry)) === true;
@@ -118,7 +123,7 @@ function loadTask(map: MapNode, context: LoadContext): Task {
   const inherited = readInherited(map);
   const outcome = readOutcome(map);
   const mayFail = context.mayFail || inherited.ignoreErrors !== undefined || outcome.failedWhen !== undefined;
-  const unknown = unknownArguments(shown, module, args, context);
+  const unknown = slip === undefined ? unknownArguments(shown, module, args, context) : [slip];
   if (!mayFail) for (const error of unknown) context.errors.note(error);
   checkModuleDefaults(inherited.moduleDefaults, context);
   const standIn = standInFor(module, args, context);
@@ -182,7 +187,7 @@ function readOutcome(map: MapNode): Pick<Task, "register" | "changedWhen" | "fai
 
 function readRegister(map: MapNode): string | undefined {
   const node = nodeAt(map, "register");
-  if (node === undefined) return undefined;
+  if (node === undefined || (node.kind === "scalar" && node.value === null)) return undefined;
   const name = readText("register", node);
   if (/^[A-Za-z_]\w*$/.test(name)) return name;
   throw new ProvisionError({

@@ -172,7 +172,7 @@ export interface Task extends Inherited, MayFail {
   readonly poll?: SourceNode;
   /** Ours, on handlers and blocks: see Block.rolling. */
   readonly rolling?: SourceNode;
-  /** Arguments that its module does not know. They matter to a run that comes to the task. */
+  /** Arguments that its module does not know, or a module that is probably misspelt. They matter to a run that comes to the task. */
   readonly unknownArguments: readonly ProvisionError[];
   /** The role it belongs to, for lookups of files and for role vars. */
   readonly role: Role | undefined;
@@ -223,6 +223,8 @@ export interface IncludeTasks extends Inherited, MayFail {
   readonly register: string | undefined;
   readonly role: Role | undefined;
   readonly baseDir: string;
+  /** It stands for one task whose module is named by a template, which is `file`: only that task is counted. */
+  readonly isAction?: true;
   /** Reads and checks the file; `path` is rendered. Throws ProvisionError. */
   load(path: string): readonly Statement[];
 }
@@ -256,6 +258,8 @@ interface ForeignCatalogue {
   /** Of `library/` beside the role or the playbook, which counts before what is built in. */
   beside(name: string, search: ModuleSearch): string | undefined;
   find(name: string, search: ModuleSearch): string | undefined;
+  /** Whether the module that `find` has named has all these arguments. */
+  takes(name: string, names: readonly string[]): boolean;
   /** Nowhere to be had: the task that reaches it fails. */
   miss(name: string): string;
 }

@@ -3,7 +3,7 @@ import { ProvisionError } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
 import type { MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
-import type { LoadContext } from "./load-context.ts";
+import { type LoadContext, warnOf } from "./load-context.ts";
 import type { ModuleSearch, TaskArgs } from "./model.ts";
 import {
   entryOf,
@@ -26,6 +26,8 @@ export interface Action {
   readonly module: string;
   readonly args: TaskArgs;
   readonly isLocal: boolean;
+  /** The module is missing, and its name nearly that of another: a slip, unless the task is meant for other hosts. */
+  readonly slip?: ProvisionError | undefined;
 }
 
 /** `{{ name }}={{ value }}` is a pair. */
@@ -41,11 +43,19 @@ export function readAction(map: MapNode, candidates: readonly MapEntry[], contex
   if (second !== undefined) throw twoModules(entry, second);
   const written = keyOf(entry);
   const module = moduleNamed(written, context) ?? unknownModule(written, entry.key, context);
+  const slip =
+    modules.length === 0 && isNearOurs(written, context)
+      ? moduleError(written, entry.key, context)
+      : undefined;
+  // Nobody knows what arguments it takes.
+  const value =
+    modules.length === 0 && entry.value.kind !== "map" ? textNode("", entry.value.span) : entry.value;
   return {
     action: written,
     module,
     isLocal: false,
-    args: withArgs(readArgs(module, entry.value, context), map),
+    slip,
+    args: withArgs(readArgs(module, value, context), map),
   };
 }
 
@@ -55,13 +65,14 @@ function readOldAction(entry: MapEntry, map: MapNode, context: LoadContext): Act
   const { value } = entry;
   if (value.kind === "map") {
     const named = nodeAt(value, "module") ?? value;
-    const written = readText("module", named);
-    const beside = nodeAt(value, "args");
-    const own = value.entries.filter((inner) => !["module", "args"].includes(keyOf(inner)));
-    const nested = beside === undefined ? [] : readMap("args", beside).entries;
-    const rest = { ...value, entries: [...own, ...nested] };
+    const [, written = "", text = ""] =
+      /^\s*(\S*)\s*(.*)$/s.exec(ofThisHost(readText("module", named))) ?? [];
     const module = moduleNamed(written, context) ?? unknownModule(written, named, context);
-    return { action: written, module, isLocal, args: withArgs(readArgs(module, rest, context), map) };
+    const own = value.entries.filter((inner) => !["module", "args"].includes(keyOf(inner)));
+    const beside = nodeAt(value, "args") ?? textNode(text, named.span);
+    const inner = readArgs(module, beside, context);
+    const args = { ...inner, map: { ...value, entries: [...own, ...inner.map.entries] } };
+    return { action: written, module, isLocal, args: withArgs(args, map) };
   }
   const text = ofThisHost(readText(keyOf(entry), value));
   const [, written = "", rest = ""] = /^\s*(\S+)\s*([\s\S]*)$/.exec(text) ?? [];
@@ -106,8 +117,18 @@ export function standInFor(module: string, { map }: TaskArgs, context: LoadConte
   return catalogue.foreign?.find(module, searchOf(context));
 }
 
+/** The installed Ansible's module, if it has the arguments that ours has never heard of: it may be newer. */
+export function newerModule(module: string, { map }: TaskArgs, context: LoadContext): string | undefined {
+  const { catalogue } = context.options;
+  const names = catalogue.argumentNames(module);
+  const unknown = map.entries.map(keyOf).filter((name) => names?.includes(name) === false);
+  if (unknown.length === 0 || catalogue.passesOver(module)) return undefined;
+  const found = catalogue.foreign?.find(module, searchOf(context));
+  return found !== undefined && catalogue.foreign?.takes(found, unknown) ? found : undefined;
+}
+
 /** Old playbooks name the module by what the host has: package and service find that out themselves. */
-const ofThisHost = (text: string): string =>
+export const ofThisHost = (text: string): string =>
   text.replace(
     /^\s*\{\{\s*(?:ansible_|ansible_facts(?:\.|\[['"]))(pkg|service)_mgr(?:['"]\])?\s*\}\}/,
     (_all, kind: string) => (kind === "pkg" ? "package" : "service"),
@@ -123,6 +144,9 @@ function readArgs(module: string, value: SourceNode, context: LoadContext): Task
   }
   if (value.value === null) return { map: empty, freeForm: undefined, variable: undefined };
   const text = String(value.value);
+  // Roles for many systems have them, in tasks that Linux never comes to.
+  if (/(?:^|\.)win_(?:shell|command)$/.test(module))
+    return { map: empty, freeForm: value, variable: undefined };
   const takesText = context.options.catalogue.takesFreeForm(module);
   if (!takesText && wholeTemplate.test(text)) return { map: empty, freeForm: undefined, variable: value };
   return splitText(module, text, value, context);
@@ -149,7 +173,13 @@ function splitText(module: string, text: string, value: ScalarNode, context: Loa
     });
   }
   const entries = pairEntries(split.pairs, value.span);
-  if (split.rest !== "" && !takesText) throw looseText(module, split.rest, value);
+  if (split.rest !== "" && !takesText) {
+    const error = looseText(module, split.rest, value);
+    if (module !== "set_fact" && module !== "add_host") throw error;
+    // Ansible lets these two pass: `a= 1` sets a to an empty text.
+    warnOf(error, context);
+    return { map: { kind: "map", entries, span: value.span }, freeForm: undefined, variable: undefined };
+  }
   // As registered in `cmd`: a block of text ends with its newline.
   const rest = takesText && text.endsWith("\n") && split.rest !== "" ? `${split.rest}\n` : split.rest;
   const freeForm = rest === "" ? undefined : textNode(rest, partSpan(value.span, split.rest));
@@ -217,7 +247,7 @@ function isMisspeltKeyword(name: string, context: LoadContext): boolean {
   return near !== undefined && everyTaskKeyword.includes(near);
 }
 
-/** What is no slip of the pen may be a module that is not installed: only its task fails. */
+/** What is no keyword may be a module that is not installed: only its task fails. */
 function missingModule(candidates: readonly MapEntry[], context: LoadContext): MapEntry | undefined {
   const [entry, second] = candidates;
   const isModule = entry !== undefined && second === undefined && mayBeMissing(keyOf(entry), context);
@@ -225,12 +255,16 @@ function missingModule(candidates: readonly MapEntry[], context: LoadContext): M
 }
 
 function mayBeMissing(name: string, context: LoadContext): boolean {
-  const { foreign, names } = context.options.catalogue;
-  if (foreign === undefined || Object.hasOwn(elsewhere, shortName(name))) return false;
-  const isOfOthers = /^(?!ansible\.|community\.general\.)\w+\.\w+(\.\w+)+$/.test(name);
   const short = shortName(name);
-  return isOfOthers || (/^\w+$/.test(short) && nearest(short, [...everyTaskKeyword, ...names]) === undefined);
+  if (context.options.catalogue.foreign === undefined || Object.hasOwn(elsewhere, short)) return false;
+  return isOfOthers(name) || (/^\w+$/.test(short) && !isMisspeltKeyword(short, context));
 }
+
+const isOfOthers = (name: string): boolean =>
+  /^(?!ansible\.|community\.general\.)\w+\.\w+(\.\w+)+$/.test(name);
+
+const isNearOurs = (name: string, context: LoadContext): boolean =>
+  !isOfOthers(name) && nearest(shortName(name), context.options.catalogue.names) !== undefined;
 
 function unknownModule(name: string, node: SourceNode, context: LoadContext): string {
   const { foreign } = context.options.catalogue;

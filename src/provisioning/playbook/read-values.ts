@@ -204,7 +204,9 @@ export function readTags(node: SourceNode): Tag[] {
 }
 
 export function readConditions(what: string, node: SourceNode): Condition[] {
-  return readSeveral(node).map((item) => {
+  return readSeveral(node).flatMap((item) => {
+    // An alias of YAML puts one list of conditions into another.
+    if (item.kind === "list") return readConditions(what, item);
     if (item.kind !== "scalar" || item.value === null)
       throw wrongShape(what, "text", item, "a condition, or a list of them");
     return { expression: typeof item.value === "boolean" ? item.value : String(item.value), span: item.span };

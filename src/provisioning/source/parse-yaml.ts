@@ -165,7 +165,10 @@ class Conversion {
     if (tag !== undefined) return { value: text };
     const standard = node.tag?.startsWith(standardTag) ? node.tag.slice(standardTag.length) : undefined;
     if (standard === undefined) return node.type === Scalar.PLAIN ? plainValue(text) : { value: text };
-    if (standard === "str") return { value: text };
+    if (standard === "str" || standard === "python/unicode") return { value: text };
+    // Values are text: bytes that are no UTF-8 cannot be kept.
+    if (standard === "binary") return { value: Buffer.from(text, "base64").toString("utf8") };
+    if (standard === "timestamp") return plainValue(text);
     if (standard === "null") return { value: null };
     const resolved = plainValue(text);
     if (standard === "bool" && typeof resolved.value === "boolean") return resolved;
@@ -181,7 +184,11 @@ class Conversion {
     if (tag === undefined || tag === "!") return undefined;
     if (tag === "!vault" || tag === "!vault-encrypted") return "!vault";
     if (tag === "!unsafe") return "!unsafe";
-    const fits = isScalar(node) ? /:(?:str|int|float|bool|null)$/ : isMap(node) ? /:map$/ : /:seq$/;
+    const fits = isScalar(node)
+      ? /:(?:str|int|float|bool|null|binary|timestamp|python\/unicode)$/
+      : isMap(node)
+        ? /:map$/
+        : /:seq$/;
     if (tag.startsWith(standardTag) && fits.test(tag)) return undefined;
     const shown = tag.replace(standardTag, "!!");
     const span = this.#spanOf(node);

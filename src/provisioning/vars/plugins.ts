@@ -4,7 +4,7 @@ import type { JsonObject, JsonValue } from "../../base/json.ts";
 export type PluginKind = "filter" | "test" | "lookup";
 
 export interface PluginCall {
-  readonly kind: PluginKind;
+  readonly kind: PluginKind | "action";
   readonly name: string;
   /** Plugins are looked for in folders beside these. */
   readonly near: readonly string[];
@@ -15,11 +15,14 @@ export interface PluginCall {
   readonly lacksInput?: boolean;
   /** Null where the plugin may need none. If it does, it answers that it wants them. */
   readonly variables: JsonObject | null;
+  /** Those of the variables that may still be templates. All others are data, and never rendered. */
+  readonly templates?: readonly string[];
 }
 
 export type PluginAnswer =
   | { readonly json: string }
-  | { readonly wants: "variables" }
+  /** "host": an action that works there. */
+  | { readonly wants: "variables" | "host" }
   | { readonly problem: string }
   /** There is none of that name. */
   | { readonly unknown: true };
@@ -35,6 +38,8 @@ export interface VariablesWanted {
 export interface Plugins {
   /** Whether there may be such a plugin. Nothing is started to find out. */
   mayHave(kind: PluginKind, name: string, near: readonly string[]): boolean;
+  /** Whether a project has a filter of its own with this name: it counts before what is built in. */
+  hasOwnFilter(name: string, near: readonly string[]): boolean;
   call(call: PluginCall): PluginAnswer;
   /** An object in JSON. Undefined if no plugin finds variables. */
   variables(wanted: VariablesWanted): PluginAnswer | undefined;

@@ -46,6 +46,7 @@ const places = {
   ansible: join(root, "ansible"),
   collections: [join(root, "shared")],
   library: [join(root, "library")],
+  actionPlugins: [],
 } as unknown as ForeignPlaces;
 const find = (name: string, collections: readonly string[] = []) =>
   findModule(name, { near: [join(root, "play")], collections }, places);

@@ -15,6 +15,7 @@ const places = (ansible?: string): ForeignPlaces => ({
   python: "python3",
   library: [],
   moduleUtils: [],
+  actionPlugins: [],
   varsPlugins: [],
   enabledVarsPlugins: [],
   plugins: { filter: [], test: [], lookup: [] },

@@ -43,8 +43,11 @@ export const linesIn = (name: string): readonly string[] => read(name).trimEnd()
 export const meant: readonly (readonly [template: string, value: JsonValue | "an error", why: string])[] = [
   ["{{ '[1, NaN]' | from_json }}", "an error", "JSON has no NaN"],
   ["{{ '!!!' | b64decode }}", "an error", "what is no base64 is a mistake"],
-  ["{{ masters.append('m4') }}{{ masters }}", "an error", "a variable is nobody's to change"],
-  ["{{ app.env.update({'Z': 9}) }}", "an error", "a variable is nobody's to change"],
+  [
+    "{% for u in users %}{% do u.update({'z': 1}) %}{% endfor %}{{ users[0].z }}",
+    "1",
+    "do needs no extension",
+  ],
   ["{{ 'foo=bar=baz' | regex_replace('=', ':', count=1) }}", "foo:bar=baz", "as in newer Ansible"],
   ["{{ app | attr('name') }}", "web", "members are data"],
   ["{{ query('sequence', start=1, end=3) }}", ["1", "2", "3"], "named arguments count"],

@@ -103,8 +103,9 @@ test("append() grows a template's own list, never one that came as data", () => 
   expect(at("{% set l = list | list %}{% set _ = l.append(4) %}{{ l | length }}{{ list | length }}")).toBe(
     "43",
   );
-  expect(refusal(() => at("{{ list.append(4) }}")).state).toContain("others read");
-  expect(refusal(() => at("{{ map.update({'x': 1}) }}")).state).toContain("came as data");
+  const before = at("{{ [list, map] }}");
+  expect(at("{{ list.append(4) }}{{ map.update({'x': 1}) }}{{ list[-1] }} {{ map.x }}")).toBe("4 1");
+  expect(at("{{ [list, map] }}")).toEqual(before);
   expect(data.list).toEqual([3, 1, 2]);
 });
 

@@ -2,7 +2,7 @@
 
 import type { Clock } from "../../../base/clock.ts";
 import type { Span } from "../../../base/errors.ts";
-import type { JsonValue } from "../../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
 import type { Playbook } from "../../playbook/model.ts";
@@ -46,6 +46,10 @@ export interface RunRequest {
   /** Plays that do not say `gather_facts` have no facts. Default false. */
   readonly gathersExplicitly?: boolean;
   readonly templates?: TemplateSettings;
+  /** The ansible.cfg that was read. */
+  readonly configFile?: string | undefined;
+  /** Facts of earlier runs. With it every play that gathers does so at once, for later runs. */
+  readonly factCache?: FactCache | undefined;
   readonly verbosity: number;
   /** Off: every question is asked at its task's turn. Only for tests of "ahead = one by one", and for finding faults. */
   readonly askAhead: boolean;
@@ -64,6 +68,13 @@ export interface RunRequest {
    */
   readonly admission?: Promise<void>;
   readonly environment: RunEnvironment;
+}
+
+/** Facts by the names of their variables. */
+export interface FactCache {
+  read(host: string): JsonObject | undefined;
+  /** Undefined: they were cleared. */
+  write(host: string, facts: JsonObject | undefined): void;
 }
 
 /** From options and ansible.cfg; ansible_* variables of a host win over them, except where marked. */
@@ -99,6 +110,8 @@ interface RunEnvironment {
   readonly clock: Clock;
   readonly openSession: OpenSession;
   readonly loadModule: (name: string) => Promise<AnyModule>;
+  /** Of `module_defaults`. Absent: there are no groups. */
+  readonly isInGroup?: (module: string, group: string, playbookDir: string) => boolean;
   /** Filters, tests and lookups that are not built in. */
   readonly plugins?: Plugins;
   readonly random: () => number;

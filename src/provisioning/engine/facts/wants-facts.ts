@@ -21,6 +21,7 @@ export function wantsFacts(state: PlayState): boolean {
   if (play.gatherFacts === undefined ? gathersExplicitly : !flagOf(play.gatherFacts, point)) return false;
   readGatherKeywords(state);
   for (const host of batch) host.gathersOnDemand = true;
+  if (run.request.factCache !== undefined) return true;
   const { roles, ...own } = play;
   if (
     mentions(textOf(own)) ||

@@ -72,7 +72,8 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
   for (const { statements, vars, hosts, through } of loaded) {
     if (statements === undefined) continue;
     // As Ansible counts: included files are tasks that are ok, included roles are not.
-    if (!play.run.startAtAndStep.waitsForStart) for (const host of hosts) host.count("ok");
+    if (!play.run.startAtAndStep.waitsForStart && include.isAction !== true)
+      for (const host of hosts) host.count("ok");
     const around = innerContext(include, point.around, vars);
     await enterStatements(work, statements, { ...point, hosts: through, around });
   }
@@ -262,7 +263,7 @@ async function wantedBy<Request>(
   if (items === undefined) return undefined;
   const wanted: Wanted<Request>[] = [];
   for (const index of items.keys()) {
-    const vars = loopVariables(include.loop, items, index);
+    const vars = loopVariables(outer.named(include.loop), items, index);
     const variables = variablesOf(point, vars);
     if (variables.firstUnmet(conditions) === undefined) wanted.push({ request: request(variables), vars });
   }

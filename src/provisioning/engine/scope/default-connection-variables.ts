@@ -37,6 +37,8 @@ export function impliedVariables({ play, host, around, task }: HostPoint): Layer
   const get = (given: string): Variable | undefined => {
     const name = older[given] ?? given;
     if (name === "ansible_host") return dataVariable(host.name, origin.layer);
+    if (name === "ansible_timeout")
+      return dataVariable((run.request.connection.timeoutMs ?? 10_000) / 1000, origin.layer);
     if (isProgram(name)) {
       const program = run.request.connection[programs[name]];
       return program === undefined ? undefined : dataVariable(program, origin.layer);

@@ -3,7 +3,7 @@ import { basename, dirname } from "node:path";
 import type { JsonValue } from "../../../base/json.ts";
 import { groupNamesOf, hostsOfGroup } from "../../inventory/group-order.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
-import type { Play } from "../../playbook/model.ts";
+import type { Play, Role } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -59,6 +59,7 @@ const ofPlay: Readonly<Record<string, Make<PlayRequest>>> = {
   role_names: ({ play }) => roleNames(play).own,
   ansible_check_mode: ({ run }) => run.request.check,
   ansible_diff_mode: ({ run }) => run.request.diff,
+  ansible_config_file: ({ run }) => run.request.configFile ?? null,
   ansible_forks: ({ run }) => run.request.forks,
   ansible_verbosity: ({ run }) => run.request.verbosity,
   ansible_run_tags: ({ run }) => (run.request.tags.only.length === 0 ? ["all"] : run.request.tags.only),
@@ -97,16 +98,17 @@ const makers: Readonly<Record<string, Make<MagicRequest>>> = {
     /ansible_collections\/([^/]+\/[^/]+)\/roles\//
       .exec(around?.roles.at(-1)?.role.dir ?? "")?.[1]
       ?.replace("/", "."),
-  ansible_parent_role_names: ({ around }) => {
-    // Parents are the roles that include or import this one. A role that only depends on it is no parent.
-    const [, ...parents] = (around?.roles ?? [])
-      .filter(({ isDependent }) => isDependent !== true)
-      .toReversed();
-    return parents.length === 0 ? undefined : parents.map(({ role }) => role.name);
-  },
+  ansible_parent_role_names: ({ around }) => parentRoles(around)?.map(({ name }) => name),
+  ansible_parent_role_paths: ({ around }) => parentRoles(around)?.map(({ dir }) => dir),
   ansible_search_path: ({ play, around, task }) =>
     around === undefined ? [] : searchPath(play, around, task),
 };
+
+/** Those that include or import this one. A role that only depends on it is no parent. */
+function parentRoles(around: StatementContext | undefined): readonly Role[] | undefined {
+  const [, ...parents] = (around?.roles ?? []).filter(({ isDependent }) => isDependent !== true).toReversed();
+  return parents.length === 0 ? undefined : parents.map(({ role }) => role);
+}
 
 /** Names that stand for a template: of a task with `delegate_to` only, which may be a template itself. */
 const ofDelegate: Readonly<Record<string, (delegate: SourceNode) => SourceNode>> = {

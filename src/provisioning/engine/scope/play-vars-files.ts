@@ -51,6 +51,11 @@ export function readVarsFile(run: RunState, file: string, layer: string): Readon
   const node = parseYaml(plainText, file, run.tell);
   if (node.kind === "scalar" && node.value === null) return new Map();
   if (node.kind === "map") return layerOf(node, `${layer} ${basename(file)}`);
+  // Old projects write a dash before each.
+  if (layer === "vars_files" && node.kind === "list" && node.items.every((item) => item.kind === "map")) {
+    const entries = node.items.flatMap((item) => item.entries);
+    return layerOf({ kind: "map", entries, span: node.span }, `${layer} ${basename(file)}`);
+  }
   throw new ProvisionError({
     code: "bad-yaml",
     action: `read variables from "${file}"`,

@@ -6,8 +6,10 @@ import type { Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Condition, Loop } from "../../playbook/model.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
+import { variablesFor } from "../../vars/expressions/foreign.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { expandLoop } from "../../vars/loops.ts";
+import type { PluginAnswer } from "../../vars/plugins.ts";
 import {
   dropOmitted,
   evaluateCondition,
@@ -70,6 +72,26 @@ export class TaskVariables {
 
   firstUnmet(conditions: readonly Condition[]): Condition | undefined {
     return conditions.find(({ expression, span }) => !evaluateCondition(expression, span, this.context));
+  }
+
+  callAction(name: string, args: JsonObject, check: boolean): PluginAnswer | undefined {
+    const { plugins, searchPath: near, onAct } = this.context;
+    onAct?.();
+    return plugins?.call({
+      kind: "action",
+      name,
+      near,
+      args: [args],
+      options: { check },
+      ...variablesFor(this.context),
+    });
+  }
+
+  /** The same loop, with the names of its variables rendered. */
+  named(loop: Loop): Loop {
+    const text = (name: string): string =>
+      name.includes("{{") ? this.text({ kind: "scalar", value: name, span: loop.span }) : name;
+    return { ...loop, loopVar: text(loop.loopVar), indexVar: loop.indexVar && text(loop.indexVar) };
   }
 
   loopItems(loop: Loop): readonly JsonValue[] {

@@ -130,12 +130,15 @@ function factLayer(host: HostState): Layer {
     const learnt = ownFact(moduleFacts, bare ?? name);
     if (isOld && learnt === undefined && bare !== undefined && ownFact(facts ?? {}, bare) !== undefined)
       throw new MissingFacts(host);
-    const value = learnt ?? (bare === undefined || facts === undefined ? undefined : ownFact(facts, bare));
+    const key = host.ownFactNames.has(name) ? name : bare;
+    const value = learnt ?? (key === undefined || facts === undefined ? undefined : ownFact(facts, key));
     return value === undefined ? undefined : dataVariable(value, "facts");
   };
   const keys = (): readonly string[] => [
     ...(isWhole ? ["ansible_facts"] : []),
-    ...Object.keys({ ...facts, ...moduleFacts }).map((name) => prefix + name),
+    ...Object.keys({ ...facts, ...moduleFacts }).map((name) =>
+      host.ownFactNames.has(name) ? name : prefix + name,
+    ),
   ];
   return { get, keys };
 }

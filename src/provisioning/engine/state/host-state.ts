@@ -54,6 +54,8 @@ export class HostState {
   factsOf = { epoch: 0, atMs: 0 };
   /** Learnt by modules (getent, service_facts, …), without the prefix. Tasks see them beside the gathered ones. */
   moduleFacts: JsonObject = {};
+  /** Facts whose variables have no prefix, as `set_fact` made them in this run or an earlier one. */
+  readonly ownFactNames = new Set<string>();
   /** Values of register and set_fact. They are data: never rendered. */
   readonly setVars = new Map<string, Variable>();
   readonly includeVars = new Map<string, Variable>();
@@ -100,8 +102,13 @@ export class HostState {
   /** The host has a line in the recap. */
   tookPart = false;
 
-  constructor(name: string) {
+  /** `cached`: facts of an earlier run, by the names of their variables. */
+  constructor(name: string, cached?: JsonObject) {
     this.name = name;
+    if (cached === undefined) return;
+    const entries = Object.entries(cached);
+    this.facts = Object.fromEntries(entries.map(([key, value]) => [key.replace(/^ansible_/, ""), value]));
+    for (const [key] of entries) if (!key.startsWith("ansible_")) this.ownFactNames.add(key);
   }
 
   get isActive(): boolean {

@@ -118,7 +118,7 @@ export class RunState {
   hostNamed(name: string): HostState {
     const known = this.#hosts.get(name);
     if (known !== undefined) return known;
-    const host = new HostState(name);
+    const host = new HostState(name, this.request.factCache?.read(name));
     this.#hosts.set(name, host);
     return host;
   }

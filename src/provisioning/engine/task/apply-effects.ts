@@ -123,7 +123,9 @@ function setFacts(
 ): void {
   for (const [name, value] of Object.entries(facts))
     host.setVars.set(name, keepingTimes(value, name, written));
-  if (cacheable) host.facts = { ...(host.facts ?? {}), ...bareNames(facts) };
+  if (!cacheable) return;
+  host.facts = { ...(host.facts ?? {}), ...bareNames(facts) };
+  for (const name of Object.keys(facts)) if (!name.startsWith("ansible_")) host.ownFactNames.add(name);
 }
 
 /** Names as a task registers them. Those that tell of the gathering itself have no prefix. */

@@ -71,6 +71,7 @@ function runOnController(
     host: host.name,
     check: prepared.check,
     evaluate: (expression) => variables.evaluate(expression, task.span),
+    callAction: (name, given) => variables.callAction(name, given, prepared.check),
   });
   const changed = ended.changed ?? false;
   const failed = ended.failed ?? false;

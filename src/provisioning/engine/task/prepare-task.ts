@@ -26,7 +26,6 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/play-point.ts";
-import type { StatementContext } from "../state/statement-context.ts";
 import { besidePlaybook, fileSearchOf, readSources } from "./controller-files.ts";
 import { ToldError } from "./registered-msg.ts";
 
@@ -84,10 +83,11 @@ function delegateOf(point: TaskPoint, variables: TaskVariables): string | undefi
 /** module_defaults come first, then `args: "{{ … }}"`, then the task's own. `omit` leaves an argument out. */
 function argsOf(
   module: AnyModule,
-  { play, task, around }: TaskPoint,
+  point: TaskPoint,
   variables: TaskVariables,
 ): Pick<PreparedTask, "module" | "args" | "given"> {
-  const given: Record<string, JsonValue> = { ...moduleDefaults(task, around, variables) };
+  const { play, task } = point;
+  const given: Record<string, JsonValue> = { ...moduleDefaults(point, variables) };
   if (task.args.variable !== undefined)
     Object.assign(given, objectOf(variables.value(task.args.variable), task));
   const texts = textNames(module.args);
@@ -131,19 +131,26 @@ function withRenderedNames(task: Task, args: JsonObject, variables: TaskVariable
 
 const isTemplate = (name: unknown): boolean => String(name).includes("{{");
 
-/** Of one module the innermost defaults count, all of them and no others. */
-function moduleDefaults(task: Task, around: StatementContext, variables: TaskVariables): JsonObject {
-  for (const { moduleDefaults: node } of [task, ...around.chain.toReversed()]) {
-    const own = node?.entries.findLast(({ key }) => namesModule(String(key.value), task));
-    if (own !== undefined) return objectOf(variables.value(own.value), task);
-  }
-  return {};
+/** Of one module, and of one group, the innermost defaults count, all of them and no others. Its own win over a group's. */
+function moduleDefaults({ play, task, around }: TaskPoint, variables: TaskVariables): JsonObject {
+  const entries = [...around.chain, task].flatMap(({ moduleDefaults: node }) => node?.entries ?? []);
+  const innermost = new Map(entries.map(({ key, value }) => [String(key.value), value]));
+  const { isInGroup } = play.run.request.environment;
+  const ofGroups = [...innermost]
+    .filter(
+      ([name]) =>
+        name.startsWith("group/") && isInGroup?.(task.module, name.slice("group/".length), play.play.baseDir),
+    )
+    .map(([, value]) => value);
+  const own = entries.findLast(({ key }) => namesModule(String(key.value), task));
+  const nodes = own === undefined ? ofGroups : [...ofGroups, own.value];
+  return Object.assign({}, ...nodes.map((node) => objectOf(variables.value(node), task)));
 }
 
+/** A module may be named in full here and by its last name there. */
 const namesModule = (name: string, { module, action }: Task): boolean =>
-  name === module || name === action || shortName(name) === module;
-const shortName = (name: string): string =>
-  name.replace(/^(?:ansible\.(?:builtin|legacy|posix)|community\.general)\./, "");
+  [module, action].some((own) => own === name || own === lastName(name) || lastName(own) === name);
+const lastName = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
 
 function objectOf(value: JsonValue, task: Task): JsonObject {
   if (isJsonObject(value)) return value;

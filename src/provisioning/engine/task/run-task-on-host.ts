@@ -43,6 +43,7 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
     itemsUnlessSkipped(outer(), loop, conditionsOf(work.around, task)),
   );
   if (items === undefined) return skippedOutcome("Conditional result was False");
+  const named = outer().named(loop);
   const outcomes: ItemOutcome[] = [];
   const done = new Map<number, DoneItem>();
   const mayBeDone = new Map<number, LostSteps>();
@@ -51,7 +52,7 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
     // After an interrupt, items that were done ahead of their turn are still told.
     if (play.run.isInterrupted && !done.has(index)) break;
     if (index > 0 && loop.pause !== undefined) await play.run.pause(Number(outer().value(loop.pause)) * 1000);
-    const vars = loopVariables(loop, items, index);
+    const vars = loopVariables(named, items, index);
     // As in Ansible, an item sees the result of the one before it.
     const before = outcomes.at(-1)?.outcome.result;
     const seen =

@@ -84,7 +84,8 @@ const withInput = (input: Value, { args, kwargs }: CallArgs): CallArgs => ({
 
 export function callFilter(input: Value, call: Invocation): Value {
   const name = shortName(call.name);
-  const filter = ownEntry(filters, name);
+  const { plugins, searchPath } = call.runtime.context;
+  const filter = plugins?.hasOwnFilter(call.name, searchPath) === true ? undefined : ownEntry(filters, name);
   if (filter === undefined && isOldTest(name)) return callTest(input, call);
   if (filter === undefined) {
     const made = callForeign("filter", call.name, withInput(input, call), call.runtime.context);

@@ -19,6 +19,8 @@ const months = [
   "November",
   "December",
 ];
+/** Python counts days from the first of the year 1. */
+const daysBefore1970 = 719_163;
 const pad = (value: number, size = 2, fill = "0"): string => String(value).padStart(size, fill);
 
 /** `epochMs` as a clock on the wall shows it, here or in UTC. */
@@ -70,7 +72,18 @@ class DateTime extends PyObject {
     };
     return ownEntry(fields, name);
   }
-  override method(name: string, { args }: CallArgs): Value | undefined {
+  #replaced(given: CallArgs["kwargs"]): DateTime {
+    const field = (name: string): number => {
+      const value = given.get(name) ?? this.attribute(name) ?? 0;
+      if (!isNumeric(value)) throw new Fault(`replace() wants a number as ${name}`);
+      return toNumber(value);
+    };
+    const time = ["hour", "minute", "second"].map(field);
+    const wallMs = Date.UTC(field("year"), field("month") - 1, field("day"), ...time);
+    return new DateTime(wallMs + field("microsecond") / 1000, this.offset);
+  }
+  override method(name: string, { args, kwargs }: CallArgs): Value | undefined {
+    const [first = null, second] = args;
     const weekday = (this.#date.getUTCDay() + 6) % 7;
     switch (name) {
       case "strftime":
@@ -87,6 +100,15 @@ class DateTime extends PyObject {
         const { year, week } = isoWeek(this.#date);
         return tuple(year, week, weekday + 1);
       }
+      case "replace":
+        return this.#replaced(kwargs);
+      case "toordinal":
+        return Math.floor(this.wallMs / 86_400_000) + daysBefore1970;
+      case "fromtimestamp":
+      case "utcfromtimestamp":
+        return isNumeric(first) ? makeDateTime(toNumber(first) * 1000, name !== "fromtimestamp") : undefined;
+      case "strptime":
+        return parseDateTime(String(first), String(second));
       case "date":
         return this.format("%Y-%m-%d");
       case "time":

@@ -3,7 +3,7 @@ import { binary, negate, plus } from "./arithmetic.ts";
 import type { Arguments, CompareOperator, Expression } from "./ast.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
 import { limitText } from "./limit-size.ts";
-import { type Locals, own, type TextPosition } from "./locals.ts";
+import { type Locals, own, ownCopy, type TextPosition } from "./locals.ts";
 import { attributeOf, itemOf, iterate, sliceOf } from "./members.ts";
 import { callMethod } from "./methods.ts";
 import type { Runtime } from "./runtime.ts";
@@ -18,6 +18,7 @@ import {
   mappingEntries,
   PyObject,
   tuple,
+  typeName,
   Undefined,
   type Value,
 } from "./value.ts";
@@ -30,6 +31,27 @@ export interface Evaluation {
   name(name: string, at: number): Value;
   /** `a.b[c]` of a variable that is still a template: rendered alone, without its siblings. */
   member(node: Expression, evaluation: Evaluation): Value | undefined;
+}
+
+/** Each variable is copied when it is first named. One that is whole only in parts is still read part by part. */
+export function onCopies(evaluation: Evaluation): Evaluation {
+  const copies = new Map<string, Value>();
+  const name = (name: string, at: number): Value => {
+    const value = copies.get(name) ?? ownCopy(evaluation.name(name, at));
+    if (!(value instanceof Undefined)) copies.set(name, value);
+    return value;
+  };
+  const isWhole = (node: Expression): boolean =>
+    node.type === "attribute" || node.type === "item"
+      ? isWhole(node.object)
+      : node.type !== "name" ||
+        evaluation.locals.get(node.name) !== undefined ||
+        !(name(node.name, node.at) instanceof Undefined);
+  return {
+    ...evaluation,
+    name,
+    member: (node, inner) => (isWhole(node) ? undefined : evaluation.member(node, inner)),
+  };
 }
 
 export function evaluate(node: Expression, evaluation: Evaluation): Value {
@@ -130,7 +152,18 @@ function evaluateMember(
   node: Extract<Expression, { type: "attribute" | "item" }>,
   evaluation: Evaluation,
 ): Value {
-  const object = evaluate(node.object, evaluation);
+  const { object: inner } = node;
+  // Playbooks that are older than type_debug ask so. There is no class itself.
+  if (
+    node.type === "attribute" &&
+    node.name === "__name__" &&
+    inner.type === "attribute" &&
+    inner.name === "__class__"
+  ) {
+    const value = evaluate(inner.object, evaluation);
+    return value instanceof Undefined ? value : typeName(value);
+  }
+  const object = evaluate(inner, evaluation);
   if (node.type === "attribute") {
     evaluation.position.at = node.at;
     return attributeOf(object, node.name, node.at);
@@ -222,7 +255,9 @@ export function evaluateArguments(
 
 function evaluateCall(node: Extract<Expression, { type: "call" }>, evaluation: Evaluation): Value {
   if (node.callee.type === "attribute") {
-    const object = evaluate(node.callee.object, evaluation);
+    const { object: owner, name } = node.callee;
+    const isOfType = owner.type === "name" && owner.name === "dict" && name === "fromkeys";
+    const object = isOfType ? new Dict() : evaluate(owner, evaluation);
     const given = evaluateArguments(node.arguments, evaluation);
     evaluation.position.at = node.callee.at;
     return callMember(object, node.callee.name, given, evaluation);

@@ -1,8 +1,8 @@
 /** Filters, tests and lookups that are not built in: asked of those who have them. What they give is data. */
-import type { JsonObject, JsonValue } from "../../../base/json.ts";
-import type { ScalarNode, SourceNode } from "../../source/node.ts";
+import type { JsonValue } from "../../../base/json.ts";
+import type { SourceNode } from "../../source/node.ts";
 import { toPlain } from "../../source/to-plain.ts";
-import type { PluginKind } from "../plugins.ts";
+import type { PluginCall, PluginKind } from "../plugins.ts";
 import type { RenderContext } from "../render-context.ts";
 import { parsePythonJson } from "./parse-json.ts";
 import { type CallArgs, Fault, toData, Undefined, type Value } from "./value.ts";
@@ -22,8 +22,11 @@ export function callForeign(
   const missing = kind !== "lookup" && input instanceof Undefined ? input : undefined;
   const given = (missing === undefined ? args : [null, ...args.slice(1)]).map(toData);
   const call = { kind, name, near, args: given, options, lacksInput: missing !== undefined };
-  const first = plugins.call({ ...call, variables: kind === "lookup" ? variablesFor(context) : null });
-  const answer = "wants" in first ? plugins.call({ ...call, variables: variablesFor(context) }) : first;
+  const first = plugins.call({
+    ...call,
+    ...(kind === "lookup" ? variablesFor(context) : { variables: null }),
+  });
+  const answer = "wants" in first ? plugins.call({ ...call, ...variablesFor(context) }) : first;
   if ("unknown" in answer) return undefined;
   if ("problem" in answer && missing !== undefined && /^\w*Undefined/.test(answer.problem))
     throw missing.fault();
@@ -32,17 +35,25 @@ export function callForeign(
   return parsePythonJson(answer.json);
 }
 
-/** What is known without rendering: a lookup may look at its own settings, and where files lie. */
-function variablesFor({ scope, searchPath }: RenderContext): JsonObject {
+/** Variables as they are written: a plugin renders those that it looks at. What a vault closes stays out. */
+export function variablesFor({
+  scope,
+  searchPath,
+}: RenderContext): Pick<PluginCall, "variables" | "templates"> {
   const known: Record<string, JsonValue> = {};
+  const templates: string[] = [];
   for (const name of scope.names()) {
-    const variable = scope.lookup(name);
-    if (variable === undefined || name === "hostvars" || name === "vars") continue;
-    if (variable.kind === "data") known[name] = toData(variable.value as Value);
-    else if (isPlain(variable.node)) known[name] = toPlain(variable.node);
+    const variable = name === "hostvars" || name === "vars" ? undefined : scope.lookup(name);
+    if (variable?.kind === "data") known[name] = toData(variable.value as Value);
+    else if (variable !== undefined && !hasTag(variable.node)) {
+      known[name] = toPlain(variable.node);
+      templates.push(name);
+    }
   }
-  return { ...known, ansible_search_path: searchPath };
+  return { variables: { ...known, ansible_search_path: searchPath }, templates };
 }
 
-const isPlain = (node: SourceNode): node is ScalarNode =>
-  node.kind === "scalar" && node.tag === undefined && !/\{[{%]/.test(String(node.value));
+function hasTag(node: SourceNode): boolean {
+  if (node.kind === "scalar") return node.tag !== undefined;
+  return (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).some(hasTag);
+}

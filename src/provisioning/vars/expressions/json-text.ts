@@ -18,7 +18,7 @@ import {
 } from "./value.ts";
 
 export interface JsonOptions {
-  readonly indent: number | undefined;
+  readonly indent: number | string | undefined;
   readonly sortKeys: boolean;
   readonly ascii: boolean;
   readonly separators?: readonly [string, string] | undefined;
@@ -47,7 +47,9 @@ export function jsonText(value: Value, options: JsonOptions): string {
   const wrap = (ends: readonly [string, string], parts: readonly string[], depth: number): string => {
     if (parts.length === 0) return ends.join("");
     if (options.indent === undefined) return ends[0] + parts.join(comma) + ends[1];
-    const pad = (level: number): string => `\n${" ".repeat((options.indent ?? 0) * level)}`;
+    const { indent } = options;
+    const pad = (level: number): string =>
+      `\n${typeof indent === "string" ? indent.repeat(level) : " ".repeat(indent * level)}`;
     return ends[0] + pad(depth + 1) + parts.join(comma.trimEnd() + pad(depth + 1)) + pad(depth) + ends[1];
   };
   return write(value, 0);

@@ -1,6 +1,6 @@
 /** Names of a template itself, and where the evaluation stands. */
 import type { Syntax } from "./lexer.ts";
-import type { Value } from "./value.ts";
+import { Dict, isList, isMapping, mappingEntries, PyObject, Tuple, type Value } from "./value.ts";
 
 /** Where the evaluation is in a template's text, for messages. */
 export interface TextPosition {
@@ -25,6 +25,20 @@ export function own(value: Value): Value {
   return value;
 }
 export const isOwn = (list: readonly Value[]): boolean => ownLists.has(list);
+
+/** A template with such a call works on copies of its variables: as with Ansible, nobody else sees what it does to them. */
+export const changesValues = (text: string): boolean =>
+  /\.\s*(?:append|extend|insert|pop|popitem|remove|reverse|sort|update|setdefault|clear|__setitem__)\s*\(/.test(
+    text,
+  );
+
+export function ownCopy(value: Value): Value {
+  if (value instanceof Tuple || value instanceof PyObject) return value;
+  if (isList(value)) return own(value.map(ownCopy));
+  return isMapping(value)
+    ? Dict.of(mappingEntries(value).map(([key, member]) => [key, ownCopy(member)] as const))
+    : value;
+}
 
 /** Names that `set`, `for`, `with` and macros bind, in nested blocks. */
 export class Locals {

@@ -30,6 +30,8 @@ import {
 } from "./value.ts";
 
 export function callMethod(object: Value, call: Invocation): Value {
+  if (call.name === "__len__")
+    return typeof object === "string" ? textLength(object) : iterate(object).length;
   const found =
     typeof object === "string"
       ? ownEntry(textMethods, call.name)?.(object, call)
@@ -153,6 +155,7 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
     const part = isWhole ? text : sliceOf(text, { start, stop: end, step: undefined });
     return needle === "" ? textLength(str(part)) + 1 : str(part).split(needle).length - 1;
   },
+  decode: (text) => text,
   encode: (text) => text,
   endswith: startsOrEnds,
   expandtabs(text, call) {
@@ -173,6 +176,7 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
   index: find,
   isalnum: every(/^[\p{L}\p{N}]+$/u),
   isalpha: every(/^\p{L}+$/u),
+  isascii: every(/^\p{ASCII}*$/u),
   isdecimal: every(/^\p{Nd}+$/u),
   isdigit: every(/^\p{Nd}+$/u),
   isidentifier: every(/^[\p{L}_][\p{L}\p{N}_]*$/u),
@@ -326,6 +330,21 @@ const mappingMethods: Readonly<Record<string, MappingMethod>> = {
     if (known !== undefined) return known;
     changeable(map, call).set(key ?? null, usual ?? null);
     return usual ?? null;
+  },
+  popitem(map, call) {
+    const last = mappingEntries(map).at(-1);
+    if (last === undefined) throw new Fault("popitem() of an empty mapping");
+    changeable(map, call).delete(last[0]);
+    return tuple(...last);
+  },
+  __setitem__(map, call) {
+    const [key = null, value = null] = parameters(call, ["key", "value"], 2);
+    changeable(map, call).set(key, value);
+    return null;
+  },
+  fromkeys(_map, call) {
+    const [keys = null, value = null] = parameters(call, ["iterable", "value"], 1);
+    return Dict.of(iterate(keys).map((key) => [key, value] as const));
   },
   clear(map, call) {
     for (const key of mappingKeys(map)) changeable(map, call).delete(key);

@@ -14,12 +14,12 @@ import type { Expression, Template } from "./ast.ts";
 import { callFilter, callTest, hasFilter, hasTest } from "./builtins.ts";
 import { compileExpression, compileFile, compileString, isTemplate } from "./compile.ts";
 import { WrittenTime, writtenTime } from "./date-time.ts";
-import { type Evaluation, evaluate } from "./evaluate.ts";
+import { type Evaluation, evaluate, onCopies } from "./evaluate.ts";
 import { nameFix } from "./fault.ts";
 import { globalNames, globalValue } from "./globals.ts";
 import { expressionLimits } from "./limits.ts";
 import { loadTemplate } from "./load-template.ts";
-import { Locals, type TemplateFile, type TextPosition } from "./locals.ts";
+import { changesValues, Locals, type TemplateFile, type TextPosition } from "./locals.ts";
 import { locatingFaults, locatingFaultsInFile } from "./locate-faults.ts";
 import { isPlain, memberSource } from "./member-source.ts";
 import {
@@ -305,13 +305,14 @@ export class Renderer implements Runtime {
   }
 
   #evaluation(locals: Locals, position: TextPosition): Evaluation {
-    return {
+    const evaluation: Evaluation = {
       runtime: this,
       locals,
       position,
       name: (name, at) => this.#name(name, at),
       member: (node, evaluation) => this.#member(node, evaluation),
     };
+    return changesValues(position.text) ? onCopies(evaluation) : evaluation;
   }
 
   /**

@@ -62,14 +62,14 @@ export const communityFilters: Readonly<Record<string, Filter>> = {
   },
   crc32: (input) => crc32(asText(input)).toString(16),
   from_csv: (input, call) => {
-    const [, names, delimiter] = parameters(call, [
+    const [, names, delimiter, skipsBlanks] = parameters(call, [
       "dialect",
       "fieldnames",
       "delimiter",
       "skipinitialspace",
       "strict",
     ]);
-    const [head = [], ...rows] = parseCsv(asText(input), textOf(delimiter, ","));
+    const [head = [], ...rows] = parseCsv(asText(input), textOf(delimiter, ","), skipsBlanks === true);
     const given = names === undefined || names === null ? undefined : iterate(names).map(str);
     return (given === undefined ? rows : [head, ...rows]).map((row) =>
       Dict.of((given ?? head).map((name, index) => [name, row[index] ?? null] as const)),

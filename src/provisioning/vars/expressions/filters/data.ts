@@ -5,6 +5,7 @@ import type { SourceNode } from "../../../source/node.ts";
 import { parseYaml } from "../../../source/parse-yaml.ts";
 import { compileQuery } from "../compile.ts";
 import { writtenTime } from "../date-time.ts";
+import { callForeign } from "../foreign.ts";
 import { jsonText } from "../json-text.ts";
 import { parsePythonJson } from "../parse-json.ts";
 import { asText, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
@@ -32,7 +33,12 @@ function json(
   const pair =
     separators !== undefined && isList(separators) ? separators.map((part) => textOf(part, "")) : undefined;
   return jsonText(input, {
-    indent: indent === undefined || indent === null ? usual.indent : wholeOf(indent, 4),
+    indent:
+      indent === undefined || indent === null
+        ? usual.indent
+        : /^[ \t]{1,16}$/.test(String(indent))
+          ? String(indent)
+          : wholeOf(indent, 4),
     sortKeys: flagOf(given.sort_keys, usual.sortKeys),
     ascii: flagOf(given.ensure_ascii, usual.ascii),
     separators: pair === undefined ? undefined : [pair[0] ?? ", ", pair[1] ?? ": "],
@@ -42,6 +48,11 @@ function json(
 function yaml(input: Value, call: Invocation, usual: { indent: number; style: "block" | "leaves" }): string {
   const given = Object.fromEntries(call.kwargs);
   const flow = given.default_flow_style;
+  if (typeof given.default_style === "string" && given.default_style !== "") {
+    const all = { args: [input, ...call.args], kwargs: call.kwargs };
+    const made = callForeign("filter", `ansible.builtin.${call.name}`, all, call.runtime.context);
+    if (typeof made === "string") return made;
+  }
   const text = yamlText(input, {
     indent: Math.max(2, Math.min(9, wholeOf(call.args[0] ?? given.indent, usual.indent))),
     style:

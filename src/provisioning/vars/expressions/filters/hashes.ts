@@ -4,6 +4,7 @@ import { hashSync } from "bcryptjs";
 import { ownEntry } from "../../../../base/own-entry.ts";
 import { md5Crypt } from "../../../python/md5-crypt.ts";
 import { shaCrypt } from "../../../python/sha-crypt.ts";
+import { callForeign } from "../foreign.ts";
 import { expressionLimits } from "../limits.ts";
 import { asText, type Filter, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import { Fault } from "../value.ts";
@@ -89,8 +90,17 @@ const passwordHash: Filter = (input, call) => {
   ]);
   const name = textOf(type, "sha512").replace(/_crypt$/, "");
   const kind = ownEntry(kinds, name);
-  if (kind === undefined)
+  if (kind === undefined) {
+    const given = { args: [input, ...call.args], kwargs: call.kwargs };
+    const made =
+      /^(?:apr_|ldap_|pbkdf2_|des|bcrypt_|django_|mysql|postgres|nthash|scrypt|argon2|cisco_|grub_)/.test(
+        name,
+      )
+        ? callForeign("filter", "ansible.builtin.password_hash", given, call.runtime.context)
+        : undefined;
+    if (made !== undefined) return made;
     throw new Fault(`password_hash does not support "${name}": it knows ${Object.keys(kinds).join(", ")}`);
+  }
   const chosen = textOf(salt, "") || randomText(call, wholeOf(size, kind.saltLength), saltCharacters);
   if (!kind.salt.test(chosen))
     throw new Fault(

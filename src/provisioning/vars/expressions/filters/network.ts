@@ -6,7 +6,7 @@ import { limitItems } from "../limit-size.ts";
 import { iterate } from "../members.ts";
 import { type Filter, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import { str } from "../text.ts";
-import { Dict, Fault, isInt, isList, type Value } from "../value.ts";
+import { Dict, Fault, isList, type Value } from "../value.ts";
 
 /** What ipaddr works on: the network, and whether a prefix was written. */
 interface Given {
@@ -252,7 +252,7 @@ const nthhost: Filter = (input, call) => {
 const ipmath: Filter = (input, call) => {
   const [amount] = parameters(call, ["amount"], 1);
   const net = wanted(input, call);
-  if (!isInt(amount ?? null)) throw new Fault("ipmath wants a whole number");
+  if (!/^-?\d+$/.test(str(amount ?? null))) throw new Fault("ipmath wants a whole number");
   const ip = net.ip + BigInt(wholeOf(amount, 0));
   if (ip < 0n || ip >= 1n << BigInt(net.bits)) throw new Fault("ipmath leaves the addresses that there are");
   return net.textOf(ip);

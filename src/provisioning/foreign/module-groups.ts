@@ -1,0 +1,33 @@
+/** `module_defaults: {group/docker: …}`: which modules a group has, as its collection says. */
+import { join } from "node:path";
+import type { ForeignPlaces } from "./places.ts";
+import { groupIn } from "./routing.ts";
+
+const lastName = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
+
+/** By their last names. Undefined: no installed collection has this group. */
+export function modulesOfGroup(
+  group: string,
+  places: ForeignPlaces,
+  seen = new Set<string>(),
+): readonly string[] | undefined {
+  const full = group.includes(".") ? group : `ansible.builtin.${group}`;
+  if (seen.has(full)) return undefined;
+  seen.add(full);
+  const [namespace = "", collection = ""] = full.split(".");
+  const files = full.startsWith("ansible.builtin.")
+    ? [join(places.ansible ?? "", "config/ansible_builtin_runtime.yml")]
+    : places.collections.map((folder) => join(folder, namespace, collection, "meta/runtime.yml"));
+  const found = files.map((file) => groupIn(file, lastName(full))).find((each) => each !== undefined);
+  if (found === undefined) return undefined;
+  const others = found.groups.flatMap(
+    (name) =>
+      modulesOfGroup(name.includes(".") ? name : `${namespace}.${collection}.${name}`, places, seen) ?? [],
+  );
+  const all = [...found.modules.map(lastName), ...others];
+  return all.length === 0 ? undefined : all;
+}
+
+/** What is built in needs no collection: then `docker`, `community.docker.docker` and `community.mysql.all` go by names. */
+export const isInGroup = (module: string, group: string, members: readonly string[] | undefined): boolean =>
+  members?.includes(lastName(module)) ?? module.startsWith(`${group.split(".")[1] ?? group}_`);
