@@ -33,7 +33,7 @@ export function readFault(text: string, known: readonly string[]): Fault {
     throw refuse(`there is no fault "${kind}"`, `there are ${all.join(", ")}`);
   }
   if (stranger !== undefined)
-    throw refuse(`there is no host "${stranger}"`, `the hosts are ${known.join(", ")}`);
+    throw refuse(`there is no host "${stranger}"`, `the hosts are ${[...new Set(known)].join(", ")}`);
   if (hosts.length !== kinds[kind].hosts)
     throw refuse(
       `${kind} takes ${kinds[kind].hosts === 1 ? "one host" : "two hosts"}`,

@@ -63,7 +63,7 @@ export const rehearse: typeof library.rehearse = async ({
       const proxy = hosts.addresses.get(through) ?? through;
       return fetchText({ url: `http://${proxy}${pathname}${search}`, host, timeoutMs: appTimeoutMs });
     },
-    during: (fault, work) => hosts.whileHit(readFault(fault, names), work),
+    during: async (fault, work) => await hosts.whileHit(readFault(fault, names), work),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -118,7 +118,9 @@ describe("hosts that the inventory has, and the cluster has not", () => {
 test("an authority that is lost comes from another master, as long as one has it", () => {
   const lost = { details: { canSign: look({ authority: "lost" }).details.canSign } };
   expect(told({ hosts: { m2: lost } })).toEqual(["authority-lost m2: run --tags certificates"]);
-  expect(told({ hosts: { m1: lost, m2: lost, m3: lost } })).toEqual(["authority-lost m1,m2,m3: run"]);
+  expect(told({ hosts: { m1: lost, m2: lost, m3: lost } })).toEqual([
+    "authority-lost m1,m2,m3: stop zookeeper && run",
+  ]);
 });
 
 test("a server that cannot read whom it trusts", () => {

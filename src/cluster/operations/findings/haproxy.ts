@@ -164,8 +164,9 @@ function lostAuthority({ host, details }: DetailedHost, around: Around): readonl
       why: isGone
         ? "no master can sign certificates any more: none is renewed, and no host is added"
         : "certificates are signed with it, and one master less has it",
+      // Servers of two authorities refuse each other: they cannot take a new one host by host.
       fix: isGone
-        ? `${type("run")}  # makes another authority; bring the file back instead, if you have a copy`
+        ? `${type("stop zookeeper")} && ${type("run")}  # makes another authority, and nothing is scheduled meanwhile; better bring back a copy of the file`
         : `${type("run --tags certificates")}  # copies it from another master`,
     },
   ];
