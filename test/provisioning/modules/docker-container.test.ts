@@ -5,6 +5,7 @@ import {
   comparisonsOf,
   differencesOf,
 } from "../../../src/provisioning/modules/parts/docker-container-compare.ts";
+import { networkChanges } from "../../../src/provisioning/modules/parts/docker-container-networks.ts";
 import { settingsOf } from "../../../src/provisioning/modules/parts/docker-container-settings.ts";
 import { publishedPorts } from "../../../src/provisioning/modules/parts/docker-ports.ts";
 import { volumesOf } from "../../../src/provisioning/modules/parts/docker-volumes.ts";
@@ -189,4 +190,52 @@ test("volumes are binds, or paths without a name", () => {
     nameless: { "/d": {}, "/e:ro": {} },
   });
   expect(volumesOf(["/a:b"], String)).toMatchObject({ refused: '"/a:b" is no volume' });
+});
+
+describe("the networks of a container that is in a and b", () => {
+  const a = {
+    IPAMConfig: { IPv4Address: "10.0.0.2" },
+    MacAddress: "aa",
+    Aliases: ["x", "y"],
+    Links: ["db:db"],
+  };
+  const inBoth = { NetworkSettings: { Networks: { a, b: {} } } };
+  const changes = (given: JsonObject, how: "strict" | "allow_more_present" | "ignore", found?: JsonObject) =>
+    networkChanges(containerArgs.parse({ name: "web", image: "web", ...given }), found, how);
+  const whys = (...args: Parameters<typeof changes>) => changes(...args).steps.map(({ why }) => why);
+  const anew = ["take web out of a", "put web into a"];
+
+  test.each<[JsonObject, string[]]>([
+    [{}, []],
+    [{ ipv4_address: "10.0.0.2", mac_address: "aa", aliases: ["y"], links: ["db"] }, []],
+    [{ ipv4_address: "10.0.0.3" }, anew],
+    [{ ipv6_address: "fd00::1" }, anew],
+    [{ mac_address: "bb" }, anew],
+    [{ aliases: ["y", "z"] }, anew],
+    [{ links: ["db:other"] }, anew],
+  ])("a with %j takes %j", (wanted, steps) => {
+    expect(whys({ networks: [{ name: "a", ...wanted }] }, "allow_more_present", inBoth)).toEqual(steps);
+  });
+
+  test("are left only where that is asked for, and last", () => {
+    const networks: JsonObject[] = [{ name: "c", aliases: ["n"] }, { name: "a" }];
+    const all = ["put web into c", "take web out of b"];
+    expect(whys({ networks }, "strict", inBoth)).toEqual(all);
+    expect(whys({ networks, purge_networks: true }, "allow_more_present", inBoth)).toEqual(all);
+    expect([whys({}, "strict", inBoth), whys({ networks }, "ignore", inBoth)]).toEqual([[], []]);
+    expect(changes({ networks }, "strict", inBoth).differences).toEqual([
+      { name: "network.c", wanted: { Aliases: ["n"] }, found: null, updates: true },
+      { name: "network.b", wanted: null, found: true, updates: true },
+    ]);
+  });
+
+  test("do not count for a new one, which is in its first network from the start", () => {
+    const networks: JsonObject[] = [{ name: "a", aliases: ["n"] }, { name: "b" }];
+    expect(whys({ networks }, "ignore")).toEqual(["put web into b"]);
+    expect(whys({ networks, network_mode: "default" }, "strict")).toEqual([
+      "put web into a",
+      "put web into b",
+      "take web out of bridge",
+    ]);
+  });
 });

@@ -1,0 +1,69 @@
+/** `provision backup`, in front of masters that answer as the test says. */
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { ProvisionError } from "../../src/base/errors.ts";
+import { backupCommand } from "../../src/cli/backup.ts";
+import { encodeBackup } from "../../src/scheduler/marathon/backup/backup-file.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { inNewFolders } from "../support/run-playbook.ts";
+
+const { mastersAsRoot } = vi.hoisted(() => ({ mastersAsRoot: vi.fn() }));
+vi.mock("../../src/cli/gather-cluster.ts", () => ({ mastersAsRoot }));
+vi.mock("../../src/cli/prepare-run.ts", () => ({ prepareRun: async () => ({}) }));
+
+let cwd = "";
+let course: string[] = [];
+inNewFolders((made) => {
+  cwd = made;
+  course = [];
+});
+afterEach(() => vi.useRealTimers());
+
+const at = new Date("2026-01-02T03:04:05Z");
+const marathon = new Map(
+  ["/", "/state", "/state/apps", "/state/apps/web"].map((path) => [path, Buffer.from("{}")]),
+);
+const bytes = encodeBackup({ at, mesos: undefined, marathon });
+
+const master = (name: string, { code = 0, stderr = "", sends = bytes, folder = "" } = {}) => ({
+  name,
+  become: () => null,
+  variable: () => folder || undefined,
+  connect: async () => ({
+    close: async () => void course.push(`${name} is left`),
+    async program({ prepare }: { prepare: string }) {
+      course.push(`${name} ${prepare.split(";")[0]}`);
+      const output = () => [sends.subarray(0, 9), sends.subarray(9)];
+      return { output, code: async () => code, stderr: Buffer.from(stderr) };
+    },
+  }),
+});
+const away = {
+  ...master("m0"),
+  connect: () =>
+    Promise.reject(new ProvisionError({ code: "connection-failed", action: "go", state: "off" })),
+};
+const failing = master("m1", { code: 1, stderr: "no quorum\n", folder: "/srv/a b" });
+
+test("it is taken from the first master that can give it, for its owner alone, under the time as its name", async () => {
+  vi.useFakeTimers({ toFake: ["Date"], now: at });
+  mastersAsRoot.mockReturnValue([away, failing, master("m2", { stderr: "no agents\u0007\n" }), master("m3")]);
+  const io = capturedIo({ cwd });
+  expect(await backupCommand([], io)).toBe(0);
+  const name = "provision-2026-01-02-030405.backup";
+  expect([io.output(), io.errors()]).toEqual([`${name}: 1 app, as of ${at.toISOString()}\n`, "no agents\n"]);
+  expect([readFileSync(join(cwd, name)), statSync(join(cwd, name)).mode & 0o777]).toEqual([bytes, 0o600]);
+  expect(course).toEqual(["m1 folder='/srv/a b'", "m1 is left", "m2 folder=/opt/provision", "m2 is left"]);
+});
+
+test.each([
+  [["f"], [away, failing], "m0: off; m1: no quorum"],
+  [["f"], [], "the inventory has no masters"],
+  [["f"], [master("m1", { sends: bytes.subarray(0, 20) })], "it is damaged"],
+  [["f", "g"], [master("m1")], '"g" stands after the file'],
+])("no file is written where it fails: %#", async (argv, masters, message) => {
+  mastersAsRoot.mockReturnValue(masters);
+  await expect(backupCommand(argv, capturedIo({ cwd }))).rejects.toThrow(message);
+  expect(readdirSync(cwd)).toEqual([]);
+});

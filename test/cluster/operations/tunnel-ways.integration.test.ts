@@ -1,0 +1,106 @@
+/** By which master a connection goes to the leader. Real ssh is in cli/open.integration.test.ts. */
+import { connect } from "node:net";
+import { Duplex } from "node:stream";
+import { text } from "node:stream/consumers";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { LeaderTunnel, type WayIn } from "../../../src/cluster/operations/leader-tunnel.ts";
+import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
+import type { Frame, Session } from "../../../src/provisioning/transport/session.ts";
+
+afterEach(() => vi.restoreAllMocks());
+
+async function opened() {
+  const world = { leader: "m2", away: new Set<string>(), ms: 0, course: [] as string[] };
+  vi.spyOn(performance, "now").mockImplementation(() => world.ms);
+  const master = (name: string): WayIn => {
+    const does = (what: string): void => {
+      world.course.push(`${name} ${what}`);
+      if (world.away.has(name)) throw new Error("it is away");
+    };
+    const exchange = async ([frame]: readonly Frame[]) => {
+      if (frame?.script.startsWith("ss ") !== true) return [{ code: 1 }];
+      does(frame.script);
+      return [{ stdout: Buffer.from("LISTEN 0 511 10.0.0.9:8080 0.0.0.0:*\n") }];
+    };
+    const session = {
+      shell: async () => ({ exchange }),
+      async http({ url }: HttpRequest) {
+        does(`asks ${url}`);
+        return { status: 200, headers: {}, body: Buffer.from(`{"leader": "${world.leader}:8080"}`) };
+      },
+      async dial(host: string, port: number) {
+        does(`dials ${host}:${port}`);
+        const far = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
+        far.push(`here is ${host}`);
+        far.push(null);
+        return far;
+      },
+      close: async () => void world.course.push(`${name} is left`),
+    };
+    const connect = async () => {
+      does("is connected to");
+      return session as unknown as Session;
+    };
+    return { name, become: () => null, connect };
+  };
+  const tunnel = new LeaderTunnel({
+    service: { name: "marathon", port: 8080, leaderPath: "/v2/leader" },
+    masters: ["m1", "m2"].map(master),
+    port: 0,
+    say: (said) => void world.course.push(`says: ${said}`),
+  });
+  const port = await tunnel.open();
+  onTestFinished(() => tunnel.close());
+  const visit = async (): Promise<string[]> => {
+    const answer = await text(connect(port, "127.0.0.1"));
+    return [...world.course.splice(0), answer];
+  };
+  return { world, tunnel, visit };
+}
+
+const asks = (name: string): string => `${name} asks http://10.0.0.9:8080/v2/leader`;
+const enters = (name: string) => [`${name} is connected to`, `${name} ss -Hltn "sport = :8080"`, asks(name)];
+
+test("who leads is remembered for a second, and told when it is news", async () => {
+  const { world, tunnel, visit } = await opened();
+  expect(await visit()).toEqual([
+    ...enters("m1"),
+    "m1 dials m2:8080",
+    "says: marathon is led by m2",
+    "here is m2",
+  ]);
+  Object.assign(world, { leader: "m3", ms: 999 });
+  expect(await visit()).toEqual(["m1 dials m2:8080", "here is m2"]);
+  world.ms = 1_000;
+  expect(await visit()).toEqual([
+    asks("m1"),
+    "m1 dials m3:8080",
+    "says: marathon is led by m3",
+    "here is m3",
+  ]);
+  await tunnel.close();
+  expect(world.course).toEqual(["m1 is left"]);
+});
+
+test("a master that goes is left for another, which is kept; without any the visitor hears why", async () => {
+  const { world, visit } = await opened();
+  await visit();
+  world.away.add("m1");
+  expect(await visit()).toEqual([
+    "m1 dials m2:8080",
+    "m1 is left",
+    ...enters("m2"),
+    "m2 dials m2:8080",
+    "here is m2",
+  ]);
+  expect(await visit()).toEqual(["m2 dials m2:8080", "here is m2"]);
+  world.away.add("m2");
+  const why = "No way leads to marathon. m2: it is away; m1: it is away";
+  expect(await visit()).toEqual([
+    "m2 dials m2:8080",
+    "m2 is left",
+    "m1 is connected to",
+    `says: ${why}`,
+    `HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${why}\n`,
+  ]);
+});

@@ -1,0 +1,41 @@
+import { expect, test } from "vitest";
+import { broughtSource, doesWithout, sourceOf } from "../../../src/provisioning/foreign/companions.ts";
+import type { ModuleContext, TaskCall } from "../../../src/provisioning/module-kit/module.ts";
+
+const named = (pythonName: string) => ({ pythonName }) as Parameters<typeof sourceOf>[0];
+const patch = named("ansible_collections.ansible.posix.plugins.modules.patch");
+const rules = named("ansible_collections.community.general.plugins.modules.iptables_state");
+
+test.each([
+  [patch, true, true],
+  [rules, false, true],
+  [rules, true, false],
+  [named("ansible.modules.other"), false, false],
+])("%j, as a job: %s, does without its part on the controller: %s", (module, isJob, does) => {
+  expect(doesWithout(module, { isJob } as TaskCall)).toBe(does);
+});
+
+test.each([
+  [patch, { src: "a" }, { from: "file", path: "a", in: "files" }],
+  [patch, { src: "a", remote_src: "yes" }, undefined],
+  [patch, { src: "a", copy: "no" }, undefined],
+  [patch, {}, undefined],
+  [rules, { src: "a" }, undefined],
+])("%j with %j wants %j of the controller", (module, args, wanted) => {
+  expect(sourceOf(module, args)).toEqual(wanted);
+});
+
+test("src is brought for its owner alone, under a name of its own, and removed afterwards", () => {
+  const brought = (src: object | undefined) =>
+    broughtSource({ src: "d/a.tar" }, "/m", { sources: { src } } as ModuleContext);
+  const path = expect.stringMatching(/^\/m\/[0-9a-f-]{36}-a\.tar$/);
+  const by = (from: object) => ({
+    args: { src: path },
+    before: [{ do: "write", why: "bring src", path, from, mode: "0600" }],
+    after: [{ do: "run", why: "remove src", argv: ["rm", "-f", "--", path] }],
+  });
+  const [small, large] = [{ bytes: Buffer.from("x") }, { file: "/a", sha256: "s", sizeBytes: 9 }];
+  expect(
+    [undefined, { kind: "tree" }, { kind: "file", ...small }, { kind: "large", ...large }].map(brought),
+  ).toEqual([undefined, { refused: '"d/a.tar" is no file' }, by(small), by(large)]);
+});

@@ -1,0 +1,132 @@
+/** What is brought, and said, for a list of requirements. Real git, tar and HTTP are in install.integration.test.ts. */
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, test, vi } from "vitest";
+import { failed } from "../../../src/provisioning/galaxy/bring-tree.ts";
+import type { GalaxyServer } from "../../../src/provisioning/galaxy/galaxy-server.ts";
+import { type InstallOptions, install } from "../../../src/provisioning/galaxy/install.ts";
+import type { Requirement } from "../../../src/provisioning/galaxy/requirements.ts";
+import { inNewFolders } from "../../support/run-playbook.ts";
+
+const { bringTree } = vi.hoisted(() => ({ bringTree: vi.fn() }));
+vi.mock("../../../src/provisioning/galaxy/bring-tree.ts", async (original) => ({
+  ...(await original<object>()),
+  bringTree,
+}));
+
+let folder = "";
+inNewFolders((made) => {
+  folder = made;
+});
+
+const collection = (name: string, version: string, needs = "{}") =>
+  `{namespace: a, name: ${name}, version: ${version}, dependencies: ${needs}}`;
+const trees: Readonly<Record<string, Record<string, string>>> = {
+  "a.web 1": { "x/meta/main.yml": "dependencies: [a.base, local]", "x/roles/inner/tasks/main.yml": "" },
+  "a.web 2": { "tasks/main.yml": "" },
+  "a.base 1": { "meta/main.yaml": "dependencies: [a.web]" },
+  "a.empty 1": { README: "" },
+  "a.tools 1.0.0": { "MANIFEST.json": `{collection_info: ${collection("tools", "1.0.0", "{a.lib: '*'}")}}` },
+  "a.tools 2.0.0": { "galaxy.yml": collection("tools", "2.0.0") },
+  "a.lib 1.0.0": { "one/galaxy.yml": collection("lib", "1.0.0"), "docs/README": "" },
+};
+
+const want = (kind: Requirement["kind"], name: string, version?: string): Requirement => ({
+  kind,
+  name,
+  version,
+  origin: { from: "server", name },
+});
+
+async function courseOf(
+  wanted: readonly Requirement[],
+  more: Partial<InstallOptions> = {},
+): Promise<string[]> {
+  const course: string[] = [];
+  bringTree.mockImplementation(
+    async ({ address }: { address: string }, { workFolder }: { workFolder: string }) => {
+      course.push(`bring ${address}`);
+      if (trees[address] === undefined) throw failed("download it", "it is gone");
+      for (const [name, text] of Object.entries(trees[address])) {
+        mkdirSync(dirname(join(workFolder, "tree", name)), { recursive: true });
+        writeFileSync(join(workFolder, "tree", name), text);
+      }
+      return join(workFolder, "tree");
+    },
+  );
+  const finds =
+    (newest: string) =>
+    async (name: string, asked = "*") => {
+      const version = asked === "*" ? newest : asked;
+      return { version, address: `${name} ${version}` };
+    };
+  await install(wanted, {
+    rolesPath: [join(folder, "roles")],
+    collectionsPath: [folder],
+    force: false,
+    withDependencies: true,
+    ignoreErrors: false,
+    server: () => ({ role: finds("1"), collection: finds("1.0.0") }) as GalaxyServer,
+    reader: { read: (path) => readFileSync(path, "utf8") },
+    signal: new AbortController().signal,
+    env: {},
+    tell: (line) => course.push(line.replaceAll(`${folder}/`, "").replace("ansible_collections/", "")),
+    tellError: ({ state }) => course.push(`error: ${state}`),
+    ...more,
+  });
+  return course;
+}
+
+test("a role comes once, whatever versions are named, and is replaced by force alone", async () => {
+  const [one, two] = [want("role", "a.web", "1"), want("role", "a.web", "2")] as const;
+  expect(await courseOf([one, two])).toEqual([
+    "bring a.web 1",
+    "a.web 1 is installed: roles/a.web",
+    "bring a.base 1",
+    "a.base 1 is installed: roles/a.base",
+  ]);
+  const there = "a.web 1 is there already: roles/a.web";
+  expect([await courseOf([one]), await courseOf([want("role", "a.web")])]).toEqual([[there], [there]]);
+  expect(await courseOf([two])).toEqual([`${there}; 2 is wanted: --force replaces it`]);
+  expect(await courseOf([two], { force: true })).toEqual([
+    "bring a.web 2",
+    "a.web 2 is installed: roles/a.web",
+  ]);
+  expect(readdirSync(join(folder, "roles/a.web"))).toEqual(["meta", "tasks"]);
+  expect(readdirSync(join(folder, "roles"))).toEqual(["a.base", "a.web"]);
+});
+
+test("a collection stays while it fits, and each range that is asked for is heeded", async () => {
+  const tools = (version?: string) => want("collection", "a.tools", version);
+  expect(await courseOf([tools(), tools(), tools(">=1.0.0"), tools("2.0.0")])).toEqual([
+    "bring a.tools 1.0.0",
+    "a.tools 1.0.0 is installed: a/tools",
+    "a.tools 1.0.0 is there already: a/tools",
+    "bring a.tools 2.0.0",
+    "a.tools 2.0.0 is installed: a/tools",
+    "bring a.lib 1.0.0",
+    "a.lib 1.0.0 is installed: a/lib",
+  ]);
+  const archive: Requirement = { ...tools(), origin: { from: "archive", address: "a.tools 2.0.0" } };
+  expect(await courseOf([archive])).toEqual([
+    "bring a.tools 2.0.0",
+    "a.tools 2.0.0 is there already: a/tools",
+  ]);
+  expect(await courseOf([archive], { force: true })).toEqual([
+    "bring a.tools 2.0.0",
+    "a.tools 2.0.0 is installed: a/tools",
+  ]);
+});
+
+test("what cannot be had ends it, unless the rest is wanted all the same", async () => {
+  const wanted = [want("role", "a.none"), want("role", "a.empty"), want("role", "a.web")];
+  await expect(courseOf(wanted)).rejects.toThrow("it is gone");
+  expect(await courseOf(wanted, { ignoreErrors: true, withDependencies: false })).toEqual([
+    "bring a.none 1",
+    "error: it is gone",
+    "bring a.empty 1",
+    "error: what came has neither meta/main.yml nor tasks/main.yml",
+    "bring a.web 1",
+    "a.web 1 is installed: roles/a.web",
+  ]);
+});

@@ -1,0 +1,99 @@
+/** What the agent makes of a disk that fills, by numbers in the test's hand. A real one is in full-disk.integration.test.ts. */
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
+import {
+  freeBytes,
+  HeldRoom,
+  isFull,
+  keepingReserve,
+} from "../../../../src/scheduler/mesos/agent/disk-space.ts";
+import { watchDisk } from "../../../../src/scheduler/mesos/agent/disk-watch.ts";
+import { inNewFolders } from "../../../support/run-playbook.ts";
+
+const { statfs } = vi.hoisted(() => ({ statfs: vi.fn() }));
+vi.mock("node:fs/promises", async (original) => ({ ...(await original<object>()), statfs }));
+
+const mb = 1024 * 1024;
+const has = (bytes: number, more = {}) =>
+  statfs.mockResolvedValue({ bavail: bytes / 2, bsize: 2, files: 0, ffree: 0, ...more });
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+
+let folder = "";
+inNewFolders((made) => {
+  folder = made;
+});
+beforeEach(() => void vi.useFakeTimers({ now: 0 }));
+afterEach(() => vi.useRealTimers());
+
+test("a disk is as free as its blocks or its files allow, and full below 4 MB", async () => {
+  has(mb, { files: 10, ffree: 3 });
+  expect(await freeBytes("/")).toBe(3 * 4_096);
+  has(4 * mb);
+  expect([await freeBytes("/"), await isFull("/")]).toEqual([4 * mb, false]);
+  has(4 * mb - 1);
+  expect(await isFull("/")).toBe(true);
+});
+
+test("held room is given up by halves down to one block, and taken again", () => {
+  const path = join(folder, "room");
+  const room = new HeldRoom(path);
+  expect(room.giveUp()).toBe(false);
+  room.take();
+  const kilobytes = [];
+  while (room.giveUp()) kilobytes.push(statSync(path).size / 1_024);
+  expect(kilobytes).toEqual([2_048, 1_024, 512, 256, 128, 64, 32, 16, 8, 4]);
+  room.take();
+  expect(statSync(path).size).toBe(4 * mb);
+});
+
+test("work is ended as soon as it takes from the reserve, and is not begun without it", async () => {
+  const limits = { path: "/", reserveBytes: 10 * mb, signal: new AbortController().signal };
+  const work = vi.fn(
+    (signal: AbortSignal) =>
+      new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(new Error("aborted")))),
+  );
+  has(10 * mb);
+  const ended = keepingReserve(limits, work).catch((error: unknown) => `${Date.now()} ${error}`);
+  await pass(600);
+  has(10 * mb - 1);
+  await pass(1_000);
+  expect(await ended).toBe("750 DiskFull: the disk is full: 9 MB are free, of which the agent needs 10");
+  await expect(keepingReserve(limits, work)).rejects.toThrow("the disk is full");
+  has(10 * mb);
+  await expect(keepingReserve(limits, () => Promise.reject(new Error("its own")))).rejects.toThrow("its own");
+  expect([work.mock.calls.length, vi.getTimerCount()]).toEqual([1, 0]);
+});
+
+test("old sandboxes are swept once a minute, and at each look while the disk is full, one sweep at a time", async () => {
+  const course: string[] = [];
+  const note = (line: string): void => void course.push(`${Date.now() / 1_000} ${line}`);
+  let sweepMs = 0;
+  const takeRoom = vi.fn();
+  const collect = () => {
+    note("sweep");
+    return new Promise<void>((resolve) => setTimeout(resolve, sweepMs));
+  };
+  const checkpoint = { takeRoom } as unknown as Checkpoint;
+  has(10 * mb);
+  watchDisk({ workDir: "/w", reserveBytes: 10 * mb, checkpoint, collect, log: note });
+  await pass(70_000);
+  has(2 * mb);
+  sweepMs = 7_000;
+  await pass(20_000);
+  has(20 * mb);
+  await pass(5_000);
+  statfs.mockRejectedValue(new Error("gone"));
+  await pass(5_000);
+  expect(course).toEqual([
+    "5 sweep",
+    "65 sweep",
+    "75 the disk of /w is full, 2 MB are free: tasks will fail, old sandboxes go now",
+    "75 sweep",
+    "85 sweep",
+    "95 the disk of /w has room again: 20 MB",
+    "100 looking at the disk of /w: Error: gone",
+  ]);
+  expect(takeRoom).toHaveBeenCalledTimes(15);
+});
