@@ -137,7 +137,7 @@ function loadTask(map: MapNode, context: LoadContext): Task {
     span: name?.span ?? map.span,
     action,
     module,
-    ...(standIn === undefined ? {} : { standIn }),
+    standIn,
     args,
     loop: loadLoop(map, context),
     ...outcome,

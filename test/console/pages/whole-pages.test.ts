@@ -1,11 +1,5 @@
 // @vitest-environment happy-dom
-/**
- * Each page whole: its words, links, labels and classes. `UPDATE_GOLDEN=1` writes
- * golden/console anew: read the difference before you keep it.
- */
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+/** Each page whole: its words, links, labels and classes. */
 import { expect, test, vi } from "vitest";
 import { agent, app, deployment, framework, instance, task } from "./answers.ts";
 import { ago, now, once, visit } from "./visit.ts";
@@ -137,10 +131,8 @@ test.each([
     const from = isTab ? parts.findIndex((part) => part.matches(".tabs, :has(> .tabs)")) : 0;
     return `${[document.title, ...parts.slice(from).map((part) => markup(part, " "))].join("\n")}\n`;
   };
-  const golden = join(import.meta.dirname, `../../golden/console/${name}.txt`);
-  if (process.env["UPDATE_GOLDEN"] === "1") {
-    await sleep(1_000);
-    writeFileSync(golden, shown());
-  }
-  await once(() => expect(shown()).toBe(readFileSync(golden, "utf8")));
+  const golden: { default: string } = await import(`../../golden/console/${name}.txt?raw`);
+  // A page comes piece by piece: it is judged once it is as it should be, or has had all its time.
+  await once(() => expect(shown()).toBe(golden.default)).catch(() => undefined);
+  await expect(shown()).toMatchFileSnapshot(`../../golden/console/${name}.txt`);
 });

@@ -102,7 +102,7 @@ export function readEntry(line: string): (Omit<LogLine, "host"> & JournalPlace) 
   if (!success) return undefined;
   const { __CURSOR: cursor, MESSAGE: message = "", UNIT: unit, _SYSTEMD_UNIT: own } = data;
   return {
-    ...(cursor !== undefined && { cursor }),
+    cursor,
     at: data.__REALTIME_TIMESTAMP / 1000,
     source: (unit ?? own ?? "").replace(/\.service$/, ""),
     text:

@@ -14,7 +14,7 @@ export async function downloadAgent(url: URL, env: NodeJS.ProcessEnv): Promise<A
   const proxyEnv = isHere ? {} : proxyVariables(env);
   if (url.protocol !== "https:") return new Agent({ proxyEnv });
   const secureContext = await trusting(env.SSL_CERT_FILE ?? hostsAuthorities);
-  return new HttpsAgent({ proxyEnv, ...(secureContext === undefined ? {} : { secureContext }) });
+  return new HttpsAgent({ proxyEnv, secureContext });
 }
 
 /** To read some hundred certificates holds the agent up, so it is done again only when they are others. */
