@@ -53,6 +53,19 @@ describe("between hosts", () => {
     expect(told({ hosts: { s1: { details } } })).toEqual([said]);
   });
 
+  test("a range of addresses, with a Marathon that is cut off by it", () => {
+    const refusingRules = ["nft delete rule inet f in handle 4 # ip saddr 10.0.0.1-10.0.0.3 drop # handle 4"];
+    const ports = ["zookeeper", "mesos-master", "marathon"].map((service) => shut("m2", { service }));
+    const hosts = {
+      m1: { details: { refusingRules, shutPorts: ports } },
+      m2: { details: { address: "10.0.0.2" } },
+    };
+    const frameworks = [{ name: "marathon", hostname: "m1", isConnected: false }];
+    expect(told({ hosts, mesos: { frameworks } })).toEqual([
+      "host-cut m2: exec m1 -b -- nft delete rule inet f in handle 4",
+    ]);
+  });
+
   test("bridges that get no answer, each in its own words", () => {
     const says = (why: string) => ({ details: { routing: [{ what: `no Marathon answers: ${why}` }] } });
     expect(told({ hosts: { s1: says("m1 refused"), s2: says("m2 refused") } })).toHaveLength(1);

@@ -170,6 +170,8 @@ function frameworkFindings({ frameworks }: LedMesos, around: Around): readonly F
           subject: "marathon",
         })),
         ...report.ensemble.map((host) => ({ kind: "host-unreachable", host })),
+        { kind: "port-shut", subject: "mesos-master" },
+        ...["host-cut", "packets-lost"].map((kind) => ({ kind })),
       ],
     }));
 }

@@ -1,5 +1,5 @@
 /** Which rule of a firewall, or which route, stands between hosts, and what takes it out. */
-import { BlockList, isIPv4 } from "node:net";
+import { isIPv4 } from "node:net";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
 
 export interface Rule {
@@ -37,15 +37,20 @@ const namesPort = (rule: string, port: number): boolean =>
     ([, from, to = from]) => Number(from) <= port && port <= Number(to),
   );
 
+/** Alone, by its network or in a range: "10.0.0.0/24", "10.0.0.1-10.0.0.3". */
 const namesAddress = (rule: string, address: string): boolean =>
-  [...rule.matchAll(/\b(\d+\.\d+\.\d+\.\d+)(?:\/(\d+))?\b/g)].some(([, network = "", bits = "32"]) => {
-    if (isIPv4(network) && isIPv4(address) && Number(bits) <= 32) {
-      const list = new BlockList();
-      list.addSubnet(network, Number(bits), "ipv4");
-      return list.check(address);
-    }
-    return false;
-  });
+  [...rule.matchAll(/\b(\d+\.\d+\.\d+\.\d+)(?:\/(\d+)|-([\d.]+))?\b/g)].some(
+    ([, first = "", bits = "32", last]) => {
+      if (![first, last ?? first, address].every((each) => isIPv4(each)) || Number(bits) > 32) return false;
+      if (last !== undefined)
+        return numberOf(first) <= numberOf(address) && numberOf(address) <= numberOf(last);
+      const size = 2 ** (32 - Number(bits));
+      return Math.floor(numberOf(first) / size) === Math.floor(numberOf(address) / size);
+    },
+  );
+
+const numberOf = (address: string): number =>
+  address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0);
 
 /** A rule and a route are taken out by their own words. Where none is meant, a policy may refuse all that no rule lets in. */
 export function ruleBetween({ host, from, ports }: Between, around: Around): Rule | undefined {
