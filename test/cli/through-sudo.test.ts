@@ -1,0 +1,38 @@
+import { EventEmitter } from "node:events";
+import { expect, test, vi } from "vitest";
+import { throughSudo } from "../../src/cli/through-sudo.ts";
+import { capturedIo } from "../support/captured-io.ts";
+
+const { spawn } = vi.hoisted(() => ({ spawn: vi.fn() }));
+vi.mock("node:child_process", () => ({ spawn }));
+
+function sudoEnds(...endings: readonly (readonly [event: string, code: unknown])[]): void {
+  spawn.mockReset();
+  for (const [event, code] of endings)
+    spawn.mockImplementationOnce(() => {
+      const child = new EventEmitter();
+      queueMicrotask(() => child.emit(event, code));
+      return child;
+    });
+}
+
+test.each([
+  [2, 2],
+  [null, 130],
+])(
+  "the same command runs once more on this terminal, and its end by %s is ours by %d",
+  async (code, ours) => {
+    sudoEnds(["close", 0], ["close", code]);
+    const io = capturedIo();
+    expect(await throughSudo(["rehearse", "--keep"], io)).toBe(ours);
+    const again = ["--", process.execPath, ...process.execArgv, process.argv[1], "rehearse", "--keep"];
+    expect(spawn.mock.calls).toEqual([["-v"], again].map((args) => ["sudo", args, { stdio: "inherit" }]));
+    expect(io.errors()).toContain("going on through sudo");
+  },
+);
+
+test.each(["close", "error"])("a sudo that refuses or is missing (%s) runs nothing", async (event) => {
+  sudoEnds([event, 1]);
+  await expect(throughSudo(["rehearse"], capturedIo())).rejects.toThrow('Cannot run "provision rehearse"');
+  expect(spawn).toHaveBeenCalledTimes(1);
+});

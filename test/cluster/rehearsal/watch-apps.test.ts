@@ -1,0 +1,28 @@
+import { afterEach, expect, test, vi } from "vitest";
+import { watchApps } from "../../../src/cluster/rehearsal/watch-apps.ts";
+
+const { fetchText, fetchUntil } = vi.hoisted(() => ({ fetchText: vi.fn(), fetchUntil: vi.fn() }));
+vi.mock("../../../src/cluster/rehearsal/fetch-text.ts", () => ({ fetchText, fetchUntil }));
+vi.mock("node:timers/promises", () => ({
+  setTimeout: async (ms: number) => void vi.advanceTimersByTime(ms),
+}));
+afterEach(() => vi.useRealTimers());
+
+test("during a fault apps are asked for five times a second, failures are counted, and in the end all must answer", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  fetchText
+    .mockResolvedValue({ status: 200 })
+    .mockResolvedValueOnce({ status: 503 })
+    .mockRejectedValueOnce(new Error("cut"));
+  const say = vi.fn();
+  await watchApps("kill:m1", { proxy: "p", urls: [new URL("http://www/a?b")], say });
+  expect(say.mock.calls).toEqual([["kill:m1: 2 of 150 requests failed, and all apps answer"]]);
+  const [[asked, isRight] = []] = fetchUntil.mock.calls;
+  expect(asked).toEqual({
+    url: "http://p/a?b",
+    host: "www",
+    withinMs: 120_000,
+    what: "http://www/a?b answers",
+  });
+  expect([200, 503].map((status) => isRight({ status }))).toEqual([true, false]);
+});
