@@ -37,7 +37,7 @@ export const fileQuestion = (path: string, options: { diff: boolean; follow?: bo
 
 export function planFile(goal: FileGoal): Plan {
   const stat = statOf(goal.current);
-  if (goal.validate !== undefined && !goal.validate.includes("%s")) {
+  if (goal.validate && !goal.validate.includes("%s")) {
     return refuse(
       told(
         `validate must contain %s, which stands for the file: "${goal.validate}"`,
@@ -78,7 +78,7 @@ function writeWhole(goal: FileGoal): Step {
     group: goal.wanted.group,
     mode,
     replaces: fileAt(goal.current),
-    validate: goal.validate,
+    validate: goal.validate || undefined,
     backup: goal.backup,
     follow: goal.follow,
     intoOld: goal.unsafeWrites,

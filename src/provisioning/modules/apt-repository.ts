@@ -37,9 +37,8 @@ type RepositoryArgs = z.infer<typeof args>;
 const fileOf = (given: RepositoryArgs, source: string): string => {
   const codename = isPpa(given) ? `_${source.split(" ")[2]}` : "";
   const name = given.filename ?? suggestedName(`${given.repo}${codename}`);
-  return name.startsWith("/")
-    ? name
-    : `/etc/apt/sources.list.d/${baseName(name).replace(/\.list$/, "")}.list`;
+  // As with Ansible, also a name that ends with .list gets one: roles that remove the file know it by that name.
+  return name.startsWith("/") ? `${name}.list` : `/etc/apt/sources.list.d/${baseName(name)}.list`;
 };
 
 interface RepositoryState {

@@ -255,7 +255,13 @@ function diffOf(changes: readonly Change[]): readonly Diff[] {
 const lockWaitMs = 1000;
 
 function isStale(args: AptArgs, state: AptState, context: ModuleContext): boolean {
-  const wants = args.update_cache === true || args.cache_valid_time > 0;
+  // On a fresh image Ansible fetches the lists to install its own python3-apt, and playbooks count on them.
+  const isBare =
+    args.update_cache === undefined &&
+    state.lists === 0 &&
+    goalOf(args) !== "absent" &&
+    state.packages.some(({ installed }) => !installed);
+  const wants = args.update_cache === true || args.cache_valid_time > 0 || isBare;
   if (!wants || context.round > 0) return false;
   return state.lists === 0 || state.fetchedAt + args.cache_valid_time <= context.now / 1000;
 }

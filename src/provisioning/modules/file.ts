@@ -245,7 +245,7 @@ function planLink(args: FileArgs, path: string, current: Current, context: Modul
       ? [{ do: "run", why: `remove the empty folder ${path}`, argv: ["rmdir", "--", path] }]
       : [];
   const before = current.own.linkTarget ?? (stat === undefined ? "" : `(${stat.type})`);
-  const attributes = linkedAttributes(args, path, current);
+  const attributes = args.follow ? linkedAttributes(args, path, current) : ownersOfLink(args, path);
   return {
     steps: [
       ...away,
@@ -256,10 +256,25 @@ function planLink(args: FileArgs, path: string, current: Current, context: Modul
   };
 }
 
-/** A new link is followed to what it leads to, as one that is there is; without follow it is whose who made it. */
+function ownersOfLink({ owner, group }: FileArgs, path: string): Plan {
+  const set = (what: string, program: string, name: string | undefined): Step[] =>
+    name
+      ? [
+          {
+            do: "run",
+            why: `set the ${what} of ${path}`,
+            argv: [program, "-h", name, "--", path],
+            touches: [path],
+          },
+        ]
+      : [];
+  return { steps: [...set("owner", "chown", owner), ...set("group", "chgrp", group)], diffs: [] };
+}
+
+/** A new link is followed to what it leads to, as one that is there is. */
 function linkedAttributes(args: FileArgs, path: string, current: Current): Plan {
   const stat = current.src && statOf(current.src);
-  if (stat === undefined || !args.follow) return nothing;
+  if (stat === undefined) return nothing;
   const attributes = planAttributes(path, stat, args);
   return { steps: attributes.steps, diffs: attributeDiffs(path, attributes) };
 }
@@ -282,7 +297,7 @@ function planHard(args: FileArgs, path: string, current: Current, source: string
       ),
     );
   }
-  const attributes = linkedAttributes({ ...args, follow: true }, path, current);
+  const attributes = linkedAttributes(args, path, current);
   return {
     steps: [
       { do: "run", why: `link ${path}`, argv: ["ln", "-f", "--", source, path], touches: [path] },

@@ -236,7 +236,7 @@ function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): rea
   const byCommit = target.commit === given.version || target.ref !== undefined;
   const more = given.refspec ?? target.ref;
   const named = byCommit || given.version === "HEAD" ? [] : ["--branch", target.branch ?? plainName(given)];
-  const shallow = given.depth !== undefined && !byCommit ? ["--depth", String(given.depth)] : [];
+  const shallow = given.depth && !byCommit ? ["--depth", String(given.depth)] : [];
   const flags = [
     ...(given.bare ? ["--bare"] : ["--origin", given.remote]),
     ...named,
@@ -274,7 +274,7 @@ function updateSteps(
     state.url === repoOf(given).address
       ? []
       : [run("set the address", "-C", dest, "config", `remote.${given.remote}.url`, repoOf(given).address)];
-  const depth = given.depth === undefined ? [] : ["--depth", String(given.depth)];
+  const depth = given.depth ? ["--depth", String(given.depth)] : [];
   const specs = [
     ...(given.bare ? ["+refs/heads/*:refs/heads/*"] : [`+refs/heads/*:refs/remotes/${given.remote}/*`]),
     ...[given.refspec ?? target.ref ?? []].flat(),

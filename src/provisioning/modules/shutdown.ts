@@ -1,11 +1,15 @@
 import { defineArgs, list, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 
-/** The host goes down after the answer has left. That it may do so is seen before: nobody would hear of a refusal. */
+/**
+ * The host goes down after the answer has left. That it may do so is seen before: nobody would hear of a refusal. "+0"
+ * needs logind, and "now" does not.
+ */
 const shutdownSh = `PATH=$1:$PATH
 command -v shutdown >/dev/null || { echo "there is no shutdown in $1" >&2; exit 1; }
 [ "$(id -u)" = 0 ] || { echo "only root may shut the host down: become: true" >&2; exit 1; }
-nohup sh -c 'sleep 1; shutdown -h "+$1" "$2"' sh "$2" "$3" >/dev/null 2>&1 </dev/null &`;
+[ "$2" = 0 ] || exec shutdown -h "+$2" "$3"
+nohup sh -c 'sleep 1; shutdown -h now "$1"' sh "$3" >/dev/null 2>&1 </dev/null &`;
 
 export default defineModule({
   kind: "host",

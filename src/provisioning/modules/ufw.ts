@@ -45,7 +45,7 @@ const args = defineArgs(
     ],
     oneOf: [["state", "default", "rule", "logging"]],
     check: (args) =>
-      args.interface !== undefined && args.direction === undefined ? "interface needs direction" : undefined,
+      args.interface && args.direction === undefined ? "interface needs direction" : undefined,
   },
 );
 type UfwArgs = z.infer<typeof args>;
@@ -54,12 +54,13 @@ type UfwArgs = z.infer<typeof args>;
 function ruleWords(given: UfwArgs): readonly string[] {
   const { rule = "allow", direction } = given;
   const place = given.insert === undefined || given.delete ? [] : ["insert", String(given.insert)];
-  const word = (name: string, value: string | undefined) => (value === undefined ? [] : [name, value]);
+  // Roles that loop over rules give what an item lacks as an empty text.
+  const word = (name: string, value: string | undefined) => (value ? [name, value] : []);
   const way = direction?.replace("incoming", "in").replace("outgoing", "out").replace("routed", "in");
   const on = [
-    ...(given.interface === undefined ? [] : [way ?? "in", "on", given.interface]),
-    ...(given.interface_in === undefined ? [] : ["in", "on", given.interface_in]),
-    ...(given.interface_out === undefined ? [] : ["out", "on", given.interface_out]),
+    ...(!given.interface ? [] : [way ?? "in", "on", given.interface]),
+    ...(!given.interface_in ? [] : ["in", "on", given.interface_in]),
+    ...(!given.interface_out ? [] : ["out", "on", given.interface_out]),
   ];
   return [
     ...(given.route ? ["route"] : []),
@@ -68,9 +69,9 @@ function ruleWords(given: UfwArgs): readonly string[] {
     rule,
     ...(on.length === 0 && way !== undefined ? [way] : on),
     ...(given.log ? ["log"] : []),
-    ...word("from", given.from_ip),
+    ...word("from", given.from_ip || "any"),
     ...word("port", given.from_port),
-    ...word("to", given.to_ip),
+    ...word("to", given.to_ip || "any"),
     ...word("port", given.to_port),
     ...word("proto", given.proto),
     ...word("app", given.name),

@@ -1,7 +1,17 @@
 import { posix } from "node:path";
 import type { z } from "zod";
 import { linesOf, namedLines, outcomeOutput } from "../module-kit/answers.ts";
-import { choice, decimal, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
+import {
+  choice,
+  decimal,
+  defineArgs,
+  field,
+  flag,
+  path,
+  readText,
+  text,
+  whole,
+} from "../module-kit/arguments.ts";
 import { askAfter } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { folderOf } from "../module-kit/host-path.ts";
@@ -10,13 +20,21 @@ import { keyFileOf, planUser, readShadow, type UserState } from "./parts/user-pl
 
 const ofOthers = "Of other systems; has no effect.";
 
+/** An item may hold several, with commas. */
+const groupList = field("list of text", (value) =>
+  (Array.isArray(value) ? value : [value])
+    .flatMap((item) => readText(item).split(","))
+    .map((name) => name.trim())
+    .filter((name) => name !== ""),
+);
+
 const args = defineArgs({
   name: text("The user.", { required: true, aliases: ["user"] }),
   state: choice(["present", "absent"])("Shall the user be there?", { default: "present" }),
   uid: whole("Number of the user."),
   non_unique: flag("Allow a number that another user has.", { default: false }),
   group: text("The user's own group, by name or number."),
-  groups: list("Further groups. With append these are added, otherwise they are all there are."),
+  groups: groupList("Further groups. With append these are added, otherwise they are all there are."),
   append: flag("Keep groups that the task does not name.", { default: false }),
   comment: text("Full name."),
   home: path("Home folder."),
@@ -82,7 +100,7 @@ for g; do getent group "$g" >/dev/null 2>&1 || printf 'unknown-group %s\\n' "$g"
 type UserArgs = z.infer<typeof args>;
 
 function ask(args: UserArgs) {
-  const groups = (args.groups ?? []).filter((group) => group !== "");
+  const groups = args.groups ?? [];
   const words = [args.name, args.group ?? "", args.home ?? "", keyFileOf(args), ...groups];
   return {
     user: { of: "user", name: args.name },

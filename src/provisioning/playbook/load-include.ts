@@ -46,7 +46,9 @@ function argumentsOf({ map, entry, context }: IncludeRequest, freeForm: "file" |
   const beside = nodeAt(map, "args");
   const args = overlay(
     beside === undefined ? undefined : readMap("args", beside),
-    writtenArguments(entry, freeForm),
+    beside !== undefined && entry.value.kind === "scalar" && entry.value.value === null
+      ? undefined
+      : writtenArguments(entry, freeForm),
   );
   const given: MapNode = args ?? { kind: "map", entries: [], span: entry.value.span };
   if (freeForm === "name") checkRoleArguments(entry, given, context);
@@ -215,6 +217,8 @@ function isFlag(args: MapNode, key: string, otherwise: boolean): boolean {
   const node = nodeAt(args, key);
   if (node === undefined) return otherwise;
   if (node.kind === "scalar" && typeof node.value === "boolean") return node.value;
+  if (node.kind === "scalar" && /^(?:yes|no|true|false)$/i.test(String(node.value)))
+    return /^[yt]/i.test(String(node.value));
   throw wrongShape(key, "truth", node);
 }
 

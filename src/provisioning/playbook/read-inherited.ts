@@ -6,7 +6,7 @@ import {
   checkTruth,
   keyOf,
   readConditions,
-  readMap,
+  readMaps,
   readSeveral,
   readTags,
   readVars,
@@ -78,7 +78,7 @@ function readOne(found: Mutable<Inherited>, entry: MapEntry): void {
     found[plain] = value;
     if (key === "su") found.becomeMethod = textNode("su", value.span);
   } else if (key === "vars") found.vars = readVars("vars", value);
-  else if (key === "module_defaults") found.moduleDefaults = readMap("module_defaults", value);
+  else if (key === "module_defaults") found.moduleDefaults = readMaps("module_defaults", value);
   else if (key === "environment") found.environment = readSeveral(value);
   else if (key === "tags") found.tags = readTags(value);
   else if (key === "when") found.when = readConditions("when", value);

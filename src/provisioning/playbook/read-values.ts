@@ -111,12 +111,16 @@ export function readMap(what: string, node: SourceNode): MapNode {
   return node;
 }
 
-/** `vars:` is a map; Ansible before 2.0 also took a list of maps. A later one wins. */
-export function readVars(what: string, node: SourceNode): MapNode {
+/** A map, or a list of maps. A later one wins. */
+export function readMaps(what: string, node: SourceNode): MapNode {
   const maps = node.kind === "list" ? node.items.map((item) => readMap(what, item)) : [readMap(what, node)];
-  const entries = maps.flatMap((map) => map.entries);
-  for (const entry of entries) refuseBadName(entry);
-  return { kind: "map", entries, span: node.span };
+  return { kind: "map", entries: maps.flatMap((map) => map.entries), span: node.span };
+}
+
+export function readVars(what: string, node: SourceNode): MapNode {
+  const vars = readMaps(what, node);
+  for (const entry of vars.entries) refuseBadName(entry);
+  return vars;
 }
 
 function refuseBadName(entry: MapEntry): void {

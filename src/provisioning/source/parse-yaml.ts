@@ -62,6 +62,11 @@ function composeOne(source: SourceText, lexer: Lexer): Document.Parsed | undefin
       "a file holds one document",
     );
   }
+  // PyYAML wants no blank between a closing quote and a comment.
+  if (document !== undefined)
+    document.errors = document.errors.filter(
+      ({ message }) => !message.startsWith("Comments must be separated"),
+    );
   return document as Document.Parsed | undefined;
 }
 

@@ -67,9 +67,22 @@ export const evaluateCondition = (
   if (typeof expression === "boolean") return expression;
   // As in Ansible: no condition.
   if (expression === "") return true;
+  const written = writtenCondition(expression, context);
+  if (written !== undefined)
+    return run(context, (renderer) => truth(renderer.expression(written, span)), span);
   const judge = isTemplate(expression) ? asCondition : truth;
   return run(context, (renderer) => judge(bare(renderer, expression, span)), span);
 };
+
+/** `when: "{{ wanted }}"` with `wanted: "a == b"` in a file of the project. What a host said is never read so. */
+function writtenCondition(expression: string, { scope }: RenderContext): string | undefined {
+  const [, name] = /^\s*\{\{\s*(\w+)\s*\}\}\s*$/.exec(expression) ?? [];
+  const variable = name === undefined ? undefined : scope.lookup(name);
+  if (variable?.kind !== "template" || variable.node.kind !== "scalar" || variable.node.tag !== undefined)
+    return undefined;
+  const text = String(variable.node.value);
+  return !isTemplate(text) && /[=<>|]|\b(?:is|in|not|and|or)\s/.test(text) ? text : undefined;
+}
 
 /** Old playbooks put braces into bare expressions: around the whole, around a part, and inside a string. */
 function bare(renderer: Renderer, expression: string, span: Span): Value {

@@ -119,7 +119,7 @@ function readTemplate(
   const path = find(request.path, "templates", search);
   const stat = statSync(path);
   if (!stat.isFile()) throw noFile(request.path, search);
-  const text = new TextDecoder().decode(opened(path, search));
+  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(opened(path, search));
   const language = extname(path) === ".hbs" ? "hbs" : "j2";
   const rendered = renderTemplateFile(
     {
