@@ -27,6 +27,17 @@
     group: zookeeper
     mode: "0750"
 
+# Who starts the server by hand as root, or copies its data back, leaves files that it cannot write.
+- name: the data belongs to the server
+  file:
+    path: "{{ zookeeper_data_dir }}/version-2"
+    state: directory
+    owner: zookeeper
+    group: zookeeper
+    recurse: true
+    follow: false
+  when: zookeeper_log.files | default([]) | selectattr("uid", "defined") | selectattr("uid", "eq", 0) | list | length > 0
+
 # Before any configuration names them.
 - name: new servers meet those that have the data
   assert:
@@ -186,4 +197,6 @@
   retries: "{{ zookeeper_quorum_retries }}"
   delay: "{{ zookeeper_quorum_delay_s }}"
   # One that ends and is started again and again must not count as running.
-  when: zookeeper_service is changed or zookeeper_service.status.NRestarts | default(0) | int > 0
+  when:
+    - not ansible_check_mode
+    - zookeeper_service is changed or zookeeper_service.status.NRestarts | default(0) | int > 0
