@@ -57,12 +57,15 @@ export async function standaloneCommand(argv: readonly string[], io: CliIo): Pro
   const hangUp = new AbortController();
   const hungUp = (): void => hangUp.abort();
   process.on("SIGHUP", hungUp);
+  // Left alone, Node opens a debugger at the first, and ends at the second without a word to the tasks.
+  const ignore = (): void => undefined;
+  process.on("SIGUSR1", ignore).on("SIGUSR2", ignore);
   try {
     await untilStopped(AbortSignal.any([io.signal, hangUp.signal]));
   } finally {
     io.stdout(keepTasks ? "\nStopping; tasks run on.\n" : "\nStopping, and ending the tasks.\n");
     await cluster.stop({ keepTasks });
-    process.off("SIGHUP", hungUp);
+    process.off("SIGHUP", hungUp).off("SIGUSR1", ignore).off("SIGUSR2", ignore);
   }
   return exitCodes.fine;
 }
