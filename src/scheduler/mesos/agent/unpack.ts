@@ -31,10 +31,19 @@ export async function unpack(name: string, tool: ToolOptions, isFirst: boolean):
 async function run([command = "", ...args]: readonly string[], tool: ToolOptions): Promise<void> {
   const result = await runTool(command, args, { ...tool, timeoutMs: unpackTimeoutMs });
   if (result.isMissing === true) throw new Error(`${command} is not installed on the agent's host`);
-  if (result.exitCode !== 0 && !(command === "unzip" && isWhole(result)))
+  if (result.exitCode !== 0 && !(command === "unzip" ? isWhole(result) : onlyTrails(result)))
     throw new Error(`${command} could not unpack it: ${firstLine(result.stderr)}`);
 }
 
 /** unzip ends with 1 where it only warns: of a script before the archive, of the backslashes of Windows. */
 const isWhole = ({ exitCode, stdout, stderr }: ToolResult): boolean =>
   exitCode === 1 && !`${stdout}${stderr}`.includes("skipping:");
+
+/** gzip warns of bytes behind its stream, as a signature is, and tar takes that warning for a failure. */
+function onlyTrails({ exitCode, stderr }: ToolResult): boolean {
+  const said = stderr
+    .split("\n")
+    .filter((line) => !/^$|^tar: (Child returned status 2$|Error is not recoverable)/.test(line));
+  const isWarning = (line: string): boolean => line.endsWith("decompression OK, trailing garbage ignored");
+  return exitCode === 2 && said.length > 0 && said.every(isWarning);
+}

@@ -78,6 +78,19 @@ test("a .zip is unpacked, a .gz is expanded, and what extract or executable keep
   expect(statSync(join(sandbox, "-run.gz")).mode & 0o777).toBe(0o755);
 });
 
+test("bytes behind a gzip stream are no failure, and hide none", async () => {
+  await fetchInto([
+    { value: made("a.tgz", "echo inside >file; tar -czf a.tgz file; echo signed >>a.tgz") },
+    { value: made("b.gz", "{ echo plain | gzip; echo signed; } >b.gz") },
+  ]);
+  expect(["file", "b"].map((name) => readFileSync(join(sandbox, name), "utf8"))).toEqual([
+    "inside\n",
+    "plain\n",
+  ]);
+  const cut = "seq 9999 >long; tar -cf c.tar long; { head -c 2000 c.tar | gzip; echo signed; } >c.tgz";
+  await expect(fetchInto([{ value: made("c.tgz", cut) }])).rejects.toThrow("could not unpack");
+});
+
 test("an archive is unpacked though it is not packed as its name says", async () => {
   await fetchInto([{ value: made("a.tgz", "echo inside >file; tar -cf a.tgz file") }]);
   expect(readFileSync(join(sandbox, "file"), "utf8")).toBe("inside\n");
