@@ -33,7 +33,7 @@ const intermediateCiphers = [
  * The built-in haproxy.cfg, in Handlebars. What it sees is HaproxyView. A server that refuses or does not answer a
  * connection in time is marked down by the request that saw it (observe, error-limit 1, on-error mark-down); that
  * request is sent to another (redispatch). A check brings it back. A GET whose server died before it answered is asked
- * of another, too; what may change something never is.
+ * of another, too; what may change something never is. The header Proxy goes, as CGI and its heirs make HTTP_PROXY of it.
  */
 export const haproxyTemplate = `# Written by provision (haproxy-bridge); changes here are overwritten.
 global
@@ -132,6 +132,7 @@ frontend marathon-app-id
 
 backend {{this.name}}
     balance {{this.balance}}
+    http-request del-header Proxy
 {{#if @root.mostConnections}}
     http-request deny deny_status 503{{#if @root.endsRefused}} hdr Connection close{{/if}} if { be_conn gt {{@root.mostConnections}} }
 {{/if}}
@@ -146,6 +147,9 @@ listen {{this.name}}
     bind {{this.bind}}{{this.bindOptions}}
     mode {{this.mode}}
     balance {{this.balance}}
+{{#if this.isHttp}}
+    http-request del-header Proxy
+{{/if}}
 {{#if @root.mostConnections}}
     maxconn {{@root.mostConnections}}
 {{/if}}

@@ -119,6 +119,7 @@ export interface ServiceView extends PoolView {
   /** What follows the address: " transparent", " ssl crt …". */
   readonly bindOptions: string;
   readonly mode: "http" | "tcp";
+  readonly isHttp: boolean;
   readonly repeatsReads: boolean;
 }
 

@@ -113,6 +113,7 @@ function viewOf({ port, name, bind }: Service, options: HaproxyOptions): Service
     bind,
     bindOptions,
     mode,
+    isHttp: mode === "http",
     repeatsReads: mode === "http" && repeatsReads(options),
   };
 }

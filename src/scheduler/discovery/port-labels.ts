@@ -74,9 +74,14 @@ export function readPortWishes(app: ServedApp, index: number, mostHosts: number,
     return found;
   };
   const paths = label("PATH", readPaths);
+  const tellOfHosts: Tell = (problem) => tell(`label HAPROXY_${index}_VHOST: ${problem}`);
+  const hosts = readHosts(text("VHOST"), mostHosts, tellOfHosts);
+  // Who asks for a part of a host must not get all of it.
+  const lacksPath = paths === undefined && text("PATH") !== "";
+  if (lacksPath && hosts.length > 0) tellOfHosts("not served without a valid path");
   const wishes = {
     groups: splitList(text("GROUP") || (app.labels["HAPROXY_GROUP"] ?? "")),
-    hosts: readHosts(text("VHOST"), mostHosts, (problem) => tell(`label HAPROXY_${index}_VHOST: ${problem}`)),
+    hosts: lacksPath ? [] : hosts,
     paths,
     weight: label("BACKEND_WEIGHT", integer(-999_999, 999_999)) || (paths === undefined ? 0 : 1),
     mode: label("MODE", readMode),

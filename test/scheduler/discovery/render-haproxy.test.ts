@@ -28,6 +28,17 @@ describe("haproxy.cfg", () => {
     expect([...left].filter((claim) => !claimsIn(text).has(claim))).toEqual([]);
   });
 
+  test("an app whose path cannot be read does not get the whole host", () => {
+    const app: ServedApp = {
+      id: "/api",
+      labels: { HAPROXY_0_VHOST: "shop.example.com", HAPROXY_0_PATH: "api" },
+      hasHealthChecks: false,
+      ports: [{ servicePort: 0, protocol: "tcp", healthPath: undefined }],
+      instances: [],
+    };
+    expect(renderHaproxy([app], { frontPort: 80 }).text).not.toContain("shop.example.com");
+  });
+
   test.each([
     ["the heavier", { HAPROXY_0_BACKEND_WEIGHT: "999" }],
     ["with the path that all others begin with", { HAPROXY_0_PATH: "/" }],
