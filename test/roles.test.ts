@@ -451,6 +451,28 @@ describe("what the roles lay down", () => {
     expect([goes({ size: 9 }), goes({ size: 1 }), goes({ exists: false })]).toEqual([false, true, true]);
   });
 
+  test("so is one whose programs may not be run", () => {
+    const goes = (key: string, xusr: boolean): boolean =>
+      runsWith(slaves, "a damaged runtime makes way", {
+        ...builtin,
+        scheduler_runtime_files: { results: [{ item: { key, value: 9 }, stat: { size: 9, xusr } }] },
+      });
+    expect([goes("bin/node", false), goes("bin/node", true), goes("daemons.mjs", false)]).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+
+  test("ZooKeeper gets back data that root owns", () => {
+    const isGiven = (uid: number): boolean =>
+      runsWith(masters, "the data belongs to the server", {
+        ...builtin,
+        zookeeper_log: { files: [{ uid }] },
+      });
+    expect([0, 105].map(isGiven)).toEqual([true, false]);
+  });
+
   test("a new version must do what the one before did", () => {
     const answers: JsonValue[] = [
       { item: { unit: "mesos-master" }, status: 200 },

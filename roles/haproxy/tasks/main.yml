@@ -18,6 +18,7 @@
       - sh
       - -c
       - |
+        mkdir -p -m 755 "${1%/*}"
         umask 077
         head -c 24 /dev/urandom | base64 > "$1.new"
         sync

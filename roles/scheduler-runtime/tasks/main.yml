@@ -24,6 +24,8 @@
   when: >-
     scheduler_runtime_files.results | map(attribute='stat.size', default=-1) | list
     != scheduler_runtime_files.results | map(attribute='item.value') | list
+    or false in scheduler_runtime_files.results | selectattr('item.key', 'match', 'bin/')
+    | map(attribute='stat.xusr', default=true) | list
 
 - name: runtime unpacked
   unarchive:
