@@ -433,6 +433,11 @@ describe("what the roles lay down", () => {
     expect(["3", "0"].map(isAsked)).toEqual([true, false]);
   });
 
+  test("and of an HAProxy that had to be mended, though systemd counts no restart", () => {
+    const vars = { haproxy_started: { status: { NRestarts: "0" } }, haproxy_mended: { changed: true } };
+    expect(runsWith(slaves, "HAProxy stays up", { ...builtin, ...vars })).toBe(true);
+  });
+
   test("who has the front's port is asked until the bridge has been told of it", () => {
     const isAsked = (port: number): boolean =>
       runsWith(masters, "the front's port is free", {

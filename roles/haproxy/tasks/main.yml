@@ -87,13 +87,15 @@
       register: haproxy_started
   rescue:
     # The file may ask for an address or a port that this host does not have any more. One bridge at a time.
+    # The folder of HAProxy's socket is otherwise made at boot alone.
     - name: haproxy.cfg is mended
       command:
         argv:
           - sh
           - -c
-          - systemctl stop haproxy-bridge; exec "$0" --once --config=/etc/haproxy/bridge.json
+          - systemd-tmpfiles --create --prefix=/run/haproxy; systemctl stop haproxy-bridge; exec "$0" --once --config=/etc/haproxy/bridge.json
           - "{{ scheduler_runtime_home }}/bin/haproxy-bridge"
+      register: haproxy_mended
       failed_when: false
       when: haproxy_bridge != "none"
 
@@ -137,7 +139,9 @@
   until: haproxy_stays.rc == 0
   retries: 30
   delay: 1
-  when: not ansible_check_mode and haproxy_started.status.NRestarts | default(0) | int > 0
+  when:
+    - not ansible_check_mode
+    - haproxy_mended.changed | default(false) or haproxy_started.status.NRestarts | default(0) | int > 0
 
 - name: the bridge's unit, if there was a daemon before
   stat:
