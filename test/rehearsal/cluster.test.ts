@@ -278,7 +278,11 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
   });
 
   test("who flushes all rules of a host, restarts its nftables or the host does not open it", async () => {
-    for (const flush of ["systemctl restart nftables", "nft flush ruleset"]) {
+    for (const flush of [
+      "nft flush table inet provision",
+      "systemctl restart nftables",
+      "nft flush ruleset",
+    ]) {
       await linesOf("master1", `sudo ${flush}`);
       await expect.poll(knocks, { timeout: appTimeoutMs }).toEqual(refused);
     }
