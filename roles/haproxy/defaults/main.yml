@@ -13,7 +13,7 @@ haproxy_front_port: 80
 # Only apps of these groups (their label HAPROXY_GROUP) are served; "*": all that have one. Empty: all apps.
 haproxy_groups: []
 
-# Where the apps' service ports listen, unless an app's label says where: an address of the host, "*" for all.
+# Where the apps' service ports and 9091 listen, unless an app's label says where: an address of the host, "*" for all.
 haproxy_publish: "*"
 
 # On the controller, beside the inventory: PEM files with certificate and key, or folders of them (*.pem). A run puts them on

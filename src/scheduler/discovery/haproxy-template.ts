@@ -123,7 +123,7 @@ frontend http-in
 {{#if appIds}}
 
 frontend marathon-app-id
-    bind *:{{appIds.port}}
+    bind {{appIds.bind}}{{appIds.bindOptions}}
 {{#each appIds.routes}}
     use_backend {{this.backend}} if { req.hdr(x-marathon-app-id) -m str {{this.id}} }
 {{/each}}

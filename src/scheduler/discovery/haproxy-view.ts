@@ -70,7 +70,12 @@ export interface HaproxyView {
   /** Who may use a backend whose rules ask for a password. */
   readonly users: readonly UserView[];
   readonly front: FrontView | null;
-  readonly appIds: { readonly port: number; readonly routes: readonly AppIdRoute[] } | null;
+  readonly appIds: {
+    readonly port: number;
+    readonly bind: string;
+    readonly bindOptions: string;
+    readonly routes: readonly AppIdRoute[];
+  } | null;
   readonly backends: readonly BackendView[];
   readonly services: readonly ServiceView[];
 }

@@ -3,7 +3,7 @@ import type { AppHost } from "./certificate-orders.ts";
 import type { HaproxyOptions, HaproxyView } from "./haproxy-view.ts";
 import { frontRules, usersOf } from "./label-rules.ts";
 import { planFront } from "./plan-front.ts";
-import { isAtLeast, planServices, repeatsReads } from "./plan-services.ts";
+import { bindOf, bindOptionsOf, isAtLeast, planServices, repeatsReads } from "./plan-services.ts";
 import type { Problem } from "./problem.ts";
 import type { ServedApp } from "./served-app.ts";
 
@@ -26,13 +26,15 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
   const own = ownPorts(options);
   // Another program may have a port of the node's own: the others are served all the same.
   const listen = (port: number | undefined, loss: string, address = "*"): number | undefined => {
-    const why = port === undefined ? undefined : options.unbindable?.get(`${address}:${port}`);
+    const why = port === undefined ? undefined : options.unbindable?.get(bindOf(address, port));
     if (why !== undefined) problems.push({ what: `port ${port} is not served, so ${loss}: ${why}` });
     return why === undefined ? port : undefined;
   };
   const front = listen(own.front, "no host name leads to an app");
   const https = listen(own.https, "there is no https");
-  const appIds = listen(own.appIds, "no app is reached by its id");
+  // It leads to every app and asks for no password, as service ports do: so it is open where they are.
+  const idsAddress = options.serviceAddress ?? "*";
+  const appIds = listen(own.appIds, "no app is reached by its id", idsAddress);
   const stats = listen(own.stats, "there is no statistics page", "127.0.0.1");
   const certificates = https === undefined ? null : (options.certificates ?? null);
   const certifiedHosts = certificates === null ? [] : (options.certifiedHosts ?? []);
@@ -60,7 +62,14 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
     users: usersOf(ports),
     front: frontPlan?.view ?? null,
     appIds:
-      appIds === undefined ? null : { port: appIds, routes: ports.filter(isFirstOfApp).map(appIdRoute) },
+      appIds === undefined
+        ? null
+        : {
+            port: appIds,
+            bind: bindOf(idsAddress, appIds),
+            bindOptions: bindOptionsOf(idsAddress),
+            routes: ports.filter(isFirstOfApp).map(appIdRoute),
+          },
     backends: front === undefined && appIds === undefined ? [] : ports.filter(isRouted).map(backendOf),
     services: planServices(
       ports,

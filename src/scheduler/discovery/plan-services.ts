@@ -63,10 +63,19 @@ function published(port: AppPort, { serviceAddress }: HaproxyOptions): AppPort {
 
 function serviceOf(port: AppPort): Service {
   const number = port.wishes.port ?? port.definition.servicePort;
-  const address = port.wishes.bindAddress;
-  const bind = `${address.includes(":") ? `[${address}]` : address}:${number}`;
-  return { port, number, bind, name: `${safeId(port.app)}-${number}` };
+  return {
+    port,
+    number,
+    bind: bindOf(port.wishes.bindAddress, number),
+    name: `${safeId(port.app)}-${number}`,
+  };
 }
+
+export const bindOf = (address: string, port: number): string =>
+  `${address.includes(":") ? `[${address}]` : address}:${port}`;
+
+/** An address may be gone when HAProxy starts next, and must not keep it from starting. */
+export const bindOptionsOf = (address: string): string => (address === "*" ? "" : " transparent");
 
 interface Taken {
   readonly reserved: ReadonlySet<number>;
@@ -105,8 +114,7 @@ function viewOf({ port, name, bind }: Service, options: HaproxyOptions): Service
   const pool = poolOf(port, name, mode === "http" ? httpRules(port) : tcpRules(port));
   // A cookie needs HTTP; over TCP the same client goes to the same server by its address.
   const sticky = mode === "tcp" && pool.cookie ? { balance: "source", cookie: false } : {};
-  // An address may be gone when HAProxy starts next, and must not keep it from starting.
-  const bindOptions = `${bindAddress === "*" ? "" : " transparent"}${certificate === undefined ? "" : ` ssl crt ${certificate}`}`;
+  const bindOptions = `${bindOptionsOf(bindAddress)}${certificate === undefined ? "" : ` ssl crt ${certificate}`}`;
   return {
     ...pool,
     ...sticky,
