@@ -200,3 +200,12 @@
       - "{{ certificates_own_names }}"
     stdin: "{{ certificates_signed.stdout | default('') }}"
   when: certificates_request.stdout != ""
+
+# Tasks run there as root. Last: a host that was a master has a slave's certificate by now.
+- name: a slave holds nothing that makes a master
+  file:
+    path: "{{ item }}"
+    state: absent
+  loop: "{{ certificates_of_masters }}"
+  diff: false
+  when: certificates_role == "slave"

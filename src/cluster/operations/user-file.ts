@@ -14,9 +14,10 @@ const plainText = 3;
 /** When it was written, then what. */
 const readScript = `{ ${speaksTls}; } || exit ${plainText}; [ ! -e ${file} ] || { stat -c %Y ${file} && cat ${file}; }`;
 
-/** Whoever may read the host's key, may read it: its daemons. */
+/** Whoever may read the host's key, may read it: its daemons. A master that was decommissioned has no key, and gets none of it. */
 const writeScript = `set -e
 cd ${certificatesFolder}
+[ -e host.pem ] || exec cat >/dev/null
 umask 077
 cat >users.new
 chown --reference=host.pem users.new

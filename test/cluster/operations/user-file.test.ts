@@ -1,5 +1,8 @@
 import { spawnSync } from "node:child_process";
-import { describe, expect, test } from "vitest";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { changeUsers, newestUsers } from "../../../src/cluster/operations/user-file.ts";
 import type { UserFile } from "../../../src/scheduler/http/users.ts";
@@ -65,6 +68,16 @@ describe("who comes by password", () => {
       stdout: "",
       stderr: "",
     });
+  });
+
+  test("is not told to a master that has given up its key", async () => {
+    const { hosts, sessions } = masters({ m1: ann });
+    await changeUsers(hosts, none, add);
+    const script = sessions.flatMap(({ scripts }) => scripts).at(-1) ?? "";
+    const folder = mkdtempSync(join(tmpdir(), "users-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const { status } = spawnSync("sh", ["-c", script.replace("/etc/provision/tls", folder)], { input: ann });
+    expect([status, readdirSync(folder)]).toEqual([0, []]);
   });
 
   test("is only looked up where nothing is to change", async () => {

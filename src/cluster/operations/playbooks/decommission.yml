@@ -26,3 +26,20 @@
         state: stopped
         enabled: false
       when: backup_timer.stat.exists
+
+    # Whoever gets the host or its disk next would be a master. The last masters keep the only copies that there are.
+    - name: a master takes no key with it
+      file:
+        path: "{{ item }}"
+        state: absent
+      loop:
+        - /etc/provision/authority.pem
+        - /etc/provision/tls/users
+        - /etc/provision/tls/host.pem
+        - /etc/zookeeper/conf/host.pem
+        - /etc/provision/front
+        - /etc/haproxy/acme
+      diff: false
+      when: >-
+        inventory_hostname in groups["mesos_masters"] | default([])
+        and groups["mesos_masters"] | difference(leaving.split(",")) | length > 0
