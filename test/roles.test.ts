@@ -385,12 +385,75 @@ describe("what the roles lay down", () => {
     expect(["3", "5", "6"].map(isDone)).toEqual([true, false, false]);
   });
 
+  const removedBy = (tasks: Iterable<Task>, context: RenderContext): string[] =>
+    [...tasks]
+      .filter((task) => task.module === "file" && textOf(argument(task, "state")) === "absent")
+      .filter(({ when }) =>
+        when.every(({ expression, span }) => evaluateCondition(expression, span, context)),
+      )
+      .flatMap((task) =>
+        loopContexts(task, context).map((each) =>
+          renderToString(argument(task, "path") ?? expect.fail(), each),
+        ),
+      );
+  const keys = ["/etc/provision/authority.pem", "/etc/provision/tls/users", "/etc/zookeeper/conf/host.pem"];
+
+  test.each([
+    ["slave1", keys],
+    ["master1", []],
+  ])("a run takes from %s these keys of masters: %j", (host, taken) => {
+    const roles = rolesOf(every).filter(({ dir }) => dir.endsWith("certificates"));
+    const context = contextOf(
+      { masters: 1, slaves: 1, vars: { cluster_tls: true }, serviceManager: "systemd" },
+      host,
+      roles,
+    );
+    const removed = removedBy(
+      roles.flatMap((role) => [...tasksOf(role.tasks)]),
+      context,
+    );
+    expect(keys.filter((key) => removed.includes(key))).toEqual(taken);
+  });
+
+  test.each([
+    ["master1,slave1", keys],
+    ["master1,master2,master3", []],
+  ])("of %s, which are decommissioned, the first gives up %j", (leaving, taken) => {
+    const file = join(root, "src/cluster/operations/playbooks/decommission.yml");
+    const { plays } = loadPlaybook(file, { catalogue, rolesPath: [] });
+    const context = contextOf(
+      { masters: 3, slaves: 1, vars: { leaving }, serviceManager: "systemd" },
+      "master1",
+      [],
+    );
+    const removed = removedBy(tasksOf(plays[0]?.tasks ?? []), context);
+    expect(keys.filter((key) => removed.includes(key))).toEqual(taken);
+  });
+
   const ofRuntime = (name: string, vars: JsonObject): unknown => {
     const roles = rolesOf(masters);
     const context = contextOf({ masters: 1, slaves: 1, vars, serviceManager: "systemd" }, "master1", roles);
     const found = roles.flatMap((role) => role.vars?.entries ?? []).find(({ key }) => key.value === name);
     return found && render(found.value, context);
   };
+
+  test.each<[string, (boolean | undefined)[], string]>([
+    ["nobody has one yet", [false, false, false], "master1"],
+    ["the first master is down", [undefined, true, true], "master2"],
+    ["the first master is new", [false, true, true], "master2"],
+    ["the run is for a new master alone", [false, undefined, undefined], "master2"],
+  ])("the account at the authority, where %s", (_, have, holder) => {
+    const names = have.map((_, at) => `master${at + 1}`);
+    const seen = have.map(
+      (exists): JsonObject => (exists === undefined ? {} : { haproxy_acme_own: { stat: { exists } } }),
+    );
+    const vars = {
+      groups: { mesos_masters: names },
+      hostvars: Object.fromEntries(names.map((name, at) => [name, seen[at] ?? {}])),
+      ansible_play_hosts: names.filter((_, at) => have[at] !== undefined),
+    };
+    expect(ofRuntime("haproxy_acme_holder", vars)).toBe(holder);
+  });
 
   test.each([
     { source: "builtin", units: ["mesos-master", "marathon", "mesos-slave", "haproxy-bridge"] },
@@ -669,6 +732,13 @@ describe("what the roles lay down", () => {
     expect(JSON.parse(config.slice(config.indexOf("{"), config.lastIndexOf("}") + 1)).certificates).toEqual(
       places,
     );
+  });
+
+  test("the bridge of a host that is no front misses no certificate", () => {
+    const vars = { ...builtin, haproxy_certificate_files: "mine" };
+    const files = filesOf(slaves, { masters: 1, slaves: 1, vars, serviceManager: "systemd" }, "slave1");
+    expect(files).toContain("/etc/haproxy/bridge.json");
+    expect(files).not.toContain('"certificates"');
   });
 
   test("with haproxy_acme, how an authority is asked for certificates", () => {

@@ -31,6 +31,12 @@
     state: directory
     mode: "0700"
 
+- name: whether this front has the account
+  stat:
+    path: "{{ haproxy_acme_dir }}/account.pem"
+    get_checksum: false
+  register: haproxy_acme_own
+
 # One for all fronts: an authority may ask any of them about what another one wants.
 - name: the account at the authority
   command:

@@ -176,3 +176,9 @@
 # Last: one that cannot be used keeps nothing else from its place.
 - import_tasks: certificates.yml
   when: haproxy_front | bool
+
+- name: a host that is no front has none of its keys
+  file:
+    path: "{{ haproxy_certificate_dir }}"
+    state: absent
+  when: not haproxy_front | bool

@@ -16,7 +16,19 @@ haproxy_acme_directory: >-
   "letsencrypt-staging": "https://acme-staging-v02.api.letsencrypt.org/directory"}.get(haproxy_acme, haproxy_acme) }}
 # Each authority has a place of its own: who leaves the staging one gets all certificates anew.
 haproxy_acme_dir: "/etc/haproxy/acme/{{ haproxy_acme_directory | regex_replace('^https?://', '') | regex_replace('[^a-zA-Z0-9.]+', '-') }}"
-haproxy_acme_holder: "{{ groups['mesos_masters'] | first }}"
+# Whose account all get. The first master may be down, or new: so one that is seen to have it, else a master that was not asked
+# and may have it, else the first, which makes it.
+haproxy_acme_holder: >-
+  {%- set hosts = namespace(having=[], unasked=[]) -%}
+  {%- for host in groups["mesos_masters"] + ansible_play_hosts -%}
+  {%- set own = (hostvars[host].haproxy_acme_own | default({})).stat | default({}) -%}
+  {%- if own.exists | default(false) -%}
+  {%- set hosts.having = hosts.having + [host] -%}
+  {%- elif not own and host in groups["mesos_masters"] -%}
+  {%- set hosts.unasked = hosts.unasked + [host] -%}
+  {%- endif -%}
+  {%- endfor -%}
+  {{ (hosts.having + hosts.unasked + groups["mesos_masters"]) | first }}
 haproxy_acme_config:
   folder: "{{ haproxy_acme_dir }}"
   order:
@@ -41,7 +53,8 @@ haproxy_bridge_config:
   serviceAddress: "{{ haproxy_publish if haproxy_publish != '*' else none }}"
   # One place alone as text: a run of this role alone may meet a bridge of a version that takes no list.
   certificates: >-
-    {{ haproxy_certificates if haproxy_certificate_paths | length == 0
+    {{ "" if not haproxy_front | bool
+    else haproxy_certificates if haproxy_certificate_paths | length == 0
     else haproxy_certificate_dir if haproxy_certificates == ""
     else [haproxy_certificate_dir, haproxy_certificates] }}
   acme: "{{ haproxy_acme_config if haproxy_is_acme else none }}"
