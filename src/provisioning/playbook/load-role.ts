@@ -4,7 +4,7 @@ import { basename, extname, join } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { fileFix } from "../../base/file-fix.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
-import { collectionOf, findRole } from "./find-role.ts";
+import { collectionAround, collectionOf, findRole } from "./find-role.ts";
 import { importedName, knowing } from "./import-names.ts";
 import { validationTask } from "./load-argument-specs.ts";
 import { findYaml, isFile, isFolder, type LoadContext, readYamlFile } from "./load-context.ts";
@@ -70,7 +70,9 @@ function readRole(
     });
   }
   const meta = readPart(dir, "meta", "main", outer);
-  const collections = collectionsOf(dir, meta);
+  // What a playbook of a collection runs knows that collection, wherever it lies.
+  const around = collectionAround(outer.playbookDir);
+  const collections = [...collectionsOf(dir, meta), ...(around === undefined ? [] : [around.name])];
   const role: Role = {
     name,
     dir,

@@ -47,6 +47,8 @@ export function loadStatements(
 }
 
 function loadStatement(node: SourceNode, outer: LoadContext): Statement | undefined {
+  // A dash that was left behind.
+  if (node.kind === "scalar" && node.value === null) return undefined;
   if (node.kind !== "map") throw wrongShape("a task", "mapping", node);
   const collections = names(node, "collections");
   const context =

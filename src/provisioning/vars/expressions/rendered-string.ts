@@ -54,10 +54,19 @@ export function dataIn(text: string): Value | undefined {
     return parsePythonJson(text);
   } catch (error) {
     if (!(error instanceof Fault || error instanceof SyntaxError)) throw error;
-    const literal = parsePythonLiteral(text.trimEnd(), anywhere);
+    const literal = parsePythonLiteral(inPythonsWords(text.trimEnd()), anywhere);
     return literal && withoutTemplates(literal);
   }
 }
+
+const pythonsWords: Readonly<Record<string, string>> = { true: "True", false: "False", null: "None" };
+
+/** Templates that write data mix Python's quotes and last commas with JSON's words. */
+const inPythonsWords = (text: string): string =>
+  text.replace(
+    /'[^'\\]*(?:\\.[^'\\]*)*'?|"[^"\\]*(?:\\.[^"\\]*)*"?|\b(true|false|null)\b/gs,
+    (whole, word?: string) => (word === undefined ? whole : (pythonsWords[word] ?? whole)),
+  );
 
 /** What Python would make of text, where ansible.cfg says jinja2_native. Quoted text keeps its quotes. */
 export function literalIn(text: string): Value | undefined {

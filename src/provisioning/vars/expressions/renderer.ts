@@ -219,7 +219,8 @@ export class Renderer implements Runtime {
         !(value instanceof Float || value instanceof Tuple || value instanceof WrittenTime);
       if (isData || this.#isPlainVariable(template)) return value;
       const written = withLastNewlines(value === null ? "" : str(value), text);
-      return typeof value === "boolean" && !written.endsWith("\n") ? value : written;
+      // One newline behind it is Jinja's to drop: long conditions are written as `name: >`.
+      return typeof value === "boolean" && !text.endsWith("\n\n") ? value : written;
     });
   }
 
