@@ -309,6 +309,17 @@ describe("what the roles lay down", () => {
     expect(evaluateCondition(`certificates_signer == "master${signs}"`, every.span, context)).toBe(true);
   });
 
+  test("a lost authority is made anew only where no master's ZooKeeper runs with its certificates", () => {
+    const hostvars = {
+      master1: { certificates_orphaned: { rc: 3 } },
+      master2: { certificates_orphaned: { rc: 0 } },
+      master3: { certificates_orphaned: { skipped: true } },
+    };
+    const cluster: Cluster = { masters: 4, slaves: 0, vars: { hostvars }, serviceManager: "systemd" };
+    const context = contextOf(cluster, "master1", rolesOf(every));
+    expect(evaluateCondition('certificates_stranded == ["master2"]', every.span, context)).toBe(true);
+  });
+
   const [has, lacks] = [true, false].map((exists) => ({ certificates_host: { stat: { exists } } }));
   const bareWith = (stdout: string): JsonObject => ({ ...lacks, certificates_zookeeper: { stdout } });
   const [new1, old1] = [bareWith("3.10"), bareWith("3.4")];

@@ -55,6 +55,25 @@
     quiet: true
   when: inventory_hostname == certificates_signer
 
+- name: whether ZooKeeper runs with a certificate of an authority that is lost
+  command: systemctl is-active --quiet zookeeper
+  register: certificates_orphaned
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: >-
+    inventory_hostname in certificates_masters and certificates_host.stat.exists and certificates_said | select | list | length == 0
+
+# Servers of two authorities refuse each other: they cannot take a new one host by host.
+- name: no authority is made beside one that is in use
+  assert:
+    that: certificates_stranded | length == 0
+    fail_msg: >-
+      no master has {{ certificates_authority }} any more, and ZooKeeper on {{ certificates_stranded | join(", ") }} runs with a
+      certificate of it: bring a copy of the file back to one master, or `provision stop zookeeper` and run this again, which
+      makes another authority. Apps run on meanwhile
+    quiet: true
+
 - name: the cluster's own authority
   command:
     argv: [sh, -c, "{{ lookup('file', 'authority.sh') }}", sh, "{{ certificates_authority }}"]

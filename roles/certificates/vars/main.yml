@@ -56,6 +56,13 @@ certificates_signer: >-
   {{ said.host }}
 # What look.sh said there, word by word. None: there is no authority yet, or this run is not for masters.
 certificates_signs: "{{ ((hostvars[certificates_signer].certificates_found | default({})).stdout | default('')).split() }}"
+# Masters that could not follow a new authority while they run.
+certificates_stranded: >-
+  {%- set stranded = namespace(list=[]) -%}
+  {%- for host in certificates_masters if (hostvars[host].certificates_orphaned | default({})).rc | default(1) == 0 -%}
+  {%- set stranded.list = stranded.list + [host] -%}
+  {%- endfor -%}
+  {{ stranded.list }}
 # Hosts without which the next step towards another authority would shut somebody out.
 certificates_behind: >-
   {%- set behind = namespace(list=certificates_absent) -%}
