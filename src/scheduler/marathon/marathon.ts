@@ -20,6 +20,7 @@ import type { Store } from "../store.ts";
 import type { ApiContext, MarathonInfo } from "./api/api-context.ts";
 import { appsRoutes } from "./api/apps-routes.ts";
 import { deploymentsRoutes } from "./api/deployments-routes.ts";
+import { refusingDryRuns } from "./api/dry-runs.ts";
 import { EventHub, eventHeader } from "./api/event-hub.ts";
 import { eventsRoutes } from "./api/events-routes.ts";
 import { forUsers } from "./api/for-users.ts";
@@ -314,14 +315,15 @@ class Marathon {
   }
 }
 
-const apiRoutes = (context: ApiContext): readonly Route[] => [
-  ...appsRoutes(context),
-  ...groupsRoutes(context),
-  ...deploymentsRoutes(context),
-  ...eventsRoutes(context),
-  ...otherRoutes(context),
-  ...v1Routes(context),
-];
+const apiRoutes = (context: ApiContext): readonly Route[] =>
+  [
+    ...appsRoutes(context),
+    ...groupsRoutes(context),
+    ...deploymentsRoutes(context),
+    ...eventsRoutes(context),
+    ...otherRoutes(context),
+    ...v1Routes(context),
+  ].map(refusingDryRuns);
 
 /** Each host has a bridge to its HAProxy. */
 const askedByProxies = ["GET /v2/apps", "GET /v2/events"];

@@ -351,6 +351,15 @@ describe("groups", () => {
     await send("DELETE", "/v2/groups/shop?force=true");
   });
 
+  test.each([
+    ["PUT", "/v2/apps/shop?dryRun=true"],
+    ["DELETE", "/v2/groups/shop?dryRun"],
+    ["PUT", "/v2/groups/shop?dry_run=true"],
+  ])("%s %s is refused, as it would be no dry run", async (method, path) => {
+    const answer = await send(method, path, shop);
+    expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining("makes no dry run")]);
+  });
+
   test("a dry run says the steps and changes nothing", async () => {
     const answer = await send("PUT", "/v2/groups/shop?dryRun=true", shop);
     const both = (action: string) => ({
