@@ -142,10 +142,29 @@ function withType(definition: JsonObject): JsonObject {
 const isOnHost = (definition: JsonObject): boolean =>
   !String(valueAt(definition, "/networks/0/mode") ?? "host").startsWith("container");
 
+/** A port keeps its service port, name and labels on another network: proxies and checks find it by them. */
+const asDefined = ({
+  containerPort: _in,
+  hostPort: _on,
+  servicePort = 0,
+  ...rest
+}: JsonObject): JsonObject => ({ port: servicePort, ...rest });
+const asMapped = ({ port = 0, ...rest }: JsonObject): JsonObject => ({
+  containerPort: 0,
+  hostPort: 0,
+  servicePort: port,
+  ...rest,
+});
+
 /** The host's network has definitions of ports, others map them: the one excludes the other. Only one kind has a name. */
 function asItsNetworkHas(definition: JsonObject): JsonObject {
-  const others = isOnHost(definition) ? "/container/portMappings" : "/portDefinitions";
-  const found = withValue(definition, others, undefined);
+  const [own, others, convert] = isOnHost(definition)
+    ? (["/portDefinitions", "/container/portMappings", asDefined] as const)
+    : (["/container/portMappings", "/portDefinitions", asMapped] as const);
+  const ports = valueAt(definition, others);
+  const without = withValue(definition, others, undefined);
+  const found =
+    Array.isArray(ports) && ports.length > 0 ? withValue(without, own, ports.map(convert)) : without;
   const isNamed = valueAt(definition, "/networks/0/mode") === "container";
   return isNamed ? found : withValue(found, "/networks/0/name", undefined);
 }

@@ -83,7 +83,7 @@ export function AppPage({ place, marathon }: { place: Place; marathon: string })
       ) : null}
       {tab === "history" ? <History id={id} marathon={marathon} /> : null}
       {tab === "configuration" ? <Configuration app={app} /> : null}
-      {tab === "versions" ? <Versions app={app} path={path} /> : null}
+      {tab === "versions" ? <Versions app={app} path={path} failed={failed.value ?? []} /> : null}
     </main>
   );
 }
@@ -131,6 +131,10 @@ function Actions({ app, path }: { app: App; path: string }) {
       if (instances === undefined) throw new Error("It never had an instance: say how many, and press Scale");
       return await call(forced(path, force), "PATCH", { instances });
     });
+  const suspend = async (): Promise<void> => {
+    const text = `Its ${plural(app.instances, "instance")} will end, until it is resumed.`;
+    if (await ask({ title: `Suspend ${app.id}?`, text, yes: "Suspend it" })) await scaleTo(0);
+  };
   const destroy = async (): Promise<void> => {
     const text = `Its ${plural(app.instances, "instance")} will end, and its versions are forgotten.`;
     if (!(await ask({ title: `Destroy ${app.id}?`, text, yes: "Destroy it" }))) return;
@@ -155,7 +159,7 @@ function Actions({ app, path }: { app: App; path: string }) {
           Resume
         </button>
       ) : (
-        <button type="button" onClick={() => void scaleTo(0)}>
+        <button type="button" onClick={() => void suspend()}>
           Suspend
         </button>
       )}

@@ -74,6 +74,7 @@ export interface WaitingApp {
 
 export interface FailedDeployment {
   readonly id: string;
+  readonly version?: string;
   readonly timestamp: string;
   readonly appId: string;
   readonly reason: string;

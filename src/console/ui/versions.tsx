@@ -5,14 +5,27 @@ import { call } from "./call.ts";
 import { definitionOf } from "./definition.ts";
 import { Ago, Empty } from "./kit.tsx";
 import { useLive } from "./live.ts";
-import type { App } from "./marathon.ts";
+import type { App, FailedDeployment } from "./marathon.ts";
 import { useShell } from "./shell.tsx";
 
-export function Versions({ app, path }: { app: App; path: string }) {
+export function Versions({
+  app,
+  path,
+  failed,
+}: {
+  app: App;
+  path: string;
+  failed: readonly FailedDeployment[];
+}) {
   const { value, error } = useLive<{ readonly versions: readonly string[] }>(`${path}/versions`, 10_000);
+  const hasFailed = (version: string) =>
+    failed.some((one) => one.appId === app.id && one.version === version);
   const [chosen, choose] = useState<string>();
   const others = (value?.versions ?? []).filter((version) => version !== app.version);
-  const shown = chosen !== undefined && others.includes(chosen) ? chosen : others[0];
+  const shown =
+    chosen !== undefined && others.includes(chosen)
+      ? chosen
+      : (others.find((one) => !hasFailed(one)) ?? others[0]);
   if (error !== undefined) return <Empty>{error.message}</Empty>;
   if (shown === undefined) return value === undefined ? null : <Empty>There is no other version.</Empty>;
   return (
@@ -24,7 +37,7 @@ export function Versions({ app, path }: { app: App; path: string }) {
         {others.map((version) => (
           <li key={version}>
             <button type="button" aria-pressed={version === shown} onClick={() => choose(version)}>
-              <Ago at={version} /> ago
+              <Ago at={version} /> ago{hasFailed(version) ? ", failed" : ""}
             </button>
           </li>
         ))}

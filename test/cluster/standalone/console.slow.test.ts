@@ -80,6 +80,7 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
     const page = await open("/app/paused");
     await page.sees("3 of 3 instances");
     await page.click("Suspend");
+    await page.click("Suspend it");
     await page.sees("0 of 0 instances");
     await page.click("Resume");
     await page.sees("3 of 3 instances");

@@ -109,6 +109,7 @@ describe("what is done to an app", () => {
     await fill("Instances", "5");
     await click("Scale");
     await click("Suspend");
+    await click("Suspend it");
     await click("Restart");
     await click("Kill");
     await sees("Kill this instance of /shop/web?web.1 on slave1 will end");
@@ -179,6 +180,7 @@ describe("what is done to an app", () => {
     const refusal = new Refusal(422, { message: "Object is not valid", details });
     await visit({ at, answers: answersFor(web(), { "PATCH /v2/apps/shop/web": refusal }) });
     await click("Suspend");
+    await click("Suspend it");
     await sees("Object is not valid/instances too many; not nowDismiss");
     expect(pageText()).not.toContain("End that deployment");
   });
@@ -313,6 +315,19 @@ describe("the other parts of an app's page", () => {
       ["10 s", "web.1", "it runs", "slave1"],
       ["1 min", "", "scaled to 2", ""],
     ]);
+  });
+
+  test("a version that failed is marked, and not the one that is offered first", async () => {
+    const versions = [ago(7_200), ago(90_000), ago(200_000)];
+    const failed = { id: "d1", appId: "/shop/web", version: versions[1], timestamp: ago(89_000) };
+    const answers = answersFor(web(), {
+      "/v2/apps/shop/web/versions": { versions },
+      "/v2/deployments/failed": [{ ...failed, reason: "too late", onFailure: "rollback" }],
+      [`/v2/apps/shop/web/versions/${encodeURIComponent(versions[2] ?? "")}`]: web(),
+    });
+    await visit({ at: `${at}?tab=versions`, answers });
+    await sees("ago, failed");
+    expect((await finds("2 days ago")).getAttribute("aria-pressed")).toBe("true");
   });
 
   test("another version says what going back changes, and is gone back to", async () => {

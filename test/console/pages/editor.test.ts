@@ -67,9 +67,8 @@ describe("a new app", () => {
     await fill("Network", "container/bridge");
     expect(await json()).toMatchObject({ networks: [{ mode: "container/bridge" }] });
     expect(await json()).not.toHaveProperty("portDefinitions");
-    await addTo("Ports");
     await fill("On the host", "81");
-    const mapped = { containerPort: 80, hostPort: 81, protocol: "tcp" };
+    const mapped = { containerPort: 0, hostPort: 81, servicePort: 8080, protocol: "tcp", name: "http" };
     expect(await json()).toMatchObject({ container: { portMappings: [mapped] } });
     await addTo("Volumes");
     await fill("Access", "RO");
@@ -83,6 +82,7 @@ describe("a new app", () => {
     await fill("Network", "host");
     expect(await json()).toMatchObject({ networks: [{ mode: "host" }], container: { volumes: [] } });
     expect(await json()).not.toHaveProperty("container.portMappings");
+    expect(await json()).toHaveProperty("portDefinitions", [{ port: 8080, protocol: "tcp", name: "http" }]);
     expect(await json()).not.toHaveProperty("networks.0.name");
   });
 
