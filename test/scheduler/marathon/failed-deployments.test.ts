@@ -94,7 +94,7 @@ describe("a deadline", () => {
     const { world } = changed({ deadlineSeconds: 60 });
     world.offer(agents);
     world.runAll("/www");
-    for (const ms of [5_000, 70_000]) world.wait(ms);
+    for (const ms of [5_000, 130_000]) world.wait(ms);
     expect(failed(world)[0]).toMatchObject({ onFailure: "hold", reason: expect.stringContaining("to end") });
     expect(world.state.apps.get("/www")?.cmd).toBe("bad");
   });

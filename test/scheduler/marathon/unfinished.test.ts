@@ -94,3 +94,45 @@ test("an app says that it was left behind, or whose turn it is", () => {
   world.group("/shop", { apps: [web, { id: "db", cmd: "x" }] });
   expect(waitsFor(world.state, "/shop/web", world)).toEqual(["its turn comes after /shop/db"]);
 });
+
+test("a deployment that is taken back by hand goes to what worked", () => {
+  const { world, before } = running();
+  for (const cmd of ["bad", "worse"]) world.update("/www", { cmd }, { force: true });
+  const [id = ""] = world.state.deployments.keys();
+  world.run({ kind: "revertDeployment", id, cancelOnly: false });
+  expect([world.state.apps.get("/www")?.cmd, world.deployments(), ids(world)]).toEqual(["serve", 0, before]);
+});
+
+test("a restart that fails half way keeps the new instances that serve", () => {
+  const world = new World();
+  world.up({ ...app, ...failing("rollback") }, agents);
+  world.run({ kind: "restartApp", id: "/www", force: false });
+  world.offer({ a1: { cpus: 0.5 } });
+  world.runAll("/www");
+  world.wait(5_000);
+  world.killAll("/www");
+  const serving = ids(world);
+  world.wait(60_000);
+  expect([remedies(world), world.deployments(), ids(world)]).toEqual([["hold"], 0, serving]);
+});
+
+test("instances of before on a host that is dead do not fail a deployment", () => {
+  const { world } = running();
+  const before = world.living("/www");
+  world.update("/www", { cmd: "better", ...failing("rollback") });
+  world.offer(agents);
+  world.runAll("/www");
+  for (const ms of [5_000, 5_000, 90_000]) world.wait(ms);
+  for (const one of before) world.status(one, "TASK_UNREACHABLE");
+  expect([world.deployments(), remedies(world)]).toEqual([0, []]);
+});
+
+test("an agent that had room and offers no more is not said to be asked next", () => {
+  const { world } = running();
+  world.wait(60_000);
+  world.update("/www", { instances: 3 });
+  const { raisedAt = 0 } = world.state.queue.get("/www") ?? {};
+  const after = (ms: number) => waitsFor(world.state, "/www", { monotonic: raisedAt + ms, date: 0 });
+  expect(after(1_000)).toEqual(["a1.local: has room, and is asked next"]);
+  expect(after(40_000)).toEqual(["a1.local: offers nothing since 40 s: it may be drained, away or full"]);
+});

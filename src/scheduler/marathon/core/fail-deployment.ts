@@ -71,6 +71,9 @@ export function overdueApp(state: MarathonState, deployment: Deployment, now: nu
   return late?.app;
 }
 
+/** What does not end may be on a host that is dead. With this much more, Mesos has said so (after 90 s at most). */
+const verdictMs = 60_000;
+
 /** Where all serve, those of before have the time to end that their app gives them: that is no fault of the new. */
 function isLate(
   state: MarathonState,
@@ -80,7 +83,9 @@ function isLate(
 ): boolean {
   if (isActionDone(state, deployment, action, now)) return false;
   if (!isServing(state, deployment, action, now)) return true;
-  return [...instancesOf(state, action.app).values()].some((one) => isPastItsEnd(state, one, now));
+  return [...instancesOf(state, action.app).values()].some((one) =>
+    isPastItsEnd(state, one, now - verdictMs),
+  );
 }
 
 /** In seconds. An app that goes is waited for without an end: there is nothing else to be done. */
@@ -177,16 +182,31 @@ function remedyFor(draft: Draft, deployment: Deployment, app: AppId): Wanted {
     return { remedy, apps: new Map([[app, { spec: { ...definition, instances: 0 } }]]) };
   // New apps alone have nothing to go back to: whoever posted them finds them where he left them.
   const isNew = deployment.changes.every((change) => change.from === undefined || isRetry(state, change));
-  return isNew ? held : { remedy, apps: formerApps(state, deployment, monotonic) };
+  const isHalfRestarted = deployment.changes.every((change) => isRestartedInPart(state, change, monotonic));
+  return isNew || isHalfRestarted ? held : { remedy, apps: formerApps(state, deployment, monotonic) };
 }
 
-const formerOf = (state: MarathonState, { app, from, worked }: DeploymentChange): AppDefinition | undefined =>
-  definitionOf(state, app, worked) ?? definitionOf(state, app, from);
+export const formerOf = (
+  state: MarathonState,
+  { app, from, worked }: DeploymentChange,
+): AppDefinition | undefined => definitionOf(state, app, worked) ?? definitionOf(state, app, from);
 
 /** The same once more, and nothing else is known to have worked. */
 function isRetry(state: MarathonState, change: DeploymentChange): boolean {
   const [before, after] = [formerOf(state, change), definitionOf(state, change.app, change.to)];
   return before !== undefined && after !== undefined && isSame(before, after, (key) => key === "version");
+}
+
+const stamps: readonly string[] = ["version", "lastConfigChangeAt", "lastScalingAt"];
+
+/** New instances of the very same definition serve: going back would end them, for others that are no different. */
+function isRestartedInPart(state: MarathonState, change: DeploymentChange, now: number): boolean {
+  const [before, after] = [formerOf(state, change), definitionOf(state, change.app, change.to)];
+  if (before === undefined || after === undefined) return false;
+  if (!isSame(before, after, (key) => stamps.includes(key))) return false;
+  return [...instancesOf(state, change.app).values()].some(
+    (one) => isToLive(one) && isFresh(one, after) && isReady(state, one, now),
+  );
 }
 
 function formerApps(

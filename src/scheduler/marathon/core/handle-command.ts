@@ -10,6 +10,7 @@ import { changeRoot, dryRun, type WantedApp } from "./change-root.ts";
 import type { AppsUpdate, Command, CommandResult } from "./command.ts";
 import { cancelDeployment } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
+import { formerOf } from "./fail-deployment.ts";
 import { changeGroup, deleteApp, deleteGroup, enforceRole } from "./handle-group.ts";
 import { replaceInstance, stopInstance } from "./kill.ts";
 import { specOf } from "./spec-of.ts";
@@ -141,10 +142,10 @@ function revertDeployment(draft: Draft, { id, cancelOnly }: CommandOf<"revertDep
     return {};
   }
   const apps = new Map<AppId, WantedApp | undefined>();
-  for (const { app, from } of deployment.changes) {
-    const before = definitionOf(draft.state, app, from);
+  for (const change of deployment.changes) {
+    const before = formerOf(draft.state, change);
     apps.set(
-      app,
+      change.app,
       before === undefined ? undefined : { spec: before, configVersion: before.lastConfigChangeAt },
     );
   }

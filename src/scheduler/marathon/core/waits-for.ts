@@ -140,7 +140,7 @@ function launches(state: MarathonState, appId: AppId, now: number): readonly str
   const agents = knownAgents(state, now);
   if (agents.length === 0) return ["no agent has offered anything yet"];
   try {
-    return atMost(agentsInWords(state, definition, agents, now));
+    return atMost(agentsInWords(state, definition, agents, now, entry.raisedAt));
   } catch (error) {
     // A constraint that was stored before such patterns were refused.
     return [`no agent can be chosen: ${error instanceof Error ? error.message : String(error)}`];
@@ -181,12 +181,17 @@ function agentsInWords(
   definition: AppDefinition,
   agents: readonly KnownAgent[],
   now: number,
+  raisedAt: number,
 ): readonly string[] {
+  const askedAt = Math.max(raisedAt, launchableAt(state, definition));
   const placed = stayingOf(state, definition, now);
   const placement = new Placement({ ...definition, placed, agents });
   const roles = rolesOf(state, definition);
   const inOrder = agents
-    .map((agent) => ({ host: agent.host, ...obstacleOn(agent, definition, roles, placement) }))
+    .map((agent) => ({
+      host: agent.host,
+      ...(obstacleOn(agent, definition, roles, placement) ?? silence(now - Math.max(askedAt, agent.seenAt))),
+    }))
     .sort((a, b) => a.weight - b.weight || (a.host < b.host ? -1 : 1));
   return inOrder.map(({ host, words }, index) => (index < mostTold ? `${host}: ${words()}` : host));
 }
@@ -196,7 +201,7 @@ function obstacleOn(
   definition: AppDefinition,
   roles: ReadonlySet<string>,
   placement: Placement,
-): Obstacle {
+): Obstacle | undefined {
   const against = placement.against(place);
   if (against.length > 0)
     return { words: () => `excluded by ${against.map(constraintText).join(" and ")}`, weight: 3 };
@@ -208,7 +213,16 @@ function obstacleOn(
     return { words: () => `${lacks.map(lackText).join(" and ")} short`, weight: worst };
   }
   if (!free.hasPorts(definition, roles)) return { words: () => portsText(definition), weight: 2 };
-  return { words: () => "has room, and is asked next", weight: 0 };
+  return undefined;
+}
+
+/** An agent that was declined is offered again within half of this. */
+const offerPatienceMs = 10_000;
+
+/** Of an agent that had room in its last offer. Mesos tells no framework that one is drained or has fallen silent. */
+function silence(ms: number): Obstacle {
+  if (ms < offerPatienceMs) return { words: () => "has room, and is asked next", weight: 0 };
+  return { words: () => `offers nothing since ${lasting(ms)}: it may be drained, away or full`, weight: 1.5 };
 }
 
 /** An offer does not tell a port that is taken from one that is never offered, as 80 mostly is. */
