@@ -12,6 +12,7 @@ import {
 } from "../cluster/operations/apps/rollback.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { AppCall } from "./app-call.ts";
+import { countsBeforeFailure } from "./app-deploy.ts";
 import { followToEnd } from "./app-follow.ts";
 import { existingApp, notThere } from "./app-look.ts";
 import { badUsage } from "./parse-options.ts";
@@ -65,10 +66,12 @@ export async function rollBackApp(call: AppCall): Promise<number> {
     );
   const then =
     version === undefined ? await versionBefore(call, app, versions) : await readVersion(call, app, version);
+  const suspended = await countsBeforeFailure(call, app.instances === 0 ? [app] : []);
+  const counted = { ...app, instances: suspended.get(app.id) ?? app.instances };
   const started = await marathon.ask(`${pathOf(app)}?partialUpdate=false&${forced(call)}`, schemas.started, {
     action,
     method: "PUT",
-    body: rollbackBody(app, then),
+    body: rollbackBody(counted, then),
   });
   io.stdout(`${stripControls(`${app.id} goes back to what it was at ${then.version}`)}\n`);
   for (const line of changedLines(app, then)) io.stdout(`${stripControls(line)}\n`);

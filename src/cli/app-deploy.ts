@@ -80,7 +80,7 @@ async function appsNow({ marathon }: AppCall, ids: readonly string[]): Promise<r
 }
 
 /** How many instances apps had that a failed deployment suspended. With none, the next one would succeed whatever it brings. */
-async function countsBeforeFailure(
+export async function countsBeforeFailure(
   { marathon }: AppCall,
   idle: readonly App[],
 ): Promise<ReadonlyMap<string, number>> {

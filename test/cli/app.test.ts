@@ -121,6 +121,9 @@ describe("an app", () => {
       expect((await app("deploy", name, "--dry-run")).out).toBe("/halt/web: stays as it is\n");
       expect((await afterFailure(told, "deploy", name, "--dry-run")).out).toContain("0 → 3 instances");
     }
+    await afterFailure(told, "rollback", "halt/web", version, "--force", "--timeout", "1");
+    expect(await shown("halt/web")).toMatchObject({ instances: 3 });
+    await put(0);
     expect((await app("show", "halt")).errors).toContain("Cannot find /halt: it is a group, and no app");
     await app("destroy", "halt/web");
   });

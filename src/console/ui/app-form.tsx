@@ -1,5 +1,5 @@
 /** The usual fields of an app. What it has no field for stays as the JSON says. */
-import { type JsonObject, valueAt, withValue } from "./definition.ts";
+import { type JsonObject, newApp, valueAt, withValue } from "./definition.ts";
 import {
   ChoiceField,
   CommandField,
@@ -135,8 +135,10 @@ function ContainerFields({ draft }: { draft: Draft }) {
 function withType(definition: JsonObject): JsonObject {
   const hasImage = valueAt(definition, "/container/docker/image") !== undefined;
   if (!hasImage) return withValue(definition, "/container/type", undefined);
-  const type = valueAt(definition, "/container/type") ?? "DOCKER";
-  return withValue(definition, "/container/type", type);
+  if (valueAt(definition, "/container/type") !== undefined) return definition;
+  // The command that a new form begins with would run instead of the image's own.
+  const own = definition.cmd === newApp.cmd ? withValue(definition, "/cmd", undefined) : definition;
+  return withValue(own, "/container/type", "DOCKER");
 }
 
 const isOnHost = (definition: JsonObject): boolean =>

@@ -42,7 +42,6 @@ describe("a new app", () => {
     const { changes } = await visit({ at: "#/new", answers });
     await fill("Id", "/shop/web");
     await fill("Instances", "3");
-    await fill("Command", "");
     await fill("Docker image", "nginx");
     await click("Create");
     await once(() => expect(location.hash).toBe("#/app/shop/web"));
