@@ -37,7 +37,6 @@ export function reprFloat(value: number): string {
     const size = Math.abs(exponent).toString().padStart(2, "0");
     return `${digits}e${exponent < 0 ? "-" : "+"}${size}`;
   }
-  const plain = exponent >= 21 || exponent < -6 ? value.toFixed(20) : value.toString();
-  if (plain.includes("e")) return value.toFixed(-exponent + digits.replace(/[-.]/g, "").length - 1);
+  const plain = value.toString();
   return plain.includes(".") ? plain : `${plain}.0`;
 }

@@ -7,6 +7,7 @@ const cases: readonly (readonly [string, Readonly<Record<string, string>>, strin
   ["msg='it\"s' x=", { msg: 'it"s', x: "" }, ""],
   ["msg={{ a + 'b c' }} x={{ y }}", { msg: "{{ a + 'b c' }}", x: "{{ y }}" }, ""],
   ["msg={% if a %}b{% endif %} x=1", { msg: "{% if a %}b{% endif %}", x: "1" }, ""],
+  ["a=b\\ c d=1", { a: "b\\ c", d: "1" }, ""],
   ["path=/a=b", { path: "/a=b" }, ""],
   ['line="a=\\"b c\\""', { line: 'a="b c"' }, ""],
   ["regexp='^\\s*x'", { regexp: "^\\s*x" }, ""],

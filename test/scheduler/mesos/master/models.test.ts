@@ -185,3 +185,14 @@ test("every field of every answer of the operator API, and what its orders becom
   }
   await story.is("master-operator-api");
 });
+
+test.each(["FINISHED", "FAILED", "KILLED"] as const)(
+  "a task that ends as %s is counted as that alone",
+  (end) => {
+    const { stage, offer } = running();
+    stage.accept("f1", [offer], [taskOn(offer, "t1")]);
+    stage.update("a1", "M-0000", { taskId: "t1", state: `TASK_${end}` });
+    const none = { finished: 0, failed: 0, killed: 0, errors: 0, lost: 0 };
+    expect(stage.core.state.tally).toMatchObject({ ...none, [end.toLowerCase()]: 1 });
+  },
+);
