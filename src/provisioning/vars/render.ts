@@ -70,7 +70,7 @@ export const evaluateCondition = (
   const written = writtenCondition(expression, context);
   if (written !== undefined)
     return run(context, (renderer) => truth(renderer.expression(written, span)), span);
-  const judge = isTemplate(expression) ? asCondition : truth;
+  const judge = isTemplate(expression) ? (value: Value) => asCondition(value, span) : truth;
   return run(context, (renderer) => judge(bare(renderer, expression, span)), span);
 };
 
@@ -106,10 +106,19 @@ export function withoutBraces(expression: string): string {
   });
 }
 
-function asCondition(value: Value): boolean {
+function asCondition(value: Value, span: Span): boolean {
   if (typeof value !== "string") return truth(value);
-  if (/^(?:false|no|off|n|f|0|)$/i.test(value.trim())) return false;
-  return true;
+  // Ansible would ask that. Taken for true, it would run what is meant to be skipped.
+  if (/[=!<>]=|\s(?:[<>|]|is|in|and|or)\s|^not\s/.test(value))
+    throw new ProvisionError({
+      code: "bad-expression",
+      action: "evaluate the condition",
+      state: "it gives text that is a condition itself",
+      why: "text from loops, hosts and set_fact is never read as an expression: a host could have made it up",
+      fix: 'put the braces where that text is written, cond: "{{ a == b }}", and none here',
+      span,
+    });
+  return !/^(?:false|no|off|n|f|0|)$/i.test(value.trim());
 }
 
 export interface TemplateFileRequest {

@@ -184,6 +184,13 @@ describe("a condition", () => {
     const error = refusal(() => evaluateCondition("wrod == 'x'", span, context));
     expect([error.code, error.fix]).toEqual(["undefined-variable", 'write "word" instead of "wrod"']);
   });
+  test.each(["1 == 2", "x is defined", "not x", "a in b", "x | bool"])(
+    "in braces that gives the text %s is refused, and not taken for true",
+    (text) => {
+      const error = refusal(() => evaluateCondition(`{{ ["${text}"] | first }}`, span, context));
+      expect(error.state).toBe("it gives text that is a condition itself");
+    },
+  );
   test("a bare expression keeps its type", () => {
     expect(evaluateExpression("list | sort", span, context)).toEqual([1, 2, 3]);
   });
