@@ -25,6 +25,9 @@ export interface SaidApp {
   readonly json: JsonObject;
 }
 
+/** In the place of dates, and in their order: an earlier one would mean that an app goes back. */
+const [earlier, later] = ["1", "2"];
+
 /** `group`: whatever else is in it goes. Throws ApiError where an app says what only the original knows. */
 export function compareHere(
   said: readonly SaidApp[],
@@ -38,12 +41,12 @@ export function compareHere(
     const before = now.find((app) => app.id === id);
     const from = before && specOfShown(before);
     const to = ports.assign(specOf(id, json, from), from);
-    if (from === undefined) return [{ id, from, to: dated(to, "after") }];
+    if (from === undefined) return [{ id, from, to: dated(to, later) }];
     if (isSame(from, to, () => false)) return [];
     const restarts = needsRestart(from, to, true);
-    return [{ id, from: dated(from, "before"), to: dated(to, restarts ? "after" : "before") }];
+    return [{ id, from: dated(from, earlier), to: dated(to, restarts ? later : earlier) }];
   });
-  const ended = gone.map((app) => ({ id: app.id, from: dated(specOfShown(app), "before"), to: undefined }));
+  const ended = gone.map((app) => ({ id: app.id, from: dated(specOfShown(app), earlier), to: undefined }));
   return planApps([...changes, ...ended], [...gone.map(({ id }) => id), ...named]);
 }
 
