@@ -23,7 +23,7 @@ const log: string[] = [];
 let fetched = (): void => {};
 const limits = { maxBytes: 4096, files: 1 };
 const around = {
-  environment: () => ({ agentId: "A", ip: "10.0.0.5", workDir: folder, hostname: "h" }),
+  environment: () => ({ agentId: "A", endpoint: "10.0.0.5:5051", given: undefined }),
   ip: "10.0.0.5",
   switchUser: false,
   takeBackPorts: async () => fetched(),
