@@ -1,57 +1,12 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
-import { openSession } from "../../../src/provisioning/transport/open-session.ts";
-import type { ConnectionPlan, Session } from "../../../src/provisioning/transport/session.ts";
-import { ask, brief, options } from "./sessions.ts";
-import { makeKey, type Sshd, startSshd } from "./sshd.ts";
+import { describe, expect, test, vi } from "vitest";
+import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
+import { asRoot, folder, key, knownHosts, open, opened, sshd, who, withSshd } from "./at-sshd.ts";
+import { ask } from "./sessions.ts";
+import { startSshd } from "./sshd.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "provision-host-key-"));
-const key = join(folder, "id");
-const opened: Session[] = [];
-let sshd: Sshd;
-let knownHosts = "";
-let count = 0;
-
-beforeAll(async () => {
-  vi.stubEnv("SSH_AUTH_SOCK", undefined);
-  makeKey(join(folder, "other"));
-  sshd = await startSshd([makeKey(key)]);
-});
-beforeEach(() => {
-  knownHosts = join(folder, `known-${count++}`);
-});
-afterEach(async () => {
-  for (const session of opened.splice(0)) await session.close();
-});
-afterAll(async () => {
-  vi.unstubAllEnvs();
-  await sshd.stop();
-  rmSync(folder, { recursive: true, force: true });
-});
-
-async function open(more: Partial<ConnectionPlan> = {}): Promise<Session> {
-  const session = await openSession({
-    name: "web1",
-    connection: "ssh",
-    host: "127.0.0.1",
-    port: sshd.port,
-    user: "root",
-    privateKeyFile: key,
-    connectTimeoutMs: 5000,
-    hostKeyChecking: "accept-new",
-    sshOptions: options(`UserKnownHostsFile ${knownHosts}`),
-    sshConfigFile: "none",
-    ...more,
-  });
-  opened.push(session);
-  return session;
-}
-async function who(more: Partial<ConnectionPlan> = {}): Promise<string[]> {
-  return brief(await (await (await open(more)).shell(null)).exchange([ask("id -un")]));
-}
-const asRoot = ["0:root\n|"];
+withSshd();
 
 test("an unknown key is refused, with the fingerprint and the way out", async () => {
   await expect(open({ hostKeyChecking: "strict" })).rejects.toMatchObject({

@@ -6,7 +6,14 @@ import { isTerminal, taskKey } from "../protocol/task.ts";
 import { id } from "../protocol/wire.ts";
 import { hasRoomFor } from "./agents-of-address.ts";
 import { infoCharsOf, problemOfHello } from "./check-hello.ts";
-import { type Agent, type AgentRecord, type Framework, newAgent, recordOf } from "./cluster-state.ts";
+import {
+  type Agent,
+  type AgentRecord,
+  type Framework,
+  type MesosTask,
+  newAgent,
+  recordOf,
+} from "./cluster-state.ts";
 import { recoverFramework } from "./frameworks.ts";
 import { giveUpAgent } from "./lost-agents.ts";
 import { rescindOffersOfAgent } from "./offers.ts";
@@ -14,6 +21,7 @@ import {
   addTask,
   completeTask,
   forFramework,
+  type MasterStatus,
   recordStatus,
   repeatKill,
   runsElsewhere,
@@ -203,15 +211,11 @@ function endUnreported(turn: Turn, agent: Agent): void {
   for (const framework of turn.state.frameworks.values())
     for (const task of [...framework.unreachableTasks.values()]) {
       if (task.agentId !== agent.id) continue;
-      const status = statusOfMaster(turn.date, {
-        taskId: task.id,
-        agentId: agent.id,
-        state: forFramework(framework, "TASK_GONE"),
+      tellEnd(turn, framework, task, {
+        state: "TASK_GONE",
         reason: "REASON_SLAVE_REREGISTERED",
         message: "The agent came back without the task",
       });
-      recordStatus(turn, task, status, status.state);
-      tell(turn, framework, status);
       completeTask(turn, task);
     }
 }
@@ -225,19 +229,26 @@ function dropUnreported(turn: Turn, agent: Agent, hello: AgentHello): void {
     if (reported.has(key)) continue;
     const framework = turn.state.frameworks.get(task.frameworkId);
     const wasOver = isTerminal(task.state);
-    if (framework !== undefined && !wasOver) {
-      const status = statusOfMaster(turn.date, {
-        taskId: task.id,
-        agentId: agent.id,
-        state: forFramework(framework, "TASK_DROPPED"),
+    if (framework !== undefined && !wasOver)
+      tellEnd(turn, framework, task, {
+        state: "TASK_DROPPED",
         reason: "REASON_SLAVE_DISCONNECTED",
         message: "The agent was away when the task was to be launched",
       });
-      recordStatus(turn, task, status, status.state);
-      tell(turn, framework, status);
-    }
     completeTask(turn, task);
   }
+}
+
+function tellEnd(
+  turn: Turn,
+  framework: Framework,
+  task: MesosTask,
+  end: Pick<MasterStatus, "state" | "reason" | "message">,
+): void {
+  const state = forFramework(framework, end.state);
+  const status = statusOfMaster(turn.date, { ...end, state, taskId: task.id, agentId: task.agentId });
+  recordStatus(turn, task, status, state);
+  tell(turn, framework, status);
 }
 
 function takeOver(turn: Turn, agent: Agent, hello: AgentHello, wasGivenUp: boolean): void {
