@@ -25,10 +25,7 @@ test.each(Object.entries(cases.answers))("%s", (query, want) => {
   else expect(answer(query, cases.data)).toBe(want);
 });
 
-/**
- * Whoever wants a library in place of our code tries these first. Given copies of the data, and with numbers mapped
- * back, `jmespath` 0.16 fails the first three and `@jmespath-community/jmespath` 1.3 all four.
- */
+/** Whoever wants a library in place of our code tries these first: each that there is fails several. */
 test.each([
   ["ports are sorted as numbers", "sort([].port)", '[{"port": 443}, {"port": 80}]', "[80, 443]"],
   ["a version keeps its fraction", "[version, count]", '{"version": 2.0, "count": 2}', "[2.0, 2]"],
@@ -38,5 +35,7 @@ test.each([
     "[1234567890123456789, 1234567890123456790]",
     "[1234567890123456789, 1234567890123456790]",
   ],
+  ["what is missing is not less", "[?size < `5`]", '[{}, {"size": null}, {"size": 3}]', '[{"size": 3}]'],
+  ["keys that are numbers keep their order", "*", '{"8080": "a", "443": "b"}', '["a", "b"]'],
   ["dates are compared", "[?@ < '2025-01-01']", '["2024-05-01", "2025-05-01"]', '["2024-05-01"]'],
 ])("%s", (_claim, query, data, want) => expect(answer(query, data)).toBe(want));
