@@ -15,7 +15,7 @@ import {
   isSilent,
   type Offer,
 } from "./cluster-state.ts";
-import { Filters } from "./filters.ts";
+import { Filters } from "./offer-filters.ts";
 import { Shares } from "./shares.ts";
 
 export interface Allocation {

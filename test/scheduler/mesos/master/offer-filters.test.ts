@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Filters } from "../../../../src/scheduler/mesos/master/filters.ts";
+import { Filters } from "../../../../src/scheduler/mesos/master/offer-filters.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 
 const few = parseResources("cpus:1");
