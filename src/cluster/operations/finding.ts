@@ -152,9 +152,16 @@ const dayMs = 24 * hourMs;
 
 /** "3 min", as people say it. */
 export function lengthText(ms: number): string {
-  if (ms < 2 * minuteMs) return `${Math.max(0, Math.round(ms / 1000))} s`;
-  if (ms < 2 * hourMs) return `${Math.round(ms / minuteMs)} min`;
-  return ms < 2 * dayMs ? `${Math.round(ms / hourMs)} h` : `${Math.round(ms / dayMs)} days`;
+  const { count, unit } = lengthOf(ms);
+  return `${count} ${unit}`;
+}
+
+/** In the largest unit that it has two of. */
+export function lengthOf(ms: number): { readonly count: number; readonly unit: "s" | "min" | "h" | "days" } {
+  if (ms < 2 * minuteMs) return { count: Math.max(0, Math.round(ms / 1000)), unit: "s" };
+  if (ms < 2 * hourMs) return { count: Math.round(ms / minuteMs), unit: "min" };
+  if (ms < 2 * dayMs) return { count: Math.round(ms / hourMs), unit: "h" };
+  return { count: Math.round(ms / dayMs), unit: "days" };
 }
 
 /** "03:12:04 (42 min ago)", with the day where it was another one. */

@@ -5,7 +5,7 @@ import { fittedName, visibleWidth } from "../../provisioning/reporting/fit-text.
 import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 import type { Service } from "../services/services.ts";
 import type { ClusterReport, HostReport } from "./cluster-report.ts";
-import { lengthText, listed } from "./finding.ts";
+import { lengthOf, lengthText, listed } from "./finding.ts";
 import type { AppView } from "./look/marathon-view.ts";
 import type { AgentView } from "./look/mesos-view.ts";
 
@@ -103,8 +103,11 @@ function painted(word: string, { green, yellow, red, grey }: Palette): string {
   return /^(?:\?|starting|activating|reloading)$/.test(word) ? yellow(word) : red(word);
 }
 
-/** "3 days" → "3d" */
-const shortLength = (ms: number): string => lengthText(ms).replace(/ (\w)\w*$/, "$1");
+/** "3d" */
+function shortLength(ms: number): string {
+  const { count, unit } = lengthOf(ms);
+  return `${count}${unit.charAt(0)}`;
+}
 
 /** With the blanks around them. Begun at the first blank only: thousands of them would be read again from each. */
 const lineBreaks = /(?<!\s)\s*[\r\n]\s*/g;

@@ -91,7 +91,7 @@ for line in sys.stdin:
         if folder not in near: loader.add_all_plugin_dirs(folder)
         near.add(folder)
     try: said = answer(**call)
-    except Exception as error: said = {'problem': '%s: %s' % (type(error).__name__, error)}
+    except Exception as error: said = {'problem': '%s: %s' % (type(error).__name__, error), 'raised': type(error).__name__}
     answers.write(json.dumps(said) + '\n')
     answers.flush()
 `.trim();

@@ -8,7 +8,7 @@ export const systemFacts = (raw: RawFacts): JsonObject => ({
   ...kernelFacts(raw),
   ...nameFacts(raw),
   ...userFacts(raw),
-  ...dateFacts(raw.section("date").trim().split("|")),
+  ...dateFacts(namedValues(raw.section("date"))),
   ...securityFacts(raw),
   env: environmentOf(raw),
   dns: dnsFacts(raw.file("/etc/resolv.conf")),
@@ -19,7 +19,7 @@ export const systemFacts = (raw: RawFacts): JsonObject => ({
   pkg_mgr: raw.section("pkg").trim(),
   service_mgr: raw.section("svc").trim(),
   is_chroot: raw.section("chroot").trim() === "yes",
-  ...pythonFacts(raw.section("python")),
+  ...pythonFacts(namedValues(raw.section("python"))),
   ...capabilityFacts(raw.section("caps")),
   ...hostKeyFacts(raw),
 });
@@ -189,9 +189,15 @@ function userFacts({ section }: RawFacts): JsonObject {
   };
 }
 
-function dateFacts(fields: readonly string[]): JsonObject {
-  const [year = "", month = "", day = "", hour = "", minute = "", second = "", epoch = "0", ...more] = fields;
-  const [tz = "", offset = "", weekday = "", weekdayNumber = "", week = ""] = more;
+type NamedValues = Readonly<Record<string, string>>;
+
+/** Lines of NAME=VALUE. */
+const namedValues = (said: string): NamedValues =>
+  Object.fromEntries([...said.matchAll(/^(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]));
+
+function dateFacts(said: NamedValues): JsonObject {
+  const { year = "", month = "", day = "", hour = "", minute = "", second = "", epoch = "0" } = said;
+  const { tz = "", offset = "", weekday = "", weekdayNumber = "", week = "" } = said;
   // The year 9999 is the last that ISO 8601 writes with four digits.
   if (!/^\d{1,12}$/.test(epoch) || Number(epoch) > 253_402_300_799) throw badAnswer("its date is no date");
   const utc = new Date(Number(epoch) * 1000).toISOString();
@@ -235,13 +241,12 @@ function securityFacts({ file }: RawFacts): JsonObject {
 }
 
 /** Of the interpreter that modules of others would use. Without one there are none. */
-function pythonFacts(said: string): JsonObject {
-  const [executable = "", version = ""] = said.split("\n");
-  const found = /^Python ((\d+)\.(\d+)\.(\d+))/.exec(version);
-  if (found === null) return {};
-  const [major, minor, micro] = found.slice(2).map(Number);
+function pythonFacts({ executable = "", version = "" }: NamedValues): JsonObject {
+  const found = /^Python (?<major>\d+)\.(?<minor>\d+)\.(?<micro>\d+)/.exec(version)?.groups;
+  if (found === undefined) return {};
+  const [major, minor, micro] = [found["major"], found["minor"], found["micro"]].map(Number);
   return {
-    python_version: found[1] ?? "",
+    python_version: `${major}.${minor}.${micro}`,
     python: {
       executable,
       type: "cpython",

@@ -6,13 +6,18 @@ import { badAnswer } from "./sections.ts";
 /** "/" parts the names of owner and group, which cannot hold one, from the path. */
 export const statFormat = "%f %u %g %s %Y %X %Z %i %d %h/%U/%G/%n";
 
-const line =
-  /^([0-9a-f]+) (\d+) (\d+) (\d+) (-?\d+)(?:[^\d\s]\S*)? (-?\d+)(?:[^\d\s]\S*)? (-?\d+)(?:[^\d\s]\S*)? (\d+) (\d+) (\d+)\/([^/\n]*)\/([^/\n]*)\/(.*)$/s;
+/** Some stats print a fraction behind the seconds. */
+const seconds = (name: string): string => String.raw`(?<${name}>-?\d+)(?:[^\d\s]\S*)?`;
+const line = new RegExp(
+  String.raw`^(?<mode>[0-9a-f]+) (?<uid>\d+) (?<gid>\d+) (?<size>\d+) ${seconds("mtime")} ${seconds("atime")} ${seconds("ctime")} ` +
+    String.raw`(?<inode>\d+) (?<device>\d+) (?<nlink>\d+)/(?<owner>[^/\n]*)/(?<group>[^/\n]*)/(?<name>.*)$`,
+  "s",
+);
 
 export function parseStat(text: string): { readonly name: string; readonly stat: PathStat } | undefined {
-  const match = line.exec(text);
-  if (!match) return undefined;
-  const [, mode, uid, gid, size, mtime, atime, ctime, inode, device, nlink, owner, group, name] = match;
+  const said = line.exec(text)?.groups;
+  if (said === undefined) return undefined;
+  const { mode, uid, gid, size, mtime, atime, ctime, inode, device, nlink, owner, group, name } = said;
   const bits = Number.parseInt(mode ?? "", 16);
   const type = types[bits >> 12];
   if (type === undefined) return undefined;
@@ -49,7 +54,8 @@ const types: Readonly<Record<number, PathStat["type"]>> = {
   12: "socket",
 };
 
-const listed = /^\s*(\d+)\s+(\S{10})\S?\s+(\d+)\s+(\d+)\s+(\d+)\s+(\d+)/;
+const listed =
+  /^\s*(?<inode>\d+)\s+(?<mode>\S{10})\S?\s+(?<nlink>\d+)\s+(?<uid>\d+)\s+(?<gid>\d+)\s+(?<size>\d+)[^\n]*(?:\n\S+\s+\d+\s+(?<owner>\S+)\s+(?<group>\S+))?/;
 const letters: Readonly<Record<string, PathStat["type"]>> = {
   p: "fifo",
   c: "char",
@@ -66,20 +72,23 @@ export function parseListing(section: Uint8Array | undefined): [string, PathStat
   const parts = decodeHostText(section).split("\0");
   const found: [string, PathStat][] = [];
   for (let i = 0; i + 1 < parts.length; i += 2) {
-    const [numbers = "", names = ""] = (parts[i + 1] ?? "").split("\n");
-    const match = listed.exec(numbers);
-    const type = match && letters[match[2]?.[0] ?? ""];
-    if (!match || !type) throw badAnswer(`"${numbers.slice(0, 200)}" is no line of ls`);
-    const [, owner = "", group = ""] = /^\S+\s+\d+\s+(\S+)\s+(\S+)/.exec(names) ?? [];
-    const numbersOf = { inode: Number(match[1]), nlink: Number(match[3]), size: Number(match[6]) };
-    const times = { mtime: 0, atime: 0, ctime: 0, device: 0 };
-    const who = { uid: Number(match[4]), gid: Number(match[5]), owner, group };
-    found.push([
-      parts[i] ?? "",
-      { exists: true, type, mode: permissionBits(match[2] ?? ""), ...who, ...numbersOf, ...times },
-    ]);
+    const listing = parts[i + 1] ?? "";
+    const stat = parseListed(listing);
+    if (stat === undefined) throw badAnswer(`"${listing.split("\n")[0]?.slice(0, 200)}" is no line of ls`);
+    found.push([parts[i] ?? "", stat]);
   }
   return found;
+}
+
+/** `ls -din` of a path, and `ls -ld` of it on the next line. */
+export function parseListed(text: string): PathStat | undefined {
+  const { inode, mode = "", nlink, uid, gid, size, owner = "", group = "" } = listed.exec(text)?.groups ?? {};
+  const type = letters[mode.charAt(0)];
+  if (type === undefined) return undefined;
+  const numbers = { inode: Number(inode), nlink: Number(nlink), size: Number(size) };
+  const times = { mtime: 0, atime: 0, ctime: 0, device: 0 };
+  const who = { uid: Number(uid), gid: Number(gid), owner, group };
+  return { exists: true, type, mode: permissionBits(mode), ...who, ...numbers, ...times };
 }
 
 /** `rwsr-xr-t` to its bits. */

@@ -62,17 +62,17 @@ export const makeJobsFolder = (folder: string): Step => ({
 });
 
 /**
- * Code 7: there is no such job. Prints the job's folder, the exit code (or "runs", or "lost"), when it began and ended,
- * and the size of stdout, a line each, then both outputs.
+ * Code 7: there is no such job. Prints named lines (folder; code, runs or lost; start, end, stdout-bytes), an empty one,
+ * and then both outputs.
  */
-export const jobStatusSh = `${folderSh}; printf '%s\\n' "$d"; [ -d "$d" ] || exit 7
+export const jobStatusSh = `${folderSh}; printf 'folder %s\\n' "$d"; [ -d "$d" ] || exit 7
 look() {
-  if [ -f "$d/rc" ]; then cat -- "$d/rc"
+  if [ -f "$d/rc" ]; then printf 'code '; cat -- "$d/rc"
   else [ -f "$d/pid" ] && kill -0 "$(cat -- "$d/pid")" 2>/dev/null && echo runs; fi
 }
 # It may just be starting, or ending.
 look || { sleep 1; look || echo lost; }
-for t in start end; do cat -- "$d/$t" 2>/dev/null || echo; done
-wc -c <"$d/stdout"; cat -- "$d/stdout" "$d/stderr"`;
+for t in start end; do printf '%s ' $t; cat -- "$d/$t" 2>/dev/null || echo; done
+printf 'stdout-bytes %s\\n\\n' "$(wc -c <"$d/stdout")"; cat -- "$d/stdout" "$d/stderr"`;
 
 export const removeJobSh = `${folderSh}; rm -rf -- "$d"`;

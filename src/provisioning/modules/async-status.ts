@@ -1,6 +1,6 @@
 import type { JsonObject } from "../../base/json.ts";
 import type { ScriptAnswer } from "../host/question.ts";
-import { outputResult, textOf, withoutLastLineEnds } from "../module-kit/answers.ts";
+import { namedLines, outputResult, textOf, withoutLastLineEnds } from "../module-kit/answers.ts";
 import { choice, defineArgs, text } from "../module-kit/arguments.ts";
 import { isJobId, jobStatusSh, jobsFolder, removeJobSh } from "../module-kit/async-job.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -17,23 +17,22 @@ interface JobState {
   readonly clock?: { readonly start: string; readonly end: string };
 }
 
+/** Named lines, an empty one, and then what the job printed, as it is. */
 function read(answer: ScriptAnswer): JobState {
-  let at = 0;
-  const line = () => {
-    const end = answer.stdout.indexOf(10, at);
-    const text = textOf(answer.stdout.subarray(at, end)).trim();
-    at = end + 1;
-    return text;
+  if (answer.code === 7)
+    return { status: "unknown", folder: namedLines(answer).one("folder"), code: 0, stdout: "", stderr: "" };
+  const gap = Buffer.from(answer.stdout).indexOf("\n\n");
+  const said = namedLines({ stdout: answer.stdout.subarray(0, gap) });
+  const printed = answer.stdout.subarray(gap + 2);
+  const split = Number(said.one("stdout-bytes"));
+  const job = {
+    folder: said.one("folder"),
+    stdout: textOf(printed.subarray(0, split)),
+    stderr: textOf(printed.subarray(split)),
   };
-  const folder = line();
-  const none = { folder, code: 0, stdout: "", stderr: "" };
-  if (answer.code === 7) return { status: "unknown", ...none };
-  const [word, start, end, sizeBytes] = [line(), line(), line(), Number(line())];
-  const split = at + sizeBytes;
-  const stdout = textOf(answer.stdout.subarray(at, split));
-  const stderr = textOf(answer.stdout.subarray(split));
-  if (word === "runs" || word === "lost") return { ...none, status: word, stdout, stderr };
-  return { folder, status: "ended", code: Number(word), stdout, stderr, clock: { start, end } };
+  if (!said.has("code")) return { ...job, status: said.has("runs") ? "runs" : "lost", code: 0 };
+  const clock = { start: said.one("start"), end: said.one("end") };
+  return { ...job, status: "ended", code: Number(said.one("code")), clock };
 }
 
 const withoutEmptyEnds = ({ code, stdout, stderr }: JobState) => ({

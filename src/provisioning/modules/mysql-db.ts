@@ -15,6 +15,7 @@ import { packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
 import {
   askMysql,
   type MysqlSession,
+  mysqlCell,
   mysqlLoginArgs,
   mysqlStatements,
   mysqlStep,
@@ -199,7 +200,10 @@ export default defineModule({
       {
         sql: given.name
           .map(mysqlText)
-          .map((name) => `SELECT COUNT(*) AS n FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ${name};`)
+          .map(
+            (name) =>
+              `SELECT ${name} AS name, 'exists' AS state FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ${name};`,
+          )
           .join("\n"),
       },
       given,
@@ -212,10 +216,10 @@ export default defineModule({
   }),
   read({ databases, target }, given, context): DatabaseState {
     const session = readMysql(databases, given, context);
-    const counts = "refused" in session ? [] : session.lines.filter((line) => line !== "n");
+    const lines = "refused" in session ? [] : session.lines.map(mysqlCell);
     return {
       session,
-      known: given.name.filter((_, index) => Number(counts[index]) > 0),
+      known: given.name.filter((name) => lines.includes(`${name}\texists`)),
       hasTarget: target?.stat.exists !== false,
     };
   },

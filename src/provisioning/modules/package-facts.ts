@@ -1,23 +1,23 @@
 import type { JsonObject } from "../../base/json.ts";
-import { linesSaid } from "../module-kit/answers.ts";
+import { type NamedLines, namedLines } from "../module-kit/answers.ts";
 import { choice, defineArgs, list } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 
-const packagesSh = `if command -v dpkg-query >/dev/null; then echo apt
-  dpkg-query -W -f='\${db:Status-Status}\\t\${Package}\\t\${Version}\\t\${Architecture}\\t\${Section}\\n' | sed -n 's/^installed\\t//p'
-elif command -v rpm >/dev/null; then echo rpm; rpm -qa --qf '%{NAME}\\t%{VERSION}-%{RELEASE}\\t%{ARCH}\\t%{GROUP}\\n'
-elif command -v apk >/dev/null; then echo apk; apk info -v | sed 's/-\\([0-9][^-]*-r[0-9]*\\)$/\\t\\1\\t\\t/'
+const packagesSh = `if command -v dpkg-query >/dev/null; then echo manager apt
+  dpkg-query -W -f='\${db:Status-Status}\\t\${Package}\\t\${Version}\\t\${Architecture}\\t\${Section}\\n' | sed -n 's/^installed\\t/package /p'
+elif command -v rpm >/dev/null; then echo manager rpm; rpm -qa --qf 'package %{NAME}\\t%{VERSION}-%{RELEASE}\\t%{ARCH}\\t%{GROUP}\\n'
+elif command -v apk >/dev/null; then echo manager apk; apk info -v | sed 's/^/package /; s/-\\([0-9][^-]*-r[0-9]*\\)$/\\t\\1\\t\\t/'
 fi`;
 
 interface Package extends JsonObject {
   readonly name: string;
 }
 
-function readPackages(lines: readonly string[]): { readonly manager: string; readonly packages: JsonObject } {
-  const [manager = "", ...rows] = lines;
+function readPackages(said: NamedLines): { readonly manager: string; readonly packages: JsonObject } {
+  const manager = said.one("manager");
   const packages: Record<string, Package[]> = {};
-  for (const row of rows) {
+  for (const row of said.all("package")) {
     const [name = "", version = "", arch = "", category = ""] = row.split("\t");
     const entry = { name, version, arch, category, source: manager };
     packages[name] = [...(packages[name] ?? []), entry];
@@ -39,7 +39,7 @@ export default defineModule({
   reads: "host",
   readOnly: true,
   ask: () => ({ of: "script", sh: packagesSh, args: [] }),
-  read: (answer) => readPackages(linesSaid(answer)),
+  read: (answer) => readPackages(namedLines(answer)),
   plan: (_args, { manager }) =>
     manager === "" ? refuse("this host has none of dpkg, rpm and apk") : nothing,
   result: ({ packages }) => ({ ansible_facts: { packages } }),

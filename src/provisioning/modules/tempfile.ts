@@ -1,6 +1,6 @@
-import { permissionBits } from "../host/path-stat.ts";
+import { parseListed } from "../host/path-stat.ts";
 import { safePathsSh } from "../host/safe-paths.ts";
-import { outcomeOutput } from "../module-kit/answers.ts";
+import { bytesOf, namedLines, outcomeOutput } from "../module-kit/answers.ts";
 import { choice, defineArgs, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { shownMode } from "../module-kit/file-mode.ts";
@@ -11,7 +11,8 @@ const makeSh = `${safePathsSh}
 cd -- "\${1:-\${TMPDIR:-/tmp}}" || exit 1
 if [ -z "$3" ]; then name=$(mktemp $4 "$2XXXXXXXX") || exit 1
 else private; name=$(mktemp $4 "$2XXXXXXXX") && mv -- "./$name" "./$name$3" && publish "./$name$3" || exit 1; fi
-printf '%s/%s\\n' "$(pwd)" "$name$3"; ls -ld -- "$name$3"; ls -ldn -- "$name$3"`;
+printf '%s/%s\\n' "$(pwd)" "$name$3" | LC_ALL=C sed 's/^/path /'
+{ ls -din -- "$name$3" | head -n 1; ls -ld -- "$name$3"; } | LC_ALL=C sed 's/^/listed /'`;
 
 export default defineModule({
   kind: "host",
@@ -43,16 +44,11 @@ export default defineModule({
     };
   },
   result(_state, outcome, args) {
-    const lines = outcomeOutput(outcome).stdout.split("\n");
-    const [named = "", numbered = ""] = lines.slice(-3);
-    const [letters = "", , owner = "", group = ""] = named.split(/\s+/);
-    const [, , uid, gid, size] = numbered.split(/\s+/).map(Number);
-    return {
-      path: lines.slice(0, -3).join("\n"),
-      state: args.state,
-      ...(size === undefined
-        ? {}
-        : { owner, group, mode: shownMode(permissionBits(letters)), uid: uid ?? 0, gid: gid ?? 0, size }),
-    };
+    const said = namedLines({ stdout: bytesOf(outcomeOutput(outcome).stdout) });
+    const made = { path: said.all("path").join("\n"), state: args.state };
+    const stat = parseListed(said.all("listed").join("\n"));
+    if (stat === undefined) return made;
+    const { owner, group, mode, uid, gid, size } = stat;
+    return { ...made, owner, group, mode: shownMode(mode), uid, gid, size };
   },
 });

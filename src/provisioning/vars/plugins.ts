@@ -23,7 +23,8 @@ export type PluginAnswer =
   | { readonly json: string }
   /** "host": an action that works there. */
   | { readonly wants: "variables" | "host" }
-  | { readonly problem: string }
+  /** `raised`: the class of Python's exception. */
+  | { readonly problem: string; readonly raised?: string }
   /** There is none of that name. */
   | { readonly unknown: true };
 

@@ -71,7 +71,7 @@ describe("a host", () => {
       packages: "zookeeper 3.8.0-1\nhaproxy 2.6.12",
       memory: "MemTotal:        8000 kB\nMemFree:          100 kB\nMemAvailable:    4000 kB",
       rules: "-A INPUT -j DROP\n",
-      zone: "+0900\n/usr/share/zoneinfo/Asia/Tokyo",
+      zone: "offset=+0900\nlink=/usr/share/zoneinfo/Asia/Tokyo",
       network: "card=eth0\nmtu=1500\ncount=12\nmax=65536",
       resolver: "# by hand\nnameserver 10.0.0.53\nnameserver $(reboot)",
       kills: `${seconds(ago(60))}.5 m1 ${killed}\n-- no line of a journal`,

@@ -12,6 +12,7 @@ const ran = {
   acted: true,
   timedOut: false,
   steps: ["bring it", "run it"],
+  toldSteps: ["run it"],
   diffs: [],
   failure: undefined,
 };

@@ -57,7 +57,7 @@ describe("jobs", () => {
     const { stdout } = spawnSync("sh", ["-c", `${late}\n${jobStatusSh}`, "sh", "~/.ansible_async", "j1"], {
       env,
     });
-    expect(String(stdout)).toBe(`${job}\nruns\n\n\n0\n`);
+    expect(String(stdout)).toBe(`folder ${job}\nruns\nstart \nend \nstdout-bytes 0\n\n`);
   });
 
   test("no answer that was asked ahead is believed while a job lives on the machine (rule: not beside a job)", async () => {

@@ -11,7 +11,8 @@ interface Read {
   readonly said?: Readonly<Record<string, string>>;
 }
 
-const date = "2026|01|02|03|04|05|1767323045|CET|+0100|Friday|5|00";
+const date =
+  "year=2026\nmonth=01\nday=02\nhour=03\nminute=04\nsecond=05\nepoch=1767323045\ntz=CET\noffset=+0100\nweekday=Friday\nweekdayNumber=5\nweek=00\n";
 
 /** Files of a folder, by what stands behind it. */
 const below = (folder: string, files: Readonly<Record<string, string>>) =>
@@ -138,7 +139,7 @@ const server: Read = {
     pkg: "apt\n",
     svc: "systemd\n",
     container: "kvmhost\n",
-    python: "/usr/bin/python3\nPython 3.12.3\n",
+    python: "executable=/usr/bin/python3\nversion=Python 3.12.3\n",
     caps: "Current: = cap_chown,cap_kill+ep\n",
     mounts: "4096 1000 400 300 50 20 /\n4096 9 8 7 6 5 /boot\n",
     disks: [

@@ -14,7 +14,7 @@ const context = {
   round: 0,
   elapsedMs: 0,
 };
-const mysql = "0\nCOUNT(*)\n1\n\n";
+const mysql = "login 0\nplugin\nnative is active\n\n";
 const postgresql = '{"current":null,"role":null,"encryption":"scram-sha-256","version":150000}\n';
 const login = { login_password: "login-secret" };
 

@@ -133,7 +133,7 @@ done`;
 
 /** Of the network card by which the host reaches others; and how many connections Linux follows, of how many. */
 const networkScript = `
-m zone; date +%z; readlink /etc/localtime
+m zone; date +offset=%z; echo "link=$(readlink /etc/localtime)"
 m network; set -- $(ip -4 -o route get 192.0.2.1 2>/dev/null)
 while [ $# -gt 1 ]; do
   [ "$1" = dev ] && read -r mtu 2>/dev/null </sys/class/net/$2/mtu && printf 'card=%s\\nmtu=%s\\n' "$2" "$mtu"

@@ -81,7 +81,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       toldMasters: [...text("told").matchAll(/([\w.-]+):\d+/g)].map(([, name = ""]) => name),
       address: settingsIn(text("address")).get("ip"),
       ...networkIn(settingsIn(text("network"))),
-      zone: zoneIn(text("zone")),
+      zone: zoneIn(settingsIn(text("zone"))),
       resolver: linesOf(text("resolver")).filter((line) =>
         /^(?:nameserver|search|domain|options) [\w.: -]+$/.test(line),
       ),
@@ -119,10 +119,10 @@ function networkIn(said: ReadonlyMap<string, string>): Pick<HostDetails, "card" 
   };
 }
 
-function zoneIn(said: string): HostDetails["zone"] {
-  const [offset = "", link = ""] = said.split("\n");
-  const name = /\/zoneinfo\/([\w+/-]+)$/.exec(link)?.[1] ?? "Etc/UTC";
-  return offset === "" ? undefined : { offset, name };
+function zoneIn(said: ReadonlyMap<string, string>): HostDetails["zone"] {
+  const offset = said.get("offset");
+  const name = /\/zoneinfo\/([\w+/-]+)$/.exec(said.get("link") ?? "")?.[1] ?? "Etc/UTC";
+  return offset === undefined ? undefined : { offset, name };
 }
 
 const lookedUp = (name: string, said: string): HostDetails["names"][number] => ({

@@ -6,8 +6,7 @@ import type { ModuleOutcome } from "./run-module.ts";
 export function asItSays(outcome: ModuleOutcome, check: boolean): ModuleOutcome {
   if (!outcome.acted || outcome.failed) return outcome;
   // The other steps only bring the module and its files to the host.
-  const steps = outcome.steps.filter((why) => why.startsWith("run "));
-  const { result } = outcome;
+  const { result, toldSteps: steps } = outcome;
   const isLeftOut = result["skipped"] === true;
   // A module that skips its work in check mode would do it in a real run, and nobody knows with what result.
   if (isLeftOut && check) return { ...outcome, steps, wouldAct: true, result: {} };

@@ -79,6 +79,8 @@ export interface ModuleOutcome {
   readonly timedOut: boolean;
   readonly result: JsonObject;
   readonly steps: readonly string[];
+  /** Those of them whose output is the result. */
+  readonly toldSteps: readonly string[];
   readonly diffs: readonly ShownDiff[];
   readonly failure: ShownFailure | undefined;
 }
@@ -271,6 +273,7 @@ class ModuleRun {
     const wouldAct = context.check && this.#changed && !failed;
     const result = this.#result(context, { failed, wouldAct });
     const words = failure === undefined ? {} : failureWords(failure, result, this.#taken.at(-1));
+    const steps = this.#plans.flatMap((plan) => plan.steps);
     return {
       changed: this.#hasChanged(failed) && words["changed"] !== false,
       failed,
@@ -287,7 +290,8 @@ class ModuleRun {
               ...words,
               ...this.#plans.at(-1)?.registers,
             },
-      steps: this.#plans.flatMap(({ steps }) => steps.map(({ why }) => why)),
+      steps: steps.map(({ why }) => why),
+      toldSteps: steps.filter((step) => step.do === "run" && step.isTold).map(({ why }) => why),
       diffs: this.#plans.flatMap(({ diffs }) => diffs.filter(isShown)),
       failure,
     };

@@ -16,6 +16,8 @@ export interface Account {
   readonly isLocked: boolean;
 }
 
+const nativeIsActive = "native is active";
+
 export const accountQuestions = (user: string, asksLock: boolean) => {
   // MariaDB's roles stand there too, without a host.
   const where = `FROM mysql.user WHERE User = ${mysqlText(user)} AND Host <> ''`;
@@ -23,7 +25,7 @@ export const accountQuestions = (user: string, asksLock: boolean) => {
   const shows = ["SHOW GRANTS FOR", ...(asksLock ? ["SHOW CREATE USER"] : [])];
   return {
     // MySQL 8.4 has it no more, unless it is switched on.
-    sql: `SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = '${native}' AND PLUGIN_STATUS = 'ACTIVE';\nSELECT * ${where};`,
+    sql: `SELECT '${nativeIsActive}' AS plugin FROM information_schema.PLUGINS WHERE PLUGIN_NAME = '${native}' AND PLUGIN_STATUS = 'ACTIVE';\nSELECT * ${where};`,
     more: `SELECT CONCAT('SELECT ''host'', ', QUOTE(Host), ';', ${shows.map((show) => `'${show} ', ${account}`).join(", ")}) ${where};`,
   };
 };
@@ -35,11 +37,12 @@ export interface Accounts {
   readonly accounts: readonly Account[];
 }
 
-/** A count below its name, the accounts below theirs, an empty line, and of each host its name and what is shown of it. */
+/** The accounts below the names of their columns, an empty line, and of each host its name and what is shown of it. */
 export function readAccounts(lines: readonly string[]): Accounts {
   const end = lines.indexOf("");
-  const [, nativeCount] = lines;
-  const [names = [], ...rows] = lines.slice(2, end).map((line) => line.split("\t").map(mysqlCell));
+  const table = lines.slice(0, end).map((line) => line.split("\t").map(mysqlCell));
+  const heading = table.findIndex((cells) => cells.includes("Host") && cells.includes("User"));
+  const [names = [], ...rows] = heading < 0 ? [] : table.slice(heading);
   const shownOf = new Map<string, string[]>();
   let shown: string[] = [];
   for (const line of lines.slice(end + 1)) {
@@ -57,7 +60,7 @@ export function readAccounts(lines: readonly string[]): Accounts {
     const isLocked = about.some((line) => /^CREATE USER .* ACCOUNT LOCK\b/s.test(withoutQuoted(line)));
     return { host, columns, isLocked, grants: withAll(readGrants(about), columns) };
   });
-  return { hasNative: nativeCount !== "0", accounts };
+  return { hasNative: lines.includes(nativeIsActive), accounts };
 }
 
 /** MySQL 8 tells ALL ON *.* as a list of all that there are. */

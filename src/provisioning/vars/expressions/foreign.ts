@@ -28,7 +28,7 @@ export function callForeign(
   });
   const answer = "wants" in first ? plugins.call({ ...call, ...variablesFor(context) }) : first;
   if ("unknown" in answer) return undefined;
-  if ("problem" in answer && missing !== undefined && /^\w*Undefined/.test(answer.problem))
+  if ("problem" in answer && missing !== undefined && answer.raised?.includes("Undefined"))
     throw missing.fault();
   if ("problem" in answer) throw new Fault(`the ${kind} "${name}" failed: ${answer.problem}`);
   if ("wants" in answer) throw new Error("a plugin wants what it was given");
