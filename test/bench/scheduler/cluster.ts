@@ -23,7 +23,7 @@ interface BenchOptions {
   readonly sessionSeconds: number;
 }
 
-const pollMs = 250;
+const pollMs = 50;
 /** Of one session. */
 const mostTicks = 20;
 const waitMs = 15 * 60_000;

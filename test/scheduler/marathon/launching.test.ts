@@ -75,6 +75,20 @@ describe("launching", () => {
     expect(Math.max(...[...counts.values()].map(({ length }) => length))).toBe(2);
   });
 
+  test.each([
+    { constraints: [], atFirst: 50 },
+    { constraints: [["hostname", "GROUP_BY"]], atFirst: 100 },
+  ])("of a large app an agent gets its share in one go, unless groups are kept even: %j", (example) => {
+    const world = new World();
+    world.create({ ...app, cpus: 0.01, mem: 1, instances: 500, constraints: example.constraints });
+    const agents = Object.fromEntries(Array.from({ length: 100 }, (_, index) => [`a${index}`, {}]));
+    const byAgent = () => [...Map.groupBy(world.living("/www"), ({ agentId }) => agentId).values()];
+    world.offer(agents);
+    expect(byAgent()).toHaveLength(example.atFirst);
+    world.offer(agents);
+    expect(byAgent().map(({ length }) => length)).toEqual(Array(100).fill(5));
+  });
+
   test("nothing to launch: offers are declined for long and no more are asked for", () => {
     const world = new World();
     world.offer({ a1: {} });

@@ -43,7 +43,10 @@ interface Want {
   readonly onAgent: Map<string, number>;
   /** Why the last instance that was to be placed could not go there. */
   readonly refusals: Map<AgentPool, Rejection>;
+  /** So many an agent is given in one go: its even share, where more are wanted than one decision takes. */
+  readonly perAgent: number;
   left: number;
+  last?: AgentPool;
   order?: BestFirst<AgentPool>;
 }
 
@@ -107,6 +110,8 @@ function wantOf(
     placement: new Placement({ ...definition, placed: staying, agents }),
     onAgent: countByAgent(staying),
     refusals: new Map(),
+    perAgent:
+      entry.count > mostLaunchesAtOnce ? Math.floor((staying.length + entry.count) / agents.length) : 0,
     left: entry.count,
   };
 }
@@ -180,7 +185,7 @@ function place(draft: Draft, want: Want, ground: Ground): { pool: AgentPool; tak
     if (lack !== undefined && !pool.isFull) refusals.set(pool, lack);
     return lack === undefined;
   };
-  const best = want.order.best();
+  const best = stillToFill(want) ?? want.order.best();
   for (const pool of inOrder({ best, pools: ground.pools, rankOf, hasRoom })) {
     if (pool.isFull) continue;
     const isSecondBest = here(pool) >= share || failuresAt(pool) > 0 || ground.deaf.has(pool.agentId);
@@ -203,6 +208,15 @@ function place(draft: Draft, want: Want, ground: Ground): { pool: AgentPool; tak
     refusals.set(pool, taken);
   }
   return undefined;
+}
+
+/**
+ * It ends as evenly as one for each in turn. But what goes to an agent together is one message, and so are its updates and their
+ * acknowledgements: messages are most of what a launch costs.
+ */
+function stillToFill({ last, perAgent, onAgent, placement }: Want): AgentPool | undefined {
+  if (last === undefined || placement.crowd(last) > 0) return undefined;
+  return (onAgent.get(last.agentId) ?? 0) < perAgent ? last : undefined;
 }
 
 const patienceMs = ({ placement }: Want): number =>
@@ -261,6 +275,7 @@ function launch(draft: Draft, want: Want, pool: AgentPool, taken: Taken): void {
   want.placement.add(instance);
   want.onAgent.set(pool.agentId, (want.onAgent.get(pool.agentId) ?? 0) + 1);
   want.left -= 1;
+  want.last = pool;
   pool.launch(task, bytes);
 }
 
