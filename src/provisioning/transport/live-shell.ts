@@ -63,7 +63,7 @@ export class LiveShell implements Shell {
   }
 
   interrupt(): void {
-    this.#connection?.interrupt();
+    for (const connection of [this.#connection, ...this.#parked]) connection?.interrupt();
   }
 
   close(): void {
@@ -78,11 +78,16 @@ export class LiveShell implements Shell {
       const connection = await this.#connected();
       const rest = frames.slice(results.length);
       this.#events.message();
-      const outcome = await connection.send(rest, succeeded);
+      const outcome = await connection.send(rest, succeeded, (pid) => {
+        this.#park(connection);
+        return this.#killShell(pid);
+      });
       succeeded &&= outcome.results.every((result, i) => isSuccess(result, rest[i]));
       results.push(...outcome.results);
       this.#tellTaken(rest, outcome.results);
-      if (outcome.retire) await this.#replace(connection, outcome.retire, results.length < frames.length);
+      if (outcome.retire === "held") this.#park(connection);
+      else if (outcome.retire)
+        await this.#giveUp(connection, outcome.retire.kill, results.length < frames.length);
     }
     return results;
   }
@@ -95,26 +100,11 @@ export class LiveShell implements Shell {
     }
   }
 
-  /** A hanging step is killed now, not with the next message; a held shell only if frames wait in it. */
-  async #replace(old: ShellConnection, retire: { kill: string; isHeld: boolean }, hasMore: boolean) {
-    this.#connection = undefined;
-    if (retire.isHeld) this.#park(old);
-    if (retire.isHeld && !hasMore) return;
-    this.#kill.push(retire.kill);
-    try {
-      const connection = await this.#connected();
-      // Its answer means that what hung was killed: after an interrupt everything is closed at once.
-      await connection.send([{ kind: "ask", script: ":", timeoutMs: limits.shellOpenTimeoutMs }], true);
-      if (hasMore) await this.#makeSure(old);
-    } finally {
-      if (!retire.isHeld) old.close();
-    }
-  }
-
-  /** No frame ever runs twice: the old shell is dead and had not gone on, or nobody knows, and that is said. */
-  async #makeSure(old: ShellConnection): Promise<void> {
-    await sleep(limits.lateWordsMs);
-    if (old.mayHaveGoneOn) {
+  /** A hanging step is killed now, not with the next message. No frame ever runs twice. */
+  async #giveUp(old: ShellConnection, kill: string, hasMore: boolean): Promise<void> {
+    if (this.#connection !== old) this.#leave();
+    await this.#killShell(kill).finally(() => old.close());
+    if (hasMore && old.hasGoneOn) {
       throw new ProvisionError({
         code: "connection-lost",
         action: `go on as "${this.user}"`,
@@ -123,7 +113,20 @@ export class LiveShell implements Shell {
     }
   }
 
+  /** By the first words of a new shell, which takes its place. */
+  async #killShell(kill: string): Promise<void> {
+    this.#connection = undefined;
+    this.#kill.push(kill);
+    const connection = await this.#connected();
+    // Its answer means that what hung was killed: after an interrupt everything is closed at once.
+    const question: Frame = { kind: "ask", script: ":", timeoutMs: limits.shellOpenTimeoutMs };
+    await connection.send([question], true, (pid) => this.#killShell(pid));
+    await sleep(limits.lateWordsMs);
+  }
+
   #park(connection: ShellConnection): void {
+    if (this.#parked.includes(connection)) return;
+    this.#connection = undefined;
     this.#parked.push(connection);
     if (this.#parked.length > limits.parkedShells) this.#parked.shift()?.close();
   }

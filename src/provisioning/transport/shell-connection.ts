@@ -11,7 +11,17 @@ import type { Channel } from "./channel.ts";
 import { limits } from "./limits.ts";
 import { MarkReader } from "./mark-reader.ts";
 import { Outgoing } from "./outgoing.ts";
-import type { Become, Frame, FrameResult, ShellProcess } from "./session.ts";
+import {
+  finishFrame,
+  hasEnded,
+  type Kill,
+  type MessageOutcome,
+  newState,
+  type Pending,
+  resultOf,
+  type Side,
+} from "./pending-message.ts";
+import type { Become, Frame, ShellProcess } from "./session.ts";
 import { lost, neverSpoke, noPrintf, noShell, otherShell, tooMuch } from "./shell-problems.ts";
 import { encodeMessage, preamble } from "./shell-text.ts";
 
@@ -23,51 +33,8 @@ export interface ShellOptions {
   readonly kill: readonly string[];
 }
 
-/** What became of a message: all done, or the shell is to be given up after `results`. */
-export interface MessageOutcome {
-  readonly results: readonly FrameResult[];
-  /** `kill` ends what still runs there. `isHeld`: only the output of a step that ended well is still held open. */
-  readonly retire?: { readonly kill: string; readonly isHeld: boolean };
-}
-
-type Side = "stdout" | "stderr";
-
-interface SideState {
-  readonly chunks: Buffer[];
-  ended: boolean;
-  clean: boolean;
-}
-
-interface FrameState {
-  readonly stdout: SideState;
-  readonly stderr: SideState;
-  code: number;
-  skipped: boolean;
-  /** What the controller has to say to it. */
-  note?: Buffer;
-  /** When the last piece of its stream left. */
-  sentAt?: number;
-}
-
-interface Pending {
-  readonly frames: readonly Frame[];
-  readonly firstId: number;
-  readonly states: readonly FrameState[];
-  /** The frame that each stream is at: one stream may be frames ahead of the other. */
-  readonly at: Record<Side, number>;
-  readonly results: FrameResult[];
-  readonly resolve: (outcome: MessageOutcome) => void;
-  readonly reject: (error: unknown) => void;
-  startedAt: number;
-  /** Held in memory for frames that are not done. */
-  bytes: number;
-  timer: NodeJS.Timeout | undefined;
-}
-
 /** Node's timers hold no more. */
 const maxTimerMs = 2 ** 31 - 1;
-const newSide = (): SideState => ({ chunks: [], ended: false, clean: false });
-const newState = (): FrameState => ({ stdout: newSide(), stderr: newSide(), code: 0, skipped: false });
 
 export class ShellConnection {
   readonly #channel: Channel;
@@ -90,10 +57,11 @@ export class ShellConnection {
   #pending: Pending | undefined;
   #nextId = 1;
   #dead: ProvisionError | undefined;
-  /** The frame at which the shell was given up, and the streams that have since said the word that lets it go on. */
-  #givenUp:
-    | { readonly id: number; readonly word: "clean" | "end"; readonly said: Record<Side, boolean> }
-    | undefined;
+  /** Ids: of the last step that the shell said it begins, and of the frame whose time was over. */
+  #lastBegun = 0;
+  #givenUpAt = Number.POSITIVE_INFINITY;
+  /** Of a shell that waits for a step's output while frames wait in it. */
+  #killing: Promise<void> | "done" | undefined;
 
   constructor(channel: Channel, options: ShellOptions) {
     this.#channel = channel;
@@ -115,7 +83,7 @@ export class ShellConnection {
     channel.listen({
       stdout: (bytes) => this.#readers.stdout.feed(bytes),
       stderr: (bytes) => this.#readers.stderr.feed(bytes),
-      closed: (code, why) => this.#fail(this.#endedEarly(code, why)),
+      closed: (code, why) => this.#onClosed(this.#endedEarly(code, why)),
     });
     if (this.#isReady) this.#outgoing.allow("text");
   }
@@ -124,15 +92,9 @@ export class ShellConnection {
     return this.#dead === undefined;
   }
 
-  /**
-   * Given up, but then the frame came to its end after all: the shell may have begun the next one before it was killed.
-   * A step's next frame never begins before both streams are clean; after a time-out any end is enough to doubt.
-   */
-  get mayHaveGoneOn(): boolean {
-    const { word, said } = this.#givenUp ?? {};
-    return word === "clean"
-      ? said?.stdout === true && said.stderr
-      : said?.stdout === true || said?.stderr === true;
+  /** A frame whose time was over came to its end after all, and the shell began a further step before it was killed. */
+  get hasGoneOn(): boolean {
+    return this.#lastBegun > this.#givenUpAt;
   }
 
   /** On the host it may go on with what it was given. */
@@ -164,7 +126,7 @@ export class ShellConnection {
   }
 
   /** One write. `succeeded` continues a message whose first frames ran in another shell. */
-  send(frames: readonly Frame[], succeeded: boolean): Promise<MessageOutcome> {
+  send(frames: readonly Frame[], succeeded: boolean, kill: Kill): Promise<MessageOutcome> {
     if (this.#dead) return Promise.reject(this.#dead);
     if (this.#pending) return Promise.reject(new Error("a message is still under way in this shell"));
     return new Promise((resolve, reject) => {
@@ -174,6 +136,7 @@ export class ShellConnection {
       this.#pending = {
         frames,
         firstId,
+        kill,
         resolve,
         reject,
         results: [],
@@ -218,35 +181,20 @@ export class ShellConnection {
   #onTimeout(): void {
     const pending = this.#pending;
     if (!pending) return;
-    const state = pending.states[pending.results.length] ?? newState();
-    const said = { stdout: state.stdout.ended, stderr: state.stderr.ended };
-    this.#givenUp = { id: pending.firstId + pending.results.length, word: "end", said };
+    this.#givenUpAt = pending.firstId + pending.results.length;
     this.#readers.stdout.flush();
     this.#readers.stderr.flush();
-    pending.results.push(this.#result(pending, true));
-    this.#retire(`-${this.#group} ${this.#pid}`, false);
+    pending.results.push(resultOf(pending, true));
+    this.#retire({ kill: `-${this.#group} ${this.#pid}` });
   }
 
-  #retire(kill: string, isHeld: boolean): void {
+  #retire(retire: MessageOutcome["retire"]): void {
     const pending = this.#pending;
     this.#pending = undefined;
     clearTimeout(pending?.timer);
     this.#dead = lost(this.#options.host, "the shell was given up");
     this.#outgoing.close();
-    pending?.resolve({ results: pending.results, retire: { kill, isHeld } });
-  }
-
-  #result(pending: Pending, timedOut: boolean): FrameResult {
-    const state = pending.states[pending.results.length] ?? newState();
-    return {
-      skipped: state.skipped,
-      timedOut,
-      code: timedOut ? -1 : state.code,
-      stdout: joined(state.stdout.chunks),
-      stderr: joined([...state.stderr.chunks, ...(state.note === undefined ? [] : [state.note])]),
-      elapsedMs: performance.now() - pending.startedAt,
-      sendingMs: state.sentAt && Math.max(0, state.sentAt - pending.startedAt),
-    };
+    pending?.resolve({ results: pending.results, retire });
   }
 
   #onData(side: Side, bytes: Buffer): void {
@@ -300,9 +248,8 @@ export class ShellConnection {
       return;
     }
     if (word === "enough" || word === "skip") this.#outgoing.stop(Number(first));
-    if (word === "enough") return;
-    const given = this.#givenUp;
-    if (given && word === given.word && Number(first) === given.id) given.said[side] = true;
+    if (word === "begin") this.#lastBegun = Number(first);
+    if (word === "enough" || word === "begin") return;
     const pending = this.#pending;
     if (!pending || Number(first) !== pending.firstId + pending.at[side]) return;
     const state = pending.states[pending.at[side]];
@@ -329,42 +276,60 @@ export class ShellConnection {
   }
 
   #advance(pending: Pending): void {
+    if (this.#killing instanceof Promise) return;
     const before = pending.results.length;
     for (let state = pending.states[before]; state?.stdout.clean && state.stderr.clean; ) {
-      this.#finishFrame(pending);
+      finishFrame(pending);
       state = pending.states[pending.results.length];
     }
     const current = pending.states[pending.results.length];
-    if (!current) {
+    if (this.#killing === "done") this.#hearOut(pending);
+    else if (!current) {
       clearTimeout(pending.timer);
       this.#pending = undefined;
       pending.resolve({ results: pending.results });
     } else if (this.#isInterrupted && pending.results.at(-1)?.code === 0) this.#onTimeout();
-    else if (current.stdout.ended && current.stderr.ended) {
+    else if (hasEnded(current)) {
       clearTimeout(pending.timer);
-      pending.timer = setTimeout(() => this.#onUnclean(), limits.cleanTimeoutMs);
+      pending.timer = setTimeout(() => this.#onUnclean(pending), limits.cleanTimeoutMs);
     } else if (pending.results.length > before) this.#armTimeout();
   }
 
-  #finishFrame(pending: Pending): void {
-    const result = this.#result(pending, false);
-    pending.results.push(result);
-    pending.startedAt = performance.now();
-    pending.bytes -= result.stdout.length + result.stderr.length;
+  /**
+   * Somebody still holds the step's output: a daemon, perhaps, or the host is slow. It keeps its pipe (and the channel
+   * stays open for it); only the shell itself is given up. That goes on as soon as the pipe is free, so where frames wait
+   * in it, it is killed first, and what it has begun by then is heard out.
+   */
+  #onUnclean(pending: Pending): void {
+    if (pending.results.length === pending.frames.length - 1) {
+      finishFrame(pending);
+      this.#retire("held");
+      return;
+    }
+    this.#outgoing.close();
+    this.#killing = pending.kill(this.#pid).then(
+      () => {
+        this.#killing = "done";
+        if (this.#pending === pending) this.#advance(pending);
+      },
+      (error: unknown) => this.#fail(lost(this.#options.host, String(error), error)),
+    );
   }
 
-  /**
-   * Somebody still holds the step's output: a daemon, perhaps. It keeps its pipe (and the channel stays open for it);
-   * only the shell itself is given up.
-   */
-  #onUnclean(): void {
-    const pending = this.#pending;
-    const state = pending?.states[pending.results.length];
-    if (!pending || !state) return;
-    const said = { stdout: state.stdout.clean, stderr: state.stderr.clean };
-    this.#givenUp = { id: pending.firstId + pending.results.length, word: "clean", said };
-    this.#finishFrame(pending);
-    this.#retire(this.#pid, true);
+  /** A step needs its shell no more once it is begun: it marks its own end. */
+  #hearOut(pending: Pending): void {
+    const last = this.#lastBegun - pending.firstId;
+    if (!hasEnded(pending.states[last])) {
+      this.#armTimeout();
+      return;
+    }
+    while (pending.results.length <= last) finishFrame(pending);
+    this.#retire("held");
+  }
+
+  #onClosed(error: ProvisionError): void {
+    if (this.#killing instanceof Promise) void this.#killing.then(() => this.#fail(error));
+    else this.#fail(error);
   }
 
   #fail(error: ProvisionError): void {
@@ -392,6 +357,3 @@ export class ShellConnection {
     return becomeFailed({ become, host, stderr: heard.stderr, ...asked });
   }
 }
-
-const joined = (chunks: readonly Buffer[]): Buffer =>
-  chunks.length === 1 && chunks[0] ? chunks[0] : Buffer.concat(chunks);

@@ -6,9 +6,9 @@ import { printfFormat } from "../host/printf-format.ts";
 import type { Frame, ShellProcess, StreamedInput } from "./session.ts";
 
 /**
- * Marks are lines `<newline><nonce> word …`. _a asks: a subshell, then the mark on both streams. _s does a step: its
- * stdout and stderr each run through a cat of their own; the end mark goes the same way, so it comes after the output,
- * and "clean" after the last writer. 5 and 6 are the shell's own streams, 3 carries the exit code to the shell itself.
+ * Marks are lines `<newline><nonce> word …`. _a asks: a subshell, then the mark on both streams. _s does a step, and
+ * says "begin" first: its stdout and stderr each run through a cat of their own; the end mark goes the same way, so it comes
+ * after the output, and "clean" after the last writer. 5 and 6 are the shell's own streams, 3 carries the exit code to the shell itself.
  *
  * _y gives a script its stdin: what stands in _i, or the pieces that follow the message's text on the shell's own stdin,
  * each after a line `<nonce> <bytes>`, the last one of 0 bytes. A shell reads ahead of the line that it runs, so blanks
@@ -22,6 +22,7 @@ _e() { printf '\\n%s end %s %s\\n' "$_n" "$1" "$2"; }
 _c() { case " $3 " in *" $2 "*) ;; *) _ok=0;; esac; }
 _k() { printf '\\n%s skip %s 0\\n' "$_n" "$1"; printf '\\n%s skip %s 0\\n' "$_n" "$1" >&2; }
 _q() { _t=$2; set --; eval "$_t"; }
+_B() { printf '\\n%s begin %s 0\\n' "$_n" "$1"; }
 _l() { printf '\\n%s clean %s 0\\n' "$_n" "$1"; }
 _a() { ( _q "$@" ) </dev/null 5>&- 6>&-; _r=$?; _e $1 $_r; _e $1 $_r >&2; _c $1 $_r "$3"; }
 _y() { [ -n "$_z" ] || { printf "$_i" 2>/dev/null 8>&-; return; }
@@ -29,9 +30,9 @@ while IFS= read -r _h; do case $_h in "$_n "*) ;; *[!" "]*) kill -KILL $$; exit 
 _h=\${_h#* }; [ "$_h" != 0 ] || return 0
 dd bs=$_h count=1 iflag=fullblock 2>/dev/null 8>&- || [ -z "$_z" ] || { printf '\\n%s enough %s 0\\n' "$_n" "$_z" >&8; _z=; }; done; }
 _A() { { _y 5>&- 6>&- | ( _i= _z=; _q "$@" ) 5>&- 6>&- 8>&-; _r=$?; } 8>&1; _e $1 $_r; _e $1 $_r >&2; _c $1 $_r "$3"; _i= _z=; }
-_s() { _r=$( { { { ( _q "$@" ) </dev/null 2>&7 3>&- 5>&- 6>&- 7>&-; _x=$?; _e $1 $_x; _e $1 $_x >&7; printf %s $_x >&3; } |
+_s() { _B $1; _r=$( { { { ( _q "$@" ) </dev/null 2>&7 3>&- 5>&- 6>&- 7>&-; _x=$?; _e $1 $_x; _e $1 $_x >&7; printf %s $_x >&3; } |
 { cat; _l $1; } >&5 3>&- 7>&-; } 7>&1 | { cat; _l $1; } >&6 3>&-; } 3>&1 ); _c $1 $_r "$3"; }
-_S() { _r=$( { { { { _y 3>&- 5>&- 6>&- 7>&- | ( _i= _z=; _q "$@" ) 2>&7 3>&- 5>&- 6>&- 7>&- 8>&-; _x=$?; } 8>&1; _e $1 $_x; _e $1 $_x >&7; printf %s $_x >&3; } |
+_S() { _B $1; _r=$( { { { { _y 3>&- 5>&- 6>&- 7>&- | ( _i= _z=; _q "$@" ) 2>&7 3>&- 5>&- 6>&- 7>&- 8>&-; _x=$?; } 8>&1; _e $1 $_x; _e $1 $_x >&7; printf %s $_x >&3; } |
 { cat; _l $1; } >&5 3>&- 7>&-; } 7>&1 | { cat; _l $1; } >&6 3>&-; } 3>&1 ); _c $1 $_r "$3"; _i= _z=; }
 `.trim();
 

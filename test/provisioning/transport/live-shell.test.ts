@@ -85,7 +85,8 @@ describe("a frame that hangs", () => {
       "a shell was given up while it went on",
     );
     await elapse(100);
-    hosts[0]?.marks("end 1 0");
+    hosts[0]?.finishes(1);
+    hosts[0]?.marks("begin 2 0");
     hosts[1]?.marks("end 1 0");
     await sent;
     expect(hosts[1]?.written).not.toContain("_s 2 b");

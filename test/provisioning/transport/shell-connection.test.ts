@@ -10,6 +10,7 @@ import { ask, brief, step, streaming } from "./sessions.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
+const kill = (): Promise<void> => Promise.resolve();
 const password = "secret";
 const sudo = (more: Partial<Become> = {}): Become => ({ user: "www", method: "sudo", ...more });
 
@@ -27,7 +28,7 @@ const elapse = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms)
 describe("a message", () => {
   test("is done once both streams of its last frame are clean, each frame with its own words", async () => {
     const { host, shell } = connected();
-    const sent = shell.send([step("one"), ask("two"), step("three")], true);
+    const sent = shell.send([step("one"), ask("two"), step("three")], true, kill);
     host.out("a");
     host.err("b");
     host.finishes(1);
@@ -42,7 +43,7 @@ describe("a message", () => {
 
   test("is told how long each of its frames took", async () => {
     const { host, shell } = connected();
-    const sent = shell.send([ask("one"), ask("two")], true);
+    const sent = shell.send([ask("one"), ask("two")], true, kill);
     await elapse(30);
     host.marks("end 1 0");
     await elapse(50);
@@ -52,18 +53,20 @@ describe("a message", () => {
 
   test("never begins while another one is under way", async () => {
     const { host, shell } = connected();
-    const first = shell.send([ask("one")], true);
-    await expect(shell.send([ask("two")], true)).rejects.toThrow("still under way");
+    const first = shell.send([ask("one")], true, kill);
+    await expect(shell.send([ask("two")], true, kill)).rejects.toThrow("still under way");
     host.marks("end 1 0");
     await first;
-    const next = shell.send([ask("three")], true);
+    const next = shell.send([ask("three")], true, kill);
     host.marks("end 2 0");
     expect(brief((await next).results)).toEqual(["0:|"]);
   });
 
   test("whose output is longer than the controller can hold ends the connection", async () => {
     const { host, shell } = connected();
-    const sent = expect(shell.send([ask("yes")], true)).rejects.toMatchObject({ code: "output-too-large" });
+    const sent = expect(shell.send([ask("yes")], true, kill)).rejects.toMatchObject({
+      code: "output-too-large",
+    });
     const half = "x".repeat(limits.frameOutputBytes / 2);
     host.out(half);
     host.err(half);
@@ -75,7 +78,7 @@ describe("a message", () => {
 
   test("may be as long as it likes where each frame's output is short enough", async () => {
     const { host, shell } = connected();
-    const sent = shell.send([ask("a"), ask("b")], true);
+    const sent = shell.send([ask("a"), ask("b")], true, kill);
     const most = "x".repeat(limits.frameOutputBytes);
     host.out(most);
     host.marks("end 1 0");
@@ -88,7 +91,7 @@ describe("a message", () => {
 describe("a frame that hangs", () => {
   test("is given up at its time, with all that it started, and what it had said is kept", async () => {
     const { host, shell } = connected();
-    const sent = shell.send([step("a"), step("b", { timeoutMs: 5_000 }), step("c")], true);
+    const sent = shell.send([step("a"), step("b", { timeoutMs: 5_000 }), step("c")], true, kill);
     await elapse(4_000);
     host.finishes(1);
     host.out("so far");
@@ -97,23 +100,28 @@ describe("a frame that hangs", () => {
     await elapse(1);
     const { results, retire } = await sent;
     expect(brief(results)).toEqual(["0:|", "T:so far"]);
-    expect(retire).toEqual({ kill: "-40 42", isHeld: false });
+    expect(retire).toEqual({ kill: "-40 42" });
     expect(shell.isUsable).toBe(false);
   });
 
-  test("may have gone on where it says its end after all", async () => {
+  test("has gone on where it begins the next step after all", async () => {
     const { host, shell } = connected();
-    const sent = shell.send([step("a", { timeoutMs: 10 }), step("b")], true);
+    const sent = shell.send([step("a", { timeoutMs: 10 }), step("b")], true, kill);
     await elapse(10);
     await sent;
-    expect(shell.mayHaveGoneOn).toBe(false);
-    host.marks("end 1 0");
-    expect(shell.mayHaveGoneOn).toBe(true);
+    host.finishes(1);
+    expect(shell.hasGoneOn).toBe(false);
+    host.marks("begin 2 0");
+    expect(shell.hasGoneOn).toBe(true);
   });
 
   test("is one whose stream stands still, not one that is still being sent", async () => {
     const { host, shell } = connected();
-    const sent = shell.send([step("cat >f", { timeoutMs: 100, ...streaming(Buffer.from("file")) })], true);
+    const sent = shell.send(
+      [step("cat >f", { timeoutMs: 100, ...streaming(Buffer.from("file")) })],
+      true,
+      kill,
+    );
     await elapse(0);
     expect(host.written).toContain(" 4\nfile");
     await elapse(99);
@@ -123,20 +131,67 @@ describe("a frame that hangs", () => {
 });
 
 describe("a step whose output a daemon holds", () => {
-  test("counts as done, and only its shell is given up", async () => {
+  /** Up to where its shell is to be killed, which is done when the test says so. */
+  async function held() {
     const { host, shell } = connected();
-    const sent = shell.send([step("daemon &"), step("next")], true);
+    const killed = Promise.withResolvers<void>();
+    const killing = vi.fn(() => killed.promise);
+    const sent = shell.send(
+      [step("daemon &"), step("next", { timeoutMs: 9_000 }), step("last")],
+      true,
+      killing,
+    );
+    host.marks("begin 1 0");
     host.out("started");
     host.marks("end 1 0");
     await elapse(limits.cleanTimeoutMs - 1);
-    expect(shell.isUsable).toBe(true);
+    expect(killing).not.toHaveBeenCalled();
     await elapse(1);
-    const { results, retire } = await sent;
-    expect(brief(results)).toEqual(["0:started|"]);
-    expect(retire).toEqual({ kill: "42", isHeld: true });
-    expect([host.isClosed, shell.mayHaveGoneOn]).toEqual([false, false]);
+    expect(killing).toHaveBeenCalledExactlyOnceWith("42");
+    const outcome = async () => ({ results: brief((await sent).results), retire: (await sent).retire });
+    return { host, killed, outcome };
+  }
+
+  test("counts as done, and only its shell is given up", async () => {
+    const { host, killed, outcome } = await held();
+    killed.resolve();
+    expect(await outcome()).toEqual({ results: ["0:started|"], retire: "held" });
+    expect(host.isClosed).toBe(false);
+  });
+
+  test("and lets go of it too late: the step that the shell began before its death is heard out", async () => {
+    const { host, killed, outcome } = await held();
     host.marks("clean 1 0");
-    expect(shell.mayHaveGoneOn).toBe(true);
+    host.marks("begin 2 0");
+    killed.resolve();
+    await elapse(8_000);
+    host.out("done");
+    host.marks("end 2 3");
+    expect(await outcome()).toEqual({ results: ["0:started|", "3:done|"], retire: "held" });
+  });
+
+  test("what is heard out has its time, like any step", async () => {
+    const { host, killed, outcome } = await held();
+    host.marks("clean 1 0");
+    host.marks("begin 2 0");
+    killed.resolve();
+    await elapse(9_000);
+    expect(await outcome()).toEqual({ results: ["0:started|", "T:"], retire: { kill: "-40 42" } });
+  });
+
+  test("the channel of the killed shell may end: that is a loss only where a step is begun and has no end", async () => {
+    const [whole, cut] = [await held(), await held()];
+    for (const { host } of [whole, cut]) {
+      host.marks("clean 1 0");
+      host.marks("begin 2 0");
+    }
+    whole.host.finishes(2);
+    for (const { host, killed } of [whole, cut]) {
+      host.ends(null);
+      killed.resolve();
+    }
+    await expect(cut.outcome()).rejects.toMatchObject({ code: "connection-lost" });
+    expect((await whole.outcome()).results).toEqual(["0:started|", "0:|"]);
   });
 });
 
@@ -145,14 +200,14 @@ describe("an interrupt", () => {
     const { shell } = connected();
     shell.interrupt();
     expect(shell.isUsable).toBe(true);
-    const sent = shell.send([step("sleep 9")], true);
+    const sent = shell.send([step("sleep 9")], true, kill);
     shell.interrupt();
-    expect((await sent).retire).toEqual({ kill: "-40 42", isHeld: false });
+    expect((await sent).retire).toEqual({ kill: "-40 42" });
   });
 
   test("gives a script that is sent a file the time to clear up, and begins nothing behind it", async () => {
     const { host, shell } = connected();
-    const sent = shell.send([step("cat >f", streaming(Buffer.from("file"))), step("next")], true);
+    const sent = shell.send([step("cat >f", streaming(Buffer.from("file"))), step("next")], true, kill);
     await elapse(0);
     shell.interrupt();
     await elapse(limits.clearUpMs - 1);
@@ -165,11 +220,13 @@ describe("an interrupt", () => {
 describe("a connection that ends", () => {
   test("in the middle of a message leaves a shell behind that may still be at work", async () => {
     const { host, shell } = connected();
-    const sent = expect(shell.send([step("a")], true)).rejects.toMatchObject({ code: "connection-lost" });
+    const sent = expect(shell.send([step("a")], true, kill)).rejects.toMatchObject({
+      code: "connection-lost",
+    });
     host.ends(null, "reset by peer");
     await sent;
     expect(shell.leftBehind).toEqual({ pid: "42", startedAt: "777" });
-    await expect(shell.send([ask("b")], true)).rejects.toThrow("reset by peer");
+    await expect(shell.send([ask("b")], true, kill)).rejects.toThrow("reset by peer");
   });
 
   test("between two messages leaves nothing behind", () => {
@@ -180,7 +237,7 @@ describe("a connection that ends", () => {
 });
 
 describe("a shell that does not come", () => {
-  const refused = (shell: ShellConnection) => expect(shell.send([ask(":")], true)).rejects;
+  const refused = (shell: ShellConnection) => expect(shell.send([ask(":")], true, kill)).rejects;
 
   test("is waited for, but not for ever", async () => {
     const { host, shell } = connect();
@@ -219,7 +276,7 @@ describe("becoming another user", () => {
 
   test("gives the password to the prompt that was asked for, once, and speaks only to the shell behind it", async () => {
     const { host, launch, shell } = connect(become);
-    const sent = shell.send([ask("id")], true);
+    const sent = shell.send([ask("id")], true, kill);
     host.err("Password: ");
     expect(host.written).toBe("");
     host.err(promptOf(launch));
@@ -233,7 +290,7 @@ describe("becoming another user", () => {
 
   test("says that the password was wrong once it is asked for again, and gives it to nobody else", async () => {
     const { host, launch, shell } = connect(become);
-    const sent = expect(shell.send([ask("id")], true)).rejects.toThrow("sudo refused the password");
+    const sent = expect(shell.send([ask("id")], true, kill)).rejects.toThrow("sudo refused the password");
     host.err(promptOf(launch));
     host.err(`\nSorry, try again.\n${promptOf(launch)}`);
     await sent;
