@@ -142,3 +142,15 @@ test("instances are read as one log of whole lines, to the last words of those t
   const lost = { ...sandbox, task: "www.3" };
   expect(await merged.read([lost])).toMatchObject({ text: "", error: expect.any(Error) });
 });
+
+test("a merged log leaves out the half line that it begins in, and holds back no endless one", async () => {
+  const merged = new MergedLog("long");
+  write("long", `${"x".repeat(mostAtOnce)}\nwhole\nhalf`);
+  expect((await merged.read([sandbox])).text).toBe("www.1  whole\n");
+  appendFileSync(join(folder, "long"), "y".repeat(mostAtOnce - "half".length));
+  expect((await merged.read([sandbox])).text).toHaveLength("www.1  \n".length + mostAtOnce);
+  appendFileSync(join(folder, "long"), `${"line\n".repeat(60)}held`);
+  expect((await merged.read([sandbox])).text).toBe("www.1  line\n".repeat(60));
+  write("long", "begun anew\n");
+  expect((await merged.read([sandbox])).text).toBe("www.1  begun anew\n");
+});

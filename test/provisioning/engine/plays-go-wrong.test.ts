@@ -99,3 +99,10 @@ test.each([
   );
   expect(shown(ran)).toEqual([expect.stringContaining(`a: ${words}`)]);
 });
+
+test("an include that fails in its condition registers why, and is shown by what it is", async () => {
+  const ran = await run(`{include_tasks: none.yml, when: nope, register: r, ignore_errors: true},
+    {block: [{include_role: {name: none}, when: nope}], rescue: [{debug: {msg: "{{ r.failed }} {{ 'nope' in r.msg }}"}}]}`);
+  expect(shown(ran)).toEqual(["a: True True"]);
+  expect(outcomes(ran)).toEqual(["include_tasks a ignored", "include_role a rescued", "debug a ok"]);
+});

@@ -1,0 +1,66 @@
+/** What the command line makes of Marathon's answers. */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { Marathon, MarathonRefused, schemas } from "../../../../src/cluster/operations/apps/marathon.ts";
+import { createServer } from "../../../../src/scheduler/http/http-server.ts";
+import { emptyResponse, jsonResponse, textResponse } from "../../../../src/scheduler/http/response.ts";
+
+const refused = (status: number, body: object | string) =>
+  new MarathonRefused("change /www", status, typeof body === "string" ? body : JSON.stringify(body));
+
+test("only a conflict that names deployments is one that --force overcomes", () => {
+  const deployments = [{ id: "d1" }];
+  expect(refused(409, { message: "App is locked", deployments })).toMatchObject({
+    state: "a deployment that is under way has it in hand",
+    why: "one deployment at a time changes an app",
+    fix: expect.stringContaining("--force"),
+  });
+  const plain = { state: "no", why: undefined, fix: undefined };
+  expect(refused(409, { message: "no" })).toMatchObject(plain);
+  expect(refused(400, { message: "no", deployments })).toMatchObject(plain);
+});
+
+test.each([
+  [{ message: "Invalid JSON", details: "line 3" }, "Invalid JSON: line 3"],
+  ["  Bad Gateway\n", "Bad Gateway"],
+  ["x".repeat(400), "x".repeat(300)],
+  ["", "HTTP 502"],
+])("a refusal is told in its own words: %#", (body, state) => {
+  expect(refused(502, body)).toMatchObject({ state, status: 502, violations: [] });
+});
+
+test("what is wrong with fields is kept apart, and who is not let in hears where the password goes", () => {
+  const details = [{ path: "/cpus", errors: ["error.min"] }];
+  expect(refused(422, { message: "not valid", details })).toMatchObject({
+    state: "not valid",
+    violations: details,
+  });
+  expect(refused(401, "").fix).toContain("PROVISION_MARATHON_URL");
+});
+
+const server = createServer({
+  routes: [
+    { method: "GET", path: "/v2/queue", handle: () => jsonResponse(200, { queue: [] }) },
+    { method: "GET", path: "/page", handle: () => textResponse(200, "<html>") },
+    { method: "GET", path: "/bad", handle: () => jsonResponse(400, { message: "no" }) },
+    { method: "DELETE", path: "/delay", handle: () => emptyResponse(204) },
+  ],
+  limits: { closeGraceMs: 50 },
+});
+let marathon: Marathon;
+beforeAll(async () => {
+  const { port } = await server.listen(0, "127.0.0.1");
+  marathon = new Marathon(`http://127.0.0.1:${port}//`, new AbortController().signal);
+});
+afterAll(() => server.close());
+
+test("an answer is taken if it has the shape that was asked for", async () => {
+  const ask = { action: "look" };
+  expect(await marathon.ask("/v2/queue", schemas.queue, ask)).toEqual({ queue: [] });
+  expect(await marathon.ask("/delay", schemas.anything, { ...ask, method: "DELETE" })).toBeUndefined();
+  await expect(marathon.ask("/bad", schemas.anything, ask)).rejects.toMatchObject({ status: 400 });
+  for (const path of ["/page", "/v2/queue"])
+    await expect(marathon.ask(path, schemas.apps, ask)).rejects.toMatchObject({
+      state: "what answers there is no Marathon",
+      fix: expect.stringContaining("--url"),
+    });
+});

@@ -1,0 +1,65 @@
+/** The real rsync between two sessions of this machine. Over ssh: modules/synchronize.slow.test.ts. */
+import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { relayRsync } from "../../../src/provisioning/engine/machine/relay-rsync.ts";
+import { textOf } from "../../../src/provisioning/module-kit/answers.ts";
+import { because } from "../../support/because.ts";
+import { inNewFolders } from "../../support/run-playbook.ts";
+import { shellSession } from "../transport/sessions.ts";
+
+const whyNoRsync =
+  spawnSync("rsync", ["--version"]).status === 0 ? undefined : "the package rsync is not installed";
+
+let dir = "";
+inNewFolders((folder) => {
+  dir = folder;
+  writeFileSync(join(dir, "page"), "hello\n");
+});
+
+async function push({ src = "page", planned = "copy", rsync = "rsync", isTrusted = true }) {
+  const [from, to] = [shellSession(["/bin/sh"]), shellSession(["/bin/sh"])];
+  onTestFinished(async () => void (await Promise.all([from.close(), to.close()])));
+  const argv = [
+    "rsync",
+    `--rsync-path=${rsync}`,
+    "--out-format=%n",
+    join(dir, src),
+    `far:${join(dir, "copy")}`,
+  ];
+  const far = { rsync, path: join(dir, planned), sends: false };
+  const step = { do: "rsync", why: "push", argv, far } as const;
+  const result = await relayRsync({ from, to, isTrusted, become: null, step, timeoutMs: 60_000 });
+  return { ...result, stdout: textOf(result.stdout), stderr: textOf(result.stderr) };
+}
+
+describe.skipIf(because(whyNoRsync))("rsync over the run's own connections", () => {
+  test("brings a file, and tells what it printed", async () => {
+    expect(await push({})).toMatchObject({
+      ok: true,
+      code: 0,
+      stdout: "page\n",
+      stderr: "",
+      timedOut: false,
+    });
+    expect(readFileSync(join(dir, "copy"), "utf8")).toBe("hello\n");
+  });
+
+  test("keeps its errors apart", async () => {
+    const stderr = expect.stringContaining("No such file");
+    expect(await push({ src: "none" })).toMatchObject({ ok: false, code: 23, stdout: "", stderr });
+  });
+
+  test("tells by the shell's code and words that the far end has none", async () => {
+    const stderr = expect.stringContaining("no-rsync: ");
+    expect(await push({ rsync: "no-rsync" })).toMatchObject({ ok: false, code: 127, stderr });
+  });
+
+  test("never writes for another host where its task did not say", async () => {
+    await expect(push({ isTrusted: false, planned: "other" })).rejects.toMatchObject({
+      code: "bad-argument",
+    });
+    expect(existsSync(join(dir, "copy"))).toBe(false);
+  });
+});

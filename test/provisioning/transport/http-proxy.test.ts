@@ -1,0 +1,78 @@
+/** Which proxy a request takes, and how a tunnel is asked of it. */
+import { Duplex } from "node:stream";
+import { expect, test } from "vitest";
+import { proxyFor, tunnel } from "../../../src/provisioning/transport/http-proxy.ts";
+
+const takenFor = (url: string, env: Record<string, string>): string | undefined => {
+  const proxy = proxyFor(new URL(url), env);
+  return proxy && `${proxy.host} ${proxy.port}`;
+};
+
+test.each<[string, Record<string, string>, string | undefined]>([
+  ["http://a/", { http_proxy: "p:1", https_proxy: "q:2", all_proxy: "r:3" }, "p 1"],
+  ["https://a/", { http_proxy: "p:1", https_proxy: "q:2", all_proxy: "r:3" }, "q 2"],
+  ["https://a/", { http_proxy: "p:1", ALL_PROXY: "r:3" }, "r 3"],
+  ["http://a/", { http_proxy: "", HTTP_PROXY: "p:1" }, undefined],
+  ["http://a/", { http_proxy: "http://[::1]" }, "::1 8080"],
+  ["http://a/", {}, undefined],
+])("%s with %j goes by %s", (url, env, proxy) => expect(takenFor(url, env)).toBe(proxy));
+
+test.each([
+  ["*", true],
+  ["other example.com", true],
+  [".example.com", true],
+  ["www.example.com:81", true],
+  ["www.example.com:82", false],
+  ["ample.com", false],
+  [" , ", false],
+])("no_proxy=%s exempts www.example.com:81: %s", (list, isExempt) => {
+  expect(takenFor("http://www.example.com:81/", { http_proxy: "p", no_proxy: list }) === undefined).toBe(
+    isExempt,
+  );
+});
+
+test("a proxy hears a password only where there is one, and has to speak HTTP", () => {
+  const of = (proxy: string) => proxyFor(new URL("http://a/"), { http_proxy: proxy })?.headers;
+  expect(of("p")).toEqual({});
+  expect(of("me:a%40b@p")).toEqual({ "Proxy-Authorization": `Basic ${btoa("me:a@b")}` });
+  expect(() => of("socks5://p")).toThrow("not http://HOST:PORT");
+});
+
+/** `null` hangs up. */
+function throughProxy(answers: readonly (string | null)[], signal = new AbortController().signal) {
+  const heard: string[] = [];
+  const socket = new Duplex({
+    read() {},
+    write(chunk, _encoding, done) {
+      heard.push(String(chunk));
+      for (const answer of answers) this.push(answer);
+      done();
+    },
+  });
+  const proxy = { host: "p", port: 1, headers: { "Proxy-Authorization": "Basic x" } };
+  return { socket, heard, opened: tunnel({ socket, proxy, name: "::1", port: 443, signal }) };
+}
+
+test("what follows the proxy's answer belongs to the tunnel", async () => {
+  const { socket, heard, opened } = throughProxy(["HTTP/1.1 200 OK\r\n", "\r\nx"]);
+  await opened;
+  expect(heard).toEqual([
+    "CONNECT [::1]:443 HTTP/1.1\r\nHost: [::1]:443\r\nProxy-Authorization: Basic x\r\n\r\n",
+  ]);
+  expect(String(socket.read())).toBe("x");
+});
+
+test.each([
+  ["with HTTP/1.1 407 Who", ["HTTP/1.1 407 Who\r\nA: b\r\n\r\n"]],
+  ["has no end", ["x".repeat(17_000)]],
+  ["hung up", ["HTTP/1.1 200 OK\r\n", null]],
+])("there is no tunnel: %s", async (words, answers) => {
+  await expect(throughProxy(answers).opened).rejects.toThrow(words);
+});
+
+test("a silent proxy is left when the request is given up", async () => {
+  const request = new AbortController();
+  const { opened } = throughProxy([], request.signal);
+  request.abort(new Error("too late"));
+  await expect(opened).rejects.toThrow("too late");
+});

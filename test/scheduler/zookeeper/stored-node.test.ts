@@ -1,0 +1,58 @@
+/** How values stand in nodes. What one version has written, the next has to read. */
+import { randomBytes } from "node:crypto";
+import { expect, test } from "vitest";
+import {
+  cutIntoParts,
+  decodeNode,
+  encodeParts,
+  encodeWhole,
+  joinParts,
+  maxNodeBytes,
+  packValue,
+} from "../../../src/scheduler/zookeeper/stored-node.ts";
+
+const stored = (value: Uint8Array): Buffer => Buffer.from(encodeWhole(packValue(value)));
+
+test("a small value stands as it is, and only one that looks like a mark gets one", () => {
+  expect(stored(Buffer.from('{"id":"/www"}')).toString()).toBe('{"id":"/www"}');
+  expect([[], [0], [1], [2], [3]].map((bytes) => [...stored(Buffer.from(bytes))])).toEqual([
+    [0],
+    [0, 0],
+    [0, 1],
+    [0, 2],
+    [3],
+  ]);
+  expect(decodeNode(Buffer.alloc(0))).toEqual({ form: "folder" });
+});
+
+test("a value is packed from 16 KiB on, where that makes it smaller", () => {
+  expect(packValue(Buffer.alloc(16_383, "a")).isGzip).toBe(false);
+  expect([...stored(Buffer.alloc(16_384, "a")).subarray(0, 3)]).toEqual([1, 0x1f, 0x8b]);
+  expect(packValue(randomBytes(16_384)).isGzip).toBe(false);
+});
+
+test.each([1, 256])("a list of %i parts is read", (count) => {
+  const parts = { id: "0af", count, isGzip: true };
+  const node = Buffer.from(encodeParts(parts));
+  expect([node[0], decodeNode(node)]).toEqual([2, { form: "parts", parts }]);
+});
+
+test.each([
+  ["no parts", '\x02{"id":"a","count":0,"isGzip":false}'],
+  ["more parts than we ever write", '\x02{"id":"a","count":257,"isGzip":false}'],
+  ["an id that leads elsewhere", '\x02{"id":"../a","count":1,"isGzip":false}'],
+  ["no JSON", "\x02{"],
+  ["no gzip behind that mark", "\x01plain"],
+])("a node with %s is given as it stands", (_what, text) => {
+  expect(decodeNode(Buffer.from(text))).toEqual({ form: "whole", value: Buffer.from(text) });
+});
+
+test("parts fill their nodes, and give the value again", () => {
+  const sizes = (bytes: number) => cutIntoParts(Buffer.alloc(bytes)).map(({ length }) => length);
+  expect(sizes(2 * maxNodeBytes)).toEqual([524_288, 524_288]);
+  expect(sizes(maxNodeBytes + 1)).toEqual([524_288, 1]);
+  const value = Buffer.from(randomBytes(600_000).toString("hex"));
+  const { bytes, isGzip } = packValue(value);
+  const parts = cutIntoParts(bytes).map((part) => Buffer.from(part));
+  expect([parts.length, isGzip, joinParts(parts, isGzip).equals(value)]).toEqual([2, true, true]);
+});
