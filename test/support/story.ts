@@ -10,7 +10,7 @@ const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null;
 
 /** JSON without quotes and without Mesos's wrappers; times are counted from the story's start. */
-export function terse(value: unknown): string {
+function terse(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(terse).join(", ")}]`;
   if (typeof value === "number" && value >= start && value < start * 1.1)
     return `@${(value - start) / 1000}s`;

@@ -164,12 +164,10 @@ export class AcmeCertificates {
     await rm(folder, { recursive: true, force: true });
     await mkdir(folder, { mode: 0o700 });
     try {
+      const newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", key];
+      const names = ["-subj", "/", "-addext", `subjectAltName=DNS:${host}`];
       const request = await runCommand(
-        [
-          ...["openssl", "req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"],
-          ...["-subj", "/", "-addext", `subjectAltName=DNS:${host}`],
-          ...["-keyout", key, "-out", join(folder, "request.csr")],
-        ],
+        ["openssl", "req", "-new", ...newKey, ...names, "-out", join(folder, "request.csr")],
         opensslTimeoutMs,
       );
       if (!request.isSuccess) return refusalIn(request);
