@@ -93,6 +93,12 @@ export function compare(a: Value, b: Value, operator: string): number {
   });
 }
 
+/** The order of keys in JSON and YAML: numbers by their size, 80 before 443, and then the rest by its text. */
+export function compareKeys(a: Value, b: Value, textOf: (key: Value) => string): number {
+  if (isNumeric(a) && isNumeric(b)) return compareNumbers(a, b);
+  return Number(isNumeric(b)) - Number(isNumeric(a)) || compareText(textOf(a), textOf(b));
+}
+
 /** By code points, not by UTF-16 units. */
 export function compareText(a: string, b: string): number {
   if (a === b) return 0;

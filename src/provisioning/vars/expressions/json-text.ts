@@ -1,7 +1,7 @@
 /** JSON as Python writes it: a blank after colons and commas, 1.0 for floats, keys in order when asked. */
 
 import { reprFloat } from "../../python/repr.ts";
-import { compareText } from "./compare.ts";
+import { compareKeys } from "./compare.ts";
 import { limitText } from "./limit-size.ts";
 import { spendOn } from "./render-budget.ts";
 import {
@@ -37,10 +37,9 @@ export function jsonText(value: Value, options: JsonOptions): string {
     if (!isMapping(item)) throw new Fault(`${aTypeName(item)} is nothing that JSON can write`);
     const pairs = mappingEntries(item);
     spendOn(pairs.length);
-    const entries = pairs.map(([key, member]) => [keyText(key), member] as const);
-    if (options.sortKeys) entries.sort(([a], [b]) => compareText(a, b));
+    const entries = options.sortKeys ? pairs.toSorted(([a], [b]) => compareKeys(a, b, keyText)) : pairs;
     const members = entries.map(
-      ([key, member]) => `${jsonString(key, options.ascii)}${colon}${write(member, depth + 1)}`,
+      ([key, member]) => `${jsonString(keyText(key), options.ascii)}${colon}${write(member, depth + 1)}`,
     );
     return wrap(["{", "}"], members, depth);
   };

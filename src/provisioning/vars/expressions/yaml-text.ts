@@ -1,6 +1,6 @@
 /** Values of templates as YAML. */
 import { writeYaml, type YamlNode, type YamlOptions, yamlFloat } from "../../python/yaml-writer.ts";
-import { compareText } from "./compare.ts";
+import { compareKeys } from "./compare.ts";
 import { WrittenTime } from "./date-time.ts";
 import { limitText } from "./limit-size.ts";
 import { spendOn } from "./render-budget.ts";
@@ -28,7 +28,7 @@ export function yamlText(
     const entries = [...mappingEntries(each)];
     return {
       is: "map",
-      entries: sortKeys ? entries.sort(([a], [b]) => compareText(str(a), str(b))) : entries,
+      entries: sortKeys ? entries.sort(([a], [b]) => compareKeys(a, b, str)) : entries,
     };
   };
   return writeYaml(value, { nodeOf, onMembers: spendOn, onText: limitText }, options);
