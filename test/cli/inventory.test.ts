@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { inventoryCommand } from "../../src/cli/inventory.ts";
 import {
   argumentsOf,
@@ -54,6 +54,29 @@ describe("--explain", () => {
     expect(await printed("folder", [...argv, "--playbook", playbook])).toBe(
       text.replaceAll("../playbook", join(casesDir, "playbook")),
     );
+  });
+
+  test("names files of variables, the later before the earlier, of the host's own plays", async () => {
+    const cwd = mkdtempSync(join(tmpdir(), "provision-explain-"));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    const files = {
+      "hosts.ini": "a\nb\n",
+      "one.yml": "level: 1\n",
+      "two.yml": "level: 2\n",
+      "site.yml": `- {name: own, hosts: [a], vars_files: [one.yml, [none.yml, two.yml, one.yml], "{{ x }}.yml"]}
+- {hosts: b, vars: {level: 3}}
+- {hosts: "{{ 'a' }}", vars: {level: 4}}
+- {hosts: nobody, vars: {level: 5}}
+`,
+    };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+    const io = capturedIo({ cwd });
+    await inventoryCommand(["hosts.ini", "--host", "a", "--explain", "level", "--playbook", "site.yml"], io);
+    expect(io.output().replaceAll(`${cwd}/`, "").trimEnd().split("\n").slice(0, 3)).toEqual([
+      "level of a is 2",
+      '  set by    vars_files of play "own" (two.yml:1:8)',
+      '  overrides 1, vars_files of play "own" (one.yml:1:8)',
+    ]);
   });
 
   test("without a playbook here, what the package brings for other hosts says nothing", async () => {

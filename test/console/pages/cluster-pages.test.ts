@@ -331,6 +331,28 @@ describe("the files of a task", () => {
     expect(((await finds("Earlier")) as HTMLButtonElement).disabled).toBe(true);
   });
 
+  test("are followed: what comes is added, a file that begins anew stands alone, and a failure is told", async () => {
+    let text: string | undefined = "one\n";
+    const read = (query: URLSearchParams): object | undefined => {
+      const offset = Number(query.get("offset"));
+      if (text === undefined) return undefined;
+      return offset < 0 ? { offset: text.length, data: "" } : { offset, data: text.slice(offset) };
+    };
+    await visitCluster(
+      { "/ui/mesos/agents/S1/files/browse": browse, "/ui/mesos/agents/S1/files/read": read },
+      at,
+    );
+    const shows = (shown: string) =>
+      once(() => expect(document.querySelector(".log pre")?.textContent).toBe(shown));
+    await shows("one\n");
+    text = "one\ntwo\n";
+    await shows("one\ntwo\n");
+    text = "new\n";
+    await shows("new\n");
+    text = undefined;
+    await sees("nothing at /ui/mesos/agents/S1/files/read");
+  });
+
   test("that are gone say so, and an empty log too", async () => {
     const read = { offset: 0, data: "" };
     await visitCluster({ "/ui/mesos/agents/S1/files/read": read }, at);

@@ -279,3 +279,33 @@ test("a host that is off is waited for by wait_for_connection alone, and not for
   expect(failures(touched)).toEqual([expect.stringContaining("nobody is there")]);
   expect(touched.summary.exitCode).toBe(4);
 });
+
+test("a module may be named by a variable, and by the item of a loop", async () => {
+  const ran = await runWithoutHosts({
+    playbook: `- hosts: all
+  gather_facts: false
+  vars: {verb: debug}
+  tasks:
+    - action: "{{ verb }} msg=one"
+    - {action: {module: "{{ item }}", msg: two}, loop: [debug, debug]}
+    - {action: "{{ verb }} msg={{ item }}", loop: [three]}
+    - {action: "{{ nope }} msg=never", when: false}
+`,
+  });
+  expect([shown(ran).map((line) => line.split(" ").at(-1)), failures(ran)]).toEqual([
+    ["one", "two", "two", "three"],
+    [],
+  ]);
+});
+
+test("a date that set_fact was given stays one, however deep, and what stands beside it stays what it is", async () => {
+  const ran = await runWithoutHosts({
+    playbook: `- hosts: all
+  gather_facts: false
+  tasks:
+    - set_fact: {all: {days: [2024-02-29, "2024-03-01"], half: 2.0, raw: !unsafe "{{ x }}"}}
+    - debug: {msg: "{{ all.days[0].day }} {{ all.days[1] is string }} {{ all.half }} {{ all.raw }}"}
+`,
+  });
+  expect(shown(ran)).toEqual(["a: 29 True 2.0 {{ x }}"]);
+});

@@ -93,6 +93,10 @@ describe("a container is as a task wants it", () => {
     ["the usual network by its other name", { network_mode: "default" }],
     ["flags that are off", { privileged: false, read_only: false, tty: false, detach: true, init: false }],
     ["the image's command by an empty one", { command: [] }],
+    [
+      "a command that may have more words",
+      { command: ["serve"], comparisons: { command: "allow_more_present" } },
+    ],
     ["one that stops otherwise", { stop_timeout: 90 }],
     ["what is not to be compared", { user: "web", comparisons: { user: "ignore" } }],
     [
@@ -238,4 +242,24 @@ describe("the networks of a container that is in a and b", () => {
       "take web out of bridge",
     ]);
   });
+});
+
+test("a list that may have more is in its order all the same", () => {
+  const comparisons = { command: "allow_more_present" };
+  expect(differing({ command: ["serve", "serve"], comparisons })).toEqual(["command"]);
+  expect(differing({ command: ["other"], comparisons })).toEqual(["command"]);
+});
+
+test("older words say how to compare, unless comparisons says otherwise", () => {
+  const of = (given: JsonObject) => {
+    const how = comparisonsOf(containerArgs.parse({ name: "web", image: "web", ...given }));
+    return "refused" in how ? how.refused : [how("image"), how("networks")];
+  };
+  const older = { ignore_image: true, purge_networks: true };
+  expect(of({})).toEqual(["strict", "allow_more_present"]);
+  expect(of(older)).toEqual(["ignore", "strict"]);
+  expect(of({ ...older, comparisons: { image: "strict", networks: "ignore" } })).toEqual([
+    "strict",
+    "ignore",
+  ]);
 });

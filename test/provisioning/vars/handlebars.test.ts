@@ -79,3 +79,20 @@ describe("a Handlebars template", () => {
     expect([error.span?.line, error.span?.column]).toEqual([2, 14]);
   });
 });
+
+test.each([
+  ["{{#each hosts}}{{#each ../hosts}}{{@../index}}{{@index}} {{/each}}{{/each}}", "00 01 10 11 "],
+  ["{{#each hosts}}{{#with name}}{{#each ../../hosts}}{{@../index}}{{/each}}{{/with}}{{/each}}", "0011"],
+  ["{{#each none}}x{{else}}nothing{{/each}}", "nothing"],
+  ["{{#with none}}x{{else}}nothing{{/with}}", "nothing"],
+  ["{{#if null}}x{{else}}nothing{{/if}}", "nothing"],
+])("blocks see the blocks around them, and what is empty takes the other way: %s", (text, made) => {
+  expect(run(text)).toBe(made);
+});
+
+test.each([
+  ["{{../port}}", "goes up further"],
+  ["{{#if}}x{{/if}}", "wants a value"],
+  ["{{#eahc hosts}}x{{/eahc}}", "eahc"],
+  ["{{#if yes}}x{{/each}}", "doesn't match"],
+])("%s is refused: %s", (text, words) => expect(refusal(text).message).toContain(words));

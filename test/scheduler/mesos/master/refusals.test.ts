@@ -1,7 +1,17 @@
 /** What a master refuses, and in which words: frameworks written for Mesos read them. */
 import { expect, test } from "vitest";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
-import { agentOf, commandsTo, launched, offersIn, running, Stage, statusesIn, taskOn } from "./stage.ts";
+import {
+  agentOf,
+  commandsTo,
+  launched,
+  offersIn,
+  partitionAware,
+  running,
+  Stage,
+  statusesIn,
+  taskOn,
+} from "./stage.ts";
 
 test("offers that are named twice, or are of two agents, launch nothing and come back", () => {
   for (const [chosen, message] of [
@@ -46,4 +56,62 @@ test("an agent with GPUs is offered only to frameworks that know them", () => {
   stage.framework("knowing", { capabilities: [{ type: "GPU_RESOURCES" }] });
   stage.tick();
   expect([offersIn(stage.tape, "plain").length, offersIn(stage.tape, "knowing").length]).toEqual([0, 1]);
+});
+
+test("a task without an offer, or with resources that are none, is not launched", () => {
+  const { stage, offer } = running();
+  const task = taskOn(offer, "t1");
+  const operations = [{ type: "LAUNCH" as const, launch: { task_infos: [task] } }];
+  stage.call("f1", { type: "ACCEPT", framework_id: id("M-0000"), accept: { offer_ids: [], operations } });
+  stage.accept(
+    "f1",
+    [offer],
+    [{ ...task, resources: [{ name: "cpus", type: "SCALAR", scalar: { value: -1 } }] }],
+  );
+  expect(statusesIn(stage.tape, "f1")).toMatchObject([
+    { state: "TASK_LOST", reason: "REASON_INVALID_OFFERS", message: "No offers specified" },
+    { state: "TASK_ERROR", message: "Task uses invalid resources: resource 'cpus' is negative" },
+  ]);
+  expect(stage.core.state.tally).toMatchObject({ lost: 1, errors: 1, launched: 0 });
+});
+
+test("each task of a group hears that groups are not run here", () => {
+  const { stage, offer } = running();
+  const tasks = [taskOn(offer, "t1"), taskOn(offer, "t2")];
+  const operations = [
+    {
+      type: "LAUNCH_GROUP" as const,
+      launch_group: { executor: { executor_id: id("e") }, task_group: { tasks } },
+    },
+  ];
+  stage.take();
+  stage.call("f1", {
+    type: "ACCEPT",
+    framework_id: id("M-0000"),
+    accept: { offer_ids: [offer.id], operations },
+  });
+  const refused = { state: "TASK_ERROR", message: expect.stringContaining("task groups") };
+  expect(statusesIn(stage.tape, "f1")).toMatchObject([refused, refused]);
+  expect(stage.tape.filter((action) => action.do !== "send-event")).toEqual([]);
+});
+
+test("the id of an unreachable task stays taken, of as many as a framework may remember", () => {
+  const stage = new Stage({ settings: { maxCompletedTasksPerFramework: 2 } });
+  stage.agent("a1");
+  stage.framework("f1", partitionAware);
+  stage.tick();
+  const tasksOn = (offers: ReturnType<typeof offersIn>) =>
+    ["t1", "t2", "t3"].map((name) => taskOn(offers[0], name));
+  const first = offersIn(stage.take(), "f1");
+  stage.accept("f1", first, tasksOn(first));
+  for (let ping = 0; ping < 20; ping++) stage.tick(15_000);
+  stage.take();
+  stage.agent("a2");
+  stage.tick(1_000);
+  const second = offersIn(stage.take(), "f1");
+  stage.accept("f1", second, tasksOn(second));
+  expect(statusesIn(stage.tape, "f1").map(({ message }) => message)).toEqual([
+    "Task reuses the ID of an unreachable task: t2",
+    "Task reuses the ID of an unreachable task: t3",
+  ]);
 });

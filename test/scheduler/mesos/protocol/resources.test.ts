@@ -127,3 +127,12 @@ test("attributes are numbers, ranges, sets or text", () => {
   });
   expect(() => parseAttributes("rack")).toThrow();
 });
+
+test("a dynamic reservation is the same in its old form and in the refined one", () => {
+  const cpus = { name: "cpus", type: "SCALAR", scalar: { value: 1 } } as const;
+  const old = [{ ...cpus, role: "web", reservation: { principal: "ann" } }];
+  const refined = [{ ...cpus, reservations: [{ type: "DYNAMIC" as const, role: "web", principal: "ann" }] }];
+  expect(Resources.fromWire(old).toWire({ refined: true })).toEqual(refined);
+  expect(Resources.fromWire(refined).toWire()).toEqual(old);
+  expect(Resources.fromWire(refined).contains(parseResources("cpus(web):1"))).toBe(false);
+});

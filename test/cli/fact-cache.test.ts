@@ -1,0 +1,37 @@
+import { readdirSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { factCache } from "../../src/cli/fact-cache.ts";
+import { inNewFolders } from "../support/run-playbook.ts";
+
+let folder = "";
+let warnings: string[] = [];
+inNewFolders((dir) => {
+  folder = join(dir, "cache/facts");
+  warnings = [];
+});
+const cache = (isFlushed = false) =>
+  factCache({ folder, prefix: "of-", keptMs: 3_600_000 }, isFlushed, (text) => void warnings.push(text));
+
+test("facts are kept for their owner alone, inside the folder whatever the host's name, until they are cleared", () => {
+  cache().write("../a", { os: "x" });
+  expect(readdirSync(folder)).toEqual(["of-.._a"]);
+  expect(statSync(join(folder, "of-.._a")).mode & 0o777).toBe(0o600);
+  expect([cache().read("../a"), cache(true).read("../a")]).toEqual([{ os: "x" }, undefined]);
+  for (const host of ["../a", "never-seen"]) cache().write(host, undefined);
+  expect([readdirSync(folder), warnings]).toEqual([[], []]);
+});
+
+test("what is old, damaged or no mapping is gathered anew", () => {
+  cache().write("old", { os: "x" });
+  utimesSync(join(folder, "of-old"), 1, 1);
+  writeFileSync(join(folder, "of-damaged"), "{");
+  writeFileSync(join(folder, "of-list"), "[]");
+  for (const host of ["old", "damaged", "list", "none"]) expect(cache().read(host)).toBeUndefined();
+});
+
+test("a folder that cannot be made is a warning, and the run goes on", () => {
+  writeFileSync(join(folder, "../../cache"), "");
+  cache().write("a", {});
+  expect(warnings).toEqual([`the facts of a are not kept in ${folder}: ENOTDIR`]);
+});

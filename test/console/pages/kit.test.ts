@@ -1,0 +1,51 @@
+// @vitest-environment happy-dom
+/** Small things that all pages are made of. */
+import { type ComponentChild, h, render } from "preact";
+import { act } from "preact/test-utils";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Ago, Id } from "../../../src/console/ui/kit.tsx";
+import { now, pageText } from "./visit.ts";
+
+const show = (what: ComponentChild) => act(() => render(what, document.body));
+const pass = (ms: number) => act(async () => void (await vi.advanceTimersByTimeAsync(ms)));
+
+beforeEach(() => void vi.useFakeTimers({ now }));
+afterEach(async () => {
+  await show(null);
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+test("times go on by one clock, which stops with the last of them", async () => {
+  await show([h(Ago, { at: now - 5_000 }), " ", h(Ago, { at: now }), h(Ago, { at: undefined })]);
+  await pass(2_000);
+  expect([pageText(), vi.getTimerCount()]).toEqual(["7 s 2 s", 1]);
+  await show([h(Ago, { at: now - 5_000 })]);
+  await pass(1_000);
+  expect(pageText()).toBe("8 s");
+  await show(null);
+  await pass(1_000);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test("a click copies the whole of an id that is shown by its end, and says so for a moment", async () => {
+  await show(h(Id, { text: "www.0123456789abcdef", short: true }));
+  document.querySelector("button")?.click();
+  await pass(1_199);
+  expect([pageText(), await navigator.clipboard.readText()]).toEqual([
+    "…456789abcdefcopied",
+    "www.0123456789abcdef",
+  ]);
+  await pass(1);
+  expect(pageText()).toBe("…456789abcdef");
+});
+
+test("without the clipboard an id is copied the old way, which leaves nothing behind", async () => {
+  vi.spyOn(navigator.clipboard, "writeText").mockRejectedValue(new Error("not by HTTP"));
+  const copied: (string | undefined)[] = [];
+  document.execCommand = () => copied.push(document.querySelector("textarea")?.value) > 0;
+  await show(h(Id, { text: "www.1" }));
+  document.querySelector("button")?.click();
+  await pass(1);
+  expect([copied, document.querySelector("textarea")]).toEqual([["www.1"], null]);
+});
