@@ -6,7 +6,10 @@ import { afterAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../src/base/errors.ts";
 import type { CliIo } from "../../src/cli/io.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
+import { parseOptions } from "../../src/cli/parse-options.ts";
 import type { Prepared } from "../../src/cli/prepare-run.ts";
+import { inventoryOptions } from "../../src/cli/run-options.ts";
+import { showAdminPassword } from "../../src/cli/user.ts";
 import type { UserFile } from "../../src/scheduler/http/users.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
@@ -237,4 +240,35 @@ test.each([
 ])("status, where a master that answers has a ZooKeeper that is %s, ends with %d", async (part, code) => {
   world.zooKeepers["m3"] = part;
   expect((await provision("status --json")).code).toBe(code);
+});
+
+describe("the password of admin", () => {
+  const open = async () => {
+    const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir } });
+    const code = await showAdminPassword(parseOptions(inventoryOptions, ["-i", "hosts.ini"]), io);
+    return [code, io.output()];
+  };
+
+  test("is made under the lock when it is first asked for, and is the same from then on", async () => {
+    const first = await open();
+    expect(world.users["admin"]).toMatchObject({ rights: "admin", groups: ["/"] });
+    expect(first).toEqual([0, `${world.users["admin"]?.kept}\n`]);
+    expect(await open()).toEqual(first);
+    expect(world.done).toEqual(["lock m1,m2,m3: open --password", "release"]);
+  });
+
+  test("is not replaced where somebody has made an admin of their own", async () => {
+    world.users = { admin: { rights: "admin", groups: ["/"], password: "hash" } };
+    await expect(open()).rejects.toMatchObject({ fix: expect.stringContaining("user remove admin") });
+  });
+});
+
+test("masters whose zoo_id is wrong stop a run of the site before any host is touched", async () => {
+  writeFileSync(
+    join(dir, "twins.ini"),
+    "[mesos_masters]\nm1 zoo_id=1\nm2 zoo_id=1\nm3\n[mesos_slaves]\ns1\n",
+  );
+  const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir } });
+  expect([await runCommandLine(["twins.ini"], io), world.done]).toEqual([1, []]);
+  expect(io.errors()).toMatch(/twins.ini:3:4.*both have zoo_id 1.*twins.ini:4:1.*has no zoo_id/s);
 });

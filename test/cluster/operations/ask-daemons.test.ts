@@ -1,5 +1,7 @@
 /** Whether the daemons of a host answer: asked over HTTP, from the host itself. */
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { once } from "node:events";
+import { type AddressInfo, createServer as createPlainServer } from "node:net";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { identityIn, identityOf } from "../../../src/cluster/operations/host-identity.ts";
 import { askDaemons } from "../../../src/cluster/operations/look/ask-daemons.ts";
 import { services } from "../../../src/cluster/services/services.ts";
@@ -78,4 +80,18 @@ test("whoever comes by a host whose certificate is gone hears that, and not that
   const answers = ["", "missing\n"].map((text) => [{ code: 0, stdout: Buffer.from(text) }]);
   const session = { shell: async () => ({ exchange: async () => answers.shift() }) } as unknown as Session;
   await expect(identityOf(session, null)).rejects.toThrow("is not there, or is damaged");
+});
+
+test.each([
+  ["Zookeeper version: 3.8\nMode: follower\n", "follower"],
+  ["This ZooKeeper instance is not currently serving requests\n", "none"],
+])("a master's ZooKeeper that answers %j is %s", async (said, mode) => {
+  const zooKeeper = createPlainServer((socket) =>
+    socket.once("data", (word) => socket.end(`${word}` === "srvr" ? said : "")),
+  );
+  onTestFinished(() => void zooKeeper.close());
+  await once(zooKeeper.listen(0, "127.0.0.1"), "listening");
+  const addresses = new Map([["zookeeper", `${(zooKeeper.address() as AddressInfo).port}`]]);
+  const around = { services, depth: "services", masters: [], isMaster: true, now: () => now } as const;
+  expect((await askDaemons(host, { ...look({}), services: [], addresses }, around)).zooKeeper).toBe(mode);
 });

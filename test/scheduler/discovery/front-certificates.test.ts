@@ -1,7 +1,11 @@
+import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
-import { FrontCertificates } from "../../../src/scheduler/discovery/front-certificates.ts";
+import {
+  type CertificateRefusal,
+  FrontCertificates,
+} from "../../../src/scheduler/discovery/front-certificates.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 
 test("a host counts as certified until the last of its certificates ends", async () => {
@@ -24,4 +28,37 @@ test("a host counts as certified until the last of its certificates ends", async
   expect(after(15)).toEqual(["b.example.com"]);
   expect(after(25)).toEqual([]);
   expect(certificates.front.certificates).toBe(given.join(" crt "));
+});
+
+test("a certificate that HAProxy refuses costs none of the others", async () => {
+  const authority = new TestAuthority();
+  onTestFinished(() => authority.remove());
+  const at = (name: string): string => join(authority.folder, name);
+  const [given, obtained, own] = [at("given"), at("obtained"), at("own")];
+  for (const [folder, names] of [
+    [given, "DNS:*.example.com"],
+    [obtained, "DNS:example.org"],
+  ] as const) {
+    mkdirSync(folder);
+    copyFileSync(join(authority.certify({ role: "master", names }), "host.pem"), join(folder, "a.pem"));
+  }
+  for (const name of ["half.pem", ".hidden"]) writeFileSync(join(given, name), "-----BEGIN");
+  const certificates = new FrontCertificates({ given: [given, at("none")], obtained, own });
+  await certificates.look();
+  expect(await certificates.leaveOutBad(async () => "it is something else")).toBe(false);
+  const refusal: CertificateRefusal = async (front) =>
+    front.certificates !== undefined && readdirSync(own).includes("0-half.pem") ? "no key" : undefined;
+  expect([await certificates.leaveOutBad(refusal), await certificates.leaveOutBad(refusal)]).toEqual([
+    true,
+    false,
+  ]);
+  await certificates.look();
+  expect(certificates.front).toEqual({ certificates: own, certifiedHosts: ["*.example.com", "example.org"] });
+  expect(readdirSync(own)).toEqual(["0-a.pem", "2-a.pem"]);
+  expect(certificates.problems.map(({ what }) => what)).toEqual([
+    `there is no certificate at ${at("none")}`,
+    `the certificate ${join(given, "half.pem")} is left out: no key`,
+  ]);
+  const hosts = ["www.example.com", "a.b.example.com", "example.org"];
+  expect(hosts.filter((host) => certificates.isGivenFor(host))).toEqual(["www.example.com"]);
 });

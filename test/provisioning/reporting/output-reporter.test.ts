@@ -1,0 +1,59 @@
+/** What `provision exec` and `provision task` print. */
+import { expect, test } from "vitest";
+import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
+import { outputReporter } from "../../../src/provisioning/reporting/output-reporter.ts";
+import type { TaskHostEvent } from "../../../src/provisioning/reporting/task-lines.ts";
+
+function printed(event: EngineEvent, oneLine = false): string {
+  const written: string[] = [];
+  const style = { colour: false, columns: 80, verbosity: 0, profile: false, cwd: "/w" };
+  const mask = (text: string) => text.replaceAll("s3cret", "***");
+  outputReporter({ ...style, kind: "outputs", oneLine, mask, write: (text) => written.push(text) }).report(
+    event,
+  );
+  return written.join("");
+}
+
+const ended = (more: Partial<TaskHostEvent>): TaskHostEvent => ({
+  type: "task-host",
+  atMs: 0,
+  id: 1,
+  host: "a",
+  status: "changed",
+  elapsedMs: 1,
+  steps: [],
+  diffs: [],
+  result: {},
+  ...more,
+});
+const failed = { status: "failed", failure: { message: "it went wrong" } } as const;
+
+test("a command shows its exit code and both outputs, without secrets", () => {
+  const event = ended({ result: { rc: 0, stdout: "one\ns3cret\n", stderr: "two" } });
+  expect(printed(event)).toBe("a  exit code 0\none\n***\ntwo\n");
+  expect(printed(event, true)).toBe("a  exit code 0  one  ***  two\n");
+  expect(printed(ended({ ...failed, result: { rc: 3, stderr: "no" } }))).toBe("a  exit code 3\nno\n");
+});
+
+test("why it failed is told where it said nothing itself, or was ended by us", () => {
+  expect(printed(ended(failed))).toMatch(/^a {2}failed\n.*it went wrong/);
+  expect(printed(ended({ ...failed, result: { rc: -1, stdout: "half" } }))).toMatch(
+    /^a {2}failed\n.*it went wrong/,
+  );
+});
+
+test("a module shows what it found, and not what the first line has told", () => {
+  const result = { changed: false, ping: "pong", empty: "", none: null };
+  expect(printed(ended({ status: "ok", result }))).toBe('a  ok\n{\n  "ping": "pong"\n}\n');
+  expect(printed(ended({ status: "skipped", result: { rc: 0 } }))).toBe("a  skipped\n");
+  expect(printed(ended({ item: "x" }))).toBe("");
+});
+
+test("of all else, only warnings and hosts that are not reached are told", () => {
+  const connect = { type: "connect", atMs: 0, host: "a", elapsedMs: 1 } as const;
+  expect(printed({ ...connect, state: "connected" })).toBe("");
+  expect(printed({ ...connect, state: "failed", message: "refused" })).toMatch(
+    /^a {2}cannot be reached\n.*refused/,
+  );
+  expect(printed({ type: "warning", atMs: 0, message: "s3cret" })).toBe("warning: ***\n");
+});

@@ -1,0 +1,94 @@
+/** Who is answered where all links speak TLS, with real certificates. Whole daemons: tls.slow.test.ts. */
+import { rmSync, writeFileSync } from "node:fs";
+import { request } from "node:https";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { afterAll, expect, test } from "vitest";
+import { mustBeMaster, secured } from "../../../src/cluster/operations/host-identity.ts";
+import { HostTls, type TlsFiles } from "../../../src/scheduler/host-tls.ts";
+import { createServer } from "../../../src/scheduler/http/http-server.ts";
+import { nameInCertificate } from "../../../src/scheduler/http/refuse-caller.ts";
+import { textResponse } from "../../../src/scheduler/http/response.ts";
+import { type CertifiedHost, TestAuthority } from "../../support/certificates.ts";
+
+const [authority, stranger] = [new TestAuthority(), new TestAuthority()];
+const filesOf = (host: CertifiedHost, by = authority): TlsFiles => new HostTls(by.certify(host)).files;
+const folder = authority.certify({ role: "slave", names: "DNS:s1,IP:127.0.0.1" });
+const host = new HostTls(folder);
+const master = filesOf({ role: "master", names: "DNS:m1" });
+const server = createServer({
+  routes: [
+    {
+      method: "*",
+      path: "/*path",
+      handle: (asked) => textResponse(200, nameInCertificate(asked) ?? "nobody"),
+    },
+  ],
+  tls: { host, slavesMay: ["GET /open"] },
+  limits: { closeGraceMs: 50 },
+});
+const { port } = await server.listen(0, "127.0.0.1");
+afterAll(async () => {
+  await server.close();
+  for (const each of [authority, stranger]) each.remove();
+});
+
+const ask = (shown: Partial<TlsFiles>, path = "/closed", method = "GET"): Promise<string> =>
+  new Promise((resolve, reject) => {
+    const options = { ...shown, ca: master.ca, host: "127.0.0.1", port, path, method, agent: false };
+    request(options, async (answer) => resolve(`${answer.statusCode} ${await text(answer)}`))
+      .on("error", reject)
+      .end();
+  });
+
+test("masters and the host itself may ask for anything, and are known by name", async () => {
+  expect([await ask(master), await ask(host.files)]).toEqual(["200 m1", "200 s1"]);
+});
+
+test("another slave may ask only for what slaves need", async () => {
+  const slave = filesOf({ role: "slave", names: "DNS:s2,IP:127.0.0.1" });
+  expect([await ask(slave, "/open"), await ask(slave, "/open", "HEAD")]).toEqual(["200 s2", "200 "]);
+  expect(await ask(slave)).toMatch(/^403 .*A slave may not ask for this: GET \/closed/);
+  expect(await ask(slave, "/open", "POST")).toMatch(/^403 /);
+});
+
+test("a certificate that is old or a stranger's opens nothing, and its holder hears which it is", async () => {
+  expect(await ask(filesOf({ role: "master", days: -1 }), "/open")).toMatch(/^403 .*it has expired/);
+  expect(await ask(filesOf({ role: "master" }, stranger), "/open")).toMatch(/^403 .*not of this cluster/);
+  expect(await ask({}, "/open")).toMatch(/^40[13] /);
+});
+
+test("plain text that is taken during a change-over proves no name", async () => {
+  writeFileSync(join(folder, "plain-text"), "");
+  expect(await (await fetch(`http://127.0.0.1:${port}/closed`)).text()).toBe("nobody");
+  rmSync(join(folder, "plain-text"));
+  expect((await fetch(`http://127.0.0.1:${port}/closed`)).status).toBe(403);
+});
+
+test("the controller, with a host's certificate, does not take a slave for a master", async () => {
+  const identity = {
+    key: Buffer.from(master.key),
+    cert: Buffer.from(master.cert),
+    ca: Buffer.from(master.ca),
+  };
+  const dial = () => connect(port, "127.0.0.1");
+  const patient = new AbortController().signal;
+  (await secured(dial(), identity, undefined, patient)).destroy();
+  await expect(secured(dial(), identity, mustBeMaster, patient)).rejects.toThrow("a slave answers there");
+  await expect(secured(dial(), identity, undefined, AbortSignal.abort())).rejects.toThrow("does not answer");
+});
+
+test("a renewed certificate is shown without a restart, and pools of connections begin anew with it", async () => {
+  const pool = host.hosts.agent();
+  expect(host.hosts.agent()).toBe(pool);
+  authority.renew(folder, { role: "slave", names: "DNS:s1,IP:127.0.0.2" });
+  await expect.poll(() => host.holder.names).toEqual(["s1", "127.0.0.2"]);
+  expect(host.hosts.agent()).not.toBe(pool);
+  await expect(ask(master)).rejects.toThrow("127.0.0.2");
+});
+
+test("an empty tls_dir means plain text, and one without certificates is refused", () => {
+  expect([HostTls.in(undefined), HostTls.in("")]).toEqual([undefined, undefined]);
+  expect(() => HostTls.in(stranger.folder)).toThrow("flag tls_dir");
+});
