@@ -98,3 +98,33 @@ test.each([
     made.map(({ host_port, container_port, protocol }) => `${host_port}:${container_port}/${protocol}`),
   ).toEqual(expected);
 });
+
+test("user and working folder are docker's options, and logs are limited unless a parameter concerns them", () => {
+  expect(run({ user: "www", workingDirectory: "/srv", logBytes: 9 })).toContain(
+    "--user www --workdir /srv --log-opt max-size=9 --log-opt max-file=2 --name",
+  );
+  const withParameter = (key: string) =>
+    run({
+      logBytes: 9,
+      container: { type: "DOCKER", docker: { image: "img", parameters: [{ key, value: "x" }] } },
+    });
+  expect(
+    [withParameter("log-driver"), withParameter("dns")].map((line) => line.includes("max-size")),
+  ).toEqual([false, true]);
+});
+
+test("a network of the user's is joined by its name and publishes ports; a volume without a host's path is Docker's", () => {
+  const line = run({
+    container: {
+      type: "DOCKER",
+      network_infos: [{ name: "shop" }],
+      volumes: [{ container_path: "/data" }],
+      docker: { image: "img", network: "USER", port_mappings: [{ host_port: 31_000, container_port: 80 }] },
+    },
+  });
+  expect(line).toContain("-v /data -v /s:/mnt/mesos/sandbox --net shop -p 31000:80 --name");
+});
+
+test("of a port that is exposed twice, TCP comes first", () => {
+  expect(publishExposed([1, 2], ["53/udp", "53"]).map(({ protocol }) => protocol)).toEqual(["tcp", "udp"]);
+});
