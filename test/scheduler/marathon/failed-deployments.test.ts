@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { decideTogether } from "../../../src/scheduler/marathon/core/decide.ts";
 import { defaultSettings } from "../../../src/scheduler/marathon/core/state.ts";
+import type { Instance } from "../../../src/scheduler/marathon/model/instance.ts";
 import { loadState, operationsOf } from "../../../src/scheduler/marathon/storage/state-store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import fc from "../../support/property.ts";
@@ -356,3 +357,26 @@ test("the next leader goes on counting: time, failures, and which deployments fa
   await lead();
   expect(world.state.failedDeployments.get(id)).toMatchObject({ app: "/www", stderr: "no such file" });
 });
+
+test.each(["HTTP", "MESOS_HTTP"])(
+  "the next leader ends nothing of which %s checks have not told it yet",
+  async (protocol) => {
+    const world = new World();
+    const tell = (one: Instance, alive: boolean): unknown =>
+      protocol === "HTTP"
+        ? world.send({ type: "health", result: { appId: "/www", instanceId: one.id, check: 0, alive } })
+        : world.status(one, "TASK_RUNNING", { healthy: alive });
+    world.create({ ...app, instances: 2, healthChecks: [{ protocol }] });
+    world.offer(agents);
+    world.runAll("/www");
+    const before = world.instances("/www");
+    for (const one of before) tell(one, true);
+    world.update("/www", { cmd: "bad" });
+    await takeOver(world);
+    world.send({ type: "subscribed", frameworkId: "fw", master: "m:5050" });
+    expect(world.killed()).toEqual([]);
+    const ill = before.slice(0, 1);
+    for (const one of ill) tell(one, false);
+    expect(world.killed()).toEqual(ill.map(({ id }) => id));
+  },
+);

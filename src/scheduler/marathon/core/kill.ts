@@ -4,7 +4,7 @@ import type { AppDefinition } from "../model/app.ts";
 import { appOfInstance, type Instance, isToLive } from "../model/instance.ts";
 import { fieldOf } from "./constraints.ts";
 import type { Draft } from "./draft.ts";
-import { healthOf } from "./readiness.ts";
+import { healthOf, isUnjudged } from "./readiness.ts";
 import { instanceById, type MarathonState } from "./state.ts";
 import { tellChange } from "./tell-change.ts";
 
@@ -130,7 +130,8 @@ function usefulness(state: MarathonState, instance: Instance): number {
   if (instance.condition === "unreachable") return 0;
   if (instance.condition !== "running") return 1;
   const healthy = healthOf(state, instance);
-  return healthy === false ? 2 : healthy === undefined ? 3 : 4;
+  if (healthy === undefined) return isUnjudged(state, instance) ? 4 : 3;
+  return healthy ? 5 : 2;
 }
 
 function byAge(definition: AppDefinition | undefined, a: Instance, b: Instance): number {

@@ -26,6 +26,13 @@ export function healthOf(state: MarathonState, instance: Instance): boolean | un
 export const isHealthy = (state: MarathonState, instance: Instance): boolean =>
   instance.condition === "running" && healthOf(state, instance) === true;
 
+/** It ran before this leader's time, and no check has said anything against it since: it may well be serving. */
+export const isUnjudged = (state: MarathonState, instance: Instance): boolean =>
+  instance.condition === "running" &&
+  instance.since <= (state.loadedAt ?? Number.NEGATIVE_INFINITY) &&
+  healthOf(state, instance) === undefined &&
+  checksOf(state, instance)?.complaint === undefined;
+
 /** When a deployment of an app has failed: what the app says, or else Marathon's flags. 0: never. */
 export const limitsOf = ({ settings }: MarathonState, { upgradeStrategy }: AppDefinition) => ({
   deadlineSeconds: upgradeStrategy.deadlineSeconds ?? settings.deadlineSeconds,

@@ -7,7 +7,7 @@ import { type Instance, isToLive } from "../model/instance.ts";
 import { isPastItsEnd } from "./deaf-agents.ts";
 import type { Draft } from "./draft.ts";
 import { chooseVictims, retireInstance, stopInstance } from "./kill.ts";
-import { isHealthy, isReady } from "./readiness.ts";
+import { isHealthy, isReady, isUnjudged } from "./readiness.ts";
 import { rollingMove } from "./rolling.ts";
 import { instancesOf, isLeftAlone, type MarathonState } from "./state.ts";
 import { type Target, targetOf } from "./target.ts";
@@ -76,6 +76,7 @@ function replace(draft: Draft, target: Target, there: There): number {
       wanted: target.instances,
       old: old.length,
       oldHealthy: old.filter((instance) => isHealthy(draft.state, instance)).length,
+      oldUnjudged: old.filter((instance) => isUnjudged(draft.state, instance)).length,
       fresh: fresh.length,
       freshReady: fresh.filter((instance) => isReady(draft.state, instance, draft.monotonic)).length,
       leaving,

@@ -7,6 +7,8 @@ export interface RollingCounts {
   /** Old instances that are to live: all of them, and those that serve. */
   readonly old: number;
   readonly oldHealthy: number;
+  /** Those of which a new leader does not know yet whether they serve. */
+  readonly oldUnjudged?: number;
   /** New instances that are to live: all of them, and those that are ready. */
   readonly fresh: number;
   readonly freshReady: number;
@@ -26,13 +28,14 @@ export interface RollingMove {
  * no second one before that.
  */
 export function rollingMove(counts: RollingCounts, strategy: UpgradeStrategy): RollingMove {
-  const { wanted, old, oldHealthy, fresh, freshReady, leaving } = counts;
+  const { wanted, old, oldHealthy, oldUnjudged = 0, fresh, freshReady, leaving } = counts;
   const minHealthy = ceil(wanted * strategy.minimumHealthCapacity);
   const healthy = oldHealthy + freshReady;
   const spare = Math.max(0, healthy - minHealthy);
-  const isStuck = spare === 0 && fresh === freshReady && old > oldHealthy;
+  const idle = old - oldHealthy - (freshReady < wanted ? oldUnjudged : 0);
+  const isStuck = spare === 0 && fresh === freshReady && idle > 0;
   // An old instance that does not serve gives way when nothing else can move.
-  const kill = Math.min(old, isStuck ? old - oldHealthy : spare);
+  const kill = Math.min(old, isStuck ? idle : spare);
   const base = floor(wanted * (1 + strategy.maximumOverCapacity));
   const maxCapacity = minHealthy === base && base <= healthy ? base + 1 : base;
   const room = Math.max(0, maxCapacity - old - fresh - leaving);

@@ -139,6 +139,8 @@ export interface Settings {
 }
 
 export interface MarathonState {
+  /** When this leader read what the one before had stored, by its monotonic clock. Results of checks are not among that. */
+  readonly loadedAt?: number;
   readonly settings: Settings;
   readonly frameworkId?: string;
   /** The newest version ever given: versions rise. */

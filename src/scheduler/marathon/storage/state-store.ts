@@ -169,6 +169,7 @@ export async function loadState(store: Store, options: LoadOptions): Promise<Mar
     ...current,
     failures: unfitApps(current.apps, options),
     callbackUrls: callbacks?.urls ?? [],
+    loadedAt: options.monotonic,
     removed,
     forgotten,
     versions: byApp,
