@@ -187,3 +187,32 @@ test("a dry run of a group says in words what starts, stops and restarts, and wh
   });
   expect(world.state.apps).toEqual(state.apps);
 });
+
+test("a backoff that is lowered ends the wait that the former one gave", () => {
+  const world = running({ instances: 1, backoffSeconds: 200 });
+  for (const one of world.living("/www")) world.status(one, "TASK_FAILED");
+  world.wait(2_000);
+  world.offer({ a1: {} });
+  expect(ids(world)).toEqual([]);
+  world.update("/www", { backoffSeconds: 1 });
+  world.offer({ a1: {} });
+  expect(ids(world)).toHaveLength(1);
+});
+
+test.each(["a1", "a2", "a3"])(
+  "a restart that comes no further than %s leaves one instance on each host",
+  (host) => {
+    const world = new World();
+    world.up({ ...app, instances: 3, constraints: [["hostname", "UNIQUE"]] }, { a1: {}, a2: {}, a3: {} });
+    world.wait(1_000);
+    world.update("/www", { labels: { again: "yes" } }, { restart: true });
+    world.offer({ [host]: {} });
+    world.runAll("/www");
+    expect(
+      world
+        .living("/www")
+        .map(({ agentId }) => agentId)
+        .sort(),
+    ).toEqual(["a1", "a2", "a3"]);
+  },
+);

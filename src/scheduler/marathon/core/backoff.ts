@@ -12,6 +12,10 @@ const msEachFailure = 50;
 /** One failure is nothing that a host must answer for. */
 const fewestFailures = 2;
 
+/** The numbers change in place: who lowers them does not want to wait out what the former ones gave. */
+const termsOf = (app: AppDefinition): string =>
+  `${app.lastConfigChangeAt} ${app.backoffSeconds} ${app.backoffFactor} ${app.maxLaunchDelaySeconds}`;
+
 export function increaseBackoff(draft: Draft, definition: AppDefinition, agentId: string): void {
   const before = draft.state.backoffs.get(definition.id);
   const known = knownBackoff(draft, definition);
@@ -21,7 +25,7 @@ export function increaseBackoff(draft: Draft, definition: AppDefinition, agentId
       : Math.min(definition.maxLaunchDelaySeconds * 1000, known.delayMs * definition.backoffFactor);
   const pacedUntil = Math.max(before?.pacedUntil ?? 0, draft.monotonic) + msEachFailure;
   draft.set("backoffs", definition.id, {
-    configVersion: definition.lastConfigChangeAt,
+    terms: termsOf(definition),
     delayMs,
     pacedUntil,
     until: Math.max(draft.monotonic + delayMs, pacedUntil),
@@ -38,7 +42,7 @@ export function noteIllness(draft: Draft, definition: AppDefinition, agentId: st
   if (draft.state.apps.get(definition.id)?.lastConfigChangeAt !== definition.lastConfigChangeAt) return;
   const known = knownBackoff(draft, definition);
   draft.set("backoffs", definition.id, {
-    configVersion: definition.lastConfigChangeAt,
+    terms: termsOf(definition),
     delayMs: 0,
     pacedUntil: 0,
     until: draft.monotonic,
@@ -49,7 +53,7 @@ export function noteIllness(draft: Draft, definition: AppDefinition, agentId: st
 
 function knownBackoff({ state, monotonic }: Draft, definition: AppDefinition): Backoff | undefined {
   const backoff = state.backoffs.get(definition.id);
-  const isOfNow = backoff?.configVersion === definition.lastConfigChangeAt;
+  const isOfNow = backoff?.terms === termsOf(definition);
   return isOfNow && !isForgotten(backoff, definition, monotonic) ? backoff : undefined;
 }
 
@@ -62,7 +66,7 @@ const isForgotten = (backoff: Backoff, definition: AppDefinition, now: number): 
 
 export function launchableAt(state: MarathonState, definition: AppDefinition): number {
   const backoff = state.backoffs.get(definition.id);
-  return backoff?.configVersion === definition.lastConfigChangeAt ? backoff.until : 0;
+  return backoff?.terms === termsOf(definition) ? backoff.until : 0;
 }
 
 /** How often the app failed there, where it did so again and again; 0: the host is as good as any. */

@@ -5,7 +5,7 @@ import { appOfInstance, type Instance, isToLive } from "../model/instance.ts";
 import { fieldOf } from "./constraints.ts";
 import type { Draft } from "./draft.ts";
 import { healthOf, isUnjudged } from "./readiness.ts";
-import { instanceById, type MarathonState } from "./state.ts";
+import { instanceById, instancesOf, type MarathonState } from "./state.ts";
 import { tellChange } from "./tell-change.ts";
 
 const firstKillRetryMs = 5_000;
@@ -82,14 +82,16 @@ interface Candidate {
   readonly group: string;
 }
 
-/** The `count` instances that are missed least: not yet running, then ill, then what a GROUP_BY has too many of. */
+/** The `count` instances that are missed least: not yet running, then ill, then what a constraint has too many of. */
 export function chooseVictims(
   state: MarathonState,
   definition: AppDefinition | undefined,
   candidates: readonly Instance[],
   count: number,
 ): readonly Instance[] {
+  if (count === 0) return [];
   const field = definition?.constraints.find(({ operator }) => operator === "GROUP_BY")?.field;
+  const doubled = doubledOf(state, definition);
   const inOrder = candidates
     .map((instance): Candidate => {
       const group = field === undefined ? "" : (fieldOf(instance, field) ?? "");
@@ -98,11 +100,23 @@ export function chooseVictims(
     .sort(
       (a, b) =>
         a.usefulness - b.usefulness ||
+        Number(doubled.has(b.instance.id)) - Number(doubled.has(a.instance.id)) ||
         byAge(definition, a.instance, b.instance) ||
         (a.instance.id < b.instance.id ? -1 : 1),
     );
   const victims = field === undefined ? inOrder.slice(0, count) : fromFullest(inOrder, count);
   return victims.map(({ instance }) => instance);
+}
+
+/** Those that have a newer one beside them where there is to be one only: a deployment may stop half way. */
+function doubledOf(state: MarathonState, definition: AppDefinition | undefined): ReadonlySet<string> {
+  const field = definition?.constraints.find(({ operator }) => operator === "UNIQUE")?.field;
+  if (definition === undefined || field === undefined) return new Set();
+  const newestFirst = [...instancesOf(state, definition.id).values()]
+    .filter(isToLive)
+    .sort((a, b) => b.stagedAt - a.stagedAt);
+  const places = Map.groupBy(newestFirst, (instance) => fieldOf(instance, field));
+  return new Set([...places.values()].flatMap((there) => there.slice(1).map(({ id }) => id)));
 }
 
 /** Of those that are equally useful each is taken from the group that has the most left. */

@@ -22,7 +22,8 @@ export interface GroupRecord {
 export type GroupSpec = Omit<GroupRecord, "version" | "earlier">;
 
 export interface Backoff {
-  readonly configVersion: Version;
+  /** The configuration that failed, and how long it asked to wait. */
+  readonly terms: string;
   readonly delayMs: number;
   readonly pacedUntil: number;
   /** No launch before. */
