@@ -119,3 +119,18 @@ test("who may not ask the agent what it runs reads the sandboxes that Marathon k
     "s1 shop_www.own stdout: mine",
   ]);
 });
+
+test("what is written between the question for the size and the reading is told once", async () => {
+  const busy = instance("shop_www.busy", "1\n");
+  state = { frameworks: [{ executors: [busy] }] };
+  const { ask } = request();
+  let written = 1;
+  const growing: typeof ask = async (path) => {
+    const answer = await ask(path);
+    if (path.endsWith("stdout&offset=-1")) appendFileSync(join(busy.directory, "stdout"), `${++written}\n`);
+    return answer;
+  };
+  const more = { ask: growing, files: new Map() };
+  const found = [...(await linesOf(more)), ...(await linesOf(more))];
+  expect(found).toEqual(["s1 shop_www.busy stdout: 1", "s1 shop_www.busy stdout: 2"]);
+});

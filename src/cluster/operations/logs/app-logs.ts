@@ -86,21 +86,20 @@ interface Reading {
 
 async function* readFurther(request: AppLogRequest, reading: Reading): AsyncGenerator<LogLine> {
   const { id, stream, path, files, isFirst } = reading;
-  const read = async (offset: number) =>
-    readJsonAnswer(
-      partSchema,
-      await request.ask(`/files/read?path=${encodeURIComponent(path)}&offset=${offset}`),
-    );
-  const size = (await read(-1))?.offset;
+  const read = async (range: string) =>
+    readJsonAnswer(partSchema, await request.ask(`/files/read?path=${encodeURIComponent(path)}&${range}`));
+  const size = (await read("offset=-1"))?.offset;
   if (size === undefined) return;
   const file = files.get(path) ?? { offset: isFirst ? Math.max(0, size - partBytes) : 0, rest: "" };
   files.set(path, file);
   const lines: string[] = [];
   while (file.offset < size) {
-    const part = await read(file.offset);
+    // The file may have grown since its size was asked for: what came meanwhile is for the next look.
+    const length = Math.min(partBytes, size - file.offset);
+    const part = await read(`offset=${file.offset}&length=${length}`);
     if (part === undefined || part.data === "") break;
     // By bytes as they are in the file: a character that was cut in two is shown as more of them.
-    file.offset += Math.min(partBytes, size - file.offset);
+    file.offset += length;
     const found = (file.rest + part.data).split("\n");
     file.rest = found.pop() ?? "";
     lines.push(...found);
