@@ -29,14 +29,18 @@ export function AgentOrders({ id, marathon, isAway }: AgentOrdersProps) {
   // Its place is kept: what stands below must not move under a click.
   if (agent === undefined) return <div class="actions" />;
   const { mood, word } = offerOf(agent);
-  const drain = () =>
-    act(async () => {
+  const drain = async (): Promise<void> => {
+    const text =
+      "Nothing more starts on it, and each of its instances ends when another one serves elsewhere.";
+    if (!(await ask({ title: `Drain ${agent.hostname}?`, text, yes: "Drain it" }))) return;
+    await act(async () => {
       await call(`${path}/deactivate`, "POST");
       const { tasks } = await call<{ readonly tasks: readonly Task[] }>(`${marathon}/v2/tasks`);
       const ids = tasks.filter(({ slaveId }) => slaveId === id).map((task) => task.id);
       // Each serves until another one does in its place.
       if (ids.length > 0) await call(`${marathon}/v2/tasks/delete?replace=true`, "POST", { ids });
     });
+  };
   const markGone = async (): Promise<void> => {
     const text =
       "Nobody waits for it any more: its tasks count as ended, and start elsewhere. Should it come back, it ends them and begins anew.";

@@ -7,7 +7,7 @@ import { Configuration } from "./configuration.tsx";
 import { Deployments, LastFailed } from "./deployments.tsx";
 import { History } from "./history.tsx";
 import { Instances } from "./instances.tsx";
-import { Empty, Id, Lost, State } from "./kit.tsx";
+import { Id, Lost, State } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { App, Deployment, FailedDeployment, Info, Queue } from "./marathon.ts";
 import { linkTo, linkToApp, type Place } from "./route.ts";
@@ -32,7 +32,7 @@ export function AppPage({ place, marathon }: { place: Place; marathon: string })
     return (
       <main>
         <Crumbs id={id} />
-        {isGone ? <Empty>There is no app {id}.</Empty> : <Lost of={[live]} />}
+        {isGone ? <h1>There is no app {id}.</h1> : <Lost of={[live]} />}
         {isGone ? <LastFailed id={id} all={failed.value ?? []} /> : null}
       </main>
     );

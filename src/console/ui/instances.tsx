@@ -1,5 +1,5 @@
 /** The instances of an app, those that ended too: where, how healthy, and the way to their logs. */
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { useActualUsage } from "./actual-usage.ts";
 import { isOfNow, type Mood } from "./app-state.ts";
 import { call } from "./call.ts";
@@ -8,7 +8,7 @@ import { Ago, Empty, Id, State, Table } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { App, HealthCheckResult, Task } from "./marathon.ts";
 import { type Usage, usageText } from "./measured.ts";
-import { hasEnded, type MesosTask, moodOf, wordOf } from "./mesos.ts";
+import { type AgentState, hasEnded, type MesosTask, moodOf, wordOf } from "./mesos.ts";
 import { linkTo } from "./route.ts";
 import { useShell } from "./shell.tsx";
 
@@ -138,6 +138,34 @@ function Addresses({ task, urlOf }: { task: Task; urlOf: (host: string, port: nu
 /** As many of the cluster's newest tasks are looked through. */
 const lookedThrough = 2_000;
 
+const mostAgents = 20;
+
+const endOf = (task: MesosTask): number => (task.statuses.at(-1)?.timestamp ?? 0) * 1000;
+
+/** A master knows only of what ended while it led; agents remember longer. Read once: what ends later the master tells. */
+function useEndedAt(agents: readonly string[]): readonly MesosTask[] {
+  const [tasks, setTasks] = useState<readonly MesosTask[]>([]);
+  const asked = [...new Set(agents)].filter(Boolean).slice(0, mostAgents).sort().join(" ");
+  useEffect(() => {
+    if (asked === "") return;
+    let isWanted = true;
+    void Promise.all(asked.split(" ").map(endedAt)).then((all) => isWanted && setTasks(all.flat()));
+    return () => {
+      isWanted = false;
+    };
+  }, [asked]);
+  return tasks;
+}
+
+const endedAt = (agent: string): Promise<readonly MesosTask[]> =>
+  call<AgentState>(`/ui/mesos/agents/${encodeURIComponent(agent)}/state`)
+    .then(({ frameworks, completed_frameworks }) =>
+      [...frameworks, ...completed_frameworks]
+        .flatMap(({ completed_executors }) => completed_executors)
+        .flatMap(({ completed_tasks }) => completed_tasks),
+    )
+    .catch(() => []);
+
 function EndedInstances({ app, framework }: { app: App; framework: string | undefined }) {
   const [isOpen, setOpen] = useState(false);
   const query = new URLSearchParams({
@@ -151,7 +179,14 @@ function EndedInstances({ app, framework }: { app: App; framework: string | unde
   );
   // Marathon names the tasks of /shop/web "web.shop".
   const name = app.id.split("/").filter(Boolean).reverse().join(".");
-  const ended = (live.value?.tasks ?? []).filter((task) => task.name === name && hasEnded(task));
+  const agents = [...(app.tasks ?? []), ...(app.lastTaskFailure ? [app.lastTaskFailure] : [])];
+  const atAgents = useEndedAt(isOpen ? agents.map(({ slaveId }) => slaveId) : []);
+  const found = [...atAgents, ...(live.value?.tasks ?? [])].filter(
+    (task) => task.name === name && hasEnded(task),
+  );
+  const ended = [...new Map(found.map((task) => [task.id, task])).values()].sort(
+    (a, b) => endOf(b) - endOf(a),
+  );
   const columns = [
     { name: "Instance" },
     { name: "State" },
@@ -165,7 +200,7 @@ function EndedInstances({ app, framework }: { app: App; framework: string | unde
       <State key="state" mood={moodOf(task.state)}>
         {wordOf(task.state)}
       </State>,
-      <Ago key="age" at={(task.statuses.at(-1)?.timestamp ?? 0) * 1000} />,
+      <Ago key="age" at={endOf(task)} />,
       <span key="do" class="buttons">
         <LogLink agent={task.slave_id} framework={framework} task={task.id} app={app.id} />
       </span>,
@@ -175,8 +210,8 @@ function EndedInstances({ app, framework }: { app: App; framework: string | unde
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>Ended instances</summary>
       {live.error === undefined ? null : <Empty>{live.error.message}</Empty>}
-      {live.value === undefined ? null : rows.length === 0 ? (
-        <Empty>None that Mesos still knows.</Empty>
+      {live.value === undefined && rows.length === 0 ? null : rows.length === 0 ? (
+        <Empty>None that Mesos still knows. The page of an agent has all that ended there.</Empty>
       ) : (
         <Table label="Ended instances" columns={columns} rows={rows} />
       )}

@@ -10,12 +10,21 @@ const list = [
   ["?", "this list"],
 ] as const;
 
+const firstRow = ".row a, .row button";
+
 export function Keys() {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => {
     const press = (event: KeyboardEvent): void => {
       const { target } = event;
       const isTyping = target instanceof HTMLElement && target.closest("input, textarea, select") !== null;
+      // Into the list, from where nothing else wants that key.
+      const isAbove = target === document.body || (target instanceof HTMLElement && target.id === "search");
+      const row = isAbove && event.key === "ArrowDown" ? document.querySelector<HTMLElement>(firstRow) : null;
+      if (row !== null && (isTyping || scrollY === 0)) {
+        event.preventDefault();
+        row.focus();
+      }
       if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
       if (event.key === "?" && dialog.current?.open === false) dialog.current.showModal();
       if (event.key !== "/") return;

@@ -3,6 +3,7 @@ import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { RequestRefused } from "./call.ts";
 import { readAgain } from "./live.ts";
+import { placeOf } from "./route.ts";
 
 interface Question {
   readonly title: string;
@@ -31,23 +32,28 @@ interface Problem {
   readonly title: string;
   readonly lines: readonly ComponentChildren[];
   readonly again?: () => void;
+  /** Where it was refused. On the page of another app its words, and its offer, would seem to be about that one. */
+  readonly page?: string;
 }
 
 interface Asked extends Question {
   readonly answer: (yes: boolean) => void;
 }
 
+const pageNow = (): string => location.hash.replace(/\?.*/, "");
+
 export function ShellAround({ children }: { children: ComponentChildren }) {
   const [problem, setProblem] = useState<Problem>();
   const [asked, setAsked] = useState<Asked>();
   const shell = useMemo((): Shell => {
     const act = async (work: (force: boolean) => Promise<unknown>, force = false): Promise<boolean> => {
+      const page = pageNow();
       try {
         await work(force);
         setProblem(undefined);
         return true;
       } catch (cause) {
-        setProblem(problemOf(cause, () => void act(work, true)));
+        setProblem({ ...problemOf(cause, () => void act(work, true)), page });
         return false;
       } finally {
         readAgain();
@@ -85,14 +91,20 @@ function problemOf(cause: unknown, again: () => void): Problem {
 }
 
 function ProblemNote({ problem, close }: { problem: Problem; close: () => void }) {
-  const { title, lines, again } = problem;
+  const { title, lines, again, page } = problem;
+  const isElsewhere = page !== undefined && page !== pageNow();
   return (
     <div role="alert" class="alert" id="problem">
       <p>{title}</p>
       {lines.map((line, index) => (
         <p key={index}>{line}</p>
       ))}
-      {again === undefined ? null : (
+      {isElsewhere ? (
+        <p>
+          This was at <a href={page}>{placeOf(page).parts.join("/") || "the first page"}</a>.
+        </p>
+      ) : null}
+      {again === undefined || isElsewhere ? null : (
         <button type="button" onClick={again}>
           End that deployment and do it
         </button>

@@ -141,6 +141,7 @@ describe.skipIf(because(whyNoChromium))("the console of Mesos", () => {
     const page = await browser.open(cluster.master.url);
     await page.click("127.0.0.1");
     await page.click("Drain");
+    await page.click("Drain it");
     await page.sees("drained");
     await page.click("Bring back");
     await page.until((text) => text.includes("away") && !text.includes("drained"));

@@ -170,6 +170,11 @@ describe("what is done to an app", () => {
     });
     await click("Restart");
     await sees("A deployment that is under way keeps this app.");
+    // On another page it would seem to be about another app.
+    location.hash = "#/app/other";
+    await sees("This was at app/shop/web.");
+    expect(pageText()).not.toContain("End that deployment");
+    location.hash = at;
     await click("End that deployment and do it");
     await misses("A deployment that is under way");
     expect(changes.at(-1)).toBe("POST /v2/apps/shop/web/restart?force=true");
@@ -230,6 +235,16 @@ describe("instances", () => {
     await click("Ended instances");
     await rows("Ended instances", [["web.0", "failed", "3 min", "Logs"]]);
     expect(reads).toContain("/ui/mesos/tasks?framework_id=F1&limit=2000&order=desc");
+  });
+
+  test("that ended before this master led are found at the agents", async () => {
+    const ended = { state: "TASK_FAILED", timestamp: (now - 180_000) / 1000 };
+    const completed_tasks = [task("web.0", { name: "web.shop", state: "TASK_FAILED", statuses: [ended] })];
+    const state = { frameworks: [{ completed_executors: [{ completed_tasks }] }], completed_frameworks: [] };
+    const more = { "/ui/mesos/tasks": { tasks: [] }, "/ui/mesos/agents/S1/state": state };
+    await visit({ at, answers: answersFor(web(), more) });
+    await click("Ended instances");
+    await rows("Ended instances", [["web.0", "failed", "3 min", "Logs"]]);
   });
 });
 

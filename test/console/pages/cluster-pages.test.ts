@@ -233,6 +233,9 @@ describe("an agent", () => {
   test("is drained: nothing more starts there, and its instances go elsewhere first", async () => {
     const { changes } = await visitCluster(ofAgent, "#/agent/S1");
     await click("Drain");
+    await sees("Drain slave1?");
+    expect(changes).toEqual([]);
+    await click("Drain it");
     await once(() =>
       expect(changes).toEqual([
         "POST /ui/mesos/agents/S1/deactivate",
