@@ -1,7 +1,7 @@
 /** Waits for a deployment that a command started, and says how it ended: by its exit code too. */
 
 import { exitCodes } from "../base/exit-codes.ts";
-import { type Followed, follow, type Unfinished } from "../cluster/operations/apps/follow.ts";
+import { type Followed, follow, isOverInTime, type Unfinished } from "../cluster/operations/apps/follow.ts";
 import { lastWords } from "../cluster/operations/apps/instance-logs.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { AppCall } from "./app-call.ts";
@@ -12,6 +12,7 @@ export async function followToEnd(call: AppCall, what: Followed): Promise<number
   const { marathon, options, io } = call;
   const seconds = options.number("timeout", 1) ?? usualSeconds;
   const say = (line: string): void => io.stdout(`${stripControls(line)}\n`);
+  const until = performance.now() + seconds * 1000;
   const outcome = await follow(marathon, what, { timeoutMs: seconds * 1000, say, signal: io.signal });
   if (outcome.kind === "done") {
     say("Done.");
@@ -23,6 +24,10 @@ export async function followToEnd(call: AppCall, what: Followed): Promise<number
   }
   const lines = await reasonOf(outcome, { seconds, ids: what.ids }, call);
   io.stderr(`${stripControls(lines.join("\n"))}\n`);
+  // Until then the app is locked, and the next job of a CI would be refused.
+  const rest = { timeoutMs: until - performance.now(), signal: io.signal };
+  if (outcome.remedy !== undefined && !(await isOverInTime(marathon, outcome.remedy, rest)))
+    io.stderr("That is still under way: provision app list shows how far it is.\n");
   return exitCodes.hostFailed;
 }
 

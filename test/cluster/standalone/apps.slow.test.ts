@@ -123,12 +123,10 @@ test("a change that fails too often is taken back, and the command says so with 
     /^Failed: 2 instances of \/www failed, the last on 127\.0\.0\.1: Command exited with status 3\. What is done now: it goes back/,
   );
   expect(errors).toContain("  no key\n");
-  const isBack = async (): Promise<void> => {
-    const { tasks, ...now } = await shown("www");
-    expect(now).toMatchObject({ cmd: expect.stringContaining("hello"), deployments: [] });
-    expect(tasks.map(({ id }) => id)).toEqual(before);
-  };
-  await vi.waitFor(isBack, { timeout: 20_000 });
+  // The command has waited for the rollback.
+  const { tasks, ...now } = await shown("www");
+  expect(now).toMatchObject({ cmd: expect.stringContaining("hello"), deployments: [] });
+  expect(tasks.map(({ id }) => id)).toEqual(before);
 });
 
 test("what finds no place is given up, locks its app, and gives way to force", async () => {

@@ -26,6 +26,8 @@ export interface Unfinished {
   readonly apps: readonly App[];
   /** What the instance wrote last that made it fail. */
   readonly stderr?: string | undefined;
+  /** The deployment that takes it back, or suspends the app, and is still under way. */
+  readonly remedy?: string | undefined;
 }
 export type Outcome = Unfinished | { readonly kind: "done" } | { readonly kind: "interrupted" };
 
@@ -36,20 +38,24 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
   const until = performance.now() + how.timeoutMs;
   let said = "";
   let isSettled = isRemoval;
+  // An app that fails again and again goes round the same few states.
+  const told = new Set<string>();
   const tell = (lines: readonly string[]): void => {
-    const text = lines.join("\n");
-    if (withoutCountdown(text) === withoutCountdown(said)) return;
-    said = text;
-    for (const line of lines) how.say(line);
+    said = lines.join("\n");
+    for (const line of lines) {
+      const gist = withoutCountdown(line).split("; ").sort().join("; ");
+      if (!told.has(gist)) how.say(line);
+      told.add(gist);
+    }
   };
   for (;;) {
     const look = await lookAt(marathon, what).catch((error: unknown) => troubleIn(error, how.signal));
     if (how.signal.aborted) return { kind: "interrupted" };
     if (look.lines !== undefined) tell(look.lines);
     if (look.lines === undefined) {
-      const failed = (await failedDeployments(marathon)).find(({ id }) => id === started.deploymentId);
+      const { failed, remedy } = look;
       if (failed !== undefined)
-        return { kind: "failed", why: failureText(failed), apps: look.apps, stderr: failed.stderr };
+        return { kind: "failed", why: failureText(failed), apps: look.apps, stderr: failed.stderr, remedy };
       const why = shortfall(started, { ids, apps: look.apps, isRemoval });
       if (why !== undefined) return { kind: "failed", why, apps: look.apps };
       // Without health checks an instance counts as soon as it runs: one that fails at once is seen by a second look.
@@ -69,6 +75,8 @@ interface Look {
   readonly apps: readonly App[];
   /** Undefined: the deployment is over. */
   readonly lines: readonly string[] | undefined;
+  readonly failed?: FailedDeployment | undefined;
+  readonly remedy?: string | undefined;
 }
 
 async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<Look> {
@@ -81,9 +89,32 @@ async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<L
   for (const embed of ["apps.tasks", "apps.lastTaskFailure"]) query.append("embed", embed);
   const found = await marathon.ask(`/v2/apps?${query}`, schemas.apps, { action });
   const apps = found.apps.filter(({ id }) => wanted.has(id));
-  if (deployment === undefined) return { apps, lines: undefined };
+  if (deployment === undefined) {
+    const failed = (await failedDeployments(marathon)).find(({ id }) => id === started.deploymentId);
+    const next = deployments.find(({ affectedApps }) => affectedApps.includes(failed?.appId ?? ""));
+    return { apps, lines: undefined, failed, remedy: failed?.onFailure === "hold" ? undefined : next?.id };
+  }
   const { queue } = await marathon.ask("/v2/queue", schemas.queue, { action });
   return { apps, lines: waitingLines(deployment, apps, queue) };
+}
+
+/** Whether a deployment is over in time, however it ends. */
+export async function isOverInTime(
+  marathon: Marathon,
+  id: string,
+  how: Omit<Following, "say">,
+): Promise<boolean> {
+  const until = performance.now() + how.timeoutMs;
+  for (;;) {
+    const isOver = await marathon
+      .ask("/v2/deployments", schemas.deployments, { action: "follow the deployment" })
+      .then(
+        (all) => all.every((one) => one.id !== id),
+        (error: unknown) => troubleIn(error, how.signal).lines === undefined,
+      );
+    if (isOver || how.signal.aborted || performance.now() >= until) return isOver;
+    await pause(pollMs, how.signal);
+  }
 }
 
 /** How Marathon itself says that deployments ended. The original has no such thing. */
@@ -92,7 +123,7 @@ export async function failedDeployments(marathon: Marathon): Promise<readonly Fa
     const action = "ask which deployments failed";
     return await marathon.ask("/v2/deployments/failed", schemas.failedDeployments, { action });
   } catch (error) {
-    if (error instanceof MarathonRefused) return [];
+    if (error instanceof MarathonRefused && error.status < 500) return [];
     throw error;
   }
 }

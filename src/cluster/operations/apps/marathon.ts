@@ -3,6 +3,7 @@ import { z } from "zod";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import { parseJson } from "../../../base/parse-json.ts";
+import { pause } from "../../../base/timers.ts";
 import type { App, QueueEntry } from "../../../console/ui/marathon.ts";
 import { warningsIn } from "../../../console/ui/warnings.ts";
 import { type Answer, HttpCallError, requestBytes } from "../../../scheduler/http/http-client.ts";
@@ -170,9 +171,13 @@ export interface Ask {
   readonly warn?: (text: string) => void;
 }
 
+/** Twice the usual session at ZooKeeper. */
+const electionMs = 20_000;
+
 export class Marathon {
   readonly url: string;
   readonly #signal: AbortSignal;
+  #hasAnswered = false;
 
   constructor(url: string, signal: AbortSignal) {
     this.url = url.replace(/\/+$/, "");
@@ -180,7 +185,7 @@ export class Marathon {
   }
 
   async ask<T>(path: string, schema: z.ZodType<T>, ask: Ask): Promise<T> {
-    const { status, headers, bytes } = await this.#call(path, ask);
+    const { status, headers, bytes } = await this.#callLeader(path, ask);
     const body = bytes.toString("utf8");
     if (status >= 400) throw new MarathonRefused(ask.action, status, body);
     for (const text of warningsIn(headers["warning"])) ask.warn?.(text);
@@ -192,6 +197,20 @@ export class Marathon {
   /** As it comes, whatever the status. */
   read(path: string): Promise<Answer> {
     return this.#call(path, { action: `read ${path}` });
+  }
+
+  /** A command that begins between two leaders waits for the next. Only questions are repeated: a change may have arrived. */
+  async #callLeader(path: string, ask: Ask): Promise<Answer> {
+    const until = performance.now() + electionMs;
+    for (;;) {
+      const answer = await this.#call(path, ask);
+      const isBetween = [502, 503].includes(answer.status) && (ask.method ?? "GET") === "GET";
+      if (!isBetween || this.#hasAnswered || performance.now() >= until) {
+        this.#hasAnswered = true;
+        return answer;
+      }
+      await pause(250, this.#signal);
+    }
   }
 
   async #call(path: string, { action, method = "GET", body }: Ask): Promise<Answer> {

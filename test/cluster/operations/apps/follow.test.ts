@@ -1,16 +1,18 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type Following, follow } from "../../../../src/cluster/operations/apps/follow.ts";
-import { Marathon } from "../../../../src/cluster/operations/apps/marathon.ts";
+import { type Following, follow, isOverInTime } from "../../../../src/cluster/operations/apps/follow.ts";
+import { Marathon, schemas } from "../../../../src/cluster/operations/apps/marathon.ts";
 import { createServer } from "../../../../src/scheduler/http/http-server.ts";
 import { proxyRequest } from "../../../../src/scheduler/http/proxy-request.ts";
 import { jsonResponse } from "../../../../src/scheduler/http/response.ts";
 import type { RunningMarathon } from "../../../../src/scheduler/marathon/marathon.ts";
 import { loneMarathon } from "../../../support/lone-marathon.ts";
 
+const electing: number[] = [];
 let marathon: RunningMarathon;
 /** Without what the original Marathon does not have. */
 const original = createServer({
   routes: [
+    { method: "GET", path: "/electing", handle: () => jsonResponse(electing.shift() ?? 200, {}) },
     { method: "GET", path: "/v2/deployments/failed", handle: () => jsonResponse(404, { message: "none" }) },
     {
       method: "*",
@@ -80,4 +82,21 @@ test("a Marathon that is away may come back; one that refuses has nothing to fol
   });
   const other = new Marathon(`${marathon.url}/nowhere`, AbortSignal.timeout(30_000));
   await expect(follow(other, { started, ids: ["/a"] }, how())).rejects.toMatchObject({ status: 404 });
+});
+
+test("the first question waits for the next leader; later ones are for whoever asks to repeat", async () => {
+  const there = new Marathon(originalUrl, AbortSignal.timeout(30_000));
+  const ask = () => there.ask("/electing", schemas.anything, { action: "look" });
+  electing.push(502, 200, 503);
+  expect(await ask()).toEqual({});
+  await expect(ask()).rejects.toMatchObject({ status: 503 });
+});
+
+test("a deployment is waited for until it is over, or the time is", async () => {
+  const { deploymentId } = await deploy("slow", 1);
+  const there = new Marathon(marathon.url, AbortSignal.timeout(30_000));
+  expect(await isOverInTime(there, deploymentId, how({ timeoutMs: 0 }))).toBe(false);
+  const waited = isOverInTime(there, deploymentId, how());
+  await fetch(`${marathon.url}/v2/deployments/${deploymentId}?force=true`, { method: "DELETE" });
+  expect(await waited).toBe(true);
 });
