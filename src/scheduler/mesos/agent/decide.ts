@@ -85,7 +85,8 @@ function beHealthy(turn: AgentTurn, task: AgentTask, healthy: boolean, killAsUnh
 function end(turn: AgentTurn, task: AgentTask, ending: Ending): void {
   const wasKilled = task.kill !== undefined;
   const unhealthyEnd = wasKilled && task.healthy === false ? { healthy: false } : {};
-  const { exitCode, signal, problem, remark } = ending;
+  const { exitCode, signal, problem, guess } = ending;
+  const remark = ending.remark ?? (wasKilled ? undefined : guess);
   const subject = task.kind === "docker" ? "Container" : "Command";
   const told =
     problem ??

@@ -202,7 +202,11 @@ async function explain(task: AgentTask, exit: Exit, engine: Engine, signal: Abor
 export function endingOf(found: Inspected): Ending {
   const exit = exitOfCode(found.exitCode);
   if (!found.hasStarted) return notRun(found.problem, exit);
-  return found.isOutOfMemory ? { ...exit, ...memoryExceeded } : exit;
+  if (found.isOutOfMemory) return { ...exit, ...memoryExceeded };
+  // The engine may hear of the lack of memory only after it has noted the end.
+  return exit.signal === "Killed"
+    ? { ...exit, guess: "perhaps it took more memory than it asked for" }
+    : exit;
 }
 
 const notRun = (reason: string, exit: Exit): Ending => ({

@@ -14,6 +14,8 @@ export interface Ending {
   readonly reason?: string | undefined;
   /** What else was wrong in that moment, and may be why. */
   readonly remark?: string | undefined;
+  /** What may have ended it, where neither we did nor anything else is known. */
+  readonly guess?: string;
 }
 
 /** A task that was launched may begin now. */

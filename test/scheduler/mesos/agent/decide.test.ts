@@ -184,6 +184,7 @@ test.each([
   [{ exitCode: 0 }, "TASK_FINISHED", "Command exited with status 0"],
   [{ exitCode: 2 }, "TASK_FAILED", "Command exited with status 2"],
   [{ signal: "Killed" }, "TASK_FAILED", "Command terminated with signal Killed"],
+  [{ signal: "Killed", guess: "memory?" }, "TASK_FAILED", "Command terminated with signal Killed (memory?)"],
   [{ problem: "no image", reason: "R" }, "TASK_FAILED", "no image"],
 ])("an end by %j is %s", (ending, state, message) => {
   const desk = linked();

@@ -32,7 +32,11 @@ test("a container is read from one line, and what went wrong from those behind i
 test.each([
   ["ended well", `false ${begun} 0 0 false`, { exitCode: 0 }],
   ["failed", `false ${begun} 0 3 false`, { exitCode: 3 }],
-  ["was killed", `false ${begun} 0 137 false`, { signal: "Killed" }],
+  [
+    "was killed",
+    `false ${begun} 0 137 false`,
+    { signal: "Killed", guess: expect.stringContaining("memory") },
+  ],
   ["had no memory", `false ${begun} 0 137 true`, { signal: "Killed", problem: "Memory limit exceeded" }],
   [
     "never began",
