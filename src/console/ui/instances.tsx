@@ -114,9 +114,13 @@ function LastAnswer({
   const hasFailed = (lastFailure ?? "") > (lastSuccess ?? "");
   const at = hasFailed ? lastFailure : lastSuccess;
   if (!at) return null;
+  // An agent tells of its own check only when that begins to pass.
+  const isLasting = !hasFailed && /^(MESOS_|COMMAND)/.test(check?.protocol ?? "");
   return (
     <div class="quiet">
-      {check?.path ?? check?.protocol ?? "a check"} {hasFailed ? "failed" : "passed"} <Ago at={at} /> ago
+      {check?.path ?? check?.protocol ?? "a check"}{" "}
+      {hasFailed ? "failed" : isLasting ? "has passed for" : "passed"} <Ago at={at} />
+      {isLasting ? "" : " ago"}
       {hasFailed && lastFailureCause ? `: ${lastFailureCause}` : ""}
     </div>
   );

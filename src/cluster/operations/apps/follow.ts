@@ -32,6 +32,8 @@ export interface Unfinished {
 export type Outcome = Unfinished | { readonly kind: "done" } | { readonly kind: "interrupted" };
 
 const pollMs = 500;
+/** After a line: what passes sooner is not worth another. */
+const quietMs = 3_000;
 
 export async function follow(marathon: Marathon, what: Followed, how: Following): Promise<Outcome> {
   const { started, ids, isRemoval = false } = what;
@@ -40,12 +42,16 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
   let isSettled = isRemoval;
   // An app that fails again and again goes round the same few states.
   const told = new Set<string>();
+  let quietUntil = 0;
   const tell = (lines: readonly string[]): void => {
     said = lines.join("\n");
+    if (performance.now() < quietUntil) return;
     for (const line of lines) {
       const gist = withoutCountdown(line).split("; ").sort().join("; ");
-      if (!told.has(gist)) how.say(line);
+      if (told.has(gist)) continue;
       told.add(gist);
+      how.say(line);
+      quietUntil = performance.now() + quietMs;
     }
   };
   for (;;) {
