@@ -45,6 +45,15 @@ export function replaceFile(
 ): void {
   const given = resolve(options.cwd, name);
   const known = statSync(given, { throwIfNoEntry: false });
+  // A device or a pipe would be replaced by a file, for all who use it.
+  if (known !== undefined && !known.isFile())
+    throw new ProvisionError({
+      code: "bad-usage",
+      action: `write "${name}"`,
+      state: "it is there, and is no plain file",
+      why: "what is written takes its place as a whole",
+      fix: "name a file",
+    });
   const path = known === undefined ? given : realpathSync(given);
   const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}`);
   try {

@@ -25,3 +25,10 @@ test.skipIf(because(!isMounted && "they need to mount"))(
     expect(readdirSync(cwd)).toEqual(["fill", "vault.yml"]);
   },
 );
+
+test("what is no plain file is not replaced by one", () => {
+  const pipe = join(cwd, "pipe");
+  spawnSync("mkfifo", [pipe]);
+  expect(() => replaceFile("pipe", "new", { cwd })).toThrow("no plain file");
+  expect(statSync(pipe).isFIFO()).toBe(true);
+});
