@@ -45,7 +45,7 @@ export async function decommissionCommand(argv: readonly string[], io: CliIo): P
     io,
     playbooks: (load) => [load(clusterPlaybook(io, "decommission"))],
   });
-  const hosts = matchPattern(options.rest, loaded.inventory);
+  const hosts = matchPattern(options.rest, loaded.inventory, { isForGood: true });
   const unitsOf = new Map(hosts.map((host) => [host, servicesOn(loaded, host).map(({ unit }) => unit)]));
   const request = withVars(loaded.request, {
     leaving: hosts.join(","),

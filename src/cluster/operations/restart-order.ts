@@ -81,12 +81,15 @@ function stillNeeded(
     code: "still-needed",
     action: `${verb} ${service.name} on ${verb === "stop" ? chosen.join(", ") : host}`,
     state: `of its ${report.hosts.length} hosts ${rest} would go on serving, and ${needed} must`,
-    why: reasons.length === 0 ? `without them ${service.summary} no more` : reasons.join("; "),
+    why:
+      reasons.length === 0
+        ? `${service.name} ${service.summary}, and would do so no more`
+        : reasons.join("; "),
     fix:
       down.length > 0
         ? `provision restart ${service.name} -l ${down.join(",")}`
         : off.length > 0
           ? `start the hosts first: ${off.join(", ")}`
-          : `provision stop ${service.name} stops all of it`,
+          : `name fewer hosts; provision stop ${service.name} stops all of it`,
   });
 }

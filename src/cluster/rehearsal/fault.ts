@@ -26,7 +26,7 @@ export function readFault(text: string, known: readonly string[]): Fault {
       action: `rehearse --fault ${text}`,
       state,
       why,
-      fix: exampleOf(known),
+      fix: exampleOf(kind, known),
     });
   if (!isKind(kind)) {
     const all = Object.entries(kinds).map(([name, { meaning }]) => `${name} (${meaning})`);
@@ -39,11 +39,14 @@ export function readFault(text: string, known: readonly string[]): Fault {
       `${kind} takes ${kinds[kind].hosts === 1 ? "one host" : "two hosts"}`,
       "a fault hits one place",
     );
+  if (new Set(hosts).size < hosts.length)
+    throw refuse(`"${hosts[0]}" is named twice`, "a cut is between two hosts");
   return { kind, hosts, text };
 }
 
 const isKind = (kind: string): kind is FaultKind => Object.hasOwn(kinds, kind);
-const exampleOf = ([first = "master1"]: readonly string[]): string => `--fault kill:${first}`;
+const exampleOf = (kind: string, [first = "master1", second = "slave1"]: readonly string[]): string =>
+  kind === "cut" ? `--fault cut:${first},${second}` : `--fault ${isKind(kind) ? kind : "kill"}:${first}`;
 
 /**
  * What daemons write to, on a host whose disk is to be full: file systems in memory, so that the machine's own disk stays

@@ -20,6 +20,8 @@ export interface MatchOptions {
   readonly cwd?: string;
   /** Nobody wrote the pattern, so nobody is told to write another. */
   readonly isOurs?: boolean;
+  /** What is done to the hosts cannot be taken back: nobody is advised to take all of them. */
+  readonly isForGood?: boolean;
   /** Told of each name and glob that matches nothing, which then stands for no host. Default: it is an error. */
   readonly onUnmatched?: (unmatched: Unmatched) => void;
 }
@@ -236,7 +238,7 @@ class Matcher {
       names.slice(0, shownNames).join(", ") + (names.length > shownNames ? ", …" : "");
     const held = known.length === 0 ? `hosts are ${some([...hosts.keys()])}` : `groups are ${some(known)}`;
     const why = hosts.size === 0 ? "the inventory holds no hosts" : `its ${held}`;
-    const orAll = this.#options.isOurs === true ? "" : ', or write "all"';
+    const orAll = this.#options.isOurs === true || this.#options.isForGood === true ? "" : ', or write "all"';
     const fix = near === undefined ? `add [${name}] to the inventory${orAll}` : `write "${near}"`;
     return this.#error(`the inventory has no host and no group "${name}"`, why, fix);
   }

@@ -56,7 +56,7 @@ export function openConnection(options: FrameConnectionOptions): Promise<FrameCo
   void closed.then(() => options.signal.removeEventListener("abort", abort));
   return new Promise((resolve, reject) => {
     const timer = later(connectTimeoutMs, () =>
-      fail(new Error(`${formatServer(server)} did not answer within ${connectTimeoutMs} ms`)),
+      fail(new Error(`${formatServer(server)} did not answer within ${Math.round(connectTimeoutMs)} ms`)),
     );
     void closed.then((error) => {
       timer.stop();

@@ -17,6 +17,7 @@ test.each([
   ["kill:m9", 'there is no host "m9"'],
   ["kill", "kill takes one host"],
   ["cut:m1", "cut takes two hosts"],
+  ["cut:m1,m1", '"m1" is named twice'],
   ["constructor:m1", 'there is no fault "constructor"'],
 ])("--fault %s is refused", (text, said) => {
   expect(() => readFault(text, known)).toThrow(said);
