@@ -97,12 +97,17 @@ export function noteChanges(
     if (event.status === "failed" || event.status === "unreachable")
       failures.set(event.host, event.failure?.message ?? "a task failed");
     if (event.status !== "would-change") return;
+    const note = (what: string | undefined): void => {
+      if (what !== undefined) changes.set(event.host, [...(changes.get(event.host) ?? []), what]);
+    };
+    // A timer is none of the services: nothing else tells that it is off.
+    if (modules.get(event.id) === "systemd")
+      for (const step of event.steps) note(/^(?:start|enable) (\S+\.timer)$/.exec(step)?.[1]);
     if (!fileModules.has(modules.get(event.id) ?? "")) return;
     const { path, dest } = event.result;
     // What lineinfile and blockinfile register does not name the file, as with Ansible.
     const written = event.steps.flatMap((step) => /^write (\/.+)$/.exec(step)?.[1] ?? []);
     // A loop as a whole has none; each of its items has.
-    const file = [dest, path, ...written].find((each) => typeof each === "string");
-    if (file !== undefined) changes.set(event.host, [...(changes.get(event.host) ?? []), file]);
+    note([dest, path, ...written].find((each) => typeof each === "string"));
   };
 }

@@ -61,3 +61,19 @@ test.each([
   const asked = { ...report, hosts: report.hosts.slice(0, 1) };
   expect((await findDrifts(prepared, asked, { doneMs: performance.now() + 60_000, io })).gap).toEqual(gap);
 });
+
+test("a timer that is off is noted, as no service tells of it", () => {
+  const changes = new Map<string, string[]>();
+  const note = noteChanges(changes, new Map());
+  const steps = ["start haproxy", "enable provision-backup.timer"];
+  note({ type: "task-start", id: 1, module: "systemd" } as EngineEvent);
+  note({
+    type: "task-host",
+    id: 1,
+    host: "m1",
+    status: "would-change",
+    result: {},
+    steps,
+  } as unknown as EngineEvent);
+  expect([...changes]).toEqual([["m1", ["provision-backup.timer"]]]);
+});

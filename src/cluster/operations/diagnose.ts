@@ -3,6 +3,7 @@ import type { ClusterReport } from "./cluster-report.ts";
 import { type Diagnosis, type HowToType, sortByCause } from "./finding.ts";
 import { appFindings } from "./findings/apps.ts";
 import type { Around } from "./findings/around.ts";
+import { backupFindings } from "./findings/backups.ts";
 import { type Comparison, driftFindings } from "./findings/drift.ts";
 import { firewallFindings } from "./findings/firewall.ts";
 import { haproxyFindings } from "./findings/haproxy.ts";
@@ -40,6 +41,7 @@ export function diagnose(
     ...haproxyFindings(around),
     ...appFindings(around),
     ...routingFindings(around),
+    ...backupFindings(around),
     ...owedFindings(around),
   ].filter(({ host }) => host === undefined || !left.includes(host));
   const all = [...leftFindings(around), ...found];

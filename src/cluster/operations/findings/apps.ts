@@ -19,7 +19,7 @@ export function appFindings(around: Around): readonly Finding[] {
   return around.report.hosts.flatMap(({ marathon }) => [
     ...(marathon?.led?.unreadable ?? []).map((id) => unreadable(id, around)),
     ...(marathon?.led?.apps ?? []).flatMap((app) => {
-      const ends = ended.filter((each) => each.app === app.id && isRecent(each)).length;
+      const ends = ended.filter((each) => each.app === app.id && isRecent(each)).map(({ at }) => at);
       return findingOf(app, ends, around) ?? [];
     }),
   ]);
@@ -35,7 +35,7 @@ const unreadable = (id: string, { type }: Around): Finding => ({
 });
 
 /** The first that fits: an app's failure is why it waits. */
-function findingOf(app: AppView, ends: number, around: Around): Finding | undefined {
+function findingOf(app: AppView, ends: readonly number[], around: Around): Finding | undefined {
   const { report, type } = around;
   const { id, wanted, running, unhealthy, lastFailure, waiting, deployingSince } = app;
   if (wanted === 0 && deployingSince === undefined) return undefined;
@@ -49,7 +49,7 @@ function findingOf(app: AppView, ends: number, around: Around): Finding | undefi
   const isFailing = lastFailure !== undefined && age(lastFailure.at) < recentMs && running < wanted;
   const logs = type(`logs ${id}`);
   const said = lastFailure === undefined ? "" : `: ${lastFailure.message || lastFailure.state}`;
-  if (ends >= flapping || (isFailing && (waiting?.delayedMs ?? 0) > 0))
+  if (ends.length >= flapping || (isFailing && (waiting?.delayedMs ?? 0) > 0))
     return {
       ...common,
       after: [
@@ -62,8 +62,8 @@ function findingOf(app: AppView, ends: number, around: Around): Finding | undefi
       ],
       kind: "app-failing",
       weight: "failure",
-      since: lastFailure?.at,
-      what: `app ${id} ends again and again${ends === 0 ? "" : ` (${ends} times in ${lengthText(recentMs)})`}${said}`,
+      since: Math.min(...ends, ...(isFailing ? [lastFailure.at] : [])),
+      what: `app ${id} ends again and again${ends.length < 2 ? "" : ` (${ends.length} times in ${lengthText(recentMs)})`}${said}`,
       fix: mend(app, around, `${logs}  # says why; then change the app`),
     };
   const complaint = app.instances.find((each) => each.complaint !== undefined)?.complaint;

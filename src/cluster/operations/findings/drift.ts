@@ -41,6 +41,9 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
           fix: `${around.type("run", `-l ${there}`)}  # "plan" instead of "run" shows the difference`,
           after: [
             { kind: "service-missing", host: host.host },
+            ...(own.every((path) => `${path}/`.startsWith(`${host.details.ensemble?.dataFolder}/`))
+              ? [{ kind: "data-foreign", host: host.host }]
+              : []),
             // Alone: its command mends no other file.
             ...(own.length === 1 ? [{ kind: "identity-lost", host: host.host, subject: own[0] }] : []),
           ],

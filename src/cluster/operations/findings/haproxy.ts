@@ -1,6 +1,6 @@
 /** What stands between users and apps that run. */
 
-import { type Finding, lengthText, there } from "../finding.ts";
+import { type Finding, lengthText, listed, there } from "../finding.ts";
 import {
   authorityCertificate,
   certificatesFolder,
@@ -9,7 +9,7 @@ import {
   signingAuthority,
   zooKeeperCertificate,
 } from "../host-identity.ts";
-import { type Around, ailmentsOf, type DetailedHost, detailed, isYoung } from "./around.ts";
+import { type Around, ailmentsOf, type DetailedHost, detailed, isYoung, lostSlaves } from "./around.ts";
 
 export const haproxyFindings = (around: Around): readonly Finding[] => [
   ...detailed(around).flatMap((host) => [
@@ -19,6 +19,7 @@ export const haproxyFindings = (around: Around): readonly Finding[] => [
     ...refusedIdentity(host, around),
     ...lostAuthority(host, around),
     ...lostTrust(host, around),
+    ...unservedHere(host, around),
   ]),
   ...unservedApps(around),
 ];
@@ -211,17 +212,64 @@ function renewal(path: string, type: Around["type"]): string {
 
 const downMs = 15_000;
 
+/** "app:www" by its host name, "www-10000" by a service port. */
+function isBackendOf(id: string, backend: string): boolean {
+  const name = id.slice(1).replaceAll("/", "_");
+  return backend === `app:${name}` || backend.replace(/-\d+$/, "") === name;
+}
+
+/** One proxy has no server left where another one has: the fault is not the app's. */
+function unservedHere({ host, details }: DetailedHost, around: Around): readonly Finding[] {
+  const { report, type } = around;
+  const down = (details.haproxy?.backends ?? []).filter(
+    ({ isUp, since }) => !isUp && report.at - since >= downMs,
+  );
+  if (down.length === 0) return [];
+  const everywhere = detailed(around).flatMap((each) => each.details.haproxy?.backends ?? []);
+  const served = new Set(everywhere.filter(({ isUp }) => isUp).map(({ name }) => name));
+  const alone = down.filter(({ name }) => served.has(name));
+  const apps = report.hosts
+    .flatMap(({ marathon }) => marathon?.led?.apps ?? [])
+    .filter(({ id, running }) => running > 0 && alone.some(({ name }) => isBackendOf(id, name)))
+    .map(({ id }) => id);
+  if (apps.length === 0) return [];
+  return [
+    {
+      kind: "app-unserved",
+      weight: "failure",
+      host,
+      subject: "haproxy",
+      what: `HAProxy on ${there} has no server for ${listed(apps)}, while others have`,
+      since: Math.min(...alone.map(({ since }) => since)),
+      why: "whoever asks this host gets 503",
+      fix: `${type(`restart haproxy -l ${there}`)}  # it forgets what it was told through its socket`,
+      after: [
+        ...["haproxy-invalid", "haproxy-stale", "haproxy-edited", "name-apart"].map((kind) => ({
+          kind,
+          host,
+        })),
+        ...ailmentsOf(host, "haproxy-bridge"),
+        ...["service-down", "service-hung", "service-crashing"].map((kind) => ({
+          kind,
+          subject: "haproxy-bridge",
+        })),
+        ...["host-cut", "port-shut", "traffic-dropped", "connections-exhausted", "not-routed"].map(
+          (kind) => ({ kind }),
+        ),
+        ...lostSlaves(around),
+        ...apps.flatMap((subject) => ["app-failing", "app-unhealthy"].map((kind) => ({ kind, subject }))),
+      ],
+    },
+  ];
+}
+
 /** An app whose instances run, and none of which any proxy can reach. */
 function unservedApps(around: Around): readonly Finding[] {
   const { report, type } = around;
   const backends = detailed(around).flatMap(({ details }) => details.haproxy?.backends ?? []);
   const apps = report.hosts.flatMap(({ marathon }) => marathon?.led?.apps ?? []);
   return apps.flatMap((app) => {
-    const name = app.id.slice(1).replaceAll("/", "_");
-    // "app:www" by its host name, "www-10000" by a service port.
-    const own = backends.filter(
-      (each) => each.name === `app:${name}` || each.name.replace(/-\d+$/, "") === name,
-    );
+    const own = backends.filter(({ name }) => isBackendOf(app.id, name));
     const since = Math.max(...own.map((each) => each.since));
     if (app.running === 0 || own.length === 0 || own.some(({ isUp }) => isUp) || report.at - since < downMs)
       return [];

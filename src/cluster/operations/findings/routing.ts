@@ -4,12 +4,19 @@ import type { Cause, Finding } from "../finding.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
 
 const maxFindings = 20;
+const noMarathon = "no Marathon answers";
 const common = { weight: "failure", why: "whoever asks for it does not get it" } as const;
 
 /** The bridge looks again after 30 s at the latest; until then it tells of what was before. */
 const lookAgainMs = 60_000;
 const isJustStarted = ({ services }: DetailedHost, { report }: Around): boolean =>
   services.some(({ service, startedAt = 0 }) => service === "haproxy" && report.at - startedAt < lookAgainMs);
+
+/** A bridge that found no Marathon a moment ago has yet to ask the one that is back. */
+const isMarathonJustBack = ({ report }: Around): boolean =>
+  report.hosts
+    .flatMap(({ services }) => services)
+    .some(({ service, startedAt = 0 }) => service === "marathon" && report.at - startedAt < lookAgainMs);
 
 /** Its last words stay in their file. */
 const isStopped = ({ services }: DetailedHost): boolean =>
@@ -35,7 +42,11 @@ export function routingFindings(around: Around): readonly Finding[] {
       : [{ host: host.host, routing }];
   });
   const told = bridges.flatMap(({ host, routing }) =>
-    routing.map((problem) => ({ host, problem, line: problemLine(problem) })),
+    routing
+      .filter(
+        ({ app, what }) => !(app === undefined && what.startsWith(noMarathon) && isMarathonJustBack(around)),
+      )
+      .map((problem) => ({ host, problem, line: problemLine(problem) })),
   );
   const findings = [...Map.groupBy(told, matterOf).values()].flatMap((same): readonly Finding[] => {
     const line = same[0]?.line;
@@ -56,7 +67,8 @@ export function routingFindings(around: Around): readonly Finding[] {
         subject: "haproxy",
       })),
     ]);
-    return [{ ...common, kind: "not-routed", subject: app, what: `${line}${where}`, fix, after }];
+    const why = line?.startsWith(noMarathon) ? "HAProxy does not hear where apps run" : common.why;
+    return [{ ...common, kind: "not-routed", subject: app, what: `${line}${where}`, why, fix, after }];
   });
   const more = findings.length - maxFindings;
   if (more <= 0) return findings;

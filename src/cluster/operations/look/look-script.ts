@@ -66,6 +66,7 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
       resourcesScript,
       networkScript,
       killsScript,
+      backupScript,
       haproxyScript,
       namesScript(names, slaveNames),
     );
@@ -215,6 +216,12 @@ const killsScript = `
 m kills
 timeout 3 journalctl -q --no-pager --since=-24h -o short-unix _TRANSPORT=kernel + MESSAGE_ID=fe6faa94e7774663a0da52717891d8ef 2>/dev/null |
 grep -aE ' Out of memory: Killed| killed by the OOM killer'`;
+
+/** The last words of a backup that failed, where the timer is to make them. */
+const backupScript = `
+if [ -e /etc/systemd/system/timers.target.wants/provision-backup.timer ] && timeout 2 systemctl -q is-failed provision-backup.service; then
+  m backup-failed; timeout 2 journalctl -q --no-pager -n 20 -o short-unix -u provision-backup.service 2>/dev/null
+fi`;
 
 /** Where one takes too long, it is the last that is told of. */
 const namesScript = (names: readonly string[], slaveNames: readonly string[]): string => `

@@ -72,6 +72,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
           const [, seconds = "", what = ""] = /^(\d+)\.\d+ \S+ (.*)$/.exec(line) ?? [];
           return what === "" ? [] : [{ at: toHere(Number(seconds) * 1000), what }];
         }),
+      failedBackup: sections.get("backup-failed") && failedBackupIn(text("backup-failed"), toHere),
       owedSince: owedAt === 0 ? undefined : toHere(owedAt),
       names: sections.startingWith("name").map(([name, body]) => lookedUp(name, body.toString("utf8"))),
       slaveNames: sections
@@ -103,6 +104,14 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
 }
 
 const linesOf = (text: string): readonly string[] => text.split("\n").filter((line) => line !== "");
+
+/** Of the last try. Its own words say more than systemd's, which are all there is where it could not be started. */
+function failedBackupIn(journal: string, toHere: HostLook["toHere"]): HostDetails["failedBackup"] {
+  const lines = [...journal.matchAll(/^(\d+)\.\d+ \S+ (\S+): (.*)$/gm)];
+  const last = lines.slice(lines.findLastIndex(([, , , said]) => said?.startsWith("Starting ")) + 1);
+  const [, seconds, , said] = last.findLast(([, , who]) => !who?.startsWith("systemd[")) ?? last[0] ?? [];
+  return { at: seconds === undefined ? undefined : toHere(Number(seconds) * 1000), said };
+}
 
 function memoryIn(text: string): HostDetails["memory"] {
   const [totalKb, availableKb] = ["MemTotal", "MemAvailable"].map((name) =>

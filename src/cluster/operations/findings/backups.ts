@@ -1,0 +1,21 @@
+import { type Finding, there } from "../finding.ts";
+import { type Around, ailmentsOf, detailed } from "./around.ts";
+
+/** Nobody misses a backup before the day on which it is needed. */
+export const backupFindings = (around: Around): readonly Finding[] =>
+  detailed(around).flatMap(({ host, details: { failedBackup } }): readonly Finding[] => {
+    if (failedBackup === undefined) return [];
+    const { at, said } = failedBackup;
+    return [
+      {
+        kind: "backup-failed",
+        weight: "risk",
+        host,
+        what: `the last backup on ${there} failed${said === undefined ? "" : `: ${said}`}`,
+        since: at,
+        why: "what has changed since the one before cannot be restored from this host",
+        fix: `${around.type(`exec ${there}`, "-b -- systemctl start provision-backup")}  # makes one now, if the reason is gone`,
+        after: [...ailmentsOf(host, "backup"), { kind: "no-quorum" }],
+      },
+    ];
+  });

@@ -1,0 +1,70 @@
+/** Faults beside which all services run, and moments at which something only seems to be wrong. */
+import { expect, test } from "vitest";
+import { ago, app, diagnosed } from "./support/cluster.ts";
+import { look } from "./support/printed-look.ts";
+
+test("a backup that failed is told with the words of its last try", () => {
+  const journal = [
+    "100.0 m1 sh[7]: an older reason",
+    "200.0 m1 systemd[1]: Starting provision-backup.service...",
+    "201.0 m1 sh[9]: cannot create a.part: Read-only file system",
+    "202.0 m1 systemd[1]: Failed to start provision-backup.service.",
+  ].join("\n");
+  const { failedBackup } = look({ "backup-failed": journal }).details;
+  expect(diagnosed({ hosts: { m1: { details: { failedBackup } } } })).toMatchObject([
+    {
+      kind: "backup-failed",
+      what: "the last backup on m1 failed: cannot create a.part: Read-only file system",
+    },
+  ]);
+  expect(look({}).details.failedBackup).toBeUndefined();
+});
+
+test.each([
+  [60, [{ kind: "app-unserved", hosts: ["m1"], since: ago(60) }]],
+  [5, []],
+])("one HAProxy that has had no server for an app for %i s, while another one has", (seconds, found) => {
+  const proxy = (isUp: boolean) => ({
+    details: {
+      haproxy: {
+        isEdited: false,
+        isStale: false,
+        backends: [{ name: "app:www", isUp, since: ago(seconds) }],
+      },
+    },
+  });
+  expect(diagnosed({ apps: [app("/www")], hosts: { m1: proxy(false), m2: proxy(true) } })).toMatchObject(
+    found,
+  );
+});
+
+test("an app fails since the first of its ends", () => {
+  const ended = [10, 70, 40].map((seconds) => ({ app: "/www", at: ago(seconds) }));
+  const lastFailure = { at: ago(10), host: "s1", state: "TASK_FAILED", message: "" };
+  expect(diagnosed({ apps: [app("/www", { running: 0, lastFailure })], mesos: { ended } })).toMatchObject([
+    { kind: "app-failing", since: ago(70) },
+  ]);
+});
+
+test.each([
+  [10, []],
+  [90, [{ kind: "not-routed" }]],
+])("a bridge that found no Marathon, %i s after one was started", (seconds, found) => {
+  const m1 = { services: { marathon: { state: "active", startedAt: ago(seconds) } } } as const;
+  const s1 = {
+    details: { routing: [{ what: "no Marathon answers, the last configuration stays: refused" }] },
+  };
+  expect(diagnosed({ hosts: { m1, s1 } })).toMatchObject(found);
+});
+
+test("ZooKeeper's data of another owner is one finding", () => {
+  const ensemble = look({
+    "zoo.cfg": "server.1=m1:2888\nserver.2=m2:2888\nserver.3=m3:2888",
+    myid: "1",
+    "zookeeper-foreign": "/var/lib/zookeeper/version-2",
+  }).details.ensemble;
+  const drifts = [{ host: "m1", paths: ["/var/lib/zookeeper", "/var/lib/zookeeper/version-2"] }];
+  expect(diagnosed({ hosts: { m1: { details: { ensemble } } } }, drifts)).toMatchObject([
+    { kind: "data-foreign", follows: [{ kind: "files-edited" }] },
+  ]);
+});
