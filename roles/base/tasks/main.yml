@@ -64,6 +64,37 @@
       commands as root: upgrade the host, or close their ports yourself and set cluster_access to open
   when: cluster_access == "closed"
 
+# To systemd a stopped process (SIGSTOP) is a service that runs. HAProxy's work is done by the children of its main
+# process; those of the slave and of Docker are tasks, which may stand still as they like.
+- name: no daemon stands still
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        stopped=$(grep -ls '^State:.T' /proc/[0-9]*/status | cut -d/ -f3)
+        [ -n "$stopped" ] || exit 0
+        for unit; do
+          main=$(systemctl show -p MainPID "$unit" | cut -d= -f2)
+          [ "${main:-0}" != 0 ] || continue
+          for pid in $stopped; do
+            [ "$pid" = "$main" ] || { [ "$unit" = haproxy ] && grep -qsx "PPid:.$main" "/proc/$pid/status"; } || continue
+            kill -CONT "$pid" && echo "$unit was stopped (SIGSTOP), and goes on"
+          done
+        done
+        exit 0
+      - sh
+      - zookeeper
+      - mesos-master
+      - marathon
+      - mesos-slave
+      - docker
+      - haproxy
+      - haproxy-bridge
+  register: base_woken
+  changed_when: base_woken.stdout != ""
+  when: ansible_service_mgr == "systemd" and not ansible_check_mode
+
 - name: package lists are there and not too old
   apt:
     update_cache: true
