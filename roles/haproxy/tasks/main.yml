@@ -11,6 +11,14 @@
     line: ENABLED=1
   when: ansible_service_mgr != "systemd"
 
+- name: whether there is a password for the statistics page
+  stat:
+    path: /etc/haproxy/stats-password
+    follow: true
+    get_checksum: false
+  register: haproxy_stats_password
+  when: haproxy_bridge != "none"
+
 # Made on the host and never leaves it: the statistics page is on loopback, user "provision".
 - name: a password for the statistics page
   command:
@@ -25,8 +33,8 @@
         mv "$1.new" "$1"
       - sh
       - /etc/haproxy/stats-password
-    creates: /etc/haproxy/stats-password
-  when: haproxy_bridge != "none"
+  notify: restart haproxy-bridge
+  when: haproxy_bridge != "none" and haproxy_stats_password.stat.size | default(0) == 0
 
 - name: your haproxy.cfg
   copy:
@@ -133,7 +141,7 @@
     argv:
       - sh
       - -c
-      - systemctl -q is-active haproxy || { journalctl -q -u haproxy -o cat -n 40 | grep ALERT | tail -n 3 >&2; exit 1; }
+      - systemctl -q is-active haproxy || { journalctl -q -u haproxy -o cat -n 40 | grep -e ALERT -e 'Failed at step' | tail -n 3 >&2; exit 1; }
   register: haproxy_stays
   changed_when: false
   until: haproxy_stays.rc == 0

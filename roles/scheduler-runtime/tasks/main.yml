@@ -58,13 +58,19 @@
     path: "{{ scheduler_runtime_home }}"
   register: scheduler_runtime_link
 
+# A copy of the host that followed links has a folder there.
+- name: what is no link moves aside
+  command:
+    argv: [mv, -T, --backup=numbered, "{{ scheduler_runtime_home }}", "{{ scheduler_runtime_home }}.aside"]
+  when: scheduler_runtime_link.stat.exists and not scheduler_runtime_link.stat.islnk
+
 - name: the first version
   file:
     src: "{{ scheduler_runtime.version }}"
     path: "{{ scheduler_runtime_home }}"
     state: link
     force: true
-  when: not scheduler_runtime_link.stat.exists
+  when: not scheduler_runtime_link.stat.islnk | default(false)
 
 - name: whether a change of versions was interrupted
   stat:
@@ -73,5 +79,5 @@
 
 - include_tasks: upgrade.yml
   when: >-
-    scheduler_runtime_link.stat.exists and
+    scheduler_runtime_link.stat.islnk | default(false) and
     (scheduler_runtime_interrupted.stat.exists or scheduler_runtime_is_new)
