@@ -60,14 +60,16 @@ function portsOf(app: ServedApp, options: HaproxyOptions, tell: (problem: string
     hostsLeft -= wishes.hosts.length;
     return { app, index, definition, wishes };
   });
-  if (ports.some(({ wishes }) => wishes.isTooOpen)) {
-    tell("it is not served at all: it would be open to more than it should");
-    return [];
-  }
-  return ports
+  const wanted = ports
     .filter(({ definition, wishes }) => wishes.isEnabled && definition.protocol.split(",").includes("tcp"))
-    .filter(({ wishes }) => isInGroups(wishes.groups, options.groups ?? []))
-    .map((port) => ({ ...port, servers: serversOf({ ...port, options, tell }) }));
+    .filter(({ wishes }) => isInGroups(wishes.groups, options.groups ?? []));
+  if (!ports.some(({ wishes }) => wishes.isTooOpen))
+    return wanted.map((port) => ({ ...port, servers: serversOf({ ...port, options, tell }) }));
+  tell("it is not served at all: it would be open to more than it should");
+  // Its hosts and paths stay its own and lead nowhere: else a neighbour would get its requests, with their passwords.
+  return wanted
+    .filter(({ wishes }) => wishes.hosts.length > 0)
+    .map((port) => ({ ...port, wishes: { ...port.wishes, port: 0, certificate: undefined }, servers: [] }));
 }
 
 const isInGroups = (own: readonly string[], wanted: readonly string[]): boolean =>

@@ -17,6 +17,10 @@ const balanced = `{{#each this.rules}}
 {{/each}}
 `;
 
+/** Who asked, and at which port. Behind a proxy that took the request by another scheme, ours is not the port that was asked. */
+const forwarded = `    option forwardfor
+    http-request set-header X-Forwarded-Port %[dst_port] if { ssl_fc } || !{ req.hdr(X-Forwarded-Proto) -m found }`;
+
 const intermediateCiphers = [
   "ECDHE-ECDSA-AES128-GCM-SHA256",
   "ECDHE-RSA-AES128-GCM-SHA256",
@@ -105,7 +109,7 @@ frontend http-in
     bind *:443 ssl crt {{front.certificates}} alpn h2,http/1.1
 {{/if}}
     option httplog
-    option forwardfor
+${forwarded}
 {{#if front.acmeThumbprint}}
     # A certificate authority asks here whether a host is ours.
     http-request return content-type text/plain lf-string "%[path,field(4,/)].{{front.acmeThumbprint}}" if { path_reg ^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$ }
@@ -124,6 +128,7 @@ frontend http-in
 
 frontend marathon-app-id
     bind {{appIds.bind}}{{appIds.bindOptions}}
+${forwarded}
 {{#each appIds.routes}}
     use_backend {{this.backend}} if { req.hdr(x-marathon-app-id) -m str {{this.id}} }
 {{/each}}
@@ -148,6 +153,7 @@ listen {{this.name}}
     mode {{this.mode}}
     balance {{this.balance}}
 {{#if this.isHttp}}
+${forwarded}
     http-request del-header Proxy
 {{/if}}
 {{#if @root.mostConnections}}

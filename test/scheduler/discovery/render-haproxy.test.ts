@@ -28,6 +28,35 @@ describe("haproxy.cfg", () => {
     expect([...left].filter((claim) => !claimsIn(text).has(claim))).toEqual([]);
   });
 
+  const labelled = (id: string, labels: Record<string, string> = {}): ServedApp => ({
+    id,
+    labels,
+    hasHealthChecks: false,
+    ports: [{ servicePort: 10_000, protocol: "tcp", healthPath: undefined }],
+    instances: [{ id: "one", host: "10.0.0.1", ports: [31_000], isHealthy: true }],
+  });
+
+  test("the path of an app whose password cannot be read leads nowhere, and not to who has the host", () => {
+    const labels = { HAPROXY_0_VHOST: "shop.com", HAPROXY_0_PATH: "/admin", HAPROXY_0_AUTH: "secret" };
+    const { text } = renderHaproxy([labelled("/admin", labels)], { frontPort: 80 });
+    expect(text).toContain("use_backend app:admin if { var(txn.host) -m str shop.com } { path_beg /admin }");
+    expect(text).not.toMatch(/10[.]0[.]0[.]1|:10000/);
+  });
+
+  test.each([
+    ["/shop/web", "www.shop.com", undefined, true],
+    ["/store", "shop.com,www.shop.com", undefined, true],
+    ["/store", "www.shop.com", "example.com", true],
+    ["/store", "www.shop.com", undefined, false],
+    ["/shop", "shop.com,www.shop.com", "shop.com", false],
+  ])("%s with %s beside an older /www, in the domain %s, is served: %s", (id, hosts, acmeDomain, wins) => {
+    const before = claimsIn(renderHaproxy([labelled("/www")], { frontPort: 80 }).text);
+    const apps = [labelled("/www"), labelled(id, { HAPROXY_0_VHOST: hosts, HAPROXY_0_PORT: "10001" })];
+    const { text, problems } = renderHaproxy(apps, { frontPort: 80, before, acmeDomain });
+    expect(text.includes("-m str www.shop.com")).toBe(wins);
+    expect(problems).toHaveLength(wins ? 0 : 1);
+  });
+
   test("an app whose path cannot be read does not get the whole host", () => {
     const app: ServedApp = {
       id: "/api",
