@@ -3,11 +3,11 @@ groups:
   - name: provision
     rules:
       - alert: NoMesosLeader
-        expr: sum(mesos_master_elected) != 1
+        expr: (sum(mesos_master_elected) or vector(0)) != 1
         for: 1m
         annotations: {summary: "{{ $value }} masters lead; one must. provision doctor says why"}
       - alert: NoMarathonLeader
-        expr: sum(marathon_leader_gauge) != 1
+        expr: (sum(marathon_leader_gauge) or vector(0)) != 1
         for: 1m
         annotations: {summary: "{{ $value }} Marathons lead; one must. provision doctor says why"}
       - alert: DaemonDown

@@ -4,7 +4,7 @@
  */
 import { rename, writeFile } from "node:fs/promises";
 import { systemClock } from "../../base/clock.ts";
-import { prometheusText } from "../http/prometheus-text.ts";
+import { type Meanings, prometheusText } from "../http/prometheus-text.ts";
 import type { SyncOutcome } from "./bridge.ts";
 
 export class NumbersFile {
@@ -37,7 +37,9 @@ export class NumbersFile {
       rounds_without_marathon_total: this.#rounds.away,
     };
     try {
-      await writeFile(`${this.#path}.new`, prometheusText("haproxy_bridge", numbers), { mode: 0o644 });
+      await writeFile(`${this.#path}.new`, prometheusText("haproxy_bridge", numbers, meanings), {
+        mode: 0o644,
+      });
       await rename(`${this.#path}.new`, this.#path);
       this.#hasFailed = false;
     } catch (error) {
@@ -46,3 +48,11 @@ export class NumbersFile {
     }
   }
 }
+
+const meanings: Meanings = [
+  [/^in_step/, "gauge", "When HAProxy was last known to have what Marathon says"],
+  [/^problems/, "gauge", "What apps ask for and do not get here"],
+  [/^reloads/, "counter", "Configurations that were replaced"],
+  [/^refusals/, "counter", "Configurations that HAProxy refused"],
+  [/^rounds/, "counter", "Rounds in which no Marathon answered"],
+];

@@ -242,7 +242,7 @@ listen {{this.name}}
     cleanups.push(() => running.stop());
     await eventually(async () => (await ask(port)) === "neighbour");
     await eventually(async () =>
-      /^haproxy_bridge_in_step_timestamp_seconds \d{10}\..*problems 0\n.*reloads_total 1\n/s.test(
+      /\nhaproxy_bridge_in_step_timestamp_seconds \d{10}\..*problems 0\n.*reloads_total 1\n/s.test(
         await readFile(numbers, "utf8"),
       ),
     );

@@ -113,7 +113,7 @@ test("the numbers count rounds by their end, and say when HAProxy was last in st
   const inStep = /timestamp_seconds (\d{10}\S*)/.exec(readFileSync(file, "utf8"))?.[1];
   vi.advanceTimersByTime(60_000);
   await note("refused", "refused", "away", "away", "away");
-  expect(readFileSync(file, "utf8").replaceAll("haproxy_bridge_", "")).toBe(
+  expect(readFileSync(file, "utf8").replaceAll(/^#.*\n|haproxy_bridge_/gm, "")).toBe(
     `in_step_timestamp_seconds ${inStep}\nproblems 7\nreloads_total 1\nrefusals_total 2\nrounds_without_marathon_total 3\n`,
   );
 });

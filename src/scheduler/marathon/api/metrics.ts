@@ -1,5 +1,5 @@
 /** A few numbers to watch. */
-import { prometheusText } from "../../http/prometheus-text.ts";
+import { type Meanings, prometheusText } from "../../http/prometheus-text.ts";
 import type { MarathonState } from "../core/state.ts";
 
 function numbers(state: MarathonState | undefined): Readonly<Record<string, number>> {
@@ -35,5 +35,15 @@ export const metricsJson = (state: MarathonState | undefined): object => ({
   timers: {},
 });
 
+const meanings: Meanings = [
+  [/^(\w+)\.active/, "gauge", "How many $1 there are"],
+  [/^instances\.(\w+)/, "gauge", "Instances that are $1"],
+  [/^launchqueue/, "gauge", "Instances that wait to be launched"],
+  [/^mesos/, "gauge", "1 where Marathon has a master"],
+  [/^leader/, "gauge", "1 where this Marathon leads; the others count nothing"],
+  [/^uptime/, "gauge", "Seconds since the daemon was started"],
+  [/^memory/, "gauge", "Memory that the daemon takes"],
+];
+
 export const metricsText = (state: MarathonState | undefined): string =>
-  prometheusText("marathon", numbers(state));
+  prometheusText("marathon", numbers(state), meanings);

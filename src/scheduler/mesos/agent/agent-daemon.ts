@@ -13,6 +13,7 @@ import type { MasterInfo } from "../protocol/master-info.ts";
 import { isTerminal, type TaskStatus } from "../protocol/task.ts";
 import { type AgentSettings, type AgentState, type AgentTask, keyOf, newAgentState } from "./agent-state.ts";
 import type { AgentIdentity, Checkpoint, Recovered } from "./checkpoint.ts";
+import { chores } from "./chores.ts";
 import type { Containerizer, ContainerObserver } from "./containerizer.ts";
 import { decide } from "./decide.ts";
 import { checkHealth } from "./health-check.ts";
@@ -88,6 +89,7 @@ export class AgentDaemon {
       this.#containerizerOf(task).recover(task, this.#observe(task));
       if (task.state === "TASK_RUNNING") this.#check(task, task.statuses.at(-1)?.container_status);
     }
+    chores.recoverySeconds = process.uptime();
     this.#options.log(`recovered ${recovered.tasks.length} tasks`);
     this.#timer = every(tickMs, () => {
       this.#owed.retry();

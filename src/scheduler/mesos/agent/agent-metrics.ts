@@ -3,6 +3,7 @@ import type { Resources } from "../protocol/resources.ts";
 import type { TaskState } from "../protocol/task.ts";
 import type { AgentDaemon } from "./agent-daemon.ts";
 import { livingTasks, usedResources } from "./agent-models.ts";
+import { chores } from "./chores.ts";
 
 export function agentMetrics(daemon: AgentDaemon, resources: Resources): Record<string, number> {
   const { session, frameworks, tasks, tally } = daemon.state;
@@ -34,6 +35,13 @@ export function agentMetrics(daemon: AgentDaemon, resources: Resources): Record<
     "slave/invalid_status_updates": 0,
     "slave/valid_framework_messages": 0,
     "slave/invalid_framework_messages": 0,
+    "slave/recovery_time_secs": chores.recoverySeconds,
+    "slave/executor_directory_max_allowed_age_secs": chores.sandboxSeconds,
+    "gc/path_removals_pending": chores.keptSandboxes,
+    "gc/path_removals_succeeded": chores.removed,
+    "gc/path_removals_failed": chores.notRemoved,
+    "containerizer/fetcher/task_fetches_succeeded": chores.fetched,
+    "containerizer/fetcher/task_fetches_failed": chores.notFetched,
     ...resourceMetrics(resources, usedResources(daemon)),
   };
 }

@@ -13,6 +13,7 @@ import { fileURLToPath } from "node:url";
 import { hideUrlPasswords } from "../../../base/hide-url-passwords.ts";
 import { openCall } from "../../http/http-client.ts";
 import type { CommandUri } from "../protocol/task.ts";
+import { chores } from "./chores.ts";
 import { keepingReserve } from "./disk-space.ts";
 import { downloadAgent } from "./download-agent.ts";
 import { processTurn } from "./process-turn.ts";
@@ -51,8 +52,18 @@ const environment = { PATH: usualPath, LC_ALL: "C" };
 
 /** Throws FetchFailed naming the URI that could not be had. */
 export async function fetchAll(options: FetchOptions): Promise<void> {
-  const { uris, directory, account } = options;
-  if (uris.length === 0) return;
+  if (options.uris.length === 0) return;
+  try {
+    await fetchAsWriter(options);
+    chores.fetched++;
+  } catch (error) {
+    if (!options.signal.aborted) chores.notFetched++;
+    throw error;
+  }
+}
+
+async function fetchAsWriter(options: FetchOptions): Promise<void> {
+  const { directory, account } = options;
   if (account !== undefined || process.getuid?.() !== 0)
     return await fetchEach({ ...options, writer: account });
   const writer = strangerIds();

@@ -8,6 +8,7 @@ import { removeShared } from "../../../base/remove-shared.ts";
 import { SharedFolder } from "../../../base/shared-folder.ts";
 import { reasonOf } from "../../../base/system-error.ts";
 import type { Log } from "../daemon/coordination.ts";
+import { chores } from "./chores.ts";
 import { freeBytes } from "./disk-space.ts";
 import { latestLink } from "./sandbox.ts";
 
@@ -40,8 +41,15 @@ export async function collectGarbage(options: GarbageOptions): Promise<void> {
     const { blocks, bavail, files, ffree } = await statfs(workDir);
     const usage = Math.max(blocks === 0 ? 0 : 1 - bavail / blocks, files === 0 ? 0 : 1 - ffree / files);
     const isFull = (await freeBytes(workDir)) < reserveBytes;
-    const oldest = leastNow() - (isFull ? 0 : allowedAgeMs(gcDelayMs, usage, headroom));
-    for await (const sandbox of sandboxesBelow(workDir)) await collectOne(sandbox, oldest, options);
+    const ageMs = isFull ? 0 : allowedAgeMs(gcDelayMs, usage, headroom);
+    const oldest = leastNow() - ageMs;
+    const young: string[] = [];
+    for await (const sandbox of sandboxesBelow(workDir))
+      if ((await lastUsed(sandbox)) > oldest) young.push(sandbox);
+      else await collectOne(sandbox, options);
+    const used = options.inUse();
+    chores.keptSandboxes = young.filter((sandbox) => !used.has(sandbox)).length;
+    chores.sandboxSeconds = ageMs / 1000;
   } catch (error) {
     log(`collecting old sandboxes: ${String(error)}`);
   }
@@ -73,19 +81,17 @@ async function* foldersBelow(
       yield* foldersBelow(join(path, entry.name), deeper);
 }
 
-async function collectOne(
-  sandbox: string,
-  oldest: number,
-  { workDir, inUse, log }: GarbageOptions,
-): Promise<void> {
-  if ((await lastUsed(sandbox)) > oldest || inUse().has(sandbox)) return;
+async function collectOne(sandbox: string, { workDir, inUse, log }: GarbageOptions): Promise<void> {
+  if (inUse().has(sandbox)) return;
   const runs = dirname(sandbox);
   try {
     await using slaves = await SharedFolder.open(slavesIn(workDir));
     await using folder = await slaves.folder(relative(slavesIn(workDir), runs));
     await removeShared(folder, basename(sandbox));
+    chores.removed++;
     log(`removed the sandbox ${sandbox}`);
   } catch (error) {
+    chores.notRemoved++;
     log(`the sandbox ${sandbox} could not be removed whole: ${reasonOf(error)}`);
   }
   // In one go: a run that begins meanwhile brings a link of its own.

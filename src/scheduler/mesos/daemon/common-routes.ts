@@ -4,6 +4,7 @@ import type { Handler, Route } from "../../http/http-server.ts";
 import { prometheusText } from "../../http/prometheus-text.ts";
 import { emptyResponse, jsonResponse, textResponse } from "../../http/response.ts";
 import { mesosVersion } from "../protocol/master-info.ts";
+import { mesosMeanings } from "./metric-meanings.ts";
 
 export const versionModel = {
   build_date: "",
@@ -34,7 +35,7 @@ export const commonRoutes = (around: CommonRoutes): Route[] => [
       ? textResponse(200, `${loggingLevel}\n`)
       : textResponse(501, "This daemon logs at one level"),
   ),
-  get("/metrics", () => textResponse(200, prometheusText("mesos", allMetrics(around)))),
+  get("/metrics", () => textResponse(200, prometheusText("mesos", allMetrics(around), mesosMeanings))),
 ];
 
 export const allMetrics = ({ metrics }: CommonRoutes): Record<string, number> => ({

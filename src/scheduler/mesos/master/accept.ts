@@ -9,7 +9,7 @@ import { taskKey } from "../protocol/task.ts";
 import { isUsableId, WireError } from "../protocol/wire.ts";
 import type { Agent, Framework, Offer } from "./cluster-state.ts";
 import { refuseMs, removeOffer } from "./offers.ts";
-import { addTask, forFramework, statusOfMaster, tell } from "./tasks.ts";
+import { addTask, countEnd, forFramework, statusOfMaster, tell } from "./tasks.ts";
 import { type Answer, accepted, type OtherCall, type Turn } from "./turn.ts";
 
 type Accept = Extract<OtherCall, { type: "ACCEPT" }>["accept"];
@@ -174,14 +174,15 @@ function tellInvalid(turn: Turn, framework: Framework, info: TaskInfo, message: 
 }
 
 function tellDropped(turn: Turn, framework: Framework, info: TaskInfo, problem: OfferProblem): void {
-  turn.state.tally.lost++;
+  const state = forFramework(framework, "TASK_DROPPED");
+  countEnd(turn, state);
   tell(
     turn,
     framework,
     statusOfMaster(turn.date, {
       taskId: info.task_id.value,
       agentId: info.agent_id.value,
-      state: forFramework(framework, "TASK_DROPPED"),
+      state,
       reason: problem.reason ?? "REASON_INVALID_OFFERS",
       message: problem.message,
     }),

@@ -181,19 +181,7 @@ export class ClusterState {
   /** What went wrong and was logged. */
   readonly faults = new Map<string, string>();
   readonly counts = { agents: 0, frameworks: 0, offers: 0 };
-  readonly tally = {
-    launched: 0,
-    finished: 0,
-    failed: 0,
-    killed: 0,
-    lost: 0,
-    errors: 0,
-    offersMade: 0,
-    newAgents: 0,
-    returnedAgents: 0,
-    lostAgents: 0,
-    updates: 0,
-  };
+  readonly tally = newTally();
   /** How often frameworks made each kind of call. */
   readonly calls = new Map<SchedulerCall["type"], number>();
 
@@ -270,3 +258,23 @@ export const isOffering = (agent: Agent): boolean =>
 export const isSilent = ({ unansweredPings }: Agent): boolean => unansweredPings > 1;
 
 export const freeOf = (agent: Agent): Resources => agent.total.minus(agent.used).minus(agent.offered);
+
+export const newTally = () => ({
+  launched: 0,
+  finished: 0,
+  failed: 0,
+  killed: 0,
+  lost: 0,
+  errors: 0,
+  dropped: 0,
+  gone: 0,
+  goneByOperator: 0,
+  offersMade: 0,
+  newAgents: 0,
+  returnedAgents: 0,
+  lostAgents: 0,
+  unreachableAgents: 0,
+  newFrameworks: 0,
+  returnedFrameworks: 0,
+  updates: 0,
+});

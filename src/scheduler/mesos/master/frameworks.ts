@@ -25,6 +25,7 @@ export function subscribe(turn: Turn, stream: string, call: SubscribeCall): Answ
     turn.act({ do: "close-stream", stream });
     return accepted;
   }
+  state.tally[known === undefined ? "newFrameworks" : "returnedFrameworks"]++;
   const framework = known === undefined ? undefined : state.frameworks.get(known);
   if (framework === undefined) admit(turn, stream, known ?? state.newFrameworkId(), framework_info);
   else failOver(turn, stream, framework, framework_info);

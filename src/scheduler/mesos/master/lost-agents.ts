@@ -50,6 +50,7 @@ export function givenUp(turn: Turn, record: AgentRecord): void {
   }
   for (const task of [...agent.tasks.values()]) giveUpTask(turn, task, record);
   state.tally.lostAgents++;
+  if (record.standing === "unreachable") state.tally.unreachableAgents++;
   state.agents.delete(agent.id);
   state.dirty.delete(agent);
   state.leaveAddress(agent);

@@ -13,6 +13,7 @@ import { type MasterInfo, masterInfo } from "../protocol/master-info.ts";
 import type { MasterSettings } from "./cluster-state.ts";
 import { decide, type MasterCore, newMaster } from "./decide.ts";
 import { Registrar } from "./registrar.ts";
+import { Timings } from "./timings.ts";
 import type { Answer, MasterAction, MasterEvent } from "./turn.ts";
 
 export interface MasterDaemonOptions {
@@ -44,6 +45,7 @@ export class MasterDaemon {
   leader: MasterInfo | undefined;
   own: MasterInfo;
   readonly options: MasterDaemonOptions;
+  readonly timings = new Timings();
   readonly #streams = new Map<string, BufferedStream>();
   readonly #sessions = new Map<string, BufferedStream>();
   readonly #pending: MasterEvent[] = [];
@@ -146,7 +148,9 @@ export class MasterDaemon {
     const { clock, random } = this.options;
     this.#isBusy = true;
     try {
-      const { answer, actions } = decide(leading.core, event, { ...momentOf(clock), random });
+      const moment = momentOf(clock);
+      const { answer, actions } = decide(leading.core, event, { ...moment, random });
+      if (event.is === "tick") this.timings.allocations.note(clock.monotonic() - moment.monotonic);
       for (const action of actions) this.#carryOut(leading, action);
       return answer;
     } finally {
@@ -158,7 +162,10 @@ export class MasterDaemon {
   #tickSoon(): void {
     if (this.#soon !== undefined || this.#leading === undefined || this.#leading.core.state.dirty.size === 0)
       return;
+    const { clock } = this.options;
+    const wantedAt = clock.monotonic();
     this.#soon = later(gatherMs, () => {
+      this.timings.allocationWaits.note(clock.monotonic() - wantedAt);
       this.#soon = undefined;
       this.tell({ is: "tick" });
     });
@@ -194,11 +201,17 @@ export class MasterDaemon {
 
   /** A master that cannot write must not lead: what it decides would be forgotten. */
   #write(leading: Leading, writing: Promise<void>, then: MasterEvent | undefined): void {
+    const { timings, options } = this;
+    const began = options.clock.monotonic();
+    timings.waitingWrites++;
     writing.then(
       () => {
+        timings.waitingWrites--;
+        timings.writes.note(options.clock.monotonic() - began);
         if (this.#leading === leading && then !== undefined) this.tell(then);
       },
       (error: unknown) => {
+        timings.waitingWrites--;
         if (this.#leading !== leading) return;
         this.#resign(
           `the registrar could not write: ${error instanceof Error ? error.message : String(error)}`,
@@ -237,7 +250,9 @@ export class MasterDaemon {
     log(`elected; reading the registry as ${own.id}`);
     try {
       const registrar = new Registrar(store);
+      const began = clock.monotonic();
       const records = await registrar.load(log);
+      this.timings.registryReadMs = clock.monotonic() - began;
       if (this.own !== own || this.#isStopped) return;
       this.leader = own;
       this.#leading = { core: newMaster({ info: own, settings, records, ...momentOf(clock) }), registrar };

@@ -1,6 +1,6 @@
 /** `/metrics/snapshot`: the names that Mesos's own master uses. */
 import type { Resources } from "../protocol/resources.ts";
-import type { ClusterState } from "./cluster-state.ts";
+import { type ClusterState, newTally } from "./cluster-state.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
 import { countStates } from "./models.ts";
 import type { OtherCall } from "./turn.ts";
@@ -19,18 +19,39 @@ const callNames: Partial<Record<OtherCall["type"], string>> = {
   TEARDOWN: "unregister_framework",
 };
 
+/** Messages of the original's own protocol, which nobody speaks here. */
+const neverSent = [
+  "authenticate",
+  "deactivate_framework",
+  "executor_to_framework",
+  "exited_executor",
+  "unregister_slave",
+  "update_slave",
+];
+
+type Counted = Pick<ClusterState, "agents" | "frameworks" | "unreachable" | "offers" | "calls" | "tally">;
+
+/** Who does not lead has all names too: exporters count one that is missing as an error. */
+const standingBy = (): Counted => ({
+  agents: new Map(),
+  frameworks: new Map(),
+  unreachable: new Map(),
+  offers: new Map(),
+  calls: new Map(),
+  tally: newTally(),
+});
+
 export function masterMetrics(daemon: MasterDaemon): Record<string, number> {
-  const { core, options, startedAt } = daemon;
+  const { core, options, startedAt, timings } = daemon;
   const uptime = (options.clock.now() - startedAt) / 1000;
-  if (core === undefined) return { "master/elected": 0, "master/uptime_secs": uptime };
-  const { state } = core;
+  const state: Counted = core?.state ?? standingBy();
   const agents = [...state.agents.values()];
   const connected = agents.filter(({ session }) => session !== undefined).length;
   const frameworks = [...state.frameworks.values()];
   const active = frameworks.filter(({ stream }) => stream !== undefined).length;
   const counts = countStates(frameworks.flatMap(({ tasks }) => [...tasks.values()]));
   return {
-    "master/elected": 1,
+    "master/elected": core === undefined ? 0 : 1,
     "master/uptime_secs": uptime,
     "master/slaves_active": agents.filter(({ session, deactivated }) => session !== undefined && !deactivated)
       .length,
@@ -44,6 +65,10 @@ export function masterMetrics(daemon: MasterDaemon): Record<string, number> {
     "master/slave_shutdowns_scheduled": state.tally.lostAgents,
     "master/slave_shutdowns_completed": state.tally.lostAgents,
     "master/slave_shutdowns_canceled": 0,
+    "master/slave_removals/reason_unhealthy": state.tally.unreachableAgents,
+    "master/slave_unreachable_scheduled": state.tally.unreachableAgents,
+    "master/slave_unreachable_completed": state.tally.unreachableAgents,
+    "master/slave_unreachable_canceled": 0,
     "master/recovery_slave_removals": 0,
     "master/frameworks_active": active,
     "master/frameworks_inactive": frameworks.length - active,
@@ -63,23 +88,31 @@ export function masterMetrics(daemon: MasterDaemon): Record<string, number> {
     "master/tasks_killed": state.tally.killed,
     "master/tasks_lost": state.tally.lost,
     "master/tasks_error": state.tally.errors,
+    "master/tasks_dropped": state.tally.dropped,
+    "master/tasks_gone": state.tally.gone,
+    "master/tasks_gone_by_operator": state.tally.goneByOperator,
+    ...timings.metrics(),
     ...resourceMetrics(agents),
     ...messageMetrics(state),
   };
 }
 
 /** There are no executors of frameworks' own here, and nothing waits in queues. */
-function messageMetrics({ calls, tally }: ClusterState): Record<string, number> {
+function messageMetrics({ calls, tally }: Counted): Record<string, number> {
   const metrics: Record<string, number> = {
     "master/messages_register_slave": tally.newAgents,
     "master/messages_reregister_slave": tally.returnedAgents,
+    "master/messages_register_framework": tally.newFrameworks,
+    "master/messages_reregister_framework": tally.returnedFrameworks,
     "master/messages_status_update": tally.updates,
     "master/valid_status_updates": tally.updates,
     "master/invalid_status_updates": 0,
     "master/valid_status_update_acknowledgements": calls.get("ACKNOWLEDGE") ?? 0,
     "master/invalid_status_update_acknowledgements": 0,
     "master/dropped_messages": 0,
+    "allocator/mesos/event_queue_dispatches": 0,
   };
+  for (const name of neverSent) metrics[`master/messages_${name}`] = 0;
   for (const [type, name] of Object.entries(callNames) as [OtherCall["type"], string][])
     metrics[`master/messages_${name}`] = calls.get(type) ?? 0;
   for (const way of ["framework_to_executor", "executor_to_framework"])

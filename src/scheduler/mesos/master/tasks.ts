@@ -88,11 +88,14 @@ function releaseTask({ state, allocator }: Turn, task: MesosTask): void {
   state.dirty.add(agent);
 }
 
-function countEnd({ state: { tally } }: Turn, latest: TaskState): void {
+export function countEnd({ state: { tally } }: Turn, latest: TaskState): void {
   if (latest === "TASK_FINISHED") tally.finished++;
   else if (latest === "TASK_FAILED") tally.failed++;
   else if (latest === "TASK_KILLED") tally.killed++;
   else if (latest === "TASK_ERROR") tally.errors++;
+  else if (latest === "TASK_DROPPED") tally.dropped++;
+  else if (latest === "TASK_GONE") tally.gone++;
+  else if (latest === "TASK_GONE_BY_OPERATOR") tally.goneByOperator++;
   else tally.lost++;
 }
 

@@ -14,6 +14,7 @@ import {
   summaryModel,
   tasksModel,
 } from "../../../../src/scheduler/mesos/master/state-endpoints.ts";
+import { Timings } from "../../../../src/scheduler/mesos/master/timings.ts";
 import type { FrameworkInfo } from "../../../../src/scheduler/mesos/protocol/framework.ts";
 import { Story } from "../../../support/story.ts";
 import { offersIn, running, Stage, taskOn } from "./stage.ts";
@@ -106,7 +107,12 @@ test("a role shows who is in it, and what they hold", () => {
 test("numbers to watch", () => {
   const stage = cluster();
   const offers = offersIn(stage.tape, "f1").length;
-  const daemon = { core: stage.core, options: { clock: { now: () => 5_000 } }, startedAt: 0 };
+  const daemon = {
+    core: stage.core,
+    options: { clock: { now: () => 5_000 } },
+    startedAt: 0,
+    timings: new Timings(),
+  };
   expect(offers).toBeGreaterThan(0);
   expect(masterMetrics(daemon as unknown as MasterDaemon)).toMatchObject({
     "master/elected": 1,
@@ -123,8 +129,9 @@ test("numbers to watch", () => {
     "master/messages_launch_tasks": 1,
     "allocator/mesos/resources/cpus/total": 11,
   });
-  expect(masterMetrics({ ...daemon, core: undefined } as unknown as MasterDaemon)).toEqual({
+  expect(masterMetrics({ ...daemon, core: undefined } as unknown as MasterDaemon)).toMatchObject({
     "master/elected": 0,
+    "master/tasks_running": 0,
     "master/uptime_secs": 5,
   });
 });
@@ -133,7 +140,12 @@ test("tasks that never came to an agent are counted: wrong ones, and those on of
   const { stage, offer } = running();
   stage.accept("f1", [offer], [taskOn(offer, "t1"), { ...taskOn(offer, "t2"), resources: [] }]);
   stage.accept("f1", [offer], [taskOn(offer, "t3"), taskOn(offer, "t4")]);
-  const daemon = { core: stage.core, options: { clock: { now: () => 0 } }, startedAt: 0 };
+  const daemon = {
+    core: stage.core,
+    options: { clock: { now: () => 0 } },
+    startedAt: 0,
+    timings: new Timings(),
+  };
   expect(masterMetrics(daemon as unknown as MasterDaemon)).toMatchObject({
     "master/tasks_staging": 1,
     "master/tasks_error": 1,
@@ -145,7 +157,7 @@ test("every field of every answer, as tools read them", async () => {
   const stage = cluster({ failover_timeout: 600 });
   const { core } = stage;
   stage.happen({ is: "stream-closed", stream: "f1" });
-  const daemon = { core, options: { clock: { now: () => 5_000 } }, startedAt: 0 };
+  const daemon = { core, options: { clock: { now: () => 5_000 } }, startedAt: 0, timings: new Timings() };
   const answers = {
     state: stateModel(core, { ...around, flags: { zk: "zk://m1" } }),
     summary: summaryModel(core, "c"),

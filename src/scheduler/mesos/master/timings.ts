@@ -1,0 +1,49 @@
+/** How long a master takes for its work, which only the daemon can know: `decide` has no clock that runs. */
+import { Ring } from "./ring.ts";
+
+const kept = 1_000;
+const percentiles = { p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99, p999: 0.999, p9999: 0.9999 };
+
+class Durations {
+  count = 0;
+  readonly #latest = new Ring<number>(kept);
+
+  note(ms: number): void {
+    this.count++;
+    this.#latest.push(ms);
+  }
+
+  /** The name itself is the last one; what stands below it is of the last thousand. */
+  metrics(name: string): Record<string, number> {
+    const all = [...this.#latest];
+    const sorted = all.toSorted((a, b) => a - b);
+    const at = (part: number): number => sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? 0;
+    return {
+      [name]: all.at(-1) ?? 0,
+      [`${name}/count`]: all.length,
+      [`${name}/min`]: at(0),
+      [`${name}/max`]: at(1),
+      ...Object.fromEntries(Object.entries(percentiles).map(([each, part]) => [`${name}/${each}`, at(part)])),
+    };
+  }
+}
+
+export class Timings {
+  readonly allocations = new Durations();
+  /** From the event that freed something to the allocation for it. */
+  readonly allocationWaits = new Durations();
+  readonly writes = new Durations();
+  waitingWrites = 0;
+  registryReadMs = 0;
+
+  metrics(): Record<string, number> {
+    return {
+      "allocator/mesos/allocation_runs": this.allocations.count,
+      ...this.allocations.metrics("allocator/mesos/allocation_run_ms"),
+      ...this.allocationWaits.metrics("allocator/mesos/allocation_run_latency_ms"),
+      "registrar/queued_operations": this.waitingWrites,
+      "registrar/state_fetch_ms": this.registryReadMs,
+      ...this.writes.metrics("registrar/state_store_ms"),
+    };
+  }
+}

@@ -1,0 +1,40 @@
+/** What exporters and Prometheus read. The names themselves are in the goldens of master and agent. */
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { prometheusText } from "../../../src/scheduler/http/prometheus-text.ts";
+import { allMetrics } from "../../../src/scheduler/mesos/daemon/common-routes.ts";
+import { mesosMeanings } from "../../../src/scheduler/mesos/daemon/metric-meanings.ts";
+import { Timings } from "../../../src/scheduler/mesos/master/timings.ts";
+
+const goldenSchema = z.object({ metrics: z.record(z.string(), z.number()) });
+
+test.each(["master", "agent"])("each number of the %s says what it means", (daemon) => {
+  const golden = readFileSync(new URL(`../../golden/mesos/${daemon}.json`, import.meta.url), "utf8");
+  const numbers = allMetrics({ flags: {}, metrics: () => goldenSchema.parse(JSON.parse(golden)).metrics });
+  expect(Object.keys(numbers).filter((name) => !mesosMeanings.some(([names]) => names.test(name)))).toEqual(
+    [],
+  );
+});
+
+test("a number comes with its meaning and its type", () => {
+  expect(prometheusText("mesos", { "master/tasks_gone_by_operator": 2 }, mesosMeanings).split("\n")).toEqual([
+    "# HELP mesos_master_tasks_gone_by_operator Tasks that ended as: gone by operator",
+    "# TYPE mesos_master_tasks_gone_by_operator counter",
+    "mesos_master_tasks_gone_by_operator 2",
+    "",
+  ]);
+});
+
+test("durations are told by the last one, and by percentiles of the last thousand", () => {
+  const timings = new Timings();
+  for (let ms = 1_500; ms > 0; ms--) timings.allocations.note(ms);
+  expect(timings.metrics()).toMatchObject({
+    "allocator/mesos/allocation_runs": 1_500,
+    "allocator/mesos/allocation_run_ms": 1,
+    "allocator/mesos/allocation_run_ms/min": 1,
+    "allocator/mesos/allocation_run_ms/p90": 900,
+    "allocator/mesos/allocation_run_ms/max": 1_000,
+    "registrar/state_store_ms/p50": 0,
+  });
+});
