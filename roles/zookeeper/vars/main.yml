@@ -46,6 +46,7 @@ zookeeper_status_command:
     [ -e "$1" ] && echo srvr | timeout 20 openssl s_client -quiet -connect "$address:$port" -cert "$1" -key "$1" 2>/dev/null | grep -a ^Mode && exit
     timeout 20 bash -c 'exec 3<>"/dev/tcp/$0/$1" && echo srvr >&3 && cat <&3' "$address" "$port" | grep -a ^Mode && exit
     echo "it serves nobody yet: more than half of its servers must run and reach each other:" $(of 'server\.[0-9]*') >&2
+    echo "this one is $(systemctl is-active zookeeper); provision doctor says which are missing, and why" >&2
     exit 1
   - sh
   - "{{ zookeeper_certificate }}"

@@ -1,4 +1,5 @@
 /** A cluster at a glance: hosts × services, who leads, agents, apps. Pure. */
+
 import { foldLines } from "../../base/fold-lines.ts";
 import { type Palette, palette } from "../../provisioning/reporting/colour.ts";
 import { fittedName, visibleWidth } from "../../provisioning/reporting/fit-text.ts";
@@ -6,6 +7,7 @@ import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 import type { Service } from "../services/services.ts";
 import type { ClusterReport, HostReport } from "./cluster-report.ts";
 import { lengthOf, lengthText, listed } from "./finding.ts";
+import { versionOf } from "./findings/versions.ts";
 import type { AppView } from "./look/marathon-view.ts";
 import type { AgentView } from "./look/mesos-view.ts";
 
@@ -160,7 +162,12 @@ function titled(head: readonly string[], rows: readonly (readonly string[])[], p
 
 /** In one line where that fits, else each package in its own. */
 function versionsOf({ hosts }: ClusterReport, { columns }: StatusView): string {
-  const found = hosts.flatMap(({ details }) => Object.entries(details?.packages ?? {}));
+  const found = hosts.flatMap(({ services, details }) => [
+    ...services
+      .flatMap((service) => versionOf(service) ?? [])
+      .map((version) => ["daemons", version] as const),
+    ...Object.entries(details?.packages ?? {}),
+  ]);
   const each = [...Map.groupBy(found, ([name]) => name)].map(
     ([name, same]) => `${name} ${listed([...new Set(same.map(([, version]) => version))])}`,
   );

@@ -68,3 +68,14 @@ test("ZooKeeper's data of another owner is one finding", () => {
     { kind: "data-foreign", follows: [{ kind: "files-edited" }] },
   ]);
 });
+
+test("a host that finds no names is told those of the slaves, too", () => {
+  const lookups = (addresses: string[], ...names: string[]) =>
+    names.map((name) => ({ name, addresses, isSlow: false }));
+  const m1 = {
+    details: { names: lookups(["10.0.0.1"], "m1", "m2", "m3"), slaveNames: lookups(["10.0.0.9"], "s1") },
+  };
+  const m3 = { details: { names: lookups([], "m1", "m2", "m3") } };
+  const lost = diagnosed({ hosts: { m1, m2: m1, m3 } }).find(({ kind }) => kind === "names-lost");
+  expect(lost?.fix).toContain('"10.0.0.9 s1"');
+});

@@ -222,7 +222,17 @@ function mendNames(around: Around): string | undefined {
     return address === undefined ? [] : [`"${address} ${name}"`];
   });
   if (lines.length === 0) return undefined;
-  return around.type(`exec ${there}`, `-b -- sh -c 'printf "%s\\n" ${lines.join(" ")} >>/etc/hosts'`);
+  // The slaves, too: else each of them is the next finding.
+  const slaves = detailed(around).flatMap(({ details }) => details.slaveNames ?? []);
+  for (const [name, lookups] of Map.groupBy(slaves, (each) => each.name)) {
+    const [address] = usualAddresses(lookups);
+    if (address !== undefined && address !== name && !isLoopback(address) && /^[\w.-]+$/.test(name))
+      lines.push(`"${address} ${name}"`);
+  }
+  return around.type(
+    `exec ${there}`,
+    `-b -- sh -c 'printf "%s\\n" ${[...new Set(lines)].join(" ")} >>/etc/hosts'`,
+  );
 }
 
 const tellNames = (what: string): string =>

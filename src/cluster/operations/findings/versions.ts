@@ -4,7 +4,7 @@ import { type Finding, listed } from "../finding.ts";
 import { type Around, detailed, isBeingProvisioned } from "./around.ts";
 
 /** Of "/opt/provision/4f2c…/bin/node": a hash of what is inside. */
-const versionOf = ({ program = "" }: ServiceReport): string | undefined =>
+export const versionOf = ({ program = "" }: ServiceReport): string | undefined =>
   /\/([0-9a-f]{16})\/bin\/node/.exec(program)?.[1];
 
 /** The hosts of each version. One of another processor has its own. */
