@@ -79,3 +79,11 @@ test("a host that finds no names is told those of the slaves, too", () => {
   const lost = diagnosed({ hosts: { m1, m2: m1, m3 } }).find(({ kind }) => kind === "names-lost");
   expect(lost?.fix).toContain('"10.0.0.9 s1"');
 });
+
+test("bridges that find no Marathon follow from all Marathons being stopped", () => {
+  const stopped = { marathon: undefined, services: { marathon: { state: "inactive" } } } as const;
+  const s1 = { details: { routing: [{ what: "no Marathon answers" }] } };
+  const found = diagnosed({ hosts: { m1: stopped, m2: stopped, m3: stopped, s1 } });
+  expect(found.map(({ kind }) => kind)).toEqual(["service-down"]);
+  expect(found[0]?.follows.map(({ kind }) => kind)).toContain("not-routed");
+});

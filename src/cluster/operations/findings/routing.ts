@@ -28,6 +28,15 @@ const withoutAnswer = (host: string): readonly Cause[] => [
   ...["no-quorum", "host-cut", "packets-lost"].map((kind) => ({ kind })),
 ];
 
+/** One that is away is no reason while another one leads. */
+const withoutMarathon = ({ report }: Around): readonly Cause[] =>
+  report.hosts.some(({ marathon }) => marathon?.led !== undefined)
+    ? []
+    : ["service-down", "service-hung", "service-crashing", "no-leader"].map((kind) => ({
+        kind,
+        subject: "marathon",
+      }));
+
 /** Of what is no app's fault each bridge has its own details: whom it asked first, and how long it waited. */
 const matterOf = ({ problem, line }: { readonly problem: Problem; readonly line: string }): string =>
   problem.app === undefined ? line.replace(/: .*/s, "") : line;
@@ -60,7 +69,7 @@ export function routingFindings(around: Around): readonly Finding[] {
     const after = names.flatMap((host) => [
       { kind: "files-edited", host, subject: "haproxy-bridge" },
       // What is no fault of an app may be that the bridge gets no answer.
-      ...(app === undefined ? withoutAnswer(host) : []),
+      ...(app === undefined ? [...withoutAnswer(host), ...withoutMarathon(around)] : []),
       ...["service-down", "service-hung", "haproxy-invalid"].map((kind) => ({
         kind,
         host,
