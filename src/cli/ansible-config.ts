@@ -63,6 +63,7 @@ export interface AnsibleConfig {
   readonly pythonInterpreter?: string;
   readonly ansibleManaged?: string;
   readonly jinja2Native: boolean;
+  readonly pardonsUndefined: boolean;
   readonly diff: boolean;
   readonly galaxyServer?: string;
 }
@@ -86,6 +87,7 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.interpreter_python": "ANSIBLE_PYTHON_INTERPRETER",
   // It has no variable.
   "defaults.ansible_managed": "",
+  "defaults.error_on_undefined_vars": "ANSIBLE_ERROR_ON_UNDEFINED_VARS",
   "defaults.jinja2_native": "ANSIBLE_JINJA2_NATIVE",
   "defaults.any_errors_fatal": "ANSIBLE_ANY_ERRORS_FATAL",
   "defaults.gathering": "ANSIBLE_GATHERING",
@@ -174,6 +176,7 @@ function configOf(read: Settings): AnsibleConfig {
     shellExecutable: read.text("defaults.executable"),
     pythonInterpreter: read.text("defaults.interpreter_python"),
     ansibleManaged: read.text("defaults.ansible_managed"),
+    pardonsUndefined: !read.flag("defaults.error_on_undefined_vars", true),
     jinja2Native: read.flag("defaults.jinja2_native", false),
     anyErrorsFatal: read.flag("defaults.any_errors_fatal", false),
     strategy: read.text("defaults.strategy"),

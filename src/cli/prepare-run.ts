@@ -104,7 +104,11 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     hidesRoleVars: config.hidesRoleVars,
     strategy: config.strategy,
     pardonsMissingHandlers: config.pardonsMissingHandlers,
-    templates: { managed: config.ansibleManaged, native: config.jinja2Native },
+    templates: {
+      managed: config.ansibleManaged,
+      native: config.jinja2Native,
+      pardonsUndefined: config.pardonsUndefined,
+    },
     configFile: config.file,
     factCache: config.factCache && factCache(config.factCache, options.has("flush-cache"), warn),
     verbosity: options.count("verbose"),

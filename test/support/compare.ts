@@ -1,10 +1,13 @@
 /**
  * node test/support/compare.ts CASES… [-t TEXT] [-a]: runs cases by ansible-playbook and by us, and shows where they
  * differ; -a shows all. What Ansible answered is kept beside the cases. See side-by-side.ts.
+ * With OTHER_ANSIBLE=FOLDER (a venv, a conda prefix) that one answers, and is the one whose modules and plugins we use.
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { answersOf, byUs, readProjects } from "./side-by-side.ts";
+import { answersOf, byUs, otherAnsible, readProjects } from "./side-by-side.ts";
+
+if (otherAnsible !== undefined) process.env["PATH"] = `${otherAnsible}/bin:${process.env["PATH"]}`;
 
 const shownLength = 700;
 const { values, positionals } = parseArgs({
@@ -26,12 +29,15 @@ for (const file of positionals) {
 
 /** Lines of both are short. */
 function diff(theirs: readonly string[], ours: readonly string[]): string {
-  const shown = [
-    ...theirs.map((line) =>
-      ours.includes(line) ? `      ${line.slice(0, 150)}` : `  ANS ${line.slice(0, shownLength)}`,
-    ),
-    ...ours.filter((line) => !theirs.includes(line)).map((line) => `  OUR ${line.slice(0, shownLength)}`),
-  ];
+  // A line may stand several times: each of ours answers for one.
+  const left = [...ours];
+  const shown = theirs.map((line) => {
+    const at = left.indexOf(line);
+    if (at === -1) return `  ANS ${line.slice(0, shownLength)}`;
+    left.splice(at, 1);
+    return `      ${line.slice(0, 150)}`;
+  });
+  shown.push(...left.map((line) => `  OUR ${line.slice(0, shownLength)}`));
   return shown.join("\n");
 }
 process.exit(0);

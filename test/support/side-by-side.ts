@@ -31,7 +31,7 @@ import { runHere } from "./run-here.ts";
 
 /** Files of cases that take some tenths of a second each, and no rare programs: they are in the fast tier. */
 export const quickCases: ReadonlySet<string> = new Set(
-  `data delegates doors empty-src errors expressions facts fatal filters folders generic late lookups magic misc names no-hosts
+  `conditions data delegates doors empty-src errors expressions facts fatal filters folders generic late lookups magic misc more-suites names no-hosts
   none not-reached notify odd-but-fine public-roles rare-arguments registered results search slips suites tags truth types`
     .split(/\s+/)
     .map((name) => `${name}.txt`),
@@ -88,7 +88,7 @@ export async function byUs(projects: readonly Project[]): Promise<readonly OwnOu
 function byAnsible(projects: readonly Project[]): Promise<readonly string[]> {
   return inFolders(projects, (runs) => {
     const script = join(import.meta.dirname, "ansible-runs.py");
-    const { status, stderr } = spawnSync("/usr/bin/python3", [script, "3"], { input: JSON.stringify(runs) });
+    const { status, stderr } = spawnSync(python, [script, "3"], { input: JSON.stringify(runs) });
     if (status !== 0) throw new Error(`ansible-runs.py: ${String(stderr)}`);
     return runs.map(({ cwd }) => {
       const [code = "", out = ""] = ["code", "stdout"].map((name) =>
@@ -99,7 +99,15 @@ function byAnsible(projects: readonly Project[]): Promise<readonly string[]> {
   });
 }
 
-const answersFile = (file: string): string => file.replace(/\.txt$/, ".ansible.txt");
+/** The folder with `bin/ansible-playbook` and `bin/python3` of another Ansible than the distribution's. */
+export const otherAnsible = process.env["OTHER_ANSIBLE"];
+const python = join(otherAnsible ?? "/usr", "bin/python3");
+
+/** What another Ansible answers stays out of the tree. */
+const answersFile = (file: string): string =>
+  otherAnsible === undefined
+    ? file.replace(/\.txt$/, ".ansible.txt")
+    : join(tmpdir(), `provision-answers-${basename(otherAnsible)}-${basename(file)}`);
 
 /** What Ansible answered when it was asked last, by the case's text. */
 export function recordedAnswers(file: string): ReadonlyMap<string, string> {

@@ -21,7 +21,7 @@ const bringing: ReadonlySet<string> = new Set([
 export const doesWithout = ({ pythonName }: FoundModule, { isJob }: TaskCall): boolean =>
   bringing.has(pythonName) || (pythonName.endsWith(".general.plugins.modules.iptables_state") && !isJob);
 
-/** Its companion is all that there is to run, if that keeps to the controller. */
+/** Its companion is called, which runs the module if it wants to. */
 export const isAction = ({ companion, pythonName }: FoundModule): boolean =>
   companion !== undefined && !bringing.has(pythonName) && !pythonName.endsWith(".iptables_state");
 

@@ -1,9 +1,15 @@
-/** An action plugin that works on the controller alone: the installed Ansible calls it, and its result is believed. */
+/**
+ * An action plugin: the installed Ansible calls it, and its result is believed. What it does on the host comes back as
+ * commands, which travel over the connection of the run, as the user of the task.
+ */
 import { z } from "zod";
-import { isJsonObject, type JsonObject } from "../../base/json.ts";
-import { defineControllerModule } from "../module-kit/define-module.ts";
+import { isJsonObject, type JsonObject, parseData } from "../../base/json.ts";
+import { outcomeOutput } from "../module-kit/answers.ts";
+import { defineControllerModule, defineModule } from "../module-kit/define-module.ts";
 import type { AnyModule, ControllerOutcome } from "../module-kit/module.ts";
+import type { PluginAnswer } from "../vars/plugins.ts";
 import type { FoundModule } from "./find-module.ts";
+import { everyCode } from "./read-answer.ts";
 
 export function defineAction({ name, companion, places }: FoundModule): AnyModule {
   return defineControllerModule({
@@ -13,25 +19,57 @@ export function defineAction({ name, companion, places }: FoundModule): AnyModul
     args: z.record(z.string(), z.any()) as z.ZodType<JsonObject>,
     freeForm: "_raw_params",
     example: "",
+    judgesItself: true,
     run(args, { callAction }) {
       const answer = places.ansible === undefined ? undefined : callAction?.(name, args);
-      if (answer === undefined)
-        return failed(
-          `"${name}" runs inside Ansible (${companion}), which is not installed`,
-          "apt-get install ansible",
-        );
-      if ("problem" in answer) return failed(answer.problem);
-      const result: unknown = "json" in answer ? JSON.parse(answer.json) : undefined;
-      if (!isJsonObject(result))
-        return failed(
-          `a part of "${name}" runs inside Ansible on the controller (${companion}), and works on the host from there`,
-          "ansible-playbook runs such a task; or do its work with other modules",
-        );
-      const { changed, failed: hasFailed, ansible_facts: facts } = result;
-      const effects = isJsonObject(facts) ? [{ effect: "add-facts", facts } as const] : [];
-      return { result, changed: changed === true, failed: hasFailed === true, effects };
+      if (answer !== undefined) return outcomeOf(name, answer);
+      return failed(
+        `"${name}" runs inside Ansible (${companion}), which is not installed`,
+        "apt-get install ansible",
+      );
     },
   });
 }
+
+function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
+  if ("problem" in answer) return failed(answer.problem);
+  if ("onHost" in answer) {
+    const goOn = (output: JsonObject) => outcomeOf(name, answer.goOn(output));
+    return { result: {}, onHost: { module: commandOf(name, answer.onHost), goOn } };
+  }
+  const said = "json" in answer ? parseData(answer.json) : undefined;
+  if (!isJsonObject(said)) return failed(`the installed Ansible got no result of the action "${name}"`);
+  const result = Object.fromEntries(Object.entries(said).filter(([key]) => !isInternal(key)));
+  const { changed, failed: hasFailed, ansible_facts: facts } = result;
+  const effects = isJsonObject(facts) ? [{ effect: "add-facts", facts } as const] : [];
+  return { result, changed: changed === true, failed: hasFailed === true, effects };
+}
+
+const isInternal = (key: string): boolean => key === "invocation" || key.startsWith("_ansible_");
+
+/** It runs in check mode too: the plugin has been told, and knows what to leave out. */
+const commandOf = (name: string, { sh, stdin }: { sh: string; stdin: Uint8Array }): AnyModule =>
+  defineModule({
+    kind: "host",
+    name,
+    summary: "A command of an action plugin.",
+    args: z.object({}),
+    example: "",
+    reads: "host",
+    alwaysActs: true,
+    ask: () => undefined,
+    read: () => undefined,
+    plan: () => ({
+      steps: [
+        { do: "run", why: `run ${name}`, argv: ["sh", "-c", sh], stdin, okCodes: everyCode, secret: true },
+      ],
+      diffs: [],
+      unchanged: true,
+    }),
+    result(_nothing, outcome) {
+      const { code: rc, stdout, stderr } = outcomeOutput(outcome);
+      return { rc, stdout, stderr };
+    },
+  });
 
 const failed = (msg: string, fix?: string): ControllerOutcome => ({ result: { msg }, failed: true, fix });

@@ -21,7 +21,7 @@ import { askPlaces, bringArchive, type HostPlaces, readPlaces } from "./host-pla
 import { livePythonArgv, programArgv, pythonArgv } from "./host-program.ts";
 import { moduleFiles } from "./module-files.ts";
 import { argumentsMark, type ModuleStyle, styleOf } from "./module-style.ts";
-import { readAnswer } from "./read-answer.ts";
+import { everyCode, readAnswer } from "./read-answer.ts";
 
 type Args = Readonly<Record<string, JsonValue>>;
 
@@ -77,8 +77,6 @@ export function defineForeignModule(found: FoundModule): AnyModule {
 
 /** An environment may hold secrets, and its hash stands in an argv. */
 const salt = newNonce();
-
-const everyCode = Array.from({ length: 256 }, (_, code) => code);
 
 function archiveOf(found: FoundModule, style: ModuleStyle, bytes: Uint8Array): Archive {
   if (style.kind !== "python") return programArchive(bytes);
@@ -161,7 +159,6 @@ function internals(
     _ansible_module_name: name,
     _ansible_syslog_facility: variable("ansible_syslog_facility") ?? "LOG_USER",
     _ansible_selinux_special_fs: ["fuse", "nfs", "vboxsf", "ramfs", "9p", "vfat"],
-    _ansible_string_conversion_action: "warn",
     _ansible_socket: null,
     _ansible_shell_executable: variable("ansible_shell_executable") ?? "/bin/sh",
     _ansible_keep_remote_files: false,

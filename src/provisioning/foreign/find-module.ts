@@ -79,11 +79,8 @@ export function findBeside(
       moduleUtils,
       places: withNear(usual, near),
     };
-    // A file that holds nothing but documentation stands for the action beside it.
     const companion = join(folder, "action_plugins", `${name}.py`);
-    return existsSync(companion) && !readFileSync(file, "utf8").includes("AnsibleModule")
-      ? { ...found, companion }
-      : found;
+    return existsSync(companion) ? { ...found, companion } : found;
   }
   return undefined;
 }

@@ -29,6 +29,9 @@ export function moduleFiles(
   const search = new Search(places, moduleUtils);
   search.add({ name: module.pythonName.split("."), isPackage: false, source: module.source });
   search.look(["ansible", "module_utils", "basic"]);
+  // Since 2.19 these read arguments and write results. They are imported by names that are put together.
+  for (const way of ["c2m", "m2c"])
+    search.look(`ansible.module_utils._internal._json._profiles._module_legacy_${way}`.split("."));
   return search.files;
 }
 

@@ -1,8 +1,8 @@
 /** Where a user keeps what others wrote for Ansible: the installed Ansible itself, collections, single modules. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join } from "node:path";
 import type { PluginKind } from "../vars/plugins.ts";
+import { installedAnsible } from "./installed-ansible.ts";
 
 export interface ForeignPlaces {
   /** Folders named `ansible_collections`, the first one counts most. */
@@ -50,15 +50,13 @@ export function foreignPlaces(
   }: ConfiguredPlaces,
   env: Readonly<Record<string, string | undefined>>,
 ): ForeignPlaces {
-  const ansible = sitePackages(env)
-    .map((folder) => join(folder, "ansible"))
-    .find((folder) => existsSync(join(folder, "module_utils/basic.py")));
+  const { ansible, python } = installedAnsible(env);
   const usual = [join(homedir(), ".ansible"), "/usr/share/ansible"];
   const orUsual = (given: readonly string[], folder: string): readonly string[] =>
     given.length > 0 ? given : usual.map((each) => join(each, folder));
   return {
     ansible,
-    python: pythonOf(ansible),
+    python,
     collections: [
       ...orUsual(collectionsPath, "collections").map(collectionsFolder),
       // What comes with the package "ansible" lies beside it.
@@ -77,37 +75,5 @@ export function foreignPlaces(
   };
 }
 
-/** ROOT/lib/python3/site-packages/ansible → ROOT/bin/python3 */
-function pythonOf(ansible: string | undefined): string {
-  const own = ansible === undefined ? "" : resolve(ansible, "../../../../bin/python3");
-  return existsSync(own) ? own : "/usr/bin/python3";
-}
-
 const collectionsFolder = (folder: string): string =>
   basename(folder) === "ansible_collections" ? folder : join(folder, "ansible_collections");
-
-/** Of the Ansible that would run if it were called, then the usual ones. */
-function sitePackages(env: Readonly<Record<string, string | undefined>>): string[] {
-  const programs = (env["PATH"] ?? "").split(":").map((folder) => join(folder, "ansible-playbook"));
-  const roots = [
-    env["VIRTUAL_ENV"],
-    ...programs.map(pythonRootOf),
-    "/usr",
-    "/usr/local",
-    join(homedir(), ".local"),
-  ];
-  return [...new Set(roots)].flatMap((root) => (root ? packageFolders(root) : []));
-}
-
-/** Its first line names the Python that it runs with, which lies in ROOT/bin. */
-function pythonRootOf(program: string): string | undefined {
-  if (!existsSync(program)) return undefined;
-  const [, python] = /^#!\s*(\/\S+)/.exec(readFileSync(program, "latin1").slice(0, 500)) ?? [];
-  return python === undefined ? undefined : dirname(dirname(python));
-}
-
-const packageFolders = (root: string): string[] => {
-  const lib = join(root, "lib");
-  const pythons = existsSync(lib) ? readdirSync(lib).filter((name) => /^python3/.test(name)) : [];
-  return pythons.flatMap((name) => ["site-packages", "dist-packages"].map((kind) => join(lib, name, kind)));
-};

@@ -1,14 +1,15 @@
 /**
- * Filters, tests, lookups, actions and sources of variables in Python, by one process on the controller. It is started when an expression uses one, and
- * does nothing but call them: names, variables and everything else are ours.
+ * Filters, tests, lookups, actions and sources of variables in Python, by one process on the controller. It is started
+ * when an expression uses one, and does nothing but call them: names, variables and everything else are ours.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
-import { pythonJson } from "../../base/json.ts";
+import { type JsonObject, pythonJson } from "../../base/json.ts";
 import type { PluginAnswer, PluginCall, PluginKind, Plugins, VariablesWanted } from "../vars/plugins.ts";
 import { rolesBeside } from "./find-module.ts";
 import type { ForeignPlaces } from "./places.ts";
+import { pluginProgram as program } from "./plugin-program.ts";
 import { routeIn } from "./routing.ts";
 
 const answerTimeoutMs = 60_000;
@@ -18,83 +19,6 @@ const leftToAnsible: readonly string[] = [
   "urlize",
   ...["password_hash", "to_yaml", "to_nice_yaml"].map((name) => `ansible.builtin.${name}`),
 ];
-
-/** A call a line; an answer a line. What plugins print goes elsewhere. */
-const program = String.raw`
-import json, os, sys
-answers = os.fdopen(os.dup(1), 'w')
-os.dup2(2, 1)
-from ansible.plugins import loader
-if hasattr(loader, 'init_plugin_loader'): loader.init_plugin_loader()
-from ansible.parsing.dataloader import DataLoader
-from ansible.template import Templar
-from ansible.utils.unsafe_proxy import wrap_var
-files = DataLoader()
-environment = Templar(loader=files, variables={}).environment
-near = set()
-
-def plain(value):
-    if isinstance(value, dict): return {str(k): plain(v) for k, v in value.items()}
-    if value is None or isinstance(value, (str, int, float)): return value
-    if isinstance(value, bytes): return value.decode('utf-8', 'replace')
-    return [plain(v) for v in value] if hasattr(value, '__iter__') else str(value)
-
-class NoHost:
-    # It is asked what kind it is before a plugin does anything.
-    _shell = type('Shell', (), {'tmpdir': 'none', 'env_prefix': None})()
-    supports_persistence = socket_path = None
-    def __getattr__(self, name): raise NeedsHost()
-class NeedsHost(BaseException): pass
-def needs_host(*args, **options): raise NeedsHost()
-
-def act(name, given, options, variables):
-    from ansible.playbook.play_context import PlayContext
-    from ansible.playbook.task import Task
-    from ansible.plugins.action import ActionBase
-    ActionBase._execute_module = ActionBase._low_level_execute_command = ActionBase._transfer_file = needs_host
-    ActionBase._remove_tmp_path = lambda *args, **options: None
-    task, context = Task(), PlayContext()
-    task.action, task.args, task.diff = name, wrap_var(given), False
-    task.check_mode = context.check_mode = options['check']
-    task.get_search_path = lambda: variables['ansible_search_path']
-    action = loader.action_loader.get(name, task=task, connection=NoHost(), play_context=context, loader=files,
-        templar=Templar(loader=files, variables=variables), shared_loader_obj=loader)
-    if action is None: return {'unknown': True}
-    try: return {'json': json.dumps(plain(action.run(task_vars=variables)))}
-    except NeedsHost: return {'wants': 'host'}
-
-def answer(kind, name, args, options, variables, lacksInput=False, templates=()):
-    if variables: variables = {k: v if k in templates else wrap_var(v) for k, v in variables.items()}
-    if kind == 'action': return act(name, args[0], options, variables)
-    if lacksInput: args[0] = environment.undefined()
-    if kind == 'lookup':
-        lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
-        if lookup is None: return {'unknown': True}
-        return {'json': json.dumps(plain(lookup.run(args, variables=variables, **options)))}
-    if kind == 'vars':
-        from ansible.inventory.group import Group
-        from ansible.inventory.host import Host
-        from ansible.vars.plugins import get_vars_from_path
-        entity = (Group if name == 'group' else Host)(args[1])
-        return {'json': json.dumps(plain(get_vars_from_path(files, args[0], [entity], 'task')))}
-    known = environment.filters if kind == 'filter' else environment.tests
-    try: wants = getattr(known[name], 'jinja_pass_arg', None)
-    except Exception: return {'unknown': True}
-    if variables is None and getattr(wants, 'name', '') == 'context': return {'wants': 'variables'}
-    call = environment.call_filter if kind == 'filter' else environment.call_test
-    context = environment.from_string('').new_context(variables)
-    return {'json': json.dumps(plain(call(name, args[0], args[1:], options, context=context)))}
-
-for line in sys.stdin:
-    call = json.loads(line)
-    for folder in call.pop('near'):
-        if folder not in near: loader.add_all_plugin_dirs(folder)
-        near.add(folder)
-    try: said = answer(**call)
-    except Exception as error: said = {'problem': '%s: %s' % (type(error).__name__, error), 'raised': type(error).__name__}
-    answers.write(json.dumps(said) + '\n')
-    answers.flush()
-`.trim();
 
 /** Whoever renders waits, so somebody else must talk to the process. */
 const relay = `
@@ -120,6 +44,12 @@ port.on("message", (line) => ended === undefined ? child.stdin.write(line + "\\n
 `;
 
 type Question = Omit<PluginCall, "near" | "kind"> & { readonly kind: PluginCall["kind"] | "vars" };
+
+/** A question has a number, by which the reply finds who waits for it. */
+type Said =
+  | PluginAnswer
+  | { readonly number: number; readonly asks: readonly string[] }
+  | { readonly number: number; readonly runs: string; readonly stdin: string };
 
 interface Process {
   readonly port: MessagePort;
@@ -165,14 +95,9 @@ export class PythonPlugins implements Plugins {
     return this.#ask(call, near);
   }
 
-  #ask(call: Question, near: readonly string[]): PluginAnswer {
-    const { port, signal } = this.#process ?? this.#start(near);
-    Atomics.store(signal, 0, 0);
-    port.postMessage(pythonJson({ ...call, near: this.#folders(near) }));
-    if (Atomics.wait(signal, 0, 0, answerTimeoutMs) === "timed-out")
-      return { problem: `no answer after ${answerTimeoutMs / 1000} s` };
-    // Our own program wrote it.
-    return JSON.parse(receiveMessageOnPort(port)?.message as string) as PluginAnswer;
+  #ask({ hostvars, ...call }: Question, near: readonly string[]): PluginAnswer {
+    const process = this.#process ?? this.#start(near);
+    return converse(process, { ...call, near: this.#folders(near) } as JsonObject, hostvars);
   }
 
   variables({ of, name, folder, near }: VariablesWanted): PluginAnswer | undefined {
@@ -195,6 +120,7 @@ export class PythonPlugins implements Plugins {
       ANSIBLE_VARS_ENABLED: enabledVarsPlugins.join(","),
       ANSIBLE_FILTER_PLUGINS: plugins.filter.join(":"),
       ANSIBLE_ACTION_PLUGINS: this.#places.actionPlugins.join(":"),
+      ANSIBLE_LIBRARY: this.#places.library.join(":"),
       ANSIBLE_TEST_PLUGINS: plugins.test.join(":"),
       ANSIBLE_LOOKUP_PLUGINS: plugins.lookup.join(":"),
     };
@@ -220,6 +146,37 @@ export class PythonPlugins implements Plugins {
       ...this.#places.collections,
     ];
   }
+}
+
+function converse(process: Process, first: JsonObject, hostvars: PluginCall["hostvars"]): PluginAnswer {
+  let said = exchange(process, first);
+  while ("asks" in said) {
+    const { number, asks } = said;
+    let reply: JsonObject;
+    try {
+      const value = hostvars?.(asks);
+      reply = value === undefined ? {} : { value };
+    } catch (error) {
+      exchange(process, { number, reply: null });
+      throw error;
+    }
+    said = exchange(process, { number, reply });
+  }
+  if (!("runs" in said)) return said;
+  const { number, runs, stdin } = said;
+  return {
+    onHost: { sh: runs, stdin: Buffer.from(stdin, "base64") },
+    goOn: (output) => converse(process, { number, reply: output }, hostvars),
+  };
+}
+
+function exchange({ port, signal }: Process, line: JsonObject): Said {
+  Atomics.store(signal, 0, 0);
+  port.postMessage(pythonJson(line));
+  if (Atomics.wait(signal, 0, 0, answerTimeoutMs) === "timed-out")
+    return { problem: `no answer after ${answerTimeoutMs / 1000} s` };
+  // Our own program wrote it.
+  return JSON.parse(receiveMessageOnPort(port)?.message as string) as Said;
 }
 
 /** By the look of the files, as nothing is started to find out: the names in what `def filters` returns. */

@@ -3,6 +3,9 @@ import { isJsonObject, type JsonObject, type JsonValue, parseData } from "../../
 import type { Output } from "../module-kit/answers.ts";
 import { splitLines } from "../python/split-lines.ts";
 
+/** A module says itself whether it has failed. */
+export const everyCode = Array.from({ length: 256 }, (_, code) => code);
+
 export function readAnswer(output: Output): JsonObject {
   const answer = jsonIn(output.stdout);
   return answer === undefined ? withoutAnswer(output) : completed(answer, output.code);
@@ -40,14 +43,25 @@ function parsed(text: string): JsonObject | undefined {
 function completed({ invocation: _invocation, ...answer }: JsonObject, code: number): JsonObject {
   const { rc, stdout, stderr } = answer;
   const failed =
-    answer["failed"] ?? (rc === undefined ? code !== 0 && answer["msg"] !== undefined : Number(rc) !== 0);
+    answer["failed"] ??
+    (rc === undefined || rc === null ? code !== 0 && answer["msg"] !== undefined : Number(rc) !== 0);
   return {
     ...withLines("stdout", stdout),
     ...withLines("stderr", stderr),
     ...Object.fromEntries(Object.entries(answer).filter(([name]) => !name.startsWith("_ansible_"))),
+    ...asTexts("warnings", answer["warnings"], (msg) => msg),
+    ...asTexts("deprecations", answer["deprecations"], (msg) => ({ msg })),
     changed: isYes(answer["changed"]),
     failed: isYes(failed),
   };
+}
+
+/** Since 2.19 each has its text within an event. */
+function asTexts(name: string, told: JsonValue | undefined, made: (msg: JsonValue) => JsonValue): JsonObject {
+  if (!Array.isArray(told)) return {};
+  const plain = (each: JsonValue): JsonValue =>
+    isJsonObject(each) && isJsonObject(each["event"]) ? made(each["event"]["msg"] ?? "") : each;
+  return { [name]: told.map(plain) };
 }
 
 const withLines = (name: string, text: JsonValue | undefined): JsonObject =>

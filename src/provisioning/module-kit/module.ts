@@ -193,6 +193,8 @@ export interface TaskCall {
   readonly isJob: boolean;
   /** Of modules that start their program on a delegate. "host": on the host that is acted on. */
   startsOn(): "host" | "controller" | "other";
+  /** The host that is acted on is the controller itself. */
+  isLocal(): boolean;
   /** Of the user who logs in, whoever acts. */
   loginHome(): string;
   variable(name: string): JsonValue | undefined;
@@ -249,13 +251,17 @@ export interface ControllerModule<Args = never> {
   readonly example: string;
   /** It is not installed: why it cannot be had. */
   readonly missing?: Refusal;
+  /** An action plugin: its result says whether it was skipped, and what it has changed. */
+  readonly judgesItself?: boolean;
   run(args: Args, context: ControllerContext): ControllerOutcome;
 }
 export interface ControllerContext {
   readonly host: string;
   readonly check: boolean;
-  /** Evaluates a bare expression (assert's `that`, debug's `var`) in the task's scope. */
+  /** Evaluates a bare expression (debug's `var`) in the task's scope. */
   evaluate(expression: string): JsonValue;
+  /** Whether a condition among the arguments is true. What a host has put into its text stays data. */
+  holds(condition: string): boolean;
   /** An action plugin, with the task's variables. Undefined: there is nobody to call it. */
   callAction?(name: string, args: JsonObject): PluginAnswer | undefined;
 }
@@ -268,6 +274,8 @@ export interface ControllerOutcome {
   /** Of a failure: what to type. */
   readonly fix?: string | undefined;
   readonly effects?: readonly Effect[];
+  /** An action plugin is not done yet: it goes on with the result of this module, which takes no arguments. */
+  readonly onHost?: { readonly module: AnyModule; goOn(result: JsonObject): ControllerOutcome };
 }
 export type VarsFiles =
   | { readonly file: string }

@@ -30,7 +30,8 @@ const args = defineArgs(
     exclusive: [["data", "file", "url", "keyserver"]],
     check(args) {
       const source = args.data ?? args.file ?? args.url ?? args.keyserver;
-      if (args.state === "absent" && args.id === undefined) return requires("id", 'with state "absent"');
+      if (args.state === "absent" && (args.id ?? source) === undefined)
+        return requires("id", 'with state "absent"');
       if (args.keyserver !== undefined && args.id === undefined) return requires("id", "with keyserver");
       if (args.state === "present" && source === undefined)
         return "one of data, file, url, keyserver is required";
@@ -52,6 +53,8 @@ const idOf = ({ id }: KeyArgs): string => (id ?? "").replace(/^0x/, "").toUpperC
 interface KeyState {
   /** Files that hold the key. */
   readonly holders: readonly string[];
+  /** The fingerprint that they were sought by, where the task gives no id. */
+  readonly sought: string | undefined;
   readonly file: PathAnswer | undefined;
   /** What is at the key's place, by its two endings. */
   readonly armoured: PathAnswer;
@@ -69,7 +72,7 @@ function placeOf(given: KeyArgs, isArmoured: boolean): string {
   return `/etc/apt/trusted.gpg.d/provision-${name}.${isArmoured ? "asc" : "gpg"}`;
 }
 
-function ask(given: KeyArgs, context: ModuleContext) {
+function ask(given: KeyArgs, context: ModuleContext, known: KeyState | undefined) {
   const look = (path: string, follow: boolean): PathQuestion => ({
     of: "path",
     path,
@@ -77,8 +80,9 @@ function ask(given: KeyArgs, context: ModuleContext) {
     follow,
   });
   const { url } = given;
+  const id = idToRemove(given, known) ?? idOf(given);
   return {
-    holders: { of: "script", sh: findSh, args: [idOf(given), given.keyring ?? ""] },
+    holders: { of: "script", sh: findSh, args: [id, given.keyring ?? ""] },
     file: given.file === undefined ? undefined : look(hostPath(given.file, context), true),
     armoured: look(placeOf(given, true), false),
     binary: look(placeOf(given, false), false),
@@ -89,13 +93,19 @@ function ask(given: KeyArgs, context: ModuleContext) {
   } satisfies Asking;
 }
 
-const read = ({ holders, ...files }: Answered<ReturnType<typeof ask>>): KeyState => ({
+const read = (
+  { holders, ...files }: Answered<ReturnType<typeof ask>>,
+  given: KeyArgs,
+  _context: ModuleContext,
+  known: KeyState | undefined,
+): KeyState => ({
+  sought: idToRemove(given, known),
   holders: linesSaid(holders),
   ...files,
 });
 
 function plan(given: KeyArgs, state: KeyState): Plan {
-  if (given.state === "absent") return planAbsent(given, state);
+  if (given.state === "absent" && given.id !== undefined) return planAbsent(given, state, idOf(given));
   if (given.id !== undefined && state.holders.length > 0) return nothing;
   if (given.keyserver !== undefined) return planKeyserver(given, state);
   if (given.url !== undefined && state.fetched === undefined) return { ...nothing, again: true };
@@ -105,7 +115,19 @@ function plan(given: KeyArgs, state: KeyState): Plan {
   }
   const bytes = given.data !== undefined ? bytesOf(given.data) : (state.fetched?.body ?? state.file?.content);
   if (bytes === undefined) return refuse(`"${given.file}" cannot be read`);
-  return planBytes(given, bytes, state);
+  if (given.state === "present") return planBytes(given, bytes, state);
+  const id = idToRemove(given, state);
+  if (id === undefined) return refuse(noKey);
+  // Who holds the key can be asked only when the key itself has been read.
+  return id === state.sought ? planAbsent(given, state, id) : { ...nothing, again: true };
+}
+
+/** Of a key that is named by no id. */
+function idToRemove(given: KeyArgs, state: KeyState | undefined): string | undefined {
+  if (given.state !== "absent" || given.id !== undefined) return undefined;
+  const bytes =
+    given.data === undefined ? (state?.fetched?.body ?? state?.file?.content) : bytesOf(given.data);
+  return bytes && keyFingerprint(bytes);
 }
 
 const noKey: Refusal = { refused: "what was given is not an OpenPGP key" };
@@ -139,13 +161,12 @@ function keyringWith(bytes: Uint8Array, path: string, { stat, content }: PathAns
   return withKey(content ?? new Uint8Array(), bytes) ?? noKey;
 }
 
-function planAbsent(given: KeyArgs, state: KeyState): Plan {
+function planAbsent(given: KeyArgs, state: KeyState, id: string): Plan {
   const own = [
-    ...(hasKey(given, state.armoured) ? [placeOf(given, true)] : []),
-    ...(hasKey(given, state.binary) ? [placeOf(given, false)] : []),
+    ...(hasKey({ ...given, id }, state.armoured) ? [placeOf(given, true)] : []),
+    ...(hasKey({ ...given, id }, state.binary) ? [placeOf(given, false)] : []),
   ];
   const files = [...new Set([...state.holders, ...own])];
-  const id = idOf(given);
   return {
     steps: files.map((file) =>
       own.includes(file) && given.keyring === undefined

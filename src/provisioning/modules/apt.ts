@@ -80,6 +80,7 @@ const args = defineArgs(
     dpkg_options: text("Options for dpkg, with commas.", { default: "force-confdef,force-confold" }),
     only_upgrade: flag("Only upgrade what is installed.", { default: false }),
     fail_on_autoremove: flag("Fail when something would be removed.", { default: false }),
+    auto_install_module_deps: flag("Has no effect: python3-apt is not needed.", { default: true }),
     force_apt_get: flag("Of Ansible; apt-get is what is always used.", { default: false }),
     lock_timeout: whole("Seconds to wait while another program holds dpkg's lock.", { default: 60 }),
     policy_rc_d: whole("Exit code of policy-rc.d meanwhile; 101 keeps services from starting."),

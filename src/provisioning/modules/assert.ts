@@ -29,8 +29,7 @@ export default defineControllerModule({
     "- name: an odd number of masters\n  assert:\n    that:\n      - groups.mesos_masters | length is odd\n    fail_msg: A quorum needs an odd number of masters.\n",
   run(args, context): ControllerOutcome {
     for (const assertion of args.that) {
-      const value = typeof assertion === "string" ? context.evaluate(assertion) : assertion;
-      if (isTrue(value)) continue;
+      if (typeof assertion === "string" ? context.holds(assertion) : isTrue(assertion)) continue;
       const given = args.fail_msg ?? args.msg;
       const msg = messageOf(given, "Assertion failed");
       const why = given === undefined ? `Assertion failed: ${String(assertion)}` : undefined;

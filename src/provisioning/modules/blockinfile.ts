@@ -1,6 +1,6 @@
 import type { z } from "zod";
 import type { Refusal } from "../../base/refusal.ts";
-import { choice, defineArgs, flag, text } from "../module-kit/arguments.ts";
+import { choice, defineArgs, flag, refused, text } from "../module-kit/arguments.ts";
 import { createArg, defineEditor, type Edited, editArgs } from "../module-kit/edit-file.ts";
 import { wholeLines } from "../module-kit/file-text.ts";
 import { told } from "../module-kit/plan.ts";
@@ -8,6 +8,7 @@ import { pythonRegExp } from "../python/regexp.ts";
 
 const args = defineArgs(
   {
+    encoding: refused("is not possible: a file is read as UTF-8, or else as Latin-1", { unless: "utf-8" }),
     ...editArgs,
     create: createArg,
     state: choice(["present", "absent"])("Shall the block be there?", { default: "present" }),

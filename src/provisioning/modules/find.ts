@@ -5,8 +5,9 @@ import type { Refusal } from "../../base/refusal.ts";
 import { parseStat, statFormat } from "../host/path-stat.ts";
 import type { PathStat, ScriptAnswer } from "../host/question.ts";
 import { textOf } from "../module-kit/answers.ts";
-import { choice, defineArgs, flag, list, text, whole } from "../module-kit/arguments.ts";
+import { choice, defineArgs, flag, list, mode, refused, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
+import { resolveMode } from "../module-kit/file-mode.ts";
 import { baseName, hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
@@ -31,7 +32,15 @@ const args = defineArgs({
   age: text("Only older than this (2d, 3w, 10m, 60s); with a minus: younger."),
   age_stamp: choice(["mtime", "atime", "ctime"])("Which time is meant.", { default: "mtime" }),
   size: text("Only at least this large (10k, 5m, 1g); with a minus: at most."),
-  get_checksum: flag("Give the SHA-1 of each file.", { default: false }),
+  mode: mode("Only with these permissions."),
+  exact_mode: flag("All of mode and no others; else any of them will do.", { default: true }),
+  limit: whole("Find no more than so many."),
+  encoding: refused("is not possible: contains reads UTF-8", { unless: "utf-8" }),
+  get_checksum: flag("Give the checksum of each file.", { default: false }),
+  checksum_algorithm: choice(["md5", "sha1", "sha224", "sha256", "sha384", "sha512"])("Which one.", {
+    default: "sha1",
+    aliases: ["checksum", "checksum_algo"],
+  }),
 });
 type FindArgs = z.infer<typeof args>;
 
@@ -42,7 +51,7 @@ interface Found {
 
 /**
  * $1 depth ("" without limit), $2 a depth whose names are counted ("" for none), $3 -L or -P, $4 and $5 the pattern of
- * contains for grep -P and -E, $6 -z for whole files, $7 checksum wanted, then the folders. The files are UTF-8, whatever
+ * contains for grep -P and -E, $6 -z for whole files, $7 the program for checksums, if any, then the folders. The files are UTF-8, whatever
  * the login's language.
  */
 const findSh = `n=$1 b=$2 l=$3 c=$4 e=$5 z=$6 h=$7; shift 7
@@ -53,7 +62,7 @@ one() {
 for p do [ -d "$p" ] || { printf 'missing %s\\n' "$p"; continue; }; one "$p"; done
 [ -z "$c" ] || { echo contains; g=-P; export LC_ALL=C.UTF-8; echo 1 | grep -qP '\\d' 2>/dev/null || { g=-E; c=$e; }
 for p do find $l "$p" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec grep -l $g $z -e "$c" -- {} + 2>/dev/null; done; }
-[ -z "$h" ] || { echo sums; for p do find $l "$p" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec sha1sum -- {} + 2>/dev/null; done; }
+[ -z "$h" ] || { echo sums; for p do find $l "$p" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec "$h" -- {} + 2>/dev/null; done; }
 exit 0`;
 
 function readFound(line: string): Found | undefined {
@@ -85,7 +94,11 @@ function readHost({ stdout }: ScriptAnswer, given: FindArgs): Seen {
       .slice(0, contains)
       .reduce((sum, line) => sum + Number(/^below (\d+)$/.exec(line)?.[1] ?? 0), 0),
     containing: given.contains === undefined ? undefined : new Set(lines.slice(contains + 1, sums)),
-    sums: new Map(lines.slice(sums + 1).map((line) => [line.slice(42), line.slice(0, 40)])),
+    sums: new Map(
+      lines
+        .slice(sums + 1)
+        .map((line) => [line.slice(line.indexOf(" ") + 2), line.slice(0, line.indexOf(" "))]),
+    ),
   };
 }
 
@@ -151,7 +164,8 @@ function select(given: FindArgs, state: Seen, context: ModuleContext): readonly 
   const excludes = given.excludes.map((pattern) => namePattern(pattern, given));
   const age = given.age === undefined ? undefined : measure(given.age, unitSeconds);
   const size = given.size === undefined ? undefined : measure(given.size, unitBytes);
-  return state.found.filter(({ path, stat }) => {
+  const bits = given.mode && resolveMode(given.mode, { bits: 0, isDirectory: false });
+  const chosen = state.found.filter(({ path, stat }) => {
     const name = baseName(path);
     const old = context.now / 1000 - stat[given.age_stamp];
     return (
@@ -159,11 +173,13 @@ function select(given: FindArgs, state: Seen, context: ModuleContext): readonly 
       (given.hidden || !name.startsWith(".")) &&
       (patterns.length === 0 || patterns.some((pattern) => pattern.test(name))) &&
       !excludes.some((pattern) => pattern.test(name)) &&
+      (bits === undefined || (given.exact_mode ? stat.mode === bits : (stat.mode & bits) !== 0)) &&
       (age === undefined || (age >= 0 ? old >= age : old <= -age)) &&
       (size === undefined || stat.type !== "file" || (size >= 0 ? stat.size >= size : stat.size <= -size)) &&
       (state.containing === undefined || given.file_type !== "file" || state.containing.has(path))
     );
   });
+  return chosen.slice(0, given.limit);
 }
 
 /** A line must match from its start; whole files anywhere. */
@@ -196,7 +212,13 @@ export default defineModule({
     const depth = given.recurse ? (given.depth === undefined ? "" : String(given.depth)) : "1";
     const below = given.recurse && given.depth !== undefined ? String(given.depth + 1) : "";
     const patterns = containsPatterns(given);
-    const flags = [depth, below, given.follow ? "-L" : "-P", ...patterns, given.get_checksum ? "sums" : ""];
+    const flags = [
+      depth,
+      below,
+      given.follow ? "-L" : "-P",
+      ...patterns,
+      given.get_checksum ? `${given.checksum_algorithm}sum` : "",
+    ];
     const paths = given.paths.map((path) => hostPath(path, context));
     return { of: "script", sh: findSh, args: [...flags, ...paths] };
   },

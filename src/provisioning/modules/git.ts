@@ -38,6 +38,7 @@ const args = defineArgs(
     archive_prefix: refused("belongs to archive, which is not made here"),
     separate_git_dir: refused("is not possible: the repository lies in dest"),
     gpg_whitelist: refused("is not possible: verify_commit trusts the keys that the host's gpg trusts"),
+    gpg_allowlist: refused("is not possible: verify_commit trusts the keys that the host's gpg trusts"),
     umask: text("umask of the checkout, in octal digits."),
   },
   {

@@ -18,6 +18,8 @@ export default defineModule({
     name: text("The group.", { required: true }),
     state: choice(["present", "absent"])("Shall it be there?", { default: "present" }),
     gid: whole("Its number."),
+    gid_min: whole("The lowest number that a new group may get."),
+    gid_max: whole("The highest."),
     system: flag("Take a number of those for the system.", { default: false }),
     local: flag("Of hosts with central users: change the local files. That is always so here.", {
       default: false,
@@ -39,7 +41,10 @@ export default defineModule({
       return { steps, diffs: [] };
     }
     if (!current.exists) {
-      const system = args.system ? ["-r"] : [];
+      const range = Object.entries({ GID_MIN: args.gid_min, GID_MAX: args.gid_max }).flatMap(
+        ([key, limit]) => (limit === undefined ? [] : ["-K", `${key}=${limit}`]),
+      );
+      const system = [...(args.system ? ["-r"] : []), ...range];
       const steps = [run(`make the group ${name}`, ["groupadd", ...number, ...system, name]), showStep(name)];
       return { steps, diffs: [{ path: `group ${name}`, before: "", after: `gid: ${gid ?? "next free"}\n` }] };
     }

@@ -61,7 +61,9 @@ const args = defineArgs(
     src_range: text("first-last of addresses that it comes from."),
     dst_range: text("first-last of addresses that it goes to."),
     match_set: text("A set of ipset."),
-    match_set_flags: choice(["src", "dst", "src,dst", "dst,src"])("What of it is looked up in the set."),
+    match_set_flags: choice(["src", "dst", "src,dst", "dst,src", "src,src", "dst,dst"])(
+      "What of it is looked up in the set.",
+    ),
     limit: text("At most so many: 3/minute."),
     limit_burst: text("So many before the limit counts."),
     uid_owner: text("The user whose program sends it."),
@@ -69,6 +71,7 @@ const args = defineArgs(
     reject_with: text("The answer of REJECT."),
     icmp_type: text("The type of an ICMP message."),
     syn: choice(["ignore", "match", "negate"])("Whether it opens a TCP connection.", { default: "ignore" }),
+    numeric: flag("Of Ansible; has no effect.", { default: false }),
     wait: text("Seconds to wait for others who change the rules."),
     flush: flag("Remove all rules of the chain, or of the table.", { default: false }),
     policy: choice(["ACCEPT", "DROP", "QUEUE", "RETURN"])(

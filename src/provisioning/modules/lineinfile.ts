@@ -2,7 +2,7 @@ import type { z } from "zod";
 import type { Refusal } from "../../base/refusal.ts";
 import { withoutLastLineEnds } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
-import { choice, defineArgs, flag, text } from "../module-kit/arguments.ts";
+import { choice, defineArgs, flag, refused, text } from "../module-kit/arguments.ts";
 import { createArg, defineEditor, type Edited, editArgs } from "../module-kit/edit-file.ts";
 import { wholeLines } from "../module-kit/file-text.ts";
 import { told } from "../module-kit/plan.ts";
@@ -10,6 +10,7 @@ import { pythonRegExp, pythonReplacement } from "../python/regexp.ts";
 
 const args = defineArgs(
   {
+    encoding: refused("is not possible: a file is read as UTF-8, or else as Latin-1", { unless: "utf-8" }),
     ...editArgs,
     create: createArg,
     state: choice(["present", "absent"])("Shall the line be there?", { default: "present" }),

@@ -1,6 +1,7 @@
 import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, list, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
+import { refuse } from "../module-kit/plan.ts";
 
 /** Sends the host down after the answer has left: a reboot at once would cut the connection under it. */
 const rebootSh = `PATH=$PATH:$1
@@ -36,7 +37,12 @@ export default defineModule({
   alwaysActs: true,
   ask: (args) => ({ of: "script", sh: 'sh -c "$1"', args: [args.boot_time_command] }),
   read: ({ stdout }) => textOf(stdout).trim(),
-  plan(args, boot) {
+  plan(args, boot, { call, check }) {
+    if (!check && args.reboot_command === undefined && call?.isLocal() === true)
+      return refuse(
+        "the connection is local: this would reboot the machine that runs the playbook",
+        "if that is meant: command: systemctl reboot",
+      );
     const delay = String(Math.max(args.pre_reboot_delay, 1));
     const paths = args.search_paths.join(":");
     return {

@@ -1,15 +1,19 @@
 import { defineArgs, list, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
+import { refuse } from "../module-kit/plan.ts";
 
 /**
  * The host goes down after the answer has left. That it may do so is seen before: nobody would hear of a refusal. "+0"
  * needs logind, and "now" does not.
  */
 const shutdownSh = `PATH=$1:$PATH
-command -v shutdown >/dev/null || { echo "there is no shutdown in $1" >&2; exit 1; }
 [ "$(id -u)" = 0 ] || { echo "only root may shut the host down: become: true" >&2; exit 1; }
-[ "$2" = 0 ] || exec shutdown -h "+$2" "$3"
-nohup sh -c 'sleep 1; shutdown -h now "$1"' sh "$3" >/dev/null 2>&1 </dev/null &`;
+if command -v shutdown >/dev/null; then [ "$2" = 0 ] || exec shutdown -h "+$2" "$3"; set -- shutdown -h now "$3"
+elif command -v systemctl >/dev/null; then set -- systemctl poweroff
+else echo "there is no shutdown in $1, and no systemctl" >&2; exit 1; fi
+nohup sh -c 'sleep 1; "$@"' sh "$@" >/dev/null 2>&1 </dev/null &`;
+
+const minutesOf = (delay: number): string => String(Math.floor(Math.max(delay, 0) / 60));
 
 export default defineModule({
   kind: "host",
@@ -27,10 +31,17 @@ export default defineModule({
   alwaysActs: true,
   ask: () => undefined,
   read: () => undefined,
-  plan({ delay, msg, search_paths }) {
-    const minutes = String(Math.floor(Math.max(delay, 0) / 60));
-    const argv = ["sh", "-c", shutdownSh, "sh", search_paths.join(":"), minutes, msg];
+  plan({ delay, msg, search_paths }, _nothing, { call, check }) {
+    if (!check && call?.isLocal() === true)
+      return refuse(
+        "the connection is local: this would shut down the machine that runs the playbook",
+        "if that is meant: command: systemctl poweroff",
+      );
+    const argv = ["sh", "-c", shutdownSh, "sh", search_paths.join(":"), minutesOf(delay), msg];
     return { steps: [{ do: "run", why: "shut down", argv }], diffs: [] };
   },
-  result: (_state, { failed }) => ({ shutdown: !failed }),
+  result: (_state, { failed }, { delay, msg }) =>
+    failed
+      ? { shutdown: false }
+      : { shutdown: true, shutdown_command: `shutdown -h ${minutesOf(delay)} "${msg}"` },
 });

@@ -115,6 +115,7 @@ export default defineModule({
       default: true,
       aliases: ["mime", "mime_type", "mime-type"],
     }),
+    get_selinux_context: refused("is not possible: SELinux is not asked", { unless: false }),
     get_attributes: flag("The flags of chattr, where the host has lsattr and the file system knows them.", {
       default: true,
       aliases: ["attr", "attributes"],

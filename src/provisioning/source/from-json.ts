@@ -1,4 +1,5 @@
 import type { Span } from "../../base/errors.ts";
+import { ownEntry } from "../../base/own-entry.ts";
 import type { ScalarNode, SourceNode } from "./node.ts";
 import type { SourceText } from "./source-text.ts";
 
@@ -20,11 +21,21 @@ export function parseJsonText(text: string): unknown {
   });
 }
 
+/** How Ansible writes text with a tag in JSON: `{"__ansible_unsafe": "text"}`. */
+const marks: Readonly<Record<string, ScalarNode["tag"]>> = {
+  __ansible_unsafe: "!unsafe",
+  __ansible_vault: "!vault",
+};
+
 /** Places are not known: every value stands at `span`. */
 export function fromJson(value: unknown, span: Span): SourceNode {
   if (Array.isArray(value)) return { kind: "list", items: value.map((item) => fromJson(item, span)), span };
   if (value instanceof WrittenFloat) return { kind: "scalar", value: value.value, float: true, span };
   if (typeof value === "object" && value !== null) {
+    const [[name = "", text] = [], other] = Object.entries(value);
+    const tag = ownEntry(marks, name);
+    if (tag !== undefined && other === undefined && typeof text === "string")
+      return { kind: "scalar", value: text, tag, span };
     const entries = Object.entries(value).map(([key, item]) => ({
       key: { kind: "scalar" as const, value: key, span },
       value: fromJson(item, span),

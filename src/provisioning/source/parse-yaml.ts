@@ -192,7 +192,7 @@ class Conversion {
     const fits = isScalar(node)
       ? /:(?:str|int|float|bool|null|binary|timestamp|python\/unicode)$/
       : isMap(node)
-        ? /:map$/
+        ? /:(?:map|set)$/
         : /:seq$/;
     if (tag.startsWith(standardTag) && fits.test(tag)) return undefined;
     const shown = tag.replace(standardTag, "!!");

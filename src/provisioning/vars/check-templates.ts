@@ -1,6 +1,7 @@
 /** What can be told of templates without values: syntax, and whether every filter, test and lookup exists. */
 import type { ProvisionError, Span } from "../../base/errors.ts";
 import type { ScalarNode, SourceNode } from "../source/node.ts";
+import { withoutBraces } from "./conditions.ts";
 import type { Expression, Statement } from "./expressions/ast.ts";
 import { filters, hasFilter, hasTest, tests } from "./expressions/builtins.ts";
 import { compileExpression, compileFile, compileString, isTemplate } from "./expressions/compile.ts";
@@ -12,7 +13,7 @@ import { Fault } from "./expressions/value.ts";
 import { expressionsIn } from "./expressions/walk.ts";
 import { checkHandlebars } from "./handlebars/check-handlebars.ts";
 import type { PluginKind } from "./plugins.ts";
-import { errorOf, withoutBraces } from "./render.ts";
+import { errorOf } from "./render.ts";
 
 /** Whether others have a plugin of that name. */
 export type MayHave = (kind: PluginKind, name: string) => boolean;

@@ -6,10 +6,10 @@ import { setVariable, type Variable } from "./variable.ts";
 
 /** `value` is what the member `name` of `written` was rendered to. */
 export function keepingTimes(value: JsonValue, name: string, written: MapNode): Variable {
-  const variable = setVariable(value);
+  const { origin } = setVariable(value);
   const node = memberOf(written, name);
-  if (node === undefined || !hasTime(node)) return variable;
-  return { kind: "template", node: settled(value, node, node.span), origin: variable.origin };
+  if (node === undefined || !hasTime(node)) return { kind: "data", value, origin, madeOf: node };
+  return { kind: "template", node: settled(value, node, node.span), origin };
 }
 
 const memberOf = (node: SourceNode | undefined, name: string): SourceNode | undefined =>

@@ -31,7 +31,8 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
   const { form, over, folder } = loop;
   const renderer = new Renderer(context);
   const expand = (): readonly JsonValue[] => {
-    const value = bareVariable(over, renderer) ?? renderer.renderNode(over);
+    const written = form.endsWith("first_found") ? withoutUndefined(over, renderer) : over;
+    const value = bareVariable(over, renderer) ?? renderer.renderNode(written);
     if (form === "loop" || (form === "list" && isMapping(value))) return itemsOf(value, over.span);
     const terms = isList(value)
       ? value
@@ -46,6 +47,25 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
     const fault = faultOf(error);
     throw fault === undefined ? error : errorOf(fault, over.span);
   }
+}
+
+/** Names of files that need an undefined variable are passed over: not every host has every fact. */
+function withoutUndefined(node: SourceNode, renderer: Renderer): SourceNode {
+  if (node.kind === "scalar") return node;
+  if (node.kind === "map")
+    return {
+      ...node,
+      entries: node.entries.map(({ key, value }) => ({ key, value: withoutUndefined(value, renderer) })),
+    };
+  const isDefined = (item: SourceNode): boolean => {
+    try {
+      return item.kind !== "scalar" || !(renderer.renderNode(item) instanceof Undefined);
+    } catch (error) {
+      if (faultOf(error)?.missing === undefined) throw error;
+      return false;
+    }
+  };
+  return { ...node, items: node.items.filter(isDefined).map((item) => withoutUndefined(item, renderer)) };
 }
 
 /** `with_items` and `with_flattened` go through the keys of a mapping, as Python does. */

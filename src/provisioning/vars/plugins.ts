@@ -17,12 +17,18 @@ export interface PluginCall {
   readonly variables: JsonObject | null;
   /** Those of the variables that may still be templates. All others are data, and never rendered. */
   readonly templates?: readonly string[];
+  /** Asked when the plugin looks. `[]`: the names of hosts; `[host]`: those of its variables; `[host, name]`: a value. */
+  readonly hostvars?: (path: readonly string[]) => JsonValue | undefined;
 }
 
 export type PluginAnswer =
   | { readonly json: string }
-  /** "host": an action that works there. */
-  | { readonly wants: "variables" | "host" }
+  | { readonly wants: "variables" }
+  /** An action waits for `rc`, `stdout` and `stderr` of a command. */
+  | {
+      readonly onHost: { readonly sh: string; readonly stdin: Uint8Array };
+      goOn(output: JsonObject): PluginAnswer;
+    }
   /** `raised`: the class of Python's exception. */
   | { readonly problem: string; readonly raised?: string }
   /** There is none of that name. */

@@ -33,6 +33,8 @@ export interface TemplateSettings {
   readonly managed?: string | undefined;
   /** Results keep Python's types: none stays none, and text that is a number is one. */
   readonly native?: boolean | undefined;
+  /** Text that uses an undefined variable stays as it is written. */
+  readonly pardonsUndefined?: boolean | undefined;
 }
 
 export interface HostDirectory {

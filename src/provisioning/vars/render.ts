@@ -2,8 +2,7 @@
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
-import { truth } from "./expressions/compare.ts";
-import { isTemplate } from "./expressions/compile.ts";
+import { bareValue, holds, renderedHolds } from "./conditions.ts";
 import { omitPlaceholder } from "./expressions/globals.ts";
 import type { Syntax } from "./expressions/lexer.ts";
 import { faultOf } from "./expressions/locate-faults.ts";
@@ -53,7 +52,7 @@ const textOf = (value: Value): string => (value === null ? "" : str(value));
 
 /** Evaluates Jinja that is written without braces: `until`, `that` of `assert`, `var` of `debug`. */
 export const evaluateExpression = (expression: string, span: Span, context: RenderContext): JsonValue =>
-  run(context, (renderer) => toData(bare(renderer, expression, span)), span);
+  run(context, (renderer) => toData(bareValue(renderer, expression, span)), span);
 
 /**
  * A condition, by Python's truth: as in Ansible, the text "no" is true. A condition in braces is understood, though the
@@ -67,59 +66,12 @@ export const evaluateCondition = (
   if (typeof expression === "boolean") return expression;
   // As in Ansible: no condition.
   if (expression === "") return true;
-  const written = writtenCondition(expression, context);
-  if (written !== undefined)
-    return run(context, (renderer) => truth(renderer.expression(written, span)), span);
-  const judge = isTemplate(expression) ? (value: Value) => asCondition(value, span) : truth;
-  return run(context, (renderer) => judge(bare(renderer, expression, span)), span);
+  return run(context, (renderer) => holds(renderer, expression, span), span);
 };
 
-/** `when: "{{ wanted }}"` with `wanted: "a == b"` in a file of the project. What a host said is never read so. */
-function writtenCondition(expression: string, { scope }: RenderContext): string | undefined {
-  const [, name] = /^\s*\{\{\s*(\w+)\s*\}\}\s*$/.exec(expression) ?? [];
-  const variable = name === undefined ? undefined : scope.lookup(name);
-  if (variable?.kind !== "template" || variable.node.kind !== "scalar" || variable.node.tag !== undefined)
-    return undefined;
-  const text = String(variable.node.value);
-  return !isTemplate(text) && /[=<>|]|\b(?:is|in|not|and|or)\s/.test(text) ? text : undefined;
-}
-
-/** Old playbooks put braces into bare expressions: around the whole, around a part, and inside a string. */
-function bare(renderer: Renderer, expression: string, span: Span): Value {
-  const text = expression.trim();
-  if (!isTemplate(text)) return renderer.expression(expression, span);
-  if (/^(?:\{%|\{\{(?:(?!\}\})[\s\S])*\}\}$)/.test(text)) return renderer.renderString(text, span);
-  return renderer.expression(withoutBraces(text), span, text);
-}
-
-const quotedOrBrace = /'(?:[^'\\]|\\[\s\S])*'|"(?:[^"\\]|\\[\s\S])*"|\{\{|\}\}/g;
-export function withoutBraces(expression: string): string {
-  return expression.replace(quotedOrBrace, (part) => {
-    if (part === "{{") return "( ";
-    if (part === "}}") return " )";
-    const quote = part.charAt(0);
-    const joined = part.replace(
-      /\{\{([\s\S]*?)\}\}/g,
-      (_all, inner: string) => `${quote} ~ (${inner}) ~ ${quote}`,
-    );
-    return joined === part ? part : `(${joined})`;
-  });
-}
-
-function asCondition(value: Value, span: Span): boolean {
-  if (typeof value !== "string") return truth(value);
-  // Ansible would ask that. Taken for true, it would run what is meant to be skipped.
-  if (/[=!<>]=|\s(?:[<>|]|is|in|and|or)\s|^not\s/.test(value))
-    throw new ProvisionError({
-      code: "bad-expression",
-      action: "evaluate the condition",
-      state: "it gives text that is a condition itself",
-      why: "text from loops, hosts and set_fact is never read as an expression: a host could have made it up",
-      fix: 'put the braces where that text is written, cond: "{{ a == b }}", and none here',
-      span,
-    });
-  return !/^(?:false|no|off|n|f|0|)$/i.test(value.trim());
-}
+/** A condition among the arguments of a task, which are written as `args` and have been rendered. */
+export const evaluateArgument = (text: string, args: SourceNode, context: RenderContext): boolean =>
+  run(context, (renderer) => renderedHolds(renderer, text, args), args.span);
 
 export interface TemplateFileRequest {
   readonly text: string;

@@ -6,7 +6,13 @@ import type { SourceNode } from "../source/node.ts";
 export type Variable =
   | { readonly kind: "template"; readonly node: SourceNode; readonly origin: Origin }
   /** Facts, registered results, anything a host said: never rendered, however it looks. */
-  | { readonly kind: "data"; readonly value: JsonValue; readonly origin: Origin };
+  | {
+      readonly kind: "data";
+      readonly value: JsonValue;
+      readonly origin: Origin;
+      /** What a loop or a set_fact has rendered to make it. */
+      readonly madeOf?: SourceNode | undefined;
+    };
 
 /** Where a variable comes from, for `--explain` and for error messages. */
 interface Origin {

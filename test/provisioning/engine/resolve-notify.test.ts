@@ -4,14 +4,16 @@ import type { TaskVariables } from "../../../src/provisioning/engine/scope/task-
 import type { TaskPoint } from "../../../src/provisioning/engine/state/play-point.ts";
 
 const span = { file: "x.yml", line: 1, column: 1 };
+const around = { roles: [] };
 const entry = (id: number, name: string, role?: string, listen: string[] = []) => ({
   handler: {
     id,
     name: { kind: "scalar", value: name, span },
     listen,
+    span: { ...span, file: `${role}.yml` },
     role: role === undefined ? undefined : { name: role, dir: `/${role}` },
   },
-  around: { roles: [] },
+  around,
 });
 const handlers = [
   entry(1, "restart", "web"),
@@ -34,10 +36,10 @@ function notified(name: string, role: string): unknown {
 }
 
 test.each([
-  ["restart", "web", [2]],
+  ["restart", "web", [3]],
   ["restart", "db", [3]],
   ["restart", "other", [3]],
-  ["web : restart", "db", [2]],
+  ["web : restart", "db", [1]],
   ["changed", "web", [4, 5]],
 ])("notify: %s in the role %s", (name, role, ids) => {
   expect(notified(name, role)).toEqual(ids);

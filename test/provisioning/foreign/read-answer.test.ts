@@ -46,3 +46,13 @@ describe("the answer of a module", () => {
     });
   });
 });
+
+test("warnings are texts, also those of Ansible 2.19, and an rc of null is no failure", () => {
+  const event = { event: { msg: "careful" }, __ansible_type: "WarningSummary" };
+  const stdout = JSON.stringify({ rc: null, warnings: [event, "old"], deprecations: [event] });
+  expect(readAnswer({ code: 0, stdout, stderr: "" })).toMatchObject({
+    failed: false,
+    warnings: ["careful", "old"],
+    deprecations: [{ msg: "careful" }],
+  });
+});

@@ -74,6 +74,7 @@ function contextOf(one: Case): ModuleContext {
       environment: {},
       isJob: false,
       startsOn: () => one.startsOn ?? "controller",
+      isLocal: () => one.values?.["ansible_connection"] === "local",
       loginHome: () => "/home/me",
       variable: (name) => one.values?.[name],
     },

@@ -344,7 +344,13 @@ export const testExamples = table([
   ["unreachable", "a result of a host that was not reached", "{'unreachable': true} is unreachable", "True"],
   ["upper", "large letters", "'AB' is upper", "True"],
   ["url", "an address", "'http://a' is url", "True", newer],
-  ["vault_encrypted", "vault text", "'x' is vault_encrypted", "False"],
+  ["vaulted_file", "a file of the controller that is a vault", "'/etc/passwd' is vaulted_file", "False"],
+  [
+    "vault_encrypted",
+    "vault text, or a variable that is written as `!vault`",
+    "'x' is vault_encrypted",
+    "False",
+  ],
   ["version", "compares versions; strict, version_type", "'1.10' is version('1.9', '>')", "True"],
 ]);
 /** Second names of tests: they need no example of their own. */

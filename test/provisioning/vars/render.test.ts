@@ -187,7 +187,9 @@ describe("a condition", () => {
   test.each(["1 == 2", "x is defined", "not x", "a in b", "x | bool"])(
     "in braces that gives the text %s is refused, and not taken for true",
     (text) => {
-      const error = refusal(() => evaluateCondition(`{{ ["${text}"] | first }}`, span, context));
+      const error = refusal(() =>
+        evaluateCondition(`{{ lookup("list", "${text}.") | trim(".") }}`, span, context),
+      );
       expect(error.state).toBe("it gives text that is a condition itself");
     },
   );

@@ -53,28 +53,28 @@ function handlersNamed(
   name: string,
   node: SourceNode,
 ): readonly Handler[] | ProvisionError {
-  const { play, task, host } = point;
+  const { play, host } = point;
   const listening = play.handlers.filter(({ handler }) => handler.listen.includes(name));
   // A handler's name may hold variables of its own.
   const titleOf = ({ handler, around }: HandlerEntry): string =>
     writtenName(handler).includes("{{")
       ? handlerTitle(handler, variablesOf({ play, host, around, task: handler }))
       : writtenName(handler);
-  // Of several handlers of one name the last one counts. For a task of a role it is the last one of that role.
+  // Of several handlers of one name the last one counts, also for tasks of other roles: so a role is overruled.
   const named = play.handlers.filter((entry) => {
     const { handler } = entry;
     if (!mayBeCalled(writtenName(handler), name)) return false;
     const title = titleOf(entry);
     return [title, ...roleNames(handler.role).map((role) => `${role} : ${title}`)].includes(name);
   });
-  const own = named.filter(
-    ({ handler }) => handler.role !== undefined && handler.role.dir === task.role?.dir,
-  );
   // A role may be used several times with different parameters: the handler of the same use counts.
   const use = useOf(point.around);
-  const same = use === undefined ? undefined : own.findLast(({ around }) => useOf(around) === use);
   const latest = named.at(-1);
-  const last = latest?.handler.role === undefined ? latest : (same ?? own.at(-1) ?? latest);
+  const twins = named.filter(({ handler }) => handler.span.file === latest?.handler.span.file);
+  const isOwn = use !== undefined && latest?.handler.role !== undefined;
+  const chosen = (isOwn ? twins.findLast(({ around }) => useOf(around) === use) : undefined) ?? latest;
+  // Within one file it is the first.
+  const last = twins.find(({ around }) => around === chosen?.around) ?? chosen;
   const all = last === undefined ? listening : [...listening, last];
   if (all.length > 0) return all.map(({ handler }) => handler);
   if (play.run.request.pardonsMissingHandlers) return [];

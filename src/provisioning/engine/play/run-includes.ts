@@ -16,7 +16,7 @@ import { nodeAt, readSeveral } from "../../playbook/read-values.ts";
 import { dependenciesOf } from "../../playbook/role-dependencies.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
 import { layerOf } from "../../vars/precedence.ts";
-import type { Variable } from "../../vars/variable.ts";
+import { setVariable, type Variable } from "../../vars/variable.ts";
 import { limits } from "../api/time-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { aroundHandlers, flatHandlers, withEntries } from "../handlers/play-handlers.ts";
@@ -212,8 +212,13 @@ async function inclusionsOf<Request>(
         const wanted = await withFacts(play, () =>
           wantedBy(include, { play, host, around: point.around, task: include }, request),
         );
-        if ((wanted === undefined || wanted.length === 0) && !play.run.startAtAndStep.waitsForStart)
-          host.count("skipped");
+        const isSkipped = wanted === undefined || wanted.length === 0;
+        if (isSkipped && !play.run.startAtAndStep.waitsForStart) host.count("skipped");
+        if (include.register !== undefined)
+          host.setVars.set(
+            include.register,
+            setVariable({ changed: false, ...(isSkipped ? { skipped: true } : { failed: false }) }),
+          );
         return { host, wanted: wanted ?? [] };
       } catch (error) {
         // Tasks before --start-at-task were not run, so what depends on their results is no failure.

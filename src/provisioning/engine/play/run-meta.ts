@@ -50,6 +50,7 @@ async function applyOne(
         host.facts = undefined;
         host.moduleFacts = {};
         host.factKinds = undefined;
+        host.gathersOnDemand = false;
       }
       return;
     case "clear_host_errors":

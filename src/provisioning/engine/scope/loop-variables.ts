@@ -12,7 +12,8 @@ export function loopVariables(
   const set = (name: string, value: JsonValue): void => {
     variables.set(name, dataVariable(value, "loop"));
   };
-  set(loop.loopVar, items[index] ?? null);
+  const value = items[index] ?? null;
+  variables.set(loop.loopVar, { kind: "data", value, origin: { layer: "loop" }, madeOf: loop.over });
   set("ansible_loop_var", loop.loopVar);
   if (loop.indexVar !== undefined) {
     set(loop.indexVar, index);

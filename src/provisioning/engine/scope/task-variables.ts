@@ -7,11 +7,13 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/jso
 import type { Condition, Loop } from "../../playbook/model.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
 import { variablesFor } from "../../vars/expressions/foreign.ts";
+import { Renderer } from "../../vars/expressions/renderer.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { expandLoop } from "../../vars/loops.ts";
 import type { PluginAnswer } from "../../vars/plugins.ts";
 import {
   dropOmitted,
+  evaluateArgument,
   evaluateCondition,
   evaluateExpression,
   render,
@@ -70,11 +72,15 @@ export class TaskVariables {
     return evaluateExpression(expression, span, this.context);
   }
 
+  argumentHolds(text: string, written: SourceNode): boolean {
+    return evaluateArgument(text, written, this.context);
+  }
+
   firstUnmet(conditions: readonly Condition[]): Condition | undefined {
     return conditions.find(({ expression, span }) => !evaluateCondition(expression, span, this.context));
   }
 
-  callAction(name: string, args: JsonObject, check: boolean): PluginAnswer | undefined {
+  callAction(name: string, args: JsonObject, options: JsonObject): PluginAnswer | undefined {
     const { plugins, searchPath: near, onAct } = this.context;
     onAct?.();
     return plugins?.call({
@@ -82,8 +88,8 @@ export class TaskVariables {
       name,
       near,
       args: [args],
-      options: { check },
-      ...variablesFor(this.context),
+      options,
+      ...variablesFor(new Renderer(this.context)),
     });
   }
 

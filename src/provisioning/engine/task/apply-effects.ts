@@ -1,9 +1,11 @@
 /** Effects of tasks on the run itself: variables, hosts, groups, facts, a pause, a line that is shown. */
 
-import { isJsonObject, type JsonObject } from "../../../base/json.ts";
+import { isDeepStrictEqual } from "node:util";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { pythonTime } from "../../python/python-time.ts";
 import type { MapNode } from "../../source/node.ts";
+import { toPlain } from "../../source/to-plain.ts";
 import { keepingTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
@@ -86,12 +88,16 @@ async function applyEffect(
 function addHost(run: RunState, { name, groups, vars }: Extract<Effect, { effect: "add-host" }>): boolean {
   const { hosts, groups: known } = run.inventory;
   const isKnown = hosts.has(name) && groups.every((group) => known.get(group)?.hosts.includes(name));
+  const before = (key: string): JsonValue | undefined => {
+    const variable = hosts.get(name)?.vars.get(key);
+    return variable?.kind === "template" ? toPlain(variable.node) : variable?.value;
+  };
   const variables = Object.entries(vars).map(([key, value]): [string, Variable] => [
     key,
     dataVariable(value, "add_host"),
   ]);
   run.growInventory({ name, groups, vars: new Map(variables) });
-  return !isKnown;
+  return !isKnown || Object.entries(vars).some(([key, value]) => !isDeepStrictEqual(before(key), value));
 }
 
 function groupBy(

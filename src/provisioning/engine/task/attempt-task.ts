@@ -5,6 +5,7 @@ import { doubtsOf } from "../../module-kit/argument-doubts.ts";
 import { invocationOf } from "../../module-kit/argument-words.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
+import type { SourceNode } from "../../source/node.ts";
 import type { Session } from "../../transport/session.ts";
 import { limits } from "../api/time-limits.ts";
 import { showOwed } from "../handlers/owed-handlers.ts";
@@ -25,7 +26,7 @@ import {
   withAnswer,
   withJob,
 } from "./async-jobs.ts";
-import { asItSays } from "./foreign-result.ts";
+import { asActionSays, asItSays } from "./foreign-result.ts";
 import type { HostTask, LoopProgress } from "./host-task.ts";
 import { HostMessages } from "./messages-of-attempt.ts";
 import { actingUserOfTask, moduleContext, type PreparedTask, prepareTask } from "./prepare-task.ts";
@@ -42,7 +43,8 @@ export async function attemptTask(
     work.play.run.tell(doubt, work.task.span);
   // A module that only looks never changes anything, so it notifies nobody, unless changed_when says otherwise.
   const { module } = prepared;
-  const onlyLooks = (module.kind === "controller" || module.readOnly === true) && !work.task.changedWhen;
+  const isHarmless = module.kind === "controller" ? module.judgesItself !== true : module.readOnly === true;
+  const onlyLooks = isHarmless && !work.task.changedWhen;
   const unknown: ProvisionError[] = [];
   const notified =
     onlyLooks || isNeverChanged(work.task)
@@ -51,28 +53,36 @@ export async function attemptTask(
   const job = jobOf(work, variables);
   const outcome =
     prepared.module.kind === "controller"
-      ? runOnController(work, prepared, prepared.module, variables)
+      ? await runOnController(work, prepared, prepared.module, { variables, loop: undefined, notified, job })
       : await runOnMachine(work, prepared, { variables, loop, notified, job });
   for (const { message, fix, span } of unknown)
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
   return prepared.delegatedTo === undefined ? outcome : { ...outcome, delegatedTo: prepared.delegatedTo };
 }
 
-function runOnController(
-  point: TaskPoint,
+async function runOnController(
+  work: HostTask,
   prepared: PreparedTask,
   // biome-ignore lint/suspicious/noExplicitAny: as in AnyModule, arguments have passed the module's own schema.
   module: ControllerModule<any>,
-  variables: TaskVariables,
-): TaskOutcome {
-  const { task, host } = point;
-  const { args } = prepared;
-  const ended = module.run(args, {
+  attempt: Attempt,
+): Promise<TaskOutcome> {
+  const { task, host } = work;
+  const { args, check, diff, noLog } = prepared;
+  const { variables } = attempt;
+  let ended = module.run(args, {
     host: host.name,
-    check: prepared.check,
+    check,
     evaluate: (expression) => variables.evaluate(expression, task.span),
-    callAction: (name, given) => variables.callAction(name, given, prepared.check),
+    holds: (text) => variables.argumentHolds(text, writtenArguments(task)),
+    callAction: (name, given) => variables.callAction(name, given, { check, diff, noLog }),
   });
+  while (ended.onHost !== undefined) {
+    const part = { ...prepared, module: ended.onHost.module, args: {} };
+    const ran = await runOnMachine(work, part, { ...attempt, job: undefined });
+    if (ran.failed) return ran;
+    ended = ended.onHost.goOn(ran.result);
+  }
   const changed = ended.changed ?? false;
   const failed = ended.failed ?? false;
   const message = messageOf(ended.result);
@@ -82,12 +92,19 @@ function runOnController(
     failed,
     result: { changed, failed, ...ended.result },
     effects: ended.effects ?? [],
+    ...(module.judgesItself === true ? asActionSays(ended.result, prepared) : {}),
     ...(failed
       ? { failure: { message: ended.why ?? message ?? `"${task.module}" failed`, fix: ended.fix } }
       : {}),
     ...(message === undefined || failed ? {} : { message }),
   };
 }
+
+const writtenArguments = ({ args: { map, variable }, span }: Task): SourceNode => ({
+  kind: "list",
+  items: variable === undefined ? [map] : [map, variable],
+  span,
+});
 
 interface Attempt {
   readonly variables: TaskVariables;

@@ -2,6 +2,7 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { ShownDiff, ShownFailure } from "../api/events.ts";
 import type { ModuleOutcome } from "./run-module.ts";
+import type { TaskOutcome } from "./task-outcome.ts";
 
 export function asItSays(outcome: ModuleOutcome, check: boolean): ModuleOutcome {
   if (!outcome.acted || outcome.failed) return outcome;
@@ -23,6 +24,16 @@ export function asItSays(outcome: ModuleOutcome, check: boolean): ModuleOutcome 
     failure: failed ? failureIn(result) : undefined,
   };
 }
+
+/** What the result of an action plugin says besides whether it changed or failed. */
+export const asActionSays = (
+  result: JsonObject,
+  { check, diff }: { readonly check: boolean; readonly diff: boolean },
+): Pick<TaskOutcome, "skipped" | "wouldAct" | "diffs"> => ({
+  skipped: result["skipped"] === true,
+  wouldAct: check && result["changed"] === true && result["failed"] !== true,
+  diffs: diff ? diffsIn(result["diff"]) : [],
+});
 
 const textOf = (value: JsonValue | undefined): string =>
   value === undefined || value === null ? "" : typeof value === "string" ? value : JSON.stringify(value);

@@ -256,6 +256,7 @@ export function moduleContext(
       environment: prepared.environment,
       isJob: false,
       startsOn: () => whereItStarts(point, prepared, variables),
+      isLocal: () => connectionOf(point, variables, prepared.target).connection === "local",
       loginHome: () => machine.base.home,
       variable: (name) => ofTarget().get(name),
     },

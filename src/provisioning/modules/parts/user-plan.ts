@@ -28,6 +28,9 @@ export interface UserArgs {
   readonly password_expire_max?: number | undefined;
   readonly password_expire_min?: number | undefined;
   readonly password_expire_warn?: number | undefined;
+  readonly password_expire_account_disable?: number | undefined;
+  readonly uid_min?: number | undefined;
+  readonly uid_max?: number | undefined;
   readonly expires?: number | undefined;
   readonly system: boolean;
   readonly umask?: string | undefined;
@@ -49,15 +52,24 @@ export interface Shadow {
   readonly minDays: string;
   readonly maxDays: string;
   readonly warnDays: string;
+  readonly inactiveDays: string;
   /** Since 1970. */
   readonly expiryDay: string;
 }
 
 export function readShadow(line: string): Shadow | undefined {
   if (line === "") return undefined;
-  const [, passwordHash = "", , minDays = "", maxDays = "", warnDays = "", , expiryDay = ""] =
-    line.split(":");
-  return { passwordHash, minDays, maxDays, warnDays, expiryDay };
+  const [
+    ,
+    passwordHash = "",
+    ,
+    minDays = "",
+    maxDays = "",
+    warnDays = "",
+    inactiveDays = "",
+    expiryDay = "",
+  ] = line.split(":");
+  return { passwordHash, minDays, maxDays, warnDays, inactiveDays, expiryDay };
 }
 
 export interface UserState {
@@ -131,6 +143,8 @@ function create(args: UserArgs, state: UserState): readonly Step[] {
   add("-d", args.home);
   add("-s", args.shell);
   if (args.expires !== undefined && args.expires >= 0) add("-e", expiryDate(args.expires));
+  if (args.uid_min !== undefined) add("-K", `UID_MIN=${args.uid_min}`);
+  if (args.uid_max !== undefined) add("-K", `UID_MAX=${args.uid_max}`);
   if (args.system) flags.push("-r");
   if (args.create_home) {
     flags.push("-m");
@@ -248,6 +262,7 @@ function agingSteps(args: UserArgs, state: UserState): readonly Step[] {
     ["-M", args.password_expire_max, state.shadow?.maxDays],
     ["-m", args.password_expire_min, state.shadow?.minDays],
     ["-W", args.password_expire_warn, state.shadow?.warnDays],
+    ["-I", args.password_expire_account_disable, state.shadow?.inactiveDays || "-1"],
   ] as const;
   const flags = wanted.flatMap(([flag, days, current]) =>
     days === undefined || String(days) === current ? [] : [flag, String(days)],

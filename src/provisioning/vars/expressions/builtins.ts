@@ -73,7 +73,7 @@ export function callFilter(input: Value, call: Invocation): Value {
   const filter = plugins?.hasOwnFilter(call.name, searchPath) === true ? undefined : ownEntry(filters, name);
   if (filter === undefined && isOldTest(name)) return callTest(input, call);
   if (filter === undefined) {
-    const made = callForeign("filter", call.name, withInput(input, call), call.runtime.context);
+    const made = callForeign("filter", call.name, withInput(input, call), call.runtime);
     if (made === undefined) throw unknownName("filter", name, Object.keys(filters));
     return made;
   }
@@ -87,7 +87,7 @@ export function callTest(input: Value, call: Invocation): boolean {
   const name = shortName(call.name);
   const test = ownEntry(tests, name);
   if (test === undefined) {
-    const said = callForeign("test", call.name, withInput(input, call), call.runtime.context);
+    const said = callForeign("test", call.name, withInput(input, call), call.runtime);
     if (said === undefined) throw unknownName("test", name, Object.keys(tests));
     return said === true;
   }

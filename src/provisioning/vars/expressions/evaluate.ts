@@ -1,9 +1,11 @@
 /** Evaluates an expression's tree. Every step that may fail first notes in `evaluation.position` where it is. */
+
 import { binary, negate, plus } from "./arithmetic.ts";
 import type { Arguments, CompareOperator, Expression } from "./ast.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
 import { limitText } from "./limit-size.ts";
 import { type Locals, own, ownCopy, type TextPosition } from "./locals.ts";
+import { memberSource } from "./member-source.ts";
 import { attributeOf, itemOf, iterate, sliceOf } from "./members.ts";
 import { callMethod } from "./methods.ts";
 import type { Runtime } from "./runtime.ts";
@@ -324,6 +326,11 @@ export function applyFilter(
 }
 
 function evaluateTest(node: Extract<Expression, { type: "test" }>, evaluation: Evaluation): boolean {
+  // To evaluate it would open it.
+  if (node.name.endsWith("vault_encrypted")) {
+    const source = memberSource(node.input, evaluation, evaluation.runtime.context.scope)?.node;
+    if (source?.kind === "scalar" && source.tag === "!vault") return !node.negated;
+  }
   const input = evaluate(node.input, evaluation);
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;

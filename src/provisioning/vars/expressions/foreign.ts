@@ -1,10 +1,11 @@
 /** Filters, tests and lookups that are not built in: asked of those who have them. What they give is data. */
+import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
-import { toPlain } from "../../source/to-plain.ts";
+import { keyText, toPlain } from "../../source/to-plain.ts";
 import type { PluginCall, PluginKind } from "../plugins.ts";
-import type { RenderContext } from "../render-context.ts";
 import { parsePythonJson } from "./parse-json.ts";
+import type { Runtime } from "./runtime.ts";
 import { type CallArgs, Fault, toData, Undefined, type Value } from "./value.ts";
 
 /** Undefined if nobody has one of that name. */
@@ -12,9 +13,9 @@ export function callForeign(
   kind: PluginKind,
   name: string,
   { args, kwargs }: CallArgs,
-  context: RenderContext,
+  runtime: Runtime,
 ): Value | undefined {
-  const { plugins, searchPath: near } = context;
+  const { plugins, searchPath: near } = runtime.context;
   if (plugins?.mayHave(kind, name, near) !== true) return undefined;
   const options = Object.fromEntries([...kwargs].map(([option, value]) => [option, toData(value)]));
   // Whoever wrote a filter or a test decides what an undefined value comes to.
@@ -24,36 +25,62 @@ export function callForeign(
   const call = { kind, name, near, args: given, options, lacksInput: missing !== undefined };
   const first = plugins.call({
     ...call,
-    ...(kind === "lookup" ? variablesFor(context) : { variables: null }),
+    ...(kind === "lookup" ? variablesFor(runtime) : { variables: null }),
   });
-  const answer = "wants" in first ? plugins.call({ ...call, ...variablesFor(context) }) : first;
+  const answer = "wants" in first ? plugins.call({ ...call, ...variablesFor(runtime) }) : first;
   if ("unknown" in answer) return undefined;
   if ("problem" in answer && missing !== undefined && answer.raised?.includes("Undefined"))
     throw missing.fault();
   if ("problem" in answer) throw new Fault(`the ${kind} "${name}" failed: ${answer.problem}`);
-  if ("wants" in answer) throw new Error("a plugin wants what it was given");
+  if (!("json" in answer)) throw new Error("a plugin wants what it was given");
   return parsePythonJson(answer.json);
 }
 
-/** Variables as they are written: a plugin renders those that it looks at. What a vault closes stays out. */
-export function variablesFor({
-  scope,
-  searchPath,
-}: RenderContext): Pick<PluginCall, "variables" | "templates"> {
+/** Variables as they are written: a plugin renders those that it looks at. */
+export function variablesFor(runtime: Runtime): Pick<PluginCall, "variables" | "templates" | "hostvars"> {
+  const { scope, searchPath } = runtime.context;
+  // Nobody knows which facts a plugin looks at: this has them gathered, if the play gathers.
+  scope.lookup("ansible_facts");
   const known: Record<string, JsonValue> = {};
   const templates: string[] = [];
   for (const name of scope.names()) {
     const variable = name === "hostvars" || name === "vars" ? undefined : scope.lookup(name);
     if (variable?.kind === "data") known[name] = toData(variable.value as Value);
-    else if (variable !== undefined && !hasTag(variable.node)) {
-      known[name] = toPlain(variable.node);
+    else if (variable !== undefined) {
+      const value = unlessClosed(() => asWritten(variable.node, runtime));
+      if (value === undefined) continue;
+      known[name] = value;
       templates.push(name);
     }
   }
-  return { variables: { ...known, ansible_search_path: searchPath }, templates };
+  const variables = { ...known, ansible_search_path: searchPath };
+  return { variables, templates, hostvars: (path) => ofHosts(path, runtime) };
 }
 
-function hasTag(node: SourceNode): boolean {
-  if (node.kind === "scalar") return node.tag !== undefined;
-  return (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).some(hasTag);
+function ofHosts([host, name]: readonly string[], runtime: Runtime): JsonValue | undefined {
+  if (host === undefined) return [...(runtime.context.hosts?.names() ?? [])];
+  const other = runtime.host(host);
+  if (name === undefined) return other && [...other.context.scope.names()];
+  const value = other?.variable(name);
+  return value === undefined ? undefined : value instanceof Undefined ? null : toData(value);
+}
+
+/** Text with a tag is data, and is marked as Ansible marks it in JSON. */
+function asWritten(node: SourceNode, runtime: Runtime): JsonValue {
+  if (node.kind === "list") return node.items.map((item) => asWritten(item, runtime));
+  if (node.kind === "map")
+    return Object.fromEntries(
+      node.entries.map(({ key, value }) => [keyText(key), asWritten(value, runtime)]),
+    );
+  return node.tag === undefined ? toPlain(node) : { __ansible_unsafe: toData(runtime.renderNode(node)) };
+}
+
+/** What no password opens is left out: most likely the plugin does not look at it. */
+function unlessClosed(open: () => JsonValue): JsonValue | undefined {
+  try {
+    return open();
+  } catch (error) {
+    if (error instanceof Fault || error instanceof ProvisionError) return undefined;
+    throw error;
+  }
 }

@@ -104,8 +104,17 @@ function formatNumber(value: Value, type: string | undefined, precision: number 
   if (type === "c") return String.fromCodePoint(number);
   if (type === "%") return `${formatFloat(number * 100, "f", precision ?? 6)}%`;
   if (type === "n") return formatFloat(number, "g", precision ?? 6);
-  if (type === undefined || /[eEfFgG]/.test(type)) return formatFloat(number, type ?? "g", precision ?? 6);
+  if (type === undefined) return withPoint(number, precision ?? 6);
+  if (/[eEfFgG]/.test(type)) return formatFloat(number, type, precision ?? 6);
   return bad(type, value);
+}
+/** Like "g", but a digit stands behind the point, and counts: where it has no room, the exponent is written. */
+function withPoint(number: number, precision: number): string {
+  const text = formatFloat(number, "g", precision);
+  const digits = /^-?(\d+)$/.exec(text)?.[1];
+  if (digits === undefined) return text;
+  if (digits.length < precision) return `${text}.0`;
+  return formatFloat(number, "e", digits.length - 1).replace(/\.0*e|(?<=\.\d*[1-9])0+e/, "e");
 }
 function bad(type: string, value: Value): never {
   throw new Fault(`"${type}" is no format of ${aTypeName(value)}`);

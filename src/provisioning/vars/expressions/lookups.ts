@@ -35,7 +35,7 @@ export function runLookup(name: string, call: LookupCall): readonly Value[] {
 
 function foreignLookup(name: string, { terms, options, renderer }: LookupCall): readonly Value[] {
   renderer.markImpure(`lookup("${name}")`);
-  const found = callForeign("lookup", name, { args: terms, kwargs: options }, renderer.context);
+  const found = callForeign("lookup", name, { args: terms, kwargs: options }, renderer);
   if (found === undefined) throw unknownName("lookup", shortLookup(name), Object.keys(lookups));
   return Array.isArray(found) ? found : [found];
 }

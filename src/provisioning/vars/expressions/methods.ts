@@ -284,9 +284,10 @@ const listMethods: Readonly<Record<string, ListMethod>> = {
     return list.filter((member) => equals(member, item ?? null)).length;
   },
   index(list, call) {
-    const [item] = parameters(call, ["value"], 1);
-    const index = list.findIndex((member) => equals(member, item ?? null));
-    if (index < 0) throw new Fault("index() of an item that is not in the list");
+    const [item, start, stop] = parameters(call, ["value", "start", "stop"], 1);
+    const places = [...list.keys()].slice(wholeOf(start, 0), wholeOf(stop, list.length));
+    const index = places.find((at) => equals(list[at] ?? null, item ?? null));
+    if (index === undefined) throw new Fault("index() of an item that is not in the list");
     return index;
   },
 };

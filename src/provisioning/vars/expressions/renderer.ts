@@ -179,9 +179,14 @@ export class Renderer implements Runtime {
     if (typeof value !== "string" || tag === "!unsafe") return value;
     if (node.time === true) return writtenTime(value);
     if (tag === "!vault") return this.openVault(value, node.span);
-    return isTemplate(value)
-      ? this.renderString(value, node.span, { subject, locals: new Locals(), asText })
-      : value;
+    if (!isTemplate(value)) return value;
+    try {
+      return this.renderString(value, node.span, { subject, locals: new Locals(), asText });
+    } catch (error) {
+      const isPardoned = this.context.settings?.pardonsUndefined === true;
+      if (isPardoned && error instanceof Fault && error.missing !== undefined) return value;
+      throw error;
+    }
   }
 
   openVault(ciphertext: string, span: Span): string {

@@ -50,7 +50,7 @@ function yaml(input: Value, call: Invocation, usual: { indent: number; style: "b
   const flow = given.default_flow_style;
   if (typeof given.default_style === "string" && given.default_style !== "") {
     const all = { args: [input, ...call.args], kwargs: call.kwargs };
-    const made = callForeign("filter", `ansible.builtin.${call.name}`, all, call.runtime.context);
+    const made = callForeign("filter", `ansible.builtin.${call.name}`, all, call.runtime);
     if (typeof made === "string") return made;
   }
   const text = yamlText(input, {
@@ -111,7 +111,7 @@ const fromYamlAll: Filter = (input) => {
 };
 
 const decodeBase64: Filter = (input, call) => {
-  const [encoding] = parameters(call, ["encoding"]);
+  const [encoding] = parameters(call, ["encoding", "urlsafe"]);
   const text = asText(input).replace(/\s+/g, "");
   if (!/^[\w+/-]*={0,2}$/.test(text)) throw new Fault("the text is no base64");
   const bytes = Buffer.from(text, "base64");
@@ -142,10 +142,11 @@ export const dataFilters: Readonly<Record<string, Filter>> = {
     return compileQuery(textOf(query, "", "a JMESPath expression"))(input);
   },
   b64encode: (input, call) => {
-    const [encoding] = parameters(call, ["encoding"]);
+    const [encoding, urlsafe] = parameters(call, ["encoding", "urlsafe"]);
     const latin = /^(?:latin-?1|iso-8859-1)$/i.test(textOf(encoding, "utf-8"));
     const wide = /^utf-?16-?le$/i.test(textOf(encoding, "utf-8"));
-    return Buffer.from(asText(input), latin ? "latin1" : wide ? "utf16le" : "utf8").toString("base64");
+    const text = Buffer.from(asText(input), latin ? "latin1" : wide ? "utf16le" : "utf8").toString("base64");
+    return flagOf(urlsafe, false) ? text.replaceAll("+", "-").replaceAll("/", "_") : text;
   },
   b64decode: (input, call) => guarded("base64", () => decodeBase64(input, call)),
 };

@@ -9,18 +9,22 @@ import { Fault } from "../value.ts";
 const usualId = "filter_default";
 
 const vault: Filter = (input, call) => {
-  const [secret, salt, id] = parameters(call, ["secret", "salt", "vaultid", "wrap_object"], 1);
+  const [secret, salt, id, , oldId] = parameters(
+    call,
+    ["secret", "salt", "vault_id", "wrap_object", "vaultid"],
+    1,
+  );
   const password = new TextEncoder().encode(textOf(secret, ""));
   const given = textOf(salt, "");
   return encryptVault(
     new TextEncoder().encode(asText(input)),
-    { id: textOf(id, usualId), password: () => password },
+    { id: textOf(id ?? oldId, usualId), password: () => password },
     given === "" ? undefined : Buffer.from(given),
   );
 };
 
 const unvault: Filter = (input, call) => {
-  const [secret] = parameters(call, ["secret", "vaultid"], 1);
+  const [secret] = parameters(call, ["secret", "vault_id", "vaultid"], 1);
   const text = asText(input);
   if (!isVaultText(text)) return text;
   const opened = decryptEnvelope(parseEnvelope(text), new TextEncoder().encode(textOf(secret, "")));

@@ -96,7 +96,7 @@ const passwordHash: Filter = (input, call) => {
       /^(?:apr_|ldap_|pbkdf2_|des|bcrypt_|django_|mysql|postgres|nthash|scrypt|argon2|cisco_|grub_)/.test(
         name,
       )
-        ? callForeign("filter", "ansible.builtin.password_hash", given, call.runtime.context)
+        ? callForeign("filter", "ansible.builtin.password_hash", given, call.runtime)
         : undefined;
     if (made !== undefined) return made;
     throw new Fault(`password_hash does not support "${name}": it knows ${Object.keys(kinds).join(", ")}`);

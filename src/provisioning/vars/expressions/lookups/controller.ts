@@ -12,11 +12,13 @@ import { isVaultText } from "../../../source/readable-text.ts";
 import { templateVariables } from "../../template-variables.ts";
 import { expandGlob } from "../expand-glob.ts";
 import { expandUser } from "../filters/paths.ts";
+import type { Syntax } from "../lexer.ts";
 import { limitText } from "../limit-size.ts";
 import { expressionLimits } from "../limits.ts";
 import type { Lookup, LookupCall } from "../lookup.ts";
 import { dataIn, literalIn } from "../rendered-string.ts";
 import { flagOf, textOf, wholeOf } from "../runtime.ts";
+import { templateFileSyntax } from "../template-syntax.ts";
 import { str } from "../text.ts";
 import { Fault, isInt, isList, isMapping, mappingEntries, mappingGet, type Value } from "../value.ts";
 import { readCsv, readIni } from "./tables.ts";
@@ -73,10 +75,23 @@ const template: Lookup = (call) =>
     if (given !== undefined && isMapping(given))
       for (const [key, value] of mappingEntries(given)) variables.set(str(key), value);
     const source = readText(path, call);
-    const text = call.renderer.renderFile(path, source, { variables });
+    const text = call.renderer.renderFile(path, source, { variables, syntax: syntaxIn(call.options) });
     // As in Ansible, a file without any template is text.
     return (/\{[{%#]/.test(source) ? dataOfTemplate(text, call) : undefined) ?? text;
   });
+
+function syntaxIn(options: LookupCall["options"]): Syntax {
+  const marks = (kind: "variable" | "comment"): readonly [string, string] => [
+    textOf(options.get(`${kind}_start_string`), templateFileSyntax[kind][0]),
+    textOf(options.get(`${kind}_end_string`), templateFileSyntax[kind][1]),
+  ];
+  return {
+    ...templateFileSyntax,
+    trimBlocks: flagOf(options.get("trim_blocks"), templateFileSyntax.trimBlocks),
+    variable: marks("variable"),
+    comment: marks("comment"),
+  };
+}
 
 /** A file that comes to a list, a mapping or a truth value is one, unless the lookup says `convert_data=False`. */
 function dataOfTemplate(text: string, { options, renderer }: LookupCall): Value | undefined {
@@ -228,7 +243,7 @@ function encrypted(scheme: string, plain: string, salt: string): string {
 export const controllerLookups: Readonly<Record<string, Lookup>> = {
   env,
   file,
-  unvault: file,
+  unvault: (call) => call.terms.map((term) => readText(wanted(call, term, "files"), call)),
   template,
   pipe: (call) => call.terms.map((term) => command(str(term), call)),
   lines: (call) => call.terms.flatMap((term) => splitLines(command(str(term), call))),

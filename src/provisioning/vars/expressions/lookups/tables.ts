@@ -28,21 +28,52 @@ export function readIni(term: Value, call: LookupCall, read: ReadFile): readonly
   const sensitive = flagOf(settings.get("case_sensitive"), false);
   const fold = (text: string): string => (sensitive ? text : text.toLowerCase());
   const pattern = flagOf(settings.get("re"), false) ? regexOf(key, "y") : undefined;
-  const isWanted = (name: string): boolean =>
-    pattern === undefined ? fold(name) === fold(key) : exec(pattern, name) !== null;
-  const matched: string[] = [];
-  let current = "";
-  for (const line of read(textOf(settings.get("file"), "ansible.ini")).split(/\r?\n/)) {
-    const header = /^\s*\[([^\]]*)\]\s*$/.exec(line);
-    if (header !== null && !properties) current = header[1] ?? "";
-    const [, name, value = ""] = /^\s*([^#;=:\s][^=:]*?)\s*[=:]\s*(.*?)\s*$/.exec(line) ?? [];
-    if (name === undefined || current !== section || !isWanted(name)) continue;
-    if (pattern === undefined) return [value];
+  const isWanted = (name: string): boolean => {
+    if (pattern === undefined) return name === fold(key);
     pattern.lastIndex = 0;
-    matched.push(value);
+    return exec(pattern, name) !== null;
+  };
+  const file = textOf(settings.get("file"), "ansible.ini");
+  const sections = sectionsOf(read(file), fold);
+  const own = sections.get(section);
+  if (own === undefined) throw new Fault(`"${file}" has no section [${section}]`);
+  const entries = new Map([...(sections.get("DEFAULT") ?? []), ...own]);
+  const filled = (text: string, depth = 0): string =>
+    depth > mostReferences || !flagOf(settings.get("interpolation"), true)
+      ? text
+      : text.replace(/%%|%\(([^)]+)\)s/g, (all, name?: string) =>
+          name === undefined ? "%" : filled(entries.get(fold(name)) ?? all, depth + 1),
+        );
+  const values = [...entries].filter(([name]) => isWanted(name)).map(([, value]) => filled(value));
+  return pattern !== undefined || values.length > 0 ? values : [settings.get("default") ?? ""];
+}
+
+/** Values may name others, `%(name)s`, so deep. */
+const mostReferences = 10;
+
+/** Lines that are indented deeper than their name go on with its value. What stands before all sections is in "". */
+function sectionsOf(text: string, fold: (name: string) => string): ReadonlyMap<string, Map<string, string>> {
+  let entries = new Map<string, string>();
+  const sections = new Map([["", entries]]);
+  let last: { readonly name: string; readonly indent: number } | undefined;
+  for (const whole of text.split(/\r?\n/)) {
+    const line = whole.trim();
+    const indent = whole.search(/\S/);
+    if (/^(?:[#;]|$)/.test(line)) continue;
+    const header = /^\[([^\]]*)\]/.exec(line)?.[1];
+    if (last !== undefined && indent > last.indent)
+      entries.set(last.name, `${entries.get(last.name)}\n${line}`);
+    else if (header !== undefined) {
+      entries = sections.get(header) ?? new Map();
+      sections.set(header, entries);
+      last = undefined;
+    } else {
+      const [, name = "", value = ""] = /^([^=:]*)[=:]?(.*)$/s.exec(line) ?? [];
+      last = { name: fold(name.trim()), indent };
+      entries.set(last.name, value.trim());
+    }
   }
-  if (pattern !== undefined) return matched;
-  return [settings.get("default") ?? ""];
+  return sections;
 }
 
 export function readCsv(term: Value, call: LookupCall, read: ReadFile): Value {
@@ -51,7 +82,7 @@ export function readCsv(term: Value, call: LookupCall, read: ReadFile): Value {
   const delimiter = given === "TAB" || given === "\\t" || given === "t" ? "\t" : given;
   if (delimiter.length !== 1) throw new Fault("csvfile wants one character as its delimiter");
   for (const row of parseCsv(read(textOf(settings.get("file"), "ansible.csv")), delimiter))
-    if (row[0] === key) {
+    if (row[wholeOf(settings.get("keycol"), 0)] === key) {
       const column = wholeOf(settings.get("col"), 1);
       const value = row[column];
       if (value === undefined) throw new Fault(`the row "${key}" has no column ${column}`);

@@ -1,6 +1,7 @@
 /** Tests of registered results and of the controller's own files. */
-import { lstatSync, type Stats, statSync } from "node:fs";
+import { lstatSync, readFileSync, type Stats, statSync } from "node:fs";
 import { join } from "node:path";
+import { isVaultText } from "../../../source/readable-text.ts";
 import { truth } from "../compare.ts";
 import { asText, type Invocation, parameters, type Test } from "../runtime.ts";
 import { aTypeName, Fault, isList, isMapping, mappingGet, type Value } from "../value.ts";
@@ -85,6 +86,7 @@ export const hostTests: Readonly<Record<string, Test>> = {
   is_dir: directory,
   file,
   is_file: file,
+  vaulted_file: (input, call) => file(input, call) && isVaultText(readFileSync(asText(input), "utf8")),
   link,
   is_link: link,
   exists,

@@ -1,0 +1,63 @@
+/** The Ansible that would run if it were called, however it was installed. Nothing is started to find out. */
+import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { homedir } from "node:os";
+import { basename, dirname, join } from "node:path";
+
+export interface InstalledAnsible {
+  /** The Python package. */
+  readonly ansible: string | undefined;
+  readonly python: string;
+}
+
+/** A folder with `lib/python3…` in it, and the Python that a program of it names. */
+interface Root {
+  readonly folder: string;
+  readonly python?: string | undefined;
+}
+
+const systemPython = "/usr/bin/python3";
+
+/** Of the package "ansible", pipx puts only the second on the PATH. */
+const programs = ["ansible-playbook", "ansible-community"];
+
+export function installedAnsible(env: Readonly<Record<string, string | undefined>>): InstalledAnsible {
+  const onPath = (env["PATH"] ?? "").split(":").flatMap((bin) => programs.map((name) => join(bin, name)));
+  const usual = [env["VIRTUAL_ENV"] ?? "", "/usr", "/usr/local", join(homedir(), ".local")];
+  const roots: Root[] = [
+    ...onPath.filter((program) => existsSync(program)).flatMap(rootsOf),
+    ...usual.filter((folder) => folder !== "").map((folder) => ({ folder })),
+  ];
+  for (const root of roots) {
+    const ansible = packageIn(root);
+    if (ansible === undefined) continue;
+    const own = join(root.folder, "bin/python3");
+    return { ansible, python: root.python ?? (existsSync(own) ? own : systemPython) };
+  }
+  return { ansible: undefined, python: systemPython };
+}
+
+/** The program's own place comes first: `pip install --user` names the system's Python, which may have an older Ansible. */
+function rootsOf(program: string): Root[] {
+  const bin = dirname(realpathSync(program));
+  // Version managers (pyenv, asdf, mise) put a script in front of all that they have.
+  if (basename(dirname(program)) === "shims")
+    return ["../../versions", "../../installs/python", "../../installs/ansible"]
+      .flatMap((each) => newestFirst(join(program, each)))
+      .map((folder) => ({ folder }));
+  const python = /^#!\s*(\/\S*\/python[\d.]*)\s/.exec(readFileSync(program, "latin1").slice(0, 500))?.[1];
+  const folders = [dirname(bin), ...(python === undefined ? [] : [dirname(dirname(python))])];
+  return folders.map((folder) => ({ folder, python }));
+}
+
+const packageIn = ({ folder }: Root): string | undefined =>
+  newestFirst(join(folder, "lib"), "python3")
+    .flatMap((lib) => ["site-packages", "dist-packages"].map((kind) => join(lib, kind, "ansible")))
+    .find((each) => existsSync(join(each, "module_utils/basic.py")));
+
+const newestFirst = (folder: string, prefix = ""): string[] =>
+  (existsSync(folder) ? readdirSync(folder) : [])
+    .filter((name) => name.startsWith(prefix))
+    .sort((a, b) => (padded(a) < padded(b) ? 1 : -1))
+    .map((name) => join(folder, name));
+
+const padded = (version: string): string => version.replace(/\d+/g, (number) => number.padStart(4, "0"));

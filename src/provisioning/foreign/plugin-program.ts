@@ -1,0 +1,167 @@
+/**
+ * What calls plugins on the controller, in the Python of the installed Ansible. Each line that it hears is answered by
+ * one line; what plugins print goes elsewhere. A plugin that needs something of us (variables of another host, a command
+ * on the host) answers with a question and waits for the line that names its number. Other calls may come in between.
+ *
+ * Before 2.19 Ansible renders every text that is not marked as data; since then only what is marked as a template.
+ */
+export const pluginProgram = String.raw`
+import base64, itertools, json, os, queue, sys, threading
+from collections.abc import Mapping
+answers = os.fdopen(os.dup(1), 'w')
+os.dup2(2, 1)
+sys.path[:] = [p for p in sys.path if p not in ('', '.')]
+from ansible.plugins import loader
+if hasattr(loader, 'init_plugin_loader'): loader.init_plugin_loader()
+from ansible import template
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
+files = DataLoader()
+is_new = hasattr(template, 'trust_as_template')
+if is_new:
+    as_template, as_data = template.trust_as_template, lambda value: value
+    environment = Templar(loader=files)._engine.environment
+else:
+    from ansible.utils.unsafe_proxy import wrap_var as as_data
+    as_template, environment = str, Templar(loader=files, variables={}).environment
+near, waiting, numbers = set(), {}, itertools.count()
+
+def plain(value):
+    if isinstance(value, Mapping): return {str(k): plain(v) for k, v in value.items()}
+    if value is None or isinstance(value, (str, int, float)): return value
+    if isinstance(value, bytes): return value.decode('utf-8', 'replace')
+    return [plain(v) for v in value] if hasattr(value, '__iter__') else str(value)
+
+def written(value):
+    if isinstance(value, str): return as_template(value)
+    if isinstance(value, list): return [written(v) for v in value]
+    if not isinstance(value, dict): return value
+    if list(value) == ['__ansible_unsafe']: return as_data(value['__ansible_unsafe'])
+    return {k: written(v) for k, v in value.items()}
+
+def say(said):
+    answers.write(json.dumps(said) + '\n')
+    answers.flush()
+
+class GivenUp(BaseException): pass
+
+def ask(**question):
+    number, replies = next(numbers), queue.Queue()
+    waiting[number] = replies
+    say(dict(question, number=number))
+    while threading.current_thread() is threading.main_thread() and replies.empty(): hear()
+    reply = replies.get()
+    if reply is None: raise GivenUp()
+    return reply
+
+class HostVars(Mapping):
+    __UNSAFE__ = True
+    def __init__(self, *path): self.path = path
+    def __iter__(self): return iter(ask(asks=self.path)['value'])
+    def __len__(self): return len(ask(asks=self.path)['value'])
+    def __deepcopy__(self, _): return self
+    def __getitem__(self, name):
+        reply = ask(asks=self.path + (str(name),))
+        if 'value' not in reply: raise KeyError(name)
+        return as_data(reply['value']) if self.path else HostVars(name)
+
+def connection(context):
+    from ansible.plugins.connection import ConnectionBase
+    from shlex import quote
+    class Relayed(ConnectionBase):
+        transport = _load_name = 'provision'
+        has_pipelining = always_pipeline_modules = True
+        def _connect(self): return self
+        def close(self): pass
+        def get_option(self, name, hostvars=None): raise KeyError(name)
+        def exec_command(self, cmd, in_data=None, sudoable=True):
+            given = in_data.encode() if isinstance(in_data, str) else in_data or b''
+            ran = ask(runs=cmd.decode() if isinstance(cmd, bytes) else cmd, stdin=base64.b64encode(given).decode())
+            return ran['rc'], ran['stdout'].encode(), ran['stderr'].encode()
+        def must(self, cmd, given=None):
+            code, out, err = self.exec_command(cmd, given)
+            if code != 0: raise OSError(err.decode().strip())
+            return out
+        def put_file(self, source, to):
+            with open(source, 'rb') as f: self.must('cat >' + quote(to), f.read())
+        def fetch_file(self, source, to):
+            content = base64.b64decode(self.must('base64 <' + quote(source)))
+            with open(to, 'wb') as f: f.write(content)
+    made = Relayed(context, None)
+    made._shell.set_options()
+    return made
+
+def act(name, given, options, variables):
+    from ansible.playbook.play_context import PlayContext
+    from ansible.playbook.task import Task
+    class OwnTask(Task):
+        def get_search_path(self): return list(variables['ansible_search_path'])
+    task, context = OwnTask(), PlayContext()
+    task.action, task.args, task.diff, task.environment = name, as_data(given), options['diff'], []
+    task.check_mode = context.check_mode = options['check']
+    task.no_log, context.diff = options['noLog'], options['diff']
+    task.set_loader(files)
+    variables.setdefault('ansible_facts', {})
+    action = loader.action_loader.get(name, task=task, connection=connection(context), play_context=context, loader=files,
+        templar=Templar(loader=files, variables=variables), shared_loader_obj=loader)
+    if action is None: return {'unknown': True}
+    try: result = action.run(task_vars=variables)
+    except Exception as error:
+        # Ansible's own ways to fail or to skip a task.
+        result = getattr(error, 'result_contribution', None) or getattr(error, 'result', None)
+        if not result: raise
+        result = dict({'msg': str(error)}, **result)
+    action.cleanup()
+    return {'json': json.dumps(plain(result))}
+
+def evaluate(expression, variables, **own):
+    templar = Templar(loader=files, variables=dict(variables or {}, **own))
+    return {'json': json.dumps(plain(templar.evaluate_expression(as_template(expression))))}
+
+def answer(kind, name, args, options, variables, lacksInput=False, templates=()):
+    if variables:
+        variables = {k: written(v) if k in templates else as_data(v) for k, v in variables.items()}
+        variables['hostvars'] = HostVars()
+        files.set_basedir(str(variables.get('playbook_dir', '.')))
+    if kind == 'action': return act(name, args[0], options, variables)
+    if kind == 'lookup':
+        lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
+        if lookup is None: return {'unknown': True}
+        if is_new: return evaluate('query(_name, *_terms, **_options)', variables, _name=name, _terms=args, _options=options)
+        return {'json': json.dumps(plain(lookup.run(as_data(args), variables=variables, **as_data(options))))}
+    if kind == 'vars':
+        from ansible.inventory.group import Group
+        from ansible.inventory.host import Host
+        from ansible.vars.plugins import get_vars_from_path
+        entity = (Group if name == 'group' else Host)(args[1])
+        return {'json': json.dumps(plain(get_vars_from_path(files, args[0], [entity], 'task')))}
+    known = environment.filters if kind == 'filter' else environment.tests
+    try: wants = getattr(known[name], 'jinja_pass_arg', None)
+    except Exception: return {'unknown': True}
+    if variables is None and getattr(wants, 'name', '') == 'context': return {'wants': 'variables'}
+    if is_new:
+        expression = '%s %s %s(*_given[1:], **_options)' % ('_nothing' if lacksInput else '_given[0]', '|' if kind == 'filter' else 'is', name)
+        return evaluate(expression, variables, _given=args, _options=options)
+    if lacksInput: args[0] = environment.undefined()
+    call = environment.call_filter if kind == 'filter' else environment.call_test
+    context = environment.from_string('').new_context(variables)
+    return {'json': json.dumps(plain(call(name, args[0], args[1:], options, context=context)))}
+
+def serve(call):
+    try: say(answer(**call))
+    except BaseException as error: say({'problem': '%s: %s' % (type(error).__name__, error), 'raised': type(error).__name__})
+
+def hear():
+    line = sys.stdin.readline()
+    if not line: os._exit(0)
+    call = json.loads(line)
+    if 'reply' in call: return waiting.pop(call['number']).put(call['reply'])
+    for folder in call.pop('near'):
+        if folder not in near: loader.add_all_plugin_dirs(folder)
+        near.add(folder)
+    # Actions of many hosts wait at once, and go on in any order.
+    if call['kind'] == 'action': threading.Thread(target=serve, args=(call,), daemon=True).start()
+    else: serve(call)
+
+while True: hear()
+`.trim();

@@ -1,0 +1,103 @@
+/** Expressions without braces, into which old playbooks put some: around the whole, around a part, and inside a string. */
+import { ProvisionError, type Span } from "../../base/errors.ts";
+import type { SourceNode } from "../source/node.ts";
+import { truth } from "./expressions/compare.ts";
+import { isTemplate } from "./expressions/compile.ts";
+import type { Renderer } from "./expressions/renderer.ts";
+import { Fault, type Value } from "./expressions/value.ts";
+import { writtenAs } from "./written-text.ts";
+
+const isAllInBraces = (text: string): boolean => /^(?:\{%|\{\{(?:(?!\}\})[\s\S])*\}\}$)/.test(text);
+const looksLikeCondition = (text: string): boolean =>
+  /[=!<>]=|\s(?:[<>|]|is|in|and|or)\s|^not\s|\w\|\w/.test(text);
+
+/** Texts of conditions may name others so deep. */
+const mostDepth = 5;
+
+export function bareValue(renderer: Renderer, expression: string, span: Span): Value {
+  const text = expression.trim();
+  if (!isTemplate(text)) return renderer.expression(expression, span);
+  if (isAllInBraces(text)) return renderer.renderString(text, span);
+  return renderer.expression(withoutBraces(text), span, text);
+}
+
+export function holds(renderer: Renderer, expression: string, span: Span, depth = 0): boolean {
+  const text = expression.trim();
+  if (!isTemplate(text)) return truth(renderer.expression(expression, span));
+  if (!isAllInBraces(text) && !/\{%[\s\S]*%\}/.test(text))
+    return truth(renderer.expression(filledIn(renderer, text, span, depth), span, text));
+  const value = renderer.renderString(text, span);
+  if (typeof value !== "string") return truth(value);
+  const [name = ""] = /^\w*/.exec(value) ?? [];
+  const isExpression = looksLikeCondition(value) || renderer.context.scope.lookup(name) !== undefined;
+  const from = { kind: "scalar", value: text, span } as const;
+  const written = isExpression && depth < mostDepth ? sourceOf(renderer, value, from) : undefined;
+  return written === undefined ? wordHolds(value, span) : holds(renderer, written, span, depth + 1);
+}
+
+/** `text` is what an argument was rendered to, of those that are written as `from`. */
+export function renderedHolds(renderer: Renderer, text: string, from: SourceNode): boolean {
+  const written = sourceOf(renderer, text, from);
+  return written === undefined ? wordHolds(text, from.span) : holds(renderer, written, from.span);
+}
+
+const sourceOf = (renderer: Renderer, text: string, from: SourceNode): string | undefined =>
+  writtenAs(text, from, renderer.context.scope, (template) => {
+    try {
+      return renderer.renderString(template, from.span);
+    } catch (error) {
+      if (error instanceof Fault) return undefined;
+      throw error;
+    }
+  });
+
+/** Words that mean yes or no count as what they mean. */
+function wordHolds(value: string, span: Span): boolean {
+  // Taken for true, it would run what is meant to be skipped.
+  if (looksLikeCondition(value))
+    throw new ProvisionError({
+      code: "bad-expression",
+      action: "evaluate the condition",
+      state: "it gives text that is a condition itself",
+      why: "text that stands in no variable of the project is never read as an expression: a host could have made it up",
+      fix: "write the condition itself here, without braces",
+      span,
+    });
+  return !/^(?:false|no|off|n|f|0|)$/i.test(value.trim());
+}
+
+const inBraces = /\{\{(?:(?!\}\})[\s\S])*\}\}/.source;
+/** Braces within a string may hold its own kind of quotes. */
+const quoted = ["'", '"']
+  .map((quote) => `${quote}(?:${inBraces}|(?!${inBraces})[^${quote}\\\\]|\\\\[\\s\\S])*${quote}`)
+  .join("|");
+const quotedOrPart = new RegExp(`${inBraces}|${quoted}`, "g");
+
+/** `{{ item }} is defined` asks for the variable that the item names. All other values stay values. */
+function filledIn(renderer: Renderer, text: string, span: Span, depth: number): string {
+  const filled = text.replace(quotedOrPart, (part) => {
+    if (!part.startsWith("{{") || depth >= mostDepth) return part;
+    const value = renderer.expression(part.slice(2, -2), span, text);
+    if (typeof value !== "string" && typeof value !== "number") return part;
+    if (/^-?(?:0|[1-9]\d*)(?:\.\d+)?$/.test(String(value))) return String(value);
+    const from = { kind: "scalar", value: part, span } as const;
+    const written = value === "" ? undefined : sourceOf(renderer, String(value), from);
+    return written === undefined ? part : filledIn(renderer, written, span, depth + 1);
+  });
+  return withoutBraces(filled);
+}
+
+const quotedOrBrace = new RegExp(`${quoted}|\\{\\{|\\}\\}`, "g");
+
+export function withoutBraces(expression: string): string {
+  return expression.replace(quotedOrBrace, (part) => {
+    if (part === "{{") return "( ";
+    if (part === "}}") return " )";
+    const quote = part.charAt(0);
+    const joined = part.replace(
+      /\{\{([\s\S]*?)\}\}/g,
+      (_all, inner: string) => `${quote} ~ (${inner}) ~ ${quote}`,
+    );
+    return joined === part ? part : `(${joined})`;
+  });
+}

@@ -1,0 +1,57 @@
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, test } from "vitest";
+import { installedAnsible } from "../../../src/provisioning/foreign/installed-ansible.ts";
+import { moduleFiles } from "../../../src/provisioning/foreign/module-files.ts";
+import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { inNewFolders } from "../../support/run-playbook.ts";
+
+let dir = "";
+inNewFolders((folder) => {
+  dir = folder;
+});
+
+function write(path: string, text = ""): void {
+  mkdirSync(dirname(join(dir, path)), { recursive: true });
+  writeFileSync(join(dir, path), text);
+}
+
+function install(root: string): string {
+  const ansible = `${root}/lib/python3.12/site-packages/ansible`;
+  write(`${ansible}/module_utils/basic.py`);
+  return join(dir, ansible);
+}
+
+test("pip --user: the program's own place counts before that of its Python", () => {
+  const ansible = install("local");
+  install("usr");
+  write("local/bin/ansible-playbook", `#!${dir}/usr/bin/python3.12\n`);
+  const python = `${dir}/usr/bin/python3.12`;
+  expect(installedAnsible({ PATH: `${dir}/local/bin` })).toEqual({ ansible, python });
+});
+
+test("pipx: a link leads to an environment, whose programs may begin with sh", () => {
+  const ansible = install("venv");
+  write("venv/bin/ansible-community", "#!/bin/sh\n");
+  write("venv/bin/python3");
+  mkdirSync(join(dir, "bin"));
+  symlinkSync(join(dir, "venv/bin/ansible-community"), join(dir, "bin/ansible-community"));
+  expect(installedAnsible({ PATH: `${dir}/bin` })).toEqual({ ansible, python: `${dir}/venv/bin/python3` });
+});
+
+test("pyenv: the newest version that has it", () => {
+  install("versions/3.9.1");
+  const ansible = install("versions/3.12.0");
+  write("versions/3.13.0/bin/python3");
+  write("shims/ansible-playbook", "#!/usr/bin/env bash\n");
+  expect(installedAnsible({ PATH: `${dir}/shims` }).ansible).toBe(ansible);
+});
+
+test("what Ansible 2.19 imports by names that it puts together travels with a module", () => {
+  const ansible = install("new");
+  const profile = "module_utils/_internal/_json/_profiles/_module_legacy_m2c.py";
+  write(`new/lib/python3.12/site-packages/ansible/${profile}`);
+  const places = { ansible, moduleUtils: [], collections: [] } as unknown as ForeignPlaces;
+  const files = moduleFiles({ pythonName: "ansible.modules.own", source: "" }, places, []);
+  expect(files.has(`ansible/${profile}`)).toBe(true);
+});
