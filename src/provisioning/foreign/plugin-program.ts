@@ -122,6 +122,7 @@ def answer(kind, name, args, options, variables, lacksInput=False, templates=())
     if variables:
         variables = {k: written(v) if k in templates else as_data(v) for k, v in variables.items()}
         variables['hostvars'] = HostVars()
+        variables['vars'] = dict(variables)
         files.set_basedir(str(variables.get('playbook_dir', '.')))
     if kind == 'action': return act(name, args[0], options, variables)
     if kind == 'lookup':

@@ -1,11 +1,19 @@
+import { ProvisionError } from "../../base/errors.ts";
 import { Float, type JsonValue } from "../../base/json.ts";
 import { defineArgs, raw, text, whole } from "../module-kit/arguments.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
 import type { ControllerContext } from "../module-kit/module.ts";
 
 /** An expression that has no value is worth showing as such: that is what one debugs for. */
-const evaluated = (expression: string, context: ControllerContext): JsonValue =>
-  context.evaluate(`(${expression}) | default('VARIABLE IS NOT DEFINED!')`);
+function evaluated(expression: string, context: ControllerContext): JsonValue {
+  try {
+    return context.evaluate(expression);
+  } catch (error) {
+    if (error instanceof ProvisionError && error.code === "undefined-variable")
+      return "VARIABLE IS NOT DEFINED!";
+    throw error;
+  }
+}
 
 const shown = (value: JsonValue): string =>
   typeof value === "string" || value instanceof Float ? String(value) : JSON.stringify(value, undefined, 2);

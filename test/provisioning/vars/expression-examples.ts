@@ -344,7 +344,13 @@ export const testExamples = table([
   ["unreachable", "a result of a host that was not reached", "{'unreachable': true} is unreachable", "True"],
   ["upper", "large letters", "'AB' is upper", "True"],
   ["url", "an address", "'http://a' is url", "True", newer],
-  ["vaulted_file", "a file of the controller that is a vault", "'/etc/passwd' is vaulted_file", "False"],
+  [
+    "vaulted_file",
+    "a file of the controller that is a vault",
+    "'/etc/passwd' is vaulted_file",
+    "False",
+    newer,
+  ],
   [
     "vault_encrypted",
     "vault text, or a variable that is written as `!vault`",

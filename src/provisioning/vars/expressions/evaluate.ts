@@ -1,11 +1,11 @@
 /** Evaluates an expression's tree. Every step that may fail first notes in `evaluation.position` where it is. */
 
+import type { SourceNode } from "../../source/node.ts";
 import { binary, negate, plus } from "./arithmetic.ts";
 import type { Arguments, CompareOperator, Expression } from "./ast.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
 import { limitText } from "./limit-size.ts";
 import { type Locals, own, ownCopy, type TextPosition } from "./locals.ts";
-import { memberSource } from "./member-source.ts";
 import { attributeOf, itemOf, iterate, sliceOf } from "./members.ts";
 import { callMethod } from "./methods.ts";
 import type { Runtime } from "./runtime.ts";
@@ -33,6 +33,8 @@ export interface Evaluation {
   name(name: string, at: number): Value;
   /** `a.b[c]` of a variable that is still a template: rendered alone, without its siblings. */
   member(node: Expression, evaluation: Evaluation): Value | undefined;
+  /** The same as it is written. */
+  written(node: Expression, evaluation: Evaluation): SourceNode | undefined;
 }
 
 /** Each variable is copied when it is first named. One that is whole only in parts is still read part by part. */
@@ -328,7 +330,7 @@ export function applyFilter(
 function evaluateTest(node: Extract<Expression, { type: "test" }>, evaluation: Evaluation): boolean {
   // To evaluate it would open it.
   if (node.name.endsWith("vault_encrypted")) {
-    const source = memberSource(node.input, evaluation, evaluation.runtime.context.scope)?.node;
+    const source = evaluation.written(node.input, evaluation);
     if (source?.kind === "scalar" && source.tag === "!vault") return !node.negated;
   }
   const input = evaluate(node.input, evaluation);

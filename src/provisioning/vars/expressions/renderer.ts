@@ -317,6 +317,7 @@ export class Renderer implements Runtime {
       position,
       name: (name, at) => this.#name(name, at),
       member: (node, evaluation) => this.#member(node, evaluation),
+      written: (node, evaluation) => memberSource(node, evaluation, this.context.scope)?.node,
     };
     return changesValues(position.text) ? onCopies(evaluation) : evaluation;
   }
