@@ -65,7 +65,7 @@ class HostVars(Mapping):
         if 'value' not in reply: raise KeyError(name)
         return as_data(reply['value']) if self.path else HostVars(name)
 
-def connection(context):
+def connection(context, variables):
     from ansible.plugins.connection import ConnectionBase
     from shlex import quote
     class Relayed(ConnectionBase):
@@ -88,7 +88,8 @@ def connection(context):
             content = base64.b64decode(self.must('base64 <' + quote(source)))
             with open(to, 'wb') as f: f.write(content)
     made = Relayed(context, None)
-    made._shell.set_options()
+    # The user of the task may have no home.
+    made._shell.set_options(direct={'remote_tmp': str(variables.get('ansible_remote_tmp', '/tmp'))})
     return made
 
 def act(name, given, options, variables):
@@ -102,7 +103,7 @@ def act(name, given, options, variables):
     task.no_log, context.diff = options['noLog'], options['diff']
     task.set_loader(files)
     variables.setdefault('ansible_facts', {})
-    action = loader.action_loader.get(name, task=task, connection=connection(context), play_context=context, loader=files,
+    action = loader.action_loader.get(name, task=task, connection=connection(context, variables), play_context=context, loader=files,
         templar=Templar(loader=files, variables=variables), shared_loader_obj=loader)
     if action is None: return {'unknown': True}
     try: result = action.run(task_vars=variables)

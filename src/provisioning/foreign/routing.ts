@@ -20,7 +20,7 @@ export function routeIn(file: string, kind: "modules" | "module_utils" | PluginK
   const section = sectionOf(file, kind);
   const entry = section.includes(name) ? below(section, name) : undefined;
   if (entry === undefined) return {};
-  const redirect = /^\s*redirect:\s*["']?([\w.]+)/m.exec(entry)?.[1];
+  const redirect = /(?:^|[{,])\s*redirect:\s*["']?([\w.]+)/m.exec(entry)?.[1];
   const grave = below(entry, "tombstone");
   return { redirect, tombstone: grave === undefined ? undefined : warningIn(grave) };
 }

@@ -182,6 +182,12 @@ function select(given: FindArgs, state: Seen, context: ModuleContext): readonly 
   return chosen.slice(0, given.limit);
 }
 
+/** To grep a newline parts two patterns, and `$` does not stand before the last one. */
+const overLines = (pattern: string): string =>
+  pattern.includes("(?m")
+    ? pattern.replaceAll("\n", "\\n")
+    : pattern.replaceAll("\n", "\\n").replace(/(?<!\\)\$(?=$|[|)])/g, "\\Z");
+
 /** A line must match from its start; whole files anywhere. */
 function containsPatterns({
   contains,
@@ -189,7 +195,7 @@ function containsPatterns({
 }: FindArgs): readonly [string, string, string] {
   if (contains === undefined) return ["", "", ""];
   return isWhole
-    ? [`(*UCP)(?m)${contains}`, contains, "-z"]
+    ? [`(*UCP)${overLines(contains)}`, contains, "-z"]
     : [`(*UCP)^(?:${contains})`, `^(${contains})`, ""];
 }
 

@@ -54,6 +54,8 @@ function loadStatement(node: SourceNode, outer: LoadContext): Statement | undefi
   const context =
     collections.length === 0 ? outer : { ...outer, collections: [...collections, ...outer.collections] };
   if (entryOf(node, "block") !== undefined) return loadBlock(node, context);
+  const spelt = withoutAction(node);
+  if (spelt !== undefined) return loadStatement(spelt, outer);
   const include = node.entries.find((entry) => isIncludeKeyword(keyOf(entry)));
   checkIncludeKeywords(node, include, context);
   if (include !== undefined) return includeStatement({ map: node, entry: include, context });
@@ -61,6 +63,16 @@ function loadStatement(node: SourceNode, outer: LoadContext): Statement | undefi
   checkIncludeKeywords(node, imported, context);
   if (imported !== undefined) return importStatement({ map: node, entry: imported, context });
   return namedByTemplate(node, context) ?? loadTask(node, context);
+}
+
+/** `action: include_tasks x.yml` as `include_tasks: x.yml`. Undefined for all other tasks. */
+function withoutAction(map: MapNode): MapNode | undefined {
+  const action = map.entries.find((entry) => keyOf(entry) === "action");
+  if (action?.value.kind !== "scalar") return undefined;
+  const [, name = "", rest = ""] = /^\s*(\S+)\s+(.*)$/s.exec(String(action.value.value)) ?? [];
+  if (!isIncludeKeyword(name) && !isImportKeyword(name)) return undefined;
+  const own = { key: { ...action.key, value: name }, value: { ...action.value, value: rest } };
+  return { ...map, entries: map.entries.map((entry) => (entry === action ? own : entry)) };
 }
 
 function checkIncludeKeywords(map: MapNode, include: MapEntry | undefined, context: LoadContext): void {

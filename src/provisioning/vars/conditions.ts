@@ -42,14 +42,19 @@ export function renderedHolds(renderer: Renderer, text: string, from: SourceNode
 }
 
 const sourceOf = (renderer: Renderer, text: string, from: SourceNode): string | undefined =>
-  writtenAs(text, from, renderer.context.scope, (template) => {
-    try {
-      return renderer.renderString(template, from.span);
-    } catch (error) {
-      if (error instanceof Fault) return undefined;
-      throw error;
-    }
-  });
+  writtenAs(text, from, renderer.context.scope, (template) =>
+    unlessFaulty(() => renderer.renderString(template, from.span)),
+  );
+
+/** The condition may not come to this part. If it does, it tells what is wrong. */
+function unlessFaulty(evaluate: () => Value): Value | undefined {
+  try {
+    return evaluate();
+  } catch (error) {
+    if (error instanceof Fault) return undefined;
+    throw error;
+  }
+}
 
 /** Words that mean yes or no count as what they mean. */
 function wordHolds(value: string, span: Span): boolean {
@@ -75,17 +80,22 @@ const quotedOrPart = new RegExp(`${inBraces}|${quoted}`, "g");
 
 /** `{{ item }} is defined` asks for the variable that the item names. All other values stay values. */
 function filledIn(renderer: Renderer, text: string, span: Span, depth: number): string {
-  const filled = text.replace(quotedOrPart, (part) => {
+  const filled = text.replace(quotedOrPart, (part, at: number) => {
     if (!part.startsWith("{{") || depth >= mostDepth) return part;
-    const value = renderer.expression(part.slice(2, -2), span, text);
+    const value = unlessFaulty(() => renderer.expression(part.slice(2, -2), span, text));
     if (typeof value !== "string" && typeof value !== "number") return part;
-    if (/^-?(?:0|[1-9]\d*)(?:\.\d+)?$/.test(String(value))) return String(value);
-    const from = { kind: "scalar", value: part, span } as const;
-    const written = value === "" ? undefined : sourceOf(renderer, String(value), from);
+    const word = String(value);
+    if (/^-?(?:0|[1-9]\d*)(?:\.\d+)?$/.test(word)) return word;
+    if (/^[\w.]+$/.test(word) && mustBeName(text.slice(0, at), text.slice(at + part.length))) return word;
+    const written = word === "" ? undefined : sourceOf(renderer, word, { kind: "scalar", value: part, span });
     return written === undefined ? part : filledIn(renderer, written, span, depth + 1);
   });
   return withoutBraces(filled);
 }
+
+/** Where no value makes sense. Whoever said the word only chooses a variable, as with `vars[word]`. */
+const mustBeName = (before: string, after: string): boolean =>
+  /[\w.]$/.test(before) || /^(?:\w|\s+is\s+(?:not\s+)?(?:un)?defined\b)/.test(after);
 
 const quotedOrBrace = new RegExp(`${quoted}|\\{\\{|\\}\\}`, "g");
 

@@ -4,7 +4,7 @@
  */
 import type { SourceNode } from "../source/node.ts";
 import { isTemplate } from "./expressions/compile.ts";
-import type { Scope } from "./variable.ts";
+import type { Scope, Variable } from "./variable.ts";
 
 /**
  * How `text` was written: as itself, or as a template that comes to it. Undefined if it was not.
@@ -44,7 +44,7 @@ function reachedFrom(start: SourceNode, scope: Scope): { texts: readonly string[
       // To look at a fact would have it gathered.
       for (const name of node.value.match(/(?<![\p{L}\d_])(?!ansible_)[\p{L}_][\p{L}\d_]*/gu) ?? []) {
         const variable = scope.lookup(name);
-        hasData ||= variable?.kind === "data";
+        hasData ||= variable?.kind === "data" && !isOfWrittenList(variable);
         const source = variable?.kind === "template" ? variable.node : variable?.madeOf;
         if (source !== undefined) nodes.add(source);
       }
@@ -52,6 +52,15 @@ function reachedFrom(start: SourceNode, scope: Scope): { texts: readonly string[
   }
   return { texts: [...texts], hasData };
 }
+
+/** An item of a loop whose list stands in the task, without any template. */
+const isOfWrittenList = ({ origin, madeOf }: Extract<Variable, { kind: "data" }>): boolean =>
+  origin.layer === "loop" && madeOf?.kind === "list" && isLiteral(madeOf);
+
+const isLiteral = (node: SourceNode): boolean =>
+  node.kind === "scalar"
+    ? node.tag === undefined && !isTemplate(String(node.value))
+    : (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).every(isLiteral);
 
 /** Whether the text outside its braces, of which there must be some, stands in `text` in this order. */
 function mayComeTo(template: string, text: string): boolean {

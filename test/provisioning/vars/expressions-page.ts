@@ -48,8 +48,8 @@ continue.
 - Names may carry their collection: \`ansible.builtin.\`, \`ansible.utils.\`, \`community.general.\` and the like. \`json_query\` is JMESPath.
 - \`append\`, \`update\` and their kin change a variable for the template that calls them, and for nobody else.
 - Braces in a condition (\`when: "{{ item.cond }}"\`, \`{{ item }} is defined\`) put text into it that a file of the project
-  gives, also by way of loops and \`set_fact\`. What a host or a lookup said stays a value, and fails the task where it looks
-  like a condition.
+  gives, also by way of loops and \`set_fact\`. What a host or a lookup said stays a value, or a part of a name where only
+  that makes sense (\`ansible_{{ item }}\`), and fails the task where it looks like a condition.
 - Conditions: \`-e flag=false\` gives text; a condition takes the words no, false, off and 0 for what they mean.
 - Nothing but data can be reached: no attribute of Python's or JavaScript's objects, no file and no command except through the
   lookups below.

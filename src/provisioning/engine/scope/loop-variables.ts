@@ -3,6 +3,9 @@ import type { JsonValue } from "../../../base/json.ts";
 import type { Loop } from "../../playbook/model.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 
+/** Others make their items of files and commands. */
+const rearranging = /^(?:loop|list|items|dict|nested|together|subelements|flattened|indexed_items)$/;
+
 export function loopVariables(
   loop: Loop,
   items: readonly JsonValue[],
@@ -12,8 +15,9 @@ export function loopVariables(
   const set = (name: string, value: JsonValue): void => {
     variables.set(name, dataVariable(value, "loop"));
   };
+  const madeOf = rearranging.test(loop.form) ? loop.over : undefined;
   const value = items[index] ?? null;
-  variables.set(loop.loopVar, { kind: "data", value, origin: { layer: "loop" }, madeOf: loop.over });
+  variables.set(loop.loopVar, { kind: "data", value, origin: { layer: "loop" }, madeOf });
   set("ansible_loop_var", loop.loopVar);
   if (loop.indexVar !== undefined) {
     set(loop.indexVar, index);

@@ -8,7 +8,7 @@ import { limitText } from "./limit-size.ts";
 import { isOwn } from "./locals.ts";
 import { iterate, pairsOf, sliceOf } from "./members.ts";
 import { spend } from "./render-budget.ts";
-import { type Invocation, parameters, textOf, wholeOf } from "./runtime.ts";
+import { choices, type Invocation, parameters, textOf, wholeOf } from "./runtime.ts";
 import { splitText, titleCase } from "./split-text.ts";
 import { characters, str, textLength } from "./text.ts";
 import {
@@ -305,7 +305,7 @@ const mappingMethods: Readonly<Record<string, MappingMethod>> = {
   keys: (map) => mappingKeys(map),
   values: (map) => mappingEntries(map).map(([, value]) => value),
   get(map, call) {
-    const [key, usual] = parameters(call, ["key", "default"], 1);
+    const [key, usual] = choices(call, ["key", "default"], 1);
     const found = mappingGet(map, key ?? null);
     return found === undefined ? (usual ?? null) : found;
   },

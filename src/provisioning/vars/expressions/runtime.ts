@@ -42,6 +42,13 @@ export type Test = (input: Value, call: Invocation) => boolean;
 
 /** The arguments in the order of `names`, however they were given. An unknown or surplus one is an error. */
 export function parameters(call: Invocation, names: readonly string[], required = 0): (Value | undefined)[] {
+  const found = choices(call, names, required);
+  for (const value of found) if (value instanceof Undefined) throw value.fault();
+  return found;
+}
+
+/** The same for who only hands one of them on: the others may be undefined. */
+export function choices(call: Invocation, names: readonly string[], required = 0): (Value | undefined)[] {
   if (call.args.length > names.length)
     throw new Fault(`"${call.name}" takes ${names.length} arguments, and ${call.args.length} were given`);
   const found: (Value | undefined)[] = names.map((_, index) => call.args[index]);
@@ -52,10 +59,8 @@ export function parameters(call: Invocation, names: readonly string[], required 
     found[index] = value;
   }
   for (const [index, name] of names.entries()) {
-    const value = found[index];
-    if (value === undefined && index < required)
+    if (found[index] === undefined && index < required)
       throw new Fault(`"${call.name}" wants an argument "${name}"`);
-    if (value instanceof Undefined) throw value.fault();
   }
   return found;
 }

@@ -3,7 +3,7 @@ import { equals, truth } from "../compare.ts";
 import { numberValue } from "../lexer.ts";
 import { expressionLimits } from "../limits.ts";
 import { iterate } from "../members.ts";
-import { asText, type Filter, flagOf, parameters, textOf, wholeOf } from "../runtime.ts";
+import { asText, choices, type Filter, flagOf, parameters, textOf, wholeOf } from "../runtime.ts";
 import { repr, str } from "../text.ts";
 import {
   aTypeName,
@@ -90,7 +90,7 @@ const floatFilter: Filter = (input, call) => {
 };
 
 const ternary: Filter = (input, call) => {
-  const [yes, no, neither] = parameters(call, ["true_val", "false_val", "none_val"], 2);
+  const [yes, no, neither] = choices(call, ["true_val", "false_val", "none_val"], 2);
   if (input === null && neither !== undefined) return neither;
   return (truth(input) ? yes : no) ?? null;
 };
