@@ -54,6 +54,16 @@ test("a host that is not reached counts as that, unless the play ignores it", as
   expect(await recapOf(true)).toMatchObject([{ unreachable: 0, ignored: 1 }]);
 });
 
+test("a loop goes on after a delegate that is not reached: who counts the hosts that answer, counts all", async () => {
+  const ran = await runWithoutHosts({
+    playbook: `- {hosts: a, gather_facts: false, tasks: [
+      {ping: , delegate_to: "{{ item }}", loop: [b, c], ignore_unreachable: true, register: r},
+      {debug: {msg: "{{ r.results | selectattr('unreachable') | map(attribute='item') | join }}"}}]}`,
+    inventory: "a\nb\nc\n",
+  });
+  expect(shown(ran).at(-1)).toBe("a: bc");
+});
+
 test.each([
   ["{debug: {msg: x}}", "serial: many,", "serial"],
   ["{debug: {msg: x}}", "strategy: \"{{ 'fast' }}\",", "fast"],

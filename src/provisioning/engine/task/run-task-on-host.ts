@@ -10,7 +10,7 @@ import { itemsUnlessSkipped } from "../scope/loop-items.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
-import { conditionsOf } from "../state/statement-context.ts";
+import { conditionsOf, keyword } from "../state/statement-context.ts";
 import type { HostTask } from "./host-task.ts";
 import { outcomeOfError, unsureOutcomeOf } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
@@ -73,7 +73,9 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
     const ended = { item, label, vars: valuesOf(vars), outcome };
     outcomes.push(ended);
     work.onItem(ended);
-    if (outcome.unreachable || endsLoop(work, currentVariables, outcome)) break;
+    // A delegate that cannot be reached says nothing of the next item's.
+    if (outcome.unreachable && keyword(work.around, task, "delegateTo") === undefined) break;
+    if (endsLoop(work, currentVariables, outcome)) break;
   }
   return loopOutcome(outcomes);
 }
