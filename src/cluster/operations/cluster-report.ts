@@ -136,6 +136,8 @@ export interface HostDetails {
   readonly hasLostIdentity?: boolean;
   /** Of a master whose links are locked: whether it has what signs certificates. */
   readonly canSign?: boolean | undefined;
+  /** Of a master: two authorities are trusted, or its ZooKeeper has not restarted since the last one went. */
+  readonly renewal?: "halfway" | "unread" | undefined;
   /** Its ZooKeeper cannot read whom it is to trust among its servers. */
   readonly distrustsMasters?: boolean;
   /** The path of one for the links that no authority signed which the host trusts. */

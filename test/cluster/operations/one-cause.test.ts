@@ -136,6 +136,15 @@ test("an authority that is lost comes from another master, as long as one has it
   ]);
 });
 
+test.each([
+  ["halfway", ["renewal-unfinished m2: renew"]],
+  ["unread", ["renewal-unfinished m2: run --tags certificates,zookeeper"]],
+  ["", []],
+])("a change to another authority that was broken off: %j", (said, findings) => {
+  const { canSign, renewal } = look({ authority: "there", renewal: said }).details;
+  expect(told({ hosts: { m2: { details: { canSign, renewal } } } })).toEqual(findings);
+});
+
 test("a server that cannot read whom it trusts", () => {
   const { distrustsMasters = false } = look({ "distrusts-masters": "" }).details;
   const report = reportOf({ hosts: { m3: { zooKeeper: "none", details: { distrustsMasters } } } });

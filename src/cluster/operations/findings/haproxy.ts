@@ -18,6 +18,7 @@ export const haproxyFindings = (around: Around): readonly Finding[] => [
     ...lostIdentity(host, around),
     ...refusedIdentity(host, around),
     ...lostAuthority(host, around),
+    ...unfinishedRenewal(host, around),
     ...lostTrust(host, around),
     ...unservedHere(host, around),
   ]),
@@ -169,6 +170,22 @@ function lostAuthority({ host, details }: DetailedHost, around: Around): readonl
       fix: isGone
         ? `${type("stop zookeeper")} && ${type("run")}  # makes another authority, and nothing is scheduled meanwhile; better bring back a copy of the file`
         : `${type("run --tags certificates")}  # copies it from another master`,
+    },
+  ];
+}
+
+function unfinishedRenewal({ host, details }: DetailedHost, { report, type }: Around): readonly Finding[] {
+  if (details.renewal === undefined || details.canSign !== true || !report.ensemble.includes(host)) return [];
+  return [
+    {
+      kind: "renewal-unfinished",
+      weight: "risk",
+      host,
+      subject: signingAuthority,
+      what: `the change to another authority has not come to its end on ${there}`,
+      why: "whoever has a certificate of the last one, or its key, is still let in",
+      // With one authority left, renew would begin the next change.
+      fix: `${type(details.renewal === "halfway" ? "renew" : "run --tags certificates,zookeeper")}  # unless one is at work; all hosts must be up`,
     },
   ];
 }

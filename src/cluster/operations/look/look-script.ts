@@ -236,10 +236,22 @@ const certificateCopyScript = `
 ${speaksTls} && grep -qs ${zooKeeperCertificate} /etc/zookeeper/conf/zoo.cfg && ! cmp -s ${hostCertificate} ${zooKeeperCertificate} &&
   m "certificate ${zooKeeperCertificate}" && sed -n '/BEGIN CERT/,/END CERT/p' ${zooKeeperCertificate} 2>/dev/null`;
 
-/** Of masters whose links are locked. Exit codes from 126 on say that nobody looked. */
+/** The role zookeeper notes there the hashes of what the server started with. */
+const readByZooKeeper = "/etc/provision/tls/read-by-zookeeper";
+
+/**
+ * Of masters whose links are locked. Exit codes from 126 on say that nobody looked. One authority is a key and two
+ * certificates: what is more is of the next one, or the last.
+ */
 const authorityScript = `
 ${speaksTls} && [ -e /etc/default/mesos-master ] && m authority &&
   { grep -qs 'END.* PRIVATE KEY' ${signingAuthority} && grep -qs 'END CERTIFICATE' ${signingAuthority} && echo there || echo lost; }
+${speaksTls} && [ -e /etc/default/mesos-master ] && [ -s ${signingAuthority} ] && m renewal && {
+  if [ "$(grep -c BEGIN ${signingAuthority})" -gt 3 ]; then echo halfway
+  elif [ -s ${readByZooKeeper} ]; then
+    grep -q "^$(sed -n '/BEGIN CERT/,/END CERT/p' ${signingAuthority} | sha256sum | cut -c1-64) " ${readByZooKeeper} || echo unread
+  fi
+}
 grep -qs ${mastersCertificate} /etc/zookeeper/conf/zoo.cfg && {
   setpriv --reuid=zookeeper --regid=zookeeper --init-groups grep -qs 'END CERTIFICATE' ${mastersCertificate} 2>/dev/null
   case $? in 1 | 2) m distrusts-masters ;; esac

@@ -95,6 +95,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       ].flatMap(([path, pem]) => certificateIn(path, pem)),
       hasLostIdentity: identity === undefined && text("identity") !== "",
       canSign: sections.get("authority") && text("authority") === "there",
+      renewal: (["halfway", "unread"] as const).find((state) => state === text("renewal")),
       distrustsMasters: sections.get("distrusts-masters") !== undefined,
       refusedCertificate:
         identity && refusedOf(identity, sections.get(`certificate ${zooKeeperCertificate}`)),
