@@ -186,7 +186,8 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
     const [, apps] = await ask(followerPort, "/v2/apps?view=routing", of(slave));
     expect(apps).toContain("/db");
     expect(`${heard}${apps}`).not.toContain("hush");
-    for (const path of ["/v2/apps", "/v2/events"])
+    const guesses = ["cmd=hu", "label=a==b"].map((filter) => `/v2/apps?view=routing&${filter}`);
+    for (const path of ["/v2/apps", "/v2/events", ...guesses])
       expect((await ask(followerPort, path, of(slave)))[0]).toBe(403);
     const [own, client] = [await connected(master), await connected(slave)];
     const [version] = await own.getChildren("/marathon/state/versions/db");
@@ -390,6 +391,11 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
       expect((await as("ann", followerPort, "POST", "/v2/apps", app))[0]).toBe(201);
       expect((await as("ann", followerPort, "DELETE", `/v2/apps/${app.id}?force=true`))[0]).toBe(200);
       await daemons[2]?.says(/audit .*"user":"ann".*"POST","path":"\/v2\/apps","about":"\/team-a\/noted"/);
+      await daemons[3]?.says(/audit .*"POST","path":"\/v2\/apps","status":201,"passedTo":"[^"]+:\d+"/);
+      await as("ann", followerPort, "POST", "/v2/apps", { ...app, id: "team-b/refused" });
+      await daemons[2]?.says(/audit .*"about":"\/team-b\/refused","status":403}/);
+      await as("ann", followerPort, "POST", "/v2/tasks/delete", { ids: ["team-a_gone.1", "team-a_gone.2"] });
+      await daemons[2]?.says(/audit .*"path":"\/v2\/tasks\/delete","about":"\/team-a\/gone","status"/);
     });
 
     test("events are told to those who may see the app, as long as they are known", async () => {

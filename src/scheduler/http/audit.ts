@@ -19,7 +19,7 @@ export class AuditLog {
     this.#log = log;
   }
 
-  note(request: HttpRequest, { status, call, about }: HttpResponse): void {
+  note(request: HttpRequest, { status, call }: HttpResponse): void {
     if (isReading(request, call) || this.#isOneOfMany(status, request.user?.name)) return;
     const entry = compact({
       time: new Date().toISOString(),
@@ -31,8 +31,9 @@ export class AuditLog {
       method: request.method,
       path: request.path.slice(0, mostChars),
       call: call?.slice(0, mostChars),
-      about: about?.join(" ").slice(0, mostChars),
+      about: request.noted.about?.join(" ").slice(0, mostChars) || undefined,
       status,
+      passedTo: request.noted.passedTo,
     });
     this.#log(`audit ${JSON.stringify(entry)}`);
   }

@@ -53,6 +53,7 @@ export async function proxyRequest(request: HttpRequest, target: ProxyTarget): P
   const via = `1.1 ${target.self}`;
   const ways = (request.header(target.viaHeader) ?? "").split(",").map((way) => way.trim());
   if (ways.includes(via)) throw new HttpError({ status: 502, message: "Detected proxying loop." });
+  request.noted.passedTo = `${target.host}:${target.port}`;
   const answer = await forward(request, target, [...ways.filter((way) => way !== ""), via].join(", "));
   const headers = { ...messageHeaders(answer), [target.viaHeader]: via };
   if (request.method === "HEAD") answer.resume();

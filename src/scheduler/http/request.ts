@@ -10,6 +10,14 @@ import type { User } from "./users.ts";
 
 type OnBytes = (bytes: number) => void;
 
+/** What the audit log cannot see by itself. It is noted as soon as it is known, so also of what is then refused. */
+interface Noted {
+  /** The apps that a request names in its body or query. */
+  about?: readonly string[];
+  /** The daemon that was asked in this one's stead, and has a line of its own. */
+  passedTo?: string;
+}
+
 /** A request as handlers see it. The body is read on demand, at most once, so that it can also be proxied unread. */
 export class HttpRequest {
   readonly method: string;
@@ -22,6 +30,7 @@ export class HttpRequest {
   readonly params: Params;
   /** Who asks by password: the server says so before it looks for a handler. */
   user: User | undefined;
+  readonly noted: Noted = {};
   readonly incoming: IncomingMessage;
   /** `incoming` loses it where a body is not read to its end. */
   readonly socket: Socket;
@@ -50,7 +59,7 @@ export class HttpRequest {
   with(params: Params): HttpRequest {
     const copy = new HttpRequest(this.incoming, this.#maxBodyBytes, this.#onBytes);
     copy.#body = this.#body;
-    return Object.assign(copy, { params, user: this.user });
+    return Object.assign(copy, { params, user: this.user, noted: this.noted });
   }
 
   /** A header's value; repeated ones joined. */

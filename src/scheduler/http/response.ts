@@ -9,8 +9,6 @@ export interface HttpResponse {
   readonly body?: ResponseBody;
   /** What a request asked for that names its call in the body, as those of Mesos's operator API do. */
   readonly call?: string;
-  /** For the audit log: the apps that a request named in its body, and not in its path. */
-  readonly about?: readonly string[];
 }
 
 export type ResponseBody =

@@ -286,11 +286,13 @@ class Marathon {
     if (
       request.user === undefined &&
       callerOf(request)?.role === "slave" &&
-      request.query.get("view") !== "routing"
+      // What a list is filtered by can be guessed, letter by letter.
+      (request.query.get("view") !== "routing" ||
+        request.query.names().some((name) => name === "cmd" || name === "label"))
     )
       throw message(
         403,
-        "A slave is told what its proxy needs, and no variables or commands of apps: add ?view=routing, or come by a password of provision user add",
+        "A slave is told what its proxy needs, and no variables or commands of apps: add ?view=routing and no filter by cmd or label, or come by a password of provision user add",
       );
     if (request.header(eventHeader) !== undefined)
       throw message(403, "A callback URL for events leads to a Marathon");

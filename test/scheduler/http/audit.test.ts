@@ -6,6 +6,7 @@ const asked = (name?: string): HttpRequest =>
   ({
     method: "POST",
     path: "/v2/apps",
+    noted: {},
     header: () => undefined,
     user: name === undefined ? undefined : { name, rights: "deploy", groups: ["/"] },
   }) as unknown as HttpRequest;

@@ -1,6 +1,6 @@
 import type { Clock } from "../../../base/clock.ts";
 import { compact } from "../../../base/compact.ts";
-import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { parseJson } from "../../../base/parse-json.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { type HttpResponse, jsonResponse } from "../../http/response.ts";
@@ -10,6 +10,7 @@ import { planJson } from "../core/plan-words.ts";
 import type { MarathonState } from "../core/state.ts";
 import { unparsableJson } from "../model/api-error.ts";
 import type { AppId } from "../model/app.ts";
+import { appOfInstance } from "../model/instance.ts";
 import { absoluteId } from "../model/path-id.ts";
 import type { EventHub } from "./event-hub.ts";
 import type { Happening } from "./history.ts";
@@ -46,10 +47,27 @@ export interface MarathonInfo {
 export async function bodyOf(request: HttpRequest): Promise<JsonValue> {
   const text = await request.text();
   try {
-    return parseJson(text);
+    const body = parseJson(text);
+    if (request.params.id === undefined) request.noted.about = namedIn(body);
+    return body;
   } catch (error) {
     throw unparsableJson(error instanceof Error ? error.message : String(error));
   }
+}
+
+/** More would not fit into a line of the audit log. */
+const mostNamed = 250;
+
+/** The apps or groups of a body that nobody has checked yet: by their ids, or by those of their tasks. */
+function namedIn(body: JsonValue): readonly AppId[] {
+  const first = (list: JsonValue | undefined): readonly JsonValue[] =>
+    Array.isArray(list) ? list.slice(0, mostNamed) : [];
+  const ids = [body, ...first(body)].map((one) => (isJsonObject(one) ? one.id : undefined));
+  const tasks = first(isJsonObject(body) ? body.ids : undefined);
+  const isId = (id: unknown): id is string => typeof id === "string";
+  return [
+    ...new Set([...ids.filter(isId).map((id) => absoluteId(id)), ...tasks.filter(isId).map(appOfInstance)]),
+  ];
 }
 
 export interface DeploymentAnswer {

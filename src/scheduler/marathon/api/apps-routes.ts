@@ -119,7 +119,7 @@ async function createApp(context: ApiContext, request: HttpRequest): Promise<Htt
     "Marathon-Deployment-Id": result.deploymentId ?? "",
     ...warningHeaders(warnings, result),
   };
-  return { ...jsonResponse(201, body, headers), about: [id] };
+  return jsonResponse(201, body, headers);
 }
 
 /** A new app may name the version that it was copied with. */
@@ -213,7 +213,7 @@ async function updateMany(
   const result = await context.run({ kind: "updateApps", updates, partial, create, ...how });
   if (dryRun) return planResponse(result, warnings);
   tellChangesInPlace(context, request, result);
-  return { ...deploymentResponse(result, { warnings }), about: updates.map(({ id }) => id) };
+  return deploymentResponse(result, { warnings });
 }
 
 function showApp({ state, clock }: ApiContext, request: HttpRequest): HttpResponse {

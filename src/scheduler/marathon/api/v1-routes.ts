@@ -86,6 +86,7 @@ function allTasks({ state }: ApiContext): HttpResponse {
 async function killTasks(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {
   const { query } = request;
   const [appId = "", host, id] = [query.get("appId"), query.get("host"), query.get("id")];
+  request.noted.about = [absoluteId(appId)];
   const state = context.state();
   const chosen = [...instancesOf(state, absoluteId(appId)).values()].filter(
     (one) =>
