@@ -320,6 +320,41 @@ describe("what the roles lay down", () => {
     expect(evaluateCondition('certificates_stranded == ["master2"]', every.span, context)).toBe(true);
   });
 
+  test.each<[JsonObject, boolean]>([
+    [{ ansible_default_ipv4: { address: "10.0.0.3" } }, true],
+    [{ mesos_ip: "fd00::3", mesos_hostname: "One.example.com" }, true],
+    [{ mesos_ip: "10.0.0.2", certificates_names: ["10.0.0.2"] }, true],
+    ...["10.0.0.1", "10.0.0.2", "10.0.0.01", "10.0.0.3,DNS:master1", "www.example.com"].map(
+      (address): [JsonObject, boolean] => [{ ansible_default_ipv4: { address } }, false],
+    ),
+    ...["MASTER1", "master1.", "slave2", "*.example.com"].map((name): [JsonObject, boolean] => [
+      { mesos_ip: "10.0.0.3", mesos_hostname: name },
+      false,
+    ]),
+  ])("a slave that says %j gets a certificate: %s", (slave1, isSigned) => {
+    const slave2 = { ansible_default_ipv4: { address: "10.0.0.2" } };
+    const vars = { ...slave1, hostvars: { master1: { ansible_host: "10.0.0.1" }, slave1, slave2 } };
+    const contextWith = (more: JsonObject): RenderContext =>
+      contextOf(
+        { masters: 1, slaves: 2, vars: { ...vars, ...more }, serviceManager: "systemd" },
+        "slave1",
+        rolesOf(every),
+      );
+    const all = { kind: "scalar", value: "{{ certificates_names_of_all }}", span: every.span } as const;
+    const context = contextWith({ certificates_all_names: render(all, contextWith({})) as JsonValue });
+    expect(evaluateCondition("certificates_false_names == []", every.span, context)).toBe(isSigned);
+  });
+
+  test.each([
+    [["10.0.0.0/8", "10.0.0.0/20"], "[]"],
+    ["0.0.0.0/0", '["0.0.0.0/0"]'],
+    [["10.0.0.1", "::/0"], '["::/0"]'],
+  ])("of cluster_allow %j these let in everybody: %s", (cluster_allow, found) => {
+    const cluster: Cluster = { masters: 1, slaves: 0, vars: { cluster_allow }, serviceManager: "systemd" };
+    const context = contextOf(cluster, "master1", rolesOf(every));
+    expect(evaluateCondition(`firewall_everybody == ${found}`, every.span, context)).toBe(true);
+  });
+
   const [has, lacks] = [true, false].map((exists) => ({ certificates_host: { stat: { exists } } }));
   const bareWith = (stdout: string): JsonObject => ({ ...lacks, certificates_zookeeper: { stdout } });
   const [new1, old1] = [bareWith("3.10"), bareWith("3.4")];

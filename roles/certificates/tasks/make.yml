@@ -190,6 +190,22 @@
   changed_when: false
   check_mode: false
 
+- name: by which names the hosts go
+  set_fact:
+    certificates_all_names: "{{ certificates_names_of_all }}"
+  run_once: true
+
+# With the name of another it could be that slave, or be told the passwords of those who look for a master.
+- name: a slave is given no name but its own
+  assert:
+    that: certificates_false_names | length == 0
+    fail_msg: >-
+      {{ inventory_hostname }} gets no certificate for {{ certificates_false_names | to_json }}: that is another host's, too, or
+      no name or address at all. Unless mesos_ip or mesos_hostname say so, the host does: somebody may have taken it over. If
+      it is right, put it into certificates_names of this host
+    quiet: true
+  when: certificates_request.stdout != "" and certificates_role == "slave"
+
 - name: a certificate for it
   command:
     argv:

@@ -83,6 +83,31 @@ certificates_own_names: >-
   ] + certificates_names) | unique
   | map("regex_replace", "^(?=[0-9.]+$|.*:)", "IP:") | map("regex_replace", "^(?!IP:)", "DNS:") | join(",") }}
 
+# Each host's names, once each: those of the inventory, and what it says itself if it is in this run.
+certificates_names_of_all: >-
+  {%- set all = namespace(list=[]) -%}
+  {%- for host in certificates_masters | union(groups["mesos_slaves"] | default([])) -%}
+  {%- set own = hostvars[host] -%}
+  {%- set address = own.mesos_ip | default(own.ansible_default_ipv4.address) | default(host) -%}
+  {%- set names = [host, own.ansible_host | default(host), own.mesos_hostname | default(host), address] -%}
+  {%- set all.list = all.list + names | map("string") | map("lower") | unique | list -%}
+  {%- endfor -%}
+  {{ all.list }}
+# Of the names that may come from a host's facts, those that another has too, and those that openssl or a client may read as
+# something else: lists, wildcards, a dot at the end, numbers with zeros before them.
+certificates_false_names: >-
+  {%- set found = namespace(list=[]) -%}
+  {%- set given = [inventory_hostname, ansible_host | default(inventory_hostname), "127.0.0.1"] + certificates_names -%}
+  {%- set address = mesos_ip | default(ansible_default_ipv4.address | default("127.0.0.1")) -%}
+  {%- for name in [mesos_hostname | default(inventory_hostname), address] | map("string") | unique if name not in given -%}
+  {%- set is_address = name is match("(0|[1-9][0-9]{0,2})([.](0|[1-9][0-9]{0,2})){3}$|[0-9a-f]*:[0-9a-f:]+$") -%}
+  {%- set is_name = name != address and name is match("(?![0-9.]+$)[A-Za-z0-9_-]+([.][A-Za-z0-9_-]+)*$") -%}
+  {%- if not (is_address or is_name) or certificates_all_names | select("equalto", name | lower) | list | length > 1 -%}
+  {%- set found.list = found.list + [name] -%}
+  {%- endif -%}
+  {%- endfor -%}
+  {{ found.list }}
+
 certificates_absent: "{{ (certificates_masters + groups['mesos_slaves'] | default([])) | unique | difference(ansible_play_hosts) }}"
 
 # The master whose file of people who come by password is the newest, of those of this cluster; none: nobody does.

@@ -6,6 +6,15 @@
       no names
     quiet: true
 
+- name: cluster_allow lets in everybody
+  debug:
+    msg: >-
+      cluster_allow has {{ firewall_everybody | join(", ") }}: the firewall keeps nobody from port {{ firewall_ports | join(", ") }}.
+      Where the links speak TLS, certificates and passwords are all that is left; in plain text whoever reaches a host can run
+      commands as root on all of them
+  run_once: true
+  when: firewall_everybody | length > 0
+
 - name: what the members' names mean here
   getent:
     database: ahosts

@@ -11,6 +11,7 @@ firewall_own_ports: >-
 firewall_ports: "{{ firewall_master_ports | union(firewall_slave_ports) }}"
 firewall_allowed: "{{ [cluster_allow] | flatten | ipv4 }}"
 firewall_allowed6: "{{ [cluster_allow] | flatten | ipv6 }}"
+firewall_everybody: "{{ (firewall_allowed + firewall_allowed6) | select('search', '/0+$') | list }}"
 
 # Of these nothing new can be heard: they are down, or --limit leaves them out.
 firewall_silent: "{{ firewall_hosts | difference(ansible_play_hosts) }}"
