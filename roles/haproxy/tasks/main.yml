@@ -1,3 +1,32 @@
+# Before the package starts it. One that runs is not restarted for this: that would cut its connections.
+- name: a place for what HAProxy may not do
+  file:
+    path: "{{ haproxy_sandbox_file | dirname }}"
+    state: directory
+    mode: "0755"
+  when: haproxy_is_sandboxed
+
+- name: HAProxy may do what its haproxy.cfg needs, and no more
+  template:
+    src: sandbox.conf.hbs
+    dest: "{{ haproxy_sandbox_file }}"
+    mode: "0644"
+  register: haproxy_sandbox_laid
+  when: haproxy_is_sandboxed
+
+- name: nobody knows what a haproxy.cfg of yours needs
+  file:
+    path: "{{ haproxy_sandbox_file }}"
+    state: absent
+  register: haproxy_sandbox_taken
+  when: not haproxy_is_sandboxed
+
+# Of a folder that is new it does not say that it has to read it.
+- name: systemd knows of it
+  systemd:
+    daemon_reload: true
+  when: haproxy_sandbox_laid is changed or haproxy_sandbox_taken is changed
+
 - name: HAProxy is installed
   apt:
     name: haproxy

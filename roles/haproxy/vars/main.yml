@@ -1,5 +1,7 @@
 haproxy_tls: "{{ cluster_tls | default(false) | bool }}"
 haproxy_scheme: "{{ 'https' if haproxy_tls else 'http' }}"
+haproxy_sandbox_file: /etc/systemd/system/haproxy.service.d/sandbox.conf
+haproxy_is_sandboxed: "{{ haproxy_bridge != 'none' and haproxy_template == '' and ansible_service_mgr == 'systemd' }}"
 haproxy_certificate_dir: /etc/provision/front
 haproxy_certificate_paths: "{{ [haproxy_certificate_files] | flatten | map('regex_replace', '^(?![/~])', inventory_dir ~ '/') | list }}"
 haproxy_certificate_sources: >-

@@ -135,10 +135,11 @@ function reportOf(
   };
 }
 
-/** Packages have theirs in /lib, and the role mesos-slave one of this name. */
+/** Packages have theirs in /lib, and the roles mesos-slave and haproxy those of these names. */
 const isByHand = (path: string): boolean =>
   /^\/(?:etc|run)\/systemd\/system(?:\.control)?\/[^/]+\.service\.d\//.test(path) &&
-  !path.endsWith("/free-ports.conf");
+  !path.endsWith("/free-ports.conf") &&
+  !path.endsWith("/haproxy.service.d/sandbox.conf");
 
 /** "Tue 2026-12-22 04:06:16 UTC"; empty for never. */
 function timeOf(text = ""): number | undefined {
