@@ -2,7 +2,7 @@
  * Ansible reads what braces in a condition come to as a part of the condition, unless a host had a hand in it. Here such
  * text counts as an expression if it stands in a file of the project, in a variable that the condition can reach.
  */
-import type { SourceNode } from "../source/node.ts";
+import type { ScalarNode, SourceNode } from "../source/node.ts";
 import { isTemplate } from "./expressions/compile.ts";
 import type { Scope, Variable } from "./variable.ts";
 
@@ -16,6 +16,7 @@ export function writtenAs(
   scope: Scope,
   render: (template: string) => unknown,
 ): string | undefined {
+  if (scalarsIn(from).some(({ value, tag }) => value === text && tag === undefined)) return text;
   const { texts, hasData } = reachedFrom(from, scope);
   const enclosed = [`'${text}'`, `"${text}"`, `%}${text}{%`];
   const holdsIt = (each: string): boolean =>
@@ -55,12 +56,14 @@ function reachedFrom(start: SourceNode, scope: Scope): { texts: readonly string[
 
 /** An item of a loop whose list stands in the task, without any template. */
 const isOfWrittenList = ({ origin, madeOf }: Extract<Variable, { kind: "data" }>): boolean =>
-  origin.layer === "loop" && madeOf?.kind === "list" && isLiteral(madeOf);
+  origin.layer === "loop" &&
+  madeOf?.kind === "list" &&
+  scalarsIn(madeOf).every(({ value, tag }) => tag === undefined && !isTemplate(String(value)));
 
-const isLiteral = (node: SourceNode): boolean =>
+const scalarsIn = (node: SourceNode): readonly ScalarNode[] =>
   node.kind === "scalar"
-    ? node.tag === undefined && !isTemplate(String(node.value))
-    : (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).every(isLiteral);
+    ? [node]
+    : (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).flatMap(scalarsIn);
 
 /** Whether the text outside its braces, of which there must be some, stands in `text` in this order. */
 function mayComeTo(template: string, text: string): boolean {
