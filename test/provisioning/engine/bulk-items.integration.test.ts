@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { inNewFolders, outcomes, type PlaybookRun, runText } from "../../support/run-playbook.ts";
+import { inNewFolders, outcomes, type PlaybookRun, runText, shown } from "../../support/run-playbook.ts";
 
 let dir = "";
 inNewFolders((folder) => {
@@ -244,4 +244,19 @@ describe("a folder that is copied", () => {
     );
     expect(failure?.stderr).toContain("nobody-of-this-name");
   });
+});
+
+test("items that add to one file each register it as it was at their turn", async () => {
+  writeFileSync(join(dir, "f"), "");
+  const ran = await runText({
+    playbook: `- hosts: all
+  gather_facts: false
+  tasks:
+    - known_hosts: {name: "{{ item }}", key: "{{ item }} ssh-ed25519 AAAA", path: "${dir}/f"}
+      loop: [a, b, c, d]
+      register: r
+    - debug: {msg: "{{ r.results | map(attribute='size') | join(' ') }}"}
+`,
+  });
+  expect(shown(ran)).toEqual(["a: 19 38 57 76"]);
 });
