@@ -26,6 +26,7 @@ import {
   Tuple,
   toNumber,
   tuple,
+  Undefined,
   type Value,
 } from "./value.ts";
 
@@ -305,7 +306,7 @@ const mappingMethods: Readonly<Record<string, MappingMethod>> = {
   keys: (map) => mappingKeys(map),
   values: (map) => mappingEntries(map).map(([, value]) => value),
   get(map, call) {
-    const [key, usual] = choices(call, ["key", "default"], 1);
+    const [key, usual] = keyAndUsual(call);
     const found = mappingGet(map, key ?? null);
     return found === undefined ? (usual ?? null) : found;
   },
@@ -318,7 +319,7 @@ const mappingMethods: Readonly<Record<string, MappingMethod>> = {
     return null;
   },
   pop(map, call) {
-    const [key, usual] = parameters(call, ["key", "default"], 1);
+    const [key, usual] = keyAndUsual(call);
     const known = mappingGet(map, key ?? null);
     const found = known === undefined ? usual : known;
     if (found === undefined) throw new Fault(`pop() of a key that is not there: ${str(key ?? null)}`);
@@ -326,7 +327,7 @@ const mappingMethods: Readonly<Record<string, MappingMethod>> = {
     return found;
   },
   setdefault(map, call) {
-    const [key, usual] = parameters(call, ["key", "default"], 1);
+    const [key, usual] = keyAndUsual(call);
     const known = mappingGet(map, key ?? null);
     if (known !== undefined) return known;
     changeable(map, call).set(key ?? null, usual ?? null);
@@ -355,4 +356,11 @@ const mappingMethods: Readonly<Record<string, MappingMethod>> = {
 function changeable(map: Mapping, call: Invocation): Dict {
   if (!(map instanceof Dict)) throw new Fault(`"${call.name}" would change a value that came as data`);
   return map;
+}
+
+/** The default may be undefined: it may not be needed. */
+function keyAndUsual(call: Invocation): (Value | undefined)[] {
+  const found = choices(call, ["key", "default"], 1);
+  if (found[0] instanceof Undefined) throw found[0].fault();
+  return found;
 }

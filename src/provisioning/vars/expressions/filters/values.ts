@@ -30,7 +30,7 @@ const defaultFilter: Filter = (input, call) => {
 };
 
 const mandatory: Filter = (input, call) => {
-  const [message] = parameters(call, ["msg"]);
+  const [message] = choices(call, ["msg"]);
   if (!(input instanceof Undefined)) return input;
   if (input.cause !== undefined) throw input.cause;
   const said = message ? str(message) : `Mandatory variable '${input.name}'  not defined.`;
