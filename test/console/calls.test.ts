@@ -151,6 +151,8 @@ test("a merged log leaves out the half line that it begins in, and holds back no
   expect((await merged.read([sandbox])).text).toHaveLength("www.1  \n".length + mostAtOnce);
   appendFileSync(join(folder, "long"), `${"line\n".repeat(60)}held`);
   expect((await merged.read([sandbox])).text).toBe("www.1  line\n".repeat(60));
+  write("one more", `${"x".repeat(mostAtOnce - 2)}\ny\n`);
+  expect((await new MergedLog("one more").read([sandbox])).text).toBe("www.1  y\n");
   write("long", "begun anew\n");
   expect((await merged.read([sandbox])).text).toBe("www.1  begun anew\n");
 });

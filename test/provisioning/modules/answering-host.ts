@@ -24,6 +24,8 @@ export interface Case {
   readonly claim: string;
   readonly args: JsonObject;
   readonly answers?: Readonly<Record<string, JsonObject>>;
+  /** What the host answered a round before: the case is the second round then. */
+  readonly earlier?: Case["answers"];
   readonly facts?: JsonObject;
   readonly check?: boolean;
   readonly round?: number;
@@ -227,8 +229,15 @@ const shownQuestion = (question: Question): string => {
   return nameOf(question, { count: 0 });
 };
 
+function roundOf(module: Module<unknown, unknown>, args: unknown, one: Case): ModuleContext {
+  const first = contextOf(one);
+  if (one.earlier === undefined) return first;
+  const answers = answer(module.ask(args, first), { ...one, answers: one.earlier });
+  return { ...first, round: first.round + 1, known: module.read(answers, args, first) };
+}
+
 export function hostOutcome(module: Module<unknown, unknown>, args: unknown, one: Case): JsonValue {
-  const context = contextOf(one);
+  const context = roundOf(module, args, one);
   const questions = module.ask(args, context);
   const state = module.read(answer(questions, one), args, context);
   const plan: Plan = module.plan(args, state, context);

@@ -1,0 +1,45 @@
+/** What an action plugin answers → how its task ends. With the real Ansible: cases/side-by-side/plugins.txt. */
+import { expect, test } from "vitest";
+import { defineAction } from "../../../src/provisioning/foreign/define-action.ts";
+import type { FoundModule } from "../../../src/provisioning/foreign/find-module.ts";
+import type { ControllerOutcome } from "../../../src/provisioning/module-kit/module.ts";
+import type { PluginAnswer } from "../../../src/provisioning/vars/plugins.ts";
+
+function outcomeOf(answer: PluginAnswer, places: object = { ansible: "/ansible" }): ControllerOutcome {
+  const action = defineAction({ name: "greet", companion: "greet.py", places } as FoundModule);
+  if (action.kind !== "controller") throw new Error("an action runs on the controller");
+  const context = {
+    host: "a",
+    check: false,
+    evaluate: () => null,
+    holds: () => true,
+    callAction: () => answer,
+  };
+  return action.run({} as never, context);
+}
+const says = (result: unknown): PluginAnswer => ({ json: JSON.stringify(result) });
+
+test("its result is believed, less what is Ansible's own, and its facts become the host's", () => {
+  const result = { changed: true, ansible_facts: { a: 1 } };
+  expect(outcomeOf(says({ ...result, invocation: {}, _ansible_no_log: false }))).toEqual({
+    result,
+    changed: true,
+    failed: false,
+    effects: [{ effect: "add-facts", facts: { a: 1 } }],
+  });
+  expect(outcomeOf(says({ failed: true }))).toMatchObject({ changed: false, failed: true, effects: [] });
+});
+
+test("it fails where it raises an error, gives no mapping, or has no Ansible to run in", () => {
+  expect(outcomeOf({ problem: "KeyError: x" })).toEqual({ failed: true, result: { msg: "KeyError: x" } });
+  expect(outcomeOf(says([]))).toMatchObject({
+    failed: true,
+    result: { msg: expect.stringContaining("no result") },
+  });
+  expect(outcomeOf(says({}), {})).toMatchObject({ failed: true, fix: "apt-get install ansible" });
+});
+
+test("it goes on with what its command on the host has printed", () => {
+  const { onHost } = outcomeOf({ onHost: { sh: "id", stdin: new Uint8Array() }, goOn: says });
+  expect(onHost?.goOn({ rc: 0, stdout: "root" }).result).toEqual({ rc: 0, stdout: "root" });
+});
