@@ -32,7 +32,7 @@ export interface Inspected {
 }
 
 const inspectFormat =
-  "{{.State.Running}} {{.State.StartedAt}} {{.State.Pid}} {{.State.ExitCode}} {{.State.OOMKilled}} {{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}\n{{.State.Error}}";
+  "running={{.State.Running}} started={{.State.StartedAt}} pid={{.State.Pid}} code={{.State.ExitCode}} oom={{.State.OOMKilled}} {{range .NetworkSettings.Networks}}ip={{.IPAddress}} {{end}}\n{{.State.Error}}";
 const never = "0001-01-01T00:00:00Z";
 const pollMs = 200;
 const engineRetryMs = 1_000;
@@ -60,14 +60,15 @@ async function inspectContainer(
 /** What `docker container inspect` prints of it. */
 export function parseInspected(text: string): Inspected {
   const [facts = "", ...problem] = text.split("\n");
-  const [running, startedAt, pid, code, oom, ...ips] = facts.trim().split(/\s+/);
+  const all = (name: string): readonly string[] => facts.match(new RegExp(`(?<=\\b${name}=)\\S+`, "g")) ?? [];
+  const one = (name: string): string | undefined => all(name)[0];
   return {
-    isRunning: running === "true",
-    hasStarted: startedAt !== never,
-    pid: Number(pid),
-    exitCode: Number(code),
-    isOutOfMemory: oom === "true",
-    ips,
+    isRunning: one("running") === "true",
+    hasStarted: one("started") !== never,
+    pid: Number(one("pid")),
+    exitCode: Number(one("code")),
+    isOutOfMemory: one("oom") === "true",
+    ips: all("ip"),
     problem: problem.join(" ").trim(),
   };
 }

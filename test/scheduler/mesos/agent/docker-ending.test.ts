@@ -11,7 +11,9 @@ const begun = "2026-01-02T03:04:05Z";
 const never = "0001-01-01T00:00:00Z";
 
 test("a container is read from one line, and what went wrong from those behind it", () => {
-  expect(parseInspected(`true ${begun} 77 0 false 172.17.0.2 10.0.0.2 \n\n`)).toEqual({
+  expect(
+    parseInspected(`running=true started=${begun} pid=77 code=0 oom=false ip=172.17.0.2 ip=10.0.0.2 \n\n`),
+  ).toEqual({
     isRunning: true,
     hasStarted: true,
     pid: 77,
@@ -20,7 +22,9 @@ test("a container is read from one line, and what went wrong from those behind i
     ips: ["172.17.0.2", "10.0.0.2"],
     problem: "",
   });
-  expect(parseInspected(`false ${never} 0 127 false \nno such\nfile\n`)).toMatchObject({
+  expect(
+    parseInspected(`running=false started=${never} pid=0 code=127 oom=false ip= \nno such\nfile\n`),
+  ).toMatchObject({
     isRunning: false,
     hasStarted: false,
     exitCode: 127,
@@ -30,17 +34,21 @@ test("a container is read from one line, and what went wrong from those behind i
 });
 
 test.each([
-  ["ended well", `false ${begun} 0 0 false`, { exitCode: 0 }],
-  ["failed", `false ${begun} 0 3 false`, { exitCode: 3 }],
+  ["ended well", `running=false started=${begun} pid=0 code=0 oom=false`, { exitCode: 0 }],
+  ["failed", `running=false started=${begun} pid=0 code=3 oom=false`, { exitCode: 3 }],
   [
     "was killed",
-    `false ${begun} 0 137 false`,
+    `running=false started=${begun} pid=0 code=137 oom=false`,
     { signal: "Killed", guess: expect.stringContaining("memory") },
   ],
-  ["had no memory", `false ${begun} 0 137 true`, { signal: "Killed", problem: "Memory limit exceeded" }],
+  [
+    "had no memory",
+    `running=false started=${begun} pid=0 code=137 oom=true`,
+    { signal: "Killed", problem: "Memory limit exceeded" },
+  ],
   [
     "never began",
-    `false ${never} 0 127 false\nno such file`,
+    `running=false started=${never} pid=0 code=127 oom=false\nno such file`,
     { problem: "docker run failed: no such file", reason: "REASON_CONTAINER_LAUNCH_FAILED" },
   ],
 ])("one that %s", (_what, text, ending) => {

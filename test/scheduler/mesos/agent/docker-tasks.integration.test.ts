@@ -161,12 +161,12 @@ test("a volume that is a link out of the sandbox is refused", async () => {
 
 test("it runs once Docker says so, at the addresses of its container or else of the agent", async () => {
   const ways = dockerWays(around, options);
-  docker.answer(state(`true ${begun} 77 0 false 172.17.0.2 \\n`));
+  docker.answer(state(`running=true started=${begun} pid=77 code=0 oom=false ip=172.17.0.2 \\n`));
   expect(await ways.awaitStart(taskOf(), signal)).toMatchObject({
     network_infos: [{ ip_addresses: [{ ip_address: "172.17.0.2" }] }],
     executor_pid: 77,
   });
-  docker.answer(state(`true ${begun} 77 0 false\\n`));
+  docker.answer(state(`running=true started=${begun} pid=77 code=0 oom=false\\n`));
   expect(await ways.awaitStart(taskOf(), signal)).toMatchObject({
     network_infos: [{ ip_addresses: [{ ip_address: "10.0.0.5" }] }],
   });
@@ -175,7 +175,9 @@ test("it runs once Docker says so, at the addresses of its container or else of 
 test("an engine that does not answer is asked again; a container that is gone has ended", async () => {
   const ways = dockerWays(around, options);
   const busy = `[ -e '${folder}/busy' ] || { touch '${folder}/busy'; echo "Cannot connect" >&2; exit 1; }`;
-  docker.answer(`"container inspect "*) ${busy}; printf 'false ${begun} 0 3 false\\n';;`);
+  docker.answer(
+    `"container inspect "*) ${busy}; printf 'running=false started=${begun} pid=0 code=3 oom=false\\n';;`,
+  );
   expect(await ways.salvage(taskOf(), signal)).toEqual({ exitCode: 3 });
   expect(log).toEqual(["the Docker engine does not answer, asking again: Cannot connect"]);
   docker.answer('"container inspect "*) echo "Error: No such container: c1" >&2; exit 1;;');
@@ -184,7 +186,7 @@ test("an engine that does not answer is asked again; a container that is gone ha
 
 test("one that outlives its client is followed to its end", async () => {
   docker.answer(
-    `"container inspect "*) [ -e '${folder}/over' ] && printf 'false ${begun} 0 4 false\\n' || printf 'true ${begun} 7 0 false\\n';;`,
+    `"container inspect "*) [ -e '${folder}/over' ] && printf 'running=false started=${begun} pid=0 code=4 oom=false\\n' || printf 'running=true started=${begun} pid=7 code=0 oom=false\\n';;`,
     `"logs "*) echo more; touch '${folder}/logged';;`,
     `"wait "*) until [ -e '${folder}/logged' ]; do sleep 0.1; done; touch '${folder}/over';;`,
   );
