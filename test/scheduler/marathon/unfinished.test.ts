@@ -136,3 +136,65 @@ test("an agent that had room and offers no more is not said to be asked next", (
   expect(after(1_000)).toEqual(["a1.local: has room, and is asked next"]);
   expect(after(40_000)).toEqual(["a1.local: offers nothing since 40 s: it may be drained, away or full"]);
 });
+
+describe.each(["rollback", "hold", "suspend"])("an app whose dependency never ran (%s)", (onFailure) => {
+  const shop = (cmd: string): JsonObject => ({
+    apps: [
+      { id: "db", cmd, instances: 1, ...failing(onFailure) },
+      { id: "web", cmd: "serve", dependencies: ["/shop/db"] },
+    ],
+  });
+  const started = (world: World): number => {
+    world.offer(agents);
+    return world.living("/shop/web").length;
+  };
+  function failed(): World {
+    const world = new World();
+    world.group("/shop", shop("bad"));
+    world.offer(agents);
+    world.wait(60_000);
+    return world;
+  }
+
+  test("stays off and says why, however often that fails", () => {
+    const world = failed();
+    expect([started(world), waitsFor(world.state, "/shop/web", { monotonic: 0, date: 0 })]).toEqual([
+      0,
+      ["its turn never came, as /shop/db failed before it: deploy again"],
+    ]);
+    for (const cmd of ["bad", "worse"]) {
+      world.group("/shop", shop(cmd));
+      expect(started(world)).toBe(0);
+      world.wait(60_000);
+      expect(started(world)).toBe(0);
+    }
+  });
+
+  test("starts in its turn when that is mended, and is kept running", () => {
+    const world = failed();
+    world.group("/shop", shop("good"));
+    world.killAll("/shop/db");
+    expect(started(world)).toBe(0);
+    world.runAll("/shop/db");
+    world.wait(6_000);
+    expect(started(world)).toBe(1);
+    world.runAll("/shop/web");
+    expect(world.deployments()).toBe(0);
+    for (const one of world.living("/shop/web")) world.status(one, "TASK_LOST");
+    expect(started(world)).toBe(1);
+  });
+
+  test("starts when it is asked for by itself", () => {
+    const world = failed();
+    world.update("/shop/web", { instances: 1 });
+    expect(started(world)).toBe(1);
+  });
+});
+
+test("a launch that was lost with a leader is told as that", () => {
+  const world = new World();
+  world.create(app);
+  world.offer(agents);
+  for (const one of world.living("/www")) world.status(one, "TASK_LOST", { reason: "REASON_RECONCILIATION" });
+  expect(world.state.failures.get("/www")?.message).toContain("did not reach the agent");
+});

@@ -17,6 +17,7 @@ import { isReady } from "./readiness.ts";
 import { isFresh, livingOf } from "./reconcile-app.ts";
 import { definitionOf, type GroupSpec, instancesOf, type MarathonState } from "./state.ts";
 import type { Unfinished } from "./unfinished.ts";
+import { releaseStarted } from "./unstarted.ts";
 
 export interface AppChange {
   readonly id: AppId;
@@ -94,6 +95,7 @@ export function advanceDeployment(draft: Draft, id: string): void {
     if (next.currentStep - before.currentStep <= maxStepsToldAtOnce) tellStep(draft, now, next);
     now = next;
   }
+  if (now !== before) releaseStarted(draft, now);
   if (now.currentStep >= now.steps.length) finishDeployment(draft, now);
   else if (now !== before) draft.putDeployment(now);
 }

@@ -23,6 +23,7 @@ import { isReady, limitsOf } from "./readiness.ts";
 import { isFresh } from "./reconcile-app.ts";
 import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
+import { releaseStarted, unstartedOf } from "./unstarted.ts";
 import { lasting, waitsFor } from "./waits-for.ts";
 
 /**
@@ -137,6 +138,8 @@ export function failIfDue(draft: Draft, id: string): void {
   const failure = deployment && (deployment.failure ?? lateness(draft, deployment));
   if (deployment === undefined || failure === undefined) return;
   const { remedy: asked, apps } = remedyFor(draft, deployment, failure.app);
+  const unstarted = unstartedOf(draft.state, deployment);
+  releaseStarted(draft, deployment);
   draft.removeDeployment(deployment);
   const groups = asked === "rollback" ? groupsBefore(draft.state, deployment) : undefined;
   const next = new Draft(draft.state, draft);
@@ -146,7 +149,13 @@ export function failIfDue(draft: Draft, id: string): void {
   const told = { ...failure, reason: `${failure.reason.slice(0, maxReasonChars)}${why}`, remedy };
   cancelDeployment(draft, deployment, failureFieldsOf(told));
   if (refused === undefined) draft.absorb(next);
-  remember(draft, { ...told, id, version: deployment.version, at: draft.date });
+  remember(draft, {
+    ...told,
+    id,
+    version: deployment.version,
+    at: draft.date,
+    ...(unstarted.length > 0 && { unstarted }),
+  });
 }
 
 /** What is in the way of a change; `draft` is worth nothing then. */
@@ -237,8 +246,14 @@ function formerApps(
 function remember(draft: Draft, failed: FailedDeployment): void {
   draft.putFailed(failed.id, failed);
   const surplus = draft.state.failedDeployments.size - maxRemembered;
-  for (const id of [...draft.state.failedDeployments.keys()].slice(0, Math.max(0, surplus)))
+  for (const { id, unstarted = [] } of [...draft.state.failedDeployments.values()].slice(
+    0,
+    Math.max(0, surplus),
+  )) {
     draft.putFailed(id, undefined);
+    // Nothing would tell any more why they are off.
+    for (const app of unstarted) draft.dirty.add(app);
+  }
 }
 
 /** What the instance wrote last came later. */

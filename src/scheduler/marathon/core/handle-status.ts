@@ -150,10 +150,16 @@ function handleEnd(draft: Draft, instance: Instance, status: TaskStatus): void {
   if (wasIll && definition !== undefined) noteIllness(draft, definition, instance.agentId);
   if (isToBlame || wasIll) countFailure(draft, instance, status.message || status.state);
   if (wasIll || (status.state !== "TASK_KILLED" && status.state !== "TASK_FINISHED")) {
-    const message = wasIll ? "Task was killed since health check failed." : (status.message ?? "");
+    const message = wasIll ? "Task was killed since health check failed." : wordsOf(instance, status);
     noteFailure(draft, instance, { state: status.state, message });
   }
 }
+
+/** What Mesos says of a launch that was lost with a leader reads as if the app were at fault. */
+const wordsOf = ({ condition }: Instance, { state, reason, message = "" }: TaskStatus): string =>
+  condition === "launching" && !failures.has(state) && reason === "REASON_RECONCILIATION"
+    ? "its launch did not reach the agent, which is no fault of the app"
+    : message;
 
 function noteFailure(
   draft: Draft,

@@ -2,6 +2,7 @@
 import type { AppDefinition, AppId } from "../model/app.ts";
 import { type ActionName, courseOf, type Deployment } from "../model/deployment.ts";
 import { definitionOf, type MarathonState } from "./state.ts";
+import { keptOffBy } from "./unstarted.ts";
 
 export interface Target {
   /** Absent: the app has no right to any instance. */
@@ -19,9 +20,9 @@ export const deploymentOf = (
 export function targetOf(state: MarathonState, appId: AppId): Target {
   const deployment = deploymentOf(state, appId);
   const course = deployment && courseOf(deployment, appId);
-  if (deployment === undefined || course === undefined) return kept(state.apps.get(appId));
+  if (deployment === undefined || course === undefined) return resting(state, state.apps.get(appId));
   const last = course.actions.findLast(({ step }) => step <= deployment.currentStep);
-  if (last === undefined) return kept(definitionOf(state, appId, course.change.from));
+  if (last === undefined) return resting(state, definitionOf(state, appId, course.change.from));
   const definition = definitionOf(state, appId, course.change.to);
   return afterAction(last.action, definition, last.step === deployment.currentStep);
 }
@@ -31,6 +32,10 @@ const kept = (definition: AppDefinition | undefined): Target => ({
   instances: definition?.instances ?? 0,
   mode: "keep",
 });
+
+/** Of an app that no deployment is at work on. */
+const resting = (state: MarathonState, definition: AppDefinition | undefined): Target =>
+  keptOffBy(state, definition) === undefined ? kept(definition) : { definition, instances: 0, mode: "keep" };
 
 function afterAction(action: ActionName, definition: AppDefinition | undefined, isAtWork: boolean): Target {
   if (action === "StopApplication") return kept(undefined);

@@ -8,6 +8,7 @@ import { isReady, rulesFor } from "./readiness.ts";
 import { isFresh, livingOf } from "./reconcile-app.ts";
 import type { MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
+import { keptOffBy } from "./unstarted.ts";
 
 export interface Unfinished {
   /** Absent: nothing is known to have worked better. */
@@ -27,6 +28,7 @@ export function unfinishedOf(
     const living = livingOf(state, id, app, now);
     const isOpen =
       state.deploying.has(id) ||
+      keptOffBy(state, app) !== undefined ||
       held.some(
         ({ version, app: failed }) => version === app.version || (failed === id && version > app.version),
       );

@@ -15,6 +15,7 @@ import { checksOf, isReady, rulesFor } from "./readiness.ts";
 import { isFresh } from "./reconcile-app.ts";
 import { instancesOf, type KnownAgent, type MarathonState, type TaskFailure } from "./state.ts";
 import { deploymentOf, targetOf } from "./target.ts";
+import { keptOffBy } from "./unstarted.ts";
 
 /** Of agents and of instances, each. */
 const mostTold = 3;
@@ -45,6 +46,8 @@ function turn(state: MarathonState, appId: AppId): readonly string[] {
 function leftBehind(state: MarathonState, appId: AppId, instances: readonly Instance[]): readonly string[] {
   const app = state.apps.get(appId);
   if (app === undefined || state.deploying.has(appId)) return [];
+  const failed = app.instances > 0 ? keptOffBy(state, app) : undefined;
+  if (failed !== undefined) return [`its turn never came, as ${failed.app} failed before it: deploy again`];
   const old = instances.filter((one) => isToLive(one) && !isFresh(one, app)).length;
   if (old === 0) return [];
   const which = `${old} ${old === 1 ? "instance is" : "instances are"} of an older version`;

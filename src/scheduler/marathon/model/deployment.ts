@@ -65,6 +65,8 @@ export interface FailedDeployment extends DeploymentFailure {
   readonly remedy: Remedy;
   /** The last lines that the instance wrote there. */
   readonly stderr?: string;
+  /** Apps that did not run, and whose turn never came. */
+  readonly unstarted?: readonly AppId[];
 }
 
 export const affectedApps = (deployment: Deployment): readonly AppId[] =>

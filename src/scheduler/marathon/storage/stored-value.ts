@@ -72,6 +72,7 @@ export const failedShape = z.looseObject({
   ...failureShape,
   remedy: z.enum(remedies),
   stderr: text.optional(),
+  unstarted: z.array(text).optional(),
 });
 
 /** Throws with the key's name. */

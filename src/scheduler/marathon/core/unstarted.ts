@@ -1,0 +1,39 @@
+/**
+ * Apps that a failed deployment was to start after others. They stay off until a deployment comes to them: else the very
+ * failure of what they depend on would start them.
+ */
+import type { AppDefinition, AppId } from "../model/app.ts";
+import { courseOf, type Deployment, type FailedDeployment } from "../model/deployment.ts";
+import type { Draft } from "./draft.ts";
+import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
+
+/** The failure that keeps an app off. What has instances is never ended for it. */
+export function keptOffBy(
+  state: MarathonState,
+  app: AppDefinition | undefined,
+): FailedDeployment | undefined {
+  if (app === undefined || instancesOf(state, app.id).size > 0) return undefined;
+  for (const failed of state.failedDeployments.values())
+    if (failed.version === app.version && failed.unstarted?.includes(app.id) === true) return failed;
+  return undefined;
+}
+
+function hasHadTurn(deployment: Deployment, app: AppId): boolean {
+  const first = courseOf(deployment, app)?.actions[0];
+  return first !== undefined && first.step <= deployment.currentStep;
+}
+
+export const unstartedOf = (state: MarathonState, deployment: Deployment): readonly AppId[] =>
+  deployment.changes.flatMap(({ app, from }) => {
+    const before = definitionOf(state, app, from);
+    const isOff = (before?.instances ?? 0) === 0 || keptOffBy(state, before) !== undefined;
+    return isOff && !hasHadTurn(deployment, app) ? [app] : [];
+  });
+
+/** A definition that is sent again keeps its version, so the failure has to forget it. */
+export function releaseStarted(draft: Draft, deployment: Deployment): void {
+  for (const { unstarted = [], ...failed } of [...draft.state.failedDeployments.values()]) {
+    const rest = unstarted.filter((app) => !hasHadTurn(deployment, app));
+    if (rest.length < unstarted.length) draft.putFailed(failed.id, { ...failed, unstarted: rest });
+  }
+}
