@@ -117,7 +117,9 @@ export class LeaderTunnel {
         await this.#leave(way);
       }
     }
-    throw new Error(`No way leads to ${service.name}. ${troubles.join("; ")}`);
+    throw new Error(
+      `No way leads to ${service.name}. ${troubles.join("; ") || "No master is among the hosts"}`,
+    );
   }
 
   #enter({ name, become, connect }: WayIn): Way {
