@@ -13,6 +13,7 @@ import { filesRoutes } from "../../src/scheduler/mesos/daemon/files-api.ts";
 const folder = mkdtempSync(join(tmpdir(), "provision-console-"));
 const sandbox = { agent: "S1", framework: "F1", task: "www.1" };
 const locked = { message: "App is locked", deployments: [{ id: "d" }] };
+const unanswered: unknown[] = [];
 const daemon = createServer({
   routes: [
     {
@@ -23,7 +24,13 @@ const daemon = createServer({
     },
     { method: "GET", path: "/nothing", handle: () => emptyResponse(204) },
     { method: "GET", path: "/locked", handle: () => jsonResponse(409, locked) },
+    { method: "PUT", path: "/between", handle: () => textResponse(502, "Could not reach m1") },
     { method: "GET", path: "/busy", handle: () => textResponse(503, "not now") },
+    {
+      method: "GET",
+      path: "/ui/mesos/agents/silent/files/read",
+      handle: () => new Promise((resolve) => unanswered.push(resolve)),
+    },
     ...filesRoutes((path) => {
       const [, number] = /^\/frameworks\/F1\/executors\/www\.([12])\/runs\/latest$/.exec(path) ?? [];
       return number === "1" ? folder : number === "2" ? join(folder, "second") : undefined;
@@ -58,6 +65,7 @@ test("a refusal says why: in the daemon's words, or by its status", async () => 
     message: "App is locked",
   });
   await expect(call("/busy")).rejects.toMatchObject({ status: 503, isLocked: false, message: "not now" });
+  await expect(call("/between", "PUT")).rejects.toThrow(/^Could not reach m1\. .*try again/);
   const details = [{ path: "/cpus", errors: ["got -2"] }];
   const invalid = new RequestRefused(422, JSON.stringify({ message: "Object is not valid", details }));
   expect([invalid.message, invalid.violations]).toEqual(["Object is not valid", details]);
@@ -141,6 +149,18 @@ test("instances are read as one log of whole lines, to the last words of those t
   expect(await merged.read([sandbox])).toEqual({ text: "", error: undefined });
   const lost = { ...sandbox, task: "www.3" };
   expect(await merged.read([lost])).toMatchObject({ text: "", error: expect.any(Error) });
+});
+
+test("an agent that is silent keeps no other's lines back, and is asked one thing at a time", async () => {
+  const merged = new MergedLog("some");
+  write("some", "here\n");
+  const living = [sandbox, ...["www.8", "www.9"].map((task) => ({ ...sandbox, agent: "silent", task }))];
+  let text = "";
+  await vi.waitUntil(async () => {
+    text += (await merged.read(living, Promise.resolve())).text;
+    return text !== "" && unanswered.length > 0;
+  }, 4_000);
+  expect([text, unanswered.length]).toEqual(["www.1  here\n", 1]);
 });
 
 test("a merged log leaves out the half line that it begins in, and holds back no endless one", async () => {

@@ -9,11 +9,11 @@ export interface Look {
 
 type Call = (method: string, params: object) => Promise<Readonly<Record<string, unknown>>>;
 
-/** What is in view and can be pressed or filled, by its name as a screen reader says it. */
+/** What is in view and can be pressed or filled, by its name as a screen reader says it, or as it is written. */
 const findNamed = `(name) => {
   const nameOf = (one) => one.ariaLabel ?? (one.labels?.[0] ?? one).innerText.trim();
   const all = [...document.querySelectorAll("a, button, summary, input, select, textarea")];
-  return all.find((one) => nameOf(one) === name && !one.disabled && one.checkVisibility());
+  return all.find((one) => [nameOf(one), one.ariaLabel && one.innerText.trim()].includes(name) && !one.disabled && one.checkVisibility());
 }`;
 
 /** Where to press it. A page lives on, and may move it away before the mouse is there: such a click does nothing. */

@@ -56,7 +56,8 @@ function useMergedLog(sandboxes: readonly Sandbox[], file: string): ShownLog {
     let isOver = false;
     let end = 0;
     const follow = async (): Promise<void> => {
-      const { text: came, error } = await merged.read(living.current);
+      const enough = new Promise((resolve) => setTimeout(resolve, everyMs));
+      const { text: came, error } = await merged.read(living.current, enough);
       if (isOver) return;
       const text = came.slice(-mostChars);
       const start = end;

@@ -41,6 +41,9 @@ function bodyOf(text: string): ErrorBody {
   }
 }
 
+/** A browser has six connections to one address: agents that are silent must not keep them. */
+const agentPatienceMs = 10_000;
+
 /**
  * `T` is what this path answers, as the daemon's own documentation has it. `warn` hears what the daemon took and has no
  * effect.
@@ -51,7 +54,9 @@ export async function call<T>(
   body?: unknown,
   warn?: (texts: readonly string[]) => void,
 ): Promise<T> {
+  const signal = path.startsWith("/ui/mesos/agents/") ? AbortSignal.timeout(agentPatienceMs) : undefined;
   const answer = await fetch(path, {
+    signal,
     method,
     cache: "no-store",
     headers: {
@@ -60,10 +65,17 @@ export async function call<T>(
     },
     body: body === undefined ? undefined : JSON.stringify(body),
   }).catch(() => {
-    throw new Error("The daemon that served this page does not answer");
+    throw new Error(
+      `The ${signal?.aborted === true ? "agent" : "daemon that served this page"} does not answer`,
+    );
   });
   const text = await answer.text();
-  if (!answer.ok) throw new RequestRefused(answer.status, text);
+  if (!answer.ok) {
+    const refused = new RequestRefused(answer.status, text);
+    if (method !== "GET" && answer.status === 502)
+      refused.message += ". Another leader may be taking over: try again in some seconds";
+    throw refused;
+  }
   const warnings = warningsIn(answer.headers.get("warning"));
   if (warnings.length > 0) warn?.(warnings);
   return (text === "" ? undefined : JSON.parse(text)) as T;

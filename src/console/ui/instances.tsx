@@ -25,12 +25,18 @@ interface OfTask {
   /** To find the way back. */
   readonly app: string;
   readonly children?: string;
+  /** It is one of many: a screen reader tells whose it is. */
+  readonly isInRow?: boolean;
 }
 
 /** Nothing as long as it is not known under which framework Mesos keeps the task. */
-export const LogLink = ({ agent, framework, task, app, children }: OfTask) =>
+export const LogLink = ({ agent, framework, task, app, children, isInRow }: OfTask) =>
   framework === undefined ? null : (
-    <a class="button" href={linkTo(["files", agent, framework, task], { app, file: "stdout" })}>
+    <a
+      class="button"
+      aria-label={isInRow ? `Logs of ${task}` : undefined}
+      href={linkTo(["files", agent, framework, task], { app, file: "stdout" })}
+    >
       {children ?? "Logs"}
     </a>
   );
@@ -62,8 +68,8 @@ export function Instances({ app, path, framework }: InstancesProps) {
       ...(usages.size === 0 ? [] : [takes(usages.get(task.id))]),
       <Ago key="age" at={task.startedAt ?? task.stagedAt} />,
       <span key="do" class="buttons">
-        <LogLink agent={task.slaveId} framework={framework} task={task.id} app={app.id} />
-        <button type="button" class="danger" onClick={() => void kill(task)}>
+        <LogLink agent={task.slaveId} framework={framework} task={task.id} app={app.id} isInRow />
+        <button type="button" class="danger" aria-label={`Kill ${task.id}`} onClick={() => void kill(task)}>
           Kill
         </button>
       </span>,
@@ -206,7 +212,7 @@ function EndedInstances({ app, framework }: { app: App; framework: string | unde
       </State>,
       <Ago key="age" at={endOf(task)} />,
       <span key="do" class="buttons">
-        <LogLink agent={task.slave_id} framework={framework} task={task.id} app={app.id} />
+        <LogLink agent={task.slave_id} framework={framework} task={task.id} app={app.id} isInRow />
       </span>,
     ],
   }));

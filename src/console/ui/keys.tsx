@@ -19,7 +19,7 @@ export function Keys() {
       const { target } = event;
       const isTyping = target instanceof HTMLElement && target.closest("input, textarea, select") !== null;
       // Into the list, from where nothing else wants that key.
-      const isAbove = target === document.body || (target instanceof HTMLElement && target.id === "search");
+      const isAbove = target instanceof HTMLElement && target.matches("body, main, #search");
       const row = isAbove && event.key === "ArrowDown" ? document.querySelector<HTMLElement>(firstRow) : null;
       if (row !== null && (isTyping || scrollY === 0)) {
         event.preventDefault();

@@ -11,7 +11,7 @@ import { Keys } from "./keys.tsx";
 import { linkTo, type Place } from "./route.ts";
 import { ShellAround } from "./shell.tsx";
 import { ignoreClicksOnWhatJustCame } from "./steady-clicks.ts";
-import { usePlace, useScrolling } from "./use-place.ts";
+import { useFocusOnArrival, usePlace, useScrolling } from "./use-place.ts";
 
 const { server = "marathon" } = document.body.dataset;
 /** Where Marathon's interface is, on the daemon that served this page. */
@@ -40,6 +40,7 @@ function Console() {
   const page = place.parts[0] ?? known[0]?.page ?? "";
   const where = place.parts.slice(1).join("/");
   useScrolling(`${page}/${where}`);
+  useFocusOnArrival(`${page}/${where}`);
   useLayoutEffect(() => {
     document.title = [where, page, "Provision"].filter(Boolean).join(" · ");
   }, [where, page]);

@@ -15,6 +15,9 @@ interface Followed {
   last?: Piece | undefined;
   /** A line without an end. */
   rest: string;
+  /** Lines that were read and not yet handed on. */
+  came: string;
+  error?: Error | undefined;
 }
 
 interface News {
@@ -26,30 +29,51 @@ interface News {
 export class MergedLog {
   readonly #file: string;
   readonly #followed = new Map<string, Followed>();
+  /** By agent. */
+  readonly #reading = new Map<string, Promise<void>>();
 
   constructor(file: string) {
     this.#file = file;
   }
 
-  /** `living`: instances that went are read on, as their last words tell most, until others need their place. */
-  async read(living: readonly Sandbox[]): Promise<News> {
+  /**
+   * `living`: instances that went are read on, as their last words tell most, until others need their place. Agents that are
+   * not through when it is `enough` hold up no others: their lines come with a later call.
+   */
+  async read(living: readonly Sandbox[], enough = new Promise<unknown>(() => {})): Promise<News> {
     const names = new Set(living.map(({ task }) => task));
     for (const sandbox of living.slice(0, mostInstances))
-      if (!this.#followed.has(sandbox.task)) this.#followed.set(sandbox.task, { sandbox, rest: "" });
+      if (!this.#followed.has(sandbox.task))
+        this.#followed.set(sandbox.task, { sandbox, rest: "", came: "" });
     const gone = [...this.#followed.keys()].filter((task) => !names.has(task));
     for (const task of gone.slice(0, Math.max(0, this.#followed.size - mostInstances)))
       this.#followed.delete(task);
-    let error: Error | undefined;
-    const texts = await Promise.all(
-      [...this.#followed.values()].map((one) =>
-        newLines(one, this.#file).catch((cause: Error) => {
-          if (names.has(one.sandbox.task)) error = cause;
-          else this.#followed.delete(one.sandbox.task);
-          return "";
-        }),
-      ),
-    );
-    return { text: texts.join(""), error };
+    for (const [agent, all] of Map.groupBy(this.#followed.values(), ({ sandbox }) => sandbox.agent))
+      if (!this.#reading.has(agent)) this.#reading.set(agent, this.#readAgent(agent, all));
+    await Promise.race([Promise.all(this.#reading.values()), enough]);
+    let [text, error]: [string, Error | undefined] = ["", undefined];
+    for (const [task, one] of this.#followed) {
+      text += one.came;
+      one.came = "";
+      if (one.error === undefined) continue;
+      if (names.has(task)) error = one.error;
+      else this.#followed.delete(task);
+    }
+    return { text, error };
+  }
+
+  /** One after another, so that a silent agent takes one of the browser's few connections. */
+  async #readAgent(agent: string, all: readonly Followed[]): Promise<void> {
+    for (const one of all) {
+      try {
+        const lines = await newLines(one, this.#file);
+        one.came += lines;
+        one.error = undefined;
+      } catch (cause) {
+        one.error = new Error(`${shortName(one.sandbox)}: ${(cause as Error).message}`);
+      }
+    }
+    this.#reading.delete(agent);
   }
 }
 

@@ -93,8 +93,21 @@ function problemOf(cause: unknown, again: () => void): Problem {
 function ProblemNote({ problem, close }: { problem: Problem; close: () => void }) {
   const { title, lines, again, page } = problem;
   const isElsewhere = page !== undefined && page !== pageNow();
+  const note = useRef<HTMLDivElement>(null);
+  const origin = useRef<Element | null>(null);
+  // From the button that was refused, what helps is one Tab away. Who is in a field stays there.
+  useEffect(() => {
+    const { activeElement } = document;
+    if (page === undefined || activeElement?.matches("input, select, textarea, #problem *")) return;
+    origin.current = activeElement;
+    note.current?.focus();
+  }, [problem]);
+  const dismiss = (): void => {
+    if (origin.current instanceof HTMLElement) origin.current.focus();
+    close();
+  };
   return (
-    <div role="alert" class="alert" id="problem">
+    <div role="alert" class="alert" id="problem" tabIndex={-1} ref={note}>
       <p>{title}</p>
       {lines.map((line, index) => (
         <p key={index}>{line}</p>
@@ -109,7 +122,7 @@ function ProblemNote({ problem, close }: { problem: Problem; close: () => void }
           End that deployment and do it
         </button>
       )}
-      <button type="button" onClick={close}>
+      <button type="button" onClick={dismiss}>
         Dismiss
       </button>
     </div>

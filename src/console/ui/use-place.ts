@@ -1,5 +1,5 @@
 /** The place in the browser: followed, changed without a step of its history, and scrolled to where it was left. */
-import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Place, placeOf } from "./route.ts";
 
 export function usePlace(): Place {
@@ -28,5 +28,18 @@ export function useScrolling(page: string): void {
     const note = (): void => void heights.set(page, scrollY);
     addEventListener("scroll", note, { passive: true });
     return () => removeEventListener("scroll", note);
+  }, [page]);
+}
+
+/** The link that led to a page went with the page before: the keys go on at the beginning of the new one. */
+export function useFocusOnArrival(page: string): void {
+  const before = useRef(page);
+  useLayoutEffect(() => {
+    const main = document.querySelector("main");
+    if (before.current !== page && main !== null && document.activeElement === document.body) {
+      main.tabIndex = -1;
+      main.focus({ preventScroll: true });
+    }
+    before.current = page;
   }, [page]);
 }

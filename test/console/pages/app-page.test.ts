@@ -1,6 +1,6 @@
 // @vitest-environment happy-dom
 /** One app: how it fares, and what is done to it. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { App } from "../../../src/console/ui/marathon.ts";
 import { app, instance, task } from "./answers.ts";
 import {
@@ -379,4 +379,18 @@ describe("the other parts of an app's page", () => {
     await misses("waiting");
     expect(await linkOf("stderr")).toBe("#/app/shop/web?tab=logs&file=stderr");
   });
+});
+
+test("the keys go on at a refusal, and then where they were", async () => {
+  await visit({ at, answers: answersFor(web()) });
+  const restart = await finds("Restart");
+  const { fetch } = globalThis;
+  vi.stubGlobal("fetch", (path: string, init: RequestInit) =>
+    init.method === "POST" ? Promise.resolve(new Response("no", { status: 403 })) : fetch(path, init),
+  );
+  restart.focus();
+  restart.click();
+  await once(() => expect(document.activeElement?.id).toBe("problem"));
+  await click("Dismiss");
+  expect(document.activeElement).toBe(restart);
 });
