@@ -40,12 +40,7 @@ export function planFront(request: FrontRequest, problems: Problem[]): FrontPlan
   const labelled = ports.filter(isFirstOfApp).map(labelRoute);
   const labels = labelHolders(incumbentsFirst(labelled), problems);
   const shown = asked.filter((route) => !hidden.has(route));
-  const late = takersOfAddresses(
-    shown.filter(mayBeAnothersName(shown, acmeDomain)),
-    labels,
-    wasThere,
-    problems,
-  );
+  const late = takersOfAddresses(shown, labels, wasThere, problems);
   const hosts = shown.filter((route) => !late.has(route));
   const isWildcard = ({ host }: HostRoute): boolean => host.startsWith("*.");
   const routes: readonly Route[] = [
@@ -160,22 +155,6 @@ function labelHolders(routes: readonly Route[], problems: Problem[]): ReadonlyMa
       });
   }
   return holders;
-}
-
-const domainOf = (host: string): string => host.slice(host.indexOf(".") + 1);
-
-/**
- * `www.shop.com` is not what `/www` is known by where the app that asks for it has `shop.com` too, or is called `shop`,
- * or where the cluster's domain is known and another one.
- */
-function mayBeAnothersName(routes: readonly HostRoute[], clusterDomain: string | undefined) {
-  const held = new Set(routes.map(({ app, host }) => `${app} ${host}`));
-  return ({ app, host }: HostRoute): boolean => {
-    const domain = domainOf(host);
-    if (domain === host || domain === clusterDomain) return true;
-    const isNamedSo = app.split("/").includes(domain.split(".")[0] ?? domain);
-    return clusterDomain === undefined && !isNamedSo && !held.has(`${app} ${domain}`);
-  };
 }
 
 /** Who asks by its full name for an address that another app has by its id comes too late where that one had it first. */

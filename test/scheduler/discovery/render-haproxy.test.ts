@@ -44,17 +44,14 @@ describe("haproxy.cfg", () => {
   });
 
   test.each([
-    ["/shop/web", "www.shop.com", undefined, true],
-    ["/store", "shop.com,www.shop.com", undefined, true],
-    ["/store", "www.shop.com", "example.com", true],
-    ["/store", "www.shop.com", undefined, false],
-    ["/shop", "shop.com,www.shop.com", "shop.com", false],
-  ])("%s with %s beside an older /www, in the domain %s, is served: %s", (id, hosts, acmeDomain, wins) => {
+    ["/example", "www.example.com"],
+    ["/store", "example.com,www.example.com"],
+  ])("%s with %s takes nothing from an older /www, and is told", (id, hosts) => {
     const before = claimsIn(renderHaproxy([labelled("/www")], { frontPort: 80 }).text);
     const apps = [labelled("/www"), labelled(id, { HAPROXY_0_VHOST: hosts, HAPROXY_0_PORT: "10001" })];
-    const { text, problems } = renderHaproxy(apps, { frontPort: 80, before, acmeDomain });
-    expect(text.includes("-m str www.shop.com")).toBe(wins);
-    expect(problems).toHaveLength(wins ? 0 : 1);
+    const { text, problems } = renderHaproxy(apps, { frontPort: 80, before });
+    expect(text).not.toContain("-m str www.example.com");
+    expect(problems).toHaveLength(1);
   });
 
   test("an app whose path cannot be read does not get the whole host", () => {
