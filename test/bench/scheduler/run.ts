@@ -12,6 +12,7 @@
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import pLimit from "p-limit";
+import { pause } from "../../../src/base/timers.ts";
 import { whyNoChromium } from "../../support/chromium.ts";
 import { BenchCluster, type Daemon, until } from "./cluster.ts";
 import { measureFirstView } from "./first-view.ts";
@@ -44,6 +45,8 @@ const size = {
 };
 const postsAtOnce = 25;
 const instancesPerApp = 5_000;
+/** Marathon asks for offers anew every second or two at most: a wait that the apps before have caused is no launch's. */
+const restMs = 3_000;
 
 const say = (text: string): void => void process.stderr.write(`${text}\n`);
 const app = (id: string, instances: number): object => ({
@@ -80,6 +83,7 @@ async function run(cluster: BenchCluster): Promise<Results> {
   const firstViewMs = canLook
     ? await measureFirstView(`http://localhost:${leaders.marathon.port}`, "group0")
     : undefined;
+  await pause(restMs);
   const launches = await measured(`${size.instances} instances launched`, async () => {
     await post("/large", size.instances);
     await untilRunning(size.instances);
