@@ -2,7 +2,7 @@
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { shellQuote } from "../base/shell-quote.ts";
-import type { ReachableHost } from "../provisioning/engine/hosts-without-play.ts";
+import type { ReachableHost } from "../provisioning/engine/hosts-for-commands.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { decodeBackup, describeBackup, maxBackupBytes } from "../scheduler/marathon/backup/backup-file.ts";
 import { mastersAsRoot } from "./gather-cluster.ts";

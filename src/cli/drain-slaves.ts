@@ -5,7 +5,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { Marathon } from "../cluster/operations/apps/marathon.ts";
 import { drainAgents, offerDrained } from "../cluster/operations/drain-agents.ts";
 import { saidBy } from "../cluster/operations/leader-tunnel.ts";
-import { type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-without-play.ts";
+import { type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-for-commands.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { asRoot } from "./gather-cluster.ts";

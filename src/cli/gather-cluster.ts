@@ -7,7 +7,7 @@ import { lookAtHosts } from "../cluster/operations/look/look-at-hosts.ts";
 import type { Depth } from "../cluster/operations/look/look-script.ts";
 import type { Service } from "../cluster/services/services.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
-import { type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-without-play.ts";
+import { type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-for-commands.ts";
 import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { dataVariable } from "../provisioning/vars/variable.ts";

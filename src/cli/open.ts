@@ -6,7 +6,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { LeaderTunnel, type LedService } from "../cluster/operations/leader-tunnel.ts";
 import type { OpenCluster } from "../cluster/rehearsal/rehearse.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
-import { type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-without-play.ts";
+import { type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-for-commands.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { usualPorts } from "../scheduler/usual-ports.ts";
 import { asRoot, groupsThere, withoutPlace } from "./gather-cluster.ts";

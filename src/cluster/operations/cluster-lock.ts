@@ -7,7 +7,7 @@
 import { ProvisionError } from "../../base/errors.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { every, pause } from "../../base/timers.ts";
-import type { ReachableHost } from "../../provisioning/engine/hosts-without-play.ts";
+import type { ReachableHost } from "../../provisioning/engine/hosts-for-commands.ts";
 import { newNonce } from "../../provisioning/host/compile-questions.ts";
 import { bytesOf, namedLines } from "../../provisioning/module-kit/answers.ts";
 import type { Program, ProgramScript, Session } from "../../provisioning/transport/session.ts";

@@ -3,7 +3,7 @@
  * was away gets it with the next change, or the next run.
  */
 import { type ErrorFields, ProvisionError } from "../../base/errors.ts";
-import type { ReachableHost } from "../../provisioning/engine/hosts-without-play.ts";
+import type { ReachableHost } from "../../provisioning/engine/hosts-for-commands.ts";
 import type { Session } from "../../provisioning/transport/session.ts";
 import { formatUsers, parseUsers, type UserFile } from "../../scheduler/http/users.ts";
 import { certificatesFolder, speaksTls } from "./host-identity.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type LogRequest, readLogs } from "../../../src/cluster/operations/logs/read-logs.ts";
 import { services } from "../../../src/cluster/services/services.ts";
-import type { ReachableHost } from "../../../src/provisioning/engine/hosts-without-play.ts";
+import type { ReachableHost } from "../../../src/provisioning/engine/hosts-for-commands.ts";
 import type { Session } from "../../../src/provisioning/transport/session.ts";
 
 /** One can log in, and then nothing comes. */

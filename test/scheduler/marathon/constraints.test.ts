@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { attributeTexts, type Place, Placement } from "../../../src/scheduler/marathon/core/constraints.ts";
-import { rollingMove } from "../../../src/scheduler/marathon/core/rolling.ts";
+import { rollingMove } from "../../../src/scheduler/marathon/core/rolling-counts.ts";
 import type { Constraint } from "../../../src/scheduler/marathon/model/app.ts";
 import { World } from "./support/world.ts";
 

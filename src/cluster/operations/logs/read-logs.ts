@@ -2,7 +2,7 @@
 
 import { ProvisionError } from "../../../base/errors.ts";
 import { pause } from "../../../base/timers.ts";
-import type { ReachableHost } from "../../../provisioning/engine/hosts-without-play.ts";
+import type { ReachableHost } from "../../../provisioning/engine/hosts-for-commands.ts";
 import type { Session } from "../../../provisioning/transport/session.ts";
 import { usualPorts } from "../../../scheduler/usual-ports.ts";
 import type { Service } from "../../services/services.ts";

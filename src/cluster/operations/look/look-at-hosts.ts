@@ -4,7 +4,7 @@
  */
 import { ProvisionError } from "../../../base/errors.ts";
 import { atMost } from "../../../base/timers.ts";
-import type { ReachableHost } from "../../../provisioning/engine/hosts-without-play.ts";
+import type { ReachableHost } from "../../../provisioning/engine/hosts-for-commands.ts";
 import type { FrameResult, Session } from "../../../provisioning/transport/session.ts";
 import type { Service } from "../../services/services.ts";
 import type { HostReport, Trouble } from "../cluster-report.ts";

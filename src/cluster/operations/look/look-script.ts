@@ -5,7 +5,7 @@
  */
 
 import { shellWords } from "../../../base/shell-quote.ts";
-import { owedFolder } from "../../../provisioning/engine/api/owed-notes-on-hosts.ts";
+import { owedFolder } from "../../../provisioning/engine/api/owed-notes-folder.ts";
 import { newNonce } from "../../../provisioning/host/compile-questions.ts";
 import { sectionPrologue } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";

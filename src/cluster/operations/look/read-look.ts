@@ -1,7 +1,7 @@
 /** What the script of `look-script.ts` printed → what it says of the host. Nothing in it is trusted to be there. */
 
 import { X509Certificate } from "node:crypto";
-import { owedFolder } from "../../../provisioning/engine/api/owed-notes-on-hosts.ts";
+import { owedFolder } from "../../../provisioning/engine/api/owed-notes-folder.ts";
 import { nonceOf, splitSections } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";
 import type { HostDetails, ServiceReport } from "../cluster-report.ts";

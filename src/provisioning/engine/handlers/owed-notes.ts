@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { basename, dirname } from "node:path";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { Frame } from "../../transport/session.ts";
-import { owedFolder } from "../api/owed-notes-on-hosts.ts";
+import { owedFolder } from "../api/owed-notes-folder.ts";
 import { limits } from "../api/time-limits.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";

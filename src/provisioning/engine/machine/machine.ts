@@ -9,7 +9,6 @@ import type { Frame, FrameResult, Session, Shell } from "../../transport/session
 import { limits } from "../api/time-limits.ts";
 import { accountChange } from "./account-changes.ts";
 import { type ActingUser, actingAsLogin } from "./acting-user.ts";
-import { actualUser, baseFor, knownHome } from "./actual-user.ts";
 import { AnswerStore, type MachineState, questionKey } from "./answer-store.ts";
 import { HostRequests } from "./host-requests.ts";
 import { isLostConnection } from "./lost-message.ts";
@@ -29,6 +28,7 @@ import { ReconnectingSession } from "./reconnecting-session.ts";
 import { RoundTripTime } from "./round-trip-time.ts";
 import { runSteps } from "./run-steps.ts";
 import { ShellExpansion } from "./shell-expansion.ts";
+import { actualUser, baseFor, knownHome } from "./user-facts.ts";
 import { UserShells } from "./user-shells.ts";
 
 const nothingAsked = { asked: [], answers: [], atMs: 0, isWhole: true };

@@ -22,7 +22,7 @@ import type { Point } from "../state/play-point.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { noteRole } from "../state/roles-done.ts";
 import { keyword } from "../state/statement-context.ts";
-import { failedTaskOf } from "./failed-task.ts";
+import { failedTaskOf } from "./failed-task-variable.ts";
 import { runTaskOnHost } from "./run-task-on-host.ts";
 import type { ItemOutcome, TaskOutcome } from "./task-outcome.ts";
 

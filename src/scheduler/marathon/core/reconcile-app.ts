@@ -8,7 +8,7 @@ import { isPastItsEnd } from "./deaf-agents.ts";
 import type { Draft } from "./draft.ts";
 import { chooseVictims, retireInstance, stopInstance } from "./kill.ts";
 import { isHealthy, isReady, isUnjudged } from "./readiness.ts";
-import { rollingMove } from "./rolling.ts";
+import { rollingMove } from "./rolling-counts.ts";
 import { instancesOf, isLeftAlone, type MarathonState } from "./state.ts";
 import { type Target, targetOf } from "./target.ts";
 

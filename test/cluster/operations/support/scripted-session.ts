@@ -1,5 +1,5 @@
 /** A host of which a test says what its programs print; what it is told is kept. */
-import type { ReachableHost } from "../../../../src/provisioning/engine/hosts-without-play.ts";
+import type { ReachableHost } from "../../../../src/provisioning/engine/hosts-for-commands.ts";
 import type { Frame, Program, Session } from "../../../../src/provisioning/transport/session.ts";
 
 export interface Said {
