@@ -1,5 +1,5 @@
 /** What instances wrote, read through the interface of an agent that serves their files. */
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -133,4 +133,31 @@ test("what is written between the question for the size and the reading is told 
   const more = { ask: growing, files: new Map() };
   const found = [...(await linesOf(more)), ...(await linesOf(more))];
   expect(found).toEqual(["s1 shop_www.busy stdout: 1", "s1 shop_www.busy stdout: 2"]);
+});
+
+const textsOf = async (more: Partial<AppLogRequest>): Promise<readonly string[]> =>
+  (await linesOf(more)).map((line) => line.replace(/^.*?: /, ""));
+
+test("as many lines are told as are asked for, also of files that were put aside", async () => {
+  const lines = Array.from({ length: 1_200 }, (_, n) => `${n} ${"x".repeat(200)}`);
+  const all = `${lines.join("\n")}\n`;
+  const wide = instance("shop_www.wide", all.slice(150_000));
+  writeFileSync(join(wide.directory, "stdout.1"), all.slice(0, 150_000));
+  state = { frameworks: [{ executors: [wide] }] };
+  expect(await textsOf({ lines: 1_000 })).toEqual(lines.slice(-1_000));
+  expect(await textsOf({ lines: 5_000 })).toEqual(lines);
+});
+
+test("a file is followed on when the agent puts it aside, and when it is emptied", async () => {
+  const full = instance("shop_www.full", "the first line\n");
+  const path = join(full.directory, "stdout");
+  state = { frameworks: [{ executors: [full] }] };
+  const more = { files: new Map() };
+  expect(await textsOf(more)).toEqual(["the first line"]);
+  appendFileSync(path, "second\nthi");
+  renameSync(path, `${path}.1`);
+  writeFileSync(path, "rd\nfourth\n");
+  expect(await textsOf(more)).toEqual(["second", "third", "fourth"]);
+  writeFileSync(path, "anew\n");
+  expect(await textsOf(more)).toEqual(["anew"]);
 });

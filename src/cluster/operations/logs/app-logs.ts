@@ -40,12 +40,16 @@ const partSchema = z.object({ data: z.string(), offset: z.number() });
 const pollMs = 1_000;
 /** What an agent gives in one answer. */
 const partBytes = 65_536;
+/** On average: output without line ends is not read back to its beginning. */
+const mostBytesOfLine = 16_384;
 /** Ended instances, the newest: an app that flaps leaves hundreds. */
 const keptEnded = 3;
 
 export interface FileState {
   offset: number;
   rest: string;
+  /** What was read last: by it the file is known under another name. */
+  last?: { readonly range: string; readonly data: string };
 }
 
 /** With `follow` for ever, new instances included. */
@@ -86,25 +90,79 @@ interface Reading {
 
 async function* readFurther(request: AppLogRequest, reading: Reading): AsyncGenerator<LogLine> {
   const { id, stream, path, files, isFirst } = reading;
-  const read = async (range: string) =>
-    readJsonAnswer(partSchema, await request.ask(`/files/read?path=${encodeURIComponent(path)}&${range}`));
-  const size = (await read("offset=-1"))?.offset;
+  const size = await sizeOf(request, path);
   if (size === undefined) return;
-  const file = files.get(path) ?? { offset: isFirst ? Math.max(0, size - partBytes) : 0, rest: "" };
+  const file = files.get(path) ?? { offset: 0, rest: "" };
   files.set(path, file);
-  const lines: string[] = [];
-  while (file.offset < size) {
-    // The file may have grown since its size was asked for: what came meanwhile is for the next look.
-    const length = Math.min(partBytes, size - file.offset);
-    const part = await read(`offset=${file.offset}&length=${length}`);
-    if (part === undefined || part.data === "") break;
-    // By bytes as they are in the file: a character that was cut in two is shown as more of them.
-    file.offset += length;
-    const found = (file.rest + part.data).split("\n");
-    file.rest = found.pop() ?? "";
-    lines.push(...found);
-  }
+  const came = isFirst ? await readEnd(request, path, file, size) : await readNews(request, path, file, size);
+  const lines = (file.rest + came).split("\n");
+  file.rest = lines.pop() ?? "";
   if (!request.follow && file.rest !== "") lines.push(file.rest);
   for (const text of isFirst && request.lines !== undefined ? lines.slice(-request.lines) : lines)
     yield { at: undefined, host: request.host, source: `${id} ${stream}`, text };
+}
+
+const read = async ({ ask }: AppLogRequest, path: string, range: string) =>
+  readJsonAnswer(partSchema, await ask(`/files/read?path=${encodeURIComponent(path)}&${range}`));
+
+const sizeOf = async (request: AppLogRequest, path: string): Promise<number | undefined> =>
+  (await read(request, path, "offset=-1"))?.offset;
+
+/** Backwards until there are enough lines, on into the files that the agent has put aside: `stdout.1`, `stdout.2` … */
+async function readEnd(request: AppLogRequest, path: string, file: FileState, size: number): Promise<string> {
+  let allowed = Math.max(partBytes, (request.lines ?? 0) * mostBytesOfLine);
+  // The first of them may be cut, and is not told.
+  let missing = (request.lines ?? Number.POSITIVE_INFINITY) + 1;
+  let [text, older, end] = ["", 0, size];
+  file.offset = size;
+  while (missing > 0 && allowed > 0) {
+    if (end === 0) end = (await sizeOf(request, `${path}.${++older}`)) ?? 0;
+    if (end === 0) break;
+    const length = Math.min(partBytes, allowed, end);
+    const range = `offset=${end - length}&length=${length}`;
+    const part = await read(request, older === 0 ? path : `${path}.${older}`, range);
+    if (part === undefined) break;
+    if (older === 0 && end === size) file.last = { range, data: part.data };
+    text = part.data + text;
+    missing -= part.data.split("\n").length - 1;
+    allowed -= length;
+    end -= length;
+  }
+  return text;
+}
+
+/** A file that has become shorter was put aside by the agent, with lines that are not told yet, or was emptied. */
+async function readNews(
+  request: AppLogRequest,
+  path: string,
+  file: FileState,
+  size: number,
+): Promise<string> {
+  if (size >= file.offset) return await readUpTo(request, path, file, size);
+  const [aside, { last }] = [`${path}.1`, file];
+  const isPutAside = last !== undefined && (await read(request, aside, last.range))?.data === last.data;
+  const before = isPutAside ? await readUpTo(request, aside, file, (await sizeOf(request, aside)) ?? 0) : "";
+  file.offset = 0;
+  return before + (await readUpTo(request, path, file, size));
+}
+
+async function readUpTo(
+  request: AppLogRequest,
+  path: string,
+  file: FileState,
+  size: number,
+): Promise<string> {
+  let text = "";
+  while (file.offset < size) {
+    // The file may have grown since its size was asked for: what came meanwhile is for the next look.
+    const length = Math.min(partBytes, size - file.offset);
+    const range = `offset=${file.offset}&length=${length}`;
+    const part = await read(request, path, range);
+    if (part === undefined || part.data === "") break;
+    // By bytes as they are in the file: a character that was cut in two is shown as more of them.
+    file.offset += length;
+    file.last = { range, data: part.data };
+    text += part.data;
+  }
+  return text;
 }
