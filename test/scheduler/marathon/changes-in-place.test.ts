@@ -85,6 +85,17 @@ describe("a health check that is changed", () => {
     expect([ids(world), world.deployments()]).toEqual([before, 0]);
   });
 
+  test("is waited for again when it is sent again after its deployment was stopped", () => {
+    const world = running(http("/"));
+    world.update("/www", http("/helth"));
+    for (const one of world.living("/www")) look(world, one, false);
+    const [id = ""] = world.state.deployments.keys();
+    world.run({ kind: "revertDeployment", id, cancelOnly: true });
+    expect(world.deployments()).toBe(0);
+    world.update("/www", http("/helth"));
+    expect([world.deployments(), world.killed()]).toEqual([1, []]);
+  });
+
   test("ends nothing under the next leader either, who knows of no results", () => {
     const world = running(http("/"));
     world.wait(1_000);
@@ -216,3 +227,22 @@ test.each(["a1", "a2", "a3"])(
     ).toEqual(["a1", "a2", "a3"]);
   },
 );
+
+test("a plan says why instances restart though nothing changes", () => {
+  const world = running();
+  world.update("/www", { cmd: "other" });
+  const [id = ""] = world.state.deployments.keys();
+  world.run({ kind: "revertDeployment", id, cancelOnly: true });
+  const update = parseGroupUpdate({ apps: [{ ...app, cmd: "other" }] }, []);
+  const { reply } = world.run({
+    kind: "changeGroup",
+    id: "/",
+    update,
+    create: false,
+    force: false,
+    dryRun: true,
+  });
+  expect(reply?.ok === true && reply.result.plan?.[0]?.effect).toBe(
+    "instances of an older version will restart, as a deployment was given up",
+  );
+});

@@ -49,6 +49,10 @@ function effectOf(change: AppChange | undefined): string {
   if (from === undefined) return `new, ${count(to.instances)} will start`;
   const scaled = from.instances === to.instances ? [] : [`${from.instances} → ${count(to.instances)}`];
   if (from.lastConfigChangeAt !== to.lastConfigChangeAt || hasLeftovers === true) {
+    if (from.lastConfigChangeAt === to.lastConfigChangeAt)
+      return [...scaled, "instances of an older version will restart, as a deployment was given up"].join(
+        ", ",
+      );
     const isBack = to.lastConfigChangeAt < from.lastConfigChangeAt;
     const which = isBack ? "instances that are so already stay, others" : count(from.instances);
     const restarts = `${which} will restart ${causeText(restartCauses(from, to))}`;

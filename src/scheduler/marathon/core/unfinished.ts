@@ -1,10 +1,11 @@
 /**
- * Apps whose definition never came true: its deployment is under way, or was held. Who sends that definition again wants it
+ * Apps whose definition never came true: its deployment is under way, was held or stopped. Who sends that definition again wants it
  * finished, and a change on top of it that fails does not go back to it, but to what worked.
  */
 import type { AppDefinition, AppId, Version } from "../model/app.ts";
 import { courseOf } from "../model/deployment.ts";
-import { isReady, rulesFor } from "./readiness.ts";
+import type { Instance } from "../model/instance.ts";
+import { checksOf, isHealthy, isReady, rulesFor } from "./readiness.ts";
 import { isFresh, livingOf } from "./reconcile-app.ts";
 import type { MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
@@ -29,6 +30,7 @@ export function unfinishedOf(
     const isOpen =
       state.deploying.has(id) ||
       keptOffBy(state, app) !== undefined ||
+      living.some((one) => failsNewCheck(state, one)) ||
       held.some(
         ({ version, app: failed }) => version === app.version || (failed === id && version > app.version),
       );
@@ -38,6 +40,16 @@ export function unfinishedOf(
     if (!isDone) found.set(id, { worked: workedBefore(state, app, now) });
   }
   return found;
+}
+
+/** A check that came in place counts as passed until it first does: all that tells of a deployment that was stopped over it. */
+function failsNewCheck(state: MarathonState, instance: Instance): boolean {
+  const { complaint, health = [] } = checksOf(state, instance) ?? {};
+  return (
+    complaint !== undefined &&
+    health[complaint.check]?.firstSuccess === undefined &&
+    isHealthy(state, instance)
+  );
 }
 
 function workedBefore(state: MarathonState, app: AppDefinition, now: number): Version | undefined {
