@@ -95,6 +95,12 @@ describe("the state of an app", () => {
       entry(false, []),
       "TASK_FAILED; next try in 7 s, as it failed before",
     ],
+    [
+      "failing",
+      { ...none, lastTaskFailure: failure("2026-01-01") },
+      { ...entry(true, []), waitsFor: ["s1: has room"] },
+      "TASK_FAILED; s1: has room",
+    ],
     // It was changed since, and has not failed again.
     [
       "waiting",

@@ -174,5 +174,7 @@ test("a merged log leaves out the half line that it begins in, and holds back no
   write("one more", `${"x".repeat(mostAtOnce - 2)}\ny\n`);
   expect((await new MergedLog("one more").read([sandbox])).text).toBe("www.1  y\n");
   write("long", "begun anew\n");
-  expect((await merged.read([sandbox])).text).toBe("www.1  begun anew\n");
+  expect((await merged.read([sandbox])).text).toMatch(
+    /^www.1 {2}\[lines may be missing.*\nwww.1 {2}begun anew\n$/,
+  );
 });

@@ -26,8 +26,8 @@ export function stateOf(app: App, entry: QueueEntry | undefined): AppState {
   const isShort = app.tasksRunning < app.instances;
   const failure = failureOfNow(app);
   const message = failure && (failure.message || failure.state);
-  // What the daemon says of an entry has the failure in it.
-  const reason = entry?.waitsFor === undefined ? [message, why].filter(Boolean).join("; ") : why;
+  // The daemon tells the failure itself only while it puts the next try off.
+  const reason = message && why?.includes(message) ? why : [message, why].filter(Boolean).join("; ");
   if (isShort && failure !== undefined) return { mood: "bad", word: "failing", why: reason };
   if (app.tasksUnhealthy > 0) return { mood: "bad", word: "unhealthy", why: reason || undefined };
   const isUnproven = app.healthChecks.length > 0 && app.tasksHealthy < app.instances;

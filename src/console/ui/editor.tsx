@@ -28,7 +28,7 @@ export function EditAppPage({ place, marathon }: { place: Place; marathon: strin
   // What was read before this page was opened may be old.
   const openedAt = useRef(Date.now());
   if ((live.readAt ?? 0) >= openedAt.current) first.current ??= live.value?.app;
-  const newest = live.value?.app.version;
+  const newest = live.value?.app;
   return (
     <main>
       <nav class="crumbs" aria-label="Where this is">
@@ -56,7 +56,7 @@ interface EditorProps {
   readonly begin: string;
   /** What the text was made of. */
   readonly version: string | undefined;
-  readonly newest?: string | undefined;
+  readonly newest?: App | undefined;
 }
 
 function Editor({ marathon, id, begin, version, newest }: EditorProps) {
@@ -66,6 +66,7 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
   const [isJson, setJson] = useState(false);
   const [refusal, setRefusal] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
+  const [lastRead, setLastRead] = useState<App>();
   const area = useRef<HTMLTextAreaElement>(null);
   const parsed = parseDefinition(draft.text);
   const back = id === undefined ? linkTo(["apps"]) : linkToApp(id);
@@ -79,10 +80,20 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
     // The text may only now come to be seen.
     setTimeout(() => selectLine(area.current, draft.text, spot));
   };
+  const isOther = (app: App | undefined): boolean =>
+    app !== undefined && draft.version !== undefined && app.version !== draft.version;
+  // Versions are times.
+  const known = (lastRead?.version ?? "") > (newest?.version ?? "") ? lastRead : newest;
+  const isOvertaken = isOther(known);
   const save = async (force: boolean): Promise<void> => {
     if (parsed.definition === undefined) return show(parsed.at);
     setBusy(true);
     try {
+      if (id !== undefined && !isOvertaken) {
+        // What the page knows is seconds old, and nobody's change is undone without the warning.
+        const now = await call<{ readonly app: App }>(`${marathon}/v2/apps${id}`).catch(() => undefined);
+        if (isOther(now?.app)) return setLastRead(now?.app);
+      }
       const said = String(parsed.definition.id ?? "");
       const [path, method] =
         id === undefined
@@ -109,7 +120,6 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
   }, [refusal]);
   const violations = refusal instanceof RequestRefused ? refusal.violations : [];
   const isLocked = refusal instanceof RequestRefused && refusal.isLocked;
-  const isOvertaken = newest !== undefined && draft.version !== undefined && newest !== draft.version;
   return (
     <form
       class="editor"
@@ -142,7 +152,8 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
               onClick={() => {
                 forgetDraft(name);
                 setRefusal(undefined);
-                setDraft({ text: begin, version, at: undefined });
+                const text = known === undefined ? begin : asText(definitionOf(known));
+                setDraft({ text, version: known?.version ?? version, at: undefined });
               }}
             >
               Discard it

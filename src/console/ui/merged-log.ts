@@ -9,6 +9,9 @@ export const mostInstances = 20;
 /** Of what was there before, as it has no common order. */
 const mostBefore = 50;
 
+const gap =
+  "[lines may be missing here: the file was begun anew, or grew too fast; the instance's files have them]";
+
 interface Followed {
   readonly sandbox: Sandbox;
   /** The piece that was read last. */
@@ -81,7 +84,7 @@ async function newLines(followed: Followed, file: string): Promise<string> {
   const { sandbox, last, rest } = followed;
   const { pieces, isAnew } = await readNews(sandbox, file, last === undefined ? [] : [last]);
   const [first] = pieces;
-  followed.last = pieces.at(-1) ?? last;
+  followed.last = pieces.at(-1) ?? (isAnew ? { text: "", start: 0, end: 0 } : last);
   const lines = `${isAnew ? "" : rest}${pieces.map(({ text }) => text).join("")}`.split("\n");
   // What has no end yet waits for it, but not for ever.
   const isHeld = first !== undefined && (lines.at(-1) ?? "").length < mostAtOnce;
@@ -89,7 +92,6 @@ async function newLines(followed: Followed, file: string): Promise<string> {
   if (lines.at(-1) === "" && !isHeld) lines.pop();
   const isCut = isAnew && (first?.start ?? 0) > 0;
   const whole = isCut ? lines.slice(1) : lines;
-  return (isAnew ? whole.slice(-mostBefore) : whole)
-    .map((line) => `${shortName(sandbox)}  ${line}\n`)
-    .join("");
+  const told = last === undefined ? whole.slice(-mostBefore) : isAnew ? [gap, ...whole] : whole;
+  return told.map((line) => `${shortName(sandbox)}  ${line}\n`).join("");
 }

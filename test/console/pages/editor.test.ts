@@ -214,6 +214,19 @@ describe("an app that is edited", () => {
     await sees("Somebody changed this app since this draft was begun.");
   });
 
+  test("looks again before it saves, and a discarded draft gives way to what the app is now", async () => {
+    let now = web;
+    await visit({ at, answers: { ...answers, "/v2/apps/web": () => ({ app: now }) } });
+    await fill("Memory of each, MB", "999");
+    now = { ...web, mem: 64, version: ago(0) };
+    await click("Save");
+    await sees("Somebody changed this app");
+    expect(location.hash).toBe(at);
+    await click("Discard it");
+    await misses("Somebody changed this app");
+    expect(await json()).toMatchObject({ mem: 64 });
+  });
+
   test("shows what was refused at the field, and leads to its line", async () => {
     const details = [{ path: "/healthChecks(0)/path", errors: ["must begin with /"] }];
     const refusal = new Refusal(422, { message: "Object is not valid", details });
