@@ -238,7 +238,7 @@ const noMarathon = (action: string, state: string): ProvisionError =>
       ? "NODE_EXTRA_CA_CERTS=ca.pem before the command, with /etc/provision/tls/ca.pem of any host of the cluster"
       : /altnames/.test(state)
         ? "--url with a name or an address of that list, or -i INVENTORY to go through ssh"
-        : "--url http://HOST:8080, or -i INVENTORY to go through ssh",
+        : "--url http://HOST:8080 from an address in cluster_allow, or -i INVENTORY to go through ssh",
   });
 
 function jsonOf(body: string): unknown {

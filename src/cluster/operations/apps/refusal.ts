@@ -25,7 +25,8 @@ export function throwViolations(violations: readonly Violation[], node: SourceNo
   const errors = new ErrorCollector();
   for (const { path, errors: sentences } of violations)
     for (const sentence of sentences) {
-      const where = path === "/" ? "" : `${path.replace(/^\(\d+\)/, "").replace(/^\//, "")}: `;
+      const field = path.replace(/^\(\d+\)/, "").replace(/^\//, "");
+      const where = field === "" ? "" : `${field}: `;
       errors.add(badApp(placeOf(node, path), `${where}${plainWords[sentence] ?? sentence}`));
     }
   errors.throwIfAny();

@@ -38,14 +38,15 @@ function howFar(app: App, complains: boolean): string {
   // After a rollback those that give way are of a newer version, and seem fresh.
   const count = Math.min(running.length, app.instances);
   const old = tasks.length - fresh.length + running.length - count;
-  const parts = [`${count} of ${plural(app.instances, "instance")} ${runs(count)}`];
+  const kind = fresh.length < tasks.length ? "new instance" : "instance";
+  const parts = [`${count} of ${plural(app.instances, kind)} ${runs(count)}`];
   if (app.healthChecks.length > 0 && running.length > 0) {
     const healthy = running.filter(
       ({ healthCheckResults: results = [] }) => results.length > 0 && results.every(({ alive }) => alive),
     );
     parts.push(`${Math.min(healthy.length, count)} healthy${complains ? complaint(running) : ""}`);
   }
-  if (old > 0) parts.push(`${old} to end`);
+  if (old > 0) parts.push(`${old} of before still there`);
   return parts.join(", ");
 }
 

@@ -83,7 +83,7 @@ describe("what a deployment waits for", () => {
   test("checks to pass, and instances of before to end", () => {
     const tasks = [taskOf(versions.now, true), taskOf(versions.now, false), taskOf(versions.old, true)];
     expect(waitingLines(deploymentOf(), [appOf({ tasks, healthChecks: [{}] })], [])).toEqual([
-      "/www: 2 of 2 instances run, 1 healthy (HTTP 404), 1 to end",
+      "/www: 2 of 2 new instances run, 1 healthy (HTTP 404), 1 of before still there",
     ]);
   });
 
