@@ -53,7 +53,11 @@ const isOldTest = (name: string): boolean =>
 /** Filters and tests that may be applied to an undefined value. */
 const takesUndefined = new Set(["default", "d", "mandatory", "type_debug"]);
 /** Tests that only ask what a value is: what is undefined is none of it, and no error. */
-const testsUndefined = new Set("defined undefined in none boolean true false string number integer float mapping sequence sameas".split(" "));
+const testsUndefined = new Set(
+  "defined undefined in none boolean true false string number integer float mapping sequence sameas".split(
+    " ",
+  ),
+);
 
 const shortName = (name: string): string =>
   name.replace(/^(?:ansible\.(?:builtin|legacy|utils|netcommon|posix)|community\.(?:general|crypto))\./, "");
