@@ -258,8 +258,10 @@ export interface ControllerModule<Args = never> {
 export interface ControllerContext {
   readonly host: string;
   readonly check: boolean;
-  /** Evaluates a bare expression (debug's `var`) in the task's scope. */
+  /** Evaluates a bare expression of the module's own in the task's scope. */
   evaluate(expression: string): JsonValue;
+  /** The value of an expression among the arguments (debug's `var`). What a host has put into its text stays data. */
+  evaluateArgument(expression: string): JsonValue;
   /** Whether a condition among the arguments is true. What a host has put into its text stays data. */
   holds(condition: string): boolean;
   /** An action plugin, with the task's variables. Undefined: there is nobody to call it. */

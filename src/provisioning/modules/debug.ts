@@ -7,7 +7,7 @@ import type { ControllerContext } from "../module-kit/module.ts";
 /** An expression that has no value is worth showing as such: that is what one debugs for. */
 function evaluated(expression: string, context: ControllerContext): JsonValue {
   try {
-    return context.evaluate(expression);
+    return context.evaluateArgument(expression);
   } catch (error) {
     if (error instanceof ProvisionError && error.code === "undefined-variable")
       return "VARIABLE IS NOT DEFINED!";

@@ -33,7 +33,7 @@ const args = defineArgs(
     state: choice(["present", "absent"])("Shall the rule be there?", { default: "present" }),
     action: choice(["append", "insert"])("A new rule goes to the end, or to the top.", { default: "append" }),
     rule_num: text("With insert: its place, from 1."),
-    ip_version: choice(["ipv4", "ipv6"])("Whose rules.", { default: "ipv4" }),
+    ip_version: choice(["ipv4", "ipv6", "both"])("Whose rules.", { default: "ipv4" }),
     protocol: text("tcp, udp, icmp, …; with ! before it all others, as in most of these."),
     source: text("Address or network that it comes from."),
     destination: text("Address or network that it goes to."),
@@ -164,7 +164,7 @@ function ruleOf(given: Given): string[] {
     ...(given.gid_owner === undefined ? [] : ["-m", "owner", ...option("--gid-owner", given.gid_owner)]),
     ...(given.reject_with !== undefined && jump === undefined ? ["-j", "REJECT"] : []),
     ...option("--reject-with", given.reject_with),
-    ...option(given.ip_version === "ipv4" ? "--icmp-type" : "--icmpv6-type", given.icmp_type),
+    ...option(given.ip_version === "ipv6" ? "--icmpv6-type" : "--icmp-type", given.icmp_type),
     ...(given.comment === undefined || given.comment === ""
       ? []
       : ["-m", "comment", "--comment", given.comment]),
@@ -179,6 +179,8 @@ if [ $# -gt 0 ] && "$tool" -w -t "$table" -C "$chain" "$@" 2>/dev/null; then ech
 true`;
 
 interface ChainState {
+  /** The task, for one version of IP. */
+  readonly given: Given;
   readonly hasTool: boolean;
   readonly hasChain: boolean;
   readonly hasRule: boolean;
@@ -187,10 +189,20 @@ interface ChainState {
 
 const toolOf = ({ ip_version }: Given): string => (ip_version === "ipv4" ? "iptables" : "ip6tables");
 
-function plan(given: Given, current: ChainState): Plan {
+const eachVersion = (given: Given): readonly Given[] =>
+  given.ip_version === "both"
+    ? (["ipv4", "ipv6"] as const).map((ip_version) => ({ ...given, ip_version }))
+    : [given];
+
+function plan(_given: Given, chains: readonly ChainState[]): Plan {
+  const lacking = chains.find(({ hasTool }) => !hasTool);
+  return lacking === undefined
+    ? { steps: chains.flatMap(stepsOf), diffs: [] }
+    : refuse(`there is no ${toolOf(lacking.given)} on the host`, "install the package iptables");
+}
+
+function stepsOf({ given, ...current }: ChainState): readonly Step[] {
   const { chain = "", table, policy } = given;
-  if (!current.hasTool)
-    return refuse(`there is no ${toolOf(given)} on the host`, "install the package iptables");
   const steps: Step[] = [];
   const run = (why: string, ...words: readonly string[]) =>
     steps.push({ do: "run", why, argv: [toolOf(given), "-w", given.wait ?? "5", "-t", table, ...words] });
@@ -209,7 +221,7 @@ function plan(given: Given, current: ChainState): Plan {
         : ["-A", chain];
     if (rule.length > 0 && !current.hasRule) run("add a rule", ...place, ...rule);
   }
-  return { steps, diffs: [] };
+  return steps;
 }
 
 export default defineModule({
@@ -220,21 +232,24 @@ export default defineModule({
   example:
     "- name: the web is open\n  iptables: {chain: INPUT, protocol: tcp, destination_port: '80', jump: ACCEPT}\n",
   reads: "host",
-  ask: (given) => ({
-    of: "script",
-    sh: askSh,
-    args: [toolOf(given), given.table, given.chain ?? "", ...ruleOf(given)],
-  }),
-  read(answer): ChainState {
-    const lines = linesSaid(answer);
-    const policy = lines.find((line) => line.startsWith("policy "))?.slice(7);
-    return {
-      hasTool: answer.code !== 7,
-      hasChain: policy !== undefined || lines.includes("chain"),
-      hasRule: lines.includes("rule"),
-      policy,
-    };
-  },
+  ask: (given) =>
+    eachVersion(given).map((one) => ({
+      of: "script" as const,
+      sh: askSh,
+      args: [toolOf(one), one.table, one.chain ?? "", ...ruleOf(one)],
+    })),
+  read: (answers, given): readonly ChainState[] =>
+    answers.map((answer, index) => {
+      const lines = linesSaid(answer);
+      const policy = lines.find((line) => line.startsWith("policy "))?.slice(7);
+      return {
+        given: eachVersion(given)[index] ?? given,
+        hasTool: answer.code !== 7,
+        hasChain: policy !== undefined || lines.includes("chain"),
+        hasRule: lines.includes("rule"),
+        policy,
+      };
+    }),
   plan,
   result: (_state, _outcome, given) => ({
     chain: given.chain ?? null,

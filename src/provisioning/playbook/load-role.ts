@@ -263,8 +263,9 @@ function dependenciesOf(meta: SourceNode | undefined, context: LoadContext): Rol
 /** `- name`, `- role: name, when: …, anything: else` (else are parameters). */
 export function loadInvocation(node: SourceNode, context: LoadContext): RoleInvocation {
   if (node.kind === "scalar" && node.value !== null) {
-    const role = loadRole({ name: importedName("roles", node, context), span: node.span }, context);
-    return onceOnly({ kind: "role", tags: [], when: [], role, params: undefined, span: node.span });
+    const name = importedName("roles", node, context);
+    const role = loadRole({ name, span: node.span }, context);
+    return onceOnly(name, { kind: "role", tags: [], when: [], role, params: undefined, span: node.span });
   }
   if (node.kind !== "map") throw wrongShape("a role", "text", node, "a name, or a mapping with role: NAME");
   const nameNode = nodeAt(node, "role") ?? nodeAt(node, "name") ?? nameOfSource(node);
@@ -274,11 +275,9 @@ export function loadInvocation(node: SourceNode, context: LoadContext): RoleInvo
     (entry) => !["role", "name", "delegate_to"].includes(keyOf(entry)) && !isInherited(keyOf(entry)),
   );
   const own = overlay(readInherited(node).vars, { kind: "map", entries: params, span: node.span });
-  const role = loadRole(
-    { name: importedName("role", nameNode, context, own), span: nameNode.span },
-    knowing(context, { taskVars: own }),
-  );
-  return onceOnly({
+  const name = importedName("role", nameNode, context, own);
+  const role = loadRole({ name, span: nameNode.span }, knowing(context, { taskVars: own }));
+  return onceOnly(name, {
     kind: "role",
     ...readInherited(node),
     role,
@@ -296,5 +295,5 @@ function nameOfSource(map: MapNode): SourceNode | undefined {
   return textNode((name ?? last).trim(), node.span);
 }
 
-const onceOnly = (invocation: RoleInvocation): RoleInvocation =>
-  invocation.role.allowDuplicates ? invocation : { ...invocation, once: signatureOf(invocation) };
+const onceOnly = (name: string, invocation: RoleInvocation): RoleInvocation =>
+  invocation.role.allowDuplicates ? invocation : { ...invocation, once: signatureOf(invocation, name) };

@@ -3,10 +3,18 @@ import type { RoleInvocation } from "./model.ts";
 
 type Signed = Pick<RoleInvocation, "role" | "params" | "vars" | "when" | "tags">;
 
-/** The same role with the same parameters has the same. */
-export const signatureOf = ({ role, params, vars, when, tags }: Signed): string =>
-  JSON.stringify([role.dir, params, vars, when.map(({ expression }) => expression), tags], (key, value) =>
-    key === "span" ? undefined : value,
+/** The same role with the same parameters has the same. As in Ansible, one that is named by another path is another. */
+export const signatureOf = ({ role, params, vars, when, tags }: Signed, named: string): string =>
+  JSON.stringify(
+    [
+      role.dir,
+      named.includes("/") ? named : "",
+      params,
+      vars,
+      when.map(({ expression }) => expression),
+      tags,
+    ],
+    (key, value) => (key === "span" ? undefined : value),
   );
 
 /** What a role depends on, in its place: what the role inherits and is given counts for them too. */

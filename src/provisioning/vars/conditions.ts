@@ -41,6 +41,19 @@ export function renderedHolds(renderer: Renderer, text: string, from: SourceNode
   return written === undefined ? wordHolds(text, from.span) : holds(renderer, written, from.span);
 }
 
+/** A variable or a member of one: whoever said it has only chosen what is looked at. */
+const pathAlone = /^\s*[A-Za-z_]\w*(?:\.\w+|\[(?:-?\d+|'[\w .:/-]*'|"[\w .:/-]*")\])*\s*$/;
+
+/** The same for an expression. Text that the project has not written is its own value. */
+export function renderedValue(renderer: Renderer, text: string, from: SourceNode): Value {
+  const written = pathAlone.test(text) ? text : sourceOf(renderer, text, from);
+  if (written === undefined) return text;
+  const isMixed = isTemplate(written) && !isAllInBraces(written.trim());
+  return isMixed
+    ? renderer.expression(filledIn(renderer, written, from.span, 0), from.span, written)
+    : bareValue(renderer, written, from.span);
+}
+
 const sourceOf = (renderer: Renderer, text: string, from: SourceNode): string | undefined =>
   writtenAs(text, from, renderer.context.scope, (template) =>
     unlessFaulty(() => renderer.renderString(template, from.span)),
@@ -85,7 +98,7 @@ function filledIn(renderer: Renderer, text: string, span: Span, depth: number): 
     const value = unlessFaulty(() => renderer.expression(part.slice(2, -2), span, text));
     if (typeof value !== "string" && typeof value !== "number") return part;
     const word = String(value);
-    if (/^-?(?:0|[1-9]\d*)(?:\.\d+)?$/.test(word)) return word;
+    if (/^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?|[Tt]rue|[Ff]alse)$/.test(word)) return word;
     if (/^[\w.]+$/.test(word) && mustBeName(text.slice(0, at), text.slice(at + part.length))) return word;
     const written = word === "" ? undefined : sourceOf(renderer, word, { kind: "scalar", value: part, span });
     return written === undefined ? part : filledIn(renderer, written, span, depth + 1);

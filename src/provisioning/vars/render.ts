@@ -2,7 +2,7 @@
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
-import { bareValue, holds, renderedHolds } from "./conditions.ts";
+import { bareValue, holds, renderedHolds, renderedValue } from "./conditions.ts";
 import { omitPlaceholder } from "./expressions/globals.ts";
 import type { Syntax } from "./expressions/lexer.ts";
 import { faultOf } from "./expressions/locate-faults.ts";
@@ -50,7 +50,7 @@ export const renderToString = (node: SourceNode, context: RenderContext): string
   run(context, (renderer) => textOf(renderer.renderNode(node)), node.span);
 const textOf = (value: Value): string => (value === null ? "" : str(value));
 
-/** Evaluates Jinja that is written without braces: `until`, `that` of `assert`, `var` of `debug`. */
+/** Evaluates Jinja that is written without braces. Never for text that has been rendered: a host may have said it. */
 export const evaluateExpression = (expression: string, span: Span, context: RenderContext): JsonValue =>
   run(context, (renderer) => toData(bareValue(renderer, expression, span)), span);
 
@@ -72,6 +72,10 @@ export const evaluateCondition = (
 /** A condition among the arguments of a task, which are written as `args` and have been rendered. */
 export const evaluateArgument = (text: string, args: SourceNode, context: RenderContext): boolean =>
   run(context, (renderer) => renderedHolds(renderer, text, args), args.span);
+
+/** The same for an expression: `var` of `debug`. */
+export const valueOfArgument = (text: string, args: SourceNode, context: RenderContext): JsonValue =>
+  run(context, (renderer) => toData(renderedValue(renderer, text, args)), args.span);
 
 export interface TemplateFileRequest {
   readonly text: string;

@@ -12,6 +12,7 @@ function outcomeOf(answer: PluginAnswer, places: object = { ansible: "/ansible" 
     host: "a",
     check: false,
     evaluate: () => null,
+    evaluateArgument: () => null,
     holds: () => true,
     callAction: () => answer,
   };

@@ -137,6 +137,34 @@ describe.skipIf(because(whyNoAnsible))("over SSH", () => {
   const alive = (): string =>
     spawnSync("sh", ["-c", `grep -sl 'MARK=${dir}' /proc/[0-9]*/environ`]).stdout.toString();
 
+  test("an action plugin sends a file, runs a command and a module, and fetches, as the task's user", async () => {
+    const plugin = `from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    TRANSFERS_FILES = True
+    def run(self, tmp=None, task_vars=None):
+        super().run(tmp, task_vars)
+        there = self._connection._shell.tmpdir + '/sent'
+        self._transfer_data(there, task_vars['inventory_hostname'])
+        who = self._low_level_execute_command('id -un')['stdout'].strip()
+        size = self._execute_module('stat', {'path': there}, task_vars=task_vars)['stat']['size']
+        self._connection.fetch_file(there, self._task.args['to'])
+        return {'said': '%s %s %s' % (who, size, open(self._task.args['to']).read())}
+`;
+    const way = `ansible_host=127.0.0.1 ansible_port=${sshd.port} ansible_user=root ansible_ssh_private_key_file=${key}`;
+    const ran = await runText({
+      playbook: `- hosts: all
+  gather_facts: false
+  tasks:
+    - {there_and_back: {to: "${dir}/{{ inventory_hostname }}"}, register: r}
+    - {debug: {msg: "{{ r.said }}"}}
+`,
+      inventory: `a ${way}\nbb ${way} ansible_become=true ansible_become_user=nobody\n`,
+      files: { "action_plugins/there_and_back.py": plugin },
+      request: { connection: { hostKeyChecking: "off", become: false } },
+    });
+    expect(shown(ran).sort()).toEqual(["a: root 1 a", "bb: nobody 2 bb"]);
+  });
+
   test("tasks of several hosts and users share what stays, each its own; nothing of it outlives the run", async () => {
     const way = `ansible_host=127.0.0.1 ansible_port=${sshd.port} ansible_user=root ansible_ssh_private_key_file=${key}`;
     const ran = await runText({

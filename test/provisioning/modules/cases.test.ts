@@ -27,6 +27,7 @@ const controllerContext = (one: Case) => ({
   host: "web1",
   check: one.check ?? false,
   evaluate: (expression: string): JsonValue => one.values?.[expression] ?? null,
+  evaluateArgument: (expression: string): JsonValue => one.values?.[expression] ?? null,
   holds: (condition: string): boolean => Boolean(one.values?.[condition]),
 });
 

@@ -30,7 +30,7 @@ import type { HostState } from "../state/host-state.ts";
 import { importedRoles } from "../state/imported-role-vars.ts";
 import type { HostPoint, Point, RunStatements } from "../state/play-point.ts";
 import type { PlayState } from "../state/play-state.ts";
-import { withoutRole } from "../state/roles-done.ts";
+import { noteRole, withoutRole } from "../state/roles-done.ts";
 import {
   conditionsOf,
   enter,
@@ -71,6 +71,7 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
   applyLimits(play, include, point);
   for (const { statements, vars, hosts, through } of loaded) {
     if (statements === undefined) continue;
+    for (const host of hosts) noteRole(play, point.around, host);
     // As Ansible counts: included files are tasks that are ok, included roles are not.
     if (!play.run.startAtAndStep.waitsForStart && include.isAction !== true)
       for (const host of hosts) host.count("ok");
@@ -94,8 +95,9 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     invocation: tryLoad(work, each.hosts, () => include.load(each.request.load)),
   }));
   applyLimits(play, include, point);
-  for (const { request, invocation, vars, through } of loaded) {
+  for (const { request, invocation, vars, hosts, through } of loaded) {
     if (invocation === undefined) continue;
+    for (const host of hosts) noteRole(play, point.around, host);
     const once = inclusionKey(include, request.load);
     const takers = request.allowDuplicates ? through : withoutRole(play, once, through);
     if (takers.length === 0) continue;

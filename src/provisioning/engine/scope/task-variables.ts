@@ -20,6 +20,7 @@ import {
   renderArguments,
   renderData,
   renderToString,
+  valueOfArgument,
 } from "../../vars/render.ts";
 import type { RenderContext } from "../../vars/render-context.ts";
 import { dataVariable, inFrontOf, type Variable } from "../../vars/variable.ts";
@@ -70,6 +71,10 @@ export class TaskVariables {
 
   evaluate(expression: string, span: Span): JsonValue {
     return evaluateExpression(expression, span, this.context);
+  }
+
+  argumentValue(text: string, written: SourceNode): JsonValue {
+    return valueOfArgument(text, written, this.context);
   }
 
   argumentHolds(text: string, written: SourceNode): boolean {

@@ -74,6 +74,7 @@ async function runOnController(
     host: host.name,
     check,
     evaluate: (expression) => variables.evaluate(expression, task.span),
+    evaluateArgument: (text) => variables.argumentValue(text, writtenArguments(task)),
     holds: (text) => variables.argumentHolds(text, writtenArguments(task)),
     callAction: (name, given) => variables.callAction(name, given, { check, diff, noLog }),
   });

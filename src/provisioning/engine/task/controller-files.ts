@@ -30,7 +30,7 @@ import { limits } from "../api/time-limits.ts";
 import { searchPath } from "../scope/search-path.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { TaskPoint } from "../state/play-point.ts";
-import { ToldError } from "./registered-msg.ts";
+import { readingSource, ToldError } from "./registered-msg.ts";
 
 /** Where relative paths of a task are looked for. */
 export interface FileSearch {
@@ -53,8 +53,8 @@ export const readSources = (
   search: FileSearch,
   variables: TaskVariables,
 ): Sources<SourceAnswer> => ({
-  src: src && readSource(src, search, variables),
-  dest: dest && readSource(dest, search, variables),
+  src: src && readingSource(() => readSource(src, search, variables)),
+  dest: dest && readingSource(() => readSource(dest, search, variables)),
 });
 
 function readSource(request: SourceRequest, search: FileSearch, variables: TaskVariables): SourceAnswer {

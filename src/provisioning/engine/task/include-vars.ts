@@ -13,7 +13,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { HostTask } from "./host-task.ts";
-import { ToldError, wordsOf } from "./registered-msg.ts";
+import { readingSource, ToldError } from "./registered-msg.ts";
 import type { TaskOutcome } from "./task-outcome.ts";
 
 type LoadVars = Extract<Effect, { effect: "load-vars" }>;
@@ -44,13 +44,16 @@ export function loadVarsFiles(
 }
 
 /** Unlike all other modules, Ansible's registers `message` where it fails. */
-function withMessage<T>(work: () => T): T {
+const withMessage = <T>(read: () => T): T =>
+  readingSource(read, (message) => ({ message, ansible_facts: {}, ansible_included_var_files: [] }));
+
+function fileOf(path: string, folders: readonly string[], span: Span): string {
   try {
-    return work();
+    return findVarsFile(path, folders, span);
   } catch (error) {
     if (!(error instanceof ProvisionError)) throw error;
-    const msg = wordsOf(error);
-    throw new ToldError(error, msg, { message: msg ?? error.message });
+    const what = path === "" ? "file" : `or access '${path}'`;
+    throw new ToldError(error, `Could not find ${what} on the Ansible Controller.`);
   }
 }
 
@@ -86,7 +89,7 @@ const plain = (variable: Variable, render: (node: SourceNode) => JsonValue): Jso
 };
 
 function filesOf({ from }: LoadVars, folders: readonly string[], span: Span): readonly string[] {
-  if ("file" in from) return [findVarsFile(from.file, folders, span)];
+  if ("file" in from) return [fileOf(from.file, folders, span)];
   const root = findVarsFile(from.dir, folders, span);
   const pattern = from.filesMatching === undefined ? undefined : new RegExp(from.filesMatching);
   const isRead = (path: string): boolean => {

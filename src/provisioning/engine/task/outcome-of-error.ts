@@ -6,15 +6,17 @@ import type { JsonObject } from "../../../base/json.ts";
 import { systemProblem } from "../../../base/system-error.ts";
 import type { HostTask } from "./host-task.ts";
 import { WrongArguments } from "./prepare-task.ts";
-import { ToldError, wordsOf } from "./registered-msg.ts";
+import { BadSource, ToldError, wordsOf } from "./registered-msg.ts";
 import { emptyOutcome, failedOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 /**
  * Wrong arguments are a failure that failed_when and until can judge, as in Ansible, whose modules check them on the
- * host.
+ * host. So is a file of the controller that is of no use, unless check mode may be why.
  */
-export function refusedArguments(error: unknown): TaskOutcome {
-  if (!(error instanceof WrongArguments)) throw error;
+export function failureToJudge(work: HostTask, error: unknown): TaskOutcome {
+  const isJudged = work.task.failedWhen !== undefined || work.task.until !== undefined;
+  const isOfSource = error instanceof BadSource && isJudged && unsureOutcomeOf(work, error) === undefined;
+  if (!(error instanceof WrongArguments || isOfSource)) throw error;
   return failedOutcome({ message: error.message, error }, toldBy(error));
 }
 

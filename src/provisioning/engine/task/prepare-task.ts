@@ -80,7 +80,7 @@ function delegateOf(point: TaskPoint, variables: TaskVariables): string | undefi
   return name === "" ? undefined : name;
 }
 
-/** module_defaults come first, then `args: "{{ … }}"`, then the task's own. `omit` leaves an argument out. */
+/** module_defaults come first, then `args: "{{ … }}"`, then the task's own. `omit` leaves an argument out, and its default too. */
 function argsOf(
   module: AnyModule,
   point: TaskPoint,
@@ -92,6 +92,8 @@ function argsOf(
     Object.assign(given, objectOf(variables.value(task.args.variable), task));
   const texts = textNames(module.args);
   const written = variables.object(task.args.map, (name) => texts.has(name));
+  for (const { key } of task.args.map.entries)
+    if (!Object.hasOwn(written, String(key.value))) delete given[String(key.value)];
   Object.assign(given, withRenderedNames(task, written, variables));
   if (task.args.freeForm !== undefined)
     given[module.freeForm ?? "free_form"] = variables.value(task.args.freeForm);

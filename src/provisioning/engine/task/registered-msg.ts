@@ -18,6 +18,20 @@ export class ToldError extends ProvisionError {
   }
 }
 
+/** A file of the controller that a task cannot find, read or render. */
+export class BadSource extends ToldError {}
+
+/** `registers`: what the task's result has besides, by the words of the failure. */
+export function readingSource<T>(read: () => T, registers?: (words: string) => JsonObject): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof ProvisionError)) throw error;
+    const msg = wordsOf(error);
+    throw new BadSource(error, msg, registers?.(msg ?? error.message));
+  }
+}
+
 /** Undefined if the error's own message will do. */
 export function wordsOf(error: ProvisionError): string | undefined {
   if (error instanceof ToldError) return error.msg;

@@ -14,7 +14,7 @@ import { conditionsOf } from "../state/statement-context.ts";
 import { applyEffects } from "./apply-effects.ts";
 import { attemptTask } from "./attempt-task.ts";
 import type { HostTask, LoopProgress } from "./host-task.ts";
-import { refusedArguments, unsureOutcome, unsureOutcomeOf } from "./outcome-of-error.ts";
+import { failureToJudge, unsureOutcome, unsureOutcomeOf } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
 import { skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
 /** Made anew for each use, as facts may have come meanwhile. */
@@ -70,7 +70,10 @@ async function attempted(
   attempts?: number,
 ): Promise<TaskOutcome> {
   const { play } = work;
-  const attempt = () => attemptTask(work, currentVariables(), loop).catch(refusedArguments);
+  const attempt = () =>
+    attemptTask(work, currentVariables(), loop)
+      .then((made) => withVarsRead(work, currentVariables, made))
+      .catch((error: unknown) => failureToJudge(work, error));
   const found = await withFacts(play, attempt);
   // changed_when and failed_when may look at it.
   const outcome = attempts === undefined ? found : { ...found, result: { ...found.result, attempts } };
@@ -79,6 +82,16 @@ async function attempted(
     currentVariables,
     await withFacts(play, async () => judged(work, currentVariables(), outcome)),
   );
+}
+
+/** The result of include_vars is only known when its files have been read, so that comes before it is judged. */
+async function withVarsRead(
+  work: HostTask,
+  variables: CurrentVariables,
+  outcome: TaskOutcome,
+): Promise<TaskOutcome> {
+  if (outcome.effects[0]?.effect !== "load-vars") return outcome;
+  return { ...(await applyEffects(work, outcome, variables())), effects: [] };
 }
 
 /** Variables that a task sets are seen by the next item already. */

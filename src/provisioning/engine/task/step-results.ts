@@ -49,13 +49,14 @@ export function failureResult({ code, stdout, stderr }: ShownFailure): JsonObjec
 export function failureWords(failure: ShownFailure, { rc }: JsonObject, last: Taken | undefined): JsonObject {
   const { message, stderr = "" } = failure;
   if (rc !== undefined) return wordsOfProgram(failure) ?? { msg: "non-zero return code" };
+  if (last?.result.obstacle === "not valid")
+    return { msg: "failed to validate", exit_status: last.result.code };
   const words = (last && wordsOfObstacle(last)) ?? wordsOfTool(stderr);
   return { msg: words ?? (stderr === "" ? message : `${message}: ${stderr}`) };
 }
 
 function wordsOfObstacle({ step, result: { obstacle } }: Taken): string | undefined {
   if (obstacle === undefined) return undefined;
-  if (obstacle === "not valid") return "failed to validate";
   const path = step.do === "write" ? step.path : step.do === "run" ? step.touches?.[0] : undefined;
   return `Destination directory ${dirname(path ?? "")} does not exist`;
 }

@@ -4,7 +4,7 @@ import { parseJmespath } from "./jmespath/parser.ts";
 import { ansibleSyntax, type Syntax } from "./lexer.ts";
 import { parseExpressionText } from "./parse-expression.ts";
 import { parseTemplateText } from "./parse-template.ts";
-import { fileSyntax } from "./template-syntax.ts";
+import { fileSyntax, withPlainNewlines } from "./template-syntax.ts";
 import { Fault, type Value } from "./value.ts";
 
 /** Texts whose trees are kept; the oldest goes first. */
@@ -38,13 +38,13 @@ class TextCache<T> {
   }
 }
 
-const expressions = new TextCache<Expression>(parseExpressionText);
+const expressions = new TextCache<Expression>((text) => parseExpressionText(withPlainNewlines(text)));
 const queries = new TextCache<(data: Value) => Value>(parseJmespath);
 const templates = new TextCache<Template>((given) => {
   // As in Ansible, a string may begin with such a line as a file may.
   const { text, syntax } = given.startsWith("#jinja2:")
     ? fileSyntax(given, ansibleSyntax)
-    : { text: given, syntax: ansibleSyntax };
+    : { text: withPlainNewlines(given), syntax: ansibleSyntax };
   return parseTemplateText(text, syntax);
 });
 
@@ -53,7 +53,7 @@ export const compileQuery = (text: string): ((data: Value) => Value) => queries.
 export const compileExpression = (text: string): Expression => expressions.get(text);
 /** A string of a playbook: one newline at its end is no part of it. */
 export const compileString = (text: string): Template =>
-  templates.get(text.endsWith("\n") ? text.slice(0, -1) : text);
+  templates.get(text.endsWith("\n") ? text.replace(/\r?\n$/, "") : text);
 /** A file, or the text of one with its own `#jinja2:` line or delimiters. */
 export const compileFile = (text: string, syntax: Syntax): Template => parseTemplateText(text, syntax);
 

@@ -12,7 +12,7 @@ export interface FileSyntax {
 export const templateFileSyntax: Syntax = { ...ansibleSyntax, plainBackslashes: false };
 
 /** As Jinja reads them: a file from Windows is like any other. */
-const withPlainNewlines = (text: string): string =>
+export const withPlainNewlines = (text: string): string =>
   text.includes("\r") ? text.replace(/\r\n?/g, "\n") : text;
 
 export function fileSyntax(given: string, base: Syntax = templateFileSyntax): FileSyntax {

@@ -36,8 +36,8 @@ function json(
     indent:
       indent === undefined || indent === null
         ? usual.indent
-        : /^[ \t]{1,16}$/.test(String(indent))
-          ? String(indent)
+        : typeof indent === "string" && indent.length <= 16
+          ? indent
           : wholeOf(indent, 4),
     sortKeys: flagOf(given.sort_keys, usual.sortKeys),
     ascii: flagOf(given.ensure_ascii, usual.ascii),

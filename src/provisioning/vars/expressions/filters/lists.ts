@@ -6,7 +6,7 @@ import { compare, equals, truth } from "../compare.ts";
 import { limitItems, limitText } from "../limit-size.ts";
 import { iterate, refuseWrittenList } from "../members.ts";
 import { spend, spendOn } from "../render-budget.ts";
-import { type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
+import { choices, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import { characters, repr, str, textLength } from "../text.ts";
 import {
   aTypeName,
@@ -37,7 +37,8 @@ const map: Filter = (input, call) => {
     const filter = textOf(name, "", "the name of a filter");
     return items.map((item) => call.runtime.filter(filter, item, restOf(call, 1)));
   }
-  const [attribute, usual] = parameters(call, ["attribute", "default"]);
+  const [attribute, usual] = choices(call, ["attribute", "default"]);
+  if (attribute instanceof Undefined) throw attribute.fault();
   if (attribute === undefined) throw new Fault('map wants the name of a filter, or attribute="…"');
   return items.map((item) => {
     const found = lookInto(item, attribute);
@@ -95,10 +96,11 @@ const sort: Filter = (input, call) => {
 };
 
 const groupby: Filter = (input, call) => {
-  const [attribute, usual, sensitive] = parameters(call, ["attribute", "default", "case_sensitive"], 1);
+  const [attribute, usual, sensitive] = choices(call, ["attribute", "default", "case_sensitive"], 1);
+  for (const needed of [attribute, sensitive]) if (needed instanceof Undefined) throw needed.fault();
   const items = iterate(input).map((item) => {
     const found = lookInto(item, attribute ?? null);
-    return { name: found instanceof Undefined && usual !== undefined ? usual : defined(found), item };
+    return { name: defined(found instanceof Undefined && usual !== undefined ? usual : found), item };
   });
   const isSensitive = flagOf(sensitive, false);
   items.sort((a, b) => compare(caseless(a.name, isSensitive), caseless(b.name, isSensitive), "groupby"));
