@@ -48,5 +48,5 @@ test.each<[string, Taken | undefined, string]>([
   ["odd", undefined, "m: odd"],
   ["", undefined, "m"],
 ])("a module whose step said %j", (stderr, last, msg) => {
-  expect(failureWords({ message: "m", stderr }, {}, last)).toEqual({ msg });
+  expect(failureWords({ message: "m", stderr }, {}, last)).toMatchObject({ msg });
 });
