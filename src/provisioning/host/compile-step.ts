@@ -8,7 +8,7 @@ import { type HostScript, newNonce } from "./compile-questions.ts";
 import { changesPaths, compileChange, isAssignable, isOwnProgram } from "./compile-runs.ts";
 import { decodeHostText } from "./host-text.ts";
 import { limits } from "./limits.ts";
-import { obstacleCodes, safePathsSh } from "./safe-paths.ts";
+import { obstacleCodes, safePathsSh, takeSh } from "./safe-paths.ts";
 import type { Env, Step, StepResult } from "./step.ts";
 
 type RunStep = Extract<Step, { do: "run" }>;
@@ -79,9 +79,9 @@ function oddEnvironment(env: Env): string {
 function compileWrite(step: WriteStep, nonce: string): CompiledStep {
   const input = inputOf(step);
   const lines = [
-    ...("hostFile" in step.from ? [`exec <${shellQuote(step.from.hostFile)} || exit`] : []),
     `path=${shellQuote(step.path)}`,
     safePathsSh,
+    ...("hostFile" in step.from ? [takeSh, `take ${shellQuote(step.from.hostFile)}; exec <&5 5<&-`] : []),
     writeFunctions,
     `reach "$path" ${step.follow === false ? "" : "follow"}`,
     `begin ${step.intoOld ? "into-old" : ""}`,

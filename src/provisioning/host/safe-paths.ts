@@ -56,7 +56,7 @@ elif [ -z "$m" ]; then break
 else h=\${PWD%/}/$n r=$m; [ -d "./$n" ] || gone "$h"
 cd -P -- "./$n" 2>/dev/null || fail "this user may not enter $h"
 [ "$PWD" = "$h" ] || [ "$n" = .. ] || fail "$1 was changed meanwhile"; fi; done; d=\${d:-$PWD}
-[ -z "$b" ] || case \${PWD%/}/ in "\${b%/}"/*) ;; *) [ "$o" = "$(stat -c %u .)" ] ||
+[ -z "$b" ] || case \${PWD%/}/ in "\${b%/}"/*) ;; *) [ "$o" = "$(stat -c %u .)" ] || { [ "$2" = read ] && public; } ||
 fail "$1 leads to $PWD by a link that others can put into $b: name the place itself";; esac; }`;
 
 /** grow PATH FROM: makes that folder and those that lead to it; a relative path begins at FROM. */
@@ -99,3 +99,20 @@ publish() { mv -f -- "$@" .. && cd -P .. && { rmdir "$w" 2>/dev/null; w=; }; }`;
 export const safePathsSh = [fail, firm, ours, reach, walk, grow, sweep, makePrivate, publish]
   .map((text) => text.trim())
   .join("\n");
+
+/**
+ * take FILE: opens it as fd 5, for a content that is written elsewhere, where the user who put a link might read it. His
+ * link is followed as for a change, and also to a file that everybody may read. /proc/self is another link for each who looks.
+ */
+const take = `
+public() { case $(stat -c %a "./$n") in *[4567]) x=$PWD;; *) return 1;; esac
+while [ -n "$x" ]; do case $(stat -c %a "$x") in *[1357]) x=\${x%/*};; *) return 1;; esac; done; }
+take() { case $1 in /proc/*) exec 5<"$1"; return;; esac
+reach "$1" read; [ -f "./$n" ] || fail "$1 is no regular file"; [ -r "./$n" ] || fail "this user may not read $1"; exec 5<"./$n"
+[ "$(readlink /proc/self/fd/5)" = "\${PWD%/}/$n" ] || ours || fail "$1 was changed meanwhile"; cd -P -- "$s" 2>/dev/null || cd /; }`;
+
+/** To stand behind safePathsSh. */
+export const takeSh = take.trim();
+
+/** For a question, which needs nothing else of the above. */
+export const safeReadsSh = [fail, firm, ours, reach, walk, take].map((text) => text.trim()).join("\n");

@@ -3,13 +3,15 @@ import { boundedRegexps } from "../../base/bounded-regexp.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import type { PathAnswer } from "../host/question.ts";
+import { safeReadsSh } from "../host/safe-paths.ts";
+import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { askAfter, attributeArgs, pathAfter, statOf } from "../module-kit/attributes.ts";
 import { digestOf } from "../module-kit/digest.ts";
 import { defineFlagged } from "../module-kit/file-flags.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { Fragment, ModuleContext, Plan } from "../module-kit/module.ts";
-import { printNamedFileSh, readNamedFiles } from "../module-kit/named-files.ts";
+import { readNamedFiles } from "../module-kit/named-files.ts";
 import { refuse, told } from "../module-kit/plan.ts";
 import { backupResult, fileQuestion, planFile, writeArgs } from "../module-kit/plan-file.ts";
 import { pythonRegExp } from "../python/regexp.ts";
@@ -30,11 +32,15 @@ type AssembleArgs = z.infer<typeof args>;
 interface AssembleState {
   readonly fragments: readonly Fragment[] | undefined;
   readonly dest: PathAnswer;
+  /** Why a fragment that is there was not read. */
+  readonly refused?: string;
 }
 
 /** Code 7: no such folder. */
-const fragmentsSh = `cd -- "$1" 2>/dev/null || exit 7
-for f in .[!.]* *; do [ -f "$f" ] && [ -r "$f" ] || continue; ${printNamedFileSh}; done; exit 0`;
+const fragmentsSh = `${safeReadsSh}
+(cd -- "$1") 2>/dev/null || exit 7
+for file in "$1"/.[!.]* "$1"/*; do [ -f "$file" ] && [ -r "$file" ] || continue
+take "$file"; printf '%s\\n%s\\n' "\${file##*/}" "$(wc -c </proc/self/fd/5)"; cat <&5; done; exit 0`;
 
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t" };
 
@@ -69,6 +75,7 @@ function assembled(given: AssembleArgs, fragments: readonly Fragment[]): Uint8Ar
 
 function plan(given: AssembleArgs, state: AssembleState, context: ModuleContext): Plan {
   if (given.src === "") return refuse("src is empty");
+  if (state.refused !== undefined) return refuse(state.refused);
   if (state.fragments === undefined)
     return refuse(told(`"${given.src}" is not a folder`, `Source (${given.src}) does not exist`));
   const bytes = assembled(given, state.fragments);
@@ -113,6 +120,8 @@ export default defineFlagged(
       const source = context.sources.src;
       if (fragments === undefined)
         return { fragments: source?.kind === "fragments" ? source.files : undefined, dest };
+      if (fragments.code !== 0 && fragments.code !== 7)
+        return { fragments: undefined, dest, refused: textOf(fragments.stderr).trim() };
       return { fragments: fragments.code === 7 ? undefined : readNamedFiles(fragments.stdout), dest };
     },
     plan,

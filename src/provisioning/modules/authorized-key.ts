@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
+import { safeReadsSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
 import { bytesOf, linesOf, namedLines, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
@@ -135,14 +136,17 @@ interface KeyState {
   readonly path: string;
   readonly fetched: HttpAnswer | undefined;
   readonly keyLines: readonly string[];
+  /** Why a file that is there was not read. */
+  readonly refused: string | undefined;
 }
 
 /** The user's home decides the path, so the host puts it together. */
 function ask(given: KeyArgs, context: ModuleContext) {
-  const show = `h=$(getent passwd "$1" | cut -d: -f6); p=\${2:-$h/.ssh/authorized_keys}; printf 'path %s\\n' "$p"
+  const show = `${safeReadsSh}
+h=$(getent passwd "$1" | cut -d: -f6); p=\${2:-$h/.ssh/authorized_keys}; printf 'path %s\\n' "$p"
 d=$(dirname -- "$p"); [ -d "$d" ] && stat -c 'folder %a %U %G' -- "$d"
-{ cat -- "$p" 2>/dev/null; echo; } | LC_ALL=C sed 's/^/line /'
-[ -z "$3" ] || { cat -- "$3" 2>/dev/null && echo; } | LC_ALL=C sed 's/^/key /'`;
+show() ([ -f "$1" ] && [ -r "$1" ] || exit 0; take "$1" && { cat <&5; echo; } | LC_ALL=C sed "s/^/$2 /")
+show "$p" line && show "$3" key`;
   const path = given.path === undefined ? "" : hostPath(given.path, context);
   return {
     user: { of: "user", name: given.user },
@@ -171,11 +175,13 @@ function read({ user, fetched, file }: Answered<ReturnType<typeof ask>>): KeySta
     file: said.all("line").join("\n"),
     fetched,
     keyLines: said.all("key"),
+    refused: file.code === 0 ? undefined : textOf(file.stderr).trim(),
   };
 }
 
 function plan(given: KeyArgs, state: KeyState): Plan {
   if (state.home === undefined) return refuse(`there is no user "${given.user}" on the host`);
+  if (state.refused !== undefined) return refuse(state.refused);
   const text = keyText(given, state);
   if (text === undefined) return { ...nothing, again: true };
   const wanted = "fail" in text ? text.fail : wantedKeys(text.text, given);

@@ -8,10 +8,10 @@ import { hostPath } from "../module-kit/host-path.ts";
 
 /** mktemp's suffixes are not POSIX: the name is made first, where nobody can put another thing in its place. */
 const makeSh = `${safePathsSh}
-cd -- "\${1:-\${TMPDIR:-/tmp}}" || exit 1
+cd -- "\${1:-\${TMPDIR:-/tmp}}" || exit 1; folder=$PWD; reach "$folder/."
 if [ -z "$3" ]; then name=$(mktemp $4 "$2XXXXXXXX") || exit 1
 else private; name=$(mktemp $4 "$2XXXXXXXX") && mv -- "./$name" "./$name$3" && publish "./$name$3" || exit 1; fi
-printf '%s/%s\\n' "$(pwd)" "$name$3" | LC_ALL=C sed 's/^/path /'
+printf '%s/%s\\n' "$folder" "$name$3" | LC_ALL=C sed 's/^/path /'
 { ls -din -- "$name$3" | head -n 1; ls -ld -- "$name$3"; } | LC_ALL=C sed 's/^/listed /'`;
 
 export default defineModule({

@@ -166,9 +166,9 @@ function planFolder(args: RemoteArgs, state: RemoteState, context: ModuleContext
 
 /** $1 from, $2 to, $3 whose all that is copied shall be; what else is in $2 stays as it is. */
 const copyFolderSh = `${safeTreesSh}
-from=$1 who=$3; case $from in /*) ;; *) from=$PWD/$from;; esac
+who=$3 start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
 stage "$2" && cp -R -P -- "$from/." . && exec 8<. || exit
-[ -z "$who" ] || (cd -- "$from" && find . -exec sh -c 'cd -P /proc/self/fd/8/. && chown -h -- "$0" "$@"' "$who" {} +) || exit
+[ -z "$who" ] || (cd -P "$from/." && find . -exec sh -c 'cd -P /proc/self/fd/8/. && chown -h -- "$0" "$@"' "$who" {} +) || exit
 settle '[ -z "$who" ] || chown -- "$who" .'`;
 
 function copyFolder(

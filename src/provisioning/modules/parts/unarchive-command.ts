@@ -1,5 +1,6 @@
 /** The sh behind unarchive: comparing an archive with a folder, and unpacking it. */
 import { shellWords } from "../../../base/shell-quote.ts";
+import { takeSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Source, Step } from "../../host/step.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
@@ -107,6 +108,7 @@ echo $k`;
  * ours is still the one that we brought if it belongs to us.
  */
 const unpackSh = `${safeTreesSh}
+${takeSh}
 archive=$1 to=$2 owner=$3 group=$4 mode=$5 own=$6 place=$7 extra=$8 which=$9; shift 9
 drop() { [ -z "$own" ] || rm -f -- "$archive"; }
 ${cleanUpSh("drop")}
@@ -118,6 +120,7 @@ else list='tar -tf' like='chown "$(stat -c %u:%g /proc/self/fd/6/.)" . && chmod 
 if [ -n "$own" ]; then
   [ -f "$archive" ] && exec 5<"$archive" && [ -O /proc/self/fd/5 ] || fail "$archive was changed meanwhile"
   file=/proc/self/fd/5
+elif [ "$archive" != - ]; then take "$archive"; file=/proc/self/fd/5
 fi
 if [ -n "$place" ]; then reach "$to/."; w=; else stage "$to"; fi; trap 'clean; drop' EXIT
 for word do shift; case $word in "$archive") word=$file;; "$to") word=.;; esac; set -- "$@" "$word"; done
