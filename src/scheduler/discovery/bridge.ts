@@ -220,24 +220,24 @@ export class Bridge {
     const addresses = await findServerAddresses(apps, hostAddresses, current);
     const options: HaproxyOptions = { ...haproxy, haproxyVersion: this.#version, before, addresses };
     const first = renderHaproxy(apps, options, template);
-    const unbindable = await findUnbindable(
-      bindsIn(first.text).filter((bind) => own?.has(bind) !== true),
-      own,
-    );
+    const unbindable = await unbindableIn(first.text, own);
     const { text, ...more } =
       unbindable.size === 0 ? first : renderHaproxy(apps, { ...options, unbindable }, template);
     return { text: await withCertificateState(withTables(text, this.#install.config)), ...more };
   }
 
   /** Without the apps that haproxy refuses, if it refuses any. */
-  async #serve(apps: readonly ServedApp[], ground: Ground): Promise<Served> {
+  async #serve(apps: readonly ServedApp[], ground: Ground, isAgain = false): Promise<Served> {
     const { text, problems, hosts } = await this.#render(apps, ground);
     const past = this.#refused;
     if (past?.text === text && ground.isAlive && performance.now() - past.atMs < tryAgainMs)
       return { outcome: past.outcome, problems, hosts };
-    const outcome = await installConfig(marked(text), this.#install);
+    const outcome = await this.#load(marked(text), ground);
     this.#refused = undefined;
     if (outcome.outcome !== "refused") return { outcome, problems, hosts };
+    // A port that was free a moment ago: all else is served without it.
+    if (outcome.by !== "check" && !isAgain && (await unbindableIn(text, ground.own)).size > 0)
+      return await this.#serve(apps, await this.#look(), true);
     const refused = await this.#findRefused(apps, ground, outcome.by);
     if (refused.size === 0 && outcome.by === "check" && (await this.#leaveOutBadCertificates(ground)))
       return await this.#serve(apps, ground);
@@ -250,6 +250,11 @@ export class Bridge {
       apps.filter((app) => !refused.has(app)),
       await this.#look(),
     );
+  }
+
+  async #load(text: string, { own }: Ground): Promise<Installed> {
+    const takenPorts = async () => [...(await unbindableIn(text, own)).keys()];
+    return await installConfig(text, { ...this.#install, takenPorts });
   }
 
   async #leaveOutBadCertificates(ground: Ground): Promise<boolean> {
@@ -298,6 +303,12 @@ export class Bridge {
     return { outcome: "away", why };
   }
 }
+
+const unbindableIn = (config: string, own: Ground["own"]): Promise<ReadonlyMap<string, string>> =>
+  findUnbindable(
+    bindsIn(config).filter((bind) => own?.has(bind) !== true),
+    own,
+  );
 
 /** Where somebody holds all of its ports it lives, and its socket was removed. */
 async function isHaproxyDead(config: string): Promise<boolean> {

@@ -22,6 +22,8 @@ export interface InstallOptions {
   /** Makes HAProxy read its file again, and starts it if it has died. */
   readonly reload: readonly string[];
   readonly loadTimeoutMs: number;
+  /** Those of the file's new ports that somebody listens on by now. */
+  readonly takenPorts?: () => Promise<readonly string[]>;
 }
 
 /** load: it was told to read the file, and goes on with the one before. */
@@ -126,16 +128,27 @@ async function keep(config: string, current: string): Promise<void> {
 }
 
 /** Undefined: HAProxy runs it. */
-async function load(text: string, { reload, loadTimeoutMs }: InstallOptions): Promise<Installed | undefined> {
+async function load(text: string, options: InstallOptions): Promise<Installed | undefined> {
+  const { reload, loadTimeoutMs, takenPorts } = options;
   const reloaded = await runCommand(reload, reloadTimeoutMs);
   if (!reloaded.isSuccess) return { outcome: "refused", by: "reload", output: failureText(reloaded) };
   const startMs = performance.now();
   let reloadAtMs = startMs + reloadAgainMs;
+  let wasTaken = false;
   while (performance.now() - startMs < loadTimeoutMs) {
     if (await isRunning(text)) return undefined;
     if (performance.now() > reloadAtMs) {
-      reloadAtMs += 4 * reloadAgainMs;
-      await runCommand(reload, reloadTimeoutMs);
+      // Each try in vain pauses the ports of all apps. At first it may be the new worker itself that has the port.
+      const taken = (await takenPorts?.()) ?? [];
+      if (taken.length > 0 && wasTaken && !(await isRunning(text)))
+        return {
+          outcome: "refused",
+          by: "load",
+          output: `another program took ${taken.join(", ")} meanwhile`,
+        };
+      wasTaken = taken.length > 0;
+      reloadAtMs = performance.now() + (wasTaken ? 2 : 4) * reloadAgainMs;
+      if (!wasTaken) await runCommand(reload, reloadTimeoutMs);
     }
     await pause(askAgainMs);
   }

@@ -25,6 +25,7 @@ import {
   folder,
   haproxy,
   lines,
+  listenOn,
   makeCertificate,
   marathon,
   options,
@@ -114,6 +115,24 @@ listen {{this.name}}
     await giveBackLater();
     expect(await bridge.sync()).toEqual({ outcome: "replaced" });
     expect(await ask(other)).toBe("neighbour");
+  });
+
+  test("a port that is taken just before HAProxy wants it is tried once, and all else is served", async () => {
+    serve();
+    await new Bridge(options).sync();
+    const [late = 0] = await freePorts(1);
+    serve(app("/loser", other), app("/late", late));
+    const tries = join(folder, "tries");
+    const gate = `grep -c ':${other}$' "$1" >>"$0"; until [ -e "$0.go" ]; do sleep 0.02; done; shift; exec "$@"`;
+    const reload = ["sh", "-c", gate, tries, config, ...options.reload];
+    const round = new Bridge({ ...options, reload, loadTimeoutMs: 30_000 }).sync();
+    await eventually(async () => (await readFile(tries, "utf8")) !== "");
+    await listenOn(other);
+    await writeFile(`${tries}.go`, "");
+    expect(await round).toEqual({ outcome: "replaced" });
+    expect(await readFile(tries, "utf8")).toMatch(/^1\n(0\n)+$/);
+    expect([await ask(port), await ask(late)]).toEqual(["neighbour", "neighbour"]);
+    expect(lines).toContainEqual(expect.stringMatching('^app "/loser": .*another program on this node'));
   });
 
   test("who listens as HAProxy once did, beside others, gets none of its connections", async () => {
