@@ -91,6 +91,11 @@ describe("a group that is put", () => {
       "/groups(0)/version",
       "not allowed in conjunction with other properties.",
     ],
+    [
+      { groups: [{ id: "a", scaleBy: 2 }] },
+      "/groups(0)/scaleBy",
+      "not allowed in conjunction with other properties.",
+    ],
     [{ apps: [app("/x")] }, "/apps(0)/id", "Identifier is not child of /shop. Hint: use relative paths."],
     [{ apps: [app("a/b")] }, "/apps(0)/id", "Identifier is not child of /shop. Hint: use relative paths."],
     [{ apps: [app("a"), app("a")] }, "/apps(1)/id", "/shop/a is named twice"],

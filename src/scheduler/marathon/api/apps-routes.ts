@@ -8,7 +8,7 @@ import { type HttpResponse, jsonResponse, textResponse } from "../../http/respon
 import type { CommandResult } from "../core/command.ts";
 import { definitionOf, instancesOf, isLeftAlone, type MarathonState } from "../core/state.ts";
 import { waitsFor } from "../core/waits-for.ts";
-import { invalidJson, message, unknownApp, unknownTask } from "../model/api-error.ts";
+import { invalidJson, invalidObject, message, unknownApp, unknownTask } from "../model/api-error.ts";
 import type { AppDefinition, AppId } from "../model/app.ts";
 import { appJson } from "../model/app-json.ts";
 import type { AppUpdate } from "../model/app-update.ts";
@@ -17,6 +17,7 @@ import type { Instance } from "../model/instance.ts";
 import { parseAppUpdate } from "../model/parse-app.ts";
 import { absoluteId, isWithin, parentOf } from "../model/path-id.ts";
 import { saidVersion } from "../model/said-version.ts";
+import { violation } from "../model/violation.ts";
 import {
   type ApiContext,
   bodyOf,
@@ -202,11 +203,15 @@ async function updateMany(
   if (!Array.isArray(body)) throw invalidJson([{ path: "/", errors: ["error.expected.jsarray"] }]);
   refuseCrowd(body.length);
   const warnings: string[] = [];
+  const named = new Set<AppId>();
   const updates = (body as readonly JsonValue[]).map((item, index) => {
     const path = `(${index})`;
     const update = parseAppUpdate(item, warnings, path);
     if (update.id === undefined) throw invalidJson([{ path: `${path}/id`, errors: ["error.path.missing"] }]);
-    return { id: absoluteId(update.id), update, path };
+    const id = absoluteId(update.id);
+    if (named.has(id)) throw invalidObject([violation(`${path}/id`, `${id} is named twice`)]);
+    named.add(id);
+    return { id, update, path };
   });
   const partial = !create || request.query.flag("partialUpdate", true);
   const how = { force: force(request), restart: restarts(request), dryRun };

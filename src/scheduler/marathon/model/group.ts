@@ -48,11 +48,12 @@ function partsOf(json: JsonValue): number {
   return 1 + (Array.isArray(apps) ? apps.length : 0) + below;
 }
 
-/** `version` and `scaleBy` are calls of their own: what stands beside them would be lost. */
+/** `version` and `scaleBy` are calls of their own: what stands beside them, or around them, would be lost. */
 function loneFieldViolations(update: GroupUpdate, path: string): readonly Violation[] {
   const { id: _id, groups, ...rest } = update;
   const said = Object.keys(rest).length + (groups === undefined ? 0 : 1);
-  const lone = (["version", "scaleBy"] as const).filter((key) => update[key] !== undefined && said > 1);
+  const isAlone = said <= 1 && path === "";
+  const lone = (["version", "scaleBy"] as const).filter((key) => update[key] !== undefined && !isAlone);
   return [
     ...lone.map((key) => violation(`${path}/${key}`, "not allowed in conjunction with other properties.")),
     ...(groups ?? []).flatMap((group, index) => loneFieldViolations(group, `${path}/groups(${index})`)),
