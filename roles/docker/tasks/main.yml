@@ -38,8 +38,18 @@
     name: docker
     enabled: true
 
-- name: Docker runs
-  service:
-    name: docker
-    state: started
-  register: docker_service
+- name: Docker runs, or says why not
+  block:
+    - name: Docker runs
+      service:
+        name: docker
+        state: started
+      register: docker_service
+  rescue:
+    # systemctl only says where to look.
+    - name: why Docker does not start
+      command:
+        argv:
+          - sh
+          - -c
+          - journalctl -q -t dockerd -o cat -n 3 >&2; exit 1

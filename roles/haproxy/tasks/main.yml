@@ -33,6 +33,22 @@
     install_recommends: false
     cache_valid_time: "{{ base_package_lists_max_age_s | default(604800) }}"
 
+- name: whether its program is still there
+  stat:
+    path: /usr/sbin/haproxy
+    follow: true
+    get_checksum: false
+    get_mime: false
+    get_attributes: false
+  register: haproxy_program
+
+# apt counts a package as installed whatever became of its files.
+- name: its program is brought back
+  command: apt-get install -y --reinstall -o DPkg::Lock::Timeout=900 -o Dpkg::Options::=--force-confold haproxy
+  environment:
+    DEBIAN_FRONTEND: noninteractive
+  when: not haproxy_program.stat.exists and not ansible_check_mode
+
 - name: the init script may start it
   lineinfile:
     path: /etc/default/haproxy

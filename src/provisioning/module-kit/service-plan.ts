@@ -42,7 +42,7 @@ interface PlanMoment {
 
 /**
  * What systemd has not read yet is read first, which is no change: so no role has to say daemon_reload. A unit that is
- * only on disk so far is looked at once more then.
+ * only on disk so far, or whose file may have taken the place of its mask, is looked at once more then.
  */
 export function planService(goal: ServiceGoal, unit: UnitAnswer, { check, round }: PlanMoment): Plan {
   const reloads = unit.isUnread === true && !check && round === 0;
@@ -52,7 +52,8 @@ export function planService(goal: ServiceGoal, unit: UnitAnswer, { check, round 
     why: "let systemd read its files",
     argv: ["systemctl", ...(goal.flags ?? []).filter((flag) => flag === "--user"), "daemon-reload"],
   };
-  if (!unit.exists) return { steps: [reload], diffs: [], unchanged: true, again: true };
+  if (!unit.exists || unit.enabled === "masked")
+    return { steps: [reload], diffs: [], unchanged: true, again: true };
   const plan = planUnit(goal, unit);
   if (plan.fail !== undefined) return plan;
   return { ...plan, steps: [reload, ...plan.steps], ...(plan.steps.length === 0 ? { unchanged: true } : {}) };

@@ -236,17 +236,24 @@ function readWhole<T>(path: string, parse: (json: unknown) => T, log: Log): T | 
     text = readFileSync(path, "utf8");
   } catch (error) {
     if (hasCode(error, "ENOENT")) return undefined;
+    if (hasCode(error, "EISDIR", "ELOOP")) return putAside(path, error, log);
     throw error;
   }
   if (isLost(text)) return undefined;
   try {
     return parse(parseJson(text));
   } catch (error) {
-    const aside = `${path}.damaged`;
-    log(`${path} cannot be understood, and is now ${aside}: ${String(error)}`);
-    renameSync(path, aside);
-    return undefined;
+    return putAside(path, error, log);
   }
+}
+
+function putAside(path: string, error: unknown, log: Log): undefined {
+  const aside = `${path}.damaged`;
+  log(`${path} cannot be understood, and is now ${aside}: ${String(error)}`);
+  // A folder takes the place of no file, and a file of no folder.
+  rmSync(aside, { force: true, recursive: true });
+  renameSync(path, aside);
+  return undefined;
 }
 
 /** Renamed into place, but the power failed before its content was on disk: no process of that time lives any more. */

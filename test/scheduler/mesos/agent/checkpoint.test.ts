@@ -104,6 +104,15 @@ test.each([
   expect(recover()).toEqual(found);
 });
 
+test("a folder in the place of its own note is put aside, too", () => {
+  place(inMeta("agent.json", "file"), "");
+  place(inMeta("agent.json.damaged"), "{");
+  const checkpoint = new Checkpoint(workDir);
+  expect(checkpoint.recover(present, () => undefined).tasks).toEqual([]);
+  checkpoint.keepIdentity({ ...present, agentId: "A" });
+  expect(recover().identity).toMatchObject({ agentId: "A" });
+});
+
 test.each([
   ["nothing", ""],
   ["zeros", "\0\0\0"],
