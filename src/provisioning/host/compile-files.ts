@@ -7,7 +7,7 @@ import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { decodeHostText } from "./host-text.ts";
 import { printfFormat } from "./printf-format.ts";
 import type { PathStat } from "./question.ts";
-import { safePathsSh } from "./safe-paths.ts";
+import { safePathsSh, sameOwnerSh } from "./safe-paths.ts";
 import type { Step } from "./step.ts";
 
 type WriteStep = Extract<Step, { do: "write" }>;
@@ -55,10 +55,16 @@ export function compileFiles(files: readonly NewContent[]): string {
   const who = ownerOf(step, before);
   const mode = modeOf(step, before);
   const isOther = before === "nothing" ? '[ -e "$f" ] || [ -L "$f" ]' : '[ ! -f "$f" ] || [ -L "$f" ]';
+  const owners = files.flatMap((file, at) =>
+    file.before === "nothing" || file.step.follow === false
+      ? []
+      : [sameOwnerSh(shellQuote(names[at] ?? ""), file.before.uid)],
+  );
   return [
     safePathsSh,
     `reach ${shellQuote(step.path)}`,
     `for f in ${words}; do if ${isOther}; then fail "$f is not as it was found"; fi; done`,
+    ...(owners.length === 0 ? [] : [`ours || { ${owners.join("\n")}; }`]),
     "private; m=$(umask); umask 077; set -C",
     ...files.map(
       ({ bytes }, at) =>

@@ -8,7 +8,7 @@ import { type HostScript, newNonce } from "./compile-questions.ts";
 import { changesPaths, compileChange, isAssignable, isOwnProgram } from "./compile-runs.ts";
 import { decodeHostText } from "./host-text.ts";
 import { limits } from "./limits.ts";
-import { obstacleCodes, safePathsSh, takeSh } from "./safe-paths.ts";
+import { obstacleCodes, safePathsSh, sameOwnerSh, takeSh } from "./safe-paths.ts";
 import type { Env, Step, StepResult } from "./step.ts";
 
 type RunStep = Extract<Step, { do: "run" }>;
@@ -84,6 +84,9 @@ function compileWrite(step: WriteStep, nonce: string): CompiledStep {
     ...("hostFile" in step.from ? [takeSh, `take ${shellQuote(step.from.hostFile)}; exec <&5 5<&-`] : []),
     writeFunctions,
     `reach "$path" ${step.follow === false ? "" : "follow"}`,
+    ...(step.replaces === undefined || step.follow === false
+      ? []
+      : [sameOwnerSh('"./$n"', step.replaces.uid)]),
     `begin ${step.intoOld ? "into-old" : ""}`,
     "fill",
     ...(input.stream === undefined ? [] : [`whole ${input.stream.sizeBytes}`]),

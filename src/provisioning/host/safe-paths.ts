@@ -116,3 +116,10 @@ export const takeSh = take.trim();
 
 /** For a question, which needs nothing else of the above. */
 export const safeReadsSh = [fail, firm, ours, reach, walk, take].map((text) => text.trim()).join("\n");
+
+/**
+ * Before a file gets a content that was made of its old one: that may have been read through a link to a file of somebody
+ * else, which its user has taken away since. `word` names it in this folder. A stat without -c cannot tell.
+ */
+export const sameOwnerSh = (word: string, uid: number): string =>
+  `[ "$(stat -c %u ${word} 2>/dev/null)" = ${uid} ] || ours || ! stat -c %u . >/dev/null 2>&1 || fail ${word}" in $PWD was changed meanwhile"`;

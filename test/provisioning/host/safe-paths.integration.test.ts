@@ -15,8 +15,10 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { compileFiles } from "../../../src/provisioning/host/compile-files.ts";
 import { compileRuns } from "../../../src/provisioning/host/compile-runs.ts";
 import { compileStep } from "../../../src/provisioning/host/compile-step.ts";
+import type { PathStat } from "../../../src/provisioning/host/question.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
 import { runScript, shells } from "./shells.ts";
@@ -107,6 +109,20 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
     expect([read("etc", "secret"), modeOf("etc", "secret")]).toEqual(["secret\n", "600"]);
     expect(write(at("home", "secret"), { follow: false }).code).toBe(0);
     expect([read("etc", "secret"), read("home", "secret")]).toEqual(["secret\n", "new\n"]);
+  });
+
+  test("what was read of root's file is not written into one that the user put in the place of his link", () => {
+    const path = at("home", "f");
+    writeFileSync(path, "his\n");
+    own(path);
+    const replaces = { uid: 0, gid: 0, mode: 0o600 };
+    expect(write(path, { replaces, owner: String(user) }).stderr).toContain("was changed meanwhile");
+    const bytes = Buffer.from("secret\n");
+    const step = { do: "write", why: "test", path, from: { bytes }, replaces } as const;
+    const script = compileFiles([{ step, bytes, before: { ...replaces, type: "file" } as PathStat }]);
+    expect(runScript(argv, { script }).stderr.toString()).toContain("was changed meanwhile");
+    expect(read("home", "f")).toBe("his\n");
+    expect(write(path, { replaces: { ...replaces, uid: user } }).code).toBe(0);
   });
 
   test("a link that root alone could make is followed anywhere", () => {
