@@ -204,6 +204,10 @@ export function randomUUID(): string {
   return [8, 4, 4, 4, 12].map(digits).join("-");
 }
 
+export class NotDelivered extends HttpError {}
+
+export const cameThrough = (): boolean => false;
+
 export async function proxyRequest(request: HttpRequest, { host, port }: ProxyTarget): Promise<HttpResponse> {
   const { method, path, search, headers } = request;
   try {

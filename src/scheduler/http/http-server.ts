@@ -208,6 +208,8 @@ const shieldHeaders: Headers = {
 /** Never rejects: whatever goes wrong ends as an answer, or as a cut connection and a line in the log. */
 async function serve(serving: Serving, incoming: IncomingMessage, response: ServerResponse): Promise<void> {
   const { options, limits, held } = serving;
+  // A request whose body is held and whose answer is piped has more than the ten at which Node warns of a leak.
+  response.setMaxListeners(20);
   const request = new HttpRequest(incoming, limits.maxBodyBytes, (bytes) => held.add(response, bytes));
   const path = serving.paths.has(request.path) ? request.path : "";
   const turn = (): Promise<void> => serving.turns.take(request.remoteAddress, path);

@@ -21,6 +21,8 @@ export interface ProxyTarget {
   readonly path?: string;
   /** Who the caller is here is not for the target to know. */
   readonly withoutCredentials?: boolean;
+  /** The request's, where it has been read in order to be sent more than once. */
+  readonly body?: Uint8Array;
   readonly connectTimeoutMs?: number;
   readonly answerTimeoutMs?: number;
 }
@@ -48,10 +50,19 @@ const credentialHeaders = ["authorization", "cookie"];
  */
 const neverHop = new Set(["authorization", "content-length"]);
 
+/** No connection came about: the target has heard nothing of the request. */
+export class NotDelivered extends HttpError {}
+
+const waysOf = (request: HttpRequest, viaHeader: string): readonly string[] =>
+  (request.header(viaHeader) ?? "").split(",").map((way) => way.trim());
+
+export const cameThrough = (request: HttpRequest, viaHeader: string, self: string): boolean =>
+  waysOf(request, viaHeader).includes(`1.1 ${self}`);
+
 /** Sends a request on as it is, streaming both ways. 502 on a loop or if the target does not answer. */
 export async function proxyRequest(request: HttpRequest, target: ProxyTarget): Promise<HttpResponse> {
   const via = `1.1 ${target.self}`;
-  const ways = (request.header(target.viaHeader) ?? "").split(",").map((way) => way.trim());
+  const ways = waysOf(request, target.viaHeader);
   if (ways.includes(via)) throw new HttpError({ status: 502, message: "Detected proxying loop." });
   request.noted.passedTo = `${target.host}:${target.port}`;
   const answer = await forward(request, target, [...ways.filter((way) => way !== ""), via].join(", "));
@@ -87,9 +98,11 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
       headers,
       agent: false,
     });
+    let isConnected = false;
     const fail = (cause: unknown): void => {
       const message = `Could not reach ${target.host}:${target.port}`;
-      reject(new HttpError({ status: 502, message, cause }));
+      if (!isConnected) delete request.noted.passedTo;
+      reject(new (isConnected ? HttpError : NotDelivered)({ status: 502, message, cause }));
       outgoing.destroy();
     };
     const connecting = later(target.connectTimeoutMs ?? defaultConnectTimeoutMs, () =>
@@ -100,7 +113,12 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
     );
     const gone = (): void => void outgoing.destroy();
     incoming.socket.once("close", gone);
-    outgoing.once("socket", (socket) => socket.once("connect", () => connecting.stop()));
+    outgoing.once("socket", (socket) =>
+      socket.once(tls === undefined ? "connect" : "secureConnect", () => {
+        isConnected = true;
+        connecting.stop();
+      }),
+    );
     outgoing.once("response", (response) => {
       answering.stop();
       resolve(response);
@@ -111,7 +129,8 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
       answering.stop();
       incoming.socket.removeListener("close", gone);
     });
-    incoming.pipe(outgoing);
+    if (target.body === undefined) incoming.pipe(outgoing);
+    else outgoing.end(target.body);
   });
 }
 

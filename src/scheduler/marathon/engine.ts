@@ -10,9 +10,9 @@ import type { Command, CommandResult } from "./core/command.ts";
 import { type CoreEvent, type Decision, decide, decideTogether, type Reply, refusal } from "./core/decide.ts";
 import type { Context, MarathonEvent, MesosCall } from "./core/draft.ts";
 import type { MarathonState, Settings } from "./core/state.ts";
-import { invalidObject, storageTimeout } from "./model/api-error.ts";
+import { invalidObject, NothingChanged, storageTimeout } from "./model/api-error.ts";
 import { violation } from "./model/violation.ts";
-import { FencedStore } from "./storage/fenced-store.ts";
+import { FencedStore, NothingStored } from "./storage/fenced-store.ts";
 import { loadState, operationsOf, oversized } from "./storage/state-store.ts";
 import { StoreRoom } from "./storage/store-room.ts";
 
@@ -122,7 +122,7 @@ export class Engine {
   async run(command: Command): Promise<CommandResult> {
     const reply = await new Promise<Reply | undefined>((resolve, reject) => {
       if (this.#hasEnded || this.#waiting.length >= maxWaitingEvents) {
-        reject(storageTimeout());
+        reject(this.#hasEnded ? new NothingChanged() : storageTimeout());
         return;
       }
       this.#waiting.push({ event: { type: "command", command }, resolve, reject });
@@ -137,7 +137,7 @@ export class Engine {
   end(cause?: unknown): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    for (const { reject } of this.#waiting.splice(0)) reject?.(storageTimeout());
+    for (const { reject } of this.#waiting.splice(0)) reject?.(new NothingChanged());
     this.#options.onEnd(cause);
   }
 
@@ -157,7 +157,8 @@ export class Engine {
       try {
         await this.#handle(batch);
       } catch (cause) {
-        for (const { reject } of batch) reject?.(storageTimeout());
+        const failure = cause instanceof NothingStored ? new NothingChanged() : storageTimeout();
+        for (const { reject } of batch) reject?.(failure);
         this.end(cause);
       }
     }
@@ -201,13 +202,14 @@ export class Engine {
     const operations = this.#room.openOnly(operationsOf(decisions.flatMap(({ writes }) => writes)));
     this.#room.note(operations);
     if (operations.length > 0) await this.#store.commit(operations);
-    if (this.#hasEnded) throw new Error("the engine has ended");
+    for (const [{ resolve }, reply] of replies) resolve?.(reply);
+    // What is stored holds, and the next leader acts on it.
+    if (this.#hasEnded) return;
     for (const fault of decisions.flatMap(({ faults }) => faults)) this.#options.log(fault);
     const calls = decisions.flatMap((decision) => decision.calls);
     if (calls.length > 0) this.#options.onCalls(calls);
     const events = decisions.flatMap((decision) => decision.events);
     if (events.length > 0) this.#options.onEvents(events);
-    for (const [{ resolve }, reply] of replies) resolve?.(reply);
     // Without a commit to wait for, one decision would follow the other and nobody be answered between them.
     if (operations.length === 0 && this.#waiting.length > 0) await new Promise(setImmediate);
   }

@@ -11,7 +11,6 @@ import { createServer, type Route } from "../http/http-server.ts";
 import { originOf } from "../http/origin.ts";
 import type { PagePolicy } from "../http/page-policy.ts";
 import { Passwords } from "../http/passwords.ts";
-import { proxyRequest } from "../http/proxy-request.ts";
 import { callerOf } from "../http/refuse-caller.ts";
 import type { HttpRequest } from "../http/request.ts";
 import { type HttpResponse, jsonResponse } from "../http/response.ts";
@@ -29,11 +28,12 @@ import { otherRoutes } from "./api/other-routes.ts";
 import { v1Routes } from "./api/v1-routes.ts";
 import { defaultSettings, type Settings } from "./core/state.ts";
 import type { MasterDetector } from "./driver/scheduler-driver.ts";
-import { loadAhead } from "./engine.ts";
+import { type Engine, loadAhead } from "./engine.ts";
 import { LeaderTerm } from "./leader-term.ts";
 import type { Leadership } from "./leadership.ts";
-import { ApiError, message } from "./model/api-error.ts";
+import { ApiError, message, NothingChanged } from "./model/api-error.ts";
 import { ReadAhead } from "./read-ahead.ts";
+import { ToLeader } from "./to-leader.ts";
 
 export interface MarathonOptions {
   readonly bindIp: string;
@@ -97,7 +97,10 @@ class Marathon {
   #self = "";
   #leadership: Leadership | undefined;
   #term: LeaderTerm | undefined;
+  /** Its term ended while it stored a command: the answer to that is still made of its state, at once. */
+  #justRan: Engine | undefined;
   readonly #ahead: ReadAhead;
+  readonly #toLeader: ToLeader;
 
   constructor(options: MarathonOptions) {
     this.#options = options;
@@ -107,6 +110,13 @@ class Marathon {
       answers: (leader) => this.#answers(leader),
       load: () => loadAhead({ ...options, clock: this.#clock, settings: this.#settings }),
       log: options.log,
+    });
+    this.#toLeader = new ToLeader({
+      clock: this.#clock,
+      tls: options.tls?.masters,
+      self: () => this.#self,
+      isServing: () => this.#isServing(),
+      other: () => this.#otherLeader(),
     });
     this.#hub = new EventHub({
       callbackUrls: () => {
@@ -122,7 +132,7 @@ class Marathon {
     const mesos = { self: () => this.#self, master: () => this.#options.detector.current, tls };
     const server = createServer({
       routes: [
-        ...forUsers(apiRoutes, this.#context()),
+        ...forUsers(apiRoutes, this.#context()).map(this.#toLeader.outlasting),
         ...consoleRoutes("marathon", "/ui"),
         ...mesosForUsers([...mesosRoutes(mesos), ...agentOrders(mesos)]),
       ],
@@ -236,8 +246,19 @@ class Marathon {
   #context(): ApiContext {
     const { info } = this.#options;
     return {
-      state: () => this.#engine().state,
-      run: (command) => this.#engine().run(command),
+      state: () => (this.#justRan ?? this.#engine()).state,
+      run: async (command) => {
+        if (!this.#isServing()) throw new NothingChanged();
+        const engine = this.#engine();
+        const result = await engine.run(command);
+        if (!this.#isServing()) {
+          this.#justRan = engine;
+          setImmediate(() => {
+            this.#justRan = undefined;
+          });
+        }
+        return result;
+      },
       hub: this.#hub,
       history: (appId) => this.#term?.history.of(appId) ?? [],
       clock: this.#clock,
@@ -279,7 +300,7 @@ class Marathon {
     };
   }
 
-  /** The leader answers; the others pass on to it what is about the cluster, and wait a little for one to appear. */
+  /** The leader answers; the others pass on to it what is about the cluster. */
   async #before(request: HttpRequest): Promise<HttpResponse | undefined> {
     if (!isForLeader(request.path)) return undefined;
     // Here, as the leader hears it of a master when it is passed on.
@@ -296,24 +317,7 @@ class Marathon {
       );
     if (request.header(eventHeader) !== undefined)
       throw message(403, "A callback URL for events leads to a Marathon");
-    for (let attempt = 0; attempt < maxLeaderWaits; attempt += 1) {
-      if (this.#isServing()) return undefined;
-      const leader = this.#otherLeader();
-      if (leader !== undefined) return await this.#toLeader(request, leader);
-      await pause(leaderWaitMs);
-    }
-    throw message(502, "Could not determine the current leader");
-  }
-
-  async #toLeader(request: HttpRequest, leader: string): Promise<HttpResponse> {
-    const colon = leader.lastIndexOf(":");
-    return await proxyRequest(request, {
-      host: leader.slice(0, colon),
-      port: Number(leader.slice(colon + 1)),
-      tls: this.#options.tls?.masters,
-      viaHeader: "X-Marathon-Via",
-      self: this.#self,
-    });
+    return await this.#toLeader.answer(request);
   }
 }
 
@@ -329,8 +333,6 @@ const apiRoutes = (context: ApiContext): readonly Route[] =>
 
 /** Each host has a bridge to its HAProxy. */
 const askedByProxies = ["GET /v2/apps", "GET /v2/events"];
-const leaderWaitMs = 250;
-const maxLeaderWaits = 10;
 
 const isForLeader = (path: string): boolean => path.startsWith("/v1/") || path.startsWith("/v2/");
 

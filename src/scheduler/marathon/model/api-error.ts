@@ -58,5 +58,12 @@ export const locked = (deployments: readonly string[]): ApiError =>
 export const tooManyDeployments = (limit: number): ApiError =>
   message(403, `Too many deployments are running: the limit is ${limit}`);
 
+/** A leader's time ended before anything of a command was stored: the next one may be given the same. */
+export class NothingChanged extends ApiError {
+  constructor() {
+    super(503, { message: "No Marathon can store anything now, and nothing was changed: try again" });
+  }
+}
+
 export const storageTimeout = (): ApiError =>
   message(503, "The store did not answer in time; nothing was changed or the outcome is unknown");

@@ -4,13 +4,18 @@
  */
 import { z } from "zod";
 import { parseJson } from "../../../base/parse-json.ts";
-import { type Store, StoreConflict, type StoreOperation } from "../../store.ts";
+import { type Store, StoreConflict, type StoreOperation, StoreUnavailable } from "../../store.ts";
 import { checkStoredFormat, storedFormat } from "../../stored-format.ts";
 
 const key = "/leader";
 /** ZooKeeper refuses a request beyond 1 MB; what is larger goes in parts, in order. */
 const maxCommitBytes = 512 * 1024;
 const maxCommitOperations = 500;
+
+/** Of a commit that failed, no part is in the store. */
+export class NothingStored extends Error {
+  override readonly name = "NothingStored";
+}
 
 export class FencedStore {
   readonly #store: Store;
@@ -48,7 +53,7 @@ export class FencedStore {
   }
 
   async commit(operations: readonly StoreOperation[]): Promise<void> {
-    for (const part of partsOf(operations)) {
+    for (const [index, part] of partsOf(operations).entries()) {
       const version = this.#version;
       const fence: StoreOperation = {
         op: "put",
@@ -56,7 +61,11 @@ export class FencedStore {
         value: this.#holder,
         version,
       };
-      await this.#store.commit([fence, ...part]);
+      await this.#store.commit([fence, ...part]).catch((cause: unknown) => {
+        const isRefused =
+          cause instanceof StoreConflict || (cause instanceof StoreUnavailable && !cause.mayHaveHappened);
+        throw index === 0 && isRefused ? new NothingStored(cause.message, { cause }) : cause;
+      });
       if (version === undefined) await this.#look();
       else this.#version = version + 1;
     }

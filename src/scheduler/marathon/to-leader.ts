@@ -1,0 +1,96 @@
+/**
+ * Brings a request to whoever leads. Between two leaders it waits for the next one, and is made again wherever it is
+ * certain that nothing came of it.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { pause } from "../../base/timers.ts";
+import type { TlsPeers } from "../host-tls.ts";
+import type { Route } from "../http/http-server.ts";
+import { cameThrough, NotDelivered, proxyRequest } from "../http/proxy-request.ts";
+import type { HttpRequest } from "../http/request.ts";
+import type { HttpResponse } from "../http/response.ts";
+import { message, NothingChanged } from "./model/api-error.ts";
+
+export interface Leaders {
+  readonly clock: Clock;
+  readonly tls: TlsPeers | undefined;
+  /** host:port, as `other` */
+  self(): string;
+  isServing(): boolean;
+  other(): string | undefined;
+}
+
+const viaHeader = "X-Marathon-Via";
+const lookAgainMs = 250;
+/** A leader's session takes 8 seconds to end, and ZooKeeper 4 to elect. */
+const waitMs = 20_000;
+const shortWaitMs = 2_500;
+
+/** These ask in order to learn whether somebody leads; and a bridge has other Marathons to ask. */
+const isInAHurry = ({ method, path, query }: HttpRequest): boolean =>
+  method === "GET" && (path === "/v2/leader" || path === "/v2/info" || query.get("view") === "routing");
+
+export class ToLeader {
+  readonly #leaders: Leaders;
+
+  constructor(leaders: Leaders) {
+    this.#leaders = leaders;
+  }
+
+  /** The answer of another that leads. Undefined: this one does. */
+  async answer(request: HttpRequest, until = this.#until(request)): Promise<HttpResponse | undefined> {
+    const leaders = this.#leaders;
+    let failure: Error = message(502, "Could not determine the current leader");
+    // Who has hung up takes his change for failed: it is not made behind his back.
+    while (!request.socket.destroyed) {
+      if (leaders.isServing()) return undefined;
+      const leader = leaders.other();
+      // One that has come back to us went between two that take each other for the leader.
+      if (leader !== undefined && !cameThrough(request, viaHeader, leaders.self())) {
+        try {
+          return await this.#passOn(request, leader);
+        } catch (error) {
+          if (!(error instanceof NotDelivered)) throw error;
+          failure = error;
+        }
+      }
+      if (leaders.clock.monotonic() >= until) break;
+      await pause(lookAgainMs);
+    }
+    throw failure;
+  }
+
+  /** The route, for requests during which this one ceases to lead. Each route runs one command at most. */
+  readonly outlasting = (route: Route): Route => ({
+    ...route,
+    handle: async (request) => {
+      const until = this.#until(request);
+      for (;;) {
+        try {
+          return await route.handle(request);
+        } catch (error) {
+          if (!(error instanceof NothingChanged) || this.#leaders.clock.monotonic() >= until) throw error;
+        }
+        await pause(lookAgainMs);
+        const answer = await this.answer(request, until);
+        if (answer !== undefined) return answer;
+      }
+    },
+  });
+
+  #until(request: HttpRequest): number {
+    return this.#leaders.clock.monotonic() + (isInAHurry(request) ? shortWaitMs : waitMs);
+  }
+
+  async #passOn(request: HttpRequest, leader: string): Promise<HttpResponse> {
+    const colon = leader.lastIndexOf(":");
+    return await proxyRequest(request, {
+      host: leader.slice(0, colon),
+      port: Number(leader.slice(colon + 1)),
+      tls: this.#leaders.tls,
+      viaHeader,
+      self: this.#leaders.self(),
+      body: await request.bytes(),
+    });
+  }
+}

@@ -1,0 +1,89 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { Leadership } from "../../../src/scheduler/marathon/leadership.ts";
+import { runMarathon } from "../../../src/scheduler/marathon/marathon.ts";
+import { StoreUnavailable } from "../../../src/scheduler/store.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+
+type Watcher = Parameters<Leadership["stand"]>[0];
+
+/** Two Marathons of one store. The first leads, and the second as soon as the first steps down. */
+async function pair() {
+  const store = new MemoryStore();
+  const watchers = new Map<string, Watcher>();
+  let leader: string | undefined;
+  const handOver = (): void => {
+    watchers.get(leader ?? "")?.deposed("handed over");
+    leader = [...watchers.keys()][1];
+    watchers.get(leader ?? "")?.elected();
+  };
+  const asked = vi.fn(() => leader);
+  const start = async () => {
+    const marathon = await runMarathon({
+      bindIp: "127.0.0.1",
+      port: 0,
+      hostname: "127.0.0.1",
+      detector: { current: undefined, onChange: () => () => undefined, close: () => undefined },
+      leadership: (self) => ({
+        stand: (watcher) => {
+          watchers.set(self, watcher);
+          leader ??= self;
+          if (leader === self) watcher.elected();
+        },
+        isLeader: () => leader === self,
+        leader: asked,
+        stepDown: async () => handOver(),
+        withdraw: async () => undefined,
+      }),
+      store,
+      framework: { user: "nobody", name: "marathon" },
+      log: () => undefined,
+    });
+    onTestFinished(() => marathon.stop());
+    return marathon;
+  };
+  const first = await start();
+  await vi.waitUntil(() => first.isLeading);
+  return { store, first, second: await start(), handOver, asked };
+}
+
+const post = async (url: string): Promise<number> => {
+  const body = JSON.stringify({ id: "www", cmd: "true", instances: 0 });
+  return (await fetch(`${url}/v2/apps`, { method: "POST", body, headers: { connection: "close" } })).status;
+};
+
+test.each(["first", "second"] as const)(
+  "a change that the leader could not store is made by the next one, asked of the %s",
+  async (which) => {
+    const both = await pair();
+    vi.spyOn(both.store, "commit").mockRejectedValueOnce(new StoreUnavailable("ZooKeeper elects"));
+    expect(await post(both[which].url)).toBe(201);
+    expect(both.second.isLeading).toBe(true);
+  },
+);
+
+test("a change that was stored as the term ended is answered as made", async () => {
+  const { store, first, handOver } = await pair();
+  const commit = store.commit.bind(store);
+  vi.spyOn(store, "commit").mockImplementationOnce(async (operations) => {
+    await commit(operations);
+    handOver();
+  });
+  expect(await post(first.url)).toBe(201);
+});
+
+test("a change that may have been stored is not made twice", async () => {
+  const { store, first } = await pair();
+  vi.spyOn(store, "commit").mockRejectedValueOnce(new StoreUnavailable("cut", { mayHaveHappened: true }));
+  expect(await post(first.url)).toBe(503);
+});
+
+test("a change for a leader that has ended waits for the next one", async () => {
+  const { first, second, handOver, asked } = await pair();
+  await first.stop();
+  // The second is elected just after it has been told of the first once more.
+  asked.mockImplementationOnce(() => {
+    queueMicrotask(handOver);
+    return first.url.slice("http://".length);
+  });
+  expect(await post(second.url)).toBe(201);
+});
