@@ -320,6 +320,12 @@ describe("what the roles lay down", () => {
     expect(evaluateCondition('certificates_stranded == ["master2"]', every.span, context)).toBe(true);
   });
 
+  const lastSaidBy = (host: string): JsonObject => ({
+    ansible_play_hosts: ["slave1"],
+    certificates_fence: {
+      content: btoa(`add element inet provision members { 10.0.0.8, 10.0.0.9 } # ${host}\n`),
+    },
+  });
   test.each<[JsonObject, boolean]>([
     [{ ansible_default_ipv4: { address: "10.0.0.3" } }, true],
     [{ mesos_ip: "fd00::3", mesos_hostname: "One.example.com" }, true],
@@ -327,6 +333,8 @@ describe("what the roles lay down", () => {
     ...["10.0.0.1", "10.0.0.2", "10.0.0.01", "10.0.0.3,DNS:master1", "www.example.com"].map(
       (address): [JsonObject, boolean] => [{ ansible_default_ipv4: { address } }, false],
     ),
+    [{ ansible_default_ipv4: { address: "10.0.0.9" }, ...lastSaidBy("slave2") }, false],
+    [{ ansible_default_ipv4: { address: "10.0.0.9" }, ...lastSaidBy("slave1") }, true],
     ...["MASTER1", "master1.", "slave2", "*.example.com"].map((name): [JsonObject, boolean] => [
       { mesos_ip: "10.0.0.3", mesos_hostname: name },
       false,

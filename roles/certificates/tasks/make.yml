@@ -190,6 +190,17 @@
   changed_when: false
   check_mode: false
 
+# Of hosts that are down or left out there are no facts: the firewall has the addresses that they had last.
+- name: whom the signing master lets in
+  slurp:
+    src: "{{ firewall_file | default('/etc/provision/firewall.nft') }}"
+  delegate_to: "{{ certificates_signer }}"
+  run_once: true
+  register: certificates_fence
+  failed_when: false
+  ignore_unreachable: true
+  when: certificates_absent | length > 0
+
 - name: by which names the hosts go
   set_fact:
     certificates_all_names: "{{ certificates_names_of_all }}"

@@ -83,9 +83,12 @@ certificates_own_names: >-
   ] + certificates_names) | unique
   | map("regex_replace", "^(?=[0-9.]+$|.*:)", "IP:") | map("regex_replace", "^(?!IP:)", "DNS:") | join(",") }}
 
-# Each host's names, once each: those of the inventory, and what it says itself if it is in this run.
+# Each host's names, once each: those of the inventory, and what it says itself if it is in this run, or said last.
 certificates_names_of_all: >-
   {%- set all = namespace(list=[]) -%}
+  {%- for line in (certificates_fence.content | default("") | b64decode).split("\n") if line.split(" # ") | last in certificates_absent -%}
+  {%- set all.list = all.list + line.split("{ ")[-1].split(" }")[0].split(", ") -%}
+  {%- endfor -%}
   {%- for host in certificates_masters | union(groups["mesos_slaves"] | default([])) -%}
   {%- set own = hostvars[host] -%}
   {%- set address = own.mesos_ip | default(own.ansible_default_ipv4.address) | default(host) -%}
