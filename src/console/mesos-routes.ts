@@ -91,6 +91,9 @@ function addressOf(json: unknown, id: string): HostPort | undefined {
   return host === undefined ? undefined : { host, port: Number(port) };
 }
 
+/** No other header passes: a slave that was taken over shall set no cookies in an operator's browser. */
+const ofData = /^(content-(type|length|encoding|disposition)|retry-after|x-console-via)$/i;
+
 /** The credentials for this daemon are no one else's. */
 async function read(
   request: HttpRequest,
@@ -111,5 +114,6 @@ async function read(
   // A master that no longer leads names the one that does: it is known here in a moment.
   if (answer.status >= 300 && answer.status < 400)
     throw new HttpError({ status: 503, message: "Another master leads now" });
-  return asData(answer);
+  const headers = Object.entries(answer.headers ?? {}).filter(([name]) => ofData.test(name));
+  return asData({ ...answer, headers: Object.fromEntries(headers) });
 }

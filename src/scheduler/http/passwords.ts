@@ -88,7 +88,11 @@ export class Passwords {
 
   wanted(): HttpError {
     const headers = { "WWW-Authenticate": `Basic realm="${this.#options.realm.replace(/["\\\r\n]/g, "")}"` };
-    return new HttpError({ status: 401, message: "Invalid username or password.", headers });
+    const details =
+      this.#options.file === undefined
+        ? undefined
+        : "People come in by: provision open. Or with a password of: provision user add NAME";
+    return new HttpError({ status: 401, message: "Invalid username or password.", details, headers });
   }
 
   /** A page asks for many things at once. */

@@ -12,7 +12,7 @@ type OnBytes = (bytes: number) => void;
 
 /** What the audit log cannot see by itself. It is noted as soon as it is known, so also of what is then refused. */
 interface Noted {
-  /** The apps that a request names in its body or query. */
+  /** The apps, or the agent, that a request names in its body or query. */
   about?: readonly string[];
   /** The daemon that was asked in this one's stead, and has a line of its own. */
   passedTo?: string;

@@ -34,6 +34,8 @@ export const operatorApiRoute = (daemon: MasterDaemon, around: StateSurroundings
     if (refusal !== undefined) return refusal;
     const call = await readJson(request, (json) => parseWire(callSchema, json));
     if ("problem" in call) return textResponse(400, `Failed to parse body into Call: ${call.problem}`);
+    const order = orderOf(call.value);
+    if (order !== undefined && "agentId" in order) request.noted.about = [order.agentId];
     return { ...answer({ daemon, around, core }, call.value), call: call.value.type };
   }),
 });
