@@ -43,7 +43,10 @@ export async function completeWords(
   const typed = isList(line) ? (/[^,:&!]*$/.exec(line.typed)?.[0] ?? "") : line.typed;
   const kept = word.slice(0, word.length - typed.length);
   try {
-    const found = await candidates({ ...line, typed }, before.length === 0, io, verbs);
+    const isOfFault = line.pending === "fault" && line.typed.includes(":");
+    const found = isOfFault
+      ? (await hostsAndGroups(line, io)).filter(({ about }) => about === "host")
+      : await candidates({ ...line, typed }, before.length === 0, io, verbs);
     return found
       .filter((each) => unquoted.test(each.word) && each.word.startsWith(typed))
       .map((each) => ({ ...each, word: kept + each.word }));
@@ -85,12 +88,13 @@ const ownValues: Readonly<Record<string, string>> = {
   "-m": "module-name",
   "--module-name": "module-name",
   "--host": "limit",
+  "--fault": "fault",
 };
 
 const isList = ({ verb, args, pending }: Line): boolean =>
   pending === undefined
     ? takesHosts.has(verb) && args.length === 0
-    : ["limit", "tags", "skip-tags"].includes(pending);
+    : ["limit", "tags", "skip-tags", "fault"].includes(pending);
 
 const takesHosts: ReadonlySet<string> = new Set(["exec", "task", "decommission"]);
 const takesInventory: ReadonlySet<string> = new Set(["run", "plan", "inventory", "forget", "rehearse"]);
@@ -108,6 +112,7 @@ async function candidates(
   if (pending === "limit") return await hostsAndGroups(line, io);
   if (pending === "tags" || pending === "skip-tags") return await tags(line, io);
   if (pending === "module-name") return await modules();
+  if (pending === "fault") return await faults();
   if (pending !== undefined) return [];
   if (typed.startsWith("-")) return await optionsOf(verb, io, verbs);
   if (isFirst) {
@@ -135,7 +140,9 @@ function inventories(typed: string, io: CliIo): readonly Candidate[] {
 
 async function sourcesOf({ verb, args, options }: Line, io: CliIo): Promise<readonly string[]> {
   const given = options.get("inventory") ?? (takesInventory.has(verb) ? args[0] : undefined);
-  if (given !== undefined) return [given];
+  // Shells hand the words over as they were typed.
+  if (given !== undefined) return [given.replace(/^~(?=\/)/, io.env["HOME"] ?? "~")];
+  if (verb === "rehearse") return [resolve(io.packageRoot, "inventory/rehearsal.ini")];
   const { usualInventory } = await import("./inventory-source.ts");
   const { readAnsibleConfig } = await import("./ansible-config.ts");
   return usualInventory(io, readAnsibleConfig(io));
@@ -176,6 +183,11 @@ function tagsIn(node: SourceNode): readonly string[] {
 async function services(): Promise<readonly Candidate[]> {
   const known = (await import("../cluster/services/services.ts")).services;
   return known.map(({ name, summary }) => ({ word: name, about: summary }));
+}
+
+async function faults(): Promise<readonly Candidate[]> {
+  const { faultKinds } = await import("../cluster/rehearsal/fault.ts");
+  return faultKinds.map((kind) => ({ word: `${kind}:` }));
 }
 
 async function modules(): Promise<readonly Candidate[]> {

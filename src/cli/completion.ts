@@ -81,7 +81,7 @@ const shells = {
     script: `_provision() {
   local IFS=$'\\n'
   COMPREPLY=($("\${1/#\\~/$HOME}" completion bash -- "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null </dev/null))
-  [[ \${COMPREPLY[0]-} != */ ]] || compopt -o nospace
+  [[ \${COMPREPLY[0]-} != *[/:] ]] || compopt -o nospace
 }
 complete -o default -F _provision provision
 `,
@@ -92,7 +92,9 @@ complete -o default -F _provision provision
     script: `_provision() {
   local -a found
   found=("\${(@f)$("\${(Q)words[1]/#\\~/$HOME}" completion zsh -- "\${(@)words[2,CURRENT]}" 2>/dev/null </dev/null)}")
-  if [[ -n $found[1] ]]; then _describe provision found; else _files; fi
+  if [[ -n $found[1] ]]; then
+    if [[ $found[1] == *'\\:' ]]; then _describe provision found -S ''; else _describe provision found; fi
+  else _files; fi
 }
 compdef _provision provision
 `,

@@ -7,6 +7,7 @@ const kinds = {
   cut: { hosts: 2, meaning: "two hosts that do not reach each other" },
   "disk-full": { hosts: 1, meaning: "its daemons cannot write" },
 } as const;
+export const faultKinds: readonly string[] = Object.keys(kinds);
 type FaultKind = keyof typeof kinds;
 
 export interface Fault {
