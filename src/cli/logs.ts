@@ -43,10 +43,12 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
     lines: lines ?? (since === undefined && pattern === undefined ? usualLines : undefined),
   });
   const colours = palette(io.colour);
+  let isEmpty = true;
   const print = (): void => {
     const found = logs.sources.map((source) =>
       source.splice(0).filter(({ text }: LogLine) => pattern?.test(text) ?? true),
     );
+    isEmpty &&= found.every((source) => source.length === 0);
     io.stdout(
       inTime(found)
         .map((line) => lineText(line, colours))
@@ -65,11 +67,18 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   const lost = await done;
   print();
   for (const { host, why } of lost) io.stderr(`${stripControls(`${host}: ${why}`)}\n`);
+  if (isEmpty && lost.length === 0 && pattern === undefined) io.stderr(noLines(named));
   if (lost.some(({ isUnreachable }) => isUnreachable)) return exitCodes.hostUnreachable;
   return lost.length === 0 ? exitCodes.fine : exitCodes.hostFailed;
 }
 
 type Named = Pick<LogRequest, "services" | "apps">;
+
+/** An instance whose image cannot be pulled never writes a line: silence would look like health. */
+const noLines = ({ apps: [app] }: Named): string =>
+  app === undefined
+    ? "no lines on these hosts: provision status shows where each service runs\n"
+    : `no lines: provision app show ${app} says whether it runs, and why not\n`;
 
 function namedLogs(words: readonly string[]): Named {
   const names = services.map(({ name }) => name);

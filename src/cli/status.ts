@@ -37,7 +37,9 @@ export async function statusCommand({ services, options, io }: StatusRequest): P
     if (options.has("json")) io.stdout(jsonLine(statusJson(report)));
     else {
       const text = statusText(report, { services, isWhole, columns: io.columns, colour: io.colour });
-      io.stdout(isWatching && io.isTTY ? clearScreen + text : text);
+      // In a file the rounds stand below each other, and are read later.
+      const head = io.isTTY ? clearScreen : `\n${new Date(report.at).toISOString()}\n`;
+      io.stdout(isWatching ? head + text : text);
     }
     if (!isWatching) return exitCodeOf(report);
     await pause(watchMs, io.signal);
