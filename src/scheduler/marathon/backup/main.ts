@@ -20,7 +20,22 @@ const usage = `Usage: cluster-backup > FILE
        cluster-backup --restore=FILE   (while no Marathon and no mesos-master runs)
 `;
 
+/** Which server was silent, and which answered instead, is of interest only where the work fails. */
 export async function backupMain(argv: readonly string[], env: DaemonEnvironment): Promise<number> {
+  const heard: string[] = [];
+  try {
+    return await backUpOrRestore(argv, env, (line) => heard.push(line));
+  } catch (error) {
+    for (const line of heard) logToStderr(line);
+    throw error;
+  }
+}
+
+async function backUpOrRestore(
+  argv: readonly string[],
+  env: DaemonEnvironment,
+  log: TreePlace["log"],
+): Promise<number> {
   const [word = "", ...others] = argv;
   const [, file] = /^--restore=(.+)$/.exec(word) ?? [];
   if (others.length > 0 || (word !== "" && file === undefined)) {
@@ -33,9 +48,9 @@ export async function backupMain(argv: readonly string[], env: DaemonEnvironment
     etc: env.PROVISION_ETC ?? "/etc",
   });
   const tls = HostTls.in(values.tls_dir)?.masters;
-  const marathon = await openTree({ flag: "zk", address: values.zk, tls, secretPath: statePath });
+  const marathon = await openTree({ flag: "zk", address: values.zk, tls, secretPath: statePath, log });
   const mesos = values.master.startsWith("zk://")
-    ? await openTree({ flag: "master", address: values.master, tls })
+    ? await openTree({ flag: "master", address: values.master, tls, log })
     : undefined;
   try {
     if (file === undefined) {
@@ -64,9 +79,10 @@ interface TreePlace {
   readonly address: string;
   readonly tls: TlsPeers | undefined;
   readonly secretPath?: string;
+  readonly log: (line: string) => void;
 }
 
-async function openTree({ flag, address, tls, secretPath }: TreePlace): Promise<ZooKeeperClient> {
+async function openTree({ flag, address, tls, secretPath, log }: TreePlace): Promise<ZooKeeperClient> {
   const { servers, path, auth } = readZooKeeperFlag(flag, address);
   if (path === "/")
     throw new ProvisionError({
@@ -75,7 +91,7 @@ async function openTree({ flag, address, tls, secretPath }: TreePlace): Promise<
       state: "its address has no path: all that anybody keeps there would count as the cluster's",
       fix: "write it like zk://host1:2181,host2:2181/marathon",
     });
-  return await ZooKeeperClient.connect({ servers, chroot: path, auth, tls, secretPath, log: logToStderr });
+  return await ZooKeeperClient.connect({ servers, chroot: path, auth, tls, secretPath, log });
 }
 
 /** Marathon's, see `FencedStore`. One that was cut off meanwhile may hold what it read before, and must not go on from that. */
