@@ -101,6 +101,8 @@ export interface HostDetails {
    * rules the command that takes them out, " # " and their text.
    */
   readonly refusingRules: readonly string[];
+  /** Its firewall lets in 0.0.0.0/0 or ::/0. */
+  readonly admitsAll?: true | undefined;
   readonly fileSystems: readonly FileSystem[];
   /** What the kernel killed for want of memory in the last day. */
   readonly kills: readonly { readonly at: number; readonly what: string }[];

@@ -18,6 +18,8 @@ export interface Service {
   readonly configuration: readonly string[];
   /** Another unit, without which it runs and does nothing. */
   readonly needs?: string;
+  /** The file by which it is reached, which its unit UNIT.socket makes. */
+  readonly socket?: string;
   /** How many of its hosts must go on serving while one is restarted or stopped. Default: none. */
   readonly carriedBy?: "majority" | "one";
 }
@@ -92,6 +94,7 @@ export const services: readonly Service[] = [
     name: "docker",
     unit: "docker",
     needs: "containerd",
+    socket: "/run/docker.sock",
     summary: "runs containers",
     hosts: slaves,
     role: "docker",

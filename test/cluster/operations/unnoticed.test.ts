@@ -1,7 +1,8 @@
 /** Faults beside which all services run, and moments at which something only seems to be wrong. */
 import { expect, test } from "vitest";
-import { ago, app, diagnosed } from "./support/cluster.ts";
-import { look } from "./support/printed-look.ts";
+import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
+import { ago, app, diagnosed, reportOf } from "./support/cluster.ts";
+import { look, unit } from "./support/printed-look.ts";
 
 test("a backup that failed is told with the words of its last try", () => {
   const journal = [
@@ -86,4 +87,49 @@ test("bridges that find no Marathon follow from all Marathons being stopped", ()
   const found = diagnosed({ hosts: { m1: stopped, m2: stopped, m3: stopped, s1 } });
   expect(found.map(({ kind }) => kind)).toEqual(["service-down"]);
   expect(found[0]?.follows.map(({ kind }) => kind)).toContain("not-routed");
+});
+
+test("a leader whose name did not come in time is no second one, unless another one leads too", () => {
+  const whole = reportOf({});
+  const led = whole.hosts[0]?.mesos?.led;
+  const unnamed = (name: string) => ({
+    ...whole,
+    hosts: whole.hosts.map((host) =>
+      host.host === name ? { ...host, mesos: { leader: "itself", led } } : host,
+    ),
+  });
+  expect(diagnose(unnamed("m1"), String)).toEqual([]);
+  expect(diagnose(unnamed("m2"), String)).toMatchObject([{ what: "m1:5050 and m2 each lead mesos-master" }]);
+});
+
+test("servers that were just started are waited for, not restarted", () => {
+  const young = { zooKeeper: "none", services: { zookeeper: { startedAt: ago(5) } } } as const;
+  expect(diagnosed({ hosts: { m1: { zooKeeper: "none" }, m2: young, m3: young } })).toMatchObject([
+    { kind: "no-quorum", fix: "sleep 30 && provision doctor  # it has just been started on m2, m3" },
+  ]);
+});
+
+test("where all Marathons are stopped, none is said to take over", () => {
+  const off = { marathon: undefined, services: { marathon: { state: "inactive" } } };
+  expect(diagnosed({ hosts: { m1: off, m2: off, m3: off } })[0]?.why).toContain("no Marathon is left");
+  expect(diagnosed({ hosts: { m2: off } })[0]?.why).toContain("one Marathon less");
+});
+
+test("a user that is missing is no fault of the runtime", () => {
+  const said =
+    "marathon.service: Failed at step USER spawning /opt/provision/current/bin/marathon: No such process";
+  const services = { marathon: { state: "activating", restarts: 5, startedAt: ago(3), said } };
+  expect(diagnosed({ hosts: { m2: { services } } })).toMatchObject([{ kind: "service-crashing" }]);
+});
+
+test("a Docker that runs and has lost its socket gets it back", () => {
+  const [docker] = look({ units: unit("docker"), "lost-sockets": "/run/docker.sock" }).services;
+  expect(diagnosed({ hosts: { s1: { services: { docker: { ...docker } } } } })).toMatchObject([
+    { kind: "service-hung", fix: "provision exec s1 -b -- systemctl restart docker.socket" },
+  ]);
+});
+
+test("a firewall that lets in everybody is told", () => {
+  const { admitsAll } = look({ "admits-all": "add element inet provision allowed { 0.0.0.0/0 }" }).details;
+  expect(diagnosed({ hosts: { m1: { details: { admitsAll } } } })).toMatchObject([{ kind: "cluster-open" }]);
 });

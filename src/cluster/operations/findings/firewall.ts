@@ -1,8 +1,28 @@
 import { type Finding, there } from "../finding.ts";
 import { type Around, detailed } from "./around.ts";
 
+export const firewallFindings = (around: Around): readonly Finding[] => [
+  ...withoutWall(around),
+  ...admittingAll(around),
+];
+
+const admittingAll = (around: Around): readonly Finding[] =>
+  detailed(around)
+    .filter(
+      ({ details, services }) => details.admitsAll && services.some(({ service }) => service === "firewall"),
+    )
+    .map(({ host }) => ({
+      kind: "cluster-open",
+      weight: "risk",
+      host,
+      subject: "cluster_allow",
+      what: `the firewall on ${there} lets in everybody`,
+      why: "it keeps no stranger from ZooKeeper, Mesos and Marathon",
+      fix: `take 0.0.0.0/0 and ::/0 out of cluster_allow, then ${around.type("run", "--tags firewall")}`,
+    }));
+
 /** Hosts whose daemons answer everybody: the role firewall was told so, or never ran there. */
-export const firewallFindings = (around: Around): readonly Finding[] =>
+const withoutWall = (around: Around): readonly Finding[] =>
   detailed(around)
     .filter(({ services }) => services.length > 0)
     .filter(({ services }) => !services.some(({ service }) => service === "firewall"))

@@ -295,7 +295,7 @@ function unservedApps(around: Around): readonly Finding[] {
         kind: "app-unserved",
         weight: "failure",
         subject: app.id,
-        what: `no HAProxy reaches app ${app.id}, which runs ${app.running} times`,
+        what: `no HAProxy reaches app ${app.id}, which runs ${app.running === 1 ? "once" : `${app.running} times`}`,
         since,
         why: "whoever asks for it gets 503",
         fix: `${type(`logs ${app.id}`)}  # says whether it listens on the port that it was given ($PORT0)`,

@@ -1,7 +1,7 @@
 /** Leaders, agents and frameworks, as the masters see them themselves. */
 import type { HostReport } from "../cluster-report.ts";
 import { type Cause, type Finding, there } from "../finding.ts";
-import type { LedMesos } from "../look/mesos-view.ts";
+import { type LedMesos, unnamedLeader } from "../look/mesos-view.ts";
 import { type Around, ailmentsOf, detailed, isYoung } from "./around.ts";
 
 export const mesosFindings = (around: Around): readonly Finding[] => [
@@ -22,6 +22,18 @@ type Led = "mesos-master" | "marathon";
 const viewOf = (host: HostReport, service: Led): HostReport["mesos"] | HostReport["marathon"] =>
   service === "marathon" ? host.marathon : host.mesos;
 
+/** One that leads and did not tell its name is taken for one that the others name, and that nobody else says to be. */
+function leadersOf(asked: readonly HostReport[], service: Led): ReadonlySet<string> {
+  const views = asked.flatMap((host) => {
+    const view = viewOf(host, service);
+    return view === undefined ? [] : [{ host: host.host, leader: view.leader, led: view.led }];
+  });
+  const named = new Set(views.flatMap(({ leader }) => (leader === unnamedLeader ? [] : (leader ?? []))));
+  const unclaimed = [...named].filter((name) => !views.some(({ leader, led }) => leader === name && led));
+  const unnamed = views.filter(({ leader }) => leader === unnamedLeader);
+  return new Set([...named, ...unnamed.slice(unclaimed.length).map(({ host }) => host)]);
+}
+
 function leaderFindings(service: Led, around: Around): readonly Finding[] {
   const { report, type } = around;
   const asked = report.hosts.filter((host) => viewOf(host, service) !== undefined);
@@ -30,7 +42,7 @@ function leaderFindings(service: Led, around: Around): readonly Finding[] {
       (each) => (each.service === service || each.service === "zookeeper") && isYoung(each, report.at),
     ),
   );
-  const leaders = new Set(asked.flatMap((host) => viewOf(host, service)?.leader ?? []));
+  const leaders = leadersOf(asked, service);
   if (asked.length === 0 || isSettling || leaders.size === 1) return [];
   const reasons: readonly Cause[] = [
     { kind: "no-quorum" },

@@ -46,6 +46,23 @@ const losses: Readonly<Record<string, string>> = {
   "haproxy-bridge": "this host's HAProxy does not hear where apps run",
 };
 
+const lossesOfAll: Readonly<Record<string, string>> = {
+  "mesos-master": "no master is left: no task is started anywhere",
+  marathon: "no Marathon is left: no app is started or replaced",
+};
+
+function lossOf(name: string, { ensemble, hosts }: ClusterReport): string {
+  const isOff = (master: string): boolean =>
+    hosts
+      .find(({ host }) => host === master)
+      ?.services.some(
+        ({ service, state }) => service === name && /^(inactive|failed|masked)$/.test(state),
+      ) === true;
+  return (
+    (ensemble.every(isOff) ? lossesOfAll[name] : undefined) ?? losses[name] ?? "it is part of the cluster"
+  );
+}
+
 const unitOf = (service: string): string => services.find(({ name }) => name === service)?.unit ?? service;
 
 /** A file that its daemon cannot use. Where it belongs to a role, a run writes it anew. */
@@ -58,7 +75,7 @@ function culpritOf({ badFile = "" }: ServiceReport): string | undefined {
 
 function notServing(host: string, service: ServiceReport, { report, type }: Around): readonly Finding[] {
   const { service: name, state, said, advice, since, waitsFor, isHalted } = service;
-  const common = { host, subject: name, why: losses[name] ?? "it is part of the cluster" };
+  const common = { host, subject: name, why: lossOf(name, report) };
   const words = said === undefined ? "" : `: ${said}`;
   const restart = type(`restart ${name} -l ${there}`);
   const culprit = culpritOf(service);
@@ -153,7 +170,7 @@ function takenPort(host: string, service: ServiceReport, { report, type }: Aroun
       host,
       subject: name,
       what: `${name} cannot listen on port ${port} of ${there}: ${unit ?? program} (process ${pid}) does`,
-      why: losses[name] ?? "it is part of the cluster",
+      why: lossOf(name, report),
       fix: `${end} && ${type(`restart ${name} -l ${there}`)}  # only if nobody needs ${unit ?? program}`,
     },
   ];
@@ -295,8 +312,9 @@ function fileLimits(
 /** Daemons of our own. */
 const ofRuntime: ReadonlySet<string> = new Set(["mesos-master", "marathon", "mesos-slave", "haproxy-bridge"]);
 
-/** "exec: /opt/provision/current/bin/node: Permission denied" */
-const brokenRuntime = /\/opt\/provision\/.*(?:denied|not found|no such|SyntaxError|cannot execute)/i;
+/** "exec: /opt/provision/current/bin/node: Permission denied". systemd names the program also where its user is missing. */
+const brokenRuntime =
+  /^(?!.*Failed at step (?!EXEC)).*\/opt\/provision\/.*(?:denied|not found|no such|SyntaxError|cannot execute)/i;
 
 /** Linux says so of a program whose file is gone. A run brings the whole anew where it is missing. */
 function lostPrograms({ host, services }: DetailedHost, around: Around): readonly Finding[] {

@@ -23,6 +23,7 @@ function quorumFindings(around: Around): readonly Finding[] {
     // It takes them seconds to find each other.
     if (running.length === 0 && starting.length >= needed) return [];
     const down = idle.filter((host) => stateOf(host, around) === "down");
+    const isComing = running.length < needed && running.length + starting.length >= needed;
     return [
       {
         kind: "no-quorum",
@@ -34,7 +35,9 @@ function quorumFindings(around: Around): readonly Finding[] {
             ? type("start zookeeper")
             : lost.length > 0
               ? `start the hosts: ${lost.join(", ")}`
-              : type("restart zookeeper"),
+              : isComing
+                ? `sleep 30 && ${type("doctor")}  # it has just been started on ${starting.join(", ")}`
+                : type("restart zookeeper"),
         after: [
           ...notInstalled(idle, around),
           ...reasonsOf([...idle, ...lost]),

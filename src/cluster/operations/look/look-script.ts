@@ -87,6 +87,7 @@ u=$(TZ=UTC timeout 4 systemctl show --property=${unitProperties} ${shellWords(se
 # It tells of units that the host does not have, too: where it says nothing it had no time.
 [ -n "$u" ] || [ ! -d /run/systemd/system ] || m late
 m units; printf '%s\\n' "$u"
+m lost-sockets; for each in ${shellWords(services.flatMap(({ socket }) => socket ?? []))}; do [ -S "$each" ] || echo "$each"; done
 m boot; while read -r a b; do [ "$a" = btime ] && printf '%s\\n' "$b"; done </proc/stat
 m processes
 pids= ill= id= state= restarts=0
@@ -205,6 +206,7 @@ printf '%s\\n' "$disks" | while read -r used inodes free place; do
       timeout 2 find -L /proc/[0-9]*/fd -maxdepth 1 -type f -links 0 -size +10M -printf '%D file %k %p\\n' 2>/dev/null | sed -n "s/^$device //p" ;;
   esac
 done
+m admits-all; grep -E '^add element inet provision allowed6? .*/0[ ,]' /etc/provision/firewall.nft 2>/dev/null
 m rules
 { iptables-save; ip route; } 2>/dev/null | grep -iE '^-A .* (drop|reject)|^:INPUT DROP|^(blackhole|unreachable|prohibit) '
 nft -n -a list ruleset 2>/dev/null | awk '

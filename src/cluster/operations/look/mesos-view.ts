@@ -12,6 +12,9 @@ export interface MesosView {
   readonly led?: LedMesos | undefined;
 }
 
+/** Of a master that leads, and whose name did not come in time. */
+export const unnamedLeader = "itself";
+
 export interface LedMesos {
   readonly electedAt: number | undefined;
   readonly agents: readonly AgentView[];
@@ -104,7 +107,7 @@ export async function askMesos(ask: Ask, toHere: (ms: number) => number): Promis
   const { elected_time: elected, master_info: info } = readJsonAnswer(masterSchema, master)?.get_master ?? {};
   return {
     // As the others name it when they redirect to it.
-    leader: info?.hostname === undefined ? "itself" : `${info.hostname}:${info.port}`,
+    leader: info?.hostname === undefined ? unnamedLeader : `${info.hostname}:${info.port}`,
     led: {
       electedAt: elected === undefined ? undefined : toHere(elected * 1000),
       agents: known.slaves.map((agent) => ({

@@ -27,6 +27,19 @@ export function readServices(reading: Reading): readonly ServiceReport[] {
     const unit = units.find((each) => each.get("Id") === `${service.unit}.service`);
     if (unit === undefined || unit.get("LoadState") === "not-found") return [];
     const report = reportOf(service, unit, { reading, process: processes.get(unit.get("MainPID") ?? "") });
+    const isLost = reading
+      .text("lost-sockets")
+      .split("\n")
+      .some((path) => path === service.socket);
+    if (report.state === "active" && isLost)
+      return [
+        {
+          ...report,
+          state: "unhealthy",
+          waitsFor: `${service.unit}.socket`,
+          said: `${service.socket} is gone`,
+        },
+      ];
     const needed = units.find((each) => each.get("Id") === `${service.needs}.service`);
     const ails = needed && ailmentOf(needed, processes);
     return report.state !== "active" || ails === undefined
