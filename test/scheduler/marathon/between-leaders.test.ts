@@ -71,9 +71,22 @@ test("a change that was stored as the term ended is answered as made", async () 
   expect(await post(first.url)).toBe(201);
 });
 
-test("a change that may have been stored is not made twice", async () => {
+test.each([true, false])("a commit whose answer was lost counts once; it had come: %s", async (hadCome) => {
   const { store, first } = await pair();
-  vi.spyOn(store, "commit").mockRejectedValueOnce(new StoreUnavailable("cut", { mayHaveHappened: true }));
+  const commit = store.commit.bind(store);
+  vi.spyOn(store, "commit").mockImplementationOnce(async (operations) => {
+    if (hadCome) await commit(operations);
+    throw new StoreUnavailable("cut", { mayHaveHappened: true });
+  });
+  expect(await post(first.url)).toBe(201);
+  expect(store.values.get("/apps/www")?.version).toBe(0);
+});
+
+test("a change of which nobody can tell whether it was stored is not passed on", async () => {
+  const { store, first } = await pair();
+  vi.spyOn(store, "commit")
+    .mockRejectedValueOnce(new StoreUnavailable("cut", { mayHaveHappened: true }))
+    .mockRejectedValueOnce(new StoreUnavailable("another process leads now"));
   expect(await post(first.url)).toBe(503);
 });
 

@@ -61,13 +61,29 @@ export class FencedStore {
         value: this.#holder,
         version,
       };
-      await this.#store.commit([fence, ...part]).catch((cause: unknown) => {
+      await this.#commitOnce([fence, ...part]).catch((cause: unknown) => {
         const isRefused =
           cause instanceof StoreConflict || (cause instanceof StoreUnavailable && !cause.mayHaveHappened);
         throw index === 0 && isRefused ? new NothingStored(cause.message, { cause }) : cause;
       });
       if (version === undefined) await this.#look();
       else this.#version = version + 1;
+    }
+  }
+
+  /** One whose answer was lost is sent again: the fence's version lets but one of the two through, and tells that one came. */
+  async #commitOnce(operations: readonly StoreOperation[]): Promise<void> {
+    const version = this.#version;
+    try {
+      await this.#store.commit(operations);
+    } catch (lost) {
+      if (!(lost instanceof StoreUnavailable && lost.mayHaveHappened) || version === undefined) throw lost;
+      await this.#store.commit(operations).catch(async (again: unknown) => {
+        // A store that is broken may show what it never wrote.
+        if (!(again instanceof StoreConflict)) throw lost;
+        const stored = await this.#store.get(key).catch(() => undefined);
+        if (stored?.version !== version + 1 || !same(stored.value, this.#holder)) throw lost;
+      });
     }
   }
 }
