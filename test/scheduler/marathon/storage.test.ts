@@ -2,15 +2,10 @@ import { describe, expect, test } from "vitest";
 import { defaultSettings } from "../../../src/scheduler/marathon/core/state.ts";
 import { ApiError } from "../../../src/scheduler/marathon/model/api-error.ts";
 import type { Instance } from "../../../src/scheduler/marathon/model/instance.ts";
-import { FencedStore } from "../../../src/scheduler/marathon/storage/fenced-store.ts";
+import { FencedStore, NothingStored } from "../../../src/scheduler/marathon/storage/fenced-store.ts";
 import { loadState, operationsOf } from "../../../src/scheduler/marathon/storage/state-store.ts";
 import { StoreRoom } from "../../../src/scheduler/marathon/storage/store-room.ts";
-import {
-  checkStoreOperations,
-  type Store,
-  StoreClosed,
-  StoreConflict,
-} from "../../../src/scheduler/store.ts";
+import { checkStoreOperations, type Store, StoreClosed } from "../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import fc from "../../support/property.ts";
 import { World } from "./support/world.ts";
@@ -243,7 +238,7 @@ describe("storage", () => {
     await first.commit([{ op: "put", key: "/x", value: Buffer.from("1") }]);
     const second = await FencedStore.take(store, "second");
     await expect(first.commit([{ op: "put", key: "/x", value: Buffer.from("2") }])).rejects.toThrow(
-      StoreConflict,
+      NothingStored,
     );
     await second.commit([{ op: "put", key: "/x", value: Buffer.from("3") }]);
     expect(Buffer.from(store.values.get("/x")?.value ?? []).toString()).toBe("3");

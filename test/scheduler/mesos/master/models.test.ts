@@ -187,8 +187,9 @@ test("every field of every answer of the operator API, and what its orders becom
   for (const type of [...gets, ...Object.keys(call).map((name) => name.toUpperCase())]) {
     story.step(type);
     const text = async () => JSON.stringify({ type, ...call });
-    const request = { method: "POST", header: () => "application/json", text };
+    const request = { method: "POST", header: () => "application/json", text, noted: {} };
     const { status, body } = await handle(request as unknown as HttpRequest);
+    expect(request.noted).toEqual(/AGENT(?!S)/.test(type) ? { about: ["M-S0"] } : {});
     story.tell("status", status);
     if (body === undefined || !("json" in body)) continue;
     const answer: object = JSON.parse([...jsonPieces(body.json)].join(""))[type.toLowerCase()];
