@@ -22,10 +22,11 @@ const programs = ["ansible-playbook", "ansible-community"];
 
 export function installedAnsible(env: Readonly<Record<string, string | undefined>>): InstalledAnsible {
   const onPath = (env["PATH"] ?? "").split(":").flatMap((bin) => programs.map((name) => join(bin, name)));
-  const usual = [env["VIRTUAL_ENV"] ?? "", "/usr", "/usr/local", join(homedir(), ".local")];
+  const usual = ["/usr", "/usr/local", join(homedir(), ".local")];
   const roots: Root[] = [
+    ...(env["VIRTUAL_ENV"] ? [{ folder: env["VIRTUAL_ENV"] }] : []),
     ...onPath.filter((program) => existsSync(program)).flatMap(rootsOf),
-    ...usual.filter((folder) => folder !== "").map((folder) => ({ folder })),
+    ...usual.map((folder) => ({ folder })),
   ];
   for (const root of roots) {
     const ansible = packageIn(root);
