@@ -1,6 +1,7 @@
 /**
  * Offers in, launches and declines out. Apps take turns; each instance goes to the agent that holds the fewest of its
- * app, so that four instances on two agents land on both. One ACCEPT an agent, however many it launches.
+ * app, so that four instances on two agents land on both; of a large app that agent gets its whole share at once. One
+ * ACCEPT an agent, however many it launches.
  */
 import type { Offer } from "../../mesos/protocol/offer.ts";
 import { type TaskInfo, taskInfoSchema } from "../../mesos/protocol/task.ts";
