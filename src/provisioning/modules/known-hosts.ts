@@ -33,6 +33,8 @@ const args = defineArgs(
 type KnownArgs = z.infer<typeof args>;
 
 interface KeyLine {
+  /** "@cert-authority", "@revoked", or empty for the host's own key. */
+  readonly marker: string;
   readonly type: string;
   readonly data: string;
 }
@@ -40,9 +42,16 @@ interface KeyLine {
 /** "host type data": markers such as @cert-authority stand in front. */
 function readLine(line: string): (KeyLine & { readonly names: string }) | undefined {
   const words = line.trim().split(/\s+/);
-  const [names = "", type = "", data = ""] = words[0]?.startsWith("@") ? words.slice(1) : words;
-  return data === "" || line.startsWith("#") ? undefined : { names, type, data };
+  const [marker = "", names = "", type = "", data = ""] = words[0]?.startsWith("@") ? words : ["", ...words];
+  return data === "" || line.startsWith("#") ? undefined : { marker, names, type, data };
 }
+
+const isSameKey = (a: KeyLine, b: KeyLine): boolean =>
+  a.marker === b.marker && a.type === b.type && a.data === b.data;
+
+/** A host has one key of each type, but any number of authorities and of revoked keys. */
+const takesPlaceOf = (key: KeyLine, old: KeyLine): boolean =>
+  key.marker === "" && old.marker === "" ? key.type === old.type : isSameKey(key, old);
 
 const hashed = (name: string, salt: Buffer): string => createHmac("sha1", salt).update(name).digest("base64");
 
@@ -59,10 +68,7 @@ function hiddenName(name: string, key: KeyLine): string {
 }
 
 const shortKey = (given: KnownArgs): KeyLine[] =>
-  (given.key ?? "").split("\n").flatMap((line) => {
-    const own = readLine(line);
-    return own === undefined ? [] : [{ type: own.type, data: own.data }];
-  });
+  (given.key ?? "").split("\n").flatMap((line) => readLine(line) ?? []);
 
 /** Whose a key is that belongs to somebody else. */
 const otherName = (given: KnownArgs): string | undefined =>
@@ -81,23 +87,23 @@ function edited(file: string, given: KnownArgs): string {
   if (given.state === "absent") {
     const goes = (line: string) => {
       const own = isOf(line);
-      return (
-        own !== undefined &&
-        (keys.length === 0 || keys.some((key) => key.type === own.type && key.data === own.data))
-      );
+      if (own === undefined) return false;
+      // As with ssh-keygen -R, a revoked key does not become good again by forgetting its host.
+      return keys.length === 0 ? own.marker === "" : keys.some((key) => isSameKey(key, own));
     };
     return tableOf(lines.filter((line) => !goes(line)));
   }
-  const isHidden = (line: string) => line.startsWith("|1|");
+  const isHidden = ({ names }: { readonly names: string }) => names.startsWith("|1|");
   const kept = lines.filter((line) => {
     const own = isOf(line);
-    const wanted = own && keys.find((key) => key.type === own.type);
+    const wanted = own && keys.find((key) => takesPlaceOf(key, own));
     if (own === undefined || wanted === undefined) return true;
-    return wanted.data === own.data && isHidden(line) === given.hash_host;
+    return wanted.data === own.data && isHidden(own) === given.hash_host;
   });
-  const missing = keys.filter((key) => !kept.some((line) => isOf(line)?.data === key.data));
-  const added = missing.map(
-    (key) => `${given.hash_host ? hiddenName(given.name, key) : given.name} ${key.type} ${key.data}`,
+  const known = kept.flatMap((line) => isOf(line) ?? []);
+  const missing = keys.filter((key) => !known.some((own) => isSameKey(key, own)));
+  const added = missing.map((key) =>
+    `${key.marker} ${given.hash_host ? hiddenName(given.name, key) : given.name} ${key.type} ${key.data}`.trim(),
   );
   return tableOf([...kept, ...added]);
 }

@@ -54,7 +54,7 @@ function sourceAt(argument: keyof Sources<string>, { sources, places }: Case): S
   return typeof given === "string" ? fileSource(bytes(given)) : given && fragments(given);
 }
 
-function contextOf(one: Case): ModuleContext {
+export function contextOf(one: Case): ModuleContext {
   const base = {
     serviceManager: "systemd",
     packageManager: "apt",
@@ -165,7 +165,7 @@ function valueFor(question: Question, given: JsonObject | undefined): unknown {
   }
 }
 
-function answer(questions: readonly Question[], one: Case): readonly Answer[] {
+export function answer(questions: readonly Question[], one: Case): readonly Answer[] {
   const scripts = { count: 0 };
   return questions.map((question) => {
     const name = nameOf(question, scripts);
