@@ -6,6 +6,7 @@ import type { JsonObject, JsonValue } from "../../../src/base/json.ts";
 import { because, whyNoAnsible } from "../../support/because.ts";
 import fc from "../../support/property.ts";
 import { contextOf, renderText, span } from "./contexts.ts";
+import { edges } from "./edges.ts";
 import { type Example, filterExamples, lookupExamples, testExamples } from "./expression-examples.ts";
 import { pythonValues } from "./python-values.ts";
 
@@ -45,6 +46,15 @@ test.skipIf(because(whyNoAnsible))("Ansible prints what our examples say", () =>
       : [`${expression}: ${JSON.stringify(prints)}, Ansible: ${error ?? JSON.stringify(text)}`];
   });
   expect(different).toEqual([]);
+});
+
+test.skipIf(because(whyNoAnsible))("Ansible itself says what the edges say", () => {
+  // The filters of ansible.utils need netaddr, which not every Ansible has.
+  const asked = edges.filter(([expression]) => !expression.includes("ansible.utils."));
+  const answers = ansible(asked.map(([expression]) => `<{{ ${expression} }}>`));
+  expect(
+    asked.map(([expression], index) => [expression, answers[index]?.text?.slice(1, -1) ?? null]),
+  ).toEqual(asked);
 });
 
 /** What our side prints for the same string, or that it refuses it. */

@@ -1,9 +1,17 @@
 import { expect, test } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
 import { contextOf, renderText, span } from "./contexts.ts";
+import { edges } from "./edges.ts";
 import { pythonValues } from "./python-values.ts";
 
 test.each(pythonValues)("%s prints what Python does", (expression, prints) => {
   expect(renderText(`<{{ ${expression} }}>`, span, contextOf({}))).toBe(`<${prints}>`);
+});
+
+test.each(edges)("%s ends as it does in Ansible", (expression, prints) => {
+  const printed = () => renderText(`<{{ ${expression} }}>`, span, contextOf({}));
+  if (prints === null) expect(printed).toThrow(ProvisionError);
+  else expect(printed()).toBe(`<${prints}>`);
 });
 
 // Not among those above: Jinja's compiler cannot write these numbers as constants, so Ansible cannot be asked that way.

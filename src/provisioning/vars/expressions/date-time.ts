@@ -354,7 +354,7 @@ function dateFrom(fields: Readonly<Record<string, string>>): DateTime | undefine
       ? number("m", 1) - 1
       : months.findIndex((name) => name.toLowerCase().startsWith(month.toLowerCase()));
   const half = fields.p?.toLowerCase();
-  const hour = half === undefined ? number("H", 0) : (number("I", 12) % 12) + (half === "pm" ? 12 : 0);
+  const hour = fields.I === undefined ? number("H", 0) : (number("I", 12) % 12) + (half === "pm" ? 12 : 0);
   const short = number("y", 0);
   const year = fields.y === undefined ? number("Y", 1900) : short + (short < 69 ? 2000 : 1900);
   const ms = fields.f === undefined ? 0 : Number(fields.f.padEnd(6, "0")) / 1000;

@@ -49,7 +49,7 @@ export function callMethod(object: Value, call: Invocation): Value {
 function numberMethod(object: Value, call: Invocation): Value | undefined {
   if (!isNumeric(object)) return undefined;
   if (call.name === "bit_length" && isInt(object))
-    return toNumber(object).toString(2).replace("-", "").length;
+    return toNumber(object).toString(2).replace(/^[-0]/, "").length;
   if (call.name === "is_integer") return Number.isInteger(toNumber(object));
   return undefined;
 }

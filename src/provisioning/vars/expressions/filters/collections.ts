@@ -120,8 +120,10 @@ const dictsort: Filter = (input, call) => {
     const key = entry[position];
     return typeof key === "string" && !flagOf(sensitive, false) ? key.toLowerCase() : key;
   };
-  const sorted = mappingEntries(input).sort((a, b) => compare(keyOf(a), keyOf(b), "dictsort"));
-  return (flagOf(reverse, false) ? sorted.reverse() : sorted).map(([key, value]) => tuple(key, value));
+  // Equal ones keep their order, backwards too.
+  const sign = flagOf(reverse, false) ? -1 : 1;
+  const sorted = mappingEntries(input).sort((a, b) => sign * compare(keyOf(a), keyOf(b), "dictsort"));
+  return sorted.map(([key, value]) => tuple(key, value));
 };
 
 /** A list, or the values of a mapping, under what each has as `key`. */

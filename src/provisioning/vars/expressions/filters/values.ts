@@ -1,4 +1,5 @@
 /** Filters about a value as such: default, types, conversion. */
+import { negate } from "../arithmetic.ts";
 import { equals, truth } from "../compare.ts";
 import { numberValue } from "../lexer.ts";
 import { expressionLimits } from "../limits.ts";
@@ -55,22 +56,19 @@ const intFilter: Filter = (input, call) => {
   if (typeof input !== "string") return fallback;
   return parseWhole(input, wholeOf(base, 10)) ?? fallback;
 };
+const prefixBases: Readonly<Record<string, number>> = { "0x": 16, "0o": 8, "0b": 2 };
+
 function parseWhole(input: string, base: number): Value | undefined {
   const text = input.trim().replace(/(?<=[\da-zA-Z])_(?=[\da-zA-Z])/g, "");
-  const [, sign = "", digits = ""] = /^([-+]?)(?:0[xob](?=[\da-fA-F]))?([\da-zA-Z]+)$/i.exec(text) ?? [];
-  const prefixed = /^[-+]?0[xob]/i.test(text);
+  const [, sign = "", written = ""] = /^([-+]?)([\da-z]+)$/.exec(text.toLowerCase()) ?? [];
+  const named = prefixBases[written.slice(0, 2)];
+  const radix = base === 0 ? (named ?? 10) : base;
+  // In base 16 "0b1" is three digits.
+  const digits = named === radix ? written.slice(2) : written;
   if (digits.length > expressionLimits.integerDigits) return undefined;
-  if (base === 10 && !prefixed && /^\d+$/.test(digits)) {
-    const value = numberValue(digits);
-    return sign === "-" ? (typeof value === "bigint" ? -value : -toNumber(value as number) + 0) : value;
-  }
-  if (base !== 10) {
-    const number = Number.parseInt(
-      digits,
-      base === 0 ? ({ x: 16, o: 8, b: 2 }[text.replace(/^[-+]/, "")[1] ?? ""] ?? 10) : base,
-    );
-    const valid = !Number.isNaN(number) && number.toString(base || 10).length > 0;
-    return valid ? (sign === "-" ? -number : number) : undefined;
+  if (digits !== "" && [...digits].every((digit) => Number.parseInt(digit, radix) >= 0)) {
+    const value = radix === 10 ? numberValue(digits) : Number.parseInt(digits, radix);
+    return sign === "-" ? negate(value) : value;
   }
   const fraction = parseFloatText(text);
   return fraction === undefined || !Number.isFinite(fraction) ? undefined : Math.trunc(fraction) + 0;
@@ -109,10 +107,8 @@ const extract: Filter = (input, call) => {
         : isMapping(value)
           ? mappingGet(value, key)
           : undefined;
-    return (
-      found ??
-      new Undefined({ of: "member", name: str(key), message: `extract finds no ${repr(key)}`, at: 0 })
-    );
+    if (found !== undefined) return found;
+    return new Undefined({ of: "member", name: str(key), message: `extract finds no ${repr(key)}`, at: 0 });
   }, container ?? null);
 };
 
