@@ -1,0 +1,245 @@
+/** What the verbs make of their words, and of what comes back: the work between the two is played. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test, vi } from "vitest";
+import { runAdHoc } from "../../src/cli/ad-hoc.ts";
+import type { AppCall } from "../../src/cli/app-call.ts";
+import { killInstance } from "../../src/cli/app-change.ts";
+import { followToEnd } from "../../src/cli/app-follow.ts";
+import { connectingQuickly } from "../../src/cli/connecting-quickly.ts";
+import { rememberFailed, resolveFailed } from "../../src/cli/failed-hosts.ts";
+import { gatherCluster } from "../../src/cli/gather-cluster.ts";
+import { runCommandLine } from "../../src/cli/main.ts";
+import { parseOptions } from "../../src/cli/parse-options.ts";
+import { holdsPlays } from "../../src/cli/run.ts";
+import { follow, isOverInTime, type Outcome } from "../../src/cluster/operations/apps/follow.ts";
+import { readLogs } from "../../src/cluster/operations/logs/read-logs.ts";
+import type { RunRequest } from "../../src/provisioning/engine/api/run-request.ts";
+import { toPlain } from "../../src/provisioning/source/to-plain.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { packageRoot } from "../support/provision.ts";
+
+vi.mock("../../src/cli/ad-hoc.ts", async (real) => ({
+  ...(await real<object>()),
+  runAdHoc: vi.fn(async () => 0),
+}));
+vi.mock("../../src/cli/gather-cluster.ts", async (real) => ({
+  ...(await real<object>()),
+  gatherCluster: vi.fn(),
+}));
+vi.mock("../../src/cluster/operations/logs/read-logs.ts", () => ({ readLogs: vi.fn() }));
+vi.mock("../../src/cluster/operations/apps/instance-logs.ts", () => ({
+  lastWords: async (_: unknown, { id }: { id: string }) => [`words of ${id}`],
+}));
+vi.mock("../../src/cluster/operations/apps/follow.ts", () => ({ follow: vi.fn(), isOverInTime: vi.fn() }));
+
+const dir = mkdtempSync(join(tmpdir(), "provision-words-"));
+writeFileSync(join(dir, "c.ini"), "[mesos_masters]\nm1\n[mesos_slaves]\ns1\n");
+afterAll(() => rmSync(dir, { recursive: true }));
+
+const newIo = (more: object = {}) => capturedIo({ cwd: dir, packageRoot, env: { HOME: dir }, ...more });
+async function provision(words: string | readonly string[], io = newIo()) {
+  const code = await runCommandLine(typeof words === "string" ? words.split(" ") : words, io);
+  return { code, out: io.output(), errors: io.errors() };
+}
+/** Of a large record, the part that the verb reads. */
+const part = <T>(some: object): T => some as T;
+
+test.each<[string[], object]>([
+  [["exec", "h", "--", "a | b"], { shell: { cmd: "a | b" } }],
+  [["exec", "h", "--", "a", "|"], { command: { argv: ["a", "|"] } }],
+  [["exec", "h", "--list-hosts"], { shell: { cmd: "true" } }],
+  [["task", "h", "-a", " ls "], { command: "ls" }],
+  [["task", "h", "-m", "file", "-a", '{"path": "/a"}'], { file: { path: "/a" } }],
+  [["task", "h", "--list-hosts"], { ping: {} }],
+  [["task", "h", "-m", "ping", "-B", "9"], { ping: {}, async: "9", poll: "15" }],
+  [["task", "h", "-m", "ping", "-B", "1", "-P", "0"], { ping: {}, async: "1", poll: "0" }],
+])("%j is the task %j", async (words, wanted) => {
+  await provision(words);
+  const [pattern, task = {}] = vi.mocked(runAdHoc).mock.lastCall ?? [];
+  const plain = Object.fromEntries(Object.entries(task).map(([key, node]) => [key, toPlain(node)]));
+  expect([pattern, plain]).toEqual(["h", wanted]);
+});
+
+test.each([
+  ["exec", "provision exec all -- uptime"],
+  ["exec h ls -- x", '"ls" stands before --'],
+  ["exec h ls x", "provision exec h -- ls x"],
+  ["task", "provision task all -m ping"],
+  ["task h ping", '"ping" stands after the pattern'],
+  ["task h", "no module is named"],
+  ["stop haproxy s1", "provision stop haproxy -l s1"],
+  ["stop c.ini", "provision stop SERVICE -i c.ini"],
+  ["stop zookeper", "provision stop zookeeper"],
+  ["status s1", "provision status -l s1"],
+  ["doctor c.ini", "provision doctor -i c.ini"],
+  ["logs", "no service and no app is named"],
+  ["logs www", "provision logs /www"],
+  ["logs c.ini", "provision logs SERVICE -i c.ini"],
+  ["logs marathon --grep (", "put a backslash"],
+  ["logs marathon --since soon", '--since is "soon"'],
+  ["decommission", "no host is named"],
+  ["c.ini -- x", '"x" stands after --'],
+])("%s is refused: %s", async (words, said) => {
+  expect(await provision(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
+});
+
+describe("logs", () => {
+  function having(texts: readonly string[], lost: readonly object[] = []): void {
+    const sources = [texts.map((text, at) => ({ at, host: "m1", source: "marathon", text }))];
+    vi.mocked(readLogs).mockReturnValue(part({ sources, done: Promise.resolve(lost) }));
+  }
+
+  test.each<[string, object]>([
+    ["marathon", { lines: 50, since: undefined, follow: false, slaves: ["s1"], apps: [] }],
+    ["marathon /a -n 3 --grep x", { lines: 3, apps: ["/a"], services: [{ name: "marathon" }] }],
+    ["marathon --grep x", { lines: undefined }],
+    ["marathon --since 10m", { lines: undefined, since: "-10min" }],
+    ["marathon --since 2h", { since: "-2h" }],
+    ["marathon --since 03:04", { since: "03:04" }],
+    ["marathon --since yesterday", { since: "yesterday" }],
+  ])("%s asks for %j", async (words, wanted) => {
+    having([]);
+    await provision(`logs -i c.ini ${words}`);
+    expect(vi.mocked(readLogs).mock.lastCall?.[1]).toMatchObject(wanted);
+  });
+
+  test("shows what matches, and explains silence only where nothing was filtered", async () => {
+    having(["apple", "pear"]);
+    const { code, out, errors } = await provision("logs -i c.ini marathon --grep ^p");
+    expect([code, out.includes("pear"), out.includes("apple"), errors]).toEqual([0, true, false, ""]);
+    expect((await provision("logs -i c.ini marathon --grep z")).errors).toBe("");
+    expect((await provision("logs -i c.ini marathon")).errors).toContain("provision status");
+    expect((await provision("logs -i c.ini /a")).errors).toContain("provision app show /a");
+    having(["apple"]);
+    expect((await provision("logs -i c.ini marathon")).errors).toBe("");
+  });
+
+  test("of a host that answers and cannot tell them is a failure", async () => {
+    having([], [{ host: "m1", why: "no journal", isUnreachable: false }]);
+    expect(await provision("logs -i c.ini marathon")).toEqual({
+      code: 2,
+      out: "",
+      errors: "m1: no journal\n",
+    });
+  });
+});
+
+describe("status", () => {
+  const well = { host: "m1", services: [{ service: "marathon", state: "active", startedAt: 1000 }] };
+  const reporting = (...hosts: object[]) =>
+    vi.mocked(gatherCluster).mockResolvedValue(part({ at: 0, hosts }));
+
+  test.each<[object, number]>([
+    [{}, 0],
+    [{ zooKeeper: "none" }, 2],
+    [{ services: [...well.services, { state: "failed" }] }, 2],
+    [{ trouble: { kind: "silent" } }, 2],
+    [{ trouble: { kind: "unreachable" } }, 4],
+  ])("with one host of two that is %j ends with %d", async (other, code) => {
+    reporting(well, { ...well, ...other });
+    expect((await provision("status -i c.ini --json")).code).toBe(code);
+  });
+
+  test("gives programs the leaders' views, and times as dates", async () => {
+    reporting({ ...well, mesos: {}, marathon: { led: 2 } }, { ...well, mesos: { led: 1 }, marathon: {} });
+    const told = JSON.parse((await provision("status -i c.ini --json")).out);
+    expect(told).toMatchObject({ mesos: { led: 1 }, marathon: { led: 2 } });
+    expect(told.hosts[0].services[0].startedAt).toBe("1970-01-01T00:00:01.000Z");
+  });
+});
+
+describe("the end of a deployment", () => {
+  const apps = [
+    { id: "/whole", tasksRunning: 1, instances: 1 },
+    { id: "/short", tasksRunning: 0, instances: 1 },
+  ];
+  const callWith = (more: object) => {
+    const io = newIo();
+    return { io, call: part<AppCall>({ io, options: parseOptions([], []), ...more }) };
+  };
+
+  test.each<[object, number, RegExp]>([
+    [{ kind: "interrupted" }, 130, /^The deployment goes on without us/],
+    [
+      { kind: "failed", why: "w", apps, stderr: "a\nb\n" },
+      2,
+      /^Failed: w\nIt wrote to stderr:\n {2}a\n {2}b\n$/,
+    ],
+    [{ kind: "failed", why: "w", apps, stderr: "\n" }, 2, /^Failed: w\n$/],
+    [{ kind: "failed", why: "w", apps: [], remedy: "d" }, 2, /^Failed: w\nThat is still under way/],
+    [
+      { kind: "gaveUp", why: "w", apps },
+      2,
+      /^Given up after 600 s: w\n.*\n {2}words of \/short\n.*rollback \/short /,
+    ],
+    [{ kind: "gaveUp", why: "w", apps: [] }, 2, /rollback \/first /],
+  ])("%j", async (outcome, code, said) => {
+    vi.mocked(follow).mockResolvedValue(part<Outcome>(outcome));
+    vi.mocked(isOverInTime).mockResolvedValue(false);
+    const { io, call } = callWith({});
+    expect(await followToEnd(call, part({ ids: ["/first"] }))).toBe(code);
+    expect(io.output() + io.errors()).toMatch(said);
+    expect(vi.mocked(follow).mock.lastCall?.[2].timeoutMs).toBe(600_000);
+  });
+
+  test("an instance is ended by its whole name, or by a part that only it has", async () => {
+    const ask = vi.fn(async (_path: string) => ({
+      app: { id: "/a", tasks: [{ id: "a.1" }, { id: "a.12" }] },
+    }));
+    const kill = (word: string) => killInstance(callWith({ marathon: { ask }, words: ["a", word] }).call);
+    for (const [word, id] of Object.entries({ "a.1": "a.1", 2: "a.12" })) {
+      await kill(word);
+      expect(ask.mock.lastCall).toMatchObject([`/v2/apps/a/tasks/${id}`, {}, { method: "DELETE" }]);
+    }
+    await expect(kill("1")).rejects.toThrow('"1" may mean 2 instances');
+  });
+});
+
+test("hosts count as failed until a run that they take part in goes well", () => {
+  const [io, place] = [newIo(), { playbooks: ["p.yml"], sources: ["c.ini"] }];
+  rememberFailed(io, place, { failed: ["a", "b"], tookPart: ["a", "b", "c"] });
+  rememberFailed(io, place, { failed: ["c"], tookPart: ["a", "c"] });
+  expect(resolveFailed(io, ["./p.yml"], ["c.ini"])).toEqual(["b", "c"]);
+  expect(() => resolveFailed(io, ["p.yml"], ["other.ini"])).toThrow("no host failed");
+  rememberFailed(io, place, { failed: [], tookPart: ["b", "c"] });
+  expect(() => resolveFailed(io, ["p.yml"], ["c.ini"])).toThrow("no host failed");
+});
+
+test.each([
+  ["a.yml", "# c\n\n---\n- hosts: a\n", true],
+  ["a.yaml", "-\n  hosts: a\n", true],
+  ["a.yml", "all:\n- a\n", false],
+  ["a.ini", "- a\n", false],
+])("%s with %j holds plays: %s", (name, text, wanted) => {
+  writeFileSync(join(dir, name), text);
+  expect(holdsPlays(join(dir, name))).toBe(wanted);
+});
+
+test("who wants a quick answer waits no longer for hosts, but as long as it takes for a person", async () => {
+  vi.useFakeTimers();
+  try {
+    const openSession = vi.fn();
+    const request = part<RunRequest>({
+      connection: { askSecret: async () => "x", confirmHostKey: async () => true },
+      environment: { openSession },
+    });
+    const quick = () =>
+      connectingQuickly(request, new AbortController().signal, part({ connectMs: 50, connectedMs: 2000 }));
+    const [alone, secret, key] = [quick(), quick(), quick()];
+    await secret.request.connection.askSecret?.("?");
+    await key.request.connection.confirmHostKey?.("?");
+    vi.advanceTimersByTime(2000);
+    expect([secret.signal.aborted, key.signal.aborted]).toEqual([false, false]);
+    expect(alone.signal.reason).toMatchObject({ state: "there was no answer within 2 s" });
+    for (const connectTimeoutMs of [10, 90])
+      await alone.request.environment.openSession(part({ connectTimeoutMs }), alone.signal);
+    expect(openSession.mock.calls.map(([plan]) => plan)).toEqual([
+      { connectTimeoutMs: 10, isTimeoutGiven: true },
+      { connectTimeoutMs: 50, isTimeoutGiven: true },
+    ]);
+  } finally {
+    vi.useRealTimers();
+  }
+});

@@ -1,0 +1,269 @@
+/** Every way to write a thing in a playbook, and what it is read as; where files and roles are looked for. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
+import { catalogue } from "../../../src/provisioning/modules/index.ts";
+import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
+import type { IncludeTasks, Play } from "../../../src/provisioning/playbook/model.ts";
+import type { SourceNode } from "../../../src/provisioning/source/node.ts";
+import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
+
+const root = mkdtempSync(join(tmpdir(), "provision-forms-"));
+afterAll(() => rmSync(root, { recursive: true }));
+
+type Files = Readonly<Record<string, string>>;
+function playOf(keywords: string, files: Files = {}): Play {
+  const dir = mkdtempSync(join(root, "p"));
+  for (const [name, text] of Object.entries({ ...files, "site.yml": `- {hosts: all, ${keywords}}` })) {
+    mkdirSync(dirname(join(dir, name)), { recursive: true });
+    writeFileSync(join(dir, name), text);
+  }
+  const places = { rolesPath: [join(dir, "path")], collectionsPath: [join(dir, "far/ansible_collections")] };
+  return loadPlaybook(join(dir, "site.yml"), { catalogue, ...places }).plays[0] as Play;
+}
+
+const isNode = (value: object): value is SourceNode =>
+  "kind" in value && ["scalar", "map", "list"].includes(String(value.kind));
+
+/** Nodes as their values, conditions as their texts, roles as their names. */
+function plain(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(plain);
+  if (isNode(value)) return toPlain(value);
+  if ("expression" in value) return value.expression;
+  if ("dir" in value && "name" in value) return value.name;
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, plain(each)]));
+}
+const taskOf = (text: string, files?: Files) => plain(playOf(`tasks: [{${text}}]`, files).tasks[0]);
+const says = (word: string): string => `[{name: ${word}, ping: }]`;
+
+function refusalOf(keywords: string, files?: Files): string {
+  try {
+    playOf(keywords, files);
+  } catch (error) {
+    if (error instanceof ProvisionError) return `${error.state}; ${error.why}; ${error.fix}`;
+    throw error;
+  }
+  return "accepted";
+}
+
+describe("a task", () => {
+  test.each<[string, object]>([
+    ["action: {module: file path=/a, mode: 1}", { module: "file", args: { map: { path: "/a", mode: 1 } } }],
+    ["action: {module: file, args: {path: /a}}", { args: { map: { path: "/a" } } }],
+    ["local_action: {module: ping}", { module: "ping", delegateTo: "localhost", connection: "local" }],
+    ['action: "{{ ansible_pkg_mgr }} name=a"', { module: "package", args: { map: { name: "a" } } }],
+    [`action: "{{ ansible_facts['service_mgr'] }} name=a"`, { module: "service" }],
+    ["file: {path: /own}, args: {path: /b, mode: 1}", { args: { map: { path: "/own", mode: 1 } } }],
+    ['file: {path: /a}, args: "{{ more }}"', { args: { map: { path: "/a" }, variable: "{{ more }}" } }],
+    ['file: "{{ all }}"', { args: { variable: "{{ all }}", freeForm: undefined } }],
+    ['set_fact: "{{ a }}={{ b }}"', { args: { map: { "{{ a }}": "{{ b }}" }, variable: undefined } }],
+    ['command: "{{ line }}"', { args: { freeForm: "{{ line }}", variable: undefined } }],
+    ["command: [ls, -l]", { args: { freeForm: ["ls", "-l"] } }],
+    ["shell: cmd=1 x=2 chdir=/d", { args: { freeForm: "cmd=1 x=2", map: { chdir: "/d" } } }],
+    ['shell: "ls chdir=/d\\n"', { args: { freeForm: "ls\n" } }],
+    [`shell: "echo it's"`, { args: { freeForm: "echo it's" } }],
+    ["ping: , name: ''", { name: undefined }],
+    ["ping: , register: ", { register: undefined }],
+    ["ping: , changed_when: [], failed_when: []", { changedWhen: undefined, failedWhen: undefined }],
+    ["ping: , when: [a, [b, 1], false]", { when: ["a", "b", "1", false] }],
+    ["ping: , notify: []", { notify: [[]] }],
+    ['ping: , tags: "a, ,{{ f(1, 2) }} ,b"', { tags: ["a", "{{ f(1, 2) }}", "b"] }],
+    ["ping: , vars: [{a: 1, b: 1}, {b: 2, é: 3}]", { vars: { a: 1, b: 2, é: 3 } }],
+    ["ping: , retries: 1, delay: 2, async: 3, poll: 4", { retries: 1, delay: 2, async: 3, poll: 4 }],
+    ["ping: , failed_when: x", { mayFail: true }],
+    [
+      "ping: , loop: [1]",
+      { loop: { form: "loop", loopVar: "item", extended: false, extendedAllItems: true, folder: "files" } },
+    ],
+    [
+      'ping: , with_items: x, loop_control: {loop_var: "{{ v }}", index_var: i, label: l, pause: 2, extended: "{{ e }}", extended_allitems: false, break_when: b}',
+      {
+        loop: {
+          ...{ form: "items", over: "x", loopVar: "{{ v }}", indexVar: "i", label: "l", pause: 2 },
+          ...{ extended: true, extendedAllItems: false, breakWhen: ["b"] },
+        },
+      },
+    ],
+    ["include_vars: a, with_first_found: [a]", { loop: { folder: "vars" } }],
+    ["ansible.builtin.template: {src: a, dest: b}, with_first_found: [a]", { loop: { folder: "templates" } }],
+    [
+      "block: [{ping: }], rescue: [{ping: }], always: [], name: n, notify: h",
+      { name: "n", notify: ["h"], block: [{ mayFail: true }], always: [] },
+    ],
+    ["block: [], always: [{ping: }], ignore_errors: true", { always: [{ mayFail: true }] }],
+    ["action: include_tasks a.yml", { kind: "include-tasks", file: "a.yml" }],
+    ["include_tasks: , args: {file: a.yml, apply: {tags: t}}", { file: "a.yml", apply: { tags: "t" } }],
+    ["include_tasks: a.yml x=1, vars: {x: 0, y: 0}, register: r", { vars: { x: "1", y: 0 }, register: "r" }],
+    ["include_tasks: a.yml, ignore_errors: true", { mayFail: true, varsAreParams: true }],
+    ['include: "{{ f }}.yml"', { kind: "include-tasks" }],
+    ["include: a.yml, loop: [1]", { kind: "include-tasks" }],
+    ['include: "a.yml x={{ y }}"', { kind: "block", vars: { x: "{{ y }}" }, varsAreParams: true }],
+    ["import_tasks: a.yml, notify: h", { kind: "block", block: [{ name: "a" }], notify: ["h"] }],
+    [
+      "include_role: {role: r, tasks_from: t, vars_from: v, defaults_from: d, handlers_from: h, public: true, allow_duplicates: false}",
+      {
+        ...{ kind: "include-role", roleName: "r", tasksFrom: "t", varsFrom: "v", defaultsFrom: "d" },
+        ...{ handlersFrom: "h", public: true, allowDuplicates: false },
+      },
+    ],
+  ])("%s", (text, wanted) => {
+    expect(taskOf(text, { "a.yml": says("a") })).toMatchObject(wanted);
+  });
+
+  test("may fail only where something catches it", () => {
+    const { block, rescue } = taskOf("block: [{ping: }], rescue: [{ping: }]") as Record<string, object[]>;
+    expect([block, rescue].map((tasks) => "mayFail" in (tasks?.[0] ?? {}))).toEqual([true, false]);
+    expect(taskOf("include_tasks: a.yml")).not.toHaveProperty("mayFail");
+  });
+});
+
+test.each([
+  ["tasks: [{debug: msg=two words}]", 'write msg="two words"'],
+  ["tasks: [{apt: vim}]", "name=vim or the like"],
+  ['tasks: [{apt: "name = vim"}]', 'write "name: vim"'],
+  ['tasks: [{debug: "msg={{ a"}]', '"{{" is not closed'],
+  ["tasks: [{hosts: a}]", "a play stands among tasks"],
+  ["tasks: [{ping: , rescue: []}]", 'to the column of its "block:"'],
+  ["tasks: [{ping: , serial: 1}]", '"serial" belongs to a play'],
+  ["tasks: [{ping: , when: [~]}]", "it is nothing"],
+  ["tasks: [{ping: , loop: [], loop_control: {loop_var: a-b}}]", "the name of a variable"],
+  ["tasks: [{include_tasks: }]", "it is nothing"],
+  ["tasks: [{include_role: {name: r, rolespec_validate: maybe}}]", 'the text "maybe"'],
+  ["vars: {1-x: 1}", 'write "_1_x"'],
+  ["strategy: zzzzzzz", "or take the line out"],
+  ["vars_prompt: [{prompt: p}]", "mappings with name and prompt"],
+  ["vars_prompt: [{name: a, private: never}]", 'the text "never"'],
+  ["roles: [a.b.c]", "provision galaxy collection install a.b"],
+  ["roles: [some.body]", "provision galaxy install some.body"],
+  ["roles: [{when: x}]", "a mapping with role: NAME"],
+])("%s is refused: %s", (keywords, words) => expect(refusalOf(keywords)).toContain(words));
+
+test.each(["strategy: mitogen_free", "strategy: ansible.builtin.free", 'order: "{{ o }}"', "tasks: [~]"])(
+  "%s is taken",
+  (keywords) => expect(refusalOf(keywords)).toBe("accepted"),
+);
+
+test("a prompt is private and asked once, unless it says otherwise", () => {
+  const { varsPrompt } = playOf(`vars_prompt: [{name: a}, {name: b, encrypt: sha512_crypt},
+    {name: c, prompt: p, private: false, confirm: true, default: d, encrypt: sha256_crypt, salt: s, salt_size: 7}]`);
+  expect(plain(varsPrompt)).toMatchObject([
+    { prompt: "input for a", private: true, confirm: false, encrypt: undefined },
+    { encrypt: { algorithm: "sha512", saltSize: 16 } },
+    {
+      ...{ prompt: "p", private: false, confirm: true, default: "d" },
+      encrypt: { algorithm: "sha256", salt: "s", saltSize: 7 },
+    },
+  ]);
+});
+
+describe("a role", () => {
+  const roleOf = (entry: string, files: Files) => playOf(`roles: [${entry}]`, files).roles[0]?.role;
+  const at = (...dirs: string[]) => Object.fromEntries(dirs.map((dir) => [`${dir}/tasks/main.yml`, "[]"]));
+  const [near, far] = ["collections/ansible_collections/n/c/roles", "far/ansible_collections/n/c/roles"];
+
+  test.each([
+    ["r", ["roles/r", "path/r", "r"], "r"],
+    ["r", ["path/r", "r"], "r"],
+    ["r", ["r"], "r"],
+    ["./x/r", ["x/r"], "r"],
+    ["n.c.r", [`${near}/r`, `${far}/r`], "n.c.r"],
+    ["n.c.sub.r", [`${far}/sub/r`], "n.c.sub.r"],
+    [`${far}/r`, [`${far}/r`], "n.c.r"],
+    ['{src: "git+https://h/a/web.git,v1"}', ["roles/web"], "web"],
+    ['{src: "https://h/a.tar.gz,v1, own"}', ["roles/own"], "own"],
+  ])("%s is the first of %j", (entry, dirs, name) => {
+    const role = roleOf(entry, at(...dirs));
+    expect([role?.name, role?.dir.slice(root.length + "/p123456/".length)]).toEqual([name, dirs[0]]);
+  });
+
+  test.each<[Files, string]>([
+    [{ ...at("x/d"), "x/r/meta/main.yml": "dependencies: [d]" }, "d"],
+    [
+      { ...at(`${far}/d`, "roles/d"), "x/r/meta/main.yml": "{collections: [n.c], dependencies: [d]}" },
+      "n.c.d",
+    ],
+  ])("comes after what it depends on, which is found beside it or in its collections (%#)", (files, name) => {
+    expect(roleOf("x/r", files)?.name).toBe(name);
+  });
+
+  test("has the variables of all files in a folder, the later name winning", () => {
+    const role = roleOf("r", {
+      "roles/r/vars/main/b/c.json": '{"x": 2}',
+      "roles/r/vars/main/a.yml": "{x: 1, y: 1}",
+      "roles/r/vars/main/notes.txt": "x: 3",
+    });
+    expect(plain(role?.vars)).toEqual({ x: 2, y: 1 });
+  });
+
+  test("takes as parameters what is no keyword, and runs once unless it allows more", () => {
+    const files = { ...at("roles/r"), "roles/s/meta/main.yml": "allow_duplicates: true" };
+    const { roles } = playOf("roles: [{name: r, level: 1, tags: t, delegate_to: h}, {role: s}]", files);
+    expect(roles.map(({ params, once }) => [plain(params), once !== undefined])).toEqual([
+      [{ level: 1 }, true],
+      [undefined, false],
+    ]);
+  });
+
+  test("that is imported takes each part from the file that is named", () => {
+    const from = "tasks_from: t.yml, vars_from: v.yml, defaults_from: d, handlers_from: h";
+    const { tasks, handlers } = playOf(`tasks: [{import_role: {name: r, ${from}}, notify: n}]`, {
+      "roles/r/tasks/t.yml": says("t"),
+      "roles/r/vars/v.yml": "v: 1",
+      "roles/r/defaults/d.yml": "d: 1",
+      "roles/r/handlers/h.yml": says("h"),
+    });
+    const [block] = tasks;
+    const role = block?.kind === "block" ? block.role : undefined;
+    expect(plain([block, role?.vars, role?.defaults, handlers])).toMatchObject([
+      { block: [{ name: "t" }], notify: ["n"] },
+      { v: 1 },
+      { d: 1 },
+      [{ block: [{ name: "h" }] }],
+    ]);
+  });
+
+  test("has its arguments checked first, by the entry that is used, unless that is switched off", () => {
+    const files = {
+      "roles/r/tasks/t.yml": says("t"),
+      "roles/r/meta/main.yml": "argument_specs: {t: {short_description: About, options: {a: {type: int}}}}",
+    };
+    const context = { type: "role", name: "r", argument_spec_name: "t" };
+    const validation = {
+      name: "Validating arguments against arg spec 't' - About",
+      tags: ["always"],
+      args: { map: { argument_spec: { a: { type: "int" } }, validate_args_context: context } },
+    };
+    const imported = (more: string) => taskOf(`import_role: {name: r, tasks_from: t.yml, ${more}}`, files);
+    expect(imported("rolespec_validate: 'Yes'")).toMatchObject({ block: [validation, { name: "t" }] });
+    expect(imported("rolespec_validate: 'no'")).toMatchObject({ block: [{ name: "t" }] });
+    const nested = "argument_specs: {main: {options: {a: {options: {b: {elements: integer}}}}}}";
+    expect(refusalOf("roles: [r]", { "roles/r/meta/argument_specs.yml": nested })).toContain('"integer"');
+  });
+
+  test.each([
+    [["roles/r/tasks/sub", "roles/r/tasks", "roles/r", "."]],
+    [["roles/r/tasks", "roles/r", "."]],
+    [["roles/r", "."]],
+    [["."]],
+  ])("imports a file from the first of %j", (dirs) => {
+    const role = roleOf("r", {
+      "roles/r/tasks/main.yml": "[{import_tasks: sub/in.yml}]",
+      "roles/r/tasks/sub/in.yml": "[{import_tasks: x.yml}]",
+      ...Object.fromEntries(dirs.map((dir) => [`${dir}/x.yml`, says(dir)])),
+    });
+    expect(plain(role?.tasks)).toMatchObject([{ block: [{ block: [{ name: dirs[0] }] }] }]);
+  });
+
+  test("that an included file imports brings its handlers along; the file's mistakes are told", () => {
+    const include = playOf("tasks: [{include_tasks: a.yml}]", {
+      "a.yml": "[{import_role: {name: r}}]",
+      "bad.yml": "[{ping: , whn: 1}]",
+      "roles/r/handlers/main.yml": says("h"),
+    }).tasks[0] as IncludeTasks;
+    expect(plain(include.load("a.yml"))).toMatchObject([{ handlers: [{ block: [{ name: "h" }] }] }]);
+    expect(() => include.load("bad.yml")).toThrow('"whn"');
+  });
+});

@@ -1,0 +1,133 @@
+/** What the agent asks of docker, tar and unzip, and makes of their answers: the tools are played. */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test, vi } from "vitest";
+import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
+import { makeImageReady, workingDirectoryOf } from "../../../../src/scheduler/mesos/agent/docker-image.ts";
+import {
+  askTool,
+  runTool,
+  type ToolOptions,
+  type ToolResult,
+} from "../../../../src/scheduler/mesos/agent/run-tool.ts";
+import { unpack } from "../../../../src/scheduler/mesos/agent/unpack.ts";
+
+vi.mock("../../../../src/scheduler/mesos/agent/run-tool.ts", async (real) => ({
+  ...(await real<object>()),
+  askTool: vi.fn(),
+  runTool: vi.fn(),
+}));
+
+const root = mkdtempSync(join(tmpdir(), "provision-tools-"));
+afterAll(() => rmSync(root, { recursive: true }));
+const { signal } = new AbortController();
+
+function answering(run: Partial<ToolResult>, ask: Partial<ToolResult> = {}): () => string[] {
+  const fine = { exitCode: 0, stdout: "", stderr: "" };
+  vi.mocked(runTool)
+    .mockReset()
+    .mockResolvedValue({ ...fine, ...run });
+  vi.mocked(askTool).mockResolvedValue({ ...fine, ...ask });
+  return () => vi.mocked(runTool).mock.calls.map(([program, words]) => [program, ...words].join(" "));
+}
+
+describe("unpacking", () => {
+  const tool = { signal } as ToolOptions;
+  test.each([
+    ...["tar", "tar.gz", "tar.bz2", "tar.xz", "tgz", "tbz2", "txz"].map((end) => [
+      end,
+      `tar -xf ./a.${end} -C .`,
+    ]),
+    ["zip", "unzip -o -q ./a.zip -d ."],
+    ["gz", "gzip -dkf ./a.gz"],
+    ["tar.txt", ""],
+  ])("a .%s", async (end, command) => {
+    const commands = answering({});
+    await unpack(`a.${end}`, tool, true);
+    expect(commands().join()).toBe(command);
+  });
+
+  const trailing = "gzip: stdin: decompression OK, trailing garbage ignored\ntar: Child returned status 2\n";
+  test.each<[string, Partial<ToolResult>, string]>([
+    ["a.zip", { exitCode: 1, stderr: "warning" }, "whole"],
+    ["a.zip", { exitCode: 1, stdout: " skipping: x" }, "unzip could not"],
+    ["a.zip", { exitCode: 2 }, "unzip could not"],
+    ["a.tgz", { exitCode: 2, stderr: trailing }, "whole"],
+    ["a.tgz", { exitCode: 1, stderr: trailing }, "tar could not"],
+    ["a.tgz", { exitCode: 2, stderr: `tar: no room\n${trailing}` }, "tar could not unpack it: tar: no room"],
+    ["a.tgz", { exitCode: 2 }, "tar could not"],
+    ["a.zip", { isMissing: true }, "unzip is not installed"],
+  ])("%s with %j: %s", async (name, result, words) => {
+    answering(result);
+    expect(await unpack(name, tool, true).then(() => "whole", String)).toContain(words);
+  });
+});
+
+describe("an image", () => {
+  function pulling(docker: object, files: Readonly<Record<string, string>> = {}, logins?: { h: string }) {
+    const directory = mkdtempSync(join(root, "s"));
+    mkdirSync(join(directory, ".docker"));
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+    const task = { directory, info: { container: { docker } } } as AgentTask;
+    const runFolder = `${directory}.run`;
+    return makeImageReady(task, {
+      docker: "d",
+      pullTimeoutMs: 7,
+      runFolder,
+      env: { A: "1" },
+      signal,
+      logins,
+    });
+  }
+
+  test.each([
+    [0, false, []],
+    [0, true, ["d pull i"]],
+    [1, false, ["d pull i"]],
+  ])("whose inspection ends with %d, forced: %s", async (exitCode, force_pull_image, wanted) => {
+    const commands = answering({}, { exitCode });
+    await pulling({ image: "i", force_pull_image });
+    expect(commands()).toEqual(wanted);
+    for (const call of vi.mocked(runTool).mock.calls)
+      expect(call[2]).toEqual({ signal, timeoutMs: 7, env: { A: "1" } });
+  });
+
+  test.each([
+    [
+      {
+        ".docker/config.json": '{"auths": {"h": "new"}, "credsStore": "evil"}',
+        ".dockercfg": '{"h": "old"}',
+      },
+      "new",
+    ],
+    [{ ".dockercfg": '{"h": "old"}' }, "old"],
+    [{}, "agent's"],
+  ])("is pulled with the logins of %j and nothing else, which only the agent reads", async (files, h) => {
+    answering({}, { exitCode: 1 });
+    await pulling({ image: "i" }, files, { h: "agent's" });
+    const file = join(vi.mocked(runTool).mock.lastCall?.[2]?.env?.["DOCKER_CONFIG"] ?? "", "config.json");
+    expect([JSON.parse(readFileSync(file, "utf8")), statSync(file).mode & 0o777]).toEqual([
+      { auths: { h } },
+      0o600,
+    ]);
+  });
+
+  test("that cannot be had is told with the reason", async () => {
+    answering({ exitCode: 1, stderr: "first\nlast\n" }, { exitCode: 1 });
+    await expect(pulling({ image: "i" })).rejects.toThrow("'docker pull i': last");
+    await expect(pulling({ image: "--help" })).rejects.toThrow("no name of an image");
+    await expect(pulling({})).rejects.toThrow("no name of an image");
+    await expect(pulling({ image: "i" }, { ".dockercfg": "{" })).rejects.toThrow(
+      ".dockercfg in the sandbox is no JSON",
+    );
+  });
+
+  test.each([
+    ["/app\n", "/app"],
+    ["\n", undefined],
+  ])("that says %j works in %s", async (stdout, wanted) => {
+    answering({}, { stdout });
+    expect(await workingDirectoryOf("i", { docker: "d", signal })).toBe(wanted);
+  });
+});

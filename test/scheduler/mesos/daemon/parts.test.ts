@@ -1,0 +1,92 @@
+/** What master and agent share, piece by piece. */
+import { hostname, userInfo } from "node:os";
+import { describe, expect, test, vi } from "vitest";
+import { findAccount, groupName, userName } from "../../../../src/scheduler/mesos/daemon/account-names.ts";
+import { addressesOf, fixedMasterInfo } from "../../../../src/scheduler/mesos/daemon/addresses.ts";
+import { BufferedStream } from "../../../../src/scheduler/mesos/daemon/buffered-stream.ts";
+import { masterHostPort } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
+
+describe("a stream that may not be open yet", () => {
+  function opened(room = Number.POSITIVE_INFINITY) {
+    const [reader, onClosed, end] = [new AbortController(), vi.fn(), vi.fn()];
+    const sent: string[] = [];
+    const stream = new BufferedStream(onClosed);
+    const writer = { closed: reader.signal, end, send: (record: string) => sent.push(record) <= room };
+    const attach = () => stream.attach(writer as unknown as Parameters<BufferedStream["attach"]>[0]);
+    return {
+      stream,
+      attach,
+      reader,
+      sent,
+      counts: () => [onClosed.mock.calls.length, end.mock.calls.length],
+    };
+  }
+
+  test("sends what waited, in order, and says once that the reader is gone", () => {
+    const { stream, attach, reader, sent, counts } = opened();
+    stream.send([1]);
+    attach();
+    stream.send([2]);
+    expect(counts()).toEqual([0, 0]);
+    reader.abort();
+    stream.send([3]);
+    expect([sent, counts()]).toEqual([
+      ["[1]", "[2]"],
+      [1, 1],
+    ]);
+  });
+
+  test("that we ended still sends what waited, and is no reader's leaving", () => {
+    const { stream, attach, reader, sent, counts } = opened();
+    stream.send([1]);
+    stream.end();
+    attach();
+    reader.abort();
+    expect([sent, counts()]).toEqual([["[1]"], [0, 1]]);
+  });
+
+  test("is closed by a reader that was gone before, takes no more, or never comes", () => {
+    const [gone, full, fullEarly, never] = [opened(), opened(0), opened(0), opened()];
+    gone.reader.abort();
+    gone.attach();
+    full.attach();
+    full.stream.send([]);
+    fullEarly.stream.send([]);
+    fullEarly.attach();
+    for (let count = 0; count < 10_000; count += 1) never.stream.send([]);
+    expect([gone, full, fullEarly, never].map(({ counts }) => counts()[0])).toEqual([1, 1, 1, 0]);
+    never.stream.send([]);
+    expect(never.counts()[0]).toBe(1);
+  });
+});
+
+test.each<[object, object]>([
+  [{ ip: "10.0.0.1" }, { bindIp: "10.0.0.1", ip: "10.0.0.1", hostname: "10.0.0.1", allowedHosts: [] }],
+  [{ advertise_ip: "10.0.0.2" }, { bindIp: "0.0.0.0", ip: "10.0.0.2", hostname: "10.0.0.2" }],
+  [
+    { ip: "10.0.0.1", advertise_ip: "10.0.0.2" },
+    { bindIp: "10.0.0.1", ip: "10.0.0.2" },
+  ],
+  [{ hostname_lookup: true }, { hostname: hostname(), ip: expect.not.stringMatching(/^0\./) }],
+  [
+    { hostname_lookup: true, hostname: "m", allowed_hosts: ["x"] },
+    { hostname: "m", allowedHosts: ["x"] },
+  ],
+])("with %j a daemon is %j", (flags, wanted) => {
+  expect(addressesOf(flags as Parameters<typeof addressesOf>[0])).toMatchObject(wanted);
+});
+
+test("a master is named with or without its port and the name of its process", () => {
+  expect(["m", " master@m:7 "].map((text) => masterHostPort(fixedMasterInfo(text)))).toEqual([
+    { host: "m", port: 5050 },
+    { host: "m", port: 7 },
+  ]);
+  expect(() => fixedMasterInfo("http://m")).toThrow("is no address of a master");
+  expect(masterHostPort({ id: "M", ip: 0x0403_0201, port: 7 })).toEqual({ host: "1.2.3.4", port: 7 });
+});
+
+test("accounts are known as the system knows them, and strangers by their numbers", () => {
+  const { username: name, uid, gid, homedir: home } = userInfo();
+  expect([findAccount(name), findAccount("no such user")]).toEqual([{ name, uid, gid, home }, undefined]);
+  expect([userName(0), groupName(0), userName(1_234_567)]).toEqual(["root", "root", "1234567"]);
+});

@@ -1,0 +1,278 @@
+/** The master at the edges of its rules: limits, the last millisecond, and what is said to whom. */
+import { describe, expect, test } from "vitest";
+import { refuseMs } from "../../../../src/scheduler/mesos/master/offers.ts";
+import { Shares } from "../../../../src/scheduler/mesos/master/shares.ts";
+import { Timings } from "../../../../src/scheduler/mesos/master/timings.ts";
+import type { FrameworkInfo } from "../../../../src/scheduler/mesos/protocol/framework.ts";
+import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
+import type { TaskState } from "../../../../src/scheduler/mesos/protocol/task.ts";
+import {
+  agentOf,
+  commandsTo,
+  eventsTo,
+  launched,
+  offersIn,
+  partitionAware,
+  running,
+  Stage,
+  statusesIn,
+  taskOn,
+} from "./stage.ts";
+
+const framework_id = { value: "M-0000" };
+const multi = (...roles: string[]) => ({ roles, capabilities: [{ type: "MULTI_ROLE" }] });
+const rescinded = (stage: Stage, stream: string) =>
+  eventsTo(stage.take(), stream).filter(({ type }) => type === "RESCIND").length;
+
+function loseAgents(stage: Stage): void {
+  for (let ping = 0; ping < 6; ping += 1) stage.tick(15_000);
+}
+function asked(stage: Stage, task: string, agent?: string) {
+  stage.take();
+  const tasks = [{ task_id: { value: task }, agent_id: agent === undefined ? undefined : { value: agent } }];
+  stage.call("f1", { type: "RECONCILE", framework_id, reconcile: { tasks } });
+  return statusesIn(stage.take(), "f1");
+}
+
+describe("a subscription", () => {
+  test.each([
+    ["a/b", true],
+    ["a".repeat(255), true],
+    ["a".repeat(256), false],
+    ["a b", false],
+    ["-a", false],
+    ["a/.b", false],
+    ["a/", false],
+    ["a*", false],
+  ])("with the role %s is taken: %s", (role, isTaken) => {
+    expect(new Stage().framework("f", { role }).status).toBe(isTaken ? 202 : 400);
+  });
+
+  test("may bring the roles of all to 5,000; one role is always to be had", () => {
+    const stage = new Stage();
+    const many = (count: number) => multi(...Array.from({ length: count }, (_, index) => `r${index}`));
+    const again = { ...many(4_998), id: framework_id };
+    const infos: Partial<FrameworkInfo>[] = [many(4_998), many(3), many(2), again, many(2), many(1)];
+    const answers = infos.map((info, index) => stage.framework(`f${index}`, info).status);
+    expect(answers).toEqual([202, 400, 202, 202, 400, 202]);
+    expect(stage.core.state.tally).toMatchObject({ newFrameworks: 3, returnedFrameworks: 1 });
+  });
+
+  test("names one id, and one that can be a folder's name", () => {
+    const stage = new Stage();
+    expect(stage.framework("f", { id: { value: "a/b" } }).status).toBe(400);
+    const subscribe = { framework_info: { user: "u", name: "n", id: { value: "other" } } };
+    const call = { type: "SUBSCRIBE", framework_id, subscribe } as const;
+    expect(stage.happen({ is: "subscribe", stream: "f", call }).message).toContain("differs");
+  });
+
+  test("may suppress roles from the start, and an update says anew which", () => {
+    const stage = new Stage();
+    stage.agent("a1");
+    const framework_info = { user: "u", name: "n", ...multi("a") };
+    const subscribe = { framework_info, suppressed_roles: ["a"] };
+    stage.happen({ is: "subscribe", stream: "f", call: { type: "SUBSCRIBE", subscribe } });
+    stage.tick(1_000);
+    expect(offersIn(stage.take(), "f")).toEqual([]);
+    const update = (roles: string[], suppressed_roles: string[]) =>
+      stage.call("f", {
+        type: "UPDATE_FRAMEWORK",
+        framework_id,
+        update_framework: { framework_info: { ...framework_info, roles }, suppressed_roles },
+      }).status;
+    expect([update(["-"], []), update(["b", "a"], ["b"])]).toEqual([400, 200]);
+    stage.tick(1_000);
+    expect(offersIn(stage.take(), "f").map((offer) => offer.allocation_info)).toEqual([{ role: "a" }]);
+  });
+});
+
+describe("offers", () => {
+  test("are refused for at most a year, and never for less than no time", () => {
+    expect([undefined, -1, 0.5, 1e12].map((seconds) => refuseMs(seconds))).toEqual([5_000, 0, 500, 31_536e6]);
+  });
+
+  test("of which a part is used come back after the time that the launch names", () => {
+    const { stage, offer } = running();
+    const operations = [{ type: "LAUNCH" as const, launch: { task_infos: [taskOn(offer, "t")] } }];
+    const accept = { offer_ids: [offer.id], operations, filters: { refuse_seconds: 9 } };
+    stage.call("f1", { type: "ACCEPT", framework_id, accept });
+    stage.take();
+    stage.tick(8_000);
+    expect(offersIn(stage.take(), "f1")).toEqual([]);
+    stage.tick(2_000);
+    expect(offersIn(stage.take(), "f1")).toHaveLength(1);
+  });
+
+  test("of another framework can be neither declined nor used", () => {
+    const { stage, offer } = running();
+    stage.framework("f2");
+    const other = { value: "M-0001" };
+    stage.call("f2", { type: "DECLINE", framework_id: other, decline: { offer_ids: [offer.id] } });
+    stage.accept("f2", [{ ...offer, framework_id: other }], [taskOn(offer, "t")]);
+    expect(statusesIn(stage.take(), "f2")).toMatchObject([{ reason: "REASON_INVALID_OFFERS" }]);
+    expect([...stage.core.state.offers.keys()]).toEqual([offer.id.value]);
+  });
+
+  test("are taken from a framework that never answered after 5 s, but only where another waits", () => {
+    const { stage } = running();
+    stage.framework("f2");
+    stage.tick(4_999);
+    expect(rescinded(stage, "f1")).toBe(0);
+    stage.tick(1);
+    expect(rescinded(stage, "f1")).toBe(1);
+    const alone = running().stage;
+    alone.framework("f2");
+    alone.call("f2", { type: "SUPPRESS", framework_id: { value: "M-0001" } });
+    alone.tick(6_000);
+    expect(rescinded(alone, "f1")).toBe(0);
+  });
+
+  test("are left to one that does answer for 15 s", () => {
+    const { stage, offer } = running();
+    const decline = { offer_ids: [offer.id], filters: { refuse_seconds: 0 } };
+    stage.call("f1", { type: "DECLINE", framework_id, decline });
+    stage.tick();
+    stage.framework("f2");
+    stage.tick(14_999);
+    expect(rescinded(stage, "f1")).toBe(0);
+    stage.tick(1);
+    expect(rescinded(stage, "f1")).toBe(1);
+  });
+});
+
+describe("a task", () => {
+  test.each<[TaskState, string]>([
+    ["TASK_FINISHED", "finished"],
+    ["TASK_FAILED", "failed"],
+    ["TASK_KILLED", "killed"],
+    ["TASK_ERROR", "errors"],
+    ["TASK_DROPPED", "dropped"],
+    ["TASK_GONE", "gone"],
+    ["TASK_GONE_BY_OPERATOR", "goneByOperator"],
+    ["TASK_LOST", "lost"],
+  ])("that ends with %s is counted once as %s, and stays ended", (state, counter) => {
+    const stage = launched();
+    for (const said of [state, state, "TASK_RUNNING"] as const)
+      stage.update("a1", "M-0000", { taskId: "t1", state: said });
+    expect(stage.core.state.tally).toMatchObject({ [counter]: 1, updates: 4, launched: 1 });
+    stage.call("f1", { type: "KILL", framework_id, kill: { task_id: { value: "t1" } } });
+    expect(commandsTo(stage.take(), "a1")).toEqual([]);
+  });
+
+  test("keeps one status of each stretch, and the last twenty of those", () => {
+    const stage = launched();
+    const statuses = () => [...agentOf(stage).tasks.values()][0]?.statuses ?? [];
+    stage.update("a1", "M-0000", { taskId: "t1", healthy: true });
+    expect(statuses()).toMatchObject([{ healthy: true }]);
+    for (let turn = 0; turn < 25; turn += 1)
+      stage.update("a1", "M-0000", {
+        taskId: "t1",
+        state: turn % 2 ? "TASK_RUNNING" : "TASK_STARTING",
+        timestamp: turn,
+      });
+    expect([statuses().length, statuses()[0]?.timestamp]).toEqual([20, 5]);
+  });
+
+  test("is killed with the patience that is asked for; one that nobody knows is answered", () => {
+    const stage = launched(partitionAware);
+    const kill_policy = { grace_period: { nanoseconds: 7 } };
+    stage.call("f1", { type: "KILL", framework_id, kill: { task_id: { value: "t1" }, kill_policy } });
+    stage.call("f1", {
+      type: "KILL",
+      framework_id,
+      kill: { task_id: { value: "x" }, agent_id: { value: "M-S0" } },
+    });
+    expect(commandsTo(stage.tape, "a1")).toMatchObject([{ type: "KILL", kill_policy }]);
+    expect(statusesIn(stage.tape, "f1")).toMatchObject([
+      { state: "TASK_GONE", timestamp: stage.date / 1000 },
+    ]);
+  });
+
+  test("is reconciled with its addresses, and without the words of a status that was no end", () => {
+    const stage = launched();
+    const container_status = { executor_pid: 7 };
+    stage.update("a1", "M-0000", { taskId: "t1", container_status, message: "hello" });
+    expect(asked(stage, "t1")).toMatchObject([
+      { container_status, message: "Reconciliation: Latest task state" },
+    ]);
+  });
+
+  test("of a framework that is gone is acknowledged by the master, and frees its place", () => {
+    const stage = launched();
+    stage.call("f1", { type: "TEARDOWN", framework_id });
+    stage.take();
+    stage.update("a1", "M-0000", { taskId: "t1", state: "TASK_KILLING" });
+    expect(agentOf(stage).tasks.size).toBe(1);
+    stage.update("a1", "M-0000", { taskId: "t1", state: "TASK_KILLED" });
+    expect(commandsTo(stage.take(), "a1")).toMatchObject([
+      { uuid: "u-TASK_KILLING" },
+      { uuid: "u-TASK_KILLED" },
+    ]);
+    expect(agentOf(stage).tasks.size).toBe(0);
+  });
+});
+
+describe("a lost agent", () => {
+  test("is told to frameworks with the time, counted, and answers for tasks that nobody knows", () => {
+    const stage = launched(partitionAware);
+    loseAgents(stage);
+    expect(statusesIn(stage.tape, "f1")).toMatchObject([
+      { reason: "REASON_SLAVE_REMOVED", unreachable_time: { nanoseconds: stage.date * 1e6 } },
+    ]);
+    expect(eventsTo(stage.tape, "f1")).toContainEqual({
+      type: "FAILURE",
+      failure: { agent_id: { value: "M-S0" } },
+    });
+    expect(stage.core.state.tally).toMatchObject({ lostAgents: 1, unreachableAgents: 1 });
+    expect(asked(stage, "x", "M-S0")).toMatchObject([{ state: "TASK_UNREACHABLE" }]);
+    stage.call("f1", { type: "RECONCILE", framework_id, reconcile: { tasks: [] } });
+    expect(statusesIn(stage.take(), "f1")).toMatchObject([
+      { task_id: { value: "t1" }, state: "TASK_UNREACHABLE" },
+    ]);
+  });
+
+  test("is forgotten where there are too many, or after its time; the oldest first", () => {
+    const stage = new Stage({ settings: { maxLostAgents: 2, lostAgentMemoryMs: 1_000 } });
+    for (const name of ["a1", "a2", "a3"]) stage.agent(name);
+    const forgotten = () =>
+      stage.take().flatMap((action) => (action.do === "forget" ? [action.agentId] : []));
+    loseAgents(stage);
+    expect(forgotten()).toEqual(["M-S0"]);
+    stage.tick(1_000);
+    expect(forgotten()).toEqual([]);
+    stage.tick(1_000);
+    expect(forgotten()).toEqual(["M-S1"]);
+  });
+});
+
+test("the poorest is served first, then who was served less often, then by name", () => {
+  const shares = new Shares();
+  shares.grow(parseResources("cpus:20;mem:100"));
+  shares.shrink(parseResources("cpus:10"));
+  shares.charge("rich", parseResources("cpus:1;mem:50;gpus:1"));
+  for (const holder of ["often", "often", "seldom"]) shares.charge(holder, parseResources("cpus:2"));
+  shares.release("often", parseResources("cpus:2"));
+  expect(["rich", "often", "new"].map((holder) => shares.dominant(holder))).toEqual([0.5, 0.2, 0]);
+  const sorted = (weight: number) =>
+    shares
+      .sorted(["rich", "often", "seldom", "b", "a"], String, (each) => (each === "rich" ? weight : 1))
+      .join(" ");
+  expect([sorted(1), sorted(5)]).toEqual(["a b seldom often rich", "a b rich seldom often"]);
+  shares.release("often", parseResources("cpus:2"));
+  shares.forgetEmpty(() => false);
+  expect(shares.size).toBe(3);
+  shares.forgetEmpty(() => true);
+  expect(shares.size).toBe(2);
+});
+
+test("timings tell the last one, and percentiles of the last thousand", () => {
+  const timings = new Timings();
+  for (let ms = 1_200; ms > 0; ms -= 1) timings.allocations.note(ms);
+  const run = "allocator/mesos/allocation_run_ms";
+  expect(timings.metrics()).toMatchObject({
+    "allocator/mesos/allocation_runs": 1_200,
+    ...{ [run]: 1, [`${run}/count`]: 1_000, [`${run}/min`]: 1, [`${run}/max`]: 1_000 },
+    ...{ [`${run}/p50`]: 500, [`${run}/p90`]: 900, [`${run}/p95`]: 950, [`${run}/p999`]: 999 },
+    "registrar/state_store_ms/max": 0,
+  });
+});
