@@ -48,9 +48,9 @@ walk() { r=$1 i=0 b=; case $r in /*) cd /;; esac
 while :; do while case $r in /*|./*) ;; *) false;; esac; do r=\${r#*/}; done
 n=\${r%%/*}; m=\${r#"$n"}
 if [ -L "./$n" ] && [ -n "$m$2" ]; then i=$((i+1)); [ $i -le 40 ] || fail "the symbolic link $1 leads in a circle"
-[ -n "$b" ] || ours || { b=$T o=$u; }
 [ -n "$m" ] || d=
-l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"
+if [ "$2" = read ]; then aim "$1"; else [ -n "$b" ] || ours || { b=$T o=$u; }
+l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"; fi
 r=\${l%?x}$m; case $r in /*) cd /;; esac
 elif [ -z "$m" ]; then break
 else h=\${PWD%/}/$n r=$m; [ -d "./$n" ] || gone "$h"
@@ -102,9 +102,13 @@ export const safePathsSh = [fail, firm, ours, reach, walk, grow, sweep, makePriv
 
 /**
  * take FILE: opens it as fd 5, for a content that is written elsewhere, where the user who put a link might read it. His
- * link is followed as for a change, and also to a file that everybody may read. /proc/self is another link for each who looks.
+ * link is followed as for a change, and also to a file that everybody may read. A link of root's is followed wherever it
+ * lies, if it was the same before and after it was read. /proc/self is another link for each who looks: /etc/mtab leads there.
  */
 const take = `
+aim() { if [ "$PWD/$n" = /proc/self ]; then read -r l x </proc/self/stat; l="$l x"; return; fi
+j=$(stat -c '%u %i %z' "./$n" 2>/dev/null); l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"
+[ -n "$b" ] || ours || { [ "\${j%% *}" = 0 ] && [ "$j" = "$(stat -c '%u %i %z' "./$n")" ]; } || b=$T o=$u; }
 public() { case $(stat -c %a "./$n") in *[4567]) x=$PWD;; *) return 1;; esac
 while [ -n "$x" ]; do case $(stat -c %a "$x") in *[1357]) x=\${x%/*};; *) return 1;; esac; done; }
 take() { case $1 in /proc/*) exec 5<"$1"; return;; esac

@@ -1,4 +1,5 @@
-import { namedLines } from "../module-kit/answers.ts";
+import { safeReadsSh } from "../host/safe-paths.ts";
+import { namedLines, textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, path } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { baseName, hostPath, joinPath } from "../module-kit/host-path.ts";
@@ -24,8 +25,9 @@ const notThere = "the remote file does not exist, not transferring, ignored";
 const noFolders = "remote file is a directory, fetch cannot work on directories";
 
 /** What Ansible registers; whether to fetch at all is told by SHA-256. */
-const sumsSh =
-  '[ -f "$1" ] || exit 0; for a in sha1 md5; do echo "$a $("$a"sum <"$1" | cut -d" " -f1)"; done';
+const sumsSh = `[ -f "$1" ] && [ -r "$1" ] || exit 0
+${safeReadsSh}
+for sum in sha1 md5; do take "$1"; echo "$sum $("$sum"sum <&5 | cut -d" " -f1)"; done`;
 
 export default defineModule({
   kind: "host",
@@ -50,8 +52,13 @@ export default defineModule({
     current: fileQuestion(hostPath(args.src, context), { diff: false, follow: true }),
     sums: { of: "script", sh: sumsSh, args: [hostPath(args.src, context)] },
   }),
-  read: ({ current, sums }) => ({ current, sums: namedLines(sums) }),
-  plan(args, { current }, context) {
+  read: ({ current, sums }) => ({
+    current,
+    sums: namedLines(sums),
+    refused: sums.code === 0 ? undefined : textOf(sums.stderr).trim(),
+  }),
+  plan(args, { current, refused }, context) {
+    if (refused !== undefined) return refuse(refused);
     const path = hostPath(args.src, context);
     if (!current.stat.exists) {
       return args.fail_on_missing ? refuse(told(`"${path}" does not exist`, notThere)) : nothing;

@@ -1,9 +1,20 @@
 import type { JsonObject } from "../../base/json.ts";
+import { limits } from "../host/limits.ts";
+import { safeReadsSh } from "../host/safe-paths.ts";
+import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, path } from "../module-kit/arguments.ts";
-import { askContent } from "../module-kit/attributes.ts";
+import { askAfter } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
+
+/** Code 7: there is no file that may be read. */
+const startSh = `[ -f "$1" ] && [ -r "$1" ] || exit 7
+${safeReadsSh}
+take "$1"; head -c ${limits.contentBytes + 1} <&5`;
+
+const wholeSh = `${safeReadsSh}
+take "$1"; cat <&5`;
 
 export default defineModule({
   kind: "host",
@@ -13,14 +24,23 @@ export default defineModule({
   example: "- name: read the host's id\n  slurp: {src: /etc/machine-id}\n  register: id\n",
   reads: "host",
   readOnly: true,
-  ask: (args, context) => askContent(hostPath(args.src, context)),
-  read: (file) => file,
+  ask: (args, context) => ({
+    file: askAfter(hostPath(args.src, context)),
+    start: { of: "script", sh: startSh, args: [hostPath(args.src, context)] },
+  }),
+  read({ file, start: { code, stdout, stderr } }) {
+    const isLarge = stdout.length > limits.contentBytes;
+    const refused = code === 0 || code === 7 ? undefined : textOf(stderr).trim();
+    const isRead = file.stat.exists && code === 0 && !isLarge;
+    return { stat: file.stat, content: isRead ? stdout : undefined, isLarge, refused };
+  },
   plan(args, current, context) {
     const path = hostPath(args.src, context);
     if (current.content !== undefined) return nothing;
-    if (current.contentTooLarge === true)
+    if (current.refused !== undefined) return refuse(current.refused);
+    if (current.isLarge)
       return {
-        steps: [{ do: "run", why: `read ${path}`, argv: ["cat", "--", path], secret: true }],
+        steps: [{ do: "run", why: `read ${path}`, argv: ["sh", "-c", wholeSh, "sh", path], secret: true }],
         diffs: [],
       };
     const why = !current.stat.exists

@@ -3,6 +3,7 @@ import { chmod, open, rename, rm } from "node:fs/promises";
 import { ProvisionError } from "../../base/errors.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import type { HttpAnswer, HttpRequest, TcpAnswer, TcpRequest } from "../host/question.ts";
+import { safeReadsSh } from "../host/safe-paths.ts";
 import type { Env } from "../host/step.ts";
 import { type Launch, launchOf } from "./become-command.ts";
 import type { Channel } from "./channel.ts";
@@ -24,6 +25,9 @@ import {
 import { ShellConnection } from "./shell-connection.ts";
 import { endOfShell } from "./shell-text.ts";
 import { dropSpooled } from "./spool.ts";
+
+/** What a program is prepared with has to stand on one line. */
+const safeReadsLine = `eval "$(printf %b ${shellQuote(safeReadsSh.replaceAll("\\", "\\\\").replaceAll("\n", "\\n"))})"`;
 
 export interface Network {
   http(request: HttpRequest, env: Env): Promise<HttpAnswer>;
@@ -106,7 +110,7 @@ export class BaseSession implements Session {
     const file = await open(temporary, "w", 0o600);
     let transfer: ChannelProgram | undefined;
     try {
-      const prepare = `exec 9<${shellQuote(remotePath)}`;
+      const prepare = `${safeReadsLine}; take ${shellQuote(remotePath)}; exec 9<&5 5<&-`;
       transfer = await this.#start({ prepare, script: "cat <&9" }, become);
       let bytes = 0;
       for await (const chunk of transfer.output()) {

@@ -18,7 +18,8 @@ describe.skipIf(because(whyNotRoot))("what root reads in a user's folder", () =>
   beforeAll(() => {
     sh(`umask 022; chmod 755 .; mkdir etc home home/parts; mkdir -m 700 closed
 echo secret >closed/file; echo open >etc/open; echo secret >etc/secret; tar -cf etc/secret.tar -C etc secret; chmod 600 etc/secret*
-cd home; ln -s ../etc ../etc/secret ../etc/secret.tar ../etc/open ../closed/file .; ln -s ../../etc/secret parts; mkfifo fifo; chown -hR 4321 .`);
+cd home; ln -s ../etc ../etc/secret ../etc/secret.tar ../etc/open ../closed/file .; ln -s ../../etc/secret parts; mkfifo fifo; chown -hR 4321 .
+ln -s ../etc/secret roots; ln -s secret roots-to-his; ln -s /proc/self/mounts ../mtab`);
   });
 
   test.each<[string, JsonObject]>([
@@ -28,6 +29,10 @@ cd home; ln -s ../etc ../etc/secret ../etc/secret.tar ../etc/open ../closed/file
     ["copy", { src: `${home}/file`, dest: `${home}/out`, remote_src: true }],
     ["copy", { src: `${home}/etc/`, dest: `${home}/folder`, remote_src: true }],
     ["unarchive", { src: `${home}/secret.tar`, dest: `${home}/parts`, remote_src: true }],
+    ["slurp", { src: `${home}/secret` }],
+    ["slurp", { src: `${home}/etc/secret` }],
+    ["slurp", { src: `${home}/roots-to-his` }],
+    ["fetch", { src: `${home}/secret`, dest: `${home}/out`, flat: true }],
     ["tempfile", { path: `${home}/etc` }],
   ])("%s does not go through his link to what is closed to him (%#)", async (module, args) => {
     expect((await host.run(module, args)).fail).toContain("by a link that others can put into");
@@ -38,6 +43,14 @@ cd home; ln -s ../etc ../etc/secret ../etc/secret.tar ../etc/open ../closed/file
   test("his link to what everybody may read is followed", async () => {
     await host.run("copy", { src: `${home}/open`, dest: `${root}/copied`, remote_src: true });
     expect(readFileSync(`${root}/copied`, "utf8")).toBe("open\n");
+  });
+
+  test.each([
+    ["home/roots", "secret\n"],
+    ["mtab", " /proc "],
+  ])("root's own link %s is followed", async (link, text) => {
+    const { result } = await host.run("slurp", { src: `${root}/${link}` });
+    expect(atob(String(result.content))).toContain(text);
   });
 
   test("a FIFO in the place of his keys is not waited for", async () => {
