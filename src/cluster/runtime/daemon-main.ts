@@ -5,6 +5,7 @@
 
 import { errorText } from "../../base/error-text.ts";
 import { exit } from "../../base/exit.ts";
+import { endIfHung } from "../../scheduler/watchdog.ts";
 
 type Main = (argv: readonly string[], env: Readonly<Record<string, string | undefined>>) => Promise<number>;
 
@@ -26,11 +27,13 @@ async function selfCheck(): Promise<number> {
 async function main([name, ...argv]: readonly string[]): Promise<number> {
   if (name === "--self-check") return await selfCheck();
   const load = name === undefined ? undefined : daemons[name];
-  if (load === undefined) {
+  if (name === undefined || load === undefined) {
     process.stderr.write(`usage: daemons.mjs ${Object.keys(daemons).join(" | ")} [--flag=value …]\n`);
     return 1;
   }
-  return await (await load())(argv, process.env);
+  const run = await load();
+  if (name !== "cluster-backup") endIfHung(name);
+  return await run(argv, process.env);
 }
 
 const exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {

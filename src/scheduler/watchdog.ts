@@ -1,0 +1,28 @@
+/** To its service manager a daemon that hangs is one that runs. So a second thread ends it, and it is started again. */
+import { Worker } from "node:worker_threads";
+import { errorText } from "../base/error-text.ts";
+import { ProvisionError } from "../base/errors.ts";
+import { every } from "../base/timers.ts";
+
+/** Rounds are counted, not time: where the whole host stood still, so did the watch. */
+const rounds = 12;
+
+/** Only SIGKILL ends a process whose first thread is in a loop, or waits in the kernel. */
+const watch = `const { missed, roundMs, words } = require("node:worker_threads").workerData;
+while (Atomics.add(missed, 0, 1) < ${rounds}) Atomics.wait(missed, 1, 0, roundMs);
+try { require("node:fs").writeSync(2, words); } finally { process.kill(process.pid, "SIGKILL"); }`;
+
+export function endIfHung(name: string, patienceMs = 60_000): void {
+  const missed = new Int32Array(new SharedArrayBuffer(8));
+  const roundMs = patienceMs / rounds;
+  const error = new ProvisionError({
+    code: "system-error",
+    action: `go on with ${name}`,
+    state: `it has hung for ${patienceMs / 1000} seconds, and ends to be started again`,
+    why: "a disk that does not answer, or a defect of provision",
+  });
+  const workerData = { missed, roundMs, words: `${errorText(error)}\n` };
+  every(roundMs, () => void Atomics.store(missed, 0, 0)).unref();
+  // A host that has no thread to spare keeps its daemon, unwatched.
+  new Worker(watch, { eval: true, workerData, execArgv: [] }).on("error", () => undefined).unref();
+}
