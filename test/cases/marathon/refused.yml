@@ -2,6 +2,7 @@
 # be done here. `errors`: each path with the start of a sentence.
 
 - { app: { id: /a }, errors: { /: "AppDefinition must either contain one of 'cmd' or 'args'" } }
+- { app: { id: /a, args: [""] }, errors: { /args(0): "must not be empty: it names the program" } }
 - { app: { id: /a, cmd: x, args: [y] }, errors: { /: "AppDefinition must either contain one of 'cmd' or 'args'" } }
 - { app: { id: /a, cmd: x, container: { type: DOCKER } }, errors: { /container/docker: not defined } }
 - { app: { id: /A_b, cmd: x }, errors: { /id: must fully match regular expression } }

@@ -66,6 +66,12 @@
   becomes: { networks: [{ mode: host }], ports: [10000] }
   warns: [/container/portMappings has no effect on the host's network]
 
+- name: portMappings with the network NONE
+  app: { id: /shut, container: { type: DOCKER, docker: { image: i, network: NONE, portMappings: [{ containerPort: 80 }] } } }
+  becomes: { networks: [{ mode: container, name: none }] }
+  warns: [/container/portMappings has no effect without a network]
+  isKept: true
+
 - name: portMappings beside a host network
   app:
     id: /host

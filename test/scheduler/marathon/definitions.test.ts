@@ -9,6 +9,8 @@ import { type RunningMarathon, runMarathon } from "../../../src/scheduler/marath
 import { MemoryStore } from "../../support/memory-store.ts";
 
 interface Taken {
+  /** What is warned of stays in the definition, and is warned of again. */
+  readonly isKept?: true;
   readonly name: string;
   readonly app: JsonObject;
   readonly becomes: JsonObject;
@@ -46,7 +48,7 @@ const warningsOf = (answer: Response): readonly string[] =>
   (answer.headers.get("warning") ?? "").split(/(?:^|, )299 marathon "/).slice(1);
 
 describe("definitions that are taken", () => {
-  test.each(cases<Taken>("taken.yml"))("$name", async ({ app, becomes, warns = [] }) => {
+  test.each(cases<Taken>("taken.yml"))("$name", async ({ app, becomes, isKept, warns = [] }) => {
     const posted = await send("POST", "/v2/apps?force=true", app);
     expect([posted.status, posted.status === 201 ? "" : await posted.text()]).toEqual([201, ""]);
     expect(warningsOf(posted)).toEqual(warns.map((start) => expect.stringContaining(start) as string));
@@ -57,7 +59,7 @@ describe("definitions that are taken", () => {
 
     const { version, ...definition } = shown;
     const put = await send("PUT", `/v2/apps${id}?force=true`, definition);
-    expect([put.status, warningsOf(put)]).toEqual([200, []]);
+    expect([put.status, warningsOf(put)]).toEqual([200, isKept ? warningsOf(posted) : []]);
     const after = ((await (await send("GET", `/v2/apps${id}`)).json()) as { app: JsonObject }).app;
     expect(after["version"]).toBe(version);
     await send("DELETE", `/v2/apps${id}`);

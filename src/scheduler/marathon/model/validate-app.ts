@@ -91,6 +91,9 @@ function commandViolations({ cmd, args, container }: AppSpec): readonly Violatio
   if (isTooLong(cmd ?? "")) found.push(violation("/cmd", tooLong));
   const hasArgs = args !== undefined && args.length > 0;
   const hasImage = container?.docker !== undefined;
+  // An image's ENTRYPOINT may take an empty word.
+  if (args?.[0] === "" && !hasImage)
+    found.push(violation("/args(0)", "must not be empty: it names the program"));
   if ((cmd !== undefined) !== hasArgs || (cmd === undefined && hasImage)) return found;
   const sentence = "AppDefinition must either contain one of 'cmd' or 'args', and/or a 'container'.";
   return [...found, violation("/", sentence)];
