@@ -169,6 +169,13 @@ describe("GROUP_BY without a number", () => {
     expect(count(world)).toEqual([0, 4, 4]);
   });
 
+  test("never gives way to an agent that lacks the attribute", () => {
+    const world = new World();
+    world.create({ ...many, constraints: [["rakc", "GROUP_BY"]] });
+    world.offer(hosts);
+    expect(count(world)).toEqual([0, 0, 0]);
+  });
+
   test("fills an agent that has room for some, and the others evenly", () => {
     const world = new World();
     world.create(many);

@@ -36,12 +36,12 @@ export class Placement {
   refusal(candidate: Place): ConstraintRefusal | undefined {
     const broken = this.#rules.filter((rule) => !rule.allows(candidate));
     if (broken.length === 0) return undefined;
-    return broken.every(({ isWish }) => isWish) ? "SpreadingOut" : "UnfulfilledConstraint";
+    return broken.every((rule) => rule.yields(candidate)) ? "SpreadingOut" : "UnfulfilledConstraint";
   }
 
   /** The constraints that keep an instance from going there. */
   against(candidate: Place): readonly Constraint[] {
-    const broken = this.#rules.filter((rule) => !rule.isWish && !rule.allows(candidate));
+    const broken = this.#rules.filter((rule) => !rule.yields(candidate) && !rule.allows(candidate));
     return broken.map(({ constraint }) => constraint);
   }
 
@@ -82,6 +82,11 @@ class Rule {
 
   get isWish(): boolean {
     return this.constraint.operator === "GROUP_BY" && this.constraint.value === undefined;
+  }
+
+  /** Evenness gives way, but not to an agent that belongs to no group: a slip in the field would spread nothing, unsaid. */
+  yields(candidate: Place): boolean {
+    return this.isWish && fieldOf(candidate, this.constraint.field) !== undefined;
   }
 
   allows(candidate: Place): boolean {
