@@ -38,6 +38,8 @@ describe("marathon's flags", () => {
   });
 
   test.each([
+    [["--mesos_role=a b"], '"a b" is no name of a role'],
+    [["--local_port_min=30000"], "30000 is above local_port_max"],
     [["--http_credentials=ann"], "it is no user:password"],
     [
       ["--default_accepted_resource_roles=*,db", "--mesos_role=web"],
@@ -116,3 +118,7 @@ test.each(["hostname", "advertise_ip"])(
     expect(() => addressesOf(flags)).toThrow(`Cannot start with --${flag}: "slave 1" is no name or address`);
   },
 );
+
+test.each(["--agent_ping_timeout=0secs", "--max_agent_ping_timeouts=0"])("a master refuses %s", (flag) => {
+  expect(() => settingsOf(read(masterSpec, [flag]).values)).toThrow("no agent could ever answer in time");
+});

@@ -7,6 +7,7 @@ import type { JsonObject } from "../../base/json.ts";
 import { reasonOf } from "../../base/system-error.ts";
 import type { FlagValues } from "../daemon-spec.ts";
 import { HostTls } from "../host-tls.ts";
+import { isRole } from "../mesos/protocol/framework.ts";
 import { type DaemonEnvironment, type DaemonProcess, logToStderr, runDaemon } from "../run-daemon.ts";
 import type { Store } from "../store.ts";
 import { usualPorts } from "../usual-ports.ts";
@@ -92,6 +93,19 @@ type FlagOptions = Omit<MarathonOptions, "detector" | "leadership" | "store" | "
 export function optionsOf(flags: Flags, shown: JsonObject): FlagOptions {
   const hostname = flags.hostname ?? osHostname();
   const principal = flags.mesos_authentication_principal;
+  const { local_port_min: min, local_port_max: max, mesos_role: role } = flags;
+  if (min > max)
+    throw badFlag(
+      "local_port_min",
+      `${min} is above local_port_max, ${max}`,
+      "--local_port_min=10000 --local_port_max=20000",
+    );
+  if (role !== undefined && !isRole(role))
+    throw badFlag(
+      "mesos_role",
+      `"${role}" is no name of a role`,
+      "a word without spaces, like --mesos_role=web",
+    );
   return {
     bindIp: flags.http_address,
     port: flags.http_port,

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { giveUp } from "../../../src/base/give-up.ts";
 import { createServer, type HttpServer } from "../../../src/scheduler/http/http-server.ts";
 import type { HostPort } from "../../../src/scheduler/http/origin.ts";
 import { type RecordWriter, recordStreamResponse } from "../../../src/scheduler/http/record-stream.ts";
@@ -16,6 +17,8 @@ import {
 } from "../../../src/scheduler/marathon/driver/scheduler-driver.ts";
 import { listHeader } from "../../../src/scheduler/mesos/protocol/agent-link.ts";
 import type { SchedulerCall } from "../../../src/scheduler/mesos/protocol/scheduler-call.ts";
+
+vi.mock("../../../src/base/give-up.ts");
 
 interface FakeMaster {
   readonly at: HostPort;
@@ -346,4 +349,12 @@ test("a driver that was stopped listens to no detector any more", () => {
   expect(listeners).toBe(1);
   driver.stop();
   expect(listeners).toBe(0);
+});
+
+test("a Marathon whose principal the master will never take ends", async () => {
+  const master = await startMaster();
+  const ended = new Promise((resolve) => vi.mocked(giveUp).mockImplementation(resolve));
+  master.answer = () => textResponse(400, "Changing framework's principal is not allowed");
+  startDriver(detectorOf(master.at));
+  expect(await ended).toMatchObject({ code: "bad-flag" });
 });

@@ -22,6 +22,7 @@ import {
 import type { TaskStatus } from "../../mesos/protocol/task.ts";
 import { salvageWire } from "../../mesos/protocol/wire.ts";
 import type { MesosCall } from "../core/draft.ts";
+import { giveUpIfUnwelcome } from "./lasting-refusal.ts";
 
 /** Where the leading master is, now and whenever that changes. */
 export interface MasterDetector {
@@ -137,6 +138,7 @@ export class SchedulerDriver {
         await this.#subscribe(master);
       } catch (error) {
         this.#options.log(`subscribing at ${master.host}:${master.port} failed: ${reasonOf(error)}`);
+        giveUpIfUnwelcome(error);
       }
       if (performance.now() - startedAt > maxRetryMs) retryMs = firstRetryMs;
       await this.#pause(retryMs);

@@ -16,14 +16,17 @@ export function openLog(name: string, logDir: string | undefined): LogFile {
   if (logDir === undefined) return { log: logToStderr, path: undefined };
   makeFolder(logDir);
   const path = join(logDir, `${name}.INFO`);
+  let isFailing = false;
   const log: Log = (line) => {
     logToStderr(line);
     try {
       const sizeBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
       if (sizeBytes > maxLogBytes) renameSync(path, `${path}.1`);
       appendFileSync(path, logLine(line));
+      isFailing = false;
     } catch (error) {
-      logToStderr(`the log file cannot be written: ${String(error)}`);
+      if (!isFailing) logToStderr(`the log file cannot be written: ${String(error)}`);
+      isFailing = true;
     }
   };
   return { log, path };

@@ -1,7 +1,7 @@
 /** Frameworks come, go away for a while, fail over, and leave for good. */
 
-import { type FrameworkInfo, rolesOf } from "../protocol/framework.ts";
-import { frameworkRemoved } from "../protocol/refusal-words.ts";
+import { type FrameworkInfo, isRole, rolesOf } from "../protocol/framework.ts";
+import { frameworkRemoved, otherPrincipal } from "../protocol/refusal-words.ts";
 import { id, isUsableId } from "../protocol/wire.ts";
 import { apart } from "./apart.ts";
 import type { Framework } from "./cluster-state.ts";
@@ -46,7 +46,7 @@ function refuseSubscription(
   const problem = problemOfRoles(state, info, framework);
   if (problem !== undefined) return problem;
   if (framework !== undefined && framework.info.principal !== info.principal && !framework.recovered)
-    return "Changing framework's principal is not allowed";
+    return otherPrincipal;
   return undefined;
 }
 
@@ -67,9 +67,6 @@ function problemOfRoles(
   const sum = others.reduce((count, other) => count + other.roles.length, roles.length);
   return sum > mostRoles ? `all frameworks together may have ${mostRoles} roles` : undefined;
 }
-
-const isRole = (role: string): boolean =>
-  role === "*" || (/^[^\s*/.-][^\s*/]*(\/[^\s*/.-][^\s*/]*)*$/.test(role) && role.length < 256);
 
 function admit(turn: Turn, stream: string, frameworkId: string, info: FrameworkInfo): void {
   const framework = newFramework(turn, frameworkId, info);

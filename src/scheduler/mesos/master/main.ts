@@ -75,8 +75,8 @@ async function coordinationOf(flags: Flags, { tls, log, onEnd }: Around): Promis
 }
 
 export const settingsOf = (flags: Flags): Partial<MasterSettings> => ({
-  agentPingTimeoutMs: flags.agent_ping_timeout,
-  maxAgentPingTimeouts: flags.max_agent_ping_timeouts,
+  agentPingTimeoutMs: aboveZero(flags, "agent_ping_timeout"),
+  maxAgentPingTimeouts: aboveZero(flags, "max_agent_ping_timeouts"),
   agentReregisterTimeoutMs: flags.agent_reregister_timeout,
   offerTimeoutMs: flags.offer_timeout,
   maxCompletedFrameworks: flags.max_completed_frameworks,
@@ -85,6 +85,16 @@ export const settingsOf = (flags: Flags): Partial<MasterSettings> => ({
   lostAgentMemoryMs: flags.registry_max_agent_age,
   roleWeights: weightsOf(flags.weights ?? ""),
 });
+
+function aboveZero(flags: Flags, name: "agent_ping_timeout" | "max_agent_ping_timeouts"): number {
+  if (flags[name] > 0) return flags[name];
+  throw new ProvisionError({
+    code: "bad-flag",
+    action: `read flag "${name}"`,
+    state: "with 0 no agent could ever answer in time",
+    fix: "leave it out, or say more than 0",
+  });
+}
 
 function weightsOf(text: string): Record<string, number> {
   const weights: Record<string, number> = {};

@@ -47,3 +47,6 @@ export const hasCapability = (info: FrameworkInfo, capability: FrameworkCapabili
 
 export const rolesOf = (info: FrameworkInfo): readonly string[] =>
   hasCapability(info, "MULTI_ROLE") ? [...new Set(info.roles ?? [])] : [info.role ?? "*"];
+
+export const isRole = (role: string): boolean =>
+  role === "*" || (/^[^\s*/.-][^\s*/]*(\/[^\s*/.-][^\s*/]*)*$/.test(role) && role.length < 256);

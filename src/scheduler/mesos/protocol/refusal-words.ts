@@ -8,3 +8,5 @@ export const unreadableCall = (problem: string): string =>
 /** The original has three verbs for it. Every other refusal of a call means that the subscription is void. */
 export const saysUnreadableCall = (message: string): boolean =>
   /failed to (?:parse|convert|validate)/i.test(message);
+
+export const otherPrincipal = "Changing framework's principal is not allowed";

@@ -1,11 +1,11 @@
-import { existsSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, expect, test, vi } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { openLog } from "../../../../src/scheduler/mesos/daemon/log-file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "provision-log-"));
-afterEach(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(folder, { recursive: true }));
 
 test("a large log is put aside, a small one is gone on with", () => {
   vi.spyOn(process.stderr, "write").mockReturnValue(true);
@@ -17,4 +17,12 @@ test("a large log is put aside, a small one is gone on with", () => {
     return existsSync(`${path}.1`);
   });
   expect(parts).toEqual([false, true]);
+});
+
+test("a log that cannot be written is complained of once", () => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  mkdirSync(join(folder, "shut.INFO"));
+  const { log } = openLog("shut", folder);
+  for (const line of ["one", "two"]) log(line);
+  expect(write.mock.calls.filter(([text]) => String(text).includes("cannot be written"))).toHaveLength(1);
 });

@@ -1,0 +1,17 @@
+import { ProvisionError } from "../../../base/errors.ts";
+import { giveUp } from "../../../base/give-up.ts";
+import { StreamRefused } from "../../http/open-stream.ts";
+import { otherPrincipal } from "../../mesos/protocol/refusal-words.ts";
+
+/** To ask again would change nothing: this Marathon would lead, take apps and launch none. Another one may have other flags. */
+export function giveUpIfUnwelcome(error: unknown): void {
+  if (!(error instanceof StreamRefused) || !error.body.includes(otherPrincipal)) return;
+  giveUp(
+    new ProvisionError({
+      code: "bad-flag",
+      action: "subscribe at the Mesos master",
+      state: "it knows this framework by another mesos_authentication_principal",
+      fix: "take the change of that flag back; or provision restart mesos-master, which then takes the new one",
+    }),
+  );
+}
