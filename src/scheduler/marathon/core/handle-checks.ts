@@ -1,4 +1,5 @@
 /** Results of health and readiness checks → health, and the end of instances that stay ill. */
+import type { TaskStatus } from "../../mesos/protocol/task.ts";
 import { type HealthCheck, isRunByAgent, type Version } from "../model/app.ts";
 import { healthCheckJson } from "../model/app-json.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
@@ -8,7 +9,13 @@ import type { Draft } from "./draft.ts";
 import { countFailure } from "./fail-deployment.ts";
 import { stopInstance } from "./kill.ts";
 import { checksOf, healthOf, rulesFor } from "./readiness.ts";
-import { type CheckResult, type Complaint, instancesOf, type Readiness } from "./state.ts";
+import {
+  type CheckResult,
+  type Complaint,
+  instancesOf,
+  type MarathonState,
+  type Readiness,
+} from "./state.ts";
 
 export interface HealthResult {
   readonly appId: string;
@@ -100,15 +107,36 @@ function nextResult(
   };
 }
 
+const maxCauseChars = 300;
+
+/** Why the check that the agent runs fails. Empty: it does not, or the agent is an original, which does not say. */
+export function agentComplaint(state: MarathonState, instance: Instance): string {
+  const { check = -1, cause = "" } = checksOf(state, instance)?.complaint ?? {};
+  const failing = rulesFor(state, instance)?.healthChecks[check];
+  return failing !== undefined && isRunByAgent(failing) ? cause : "";
+}
+
 /** The agent's own check: it kills by itself, we only note. */
-export function agentHealth(draft: Draft, instance: Instance, alive: boolean): void {
+export function agentHealth(draft: Draft, instance: Instance, status: TaskStatus): void {
+  const { healthy: alive, reason, message } = status;
+  const said =
+    reason === "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED" ? message?.slice(0, maxCauseChars) : undefined;
+  if (alive === undefined && !said) return;
   const checks = rulesFor(draft.state, instance)?.healthChecks ?? [];
   const index = checks.findIndex(isRunByAgent);
   if (index === -1) return;
   const known = checksOf(draft.state, instance) ?? { health: [] };
   const health = [...known.health];
-  const result: HealthResult = { appId: instance.appId, instanceId: instance.id, check: index, alive };
-  health[index] = nextResult(known.health[index], result, draft.date);
+  const cause = said ?? agentComplaint(draft.state, instance);
+  const result = {
+    appId: instance.appId,
+    instanceId: instance.id,
+    check: index,
+    alive: alive === true,
+    cause,
+  };
+  // Within the grace period it says why the check fails, and gives no verdict.
+  if (alive !== undefined) health[index] = nextResult(known.health[index], result, draft.date);
   const wasHealthy = healthOf(draft.state, instance);
   const complaint = complaintOf(known.complaint, result, draft.monotonic);
   draft.putChecks(instance, { ...known, complaint, health: Array.from(health) });

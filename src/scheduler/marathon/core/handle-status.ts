@@ -6,7 +6,7 @@ import { appOfInstance, type Condition, type Instance, isToLive } from "../model
 import { increaseBackoff, noteIllness } from "./backoff.ts";
 import type { Draft } from "./draft.ts";
 import { countFailure } from "./fail-deployment.ts";
-import { agentHealth } from "./handle-checks.ts";
+import { agentComplaint, agentHealth } from "./handle-checks.ts";
 import { killCall } from "./kill.ts";
 import { rulesFor } from "./readiness.ts";
 import { instanceById, isLeftAlone } from "./state.ts";
@@ -91,7 +91,7 @@ function handleLiving(draft: Draft, before: Instance, condition: Condition, stat
     draft.putInstance(after);
     if (after.condition !== before.condition) tellChange(draft, after, after.condition);
   }
-  if (status.healthy !== undefined) agentHealth(draft, after, status.healthy);
+  agentHealth(draft, after, status);
   // It lived through our asking, or came back from behind a partition.
   if (!isToLive(after) && condition !== "killing" && !draft.state.kills.has(after.id)) {
     draft.set("kills", after.id, { since: draft.monotonic, attempts: 1, nextAt: draft.monotonic });
@@ -140,6 +140,7 @@ export function expungeIfDue(draft: Draft, instance: Instance): void {
 }
 
 function handleEnd(draft: Draft, instance: Instance, status: TaskStatus): void {
+  const cause = agentComplaint(draft.state, instance);
   draft.removeInstance(instance);
   tellChange(draft, instance, status.state.slice("TASK_".length));
   if (!isToLive(instance)) return;
@@ -148,9 +149,13 @@ function handleEnd(draft: Draft, instance: Instance, status: TaskStatus): void {
   if (isToBlame && definition !== undefined) increaseBackoff(draft, definition, instance.agentId);
   const wasIll = status.state === "TASK_KILLED" && status.healthy === false;
   if (wasIll && definition !== undefined) noteIllness(draft, definition, instance.agentId);
-  if (isToBlame || wasIll) countFailure(draft, instance, status.message || status.state);
+  if (wasIll)
+    countFailure(draft, instance, `it was killed, as a health check failed${cause && `: ${cause}`}`);
+  if (isToBlame) countFailure(draft, instance, status.message || status.state);
   if (wasIll || (status.state !== "TASK_KILLED" && status.state !== "TASK_FINISHED")) {
-    const message = wasIll ? "Task was killed since health check failed." : wordsOf(instance, status);
+    const message = wasIll
+      ? `Task was killed since health check failed.${cause && ` Reason: ${cause}`}`
+      : wordsOf(instance, status);
     noteFailure(draft, instance, { state: status.state, message });
   }
 }

@@ -4,6 +4,7 @@
  * A launch whose task is known, running or over, is ignored: commands may be repeated, a task never runs twice. Updates of
  * a task are kept on disk before they are sent, sent one at a time, and repeated until the framework acknowledges them.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import type { AgentCommand } from "../protocol/agent-link.ts";
 import { forEngine } from "../protocol/engine-container.ts";
@@ -11,6 +12,7 @@ import { hasCapability } from "../protocol/framework.ts";
 import { isTerminal, type KillPolicy, shownOf, taskKey } from "../protocol/task.ts";
 import { nanosecondsToMs } from "../protocol/wire.ts";
 import { type AgentState, type AgentTask, keyOf } from "./agent-state.ts";
+import type { Verdict } from "./health-check.ts";
 import { firstUpdate, report, sendFirst } from "./status-updates.ts";
 import type { AgentAction, AgentEvent, AgentTurn, Ending } from "./turn.ts";
 
@@ -65,17 +67,22 @@ function observe(
       container_status: event.containerStatus,
       source: "SOURCE_EXECUTOR",
     });
-  } else if (event.is === "health") beHealthy(turn, task, event.healthy, event.killAsUnhealthy);
+  } else if (event.is === "health") beHealthy(turn, task, event);
   else end(turn, task, event.ending);
 }
 
-function beHealthy(turn: AgentTurn, task: AgentTask, healthy: boolean, killAsUnhealthy: boolean): void {
+function beHealthy(
+  turn: AgentTurn,
+  task: AgentTask,
+  { healthy = task.healthy, killAsUnhealthy, cause }: Verdict,
+): void {
   const before = task.healthy;
   task.healthy = healthy;
-  if (task.state === "TASK_RUNNING" && before !== healthy)
+  if (task.state === "TASK_RUNNING" && (before !== healthy || cause !== undefined))
     report(turn, task, {
       state: "TASK_RUNNING",
       reason: "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED",
+      ...(cause !== undefined && { message: cause }),
       container_status: task.statuses.at(-1)?.container_status,
       source: "SOURCE_EXECUTOR",
     });

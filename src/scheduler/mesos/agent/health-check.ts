@@ -26,8 +26,11 @@ export const timesOf = (check: HealthCheck): CheckTimes => ({
 });
 
 export interface Verdict {
-  readonly healthy: boolean;
+  /** Undefined: the failure does not count yet. */
+  readonly healthy: boolean | undefined;
   readonly killAsUnhealthy: boolean;
+  /** Why it fails, where that is news. */
+  readonly cause?: string | undefined;
 }
 
 export interface CheckCourse {
@@ -64,6 +67,14 @@ export const nextLookMs = (
   return Math.max(leastMs, isAwaited ? Math.min(intervalMs, soonMs(ageMs)) : intervalMs);
 };
 
+/** Each is a status update: none for a task that merely takes a moment to listen, and few for one that always answers anew. */
+const startingMs = 5_000;
+const mostCauses = 5;
+
+/** `told`: the causes that were told since the check last passed. */
+export const isNews = (told: readonly string[], cause: string, counts: boolean, ageMs: number): boolean =>
+  (counts || ageMs >= startingMs) && told.at(-1) !== cause && told.length < mostCauses;
+
 export interface Checking {
   readonly task: AgentTask;
   readonly check: HealthCheck;
@@ -84,22 +95,29 @@ export async function checkHealth(checking: Checking): Promise<void> {
   const startedAt = performance.now();
   let course: CheckCourse = { failures: 0, hasBeenHealthy: task.healthy === true };
   const way = { isInside: false };
+  let told: readonly string[] = [];
   await pause(times.delayMs, signal);
   while (!signal.aborted) {
     const passed = await passes(checking, { timeoutMs: times.timeoutMs, signal }, way);
     if (signal.aborted) return;
     const ageMs = performance.now() - startedAt;
     if (passed !== undefined) {
-      const judged = judge(course, passed, times, ageMs);
-      course = judged.course;
-      if (judged.verdict !== undefined) checking.onVerdict(judged.verdict);
+      const { course: next, verdict } = judge(course, passed === true, times, ageMs);
+      course = next;
+      if (passed === true) told = [];
+      if (passed !== true && isNews(told, passed, verdict !== undefined, ageMs)) {
+        told = [...told, passed];
+        checking.onVerdict({ healthy: undefined, killAsUnhealthy: false, ...verdict, cause: passed });
+      } else if (verdict !== undefined) checking.onVerdict(verdict);
     }
     await pause(nextLookMs(course, times, ageMs, checking.leastPauseMs()), signal);
   }
 }
 
-/** Undefined: the host had nothing left to look with, which is no fault of the task. */
-async function passes(checking: Checking, limits: CheckLimits, way: Way): Promise<boolean | undefined> {
+/** A text: why it fails. Undefined: the host had nothing left to look with, which is no fault of the task. */
+type Passed = true | string | undefined;
+
+async function passes(checking: Checking, limits: CheckLimits, way: Way): Promise<Passed> {
   const { check } = checking;
   const host = addressOf(checking);
   if (check.http !== undefined) return await passesHttp(checking, check.http, limits.timeoutMs, way);
@@ -115,18 +133,21 @@ async function passes(checking: Checking, limits: CheckLimits, way: Way): Promis
     if (isMissed === true) return undefined;
     // One whose queue is full listens as well, and has not refused.
     const isRefused = failure?.includes("ECONNREFUSED") === true;
-    return failure === undefined || (isRefused && pidListening(checking, check.tcp.port) !== undefined);
+    return (
+      failure === undefined || (isRefused && pidListening(checking, check.tcp.port) !== undefined) || failure
+    );
   }
   const since = performance.now();
   try {
     if (check.command === undefined) return true;
     const code = await checking.run(check.command, limits);
     const isUnfair = code === undefined && isLateHere(since, limits.timeoutMs);
-    return (isUnfair ? await checking.run(check.command, limits) : code) === 0;
+    const last = isUnfair ? await checking.run(check.command, limits) : code;
+    return last === 0 || (last === undefined ? "took too long, or was killed" : `exited with status ${last}`);
   } catch (error) {
     if (isExhausted(error)) return undefined;
     checking.onFault(error);
-    return false;
+    return "could not be run: the agent's log says why";
   }
 }
 
@@ -137,19 +158,15 @@ interface Way {
 
 type HttpCheck = NonNullable<HealthCheck["http"]>;
 
-async function passesHttp(
-  checking: Checking,
-  http: HttpCheck,
-  timeoutMs: number,
-  way: Way,
-): Promise<boolean | undefined> {
+async function passesHttp(checking: Checking, http: HttpCheck, timeoutMs: number, way: Way): Promise<Passed> {
   const deadline = performance.now() + timeoutMs;
+  let outside: Passed = `nothing listens on port ${http.port}`;
   if (!way.isInside) {
-    const passed = await answersWell(probe, addressOf(checking), http, deadline);
-    if (passed !== false || performance.now() >= deadline) return passed;
+    outside = await answersWell(probe, addressOf(checking), http, deadline);
+    if (typeof outside !== "string" || performance.now() >= deadline) return outside;
   }
   const pid = pidListening(checking, http.port);
-  if (pid === undefined) return false;
+  if (pid === undefined) return outside;
   const passed = await answersWell(probeInside(pid), loopback, http, deadline);
   way.isInside ||= passed === true;
   return passed;
@@ -169,20 +186,23 @@ async function answersWell(
   host: string,
   { scheme = "http", port, path = "/", statuses = [] }: HttpCheck,
   deadline: number,
-): Promise<boolean | undefined> {
+): Promise<Passed> {
   let url = URL.parse(`${scheme}://${host}:${port}${path.startsWith("/") ? path : `/${path}`}`);
   for (let redirects = 0; url !== null && redirects <= maxRedirects; redirects++) {
     const {
       status = 0,
       location,
+      failure,
       isMissed,
     } = await look({ ...targetOf(url), timeoutMs: deadline - performance.now() });
     if (isMissed === true) return undefined;
-    if (statuses.length > 0) return statuses.includes(status);
-    if (location === undefined || status < 300) return status >= 200 && status < 400;
+    // The time that was left is another one at each look.
+    const cause = failure?.replace(/within [\d.e-]+ ms/, "in time") ?? `answered ${status}`;
+    if (statuses.length > 0) return statuses.includes(status) || cause;
+    if (location === undefined || status < 300) return (status >= 200 && status < 400) || cause;
     url = URL.parse(location, url.href);
   }
-  return false;
+  return "its redirects lead nowhere";
 }
 
 const targetOf = ({ protocol, hostname, port, pathname, search }: URL): Omit<ProbeTarget, "timeoutMs"> => ({

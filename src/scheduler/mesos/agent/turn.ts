@@ -47,8 +47,9 @@ export type AgentEvent =
       readonly is: "health";
       readonly key: string;
       readonly containerId: string;
-      readonly healthy: boolean;
+      readonly healthy: boolean | undefined;
       readonly killAsUnhealthy: boolean;
+      readonly cause?: string | undefined;
     }
   | { readonly is: "tick" };
 

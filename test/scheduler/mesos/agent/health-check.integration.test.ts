@@ -111,6 +111,13 @@ describe("a health check", () => {
     await isHealthy({ type: "COMMAND", command: { value, environment } });
   });
 
+  test("that fails says why", async () => {
+    const health_check = { ...often, grace_period_seconds: 0, type: "HTTP", http: { port: 1 } } as const;
+    framework.launch({ id: "t1", command: { value: "sleep 1000" }, health_check });
+    await framework.until(() => framework.statuses.some(({ healthy }) => healthy === false));
+    expect(framework.statuses.find(({ healthy }) => healthy === false)?.message).toContain("ECONNREFUSED");
+  });
+
   test("by HTTPS takes a certificate that the task made itself, and follows redirects", async () => {
     const [key, cert] = ["key", "cert"].map((name) => join(cluster.folder, name));
     const args = `req -x509 -newkey rsa:2048 -nodes -subj /CN=task -days 2 -keyout ${key} -out ${cert}`;

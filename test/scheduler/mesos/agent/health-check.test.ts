@@ -3,6 +3,7 @@ import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-stat
 import {
   type CheckCourse,
   checkHealth,
+  isNews,
   judge,
   nextLookMs,
   timesOf,
@@ -46,11 +47,12 @@ test("a task that never served is looked at often within its grace period, and a
 });
 
 test.each([
-  ["well", 0, true],
-  ["hanging", undefined, false],
+  ["well", 0, true, undefined],
+  ["hanging", undefined, false, "took too long, or was killed"],
+  ["failing", 3, false, "exited with status 3"],
 ])(
   "a command that took too long while the agent stood still runs once more: a %s task is judged by that",
-  async (_, code, healthy) => {
+  async (_, code, healthy, cause) => {
     const stop = new AbortController();
     const verdicts: Verdict[] = [];
     let looks = 0;
@@ -70,6 +72,17 @@ test.each([
       onFault: (error) => expect.fail(String(error)),
     });
     clock.mockRestore();
-    expect([looks, verdicts]).toEqual([2, [{ healthy, killAsUnhealthy: false }]]);
+    expect([looks, verdicts]).toEqual([2, [{ healthy, killAsUnhealthy: false, cause }]]);
   },
 );
+
+test.each([
+  [[], false, 1_000, false, "a task that has just begun"],
+  [[], false, 6_000, true, "one that goes on failing in its grace period"],
+  [[], true, 1_000, true, "a failure that counts"],
+  [["answered 404"], true, 9_000, false, "the same again"],
+  [["refused"], false, 9_000, true, "another answer"],
+  [[..."abcde"], true, 9_000, false, "ever new answers"],
+])("after %j (counts: %s, at %i ms) a cause is told: %s, for %s", (told, counts, ageMs, expected) => {
+  expect(isNews(told, "answered 404", counts, ageMs)).toBe(expected);
+});
