@@ -52,7 +52,7 @@ describe("a deadline", () => {
         appId: "/www",
         onFailure: "rollback",
         reason: expect.stringMatching(
-          /^\/www is not done after 60 s; a1\.local: an instance is starting since 60 s/,
+          /^\/www is not done after 60 s; a1\.local: an instance waits since 60 s for the agent/,
         ),
       }),
     ]);

@@ -1,6 +1,7 @@
 /** Changes on top of a deployment that never came true. */
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { waitsInList } from "../../../src/scheduler/marathon/api/app-info.ts";
 import { waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import { World } from "./support/world.ts";
 
@@ -10,6 +11,9 @@ const failing = (onFailure: string): JsonObject => ({ upgradeStrategy: { deadlin
 const ids = (world: World): readonly string[] => world.living("/www").map(({ id }) => id);
 const remedies = (world: World): readonly string[] =>
   [...world.state.failedDeployments.values()].map(({ remedy }) => remedy);
+
+const listed = (world: World, id: string): object =>
+  waitsInList(world.state, world)(world.state.apps.get(id) ?? expect.fail());
 
 function running(): { world: World; before: readonly string[] } {
   const world = new World();
@@ -184,6 +188,23 @@ describe.each(["rollback", "hold", "suspend"])("an app whose dependency never ra
     expect(started(world)).toBe(1);
   });
 
+  test("stays off when it gets a label, until what it needs serves", () => {
+    const world = failed();
+    world.update("/shop/web", { labels: { team: "a" } });
+    expect([started(world), world.state.deploying.has("/shop/web"), listed(world, "/shop/web")]).toEqual([
+      0,
+      false,
+      { waitsFor: [expect.stringContaining("its turn never came")] },
+    ]);
+    world.update("/shop/db", { cmd: "good", instances: 1 }, { force: true });
+    world.killAll("/shop/db");
+    world.offer(agents);
+    world.runAll("/shop/db");
+    world.wait(6_000);
+    world.update("/shop/web", { labels: { team: "b" } });
+    expect(started(world)).toBe(1);
+  });
+
   test("starts when it is asked for by itself", () => {
     const world = failed();
     world.update("/shop/web", { instances: 1 });
@@ -197,4 +218,13 @@ test("a launch that was lost with a leader is told as that", () => {
   world.offer(agents);
   for (const one of world.living("/www")) world.status(one, "TASK_LOST", { reason: "REASON_RECONCILIATION" });
   expect(world.state.failures.get("/www")?.message).toContain("did not reach the agent");
+});
+
+test("the list tells of an app whose deployment was stopped", () => {
+  const { world } = running();
+  expect(listed(world, "/www")).toEqual({});
+  world.update("/www", { cmd: "bad" });
+  const [id = ""] = world.state.deployments.keys();
+  world.run({ kind: "revertDeployment", id, cancelOnly: true });
+  expect(listed(world, "/www")).toEqual({ waitsFor: [expect.stringContaining("of an older version")] });
 });

@@ -119,3 +119,30 @@ test("a check that asks for no page is not named by one", () => {
   world.runAll("/www");
   expect(words(world)).toEqual(["s1.local: the check COMMAND has not passed yet"]);
 });
+
+test("what a check of the agent answers is told while it waits, and as the reason of the failure", () => {
+  const world = new World();
+  const healthChecks = [{ protocol: "MESOS_HTTP", path: "/up" }];
+  world.create({ ...app, healthChecks, upgradeStrategy: { maxFailures: 1 } });
+  world.offer({ s1: {} });
+  const [one = expect.fail()] = world.instances("/www");
+  const reason = "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED";
+  world.status(one, "TASK_RUNNING", { reason, message: "answered 404" });
+  expect(words(world)).toEqual(["s1.local: the check /up fails since 0 s: answered 404"]);
+  expect(world.events.map(({ eventType }) => eventType)).not.toContain("health_status_changed_event");
+  world.status(one, "TASK_RUNNING", { healthy: false, reason: "REASON_RECONCILIATION", message: "Latest" });
+  world.status(one, "TASK_KILLED", { healthy: false, message: "Command terminated with signal Terminated" });
+  expect([...world.state.failedDeployments.values()].map((failed) => failed.reason)).toEqual([
+    "1 instance of /www failed, the last on s1.local: it was killed, as a health check failed: answered 404",
+  ]);
+});
+
+test("an agent that does not answer a launch is named as that", () => {
+  const world = new World();
+  world.create(app);
+  world.offer({ s1: {} });
+  world.wait(20_000);
+  expect(words(world)).toEqual([
+    "s1.local: an instance waits since 20 s for the agent, which is busy or silent",
+  ]);
+});

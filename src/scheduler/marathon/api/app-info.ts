@@ -6,7 +6,7 @@ import { readinessJson } from "../core/deployment-json.ts";
 import { isFresh } from "../core/reconcile-app.ts";
 import type { MarathonState } from "../core/state.ts";
 import { instancesOf } from "../core/state.ts";
-import { waitsFor } from "../core/waits-for.ts";
+import { isLeftUndone, waitsFor } from "../core/waits-for.ts";
 import type { AppDefinition, AppId } from "../model/app.ts";
 import { appJson } from "../model/app-json.ts";
 import type { Instance } from "../model/instance.ts";
@@ -47,14 +47,15 @@ export function appInfo(state: MarathonState, app: AppDefinition, { embeds, now 
 }
 
 /**
- * Of apps in a deployment, or left by one that failed. Those that lack instances are explained by the queue: that takes a
+ * Of apps in a deployment, or left by one that failed or was stopped. Those that lack instances are explained by the queue: that takes a
  * look at every agent.
  */
 export function waitsInList(state: MarathonState, now: Moment): (app: AppDefinition) => object {
   const failed = new Set([...state.failedDeployments.values()].map(({ version }) => version));
-  return ({ id, version }) =>
-    (state.deploying.has(id) || failed.has(version)) && !state.queue.has(id)
-      ? { waitsFor: waitsFor(state, id, now) }
+  return (app) =>
+    !state.queue.has(app.id) &&
+    (state.deploying.has(app.id) || failed.has(app.version) || isLeftUndone(state, app))
+      ? { waitsFor: waitsFor(state, app.id, now) }
       : {};
 }
 

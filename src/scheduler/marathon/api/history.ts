@@ -35,7 +35,9 @@ export class History {
   note(event: MarathonEvent): void {
     const { eventType, timestamp } = event;
     if (eventType === "status_update_event") {
-      this.#status = { taskId: textOf(event["taskId"]), message: textOf(event["message"]) };
+      // That Mesos was asked again says nothing of the instance.
+      const message = textOf(event["message"]).replace(/^Reconciliation: Latest task state$/, "");
+      this.#status = { taskId: textOf(event["taskId"]), message };
       return;
     }
     const ofInstance = this.#ofInstance(event);

@@ -27,6 +27,7 @@ import { ServicePorts } from "./service-ports.ts";
 import { type GroupSpec, instancesOf, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 import { type Unfinished, unfinishedOf } from "./unfinished.ts";
+import { staysOff } from "./unstarted.ts";
 
 export interface RootChange {
   /** undefined: the app goes. */
@@ -67,6 +68,11 @@ export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
     draft.state,
     changes.flatMap(({ from, to }) => (to === undefined ? (from ?? []) : [])),
   );
+  for (const { id, from, to } of changes)
+    for (const port of to === undefined ? [] : ports.sharedAnew(to, from))
+      draft.warnings.push(
+        `${id} has the service port ${port} with another app: the proxies serve only one there`,
+      );
   const added = [...changes.flatMap(({ id, from }) => (from === undefined ? [id] : [])), ...groups.keys()];
   if (added.length > 0) refuseSharedIds(draft.state, commonStart(added));
   const looked = [...changes, ...membersOf(draft.state, change.groups)];
@@ -74,7 +80,9 @@ export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
   if (hasCycle(draft.state, looked)) {
     throw invalidObject([violation("/", "Dependency graph has cyclic dependencies.")]);
   }
-  const deployment = { ...newDeployment(draft, change, changes, version), ...removed };
+  const isAlone = change.apps.size === 1 && change.reverts === undefined;
+  const toDo = changes.filter((one) => !(isAlone && staysOff(draft.state, one, draft.monotonic)));
+  const deployment = { ...newDeployment(draft, change, toDo, version), ...removed };
   draft.tell("deployment_info", {
     ...deploymentInfoJson(draft.state, deployment),
     currentStep: stepJson(deployment.steps[0] ?? []),
@@ -113,6 +121,14 @@ export function dryRun(
     unfinished: unfinishedOf(draft.state, change.apps.keys(), draft.monotonic),
   });
   refuseThicket(changes, groups);
+  const apps = new Map(draft.state.apps);
+  for (const { id, to } of changes) {
+    if (to === undefined) apps.delete(id);
+    else apps.set(id, to);
+  }
+  // A group that holds an app is found by that app; an empty one would give way.
+  const added = changes.flatMap(({ id, from }) => (from === undefined ? [id] : []));
+  if (added.length > 0) refuseSharedIds({ apps, groups: new Map() }, commonStart(added));
   return { steps: planSteps(changes, groups), plan: planApps(changes, change.apps.keys()) };
 }
 
@@ -127,7 +143,7 @@ const changesOf = (draft: Draft, { apps }: Pick<RootChange, "apps">, given: Give
   [...apps].flatMap(([id, wanted]) => changeOf(draft, id, wanted, given));
 
 /** An id names an app or a group, never both. `start`: what the new ones begin with; the others were looked at before. */
-function refuseSharedIds({ apps, groups }: MarathonState, start: string): void {
+function refuseSharedIds({ apps, groups }: Pick<MarathonState, "apps" | "groups">, start: string): void {
   const near = [...apps.keys(), ...groups.keys()].filter((id) => id.startsWith(start));
   const clash =
     near.find((id) => apps.has(id) && groups.has(id)) ?? near.flatMap(ancestorsOf).find((id) => apps.has(id));

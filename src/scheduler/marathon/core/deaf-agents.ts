@@ -21,7 +21,7 @@ export const deafAgents = (state: MarathonState, now: number): ReadonlySet<strin
     ),
   );
 
-const isLyingThere = ({ condition, since }: Instance, now: number): boolean =>
+export const isLyingThere = ({ condition, since }: Instance, now: number): boolean =>
   (condition === "launching" || condition === "staging") && now - since >= launchPatienceMs;
 
 /** It was told to end, had all the time that its app gives it, and is still there. */

@@ -41,6 +41,16 @@ export class ServicePorts {
     }
   }
 
+  /** The numbers that an app did not have before, and that others have too. */
+  sharedAnew(app: AppSpec, before: AppSpec | undefined): readonly number[] {
+    const own = portsOf(app).map(({ servicePort }) => servicePort);
+    const had = new Set(before === undefined ? [] : portsOf(before).map(({ servicePort }) => servicePort));
+    return [...new Set(own)].filter((port) => {
+      const holders = port === 0 || had.has(port) ? 0 : (this.#holders.get(port) ?? 0);
+      return holders > 1 && holders > own.filter((one) => one === port).length;
+    });
+  }
+
   #isFree = (port: number): boolean => (this.#holders.get(port) ?? 0) === 0;
 
   /**

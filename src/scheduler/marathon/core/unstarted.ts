@@ -2,9 +2,10 @@
  * Apps that a failed deployment was to start after others. They stay off until a deployment comes to them: else the very
  * failure of what they depend on would start them.
  */
-import type { AppDefinition, AppId } from "../model/app.ts";
+import { type AppDefinition, type AppId, isSame } from "../model/app.ts";
 import { courseOf, type Deployment, type FailedDeployment } from "../model/deployment.ts";
 import type { Draft } from "./draft.ts";
+import { isReady } from "./readiness.ts";
 import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
 
 /** The failure that keeps an app off. What has instances is never ended for it. */
@@ -13,9 +14,23 @@ export function keptOffBy(
   app: AppDefinition | undefined,
 ): FailedDeployment | undefined {
   if (app === undefined || instancesOf(state, app.id).size > 0) return undefined;
-  for (const failed of state.failedDeployments.values())
-    if (failed.version === app.version && failed.unstarted?.includes(app.id) === true) return failed;
+  for (const failed of state.failedDeployments.values()) {
+    const isAsThen = app.lastScalingAt <= failed.version && app.lastConfigChangeAt <= failed.version;
+    if (isAsThen && failed.unstarted?.includes(app.id) === true) return failed;
+  }
   return undefined;
+}
+
+/** A change in place, as of a label, does not ask for a start as long as nothing serves of the app that failed. */
+export function staysOff(
+  state: MarathonState,
+  { from, to }: Readonly<Record<"from" | "to", AppDefinition | undefined>>,
+  now: number,
+): boolean {
+  const failed = keptOffBy(state, to);
+  if (failed === undefined || from === undefined || to === undefined || from === to) return false;
+  if (!state.apps.has(failed.app) || !isSame(from, to, (key) => key !== "dependencies")) return false;
+  return ![...instancesOf(state, failed.app).values()].some((one) => isReady(state, one, now));
 }
 
 function hasHadTurn(deployment: Deployment, app: AppId): boolean {

@@ -8,6 +8,7 @@ import { courseOf, type Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { launchableAt } from "./backoff.ts";
 import { Placement } from "./constraints.ts";
+import { isLyingThere } from "./deaf-agents.ts";
 import { isActionDone } from "./deployments.ts";
 import type { Lack } from "./free-resources.ts";
 import { knownAgents, rolesOf, stayingOf } from "./match-offers.ts";
@@ -31,6 +32,16 @@ export function waitsFor(state: MarathonState, appId: AppId, { monotonic }: Mome
     ...turn(state, appId),
     ...leftBehind(state, appId, instances),
   ];
+}
+
+/** Whether a deployment that failed or was stopped left something to tell. It costs less than the telling. */
+export function isLeftUndone(state: MarathonState, app: AppDefinition): boolean {
+  for (const one of instancesOf(state, app.id).values()) {
+    const { complaint, health = [] } = checksOf(state, one) ?? {};
+    const hasNeverPassed = complaint !== undefined && health[complaint.check]?.firstSuccess === undefined;
+    if (isToLive(one) && (hasNeverPassed || !isFresh(one, app))) return true;
+  }
+  return keptOffBy(state, app) !== undefined;
 }
 
 /** Of an app whose deployment is still at work on others. */
@@ -98,20 +109,22 @@ function unreadyInWords(
   const longest = new Map<string, Unready>();
   for (const instance of instances) {
     if (!isToLive(instance) || isReady(state, instance, now)) continue;
-    const found = unreadiness(state, instance);
+    const found = unreadiness(state, instance, now);
     const kind = found.words("");
     if (found.since < (longest.get(kind)?.since ?? Number.POSITIVE_INFINITY)) longest.set(kind, found);
   }
   return [...longest.values()].map(({ since, words }) => words(`since ${lasting(now - since)}`));
 }
 
-function unreadiness(state: MarathonState, instance: Instance): Unready {
+function unreadiness(state: MarathonState, instance: Instance, now: number): Unready {
   const { host, condition } = instance;
   const told = (words: Unready["words"], since = instance.since): Unready => ({
     since,
     words: (time) => `${host}: ${words(time)}`,
   });
   if (condition === "unreachable") return told((since) => `cannot be reached ${since}`);
+  if (isLyingThere(instance, now))
+    return told((since) => `an instance waits ${since} for the agent, which is busy or silent`);
   if (condition !== "running") return told((since) => `an instance is starting ${since}`);
   const { healthChecks = [], readinessChecks: [readiness] = [] } = rulesFor(state, instance) ?? {};
   const { complaint, health = [] } = checksOf(state, instance) ?? {};
