@@ -5,7 +5,7 @@ import { Chart, type Point } from "./chart.tsx";
 import { useHostLinks } from "./hosts.ts";
 import { Ago, Empty, Id, Lost, Meter, State, Table } from "./kit.tsx";
 import { useLive } from "./live.ts";
-import { MasterRows, ZooKeeperRows } from "./masters.tsx";
+import { MastersTab, ZooKeeperRows } from "./masters.tsx";
 import {
   type Agent,
   type Framework,
@@ -26,7 +26,7 @@ import { VirtualRows } from "./virtual-rows.tsx";
 const mostLostNamed = 10;
 const tabs = ["agents", "tasks", "ended", "frameworks", "roles", "masters"] as const;
 
-export function ClusterPage({ place }: { place: Place }) {
+export function ClusterPage({ place, marathon }: { place: Place; marathon: string }) {
   const live = useLive<MasterState>("/ui/mesos/state", 3_000);
   const tab = tabs.find((name) => name === place.parts[1]) ?? "agents";
   const search = place.query.get("search") ?? "";
@@ -76,7 +76,11 @@ export function ClusterPage({ place }: { place: Place }) {
           onInput={(event) => replacePlace(linkTo(["cluster", tab], { search: event.currentTarget.value }))}
         />
       </div>
-      <Tab tab={tab} state={value} search={search.toLowerCase()} />
+      {tab === "masters" ? (
+        <MastersTab marathon={marathon} />
+      ) : (
+        <Tab tab={tab} state={value} search={search.toLowerCase()} />
+      )}
     </main>
   );
 }
@@ -98,13 +102,6 @@ function Tab({ tab, state, search }: { tab: (typeof tabs)[number]; state: Master
   if (tab === "agents") return <Agents state={state} search={search} />;
   if (tab === "frameworks") return <Frameworks frameworks={state.frameworks} search={search} />;
   if (tab === "roles") return <RoleRows frameworks={state.frameworks} search={search} />;
-  if (tab === "masters")
-    return (
-      <>
-        <MasterRows />
-        <ZooKeeperRows />
-      </>
-    );
   return <Tasks key={tab} state={state} isEnded={tab === "ended"} search={search} />;
 }
 

@@ -94,7 +94,7 @@ function Page({ page, place }: { page: string; place: Place }) {
     case "self":
       return <AgentPage place={place} id="self" />;
     default:
-      return <ClusterPage place={place} />;
+      return <ClusterPage place={place} marathon={marathon} />;
   }
 }
 

@@ -1,4 +1,4 @@
-/** Who leads and who stands by: the masters, and the servers of ZooKeeper that elect them. */
+/** Who leads, who stands by and who is down: the masters, the Marathons, and the servers of ZooKeeper that elect them. */
 import { Empty, Lost, State, Table } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { Masters, ZooKeeper } from "./mesos.ts";
@@ -6,26 +6,103 @@ import { number } from "./text.ts";
 
 const everyMs = 5_000;
 
-export function MasterRows() {
-  const live = useLive<Masters>("/ui/mesos/masters", everyMs);
-  const columns = [{ name: "Master" }, { name: "State" }, { name: "Address" }, { name: "Version" }];
-  const rows = (live.value?.masters ?? []).map(({ hostname, host, port, version, leads }) => ({
-    key: `${host}:${port}`,
-    cells: [
-      hostname ?? host,
-      <State key="state" mood={leads ? "good" : "off"}>
-        {leads ? "leads" : "stands by"}
-      </State>,
-      `${host}:${port}`,
-      version,
-    ],
+interface Marathons {
+  readonly leader: string;
+  /** host:port. The original does not tell them. */
+  readonly contenders?: readonly string[];
+}
+
+interface Standing {
+  readonly name: string;
+  /** All that its host is called. */
+  readonly hosts: readonly string[];
+  readonly leads: boolean;
+  readonly more: readonly string[];
+}
+
+const hostOf = (address: string): string => address.replace(/:\d+$/, "");
+
+export function MastersTab({ marathon }: { marathon: string }) {
+  const masters = useLive<Masters>("/ui/mesos/masters", everyMs);
+  const marathons = useLive<Marathons>(`${marathon}/v2/leader?embed=contenders`, everyMs);
+  const zookeeper = useLive<ZooKeeper>("/ui/mesos/zookeeper", everyMs);
+  const servers = (zookeeper.value?.servers ?? []).map(({ server }) => hostOf(server));
+  const ofMasters = (masters.value?.masters ?? []).map(
+    ({ host, hostname = host, port, version = "", leads }) => ({
+      name: hostname,
+      hosts: [hostname, host],
+      leads,
+      more: [`${host}:${port}`, version],
+    }),
+  );
+  const { leader, contenders } = marathons.value ?? {};
+  const ofMarathons = (contenders ?? (leader === undefined ? [] : [leader])).map((name) => ({
+    name,
+    hosts: [hostOf(name)],
+    leads: name === leader,
+    more: [],
   }));
   return (
     <>
-      <Lost of={[live]} />
-      {rows.length === 0 ? null : <Table label="Masters" columns={columns} rows={rows} />}
+      <Lost of={[masters]} />
+      <Election kind="Master" more={["Address", "Version"]} standing={ofMasters} servers={servers} />
+      <h2>Marathon</h2>
+      {marathons.error === undefined ? (
+        <Election
+          kind="Marathon"
+          more={[]}
+          standing={ofMarathons}
+          servers={contenders === undefined ? [] : servers}
+        />
+      ) : (
+        <Empty>{marathons.error.message}</Empty>
+      )}
+      <ZooKeeperRows />
     </>
   );
+}
+
+/**
+ * Who is down has left no trace in the election. But where all that stand are on hosts of ZooKeeper, as the roles place
+ * them, its other hosts should have one too.
+ */
+function absentOf(standing: readonly Standing[], servers: readonly string[]): readonly string[] {
+  if (!standing.every(({ hosts }) => hosts.some((host) => servers.includes(host)))) return [];
+  return [...new Set(servers)].filter((server) => !standing.some(({ hosts }) => hosts.includes(server)));
+}
+
+interface ElectionProps {
+  readonly kind: string;
+  /** Further columns. */
+  readonly more: readonly string[];
+  readonly standing: readonly Standing[];
+  readonly servers: readonly string[];
+}
+
+function Election({ kind, more, standing, servers }: ElectionProps) {
+  if (standing.length === 0) return null;
+  const there = standing.map(({ name, leads, more: cells }) => ({
+    key: [name, ...cells].join(" "),
+    cells: [
+      name,
+      <State key="state" mood={leads ? "good" : "off"}>
+        {leads ? "leads" : "stands by"}
+      </State>,
+      ...cells,
+    ],
+  }));
+  const absent = absentOf(standing, servers).map((name) => ({
+    key: name,
+    cells: [
+      name,
+      <State key="state" mood="bad">
+        down, or cut off
+      </State>,
+      ...more.map(() => ""),
+    ],
+  }));
+  const columns = [kind, "State", ...more].map((name) => ({ name }));
+  return <Table label={`${kind}s`} columns={columns} rows={[...there, ...absent]} />;
 }
 
 /** A master tells this also while none leads, when it matters most. */

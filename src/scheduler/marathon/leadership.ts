@@ -2,6 +2,7 @@
 import { later } from "../../base/timers.ts";
 import type { HostTls } from "../host-tls.ts";
 import type { ZooKeeperAddress } from "../zookeeper/connect-string.ts";
+import { sortContenders } from "../zookeeper/election-decision.ts";
 import { LeaderDetector } from "../zookeeper/leader-detector.ts";
 import { LeaderElection } from "../zookeeper/leader-election.ts";
 import { takeOverNodes } from "../zookeeper/take-over-nodes.ts";
@@ -19,6 +20,8 @@ export interface Leadership {
   isLeader(): boolean;
   /** host:port */
   leader(): string | undefined;
+  /** All that stand, as host:port, for show. Left out where one stands alone. */
+  contenders?(): Promise<readonly string[]>;
   /** Gives the office up and stands again later. */
   stepDown(): Promise<void>;
   withdraw(): Promise<void>;
@@ -121,6 +124,12 @@ export function zookeeperLeadership(options: ZooKeeperLeadershipOptions): ZooKee
     },
     isLeader: () => election?.isLeader() === true,
     leader: () => detector.leader?.content.toString("utf8"),
+    contenders: async () => {
+      const names = sortContenders(await client.getChildren(path), memberPrefix);
+      const nodes = await Promise.allSettled(names.map((name) => client.getData(`${path}/${name}`)));
+      // One that goes just now stands no more.
+      return nodes.flatMap((node) => (node.status === "fulfilled" ? [node.value.data.toString("utf8")] : []));
+    },
     stepDown: async () => {
       await election?.resign("stepped down");
       later(restandMs, stand);

@@ -263,6 +263,7 @@ class Marathon {
       history: (appId) => this.#term?.history.of(appId) ?? [],
       clock: this.#clock,
       leader: () => this.#leadership?.leader(),
+      contenders: async () => (await this.#leadership?.contenders?.()) ?? [this.#self],
       isLeader: () => this.#isServing(),
       masterUrl: () => {
         const master = this.#options.detector.current;

@@ -179,6 +179,23 @@ describe("the cluster", () => {
     await rows("ZooKeeper", shown);
   });
 
+  test("lists its Marathons, and who is down where ZooKeeper's hosts are those of the masters", async () => {
+    const servers = ["master1", "10.0.0.2", "master3"].map((host) => ({ server: `${host}:2181` }));
+    const marathons = { leader: "master3:8080", contenders: ["master3:8080", "master1:8080"] };
+    const more = { "/ui/mesos/zookeeper": { servers }, "/ui/marathon/v2/leader": marathons };
+    await visitCluster(more, "#/cluster/masters");
+    await rows("Masters", [
+      ["master1", "leads", "10.0.0.1:5050", ""],
+      ["10.0.0.2", "stands by", "10.0.0.2:5050", ""],
+      ["master3", "down, or cut off", "", ""],
+    ]);
+    await rows("Marathons", [
+      ["master3:8080", "leads"],
+      ["master1:8080", "stands by"],
+      ["10.0.0.2", "down, or cut off"],
+    ]);
+  });
+
   test("lists its frameworks, and leads to their own pages", async () => {
     await visitCluster({}, "#/cluster/frameworks");
     await rows("Frameworks", [

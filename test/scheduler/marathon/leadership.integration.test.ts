@@ -32,6 +32,7 @@ test.skipIf(because(whyNoZooKeeper))(
     await expect.poll(b.ownPath).toMatch(/^\/leader\/member_/);
     await expect.poll(b.leadership.leader).toBe("a:8080");
     expect(b.leadership.isLeader()).toBe(false);
+    expect(await b.leadership.contenders?.()).toEqual(["a:8080", "b:8080"]);
     await a.leadership.stepDown();
     await expect.poll(b.leadership.isLeader).toBe(true);
     await expect.poll(a.leadership.leader).toBe("b:8080");

@@ -25,6 +25,8 @@ export interface ApiContext {
   readonly clock: Clock;
   /** host:port of whoever leads, as far as known. */
   leader(): string | undefined;
+  /** All that stand for election, as host:port. */
+  contenders(): Promise<readonly string[]>;
   isLeader(): boolean;
   /** The leading Mesos master's pages, where the original's web interface looks for logs. */
   masterUrl(): string | undefined;

@@ -28,7 +28,7 @@ export const otherRoutes = (context: ApiContext): readonly Route[] => [
   { method: "DELETE", path: "/v2/queue/*id/delay", handle: (request) => resetDelay(context, request) },
   { method: "GET", path: "/v2/history/*id", handle: (request) => showHistory(context, request) },
   { method: "GET", path: "/v2/info", handle: () => jsonResponse(200, infoJson(context)) },
-  { method: "GET", path: "/v2/leader", handle: () => showLeader(context) },
+  { method: "GET", path: "/v2/leader", handle: (request) => showLeader(context, request) },
   { method: "DELETE", path: "/v2/leader", handle: (request) => abdicate(context, request) },
   { method: "GET", path: "/v2/plugins", handle: () => jsonResponse(200, { plugins: [] }) },
   { method: "GET", path: "/v2/pods", handle: () => jsonResponse(200, []) },
@@ -147,10 +147,11 @@ function stateOrNone(context: ApiContext): MarathonState | undefined {
   return context.isLeader() ? context.state() : undefined;
 }
 
-function showLeader(context: ApiContext): HttpResponse {
+async function showLeader(context: ApiContext, { query }: HttpRequest): Promise<HttpResponse> {
   const leader = context.leader();
   if (leader === undefined) throw message(404, "There is no leader");
-  return jsonResponse(200, { leader });
+  const more = query.all("embed").includes("contenders") && { contenders: await context.contenders() };
+  return jsonResponse(200, { leader, ...more });
 }
 
 function abdicate(context: ApiContext, { query }: HttpRequest): HttpResponse {
