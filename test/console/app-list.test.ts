@@ -120,6 +120,7 @@ describe("the state of an app", () => {
     ["waiting", { ...none, lastTaskFailure: failure("2025-12-31") }, undefined, undefined],
     ["unhealthy", { tasksUnhealthy: 1 }, undefined, undefined],
     ["waiting", none, entry(true, ["InsufficientCpus"]), "no agent fits: too few free CPUs (2 offers)"],
+    ["waiting", { waitsFor: ["s1: the check / fails"] }, undefined, "s1: the check / fails"],
     ["waiting", none, entry(true, []), "waits for an offer of an agent"],
   ] as const)("%s", (word, fields, queued, why) => {
     expect(stateOf(app("/a", fields), queued)).toMatchObject({ word, ...(why && { why }) });
@@ -129,4 +130,9 @@ describe("the state of an app", () => {
 test.each(["TEAM:Shop", "team:shop", "shop", "/WWW"])("a search for %s does not heed the case", (search) => {
   const views = viewsOf([app("/www", { labels: { Team: "SHOP" } }), app("/db")], []);
   expect(rowsOf(views, { ...everything, search })).toMatchObject([{ app: { id: "/www" } }]);
+});
+
+test("an app is found by its service port", () => {
+  const views = viewsOf([app("/www", { ports: [10_003] }), app("/db")], []);
+  expect(rowsOf(views, { ...everything, search: "10003" })).toMatchObject([{ app: { id: "/www" } }]);
 });

@@ -16,17 +16,24 @@ export function useActualUsage(agents: readonly string[]): Usages {
   const asked = [...new Set(agents)].slice(0, mostAgents).sort().join(" ");
   useEffect(() => {
     if (asked === "") return;
-    let before: readonly Measured[] = [];
-    const reader = readEvery(
-      async () => (await Promise.all(asked.split(" ").map(readAgent))).flat(),
-      { everyMs, isHidden: () => document.hidden },
-      ({ value: now = [] }) => {
-        setUsages(usageBetween(before, now));
-        before = now;
-      },
-    );
-    reader.read();
-    return reader.stop;
+    const byAgent = new Map<string, Usages>();
+    // Each by itself: one that is silent keeps no other's numbers away.
+    const readers = asked.split(" ").map((agent) => {
+      let before: readonly Measured[] = [];
+      return readEvery(
+        () => readAgent(agent),
+        { everyMs, isHidden: () => document.hidden },
+        ({ value: now = [] }) => {
+          byAgent.set(agent, usageBetween(before, now));
+          before = now;
+          setUsages(new Map([...byAgent.values()].flatMap((found) => [...found])));
+        },
+      );
+    });
+    for (const { read } of readers) read();
+    return () => {
+      for (const { stop } of readers) stop();
+    };
   }, [asked]);
   return usages;
 }

@@ -26,7 +26,7 @@ export type Row =
 export type Order = "name" | "state" | "instances" | "cpus" | "mem";
 
 export interface Wanted {
-  /** Each must be in the id, or in a label as `name:value`; `host:x` names a host that it runs on. */
+  /** Each must be in the id, a service port, or in a label as `name:value`; `host:x` names a host that it runs on. */
   readonly search: string;
   /** A word of app-state.ts; empty: all. */
   readonly state: string;
@@ -61,7 +61,7 @@ export function rowsOf(
 }
 
 function fits(app: App, term: string, hosts: ReadonlyMap<string, ReadonlySet<string>>): boolean {
-  if (app.id.toLowerCase().includes(term)) return true;
+  if (app.id.toLowerCase().includes(term) || app.ports.map(String).includes(term)) return true;
   if (term.startsWith("host:"))
     return [...(hosts.get(app.id) ?? [])].some((host) => host.toLowerCase().includes(term.slice(5)));
   return Object.entries(app.labels).some(([name, value]) => `${name}:${value}`.toLowerCase().includes(term));

@@ -35,7 +35,9 @@ export function stateOf(app: App, entry: QueueEntry | undefined): AppState {
   if (app.deployments.length > 0) return { mood: "wait", word: "deploying", why };
   if (isShort) return { mood: "wait", word: "waiting", why };
   if (app.instances === 0) return { mood: "off", word: "suspended" };
-  return { mood: "good", word: "running", why };
+  // All run, but not as they should: a check has never passed, or they are of a version before.
+  if (why !== undefined) return { mood: "wait", word: "waiting", why };
+  return { mood: "good", word: "running" };
 }
 
 /** What failed before the app's last change tells nothing of what it is now. Versions are times. */

@@ -68,8 +68,16 @@ export function AppsPage({ place, marathon }: { place: Place; marathon: string }
           New app
         </a>
       </div>
-      <Figures views={views} state={state} choose={(word) => look({ state: word === state ? "" : word })} />
-      <FoldedDeployments all={deployments.value ?? []} marathon={marathon} />
+      {list.value === undefined ? null : (
+        <>
+          <Figures
+            views={views}
+            state={state}
+            choose={(word) => look({ state: word === state ? "" : word })}
+          />
+          <FoldedDeployments all={deployments.value ?? []} marathon={marathon} />
+        </>
+      )}
       {list.value === undefined ? null : rows.length === 0 ? (
         <Empty>{views.length === 0 ? "No apps yet." : "No app fits."}</Empty>
       ) : (

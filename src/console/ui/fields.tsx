@@ -210,11 +210,12 @@ export function PairsField({ draft, path, label }: FieldProps) {
   };
   const put = (at: number, pair: readonly [string, Json]): void =>
     set(pairs.map((before, index) => (index === at ? pair : before)));
+  const twice = pairs.find(([name], at) => name !== "" && pairs.findIndex(([one]) => one === name) < at);
   return (
     <Items
       label={label}
       count={pairs.length}
-      error={saidOf(draft, path)}
+      error={twice === undefined ? saidOf(draft, path) : `${twice[0]} stands twice: only the last counts`}
       add={() => set([...pairs, ["", ""]])}
     >
       {pairs.map(([name, text], index) => (

@@ -1,6 +1,6 @@
 /** What an instance wrote: its logs, followed live, and every other file of its sandbox. */
 import { Ago, Empty, Id, Table } from "./kit.tsx";
-import { useLive } from "./live.ts";
+import { type Live, useLive } from "./live.ts";
 import { type Entry, fileUrl, type Sandbox } from "./log.ts";
 import { LogView } from "./log-view.tsx";
 import { linkTo, linkToApp, type Place } from "./route.ts";
@@ -13,6 +13,12 @@ export function FilesPage({ place }: { place: Place }) {
   const file = place.query.get("file") ?? "";
   const folder = place.query.get("folder") ?? "";
   const app = place.query.get("app") ?? "";
+  const top = useLive<readonly Entry[]>(fileUrl(sandbox, "browse", ""), 5_000);
+  const below = useLive<readonly Entry[]>(
+    folder === "" ? undefined : fileUrl(sandbox, "browse", folder),
+    5_000,
+  );
+  const isMissing = top.value === undefined && top.error?.message === "Failed to find the path";
   const to = (change: Readonly<Record<string, string>>): string =>
     linkTo(["files", agent, framework, task], { app, folder, file, ...change });
   return (
@@ -32,8 +38,14 @@ export function FilesPage({ place }: { place: Place }) {
           ))}
         </nav>
       </div>
-      {file === "" ? null : <FileView key={file} sandbox={sandbox} file={file} />}
-      <Files sandbox={sandbox} folder={folder} to={to} />
+      {isMissing ? (
+        <Empty>Its agent has no folder of this instance: it has not begun there, or was cleared away.</Empty>
+      ) : (
+        <>
+          {file === "" ? null : <FileView key={file} sandbox={sandbox} file={file} />}
+          <Files live={folder === "" ? top : below} sandbox={sandbox} folder={folder} to={to} />
+        </>
+      )}
     </main>
   );
 }
@@ -54,13 +66,13 @@ function FileView({ sandbox, file }: { sandbox: Sandbox; file: string }) {
 }
 
 interface FilesProps {
+  readonly live: Live<readonly Entry[]>;
   readonly sandbox: Sandbox;
   readonly folder: string;
   readonly to: (change: Readonly<Record<string, string>>) => string;
 }
 
-function Files({ sandbox, folder, to }: FilesProps) {
-  const live = useLive<readonly Entry[]>(fileUrl(sandbox, "browse", folder), 5_000);
+function Files({ live, sandbox, folder, to }: FilesProps) {
   const columns = [
     { name: "Name" },
     { name: "Size", isNumber: true },

@@ -7,6 +7,7 @@ import { Ago, Empty } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { App, FailedDeployment } from "./marathon.ts";
 import { useShell } from "./shell.tsx";
+import { duration } from "./text.ts";
 
 export function Versions({
   app,
@@ -37,7 +38,8 @@ export function Versions({
         {others.map((version) => (
           <li key={version}>
             <button type="button" aria-pressed={version === shown} onClick={() => choose(version)}>
-              <Ago at={version} /> ago{hasFailed(version) ? ", failed" : ""}
+              <Ago at={version} /> ago{clockOf(version, others)}
+              {hasFailed(version) ? ", failed" : ""}
             </button>
           </li>
         ))}
@@ -45,6 +47,14 @@ export function Versions({
       <Comparison key={shown} app={app} path={path} version={shown} stay={() => choose(shown)} />
     </section>
   );
+}
+
+/** The time of day, where another version is as long ago. */
+function clockOf(version: string, all: readonly string[]): string {
+  const now = Date.now();
+  const ageOf = (one: string): string => duration(now - Date.parse(one));
+  const isAlike = all.some((one) => one !== version && ageOf(one) === ageOf(version));
+  return isAlike ? `, ${new Date(version).toLocaleTimeString("en-GB")}` : "";
 }
 
 interface ComparisonProps {

@@ -77,7 +77,7 @@ function Failure({ failure, framework }: { failure: TaskFailure; framework: stri
   return (
     <>
       <p>
-        The last failure, <Ago at={timestamp} /> ago on {host}: {message || failure.state}.{" "}
+        The last failure, <Ago at={timestamp} /> ago on {host}: {message.replace(/\.$/, "") || failure.state}.{" "}
         <LogLink agent={slaveId} framework={framework} task={taskId} app={appId} />
       </p>
       {errors === "" ? null : <LastWords text={errors} />}

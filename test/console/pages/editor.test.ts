@@ -38,6 +38,16 @@ async function addTo(legend: string): Promise<void> {
 }
 
 describe("a new app", () => {
+  test("says when two variables have one name", async () => {
+    await visit({ at: "#/new", answers });
+    await finds("Id");
+    for (const place of [1, 2]) {
+      await addTo("Environment");
+      await fill(`Name ${place} of Environment`, "MODE");
+    }
+    await sees("MODE stands twice");
+  });
+
   test("is created from a form that begins with something that runs", async () => {
     const { changes } = await visit({ at: "#/new", answers });
     await fill("Id", "/shop/web");

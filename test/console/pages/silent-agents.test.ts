@@ -1,0 +1,33 @@
+// @vitest-environment happy-dom
+/** What pages show while somebody does not answer, or has nothing. */
+import { expect, test } from "vitest";
+import { app, instance } from "./answers.ts";
+import { misses, pageText, Refusal, sees, visit } from "./visit.ts";
+
+const never = (): Promise<never> => new Promise(() => undefined);
+
+test("what instances take is shown though another one's agent is silent", async () => {
+  const tasks = [instance("web.1"), instance("web.2", { slaveId: "S2" })];
+  const statistics = { timestamp: 1, mem_rss_bytes: 3 * 1024 * 1024 };
+  const answers = {
+    "/v2/apps/web": { app: app("/web", { tasks }) },
+    "/ui/mesos/agents/S1/monitor/statistics": [{ executor_id: "web.1", statistics }],
+    "/ui/mesos/agents/S2/monitor/statistics": never,
+  };
+  await visit({ at: "#/app/web", answers });
+  await sees("3 MB");
+});
+
+test("the list does not count apps that it has not heard of yet", async () => {
+  await visit({ answers: { "/v2/apps": never } });
+  await sees("New app");
+  expect(pageText()).not.toContain("0 apps");
+});
+
+test("an instance without a folder is told once, in words", async () => {
+  const none = new Refusal(404, { message: "Failed to find the path" });
+  const answers = { "/ui/mesos/agents/S1/files/browse": none, "/ui/mesos/agents/S1/files/read": none };
+  await visit({ at: "#/files/S1/F1/web.1?file=stdout", answers });
+  await sees("Its agent has no folder of this instance");
+  await misses("Failed to find");
+});
