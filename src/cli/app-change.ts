@@ -95,7 +95,7 @@ async function versionBefore(call: AppCall, app: App, versions: readonly string[
     `roll ${app.id} back`,
     `${app.id} never had another configuration${failed.size === 0 ? "" : " but such as failed"}`,
     "there is nothing to go back to",
-    `provision app destroy ${app.id} ends it`,
+    "mend its file, and provision app deploy FILE",
   );
 }
 

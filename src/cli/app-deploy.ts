@@ -49,17 +49,22 @@ export async function deployFiles(call: AppCall): Promise<number> {
   const groups = all.filter(({ kind }) => kind === "group");
   const changes = [...(apps.length === 0 ? [] : [appsChange(apps, now)]), ...groups.map(groupChange)];
   if (options.has("dry-run")) return await showPlan(call, changes);
-  for (const change of changes) {
+  for (const [index, change] of changes.entries()) {
     const started = await send(call, change);
     const code = await followToEnd(call, { started, ids: change.ids });
-    if (code !== exitCodes.fine) return code;
+    if (code === exitCodes.fine) continue;
+    const rest = changes.slice(index + 1).map(({ group }) => group);
+    if (rest.length > 0) io.stderr(`${stripControls(`Not deployed after that: ${rest.join(", ")}`)}\n`);
+    return code;
   }
   return exitCodes.fine;
 }
 
 async function readOne(file: string, io: CliIo): Promise<readonly Said[]> {
   const bytes = file === "-" ? await io.readStdin() : await readFile(pathOf(file, io));
-  return readAppFile(readableText(bytes, file), file, io.env);
+  return readAppFile(readableText(bytes, file), file, io.env, (text, span) =>
+    io.stderr(`warning: ${stripControls(`${file}:${span?.line}: ${text}`)}\n`),
+  );
 }
 
 function pathOf(file: string, { cwd }: CliIo): string {
@@ -179,7 +184,7 @@ async function showPlan(call: AppCall, changes: readonly Change[]): Promise<numb
       throw error;
     });
     const shown = planned ?? (await planHere(call, change));
-    call.io.stdout(`${stripControls(planLines(shown).join("\n"))}\n`);
+    call.io.stdout(`${stripControls(planLines(shown).join("\n") || `${change.group}: no app changes`)}\n`);
   }
   return exitCodes.fine;
 }

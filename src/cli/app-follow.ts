@@ -15,6 +15,10 @@ export async function followToEnd(call: AppCall, what: Followed): Promise<number
   const until = performance.now() + seconds * 1000;
   const outcome = await follow(marathon, what, { timeoutMs: seconds * 1000, say, signal: io.signal });
   if (outcome.kind === "done") {
+    const [first, ...more] = outcome.idle ?? [];
+    const others = more.length === 0 ? "" : ` and ${more.length} more`;
+    if (first !== undefined)
+      say(`Nothing runs of ${first}${others}: provision app scale ${first} 1 starts it.`);
     say("Done.");
     return exitCodes.fine;
   }

@@ -9,7 +9,7 @@ import { type App, type Marathon, MarathonRefused, schemas } from "../cluster/op
 import { lineText } from "../cluster/operations/logs/log-line.ts";
 import { palette } from "../provisioning/reporting/colour.ts";
 import { jsonLine, stripControls } from "../provisioning/reporting/mask-secrets.ts";
-import { absoluteId } from "../scheduler/marathon/model/path-id.ts";
+import { absoluteId, idErrors } from "../scheduler/marathon/model/path-id.ts";
 import type { AppCall } from "./app-call.ts";
 
 export async function listApps({ marathon, options, io }: AppCall): Promise<number> {
@@ -51,6 +51,7 @@ export async function appLogs({ marathon, options, words, io }: AppCall): Promis
     follow: options.has("follow"),
     signal: io.signal,
     print: (line) => io.stdout(lineText(line, colours)),
+    away: (text) => io.stderr(`${stripControls(text)}\n`),
     lost: (text) => {
       isWhole = false;
       io.stderr(`${stripControls(text)}\n`);
@@ -67,6 +68,9 @@ export const notThere = (action: string, state: string, why?: string, fix?: stri
 export async function existingApp(marathon: Marathon, word = ""): Promise<App> {
   const id = absoluteId(word);
   const action = `find ${id}`;
+  // Such a word would lead to another part of the interface, or by its "?" to another app.
+  if (idErrors(id).length > 0)
+    throw notThere(action, `"${word}" is no id of an app`, undefined, "provision app list names them");
   try {
     const path = `/v2/apps${encodeURI(id)}?embed=app.waitsFor`;
     return (await marathon.ask(path, schemas.app, { action })).app;
@@ -75,7 +79,8 @@ export async function existingApp(marathon: Marathon, word = ""): Promise<App> {
   }
   const { apps } = await marathon.ask("/v2/apps", schemas.apps, { action });
   const ids = apps.map((app) => app.id);
-  const near = ids.find((each) => each.endsWith(id)) ?? nearest(id, ids);
+  // Names of one letter are all near each other.
+  const near = ids.find((each) => each.endsWith(id)) ?? (id.length > 2 ? nearest(id, ids) : undefined);
   const members = ids.filter((each) => each.startsWith(`${id}/`));
   if (members.length > 0)
     throw notThere(action, "it is a group, and no app", undefined, `name one of its apps, as ${members[0]}`);

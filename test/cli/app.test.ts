@@ -34,6 +34,7 @@ async function app(...argv: readonly string[]): Promise<Said> {
 const file = (name: string, text: string): void => writeFileSync(join(folder, name), text);
 /** With a health check nobody looks a second time whether it has failed since. */
 const idle = "cmd: serve\ncpus: 0.1\nmem: 32\ninstances: 0\nhealthChecks: [{protocol: TCP}]\n";
+const idleDone = "Nothing runs of /www: provision app scale /www 1 starts it.\nDone.\n";
 const shown = async (id: string): Promise<object> => JSON.parse((await app("show", id, "--json")).out);
 
 /** Without Mesos no deployment fails: one is told of in front of Marathon. */
@@ -64,7 +65,7 @@ describe("an app", () => {
       /^\/www: new, 0 instances will start\n[\s\S]*^ {2}cmd: serve$/m,
     );
     expect((await app("list", "--json")).out).toBe("[]\n");
-    expect(await app("deploy", "www.yml")).toEqual({ code: 0, out: "Done.\n", errors: "" });
+    expect(await app("deploy", "www.yml")).toEqual({ code: 0, out: idleDone, errors: "" });
     expect((await app("list")).out).toMatch(/^\/www +suspended +0\/0 /m);
     expect((await app("show", "www")).out).toMatch(
       /^\/www suspended: 0 of 0 instances, each 0.1 CPUs and 32 MB\n/,
@@ -80,7 +81,7 @@ describe("an app", () => {
     expect(await app("rollback", "www")).toMatchObject({
       code: 0,
       out: expect.stringMatching(
-        /^\/www goes back to what it was at .+\n {2}labels.team: a → \(none\)\nDone\.\n$/,
+        /^\/www goes back to what it was at .+\n {2}labels.team: a → \(none\)\nNothing runs .*\nDone\.\n$/,
       ),
     });
     expect(await shown("www")).toMatchObject({ labels: {} });
@@ -129,7 +130,7 @@ describe("an app", () => {
   });
 
   test("is restarted, and has no instance to end", async () => {
-    expect(await app("restart", "/www")).toMatchObject({ code: 0, out: "Done.\n" });
+    expect(await app("restart", "/www")).toMatchObject({ code: 0, out: idleDone });
     expect((await app("kill", "www", "x")).errors).toMatch(/has no instance "x"[\s\S]*it has none at all/);
     expect(await app("logs", "www")).toEqual({ code: 0, out: "", errors: "" });
   });
@@ -188,12 +189,36 @@ test("a refused definition is told by its lines, and a word in vain is a warning
   expect((await app("deploy", "odd.yml")).errors).toContain("warning: odd.yml:7: /instnaces is not known");
 });
 
+test("a key that stands twice and a service port that another app has are warned of", async () => {
+  file("one.yml", `id: one\nports: [15000]\n${idle}`);
+  expect((await app("deploy", "one.yml")).errors).toBe("");
+  file("two.yml", `id: two\nports: [15000]\ncmd: other\n${idle}`);
+  const { errors } = await app("deploy", "two.yml");
+  expect(errors).toContain('warning: two.yml:4: the key "cmd" stands twice');
+  expect(errors).toContain("/two has the service port 15000 with another app");
+});
+
+test("a dry run refuses an id that a group has, as the real one does", async () => {
+  file("clash.yml", `id: shop\n${idle}`);
+  expect((await app("deploy", "clash.yml", "--dry-run")).errors).toContain(
+    "may not have the same identifier",
+  );
+});
+
+test("groups that are not sent after a failure are named", async () => {
+  file("both.yml", "- {id: /first, apps: [{id: a, cmd: x}]}\n- {id: /second, apps: [{id: a, cmd: x}]}\n");
+  const { errors } = await app("deploy", "both.yml", "--timeout", "1");
+  expect(errors).toContain("Not deployed after that: /second");
+});
+
 describe("a mistake is told with what to type:", () => {
   test.each([
     [["delete", "odd"], "fix: provision app destroy odd"],
     [["lst"], "provision app list"],
     [[], "nothing is said to do with apps"],
     [["show", "od"], "write /odd"],
+    [["destroy", "odd?x"], '"odd?x" is no id of an app'],
+    [["destroy", ""], '"" is no id of an app'],
     [["show"], "provision app show APP"],
     [["scale", "odd"], "provision app scale APP N"],
     [["scale", "odd", "two"], "provision app scale odd 2"],

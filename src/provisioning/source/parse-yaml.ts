@@ -26,9 +26,15 @@ import { type PlainValue, plainValue } from "./yaml-scalar.ts";
 
 /**
  * Reads a text of one YAML document (or none: null), as Ansible's loader does, or throws a bad-yaml with its place. Of a
- * key that stands twice in a map the last one counts, which is told by `warn`.
+ * key that stands twice in a map the last one counts, which is told by `warn`. With `keysAreText`, as in JSON, `on` and `010`
+ * stay what is written where they are keys.
  */
-export function parseYaml(text: string, file: string, warn: Warn = () => undefined): SourceNode {
+export function parseYaml(
+  text: string,
+  file: string,
+  warn: Warn = () => undefined,
+  { keysAreText = false } = {},
+): SourceNode {
   refuseHugeText(text, file);
   const source = new SourceText(text, file);
   const strict = composeOne(source, new Lexer());
@@ -42,7 +48,7 @@ export function parseYaml(text: string, file: string, warn: Warn = () => undefin
     throw syntaxError(source, problem);
   }
   if (document === undefined || document.contents === null) return nothing(source, 0);
-  return new Conversion(source, warn).convert(document.contents as Node, undefined);
+  return new Conversion(source, warn, keysAreText).convert(document.contents as Node, undefined);
 }
 
 /** Tags are resolved here and not by the library, whose YAML 1.1 differs from PyYAML's in small things. */
@@ -111,9 +117,11 @@ class Conversion {
   readonly #source: SourceText;
   readonly #anchors = new Map<string, Anchored | "open">();
   readonly #warn: Warn;
+  readonly #keysAreText: boolean;
   #expandedNodes = 0;
 
-  constructor(source: SourceText, warn: Warn) {
+  constructor(source: SourceText, warn: Warn, keysAreText: boolean) {
+    this.#keysAreText = keysAreText;
     this.#source = source;
     this.#warn = warn;
   }
@@ -211,7 +219,10 @@ class Conversion {
   #key(key: unknown, parent: Span): ScalarNode {
     const node = key === null || key === undefined ? undefined : this.convert(key as Node, undefined);
     if (node === undefined) return { kind: "scalar", value: null, span: parent };
-    if (node.kind === "scalar") return node;
+    if (node.kind === "scalar")
+      return this.#keysAreText && isScalar(key) && typeof node.value !== "string"
+        ? { kind: "scalar", value: String(key.source ?? ""), span: node.span }
+        : node;
     const braces = /^\{\s*\{/.test(parent.sourceLine?.slice(parent.column - 1) ?? "");
     if (!braces) throw yamlError(node.span, `a ${node.kind} stands as a key`, "keys are words or numbers");
     throw yamlError(parent, unquotedBraces.state, unquotedBraces.why, unquotedBraces.fix);

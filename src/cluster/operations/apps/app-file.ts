@@ -1,6 +1,7 @@
 /** Files that say what is to run: an app, a list of apps, or a group; YAML or JSON. Pure. */
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
+import type { Warn } from "../../../base/warn.ts";
 import type { SourceNode } from "../../../provisioning/source/node.ts";
 import { toPlain } from "../../../provisioning/source/to-plain.ts";
 import { absoluteId } from "../../../scheduler/marathon/model/path-id.ts";
@@ -15,9 +16,14 @@ export interface Said {
   readonly node: SourceNode;
 }
 
-export function readAppFile(text: string, file: string, environment: Environment): readonly Said[] {
+export function readAppFile(
+  text: string,
+  file: string,
+  environment: Environment,
+  warn?: Warn,
+): readonly Said[] {
   const documents = documentsIn(file.endsWith(".json") ? withoutComments(text) : text);
-  const nodes = documents.map((document) => readFilledIn(document, file, environment));
+  const nodes = documents.map((document) => readFilledIn(document, file, environment, warn));
   return nodes.flatMap((node) => (node.kind === "list" ? node.items : [node])).map(readOne);
 }
 

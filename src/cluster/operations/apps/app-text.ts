@@ -49,12 +49,18 @@ export function showText(app: App, view: AppsView): string {
   const { mood, word } = stateOf(app, entry);
   const waits = app.waitsFor?.join("; ") || (entry && waitsFor(entry));
   const head = `${paint.bold(stripControls(app.id))} ${paint[paints[mood]](word)}: ${app.tasksRunning} of ${plural(app.instances, "instance")}, each ${plural(app.cpus, "CPU")} and ${megabytes(app.mem)}`;
-  const rows = tasks.map(({ id, host, ports, state, startedAt, stagedAt }) => [
-    id,
-    state.replace("TASK_", "").toLowerCase(),
-    [host, ...ports].join(":"),
-    duration(view.now - Date.parse(startedAt ?? stagedAt)),
-  ]);
+  const rows = tasks.map(
+    ({ id, host, ports, state, startedAt, stagedAt, healthCheckResults: results = [] }) => [
+      id,
+      state !== "TASK_RUNNING" || results.length === 0
+        ? state.replace("TASK_", "").toLowerCase()
+        : results.every(({ alive }) => alive)
+          ? "healthy"
+          : "unhealthy",
+      [host, ...ports].join(":"),
+      duration(view.now - Date.parse(startedAt ?? stagedAt)),
+    ],
+  );
   const lines = [
     `version ${app.version}`,
     ...(waits ? [`waits: ${waits}`] : []),

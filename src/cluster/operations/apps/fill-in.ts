@@ -1,6 +1,7 @@
 /** `${NAME}` in the values of an app's file: taken from the environment of whoever deploys it. */
 import { ErrorCollector, ProvisionError, type Span } from "../../../base/errors.ts";
 import { nearest } from "../../../base/nearest.ts";
+import type { Warn } from "../../../base/warn.ts";
 import type { MapNode, ScalarNode, SourceNode } from "../../../provisioning/source/node.ts";
 import { parseYaml } from "../../../provisioning/source/parse-yaml.ts";
 import { plainValue } from "../../../provisioning/source/yaml-scalar.ts";
@@ -13,9 +14,9 @@ const disguise = (text: string): string => text.replaceAll(/\$\{(\w+)\}/g, `$$${
 const reveal = (text: string): string => text.replaceAll(open, "{").replaceAll(close, "}");
 
 /** Only values are filled in, after the text was read: whatever a variable holds, it cannot change the file's form. */
-export function readFilledIn(text: string, file: string, environment: Environment): SourceNode {
+export function readFilledIn(text: string, file: string, environment: Environment, warn?: Warn): SourceNode {
   const errors = new ErrorCollector();
-  const node = withRevealedErrors(() => parseYaml(disguise(text), file));
+  const node = withRevealedErrors(() => parseYaml(disguise(text), file, warn, { keysAreText: true }));
   const filled = fillNode(node, { environment, errors, own: new Set(), isShell: false });
   errors.throwIfAny();
   return filled;
@@ -51,6 +52,7 @@ function fillNode(node: SourceNode, filling: Filling): SourceNode {
   const own = node.entries.find(({ key }) => key.value === "env")?.value;
   const names = own?.kind === "map" ? own.entries.map(({ key }) => String(key.value)) : [];
   const within = { ...filling, own: new Set([...filling.own, ...names]) };
+  refuseNameless(node.entries.find(({ key }) => key.value === "id")?.value, filling);
   const entries = node.entries.map(({ key, value }) => ({
     key: fillScalar({ ...key, span: revealed(key.span) }, filling),
     value: fillNode(value, {
@@ -59,6 +61,16 @@ function fillNode(node: SourceNode, filling: Filling): SourceNode {
     }),
   }));
   return { ...node, span, entries } satisfies MapNode;
+}
+
+/** A CI gives a variable that nobody set as an empty one. The id would be that of the group above, which its file replaces. */
+function refuseNameless(id: SourceNode | undefined, { environment, errors }: Filling): void {
+  if (id?.kind !== "scalar" || typeof id.value !== "string") return;
+  const [, last = ""] = /\/((?:\$\{\w+\})+)\/*$/.exec(reveal(id.value)) ?? [];
+  const names = last.match(/\w+/g) ?? [];
+  if (names.length === 0 || names.some((name) => environment[name] !== "")) return;
+  const state = `${names.join(" and ")} is empty, so the id would name the group above, with all that is in it`;
+  errors.add(unfilled(placeOf(last, revealed(id.span)), state, `give ${names[0]} a value`));
 }
 
 function fillScalar(node: ScalarNode, filling: Filling): ScalarNode {

@@ -29,7 +29,12 @@ export interface Unfinished {
   /** The deployment that takes it back, or suspends the app, and is still under way. */
   readonly remedy?: string | undefined;
 }
-export type Outcome = Unfinished | { readonly kind: "done" } | { readonly kind: "interrupted" };
+interface Done {
+  readonly kind: "done";
+  /** Apps that are to have no instance: nothing shows whether they work. */
+  readonly idle?: readonly string[];
+}
+export type Outcome = Unfinished | Done | { readonly kind: "interrupted" };
 
 const pollMs = 500;
 /** After a line: what passes sooner is not worth another. */
@@ -65,8 +70,7 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
       const why = shortfall(started, { ids, apps: look.apps, isRemoval });
       if (why !== undefined) return { kind: "failed", why, apps: look.apps };
       // Without health checks an instance counts as soon as it runs: one that fails at once is seen by a second look.
-      if (isSettled || look.apps.every(({ healthChecks }) => healthChecks.length > 0))
-        return { kind: "done" };
+      if (isSettled || look.apps.every(({ healthChecks }) => healthChecks.length > 0)) return done(look.apps);
       isSettled = true;
     } else if (performance.now() >= until) {
       const lacking = look.apps.find(({ tasksRunning, instances }) => tasksRunning < instances);
@@ -75,6 +79,11 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
     }
     await pause(pollMs, how.signal);
   }
+}
+
+function done(apps: readonly App[]): Done {
+  const idle = apps.filter(({ instances }) => instances === 0).map(({ id }) => id);
+  return { kind: "done", ...(idle.length > 0 && { idle }) };
 }
 
 interface Look {

@@ -17,6 +17,8 @@ export interface InstanceLogs {
   readonly print: (line: LogLine) => void;
   /** Hears which agent's files cannot be read. */
   readonly lost: (text: string) => void;
+  /** Hears of an agent that is waited for. */
+  readonly away?: (text: string) => void;
 }
 
 const lookMs = 2_000;
@@ -51,13 +53,14 @@ function passedOver(error: unknown): undefined {
 async function readAgent(
   marathon: Marathon,
   { agent, host, app }: { readonly agent: string; readonly host: string; readonly app: () => App },
-  { id, lines, follow, signal, print }: InstanceLogs,
+  { id, lines, follow, signal, print, away }: InstanceLogs,
 ): Promise<void> {
   const ask = async (path: string): Promise<HttpAnswer> => {
-    for (;;) {
+    for (let tries = 1; ; tries++) {
       const answer = await askAgent(marathon, agent, path);
       // An agent that is away may come back.
       if ([200, 403].includes(answer.status) || path !== "/state" || !follow || signal.aborted) return answer;
+      if (tries === 1) away?.(`${host} cannot be read right now: its lines come when it is back`);
       await pause(lookMs, signal);
     }
   };

@@ -8,7 +8,7 @@ export const planLines = (changes: readonly PlannedApp[]): readonly string[] =>
   changes.flatMap(({ app, effect, values }) => [
     `${app}: ${effect}`,
     ...values.map(({ field, before, after }) => {
-      const then = before === undefined ? "" : `${valueText(field, before)} → `;
+      const then = effect.startsWith("new,") ? "" : `${valueText(field, before)} → `;
       return `  ${field}: ${then}${valueText(field, after)}`;
     }),
   ]);

@@ -122,3 +122,16 @@ describe("what Marathon finds wrong", () => {
     expect(warningAt(app.node, "all ports are given away")).toBe("all ports are given away");
   });
 });
+
+test("names are what is written, also those that YAML would take for a truth or a number", () => {
+  expect(jsonOf("id: a\nenv: {OFF: a, NO: b, 010: c}\nlabels: {on: d, 1.10: e}\n")).toEqual([
+    { id: "a", env: { OFF: "a", NO: "b", "010": "c" }, labels: { on: "d", "1.10": "e" } },
+  ]);
+});
+
+test("a variable that is empty does not make an id that of the group above", () => {
+  const ids = (id: string) => read(`id: ${id}\napps: []\n`, { E: "" }).map((said) => said.id);
+  for (const id of ["/${E}", "/shop/${E}/", "shop/${E}${E}"])
+    expect(errorsOf(() => ids(id))).toEqual([expect.stringContaining("is empty")]);
+  expect(["/shop${E}", "${E}/shop", "/"].flatMap(ids)).toEqual(["/shop", "/shop", "/"]);
+});

@@ -55,7 +55,7 @@ const how = (more: Partial<Following> = {}): Following => ({
 test("a Marathon that does not tell of failed deployments is followed by what its apps are", async () => {
   const started = await deploy("idle", 0);
   const there = new Marathon(originalUrl, AbortSignal.timeout(30_000));
-  expect(await follow(there, { started, ids: ["/idle"] }, how())).toEqual({ kind: "done" });
+  expect(await follow(there, { started, ids: ["/idle"] }, how())).toEqual({ kind: "done", idle: ["/idle"] });
   expect(await follow(there, { started, ids: ["/gone"] }, how())).toMatchObject({
     kind: "failed",
     why: expect.stringContaining("/gone is gone"),

@@ -64,6 +64,7 @@ function read(follow: boolean) {
     signal: stop.signal,
     print: ({ host, source, text }) => seen.push(`${host} ${source}: ${text}`),
     lost: (text) => seen.push(`lost ${text}`),
+    away: (text) => seen.push(text),
   });
   return { seen, stop, done };
 }
@@ -113,7 +114,7 @@ test("following goes on without a leader, waits for an agent, and takes up new o
   expect(await after(2_000)).toEqual(["host-A web.1 stdout: 4"]);
   Object.assign(cluster, { leads: true, app: appWith([on("web.1", "A"), on("web.2", "B")]) });
   cluster.agents["B"] = "away";
-  expect(await after(2_000)).toEqual([]);
+  expect(await after(4_000)).toEqual(["host-B cannot be read right now: its lines come when it is back"]);
   cluster.agents["B"] = 200;
   expect([await after(1_999), await after(1), await after(9_000)]).toEqual([
     [],

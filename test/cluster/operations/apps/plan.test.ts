@@ -12,7 +12,7 @@ test("each value that changes is named on one line, and passwords are not shown"
     "/www: 2 instances will restart because of env",
     "  env.MODE: fast → slow",
     "  env.DB_PASSWORD: (hidden) → (hidden)",
-    "  labels.a: 1",
+    "  labels.a: (none) → 1",
     '  cmd: "a\\nb" → (none)',
   ]);
 });
