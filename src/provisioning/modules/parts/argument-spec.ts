@@ -11,7 +11,9 @@ export function argumentErrors(spec: JsonObject, given: JsonObject): readonly st
 function checkMembers(spec: JsonObject, given: JsonObject, within: string): string[] {
   const inside = within === "" ? "" : ` found in ${within}`;
   const missing = Object.entries(spec)
-    .filter(([name, option]) => isJsonObject(option) && isYes(option["required"]) && !isGiven(given, name))
+    .filter(
+      ([name, option]) => isJsonObject(option) && isYes(option["required"]) && !isGiven(given, name, option),
+    )
     .map(([name]) => name)
     .sort();
   const unknown = Object.keys(given).filter((name) => !Object.hasOwn(spec, name) && !isAlias(spec, name));
@@ -26,7 +28,8 @@ function checkMembers(spec: JsonObject, given: JsonObject, within: string): stri
   ];
 }
 
-const isGiven = (given: JsonObject, name: string): boolean => Object.hasOwn(given, name);
+const isGiven = (given: JsonObject, name: string, option: JsonObject): boolean =>
+  [name, ...listOf(option["aliases"])].some((each) => Object.hasOwn(given, String(each)));
 const isYes = (value: JsonValue | undefined): boolean =>
   value === true || value === "yes" || value === "true";
 const namesOf = (spec: JsonObject): string => Object.keys(spec).join(", ") || "what is allowed: nothing is";
