@@ -1,0 +1,255 @@
+/** Variables and keywords that say how a host is reached and how a task is judged, each by itself. No host answers. */
+import { describe, expect, test } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
+import type { RunRequest } from "../../../src/provisioning/engine/api/run-request.ts";
+import {
+  emptyOutcome,
+  loopOutcome,
+  type TaskOutcome,
+} from "../../../src/provisioning/engine/task/task-outcome.ts";
+import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
+import { failures, outcomes, type PlaybookText, runWithoutHosts, shown } from "../../support/run-playbook.ts";
+
+const run = (tasks: readonly string[], rest: Partial<PlaybookText> = {}, keywords = "") =>
+  runWithoutHosts({
+    playbook: `- {hosts: all, gather_facts: false, tasks: [${tasks.map((task) => `{${task}}`)}], ${keywords}}`,
+    inventory: "a\n",
+    ...rest,
+  });
+const say = (expression: string): string => `debug: {msg: "<{{ ${expression} }}>"}`;
+const lastSaid = async (...call: Parameters<typeof run>) => {
+  const ran = await run(...call);
+  return /<(.*)>$/s.exec(shown(ran).at(-1) ?? "")?.[1] ?? failures(ran).join();
+};
+const options = (more: object): Partial<RunRequest> => ({
+  connection: { hostKeyChecking: "accept-new", become: false, ...more },
+});
+
+describe("the way to a host", () => {
+  async function planOf(variables: string, keywords = "", defaults: object = {}) {
+    const plans: ConnectionPlan[] = [];
+    const openSession = (plan: ConnectionPlan) => {
+      plans.push(plan);
+      return Promise.reject(new ProvisionError({ code: "connection-refused", action: "a", state: "off" }));
+    };
+    const rest = { inventory: `a ${variables}\n`, openSession, request: options(defaults) };
+    const ran = await run(["ping: "], rest, keywords);
+    return plans[0] ?? JSON.stringify(ran.events);
+  }
+  const given = {
+    port: 1,
+    user: "option",
+    password: "p",
+    privateKeyFile: "/k",
+    timeoutMs: 7,
+    sshConfigFile: "/c",
+  };
+  const keywords = "port: 2, remote_user: keyword";
+
+  test.each<[string, string, object, object]>([
+    [
+      "",
+      "",
+      {},
+      { host: "a", connection: "ssh", port: undefined, isTimeoutGiven: false, hostKeyChecking: "accept-new" },
+    ],
+    [
+      "",
+      "",
+      given,
+      {
+        port: 1,
+        user: "option",
+        password: "p",
+        privateKeyFile: "/k",
+        connectTimeoutMs: 7,
+        isTimeoutGiven: true,
+        sshConfigFile: "/c",
+      },
+    ],
+    ["ansible_user='' ansible_host=''", keywords, given, { port: 2, user: "keyword", host: "a" }],
+    ["", "remote_user: ''", given, { user: "option" }],
+    [
+      "ansible_ssh_port=65535 ansible_ssh_user=u ansible_ssh_host=h ansible_ssh_pass=s ansible_private_key_file=/o ansible_ssh_timeout=0.5",
+      keywords,
+      given,
+      { port: 65_535, user: "u", host: "h", password: "s", privateKeyFile: "/o", connectTimeoutMs: 500 },
+    ],
+    ["ansible_timeout=3", "", {}, { connectTimeoutMs: 3000, isTimeoutGiven: true }],
+    ["ansible_ssh_host_key_checking=no", "", {}, { hostKeyChecking: "off" }],
+    ["ansible_host_key_checking=yes", "", {}, { hostKeyChecking: "strict" }],
+    ["", "", { connection: "docker" }, { connection: "docker" }],
+    ["", "connection: paramiko", { connection: "docker" }, { connection: "ssh" }],
+    ["ansible_connection=community.docker.docker", "connection: local", {}, { connection: "docker" }],
+    ["ansible_ssh_args='-F /one' ansible_ssh_extra_args='-F /two'", "", given, { sshConfigFile: "/two" }],
+    [
+      "ansible_ssh_common_args=''",
+      "",
+      { sshArguments: { ssh_args: "-o Port=1", ssh_common_args: "-o Port=2", ssh_extra_args: "-o Port=3" } },
+      {
+        sshOptions: {
+          before: [{ text: expect.stringContaining("1") }],
+          behind: [{ text: expect.stringContaining("3") }],
+        },
+      },
+    ],
+  ])("variables %j, keywords %j, options %j", async (variables, own, defaults, wanted) => {
+    expect(await planOf(variables, own, defaults)).toMatchObject(wanted);
+  });
+
+  test.each([
+    ["ansible_port=0", "its port is"],
+    ["ansible_port=65536", "its port is"],
+    ["ansible_port=1.5", "its port is"],
+    ["ansible_timeout=0", "its ansible_timeout is"],
+    ["ansible_timeout=1e12", "its ansible_timeout is"],
+    ["ansible_connection=lokal", "ansible_connection=local"],
+  ])("%s is refused", async (variables, words) => {
+    expect(
+      await planOf(variables).catch((error: ProvisionError) => `${error.message} ${error.fix}`),
+    ).toContain(words);
+  });
+
+  test("is told to tasks as variables, by the old names too, but not to other hosts", async () => {
+    const names = "ansible_ssh_host, ansible_ssh_port, ansible_ssh_user, ansible_connection, ansible_timeout";
+    const asked = say(`[${names}, ansible_shell_executable, hostvars.a.ansible_user is defined] | join(' ')`);
+    const request = options({ ...given, timeoutMs: 7_000, shellExecutable: "/sh" });
+    expect(await lastSaid([asked], { request }, "remote_user: keyword")).toBe("a 1 keyword ssh 7 /sh False");
+    expect(await lastSaid([say("[ansible_timeout, ansible_port is defined]")])).toBe("[10, False]");
+  });
+});
+
+describe("a result", () => {
+  const tried = (more: string) => `debug: {msg: x}, register: r, ignore_errors: true, delay: 0, ${more}`;
+  test.each<[string, string, string]>([
+    [tried("until: r.attempts == 2"), "[r.attempts, r.failed]", "[2, False]"],
+    [tried("until: false"), "[r.attempts, r.failed]", "[3, True]"],
+    [tried("until: [true, false], retries: 1"), "r.msg", '"true and false" did not come true in 2 attempts'],
+    [tried("until: false, retries: 0"), "[r.attempts is defined, r.failed]", "[False, False]"],
+    [tried("retries: 5, failed_when: r.attempts < 3"), "[r.attempts, r.failed_when_result]", "[3, False]"],
+    [tried("retries: 2, failed_when: true"), "[r.attempts, r.failed, r.msg]", "[2, True, 'x']"],
+    [tried("failed_when: nothing"), "[r.failed, 'undefined' in r.failed_when_result]", "[True, True]"],
+    [tried("changed_when: nothing"), "[r.failed, 'undefined' in r.changed_when_result]", "[True, True]"],
+    [tried("loop: []"), "[r.skipped, r.skipped_reason, r.results]", "[True, 'No items in the list', []]"],
+    [tried("loop: [1], when: false"), "[r.skipped, r.msg]", "[True, 'All items skipped']"],
+    [tried("loop: [1, 2], when: item > 1"), "[r.skipped, r.msg]", "[False, 'All items completed']"],
+    [tried("loop: [1, 2], failed_when: item > 1"), "[r.failed, r.msg]", "[True, 'One or more items failed']"],
+    [
+      "debug: {verbosity: 1}, register: r",
+      "[r.skipped, r.skipped_reason]",
+      "[True, 'Verbosity threshold not met.']",
+    ],
+    ["add_host: {name: b}, register: r, changed_when: false", "r.changed", "False"],
+    ["set_fact: {x: 1}, failed_when: true, ignore_errors: true", "x is defined", "False"],
+    ["set_fact: {x: 1, ansible_y: 2, cacheable: true}", "[ansible_facts.x, ansible_facts.y]", "[1, 2]"],
+  ])("of %s", async (task, expression, said) => expect(await lastSaid([task, say(expression)])).toBe(said));
+
+  test.each([
+    ["nothing", "'nothing' is undefined"],
+    ["[1][3]", "list object has no element 3"],
+    ["[1].x", "'list object' has no attribute 'x'"],
+    ["{}.x", "'dict object' has no attribute 'x'"],
+  ])("tells of {{ %s }} in Ansible's words", async (expression, words) => {
+    const said = await lastSaid([`${say(expression)}, register: r, ignore_errors: true`, say("r.msg")]);
+    expect(said).toContain(`an undefined variable. The error was: ${words}`);
+  });
+
+  test("of a loop is what one item was, and costs what all did", () => {
+    const of = (...all: Partial<TaskOutcome>[]) =>
+      loopOutcome(all.map((one) => ({ item: 0, label: "", vars: {}, outcome: { ...emptyOutcome, ...one } })));
+    for (const flag of ["changed", "failed", "unreachable", "wouldAct", "unsure"] as const)
+      expect([of({}, { [flag]: true })[flag], of({}, {})[flag]]).toEqual([true, false]);
+    const first = { networkMs: 1, hostMs: 10, steps: ["a"], failure: { message: "first" } };
+    const second = {
+      networkMs: 2,
+      hostMs: 20,
+      steps: ["b"],
+      failure: { message: "second" },
+      unreachable: true,
+    };
+    expect(of(first, second)).toMatchObject({
+      ...{ networkMs: 3, hostMs: 30, steps: ["a", "b"], failure: { message: "first" } },
+      result: { unreachable: true },
+    });
+  });
+});
+
+test("add_host changes something only with a new host, group or value", async () => {
+  const adds = [
+    "name: b, v: 1",
+    "name: b, v: 1",
+    "name: b, v: 2",
+    "name: b, groups: g",
+    "name: b, groups: g",
+    "name: a, v: 1",
+  ];
+  const ran = await run(
+    adds.map((args) => `name: t, add_host: {${args}}`),
+    { inventory: "a v=1\n" },
+  );
+  expect(outcomes(ran).map((line) => line.slice(4))).toEqual([
+    "changed",
+    "ok",
+    "changed",
+    "changed",
+    "ok",
+    "ok",
+  ]);
+});
+
+describe("include_vars of a folder", () => {
+  const files = {
+    "d/b.yml": "{v: b, m: {b: 1}}",
+    "d/a/x.yml": "v: x",
+    "d/a/deep/y.json": '{"v": "y"}',
+    "d/empty.yml": "",
+    "odd/notes.txt": "v: t",
+  };
+  test.each([
+    ["dir: d", "b.yml empty.yml x.yml y.json: y"],
+    ["dir: d, depth: 1", "b.yml empty.yml: b"],
+    ["dir: d, depth: 2", "b.yml empty.yml x.yml: x"],
+    ["dir: d, files_matching: ^x", "x.yml: x"],
+    ["dir: d, ignore_files: [json, ^e]", "b.yml x.yml: x"],
+    ["dir: odd, ignore_unknown_extensions: true", ": -"],
+    ["dir: odd, extensions: [txt]", "notes.txt: t"],
+    ["dir: d, depth: 1, name: all", "b.yml empty.yml: -"],
+  ])("%s reads %s", async (args, said) => {
+    const asked = say("r.ansible_included_var_files | map('basename') | join(' ') ~ ': ' ~ v | d('-')");
+    expect(await lastSaid([`include_vars: {${args}}, register: r`, asked], { files })).toBe(said);
+  });
+
+  test.each([
+    ["dir: odd", 'its ending is ".txt"'],
+    ["file: d", "it is a folder"],
+  ])("%s is refused", async (args, words) => {
+    expect(await lastSaid([`include_vars: {${args}}`], { files })).toContain(words);
+  });
+
+  test.each([
+    ["merge", "['a', 'b']"],
+    ["replace", "['b']"],
+  ])("hash_behaviour %s", async (how, said) => {
+    const tasks = [`include_vars: {file: d/b.yml, hash_behaviour: ${how}}`, say("m | sort")];
+    expect(await lastSaid(tasks, { files }, "vars: {m: {a: 1}}")).toBe(said);
+  });
+});
+
+test("vars_files takes the first of several that is there, vars/ before the playbook's folder, and old lists", async () => {
+  const files = { "vars/one.yml": "a: vars", "one.yml": "a: beside", "two.yml": "[{b: 1}, {c: 2}]" };
+  const keywords = "vars_files: [[none.yml, one.yml], two.yml]";
+  expect(await lastSaid([say("[a, b, c]")], { files }, keywords)).toBe("['vars', 1, 2]");
+});
+
+test("a pause asks once for all hosts, hides what is typed where it is told to, and tells how long it took", async () => {
+  const asked: unknown[] = [];
+  const prompt = async (...words: unknown[]) => `answer ${asked.push(words)}`;
+  const tasks = [
+    "pause: {prompt: Code, echo: false}, register: r",
+    say("r.user_input ~ '; ' ~ r.stdout ~ '; ' ~ r.rc"),
+  ];
+  expect(await lastSaid(tasks, { inventory: "a\nb\n", request: { prompt } })).toMatch(
+    /^answer 1; Paused for \d+\.\d\d? minutes; 0$/,
+  );
+  expect(JSON.stringify(asked)).toMatch(/^\[\["Code: ",.*true/);
+});

@@ -1,0 +1,148 @@
+/** Names of hosts at their edges, and what an inventory script may print. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { expandRange } from "../../../src/provisioning/inventory/expand-range.ts";
+import { parseHostAddress } from "../../../src/provisioning/inventory/host-address.ts";
+import { hostNames } from "../../../src/provisioning/inventory/host-names.ts";
+import { pairFix, sectionFix } from "../../../src/provisioning/inventory/ini-fixes.ts";
+import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
+import { fromJson, parseJsonText } from "../../../src/provisioning/source/from-json.ts";
+import { readableText } from "../../../src/provisioning/source/readable-text.ts";
+import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import { plainValue } from "../../../src/provisioning/source/yaml-scalar.ts";
+
+const span = { file: "f", line: 1, column: 1 };
+
+test.each([
+  ["[:2]", "0 1 2"],
+  ["[0:10:5]", "0 5 10"],
+  ["[08:11:2]", "08 10"],
+  ["[3:3:1]", "3"],
+  ["[y:B:2]", "y A"],
+  ["[a:a][1:2].x", "a1.x a2.x"],
+])("the range %s is %s", (range, names) => expect(expandRange(range)).toEqual({ names: names.split(" ") }));
+
+test.each([
+  ["[1:2:0]", "no number above 0"],
+  ["[1:2:3:4]", "no begin:end"],
+  ["[1:]", "has no end"],
+  ["[2:1]", "greater than"],
+  ["[A:z]", "stands after"],
+  ["[a:1]", "goes from"],
+  ["[aa:b]", "goes from"],
+  ["[01:100]", "padded to 2"],
+  ["[1:99999999]", "more than"],
+  ["[1:9999][1:9999]", "more than"],
+])("the range %s is refused", (range, words) => {
+  expect(expandRange(range)).toEqual({ problem: expect.stringContaining(words) });
+});
+
+test("an address of IPv6 has eight groups, or a gap and at most seven", () => {
+  const good = ["::", "::1", "1::", "1:2:3:4:5:6:7:8", "1:2:3:4:5:6::8", "1:2:3:4:5:6:1.2.3.4", "::[a:f]"];
+  const bad = [
+    "1:2:3:4:5:6:7",
+    "1:2:3:4::5:6:7:8",
+    "1::2::3",
+    ":1::2",
+    "1::2:",
+    "::12345",
+    "::1.2.3.256",
+    "a_",
+    "a..b",
+  ];
+  expect([...good, ...bad].filter((text) => parseHostAddress(text)?.host === text)).toEqual(good);
+  expect(parseHostAddress("[::1]:22")).toEqual({ host: "::1", port: 22 });
+});
+
+test("a port is 1 to 65535, behind a range too", () => {
+  expect(["h:1", "h[1:2]:65535"].map((text) => hostNames(text, span).port)).toEqual([1, 65_535]);
+  for (const text of ["h:0", "h[1:2]:65536"]) expect(() => hostNames(text, span)).toThrow("there is no port");
+});
+
+test("what was meant is offered", () => {
+  expect(
+    ["[a child]", "[a var", "[a: host]", "[a", "[a b c]"].map(sectionFix).join(" ").replaceAll("write ", ""),
+  ).toBe("[a:children] [a:vars] [a:hosts] [a] [name]");
+  expect(["a : b c", "a"].map(pairFix)).toEqual(["write a=b c", undefined]);
+});
+
+describe("a script", () => {
+  const cwd = mkdtempSync(join(tmpdir(), "provision-script-"));
+  afterAll(() => rmSync(cwd, { recursive: true }));
+  function loaded(list: string, host = "") {
+    const file = join(mkdtempSync(join(cwd, "s")), "inventory");
+    writeFileSync(file, `#!/bin/sh\nif [ "$1" = --list ]; then echo '${list}'; else ${host || ":"}; fi\n`, {
+      mode: 0o755,
+    });
+    return loadInventory([file], { cwd });
+  }
+
+  test("may give a group as a list, a host as its variables, and is asked for each host without _meta", async () => {
+    const list = '{"g": ["a"], "solo": {"v": 1}, "top": {"children": ["g", "new"]}}';
+    const { groups, hosts } = await loaded(list, `[ "$2" = solo ] || echo '{"own": "'$2'"}'`);
+    const value = (variable: { kind: string; node?: Parameters<typeof toPlain>[0] } | undefined) =>
+      variable?.node && toPlain(variable.node);
+    expect([groups.get("g")?.hosts, groups.get("solo")?.hosts, groups.get("top")?.children]).toEqual([
+      ["a"],
+      ["solo"],
+      ["g", "new"],
+    ]);
+    expect([value(groups.get("solo")?.vars.get("v")), value(hosts.get("a")?.vars.get("own"))]).toEqual([
+      1,
+      "a",
+    ]);
+  });
+
+  test.each([
+    ["1.5", "", "printed no JSON object"],
+    ["", "", "printed no JSON object"],
+    ['{"g": [1]}', "", 'hosts of group "g" are no list'],
+    ['{"g": {"children": "a"}}', "", 'children of group "g" are no list'],
+    ['{"g": {"vars": []}}', "", 'vars of group "g" are no object'],
+    ['{"g": ["a"], "_meta": {"hostvars": {"a": 1}}}', "", 'variables of host "a" are no object'],
+    ['{"g": ["a"]}', "echo why >&2; exit 3", '"--host a" ended with 3: why'],
+  ])("that prints %j is refused", (list, host, words) => expect(loaded(list, host)).rejects.toThrow(words));
+
+  test("writes floats, large numbers and tagged texts as Ansible does", () => {
+    const text =
+      '[1.0, 1e2, 9007199254740993, {"__ansible_unsafe": "a"}, {"__ansible_vault": "a", "b": 1}, {"__ansible_vault": 1}]';
+    expect(fromJson(parseJsonText(text), span)).toMatchObject({
+      items: [
+        { value: 1, float: true },
+        { float: true },
+        { value: 9_007_199_254_740_993n },
+        { tag: "!unsafe" },
+        { kind: "map" },
+        { kind: "map" },
+      ],
+    });
+  });
+});
+
+test.each<[string, unknown]>([
+  ["9", 9],
+  ["+1_0", 10],
+  ["-0", 0],
+  ["-0x1F", -31],
+  ["0b11", 3],
+  ["09", "09"],
+  ["-1:01:01", -3_661],
+  ["1:60", "1:60"],
+  ["-1:30.5", -90.5],
+  [".5", 0.5],
+  ["1e3", "1e3"],
+  ["-.INF", Number.NEGATIVE_INFINITY],
+  ["-9007199254740993", -9_007_199_254_740_993n],
+  ["False", false],
+  ["oN", "oN"],
+])("a plain %s of a file is %s", (text, value) => expect(plainValue(text).value).toBe(value));
+
+test.each([
+  ["a\nbc\xff", "no UTF-8", 2, 3],
+  ["\0", "NUL", 1, 1],
+])("a file with %j is refused at its place", (text, words, line, column) => {
+  const refusal = { state: expect.stringContaining(words), span: expect.objectContaining({ line, column }) };
+  expect(() => readableText(Buffer.from(text, "latin1"), "f")).toThrow(expect.objectContaining(refusal));
+});

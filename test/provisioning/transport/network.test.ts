@@ -1,0 +1,126 @@
+/** Redirects and failures of a host's network, with the single requests played; what users are told of ssh. */
+import { describe, expect, test, vi } from "vitest";
+import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
+import { requestOnce } from "../../../src/provisioning/transport/http-request.ts";
+import { limits } from "../../../src/provisioning/transport/limits.ts";
+import { networkOver, unlessAborted } from "../../../src/provisioning/transport/network.ts";
+import { noShell } from "../../../src/provisioning/transport/shell-problems.ts";
+import { DroppedError, dialFailed, loginFailed } from "../../../src/provisioning/transport/ssh-problems.ts";
+import type { SshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
+
+vi.mock("../../../src/provisioning/transport/http-request.ts", () => ({ requestOnce: vi.fn() }));
+
+const failing = (error: unknown) =>
+  networkOver(
+    () => Promise.reject(error),
+    () => Promise.reject(error),
+  );
+
+describe("a redirect", () => {
+  async function followed(status: number, more: Partial<HttpRequest>, location = "/next", isEndless = false) {
+    const answer = { status, headers: { location }, body: new Uint8Array() };
+    const once = vi.mocked(requestOnce).mockReset();
+    once.mockResolvedValue(isEndless ? answer : { ...answer, status: 200 }).mockResolvedValueOnce(answer);
+    const request = {
+      url: "https://a/",
+      method: "GET",
+      headers: {},
+      timeoutMs: 60_000,
+      followRedirects: "all",
+      ...more,
+    };
+    const last = await failing("unused").http(request as HttpRequest, {});
+    return { last, next: once.mock.calls[1]?.[1], count: once.mock.calls.length };
+  }
+
+  test.each<[number, string, HttpRequest["followRedirects"], string | undefined]>([
+    [301, "POST", "all", "GET"],
+    [302, "HEAD", "safe", "HEAD"],
+    [303, "PUT", "all", "GET"],
+    [307, "POST", "all", "POST"],
+    [308, "PUT", "all", "PUT"],
+    [302, "GET", "safe", "GET"],
+    [307, "POST", "safe", undefined],
+    [302, "GET", "none", undefined],
+    [304, "GET", "all", undefined],
+  ])("%d of %s, following %s, leads to %s", async (status, method, followRedirects, wanted) => {
+    const body = new Uint8Array(1);
+    const { next, last } = await followed(status, { method, followRedirects, body });
+    expect([next?.method, next?.body]).toEqual([wanted, wanted === method ? body : undefined]);
+    expect(last.url).toBe(wanted === undefined ? "https://a/" : "https://a/next");
+  });
+
+  test("to another address takes the authority along, and neither credentials nor the client's certificate", async () => {
+    const headers = { Authorization: "a", Cookie: "c", Host: "h", Accept: "x", "X-Once": "o" };
+    const asked = {
+      headers,
+      unredirected: ["x-ONCE"],
+      tls: { ca: Buffer.from("ca"), cert: Buffer.from("mine") },
+    } as Partial<HttpRequest>;
+    const { next: far } = await followed(302, asked, "https://b/");
+    expect([far?.headers, far?.tls]).toEqual([{ Accept: "x" }, { ca: Buffer.from("ca") }]);
+    const { next: near } = await followed(302, asked);
+    expect([Object.keys(near?.headers ?? {}), near?.tls]).toEqual([
+      ["Authorization", "Cookie", "Host", "Accept"],
+      asked.tls,
+    ]);
+  });
+
+  test("without end is given up", async () => {
+    const { last, count } = await followed(302, {}, "/", true);
+    expect(last).toMatchObject({ status: -1, failure: `more than ${limits.redirects} redirects` });
+    expect(count).toBe(limits.redirects + 1);
+  });
+});
+
+const coded = (code: string, message = "words") => Object.assign(new Error(message), { code });
+
+test.each<[unknown, object]>([
+  [new DOMException("x", "TimeoutError"), { failure: "no answer within 2 s", failedBy: "timeout" }],
+  [coded("SELF_SIGNED_CERT_IN_CHAIN"), { failure: "words", failedBy: "trust" }],
+  [coded("ECONNREFUSED"), { failure: "words" }],
+  [coded("ECONNREFUSED", ""), { failure: "ECONNREFUSED" }],
+])("a port that ends with %s is told as %j", async (error, wanted) => {
+  expect(await failing(error).tcp({ host: "h", port: 1, timeoutMs: 2_000 })).toEqual({
+    open: false,
+    ...wanted,
+  });
+});
+
+test("what cannot be ended is no longer waited for, also where the signal came first", async () => {
+  const [never, later] = [new Promise(() => undefined), new AbortController()];
+  const waiting = unlessAborted(never, later.signal);
+  later.abort("later");
+  await expect(waiting).rejects.toBe("later");
+  await expect(unlessAborted(never, later.signal)).rejects.toBe("later");
+});
+
+describe("what users are told", () => {
+  const settings = { name: "web", host: "h", port: 22, user: "u" } as SshSettings;
+
+  test.each([
+    ["ECONNREFUSED", "connection-refused", "nothing listens"],
+    ["EHOSTUNREACH", "connection-failed", "the host is off"],
+    ["ENETUNREACH", "connection-failed", "the host is off"],
+    ["EACCES", "connection-failed", "words"],
+  ])("of %s", (cause, code, words) => {
+    expect(dialFailed(settings, coded(cause))).toMatchObject({ code, state: expect.stringContaining(words) });
+  });
+
+  test("a server that hangs up is tried again", () => {
+    expect(dialFailed(settings, coded("ECONNRESET"))).toBeInstanceOf(DroppedError);
+  });
+
+  test("a refused login names what was tried, and what was not", () => {
+    expect(loginFailed(settings, ["a", "b"], []).state).toBe("the host refused a, b");
+    expect(loginFailed(settings, [], ["c"]).state).toMatch(/^there is no key.*; not tried: c$/);
+  });
+
+  test.each([
+    ["out", "1\n2\n3\n4\n", ', saying "2; 3; 4"'],
+    ["out\n", " \n", ', saying "out"'],
+    ["", "", ""],
+  ])("a shell that ends with %j and %j is quoted by its last lines", (stdout, stderr, quoted) => {
+    expect(noShell("h", 1, { stdout, stderr }).state).toBe(`it ended with exit code 1${quoted}`);
+  });
+});

@@ -1,0 +1,197 @@
+/** Who gets which port, host and server, rule by rule: the rendered files show whole clusters only. */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { filesOf, withCertificateState } from "../../../src/scheduler/discovery/certificate-files.ts";
+import { NumbersFile } from "../../../src/scheduler/discovery/numbers-file.ts";
+import { planHaproxy } from "../../../src/scheduler/discovery/plan-haproxy.ts";
+import type { ServedApp } from "../../../src/scheduler/discovery/served-app.ts";
+
+type Options = Parameters<typeof planHaproxy>[1];
+const app = (id: string, labels: Record<string, string> = {}, more: object = {}, port: object = {}) =>
+  ({
+    id,
+    labels: Object.fromEntries(Object.entries(labels).map(([key, value]) => [`HAPROXY_0_${key}`, value])),
+    ports: [{ servicePort: 0, protocol: "tcp", healthPath: undefined, ...port }],
+    hasHealthChecks: false,
+    instances: [],
+    ...more,
+  }) as ServedApp;
+const plan = (apps: readonly ServedApp[], options: object = {}) =>
+  planHaproxy(apps, { frontPort: 80, ...options } as Options);
+
+describe("a service port", () => {
+  const binds = (...call: Parameters<typeof plan>) =>
+    plan(...call).view.services.map(({ app, bind }) => `${app} ${bind}`);
+
+  test("is none of the node's own, and none that tasks get", () => {
+    const numbers = [22, 80, 9090, 9091, 30_999, 31_000, 32_000, 32_001, 65_535, 65_536];
+    const apps = numbers.map((servicePort, at) => app(`/a${at}`, {}, {}, { servicePort }));
+    expect(binds(apps)).toEqual(["/a4 *:30999", "/a7 *:32001", "/a8 *:65535"]);
+    expect(plan(apps).problems).toHaveLength(7);
+  });
+
+  test.each([
+    ["10.0.0.1", "10.0.0.2", ["/a 10.0.0.1:7", "/b 10.0.0.2:7"]],
+    ["10.0.0.1", "10.0.0.1", ["/a 10.0.0.1:7"]],
+    ["10.0.0.1", "*", ["/a 10.0.0.1:7"]],
+    ["::", "10.0.0.1", ["/a [::]:7"]],
+  ])("is shared between %s and %s only where they do not overlap", (a, b, wanted) => {
+    expect(binds([app("/b", { PORT: "7", BIND_ADDR: b }), app("/a", { PORT: "7", BIND_ADDR: a })])).toEqual(
+      wanted,
+    );
+  });
+
+  test("goes to the shallower id, unless the other had it", () => {
+    const apps = [app("/a/b", { PORT: "7" }), app("/z", { PORT: "7" })];
+    expect(binds(apps)).toEqual(["/z *:7"]);
+    expect(binds(apps, { before: new Set(["listen a_b-7"]) })).toEqual(["/a/b *:7"]);
+  });
+
+  test("is sticky by a cookie over HTTP, and by the address over TCP", () => {
+    const apps = [
+      app("/h", { PORT: "7", STICKY: "true" }, {}, { healthPath: "/" }),
+      app("/t", { PORT: "8", STICKY: "true" }),
+    ];
+    expect(plan(apps).view.services).toMatchObject([
+      { mode: "http", cookie: true, repeatsReads: true },
+      { mode: "tcp", cookie: false, balance: "source", repeatsReads: false },
+    ]);
+  });
+});
+
+describe("a host that two apps ask for", () => {
+  const at = (id: string, labels: Record<string, string>) => app(id, { VHOST: "h.org", ...labels });
+  test.each<[Record<string, string>, Record<string, string>, string[]]>([
+    [{}, {}, ["/a"]],
+    [{}, { PATH: "/x" }, ["/b", "/a"]],
+    [{ BACKEND_WEIGHT: "2" }, { PATH: "/x" }, ["/a"]],
+    [{ PATH: "/x" }, { PATH: "/x/y" }, ["/b", "/a"]],
+    [{ PATH: "/x", BACKEND_WEIGHT: "2" }, { PATH: "/x/y /z" }, ["/a", "/b"]],
+    [{ PATH: "-i /x" }, { PATH: "/X" }, ["/a"]],
+    [{ PATH: "/x" }, { PATH: "-i /x" }, ["/a", "/b"]],
+    [{ PATH: "/x" }, { PATH: "/X" }, ["/a", "/b"]],
+  ])("with %j and %j leads to %j", (a, b, wanted) => {
+    const { view, problems } = plan([at("/a", a), at("/b", b)]);
+    const routes = view.front?.routes.filter(({ condition }) => condition.includes("h.org"));
+    expect([routes?.map((route) => route.app), problems.length]).toEqual([wanted, 2 - wanted.length]);
+  });
+
+  test("is the newcomer's where it is another's only by its id, unless that one had it", () => {
+    const apps = [app("/h"), at("/new", {})];
+    expect(plan(apps).problems).toMatchObject([{ app: "/h" }]);
+    expect(plan([app("/h"), at("/new", { PATH: "/x" })]).problems).toEqual([]);
+    const before = new Set(["use_backend app:h if { var(txn.label) -m str h }"]);
+    expect(plan(apps, { before })).toMatchObject({ problems: [{ app: "/new" }], hosts: [] });
+  });
+});
+
+describe("a server", () => {
+  const one = { id: "i", host: "h", ports: [7] };
+  const poolOf = (instance: object, options: object = {}, port: object = {}) =>
+    plan(
+      [app("/a", {}, { hasHealthChecks: true, instances: [{ ...one, isHealthy: true, ...instance }] }, port)],
+      options,
+    ).view.backends[0];
+  const before = new Set(["server i:7"]);
+
+  test.each<[object, object, object[]]>([
+    [{}, {}, [{ address: "h:7", backup: false, checkPort: null }]],
+    [{ host: "fd00::1", isLeaving: true }, {}, [{ address: "[fd00::1]:7", backup: true }]],
+    [{ isHealthy: undefined }, {}, []],
+    [{ isHealthy: undefined }, { before }, [{ name: "i:7" }]],
+    [{ isHealthy: false }, { before }, []],
+    [{ ports: [0] }, {}, []],
+    [{}, { addresses: new Map([["h", "10.0.0.1"]]) }, [{ address: "10.0.0.1:7" }]],
+    [{}, { addresses: new Map() }, []],
+  ])("of %j, with %j", (instance, options, servers) => {
+    expect(poolOf(instance, options)?.servers).toMatchObject(servers);
+  });
+
+  test("is waited for between 2 and 60 seconds", () => {
+    expect([1, 30, 61].map((healthTimeoutS) => poolOf({}, {}, { healthTimeoutS })?.healthTimeoutS)).toEqual([
+      2, 30, 60,
+    ]);
+  });
+});
+
+test.each([
+  ["1.8", []],
+  ["2.0", ["repeatsReads", "keepsPortsToItself"]],
+  ["2.1", ["repeatsReads", "keepsPortsToItself"]],
+  ["2.2", ["endsRefused", "checksName", "trimsHosts", "repeatsReads", "keepsPortsToItself"]],
+  [
+    "2.3",
+    ["endsRefused", "checksName", "trimsHosts", "repeatsReads", "keepsPortsToItself", "startsPastLimits"],
+  ],
+])("HAProxy %s is told only what it knows", (haproxyVersion, known) => {
+  const { view } = plan([], { haproxyVersion });
+  expect(Object.entries(view).flatMap(([name, value]) => (value === true ? [name] : []))).toEqual(known);
+});
+
+test.each([
+  ["*:80", "front"],
+  ["*:9091", "appIds"],
+  ["127.0.0.1:9090", "stats"],
+] as const)("where another program has %s, %s alone is left out", (bind, part) => {
+  const { view, problems } = plan([app("/a")], {
+    statsPassword: "p",
+    unbindable: new Map([[bind, "taken"]]),
+  });
+  expect((["front", "appIds", "stats"] as const).filter((each) => view[each] === null)).toEqual([part]);
+  expect([problems.length, view.backends.length]).toEqual([1, 1]);
+});
+
+describe("files", () => {
+  const folder = mkdtempSync(join(tmpdir(), "provision-plan-"));
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  test("a renewed certificate makes a new configuration, a hidden file does not", async () => {
+    const certificates = join(folder, "certificates");
+    mkdirSync(certificates);
+    const withFile = (name: string, text: string) => {
+      writeFileSync(join(certificates, name), text);
+      return withCertificateState(`bind :443 ssl crt ${certificates}\n`);
+    };
+    const configs = [
+      await withFile("b", "1"),
+      await withFile(".new", "1"),
+      await withFile("b", "22"),
+      await withFile("a", "1"),
+    ];
+    expect(configs.map((config) => configs.indexOf(config))).toEqual([0, 0, 2, 3]);
+    expect(await filesOf(certificates)).toEqual([join(certificates, "a"), join(certificates, "b")]);
+    expect(await withCertificateState("bind :80")).toBe("bind :80");
+  });
+
+  test("the numbers count each kind of round; that they cannot be written is said once", async () => {
+    const [path, lines] = [join(folder, "late/numbers"), [] as string[]];
+    const numbers = new NumbersFile(path, (line) => lines.push(line));
+    const note = (outcome: string) => numbers.note({ outcome } as Parameters<NumbersFile["note"]>[0], 7);
+    const values = () =>
+      [...readFileSync(path, "utf8").matchAll(/^haproxy_bridge_(\w+) (\S+)$/gm)].map(([, name, value]) => [
+        name,
+        Number(value),
+      ]);
+    await note("away");
+    await note("refused");
+    mkdirSync(join(folder, "late"));
+    await note("away");
+    expect([lines.length, Object.fromEntries(values())]).toEqual([
+      1,
+      {
+        in_step_timestamp_seconds: 0,
+        problems: 7,
+        reloads_total: 0,
+        refusals_total: 1,
+        rounds_without_marathon_total: 2,
+      },
+    ]);
+    await note("replaced");
+    expect(Object.fromEntries(values())).toMatchObject({
+      reloads_total: 1,
+      in_step_timestamp_seconds: expect.toSatisfy((at) => at > 0),
+    });
+  });
+});
