@@ -117,6 +117,8 @@ test("a check that asks for no page is not named by one", () => {
   world.create({ ...app, healthChecks: [{ protocol: "COMMAND", command: { value: "true" } }] });
   world.offer({ s1: {} });
   world.runAll("/www");
+  expect(words(world)).toEqual(["s1.local: the check COMMAND begins 15 s after the start (delaySeconds)"]);
+  world.wait(15_000);
   expect(words(world)).toEqual(["s1.local: the check COMMAND has not passed yet"]);
 });
 

@@ -3,7 +3,14 @@
  * First what could end the waiting soonest.
  */
 import type { Moment } from "../../../base/clock.ts";
-import { type AppDefinition, type AppId, type Constraint, type HealthCheck, portsOf } from "../model/app.ts";
+import {
+  type AppDefinition,
+  type AppId,
+  type Constraint,
+  type HealthCheck,
+  isRunByAgent,
+  portsOf,
+} from "../model/app.ts";
 import { courseOf, type Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { launchableAt } from "./backoff.ts";
@@ -135,6 +142,10 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
   }
   // A check that came later counts as passed before it ever was.
   const open = healthChecks.find((_, at) => !health[at]?.alive || health[at].firstSuccess === undefined);
+  if (open !== undefined && isRunByAgent(open) && now - instance.since < open.delaySeconds * 1000)
+    return told(
+      () => `the check ${checkName(open)} begins ${open.delaySeconds} s after the start (delaySeconds)`,
+    );
   if (open !== undefined) return told(() => `the check ${checkName(open)} has not passed yet`);
   if (readiness !== undefined) return told(() => `not ready yet, says ${readiness.path}`);
   return told((since) => `an instance runs ${since}, and counts when it has done so for a while`);
