@@ -1,6 +1,7 @@
 /** What a run would change on the hosts: the same playbook, in check mode, with the daemons that the hosts have. */
 
 import { ProvisionError } from "../base/errors.ts";
+import { isJsonObject, type JsonObject } from "../base/json.ts";
 import { atMost } from "../base/timers.ts";
 import type { ClusterReport } from "../cluster/operations/cluster-report.ts";
 import type { Comparison } from "../cluster/operations/findings/drift.ts";
@@ -86,6 +87,14 @@ async function check(
 /** Files alone: whether services run is known already, and packages may be newer elsewhere. */
 const fileModules: ReadonlySet<string> = new Set(["copy", "template", "file", "lineinfile", "blockinfile"]);
 
+/** Of what the module systemd registers: `state` and `enabled` are what is wanted, `status` is what was found. */
+function idleTimerIn({ name, state, enabled, status }: JsonObject): string | undefined {
+  if (typeof name !== "string" || !name.endsWith(".timer") || !isJsonObject(status)) return undefined;
+  const isStopped = state === "started" && status["ActiveState"] !== "active";
+  const isDisabled = enabled === true && status["UnitFileState"] !== "enabled";
+  return isStopped || isDisabled ? name : undefined;
+}
+
 export function noteChanges(
   changes: Map<string, string[]>,
   failures: Map<string, string>,
@@ -101,13 +110,10 @@ export function noteChanges(
       if (what !== undefined) changes.set(event.host, [...(changes.get(event.host) ?? []), what]);
     };
     // A timer is none of the services: nothing else tells that it is off.
-    if (modules.get(event.id) === "systemd")
-      for (const step of event.steps) note(/^(?:start|enable) (\S+\.timer)$/.exec(step)?.[1]);
+    if (modules.get(event.id) === "systemd") note(idleTimerIn(event.result));
     if (!fileModules.has(modules.get(event.id) ?? "")) return;
     const { path, dest } = event.result;
     // What lineinfile and blockinfile register does not name the file, as with Ansible.
-    const written = event.steps.flatMap((step) => /^write (\/.+)$/.exec(step)?.[1] ?? []);
-    // A loop as a whole has none; each of its items has.
-    note([dest, path, ...written].find((each) => typeof each === "string"));
+    note([dest, path, ...(event.writes ?? [])].find((each) => typeof each === "string"));
   };
 }

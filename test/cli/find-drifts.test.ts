@@ -31,7 +31,7 @@ test("a run in check mode tells which files would change, and why not all are kn
     host(1, "would-change"),
     host(1, "ok", { result: { dest: "/etc/right" } }),
     start(3, "blockinfile"),
-    host(3, "would-change", { result: { msg: "Block inserted" }, steps: ["write /etc/edited"] }),
+    host(3, "would-change", { result: { msg: "Block inserted" }, writes: ["/etc/edited"] }),
     start(2, "service"),
     host(2, "would-change", { result: { path: "/etc/unit" } }),
     host(2, "failed", { failure: { message: "no sudo" } }),
@@ -47,11 +47,7 @@ inNewFolders((made) => {
   folder = made;
 });
 
-test.each([
-  ["fail: {msg: no way}, ignore_errors: true", undefined],
-  ["fail: {msg: no way}", { failure: expect.stringMatching(/^m1: .*no way/) }],
-  ["coppy: {}", { failure: expect.stringContaining("coppy") }],
-])("a playbook with {%s} leaves the gap %j", async (task, gap) => {
+async function driftsOf(task: string) {
   const inventory = join(folder, "hosts.ini");
   writeFileSync(inventory, "m1 ansible_connection=local\n");
   writeFileSync(join(folder, "site.yml"), `[{hosts: all, gather_facts: false, tasks: [{${task}}]}]`);
@@ -59,21 +55,36 @@ test.each([
   const prepared = await prepareRun({ options: parseOptions([], []), io, inventory, playbooks: () => [] });
   const report = reportOf({});
   const asked = { ...report, hosts: report.hosts.slice(0, 1) };
-  expect((await findDrifts(prepared, asked, { doneMs: performance.now() + 60_000, io })).gap).toEqual(gap);
+  return await findDrifts(prepared, asked, { doneMs: performance.now() + 60_000, io });
+}
+
+test("a file that lacks a line is named, though lineinfile registers no path", async () => {
+  const path = join(folder, "edited");
+  writeFileSync(path, "other\n");
+  const { drifts } = await driftsOf(`lineinfile: {path: ${path}, line: wanted}`);
+  expect(drifts).toEqual([{ host: "m1", paths: [path] }]);
 });
 
-test("a timer that is off is noted, as no service tells of it", () => {
+test.each([
+  ["fail: {msg: no way}, ignore_errors: true", undefined],
+  ["fail: {msg: no way}", { failure: expect.stringMatching(/^m1: .*no way/) }],
+  ["coppy: {}", { failure: expect.stringContaining("coppy") }],
+])("a playbook with {%s} leaves the gap %j", async (task, gap) => {
+  expect((await driftsOf(task)).gap).toEqual(gap);
+});
+
+test.each([
+  ["a.timer", "started", "inactive", "enabled", true],
+  ["a.timer", "started", "active", "disabled", true],
+  ["a.timer", "started", "active", "enabled", false],
+  ["a.timer", "stopped", "active", "enabled", false],
+  ["haproxy", "started", "inactive", "enabled", false],
+])("of units only a timer that is off is noted: %s, to be %s, is %s and %s", (...row) => {
+  const [name, state, ActiveState, UnitFileState, isNoted] = row;
   const changes = new Map<string, string[]>();
   const note = noteChanges(changes, new Map());
-  const steps = ["start haproxy", "enable provision-backup.timer"];
+  const result = { name, state, enabled: state === "started", status: { ActiveState, UnitFileState } };
   note({ type: "task-start", id: 1, module: "systemd" } as EngineEvent);
-  note({
-    type: "task-host",
-    id: 1,
-    host: "m1",
-    status: "would-change",
-    result: {},
-    steps,
-  } as unknown as EngineEvent);
-  expect([...changes]).toEqual([["m1", ["provision-backup.timer"]]]);
+  note({ type: "task-host", id: 1, host: "m1", status: "would-change", result } as unknown as EngineEvent);
+  expect([...changes]).toEqual(isNoted ? [["m1", [name]]] : []);
 });

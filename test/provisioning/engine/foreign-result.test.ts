@@ -13,6 +13,7 @@ const ran = {
   timedOut: false,
   steps: ["bring it", "run it"],
   toldSteps: ["run it"],
+  writes: [],
   diffs: [],
   failure: undefined,
 };

@@ -88,7 +88,10 @@ export type EngineEvent = { readonly atMs: number } & (
         readonly hostMs: number;
         readonly controllerMs: number;
       };
+      /** In words, for people. */
       readonly steps: readonly string[];
+      /** The files that the steps write, if any. */
+      readonly writes?: readonly string[];
       readonly diffs: readonly ShownDiff[];
       readonly message?: string;
       readonly failure?: ShownFailure;

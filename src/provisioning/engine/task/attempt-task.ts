@@ -232,7 +232,7 @@ function outcomeOf(
   machine: Machine,
   ended: ModuleOutcome,
 ): TaskOutcome {
-  const { failed, skipped, wouldAct, failure, result, steps, diffs } = ended;
+  const { failed, skipped, wouldAct, failure, result, steps, writes, diffs } = ended;
   // async_status tells what its job has changed.
   const changed = ended.changed || result["changed"] === true;
   const { host } = point;
@@ -283,6 +283,7 @@ function outcomeOf(
     unsure,
     result: prepared.diff && diff.length > 0 && !("diff" in base) ? { ...base, diff } : base,
     steps,
+    writes,
     effects: learntFacts(result),
     diffs: prepared.diff ? diffs : [],
     message,

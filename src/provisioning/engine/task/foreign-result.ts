@@ -8,14 +8,14 @@ export function asItSays(outcome: ModuleOutcome, check: boolean): ModuleOutcome 
   if (!outcome.acted || outcome.failed) return outcome;
   // The other steps only bring the module and its files to the host.
   const { result, toldSteps: steps } = outcome;
+  const told = { ...outcome, steps, writes: [] };
   const isLeftOut = result["skipped"] === true;
   // A module that skips its work in check mode would do it in a real run, and nobody knows with what result.
-  if (isLeftOut && check) return { ...outcome, steps, wouldAct: true, result: {} };
+  if (isLeftOut && check) return { ...told, wouldAct: true, result: {} };
   const changed = result["changed"] === true;
   const failed = result["failed"] === true;
   return {
-    ...outcome,
-    steps,
+    ...told,
     changed,
     failed,
     skipped: isLeftOut ? textOf(result["msg"]) : undefined,

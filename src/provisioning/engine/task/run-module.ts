@@ -81,6 +81,8 @@ export interface ModuleOutcome {
   readonly steps: readonly string[];
   /** Those of them whose output is the result. */
   readonly toldSteps: readonly string[];
+  /** The files that the steps write. */
+  readonly writes: readonly string[];
   readonly diffs: readonly ShownDiff[];
   readonly failure: ShownFailure | undefined;
 }
@@ -292,6 +294,7 @@ class ModuleRun {
             },
       steps: steps.map(({ why }) => why),
       toldSteps: steps.filter((step) => step.do === "run" && step.isTold).map(({ why }) => why),
+      writes: steps.flatMap((step) => (step.do === "write" ? [step.path] : [])),
       diffs: this.#plans.flatMap(({ diffs }) => diffs.filter(isShown)),
       failure,
     };

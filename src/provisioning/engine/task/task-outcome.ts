@@ -14,6 +14,8 @@ export interface TaskOutcome {
   readonly unsure: boolean;
   readonly result: JsonObject;
   readonly steps: readonly string[];
+  /** The files that the steps write. A loop as a whole has none; each of its items has. */
+  readonly writes: readonly string[];
   readonly diffs: readonly ShownDiff[];
   readonly message?: string;
   readonly failure?: ShownFailure;
@@ -33,6 +35,7 @@ export const emptyOutcome: TaskOutcome = {
   unsure: false,
   result: {},
   steps: [],
+  writes: [],
   diffs: [],
   effects: [],
   networkMs: 0,
