@@ -3,7 +3,13 @@ import type { Problem } from "../../scheduler/discovery/problem.ts";
 
 const answerSchema = z.object({
   problems: z.array(
-    z.object({ app: z.string().optional(), what: z.string(), isOfThisNode: z.boolean().optional() }),
+    z.object({
+      app: z.string().optional(),
+      what: z.string(),
+      isOfThisNode: z.boolean().optional(),
+      matter: z.string().optional(),
+      lacksMarathon: z.boolean().optional(),
+    }),
   ),
 });
 

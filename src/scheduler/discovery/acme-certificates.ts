@@ -21,7 +21,7 @@ import {
   planOrders,
   type Validity,
 } from "./certificate-orders.ts";
-import type { Problem } from "./problem.ts";
+import { type Problem, withDetails } from "./problem.ts";
 import { type CommandResult, failureText, runCommand } from "./run-command.ts";
 
 export interface AcmeOptions {
@@ -91,7 +91,7 @@ export class AcmeCertificates {
     try {
       return await this.#obtain(wanted);
     } catch (error) {
-      this.#problems = [{ what: `no certificates are asked for: ${reasonOf(error)}` }];
+      this.#problems = [withDetails("no certificates are asked for", reasonOf(error))];
       return "idle";
     }
   }

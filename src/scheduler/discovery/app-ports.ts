@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { HaproxyOptions, PoolView, ServerView } from "./haproxy-view.ts";
 import { type PortWishes, readPortWishes } from "./port-labels.ts";
-import { type Problem, quoted } from "./problem.ts";
+import { type Problem, quoted, withDetails } from "./problem.ts";
 import type { ServedApp, ServedInstance, ServedPort } from "./served-app.ts";
 import { tellUnheededLabels } from "./unheeded-labels.ts";
 
@@ -42,7 +42,7 @@ export function appPorts(
 function isNamed({ id }: ServedApp, ids: Set<string>, problems: Problem[]): boolean {
   const isSound = idPattern.test(id) && id.length <= maxIdCharacters && !ids.has(id);
   if (isSound) ids.add(id);
-  else problems.push({ what: `an app is left out: its id is not valid or not its own: ${quoted(id)}` });
+  else problems.push(withDetails("an app is left out", `its id is not valid or not its own: ${quoted(id)}`));
   return isSound;
 }
 

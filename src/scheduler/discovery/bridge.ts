@@ -29,6 +29,7 @@ import {
 import { LeftOutApps } from "./left-out-apps.ts";
 import { MarathonSource, NoMarathon } from "./marathon-source.ts";
 import { mostConnectionsOfApp } from "./most-connections.ts";
+import { type Problem, withDetails } from "./problem.ts";
 import { ProblemReport, type ProblemReportOptions } from "./problem-report.ts";
 import { type RenderedHaproxy, renderHaproxy } from "./render-haproxy.ts";
 import { RestlessApps } from "./restless-apps.ts";
@@ -143,7 +144,7 @@ export class Bridge {
       return await this.#round();
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      await this.#report.tell([{ what: `the last configuration stays: ${why}` }]);
+      await this.#report.tell([withDetails("the last configuration stays", why)]);
       // Nothing can be written to a full disk, but HAProxy reads what is there.
       if (await isHaproxyDead(this.#current)) await startIfDead(this.#current, this.#options);
       return { outcome: "away", why };
@@ -166,7 +167,7 @@ export class Bridge {
       this.#restless.reloaded(performance.now());
       this.#options.log(`"${this.#options.config}" replaced and loaded`);
     }
-    const refusal = outcome.outcome === "refused" ? [{ what: refusalText(outcome) }] : [];
+    const refusal = outcome.outcome === "refused" ? [problemOf(outcome)] : [];
     await this.#report.tell([
       ...refusal,
       ...this.#certificates.problems,
@@ -291,13 +292,15 @@ export class Bridge {
 
   /** HAProxy goes on with what it has; if it has died, with all of that that can be had. */
   async #withoutMarathon(why: string, { current, isAlive, own }: Ground): Promise<SyncOutcome> {
-    const problems = [{ what: `no Marathon answers, the last configuration stays: ${why}` }];
+    const problems: Problem[] = [
+      { ...withDetails("no Marathon answers, the last configuration stays", why), lacksMarathon: true },
+    ];
     if (!isAlive && current !== "") {
       const unbindable = await findUnbindable(bindsIn(current), own);
       const outcome = await installConfig(marked(withoutBinds(current, unbindable)), this.#install);
       for (const [bind, reason] of unbindable)
-        problems.push({ what: `nothing is served on ${bind}: ${reason}` });
-      if (outcome.outcome === "refused") problems.push({ what: refusalText(outcome) });
+        problems.push(withDetails(`nothing is served on ${bind}`, reason));
+      if (outcome.outcome === "refused") problems.push(problemOf(outcome));
     }
     await this.#report.tell(problems);
     return { outcome: "away", why };
@@ -329,7 +332,10 @@ async function haproxyVersion(): Promise<string | undefined> {
   return /version (\d+\.\d+)/.exec(output)?.[1];
 }
 
-const refusalText = ({ by, output }: Refused): string =>
-  by === "check"
-    ? `haproxy refuses the new configuration, the last one stays:\n${output}`
-    : `haproxy could not load the new configuration, the last one is put back:\n${output}`;
+function problemOf({ by, output }: Refused): Problem {
+  const matter =
+    by === "check"
+      ? "haproxy refuses the new configuration, the last one stays"
+      : "haproxy could not load the new configuration, the last one is put back";
+  return { what: `${matter}:\n${output}`, matter };
+}

@@ -2,7 +2,7 @@
  * For which host the front asks a certificate authority next. Pure. What one app wants must neither use up what the
  * authority grants the cluster, nor keep others waiting.
  */
-import type { Problem } from "./problem.ts";
+import { type Problem, withDetails } from "./problem.ts";
 
 /** A host name that leads to an app. */
 export interface AppHost {
@@ -69,9 +69,7 @@ export function planOrders({ wanted, held, attempts, nowMs }: OrderGround): Orde
     if (why === undefined) ready.push({ host, app });
     const state = isHeld ? "has a certificate that is not renewed yet" : "has no certificate yet";
     // Not as the app's problem: it need not be changed for that.
-    problems.push({
-      what: `${host}, which leads to app "${app}", ${state}${why === undefined ? "" : `: ${why}`}`,
-    });
+    problems.push(withDetails(`${host}, which leads to app "${app}", ${state}`, why));
   }
   const names = new Set(wanted.map(({ host }) => host));
   const over = [...held.keys()].filter((host) => !names.has(host) && isDue(host));

@@ -3,7 +3,7 @@ import { basename, join } from "node:path";
 import { type Clock, systemClock } from "../../base/clock.ts";
 import { type CertifiedHost, filesOf, hostsOf, isBeside, stateOf } from "./certificate-files.ts";
 import type { HaproxyOptions } from "./haproxy-view.ts";
-import type { Problem } from "./problem.ts";
+import { type Problem, withDetails } from "./problem.ts";
 import { sift } from "./sift.ts";
 
 type FrontOptions = Pick<HaproxyOptions, "certificates" | "certifiedHosts">;
@@ -119,9 +119,7 @@ export class FrontCertificates {
     });
     const good = files.filter((file) => !refused.has(file));
     await this.#link(good, all);
-    const told = [...refused].map(([file, why]) => ({
-      what: `the certificate ${file} is left out: ${why}`,
-    }));
+    const told = [...refused].map(([file, why]) => withDetails(`the certificate ${file} is left out`, why));
     this.#found = {
       state,
       ...(await this.#showing(good.length === 0 ? [] : [this.#own], good)),

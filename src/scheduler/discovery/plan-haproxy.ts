@@ -4,7 +4,7 @@ import type { HaproxyOptions, HaproxyView } from "./haproxy-view.ts";
 import { frontRules, usersOf } from "./label-rules.ts";
 import { planFront } from "./plan-front.ts";
 import { bindOf, bindOptionsOf, isAtLeast, planServices, repeatsReads } from "./plan-services.ts";
-import type { Problem } from "./problem.ts";
+import { type Problem, withDetails } from "./problem.ts";
 import type { ServedApp } from "./served-app.ts";
 
 export interface HaproxyPlan {
@@ -27,7 +27,7 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
   // Another program may have a port of the node's own: the others are served all the same.
   const listen = (port: number | undefined, loss: string, address = "*"): number | undefined => {
     const why = port === undefined ? undefined : options.unbindable?.get(bindOf(address, port));
-    if (why !== undefined) problems.push({ what: `port ${port} is not served, so ${loss}: ${why}` });
+    if (why !== undefined) problems.push(withDetails(`port ${port} is not served, so ${loss}`, why));
     return why === undefined ? port : undefined;
   };
   const front = listen(own.front, "no host name leads to an app");

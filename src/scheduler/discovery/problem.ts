@@ -5,7 +5,15 @@ export interface Problem {
   readonly what: string;
   /** Another node may well serve it: only if all of them say so is it a problem of the cluster. */
   readonly isOfThisNode?: boolean;
+  /** How `what` begins, where it goes on with details that differ from node to node. */
+  readonly matter?: string;
+  /** The bridge hears of no apps at all. */
+  readonly lacksMarathon?: boolean;
 }
+
+/** A problem that is no single app's, with this node's details. */
+export const withDetails = (matter: string, details: string | undefined): Problem =>
+  details === undefined ? { what: matter } : { what: `${matter}: ${details}`, matter };
 
 export const problemLine = ({ app, what }: Problem): string =>
   app === undefined ? what : `app "${app}": ${what}`;

@@ -61,7 +61,10 @@ test.each([
 });
 
 test("the host's certificate is why its bridge gets no answer", () => {
-  const details = { refusedCertificate: hostCertificate, routing: [{ what: "no Marathon answers" }] };
+  const details = {
+    refusedCertificate: hostCertificate,
+    routing: [{ what: "no Marathon answers", lacksMarathon: true }],
+  };
   expect(diagnosed({ hosts: { s1: { details } } })).toMatchObject([
     { kind: "identity-lost", follows: [{ kind: "not-routed" }] },
   ]);

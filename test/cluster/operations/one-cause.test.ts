@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { ClusterReport } from "../../../src/cluster/operations/cluster-report.ts";
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import type { Comparison } from "../../../src/cluster/operations/findings/drift.ts";
+import { withDetails } from "../../../src/scheduler/discovery/problem.ts";
 import { ago, type Changes, type Cluster, reportOf } from "./support/cluster.ts";
 import { look, seconds, unit } from "./support/printed-look.ts";
 
@@ -67,7 +68,9 @@ describe("between hosts", () => {
   });
 
   test("bridges that get no answer, each in its own words", () => {
-    const says = (why: string) => ({ details: { routing: [{ what: `no Marathon answers: ${why}` }] } });
+    const says = (why: string) => ({
+      details: { routing: [{ ...withDetails("no Marathon answers", why), lacksMarathon: true }] },
+    });
     expect(told({ hosts: { s1: says("m1 refused"), s2: says("m2 refused") } })).toHaveLength(1);
   });
 

@@ -53,7 +53,9 @@ test.each([
 ])("a bridge that found no Marathon, %i s after one was started", (seconds, found) => {
   const m1 = { services: { marathon: { state: "active", startedAt: ago(seconds) } } } as const;
   const s1 = {
-    details: { routing: [{ what: "no Marathon answers, the last configuration stays: refused" }] },
+    details: {
+      routing: [{ what: "no Marathon answers, the last configuration stays: refused", lacksMarathon: true }],
+    },
   };
   expect(diagnosed({ hosts: { m1, s1 } })).toMatchObject(found);
 });
@@ -83,7 +85,7 @@ test("a host that finds no names is told those of the slaves, too", () => {
 
 test("bridges that find no Marathon follow from all Marathons being stopped", () => {
   const stopped = { marathon: undefined, services: { marathon: { state: "inactive" } } } as const;
-  const s1 = { details: { routing: [{ what: "no Marathon answers" }] } };
+  const s1 = { details: { routing: [{ what: "no Marathon answers", lacksMarathon: true }] } };
   const found = diagnosed({ hosts: { m1: stopped, m2: stopped, m3: stopped, s1 } });
   expect(found.map(({ kind }) => kind)).toEqual(["service-down"]);
   expect(found[0]?.follows.map(({ kind }) => kind)).toContain("not-routed");

@@ -143,6 +143,7 @@ describe.skipIf(because(whyNoHaproxy ?? whyNoAcme))("certificates by ACME", () =
     expect(certificates.problems).toEqual([
       {
         what: 'www.example.com, which leads to app "/a", has no certificate yet: http://www.example.com does not lead here',
+        matter: 'www.example.com, which leads to app "/a", has no certificate yet',
       },
     ]);
     expect(existsSync(join(folder, "asked"))).toBe(false);

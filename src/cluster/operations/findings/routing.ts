@@ -4,7 +4,6 @@ import type { Cause, Finding } from "../finding.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
 
 const maxFindings = 20;
-const noMarathon = "no Marathon answers";
 const common = { weight: "failure", why: "whoever asks for it does not get it" } as const;
 
 /** The bridge looks again after 30 s at the latest; until then it tells of what was before. */
@@ -39,7 +38,7 @@ const withoutMarathon = ({ report }: Around): readonly Cause[] =>
 
 /** Of what is no app's fault each bridge has its own details: whom it asked first, and how long it waited. */
 const matterOf = ({ problem, line }: { readonly problem: Problem; readonly line: string }): string =>
-  problem.app === undefined ? line.replace(/: .*/s, "") : line;
+  problem.matter ?? line;
 
 /** Each problem once, with the hosts that have it. */
 export function routingFindings(around: Around): readonly Finding[] {
@@ -52,9 +51,7 @@ export function routingFindings(around: Around): readonly Finding[] {
   });
   const told = bridges.flatMap(({ host, routing }) =>
     routing
-      .filter(
-        ({ app, what }) => !(app === undefined && what.startsWith(noMarathon) && isMarathonJustBack(around)),
-      )
+      .filter(({ lacksMarathon }) => !(lacksMarathon && isMarathonJustBack(around)))
       .map((problem) => ({ host, problem, line: problemLine(problem) })),
   );
   const findings = [...Map.groupBy(told, matterOf).values()].flatMap((same): readonly Finding[] => {
@@ -76,7 +73,7 @@ export function routingFindings(around: Around): readonly Finding[] {
         subject: "haproxy",
       })),
     ]);
-    const why = line?.startsWith(noMarathon) ? "HAProxy does not hear where apps run" : common.why;
+    const why = same[0]?.problem.lacksMarathon ? "HAProxy does not hear where apps run" : common.why;
     return [{ ...common, kind: "not-routed", subject: app, what: `${line}${where}`, why, fix, after }];
   });
   const more = findings.length - maxFindings;
