@@ -8,6 +8,17 @@ export const hasCode = (error: unknown, ...codes: readonly string[]): boolean =>
 export const isExhausted = (error: unknown): boolean =>
   hasCode(error, "EMFILE", "ENFILE", "ENOBUFS", "ENOMEM", "EAGAIN", "EADDRNOTAVAIL");
 
+/** Of TLS: no authority that is known here has signed the other side's certificate. */
+export const isUnsigned = (error: unknown): boolean =>
+  hasCode(
+    error,
+    "DEPTH_ZERO_SELF_SIGNED_CERT",
+    "SELF_SIGNED_CERT_IN_CHAIN",
+    "UNABLE_TO_GET_ISSUER_CERT",
+    "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
+    "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
+  );
+
 /** What happened, without the path that we happened to go by. */
 export const reasonOf = (error: unknown): string => {
   const message = error instanceof Error ? error.message : String(error);

@@ -153,10 +153,10 @@ export interface SpooledBody {
   readonly digests: Readonly<Record<string, string>>;
 }
 /**
- * What a failure says in words, where it is told apart: nobody answered in time, the host's sshd carries nothing, or no
- * known authority has signed the server's certificate.
+ * What a failure says in words, where it is told apart: nobody answered in time, nothing listens, the host's sshd carries
+ * nothing, or no known authority has signed the server's certificate.
  */
-type FailedBy = "timeout" | "sshd" | "trust";
+type FailedBy = "timeout" | "refusal" | "sshd" | "trust";
 export interface HttpAnswer {
   readonly status: number;
   /** The server's words beside the status: "Not Found". */

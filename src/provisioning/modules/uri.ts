@@ -188,7 +188,7 @@ function plan(given: UriArgs, state: UriState, context: ModuleContext): Plan {
     return { ...nothing, skip: `${given.method.toUpperCase()} is not sent in check mode` };
   }
   if (answer.failure !== undefined) {
-    const msg = `Status code was -1 and not [${given.status_code.join(", ")}]: Request failed: ${wordsOfUrllib(answer.failure)}`;
+    const msg = `Status code was -1 and not [${given.status_code.join(", ")}]: Request failed: ${wordsOfUrllib(answer)}`;
     return refuse(told(`no answer from ${given.url}: ${answer.failure}`, msg));
   }
   if (!given.status_code.includes(answer.status)) {
@@ -237,8 +237,8 @@ function jsonOf(answer: HttpAnswer): JsonObject {
 }
 
 /** What conditions look for: "Connection refused". */
-const wordsOfUrllib = (failure: string): string =>
-  failure.includes("ECONNREFUSED") ? "<urlopen error [Errno 111] Connection refused>" : failure;
+const wordsOfUrllib = ({ failure = "", failedBy }: HttpAnswer): string =>
+  failedBy === "refusal" ? "<urlopen error [Errno 111] Connection refused>" : failure;
 
 export default defineFlagged(
   {

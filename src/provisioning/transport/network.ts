@@ -2,6 +2,7 @@
 
 import { connect, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { isUnsigned } from "../../base/system-error.ts";
 import type { HttpAnswer, HttpRequest, TcpAnswer } from "../host/question.ts";
 import type { Network } from "./base-session.ts";
 import { type Dial, type DialSocket, ForwardingForbidden, type Ways } from "./dial.ts";
@@ -86,18 +87,10 @@ function failureOf(error: unknown, timeoutMs: number): Failure {
     return { failure: `no answer within ${timeoutMs / 1000} s`, failedBy: "timeout" };
   if (error instanceof ForwardingForbidden) return { failure: error.message, failedBy: "sshd" };
   const code = String((error as { code?: unknown } | null)?.code ?? error);
-  if (unsigned.has(code)) return { failure: (error as Error).message, failedBy: "trust" };
-  return { failure: error instanceof Error && error.message !== "" ? error.message : code };
+  const failure = error instanceof Error && error.message !== "" ? error.message : code;
+  if (isUnsigned(error)) return { failure, failedBy: "trust" };
+  return code === "ECONNREFUSED" ? { failure, failedBy: "refusal" } : { failure };
 }
-
-/** OpenSSL's words for a certificate that leads to no authority that is believed. */
-const unsigned = new Set([
-  "DEPTH_ZERO_SELF_SIGNED_CERT",
-  "SELF_SIGNED_CERT_IN_CHAIN",
-  "UNABLE_TO_GET_ISSUER_CERT",
-  "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
-  "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
-]);
 
 async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> {
   const started = performance.now();

@@ -20,6 +20,8 @@ interface ProbeOutcome extends Partial<HttpAnswer> {
   readonly failure?: string;
   /** Nobody looked, for want of files, memory, ports or names here. It tells nothing of the task. */
   readonly isMissed?: true;
+  /** Nothing listens there. */
+  readonly isRefused?: true;
 }
 
 export type Probe = (target: ProbeTarget) => Promise<ProbeOutcome>;
@@ -47,10 +49,11 @@ const lookOnce: Probe = async (target) => {
   }
 };
 
-const failed = (error: Error): ProbeOutcome =>
-  isExhausted(error) || hasCode(error, noNameServer)
-    ? { failure: error.message, isMissed: true }
-    : { failure: error.message };
+function failed(error: Error): ProbeOutcome {
+  const failure = error.message;
+  if (isExhausted(error) || hasCode(error, noNameServer)) return { failure, isMissed: true };
+  return hasCode(error, "ECONNREFUSED") ? { failure, isRefused: true } : { failure };
+}
 
 /** Until the time is over. Name servers that took all of it are no fault of the task. */
 function limit(

@@ -129,10 +129,9 @@ async function passes(checking: Checking, limits: CheckLimits, way: Way): Promis
       path: "",
       timeoutMs: limits.timeoutMs,
     } as const;
-    const { failure, isMissed } = await probe(target);
+    const { failure, isMissed, isRefused = false } = await probe(target);
     if (isMissed === true) return undefined;
     // One whose queue is full listens as well, and has not refused.
-    const isRefused = failure?.includes("ECONNREFUSED") === true;
     return (
       failure === undefined || (isRefused && pidListening(checking, check.tcp.port) !== undefined) || failure
     );
