@@ -10,7 +10,7 @@ import { waitsFor } from "../../console/ui/app-state.ts";
 import { plural } from "../../console/ui/text.ts";
 import { type Answer, HttpCallError, requestBytes } from "../../scheduler/http/http-client.ts";
 import { type Marathon, schemas } from "./apps/marathon.ts";
-import { withoutCountdown } from "./apps/waiting-words.ts";
+import { gistOfQueued } from "./apps/waiting-words.ts";
 
 export interface Drain {
   readonly marathon: Marathon;
@@ -99,10 +99,10 @@ async function untilEmpty(drain: Drain, agents: ReadonlySet<string>): Promise<vo
     if (fresh.length > 0) await replaceTasks(marathon, fresh);
     for (const id of fresh) asked.add(id);
     const apps = [...new Set(left.map(({ appId }) => appId))].sort();
-    const why = await waitingOf(marathon, apps);
-    const text = `${plural(left.length, "task")} of ${apps.join(", ")} to go from ${hosts.join(", ")}${why && `; ${why}`}`;
-    if (withoutCountdown(text) !== withoutCountdown(said)) say(text);
-    said = text;
+    const { why, gist } = await waitingOf(marathon, apps);
+    const text = `${plural(left.length, "task")} of ${apps.join(", ")} to go from ${hosts.join(", ")}`;
+    if (`${text}${gist}` !== said) say(`${text}${why && `; ${why}`}`);
+    said = `${text}${gist}`;
     if (performance.now() - movedAt >= patienceMs) throw stuck(drain, apps, why);
     await pause(pollMs, signal);
     signal.throwIfAborted();
@@ -115,12 +115,18 @@ async function replaceTasks(marathon: Marathon, ids: readonly string[]): Promise
 }
 
 /** Empty: nothing of them is still to be launched. */
-async function waitingOf(marathon: Marathon, apps: readonly string[]): Promise<string> {
-  const { queue } = await marathon.ask("/v2/queue?embed=waitsFor", schemas.queue, {
+async function waitingOf(
+  marathon: Marathon,
+  apps: readonly string[],
+): Promise<{ why: string; gist: string }> {
+  const { queue } = await marathon.ask("/v2/queue?embed=waitsFor&embed=gist", schemas.queue, {
     action: "ask what apps wait for",
   });
   const waiting = queue.filter(({ app }) => apps.includes(app.id));
-  return waiting.map((entry) => `${entry.app.id} waits: ${waitsFor(entry)}`).join("; ");
+  return {
+    why: waiting.map((entry) => `${entry.app.id} waits: ${waitsFor(entry)}`).join("; "),
+    gist: waiting.map((entry) => `${entry.app.id} ${gistOfQueued(entry)}`).join("; "),
+  };
 }
 
 const stuck = ({ hosts }: Drain, apps: readonly string[], why: string): ProvisionError =>

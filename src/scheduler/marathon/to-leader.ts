@@ -9,6 +9,7 @@ import type { Route } from "../http/http-server.ts";
 import { cameThrough, NotDelivered, proxyRequest } from "../http/proxy-request.ts";
 import type { HttpRequest } from "../http/request.ts";
 import type { HttpResponse } from "../http/response.ts";
+import { leaderWait } from "./leader-wait.ts";
 import { message, NothingChanged } from "./model/api-error.ts";
 
 export interface Leaders {
@@ -21,10 +22,6 @@ export interface Leaders {
 }
 
 const viaHeader = "X-Marathon-Via";
-const lookAgainMs = 250;
-/** A leader's session takes 8 seconds to end, and ZooKeeper 4 to elect. */
-const waitMs = 20_000;
-const shortWaitMs = 2_500;
 
 /** These ask in order to learn whether somebody leads; and a bridge has other Marathons to ask. */
 const isInAHurry = ({ method, path, query }: HttpRequest): boolean =>
@@ -55,7 +52,7 @@ export class ToLeader {
         }
       }
       if (leaders.clock.monotonic() >= until) break;
-      await pause(lookAgainMs);
+      await pause(leaderWait.lookAgainMs);
     }
     throw failure;
   }
@@ -71,7 +68,7 @@ export class ToLeader {
         } catch (error) {
           if (!(error instanceof NothingChanged) || this.#leaders.clock.monotonic() >= until) throw error;
         }
-        await pause(lookAgainMs);
+        await pause(leaderWait.lookAgainMs);
         const answer = await this.answer(request, until);
         if (answer !== undefined) return answer;
       }
@@ -79,7 +76,9 @@ export class ToLeader {
   });
 
   #until(request: HttpRequest): number {
-    return this.#leaders.clock.monotonic() + (isInAHurry(request) ? shortWaitMs : waitMs);
+    return (
+      this.#leaders.clock.monotonic() + (isInAHurry(request) ? leaderWait.inAHurryMs : leaderWait.mostMs)
+    );
   }
 
   async #passOn(request: HttpRequest, leader: string): Promise<HttpResponse> {

@@ -233,7 +233,7 @@ describe("the numbers of a rolling upgrade", () => {
   ])(
     "%i wanted at %d/%d, %i old (%i healthy), %i new (%i ready), %i leaving: end %i, start %i",
     (wanted, minimumHealthCapacity, maximumOverCapacity, old, oldHealthy, fresh, freshReady, leaving, kill, start) => {
-      const counts = { wanted, old, oldHealthy, fresh, freshReady, leaving };
+      const counts = { wanted, old, oldHealthy, oldUnjudged: 0, fresh, freshReady, leaving };
       expect(rollingMove(counts, { minimumHealthCapacity, maximumOverCapacity })).toEqual({ kill, start });
     },
   );

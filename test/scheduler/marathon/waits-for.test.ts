@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { waitingApps, waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
+import { gistOf, waitingApps, waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import { World } from "./support/world.ts";
 
 const app = { id: "www", cmd: "serve", cpus: 1, mem: 64 };
@@ -58,6 +58,18 @@ test("after failures it waits for the next try, and says what failed", () => {
   ]);
   const [deployment] = [...world.state.deployments.values()];
   expect(deployment && waitingApps(world.state, deployment, world)).toMatchObject([{ tellsFailure: true }]);
+});
+
+test("the gist stays while only time passes, and changes with what is waited for", () => {
+  const world = new World();
+  world.create(app);
+  world.offer({ s1: {} });
+  const [said, gist] = [words(world), gistOf(world.state, "/www", world)];
+  world.wait(5_000);
+  expect(words(world)).not.toEqual(said);
+  expect(gistOf(world.state, "/www", world)).toBe(gist);
+  world.runAll("/www");
+  expect(gistOf(world.state, "/www", world)).not.toBe(gist);
 });
 
 test("a deployment that lasts tells so in its events, less and less often", () => {

@@ -4,7 +4,7 @@ import { pause } from "../../../base/timers.ts";
 import type { App } from "../../../console/ui/marathon.ts";
 import { commonStart } from "../../../scheduler/marathon/model/path-id.ts";
 import { type FailedDeployment, type Marathon, MarathonRefused, type Started, schemas } from "./marathon.ts";
-import { shortfall, waitingLines, withoutCountdown } from "./waiting-words.ts";
+import { plainLine, shortfall, type WaitingLine, waitingLines } from "./waiting-words.ts";
 
 export interface Followed {
   readonly started: Started;
@@ -48,14 +48,13 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
   // An app that fails again and again goes round the same few states.
   const told = new Set<string>();
   let quietUntil = 0;
-  const tell = (lines: readonly string[]): void => {
-    said = lines.join("\n");
+  const tell = (lines: readonly WaitingLine[]): void => {
+    said = lines.map(({ text }) => text).join("\n");
     if (performance.now() < quietUntil) return;
-    for (const line of lines) {
-      const gist = withoutCountdown(line).split("; ").sort().join("; ");
+    for (const { text, gist } of lines) {
       if (told.has(gist)) continue;
       told.add(gist);
-      how.say(line);
+      how.say(text);
       quietUntil = performance.now() + quietMs;
     }
   };
@@ -74,7 +73,7 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
       isSettled = true;
     } else if (performance.now() >= until) {
       const lacking = look.apps.find(({ tasksRunning, instances }) => tasksRunning < instances);
-      const why = look.lines.find((line) => line.startsWith(`${lacking?.id}: `)) ?? said;
+      const why = (lacking && look.lines.find(({ app }) => app === lacking.id)?.text) ?? said;
       return { kind: "gaveUp", why, apps: look.apps };
     }
     await pause(pollMs, how.signal);
@@ -89,14 +88,16 @@ function done(apps: readonly App[]): Done {
 interface Look {
   readonly apps: readonly App[];
   /** Undefined: the deployment is over. */
-  readonly lines: readonly string[] | undefined;
+  readonly lines: readonly WaitingLine[] | undefined;
   readonly failed?: FailedDeployment | undefined;
   readonly remedy?: string | undefined;
 }
 
 async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<Look> {
   const action = "follow the deployment";
-  const deployments = await marathon.ask("/v2/deployments?embed=waitsFor", schemas.deployments, { action });
+  const deployments = await marathon.ask("/v2/deployments?embed=waitsFor&embed=gist", schemas.deployments, {
+    action,
+  });
   const deployment = deployments.find(({ id }) => id === started.deploymentId);
   const wanted = new Set([...ids, ...(deployment?.affectedApps ?? [])]);
   // Marathon lists the apps whose ids hold a text: one question for a whole group, and not for all others.
@@ -160,5 +161,5 @@ function troubleIn(error: unknown, signal: AbortSignal): Look {
       ? error.status >= 500
       : error instanceof ProvisionError && error.code === "connection-failed");
   if (!isPassing) throw error;
-  return { apps: [], lines: [`Marathon does not answer: ${(error as ProvisionError).state}`] };
+  return { apps: [], lines: [plainLine(`Marathon does not answer: ${(error as ProvisionError).state}`)] };
 }

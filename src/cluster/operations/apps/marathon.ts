@@ -3,10 +3,12 @@ import { z } from "zod";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import { parseJson } from "../../../base/parse-json.ts";
+import { hasCode, isUnsigned } from "../../../base/system-error.ts";
 import { pause } from "../../../base/timers.ts";
 import type { App, QueueEntry } from "../../../console/ui/marathon.ts";
 import { warningsIn } from "../../../console/ui/warnings.ts";
 import { type Answer, HttpCallError, requestBytes } from "../../../scheduler/http/http-client.ts";
+import { leaderWait } from "../../../scheduler/marathon/leader-wait.ts";
 import type { Violation } from "./refusal.ts";
 
 export type { App };
@@ -61,7 +63,8 @@ const appSchema: z.ZodType<App> = z.looseObject({
   lastTaskFailure: failureSchema.optional(),
   tasks: z.array(taskSchema).optional(),
 });
-const queueEntrySchema: z.ZodType<QueueEntry> = z.object({
+export type Queued = QueueEntry & { readonly gist?: string };
+const queueEntrySchema: z.ZodType<Queued> = z.object({
   app: z.object({ id: text }),
   count,
   since: text.default(""),
@@ -72,6 +75,7 @@ const queueEntrySchema: z.ZodType<QueueEntry> = z.object({
     })
     .default({ rejectSummaryLastOffers: [] }),
   waitsFor: z.array(text).optional(),
+  gist: text.optional(),
 });
 const deploymentSchema = z.object({
   id: text,
@@ -81,7 +85,14 @@ const deploymentSchema = z.object({
   currentStep: count,
   totalSteps: count,
   waitsFor: z
-    .array(z.object({ app: text, reasons: z.array(text), tellsFailure: z.boolean().optional() }))
+    .array(
+      z.object({
+        app: text,
+        reasons: z.array(text),
+        gist: text.optional(),
+        tellsFailure: z.boolean().optional(),
+      }),
+    )
     .optional(),
 });
 const failedDeploymentSchema = z.object({
@@ -171,9 +182,6 @@ export interface Ask {
   readonly warn?: (text: string) => void;
 }
 
-/** Twice the usual session at ZooKeeper. */
-const electionMs = 20_000;
-
 export class Marathon {
   readonly url: string;
   readonly #signal: AbortSignal;
@@ -199,9 +207,12 @@ export class Marathon {
     return this.#call(path, { action: `read ${path}` });
   }
 
-  /** A command that begins between two leaders waits for the next. Only questions are repeated: a change may have arrived. */
+  /**
+   * A command that begins between two leaders waits for the next. Our own Marathon does that for it, in the same time; the
+   * original answers 502 or 503 at once. Only questions are repeated: a change may have arrived.
+   */
   async #callLeader(path: string, ask: Ask): Promise<Answer> {
-    const until = performance.now() + electionMs;
+    const until = performance.now() + leaderWait.mostMs;
     for (;;) {
       const answer = await this.#call(path, ask);
       const isBetween = [502, 503].includes(answer.status) && (ask.method ?? "GET") === "GET";
@@ -209,7 +220,7 @@ export class Marathon {
         this.#hasAnswered = true;
         return answer;
       }
-      await pause(250, this.#signal);
+      await pause(leaderWait.lookAgainMs, this.#signal);
     }
   }
 
@@ -224,19 +235,19 @@ export class Marathon {
       });
     } catch (error) {
       if (!(error instanceof HttpCallError)) throw error;
-      throw noMarathon(action, error.message);
+      throw noMarathon(action, error.message, error.cause);
     }
   }
 }
 
-const noMarathon = (action: string, state: string): ProvisionError =>
+const noMarathon = (action: string, state: string, cause?: unknown): ProvisionError =>
   new ProvisionError({
     code: "connection-failed",
     action,
     state,
-    fix: /self-signed|unable to (?:verify|get)/.test(state)
+    fix: isUnsigned(cause)
       ? "NODE_EXTRA_CA_CERTS=ca.pem before the command, with /etc/provision/tls/ca.pem of any host of the cluster"
-      : /altnames/.test(state)
+      : hasCode(cause, "ERR_TLS_CERT_ALTNAME_INVALID")
         ? "--url with a name or an address of that list, or -i INVENTORY to go through ssh"
         : "--url http://HOST:8080 from an address in cluster_allow, or -i INVENTORY to go through ssh",
   });

@@ -1,34 +1,47 @@
 /** What a deployment waits for, and how it ended, in words. Pure. */
 import { failureOfNow, isOfNow, waitsFor } from "../../../console/ui/app-state.ts";
-import type { App, QueueEntry, WaitingApp } from "../../../console/ui/marathon.ts";
+import type { App, WaitingApp } from "../../../console/ui/marathon.ts";
 import { plural } from "../../../console/ui/text.ts";
-import type { Deployment, Started } from "./marathon.ts";
+import type { Deployment, Queued, Started } from "./marathon.ts";
 
 const mostShown = 5;
+
+export interface WaitingLine {
+  /** Undefined: it tells of no single app. */
+  readonly app?: string;
+  readonly text: string;
+  /** Stays the same while only time passes, which is no news. */
+  readonly gist: string;
+}
+
+export const plainLine = (text: string): WaitingLine => ({ text, gist: text });
 
 /** A line for each app that it works on right now. */
 export function waitingLines(
   deployment: Deployment,
   apps: readonly App[],
-  queue: readonly QueueEntry[],
-): readonly string[] {
+  queue: readonly Queued[],
+): readonly WaitingLine[] {
   const ids = [...new Set(deployment.currentActions.map(({ app }) => app))];
-  const lines = ids.slice(0, mostShown).map((id) => {
+  const lines = ids.slice(0, mostShown).map((id): WaitingLine => {
     const app = apps.find((each) => each.id === id);
     const isStopping = deployment.currentActions.some(
       ({ app: other, action }) => other === id && action === "StopApplication",
     );
-    if (app === undefined || isStopping) return `${id}: its instances are ending`;
+    if (app === undefined || isStopping) return { app: id, ...plainLine(`${id}: its instances are ending`) };
     const waiting = deployment.waitsFor?.find((one) => one.app === id);
-    if (waiting !== undefined)
-      return [`${id}: ${howFar(app, false)}`, ...failureBeside(app, waiting), ...waiting.reasons].join("; ");
-    return `${id}: ${howFar(app, true)}${why(
-      app,
-      queue.find((entry) => entry.app.id === id),
-    )}`;
+    const entry = queue.find((each) => each.app.id === id);
+    const start = [`${id}: ${howFar(app, waiting === undefined)}`, ...failureBeside(app, waiting)];
+    const reasons = waiting?.reasons ?? (entry === undefined ? [] : [waitsFor(entry)]);
+    const gist = waiting === undefined ? entry && gistOfQueued(entry) : waiting.gist;
+    return { app: id, text: [...start, ...reasons].join("; "), gist: [...start, gist ?? reasons].join("; ") };
   });
-  return ids.length > mostShown ? [...lines, `and ${ids.length - mostShown} more apps`] : lines;
+  return ids.length > mostShown ? [...lines, plainLine(`and ${ids.length - mostShown} more apps`)] : lines;
 }
+
+/** The original Marathon tells none: there the countdown to the next try is all that moves by itself. */
+export const gistOfQueued = (entry: Queued): string =>
+  entry.gist ?? waitsFor({ ...entry, delay: { ...entry.delay, timeLeftSeconds: 0 } });
 
 /** Those of the former version serve while it is replaced, and do not count. */
 function howFar(app: App, complains: boolean): string {
@@ -60,24 +73,15 @@ function complaint(tasks: NonNullable<App["tasks"]>): string {
 }
 
 /** Unless one of the reasons tells it already. */
-function failureBeside(app: App, { tellsFailure }: WaitingApp): readonly string[] {
+function failureBeside(app: App, waiting: WaitingApp | undefined): readonly string[] {
   const failure = failureOf(app);
-  return failure === undefined || tellsFailure === true ? [] : [`the last failure: ${failure}`];
-}
-
-function why(app: App, entry: QueueEntry | undefined): string {
-  const failure = failureOf(app);
-  return `${failure === undefined ? "" : `; the last failure: ${failure}`}${entry === undefined ? "" : `; ${waitsFor(entry)}`}`;
+  return failure === undefined || waiting?.tellsFailure === true ? [] : [`the last failure: ${failure}`];
 }
 
 export function failureOf(app: App): string | undefined {
   const failure = failureOfNow(app);
   return failure && `${failure.message || failure.state} (on ${failure.host})`;
 }
-
-/** The same but for a time that passes is no news. */
-export const withoutCountdown = (text: string): string =>
-  text.replaceAll(/\b(in|since) \d+ (?:s|min)\b/g, "$1");
 
 /** Why the apps are not what a deployment was to make of them, now that it is over. Undefined: they are. */
 export function shortfall(

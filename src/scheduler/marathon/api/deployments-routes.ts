@@ -5,7 +5,7 @@ import { JsonList } from "../../http/json-text.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { emptyResponse, type HttpResponse, jsonResponse } from "../../http/response.ts";
 import { deploymentJson, failedDeploymentJson } from "../core/deployment-json.ts";
-import { waitingApps } from "../core/waits-for.ts";
+import { gistOf, type WaitingApp, waitingApps } from "../core/waits-for.ts";
 import { type ApiContext, deploymentResponse, force } from "./api-context.ts";
 
 export const deploymentsRoutes = (context: ApiContext): readonly Route[] => [
@@ -21,9 +21,12 @@ const mostExplained = 10;
 function listDeployments({ state, clock }: ApiContext, { query }: HttpRequest): HttpResponse {
   const [now, moment] = [state(), momentOf(clock)];
   const isExplained = query.all("embed").includes("waitsFor");
+  const hasGist = query.all("embed").includes("gist");
+  const withGist = (one: WaitingApp) => (hasGist ? { ...one, gist: gistOf(now, one.app, moment) } : one);
   const all = [...now.deployments.values()].map((deployment, index) => ({
     ...deploymentJson(now, deployment),
-    ...(isExplained && index < mostExplained ? { waitsFor: waitingApps(now, deployment, moment) } : {}),
+    waitsFor:
+      isExplained && index < mostExplained ? waitingApps(now, deployment, moment).map(withGist) : undefined,
   }));
   return jsonResponse(200, new JsonList(all));
 }

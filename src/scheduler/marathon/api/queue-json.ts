@@ -4,18 +4,19 @@ import type { Offer } from "../../mesos/protocol/offer.ts";
 import type { Attribute, Resource } from "../../mesos/protocol/resource.ts";
 import { launchableAt } from "../core/backoff.ts";
 import { definitionOf, type MarathonState, type QueueEntry } from "../core/state.ts";
-import { waitsFor } from "../core/waits-for.ts";
+import { gistOf, waitsFor } from "../core/waits-for.ts";
 import { appJson } from "../model/app-json.ts";
 
 /** Of thousands that wait, so many are explained: it takes a look at every agent for each, while nothing else is done. */
 const mostExplained = 25;
 
-/** `embeds`: what else to tell, "lastUnusedOffers" and "waitsFor". */
+/** `embeds`: what else to tell, "lastUnusedOffers", "waitsFor" and its "gist". */
 export function queueJson(state: MarathonState, now: Moment, embeds: ReadonlySet<string>): readonly object[] {
   return [...state.queue].flatMap(([appId, entry], index) => {
     const app = definitionOf(state, appId, entry.version);
     if (app === undefined) return [];
     const leftMs = Math.max(0, launchableAt(state, app) - now.monotonic);
+    const isExplained = embeds.has("waitsFor") && index < mostExplained;
     return {
       count: entry.count,
       delay: { timeLeftSeconds: Math.ceil(leftMs / 1000), overdue: leftMs === 0 },
@@ -28,8 +29,9 @@ export function queueJson(state: MarathonState, now: Moment, embeds: ReadonlySet
         rejectSummaryLastOffers: summaryJson(entry.lastOffers.rejections, entry.lastOffers.processed),
         rejectSummaryLaunchAttempt: summaryJson(entry.rejections, entry.processedOffers),
       },
-      ...(embeds.has("lastUnusedOffers") ? { lastUnusedOffers: unusedJson(entry) } : {}),
-      ...(embeds.has("waitsFor") && index < mostExplained ? { waitsFor: waitsFor(state, appId, now) } : {}),
+      lastUnusedOffers: embeds.has("lastUnusedOffers") ? unusedJson(entry) : undefined,
+      waitsFor: isExplained ? waitsFor(state, appId, now) : undefined,
+      gist: isExplained && embeds.has("gist") ? gistOf(state, appId, now) : undefined,
       app: appJson(app),
     };
   });

@@ -8,7 +8,7 @@ export interface RollingCounts {
   readonly old: number;
   readonly oldHealthy: number;
   /** Those of which a new leader does not know yet whether they serve. */
-  readonly oldUnjudged?: number;
+  readonly oldUnjudged: number;
   /** New instances that are to live: all of them, and those that are ready. */
   readonly fresh: number;
   readonly freshReady: number;
@@ -28,7 +28,7 @@ export interface RollingMove {
  * no second one before that.
  */
 export function rollingMove(counts: RollingCounts, strategy: UpgradeStrategy): RollingMove {
-  const { wanted, old, oldHealthy, oldUnjudged = 0, fresh, freshReady, leaving } = counts;
+  const { wanted, old, oldHealthy, oldUnjudged, fresh, freshReady, leaving } = counts;
   const minHealthy = ceil(wanted * strategy.minimumHealthCapacity);
   const healthy = oldHealthy + freshReady;
   const spare = Math.max(0, healthy - minHealthy);

@@ -29,12 +29,27 @@ import { keptOffBy } from "./unstarted.ts";
 const mostTold = 3;
 
 /** Sentences without an end; none: it waits for nothing. */
-export function waitsFor(state: MarathonState, appId: AppId, { monotonic }: Moment): readonly string[] {
+export const waitsFor = (state: MarathonState, appId: AppId, { monotonic }: Moment): readonly string[] =>
+  reasonsOf(state, appId, { now: monotonic, lasting });
+
+/** Stays the same while only time passes: by it a client that asks again and again tells what is news. */
+export const gistOf = (state: MarathonState, appId: AppId, { monotonic }: Moment): string =>
+  reasonsOf(state, appId, { now: monotonic, lasting: () => "a while" })
+    .toSorted()
+    .join("; ");
+
+/** The time, and how a span of it is put in words. */
+interface Telling {
+  readonly now: number;
+  readonly lasting: (ms: number) => string;
+}
+
+function reasonsOf(state: MarathonState, appId: AppId, telling: Telling): readonly string[] {
   const instances = [...instancesOf(state, appId).values()];
   const ending = instances.filter((instance) => !isToLive(instance)).length;
   return [
-    ...atMost(unreadyInWords(state, instances, monotonic)),
-    ...launches(state, appId, monotonic),
+    ...atMost(unreadyInWords(state, instances, telling)),
+    ...launches(state, appId, telling),
     ...(ending === 0 ? [] : [`${ending} ${ending === 1 ? "instance is" : "instances are"} to end`]),
     ...turn(state, appId),
     ...leftBehind(state, appId, instances),
@@ -111,7 +126,7 @@ interface Unready {
 function unreadyInWords(
   state: MarathonState,
   instances: readonly Instance[],
-  now: number,
+  { now, lasting }: Telling,
 ): readonly string[] {
   const longest = new Map<string, Unready>();
   for (const instance of instances) {
@@ -156,7 +171,8 @@ const checkName = (check: HealthCheck | undefined): string | undefined =>
   check?.protocol.includes("HTTP") === true ? check.path : check?.protocol;
 
 /** What keeps missing instances from being launched. */
-function launches(state: MarathonState, appId: AppId, now: number): readonly string[] {
+function launches(state: MarathonState, appId: AppId, telling: Telling): readonly string[] {
+  const { now, lasting } = telling;
   const entry = state.queue.get(appId);
   const { definition } = targetOf(state, appId);
   if (entry === undefined || definition === undefined) return [];
@@ -167,7 +183,7 @@ function launches(state: MarathonState, appId: AppId, now: number): readonly str
   const agents = knownAgents(state, now);
   if (agents.length === 0) return ["no agent has offered anything yet"];
   try {
-    return atMost(agentsInWords(state, definition, agents, now, entry.raisedAt));
+    return atMost(agentsInWords(state, definition, agents, telling, entry.raisedAt));
   } catch (error) {
     // A constraint that was stored before such patterns were refused.
     return [`no agent can be chosen: ${error instanceof Error ? error.message : String(error)}`];
@@ -207,7 +223,7 @@ function agentsInWords(
   state: MarathonState,
   definition: AppDefinition,
   agents: readonly KnownAgent[],
-  now: number,
+  { now, lasting }: Telling,
   raisedAt: number,
 ): readonly string[] {
   const askedAt = Math.max(raisedAt, launchableAt(state, definition));
@@ -217,7 +233,8 @@ function agentsInWords(
   const inOrder = agents
     .map((agent) => ({
       host: agent.host,
-      ...(obstacleOn(agent, definition, roles, placement) ?? silence(now - Math.max(askedAt, agent.seenAt))),
+      ...(obstacleOn(agent, definition, roles, placement) ??
+        silence(now - Math.max(askedAt, agent.seenAt), lasting)),
     }))
     .sort((a, b) => a.weight - b.weight || (a.host < b.host ? -1 : 1));
   return inOrder.map(({ host, words }, index) => (index < mostTold ? `${host}: ${words()}` : host));
@@ -247,7 +264,7 @@ function obstacleOn(
 const offerPatienceMs = 10_000;
 
 /** Of an agent that had room in its last offer. Mesos tells no framework that one is drained or has fallen silent. */
-function silence(ms: number): Obstacle {
+function silence(ms: number, lasting: Telling["lasting"]): Obstacle {
   if (ms < offerPatienceMs) return { words: () => "has room, and is asked next", weight: 0 };
   return { words: () => `offers nothing since ${lasting(ms)}: it may be drained, away or full`, weight: 1.5 };
 }

@@ -1,9 +1,5 @@
 import { describe, expect, test } from "vitest";
-import {
-  shortfall,
-  waitingLines,
-  withoutCountdown,
-} from "../../../../src/cluster/operations/apps/waiting-words.ts";
+import { shortfall, waitingLines } from "../../../../src/cluster/operations/apps/waiting-words.ts";
 import { warningsIn } from "../../../../src/console/ui/warnings.ts";
 import { commonStart } from "../../../../src/scheduler/marathon/model/path-id.ts";
 import { appOf, versions } from "./app-fixture.ts";
@@ -41,6 +37,8 @@ const failure = {
   version: versions.now,
 };
 
+const textsOf = (...given: Parameters<typeof waitingLines>) => waitingLines(...given).map(({ text }) => text);
+
 describe("what a deployment waits for", () => {
   test("instances to run, with the last failure and the next try", () => {
     const app = appOf({ tasks: [taskOf(versions.now)], lastTaskFailure: failure });
@@ -51,21 +49,31 @@ describe("what a deployment waits for", () => {
       delay: { timeLeftSeconds: 7, overdue: false },
       processedOffersSummary: { rejectSummaryLastOffers: [] },
     };
-    const [line = ""] = waitingLines(deploymentOf(), [app], [entry]);
+    const [line = ""] = textsOf(deploymentOf(), [app], [entry]);
     expect(line).toBe(
       "/www: 1 of 2 instances runs; the last failure: Command exited with status 3 (on s1); next try in 7 s, as it failed before",
     );
-    expect(withoutCountdown(line)).toBe(withoutCountdown(line.replace("7 s", "6 s")));
+    const gistAt = (timeLeftSeconds: number, overdue = false) =>
+      waitingLines(deploymentOf(), [app], [{ ...entry, delay: { timeLeftSeconds, overdue } }])[0]?.gist;
+    expect(gistAt(7)).toBe(gistAt(6));
+    expect(gistAt(7)).not.toBe(gistAt(0, true));
+  });
+
+  test("a line is news when Marathon's gist of it changes, whatever the words", () => {
+    const gistAt = (reason: string, gist: string) =>
+      waitingLines(
+        { ...deploymentOf(), waitsFor: [{ app: "/www", reasons: [reason], gist }] },
+        [appOf({})],
+        [],
+      )[0]?.gist;
+    expect(gistAt("one", "same")).toBe(gistAt("two", "same"));
+    expect(gistAt("one", "same")).not.toBe(gistAt("one", "other"));
   });
 
   test("what Marathon says of it, with the last failure unless that is told", () => {
     const app = appOf({ tasks: [taskOf(versions.now)], lastTaskFailure: failure });
     const line = (tellsFailure?: boolean) =>
-      waitingLines(
-        { ...deploymentOf(), waitsFor: [{ app: "/www", reasons: ["why"], tellsFailure }] },
-        [app],
-        [],
-      );
+      textsOf({ ...deploymentOf(), waitsFor: [{ app: "/www", reasons: ["why"], tellsFailure }] }, [app], []);
     expect(line(true)).toEqual(["/www: 1 of 2 instances runs; why"]);
     expect(line()).toEqual([
       "/www: 1 of 2 instances runs; the last failure: Command exited with status 3 (on s1); why",
@@ -77,22 +85,22 @@ describe("what a deployment waits for", () => {
       tasks: [taskOf(versions.now)],
       lastTaskFailure: { ...failure, timestamp: versions.old },
     });
-    expect(waitingLines(deploymentOf(), [app], [])).toEqual(["/www: 1 of 2 instances runs"]);
+    expect(textsOf(deploymentOf(), [app], [])).toEqual(["/www: 1 of 2 instances runs"]);
   });
 
   test("checks to pass, and instances of before to end", () => {
     const tasks = [taskOf(versions.now, true), taskOf(versions.now, false), taskOf(versions.old, true)];
-    expect(waitingLines(deploymentOf(), [appOf({ tasks, healthChecks: [{}] })], [])).toEqual([
+    expect(textsOf(deploymentOf(), [appOf({ tasks, healthChecks: [{}] })], [])).toEqual([
       "/www: 2 of 2 new instances run, 1 healthy (HTTP 404), 1 of before still there",
     ]);
   });
 
   test("an end; and of many apps the first five", () => {
-    expect(waitingLines(deploymentOf("StopApplication"), [appOf({})], [])).toEqual([
+    expect(textsOf(deploymentOf("StopApplication"), [appOf({})], [])).toEqual([
       "/www: its instances are ending",
     ]);
     const many = deploymentOf("StopApplication", ..."abcdefg");
-    expect(waitingLines(many, [], []).slice(4)).toEqual(["e: its instances are ending", "and 2 more apps"]);
+    expect(textsOf(many, [], []).slice(4)).toEqual(["e: its instances are ending", "and 2 more apps"]);
   });
 });
 
