@@ -7,8 +7,9 @@ import { ownEntry } from "../base/own-entry.ts";
 import { Marathon } from "../cluster/operations/apps/marathon.ts";
 import type { AppCall } from "./app-call.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { connectionOptions, inventoryOptions, variableOptions } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 
 interface Verb {
   /** What stands after the verb; a part in brackets may be missing, and … stands for more of them. */
@@ -115,7 +116,7 @@ export async function appCommand(argv: readonly string[], io: CliIo): Promise<nu
   const specs = [...verb.specs, ...clusterOptions];
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText(`${usageOf(name, verb)}\n${verb.summary}`, specs, io.columns));
+    showHelp(io, `${usageOf(name, verb)}\n${verb.summary}`, { specs });
     return exitCodes.fine;
   }
   refuseWords(name, verb, words);
@@ -133,7 +134,7 @@ const usageOf = (name: string, { takes }: Verb): string => `provision app ${name
 function withoutVerb(argv: readonly string[], word: string | undefined, io: CliIo): number {
   if (word === "help" || parseOptions(allSpecs, argv).has("help")) {
     const lines = Object.entries(verbs).map(([name, verb]) => `${usageOf(name, verb)}\n    ${verb.summary}`);
-    io.stdout(helpText(`${lines.join("\n")}`, clusterOptions, io.columns));
+    showHelp(io, `${lines.join("\n")}`, { specs: clusterOptions, words: Object.keys(verbs) });
     return exitCodes.fine;
   }
   const names = Object.keys(verbs);

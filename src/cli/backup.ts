@@ -7,9 +7,10 @@ import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { decodeBackup, describeBackup, maxBackupBytes } from "../scheduler/marathon/backup/backup-file.ts";
 import { mastersAsRoot } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, parseOptions } from "./parse-options.ts";
+import { badUsage, parseOptions } from "./parse-options.ts";
 import { prepareRun } from "./prepare-run.ts";
 import { connectionOptions, inventoryOptions, variableOptions } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 import { replaceFile } from "./vault-files.ts";
 
 const about = "Saves what the cluster and its apps have in ZooKeeper: in FILE, or in a new one here.";
@@ -23,7 +24,7 @@ const specs = [
 export async function backupCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText(`provision backup [FILE] [-i INVENTORY]\n\n${about}`, specs, io.columns));
+    showHelp(io, `provision backup [FILE] [-i INVENTORY]\n\n${about}`, { specs });
     return exitCodes.fine;
   }
   const [file = usualName(new Date()), surplus] = options.rest;

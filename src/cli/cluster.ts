@@ -4,7 +4,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { nearest } from "../base/nearest.ts";
 import { type Service, services } from "../cluster/services/services.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import {
   changeOptions,
   connectionOptions,
@@ -13,6 +13,7 @@ import {
   outputOptions,
   variableOptions,
 } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 
 /** What verbs that change nothing take. */
 const lookSpecs: readonly OptionSpec[] = [
@@ -115,7 +116,7 @@ export async function clusterCommand([name = "", ...argv]: readonly string[], io
     "",
     ...services.map(({ name: service, summary }) => `  ${service.padEnd(16)} ${summary}`),
   ];
-  io.stdout(helpText(head.join("\n"), verb.specs, io.columns));
+  showHelp(io, head.join("\n"), { specs: verb.specs });
   return exitCodes.fine;
 }
 

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { SourceNode } from "../provisioning/source/node.ts";
-import type { CliIo, Command } from "./io.ts";
+import type { CliIo, Command, Help } from "./io.ts";
 import type { OptionSpec } from "./parse-options.ts";
 import { allRunOptions } from "./run-options.ts";
 
@@ -10,9 +10,7 @@ export interface Candidate {
   readonly word: string;
   readonly about?: string | undefined;
 }
-export type KnownVerbs = Readonly<
-  Record<string, { readonly usage: string; readonly summary: string; load(): Promise<Command> }>
->;
+export type KnownVerbs = Readonly<Record<string, { readonly summary: string; load(): Promise<Command> }>>;
 
 /** What stands before the word that is typed, as far as it says what may come. */
 interface Line {
@@ -195,32 +193,23 @@ async function modules(): Promise<readonly Candidate[]> {
   return moduleNames.map((word) => ({ word }));
 }
 
-/** A verb is asked for its help, so that nothing is written down twice. That of a run is long in loading. */
 async function optionsOf(verb: string, io: CliIo, verbs: KnownVerbs): Promise<readonly Candidate[]> {
-  if (verb === "run" || verb === "plan")
-    return allRunOptions
-      .filter(({ hidden, refused }) => hidden !== true && refused === undefined)
-      .map(({ long, help }) => ({ word: `--${long}`, about: help }));
-  const lines = (await helpOf(verb, io, verbs)).matchAll(
-    /^ +(?:-\w, +)?(--[a-z][a-z-]*)(?: {2,}(.+)|.*? {2,}(.+)|.*)$/gm,
-  );
-  return [...lines].map(([, word = "", about, behind]) => ({ word, about: about ?? behind }));
+  // A run is long in loading.
+  const specs = verb === "run" || verb === "plan" ? allRunOptions : (await helpOf(verb, io, verbs)).specs;
+  return specs
+    .filter(({ hidden, refused }) => hidden !== true && refused === undefined)
+    .map(({ long, help }) => ({ word: `--${long}`, about: help }));
 }
 
-/** `provision vault encrypt`, `provision open [marathon|mesos]`: the words in small letters behind a verb. */
 async function wordsOf(verb: string, io: CliIo, verbs: KnownVerbs): Promise<readonly Candidate[]> {
-  const text = `provision ${verbs[verb]?.usage}\n${await helpOf(verb, io, verbs)}`;
-  const usages = text.matchAll(/^ *provision [a-z]+ \[?([a-z-]+(?: ?\| ?[a-z-]+)*)\b(?![=.])/gm);
-  const words = [...usages].flatMap(([, some = ""]) => some.split(/ ?\| ?/));
-  return [...new Set(words)].map((word) => ({ word }));
+  const { words = [] } = await helpOf(verb, io, verbs);
+  return words.map((word) => ({ word }));
 }
 
-async function helpOf(verb: string, io: CliIo, verbs: KnownVerbs): Promise<string> {
-  let text = "";
+/** A verb is asked for its help, so that nothing is written down twice. */
+async function helpOf(verb: string, io: CliIo, verbs: KnownVerbs): Promise<Help> {
+  const heard: Help[] = [];
   const command = await verbs[verb]?.load();
-  const stdout = (part: string): void => {
-    text += part;
-  };
-  await command?.(["--help"], { ...io, columns: 1000, stdout });
-  return text;
+  await command?.(["--help"], { ...io, stdout: () => {}, hearHelp: (help) => heard.push(help) });
+  return heard[0] ?? { specs: [] };
 }

@@ -9,13 +9,16 @@ import type { Candidate, KnownVerbs } from "./complete-words.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, parseOptions } from "./parse-options.ts";
 
+const specs = [{ long: "help", short: "h", help: "show this" }];
+
 export async function completionCommand(
   argv: readonly string[],
   io: CliIo,
   verbs: KnownVerbs,
 ): Promise<number> {
-  const options = parseOptions([{ long: "help", short: "h", help: "" }], argv);
+  const options = parseOptions(specs, argv);
   if (options.has("help")) {
+    io.hearHelp?.({ specs, words: Object.keys(shells) });
     io.stdout(foldLines(help, io.columns));
     return exitCodes.fine;
   }

@@ -7,7 +7,7 @@ import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, withVars } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { patienceOf } from "./patience.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
@@ -19,6 +19,7 @@ import {
   outputOptions,
   variableOptions,
 } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 import { whileLocked } from "./while-locked.ts";
 
 const about =
@@ -35,7 +36,7 @@ const specs = [
 export async function decommissionCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText(`provision decommission HOST… [-i INVENTORY]\n\n${about}`, specs, io.columns));
+    showHelp(io, `provision decommission HOST… [-i INVENTORY]\n\n${about}`, { specs });
     return exitCodes.fine;
   }
   if (options.rest.length === 0)

@@ -22,6 +22,7 @@ Lists the modules, or shows what the named ones take.
 export async function docsCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const parsed = parseOptions(options, argv);
   if (parsed.has("help")) {
+    io.hearHelp?.({ specs: options });
     io.stdout(foldLines(usage, io.columns));
     return exitCodes.fine;
   }

@@ -4,8 +4,9 @@ import { exitCodes } from "../base/exit-codes.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
 import { mapOf, place, runAdHoc, scalar } from "./ad-hoc.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, parseOptions } from "./parse-options.ts";
 import { adHocOptions } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 
 const ofTask = {
   why: "exec runs a command; task runs a module",
@@ -20,12 +21,10 @@ const specs: readonly OptionSpec[] = [
 export async function execCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(
-      helpText(
-        "provision exec PATTERN [-i INVENTORY] [-b] -- COMMAND…\n\nOne word after -- goes through a shell, several are the command's own arguments.",
-        specs,
-        io.columns,
-      ),
+    showHelp(
+      io,
+      "provision exec PATTERN [-i INVENTORY] [-b] -- COMMAND…\n\nOne word after -- goes through a shell, several are the command's own arguments.",
+      { specs },
     );
     return exitCodes.fine;
   }

@@ -4,15 +4,16 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { adHocPlaybook, mapOf, scalar } from "./ad-hoc.ts";
 import type { CliIo } from "./io.ts";
-import { helpText, parseOptions } from "./parse-options.ts";
+import { parseOptions } from "./parse-options.ts";
 import { connectionOptions, inventoryOptions, outputOptions, variableOptions } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 
 const specs = [...inventoryOptions, ...variableOptions, ...connectionOptions, ...outputOptions];
 
 export async function forgetCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText("provision forget INVENTORY [HANDLER…]", specs, io.columns));
+    showHelp(io, "provision forget INVENTORY [HANDLER…]", { specs });
     return exitCodes.fine;
   }
   const [first, ...others] = options.rest;

@@ -17,7 +17,8 @@ import { formatError } from "../provisioning/reporting/format-error.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { readAnsibleConfig } from "./ansible-config.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, parseOptions } from "./parse-options.ts";
+import { showHelp } from "./show-help.ts";
 
 const specs: readonly OptionSpec[] = [
   {
@@ -54,7 +55,7 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
     const about = "A NAME is one that a Galaxy server knows, an address (git+https://…, …tar.gz) or a path.";
-    io.stdout(helpText(`${usage}\n\n${about}`, specs, io.columns));
+    showHelp(io, `${usage}\n\n${about}`, { specs, words: ["install", "role", "collection"] });
     return exitCodes.fine;
   }
   const [kind] = options.rest.filter((word, index) => index === 0 && /^(?:role|collection)$/.test(word));

@@ -8,7 +8,8 @@ import { shellQuote } from "../base/shell-quote.ts";
 import { hasCode } from "../base/system-error.ts";
 import { readHosts, readName, readUser, type Start, splitHosts, startingFiles } from "./init-files.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, parseOptions } from "./parse-options.ts";
+import { showHelp } from "./show-help.ts";
 
 const options: readonly OptionSpec[] = [
   { long: "hosts", takes: "HOSTS", repeat: true, help: "their names, with commas; nothing is asked then" },
@@ -20,12 +21,10 @@ const options: readonly OptionSpec[] = [
 export async function initCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const given = parseOptions(options, argv);
   if (given.has("help")) {
-    io.stdout(
-      helpText(
-        "provision init [DIR]\n\nWrites inventory.ini, group_vars/all.yml and site.yml for a new cluster, over nothing that is there.",
-        options,
-        io.columns,
-      ),
+    showHelp(
+      io,
+      "provision init [DIR]\n\nWrites inventory.ini, group_vars/all.yml and site.yml for a new cluster, over nothing that is there.",
+      { specs: options },
     );
     return exitCodes.fine;
   }

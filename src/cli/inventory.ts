@@ -21,8 +21,9 @@ import { readExtraVars } from "./extra-vars.ts";
 import { usualInventory } from "./inventory-source.ts";
 import { InventoryView } from "./inventory-view.ts";
 import { type CliIo, warnOn } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { variableOptions } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 import { openVaults } from "./vault-passwords.ts";
 
 export const inventoryOptionSpecs: readonly OptionSpec[] = [
@@ -65,12 +66,10 @@ export const inventoryOptionSpecs: readonly OptionSpec[] = [
 export async function inventoryCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const given = parseOptions(inventoryOptionSpecs, argv);
   if (given.has("help")) {
-    io.stdout(
-      helpText(
-        "provision inventory [INVENTORY] --list | --host HOST [--explain VARIABLE] | --graph [GROUP]",
-        inventoryOptionSpecs,
-        io.columns,
-      ),
+    showHelp(
+      io,
+      "provision inventory [INVENTORY] --list | --host HOST [--explain VARIABLE] | --graph [GROUP]",
+      { specs: inventoryOptionSpecs },
     );
     return exitCodes.fine;
   }

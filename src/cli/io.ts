@@ -1,4 +1,5 @@
 import type { Warn } from "../base/warn.ts";
+import type { OptionSpec } from "./parse-options.ts";
 
 /** What a command may touch of the world around it. It is an argument, so that commands are tested without a process. */
 export interface CliIo {
@@ -23,6 +24,13 @@ export interface CliIo {
   readStdin(): Promise<Uint8Array>;
   /** Aborted by SIGINT and SIGTERM. */
   readonly signal: AbortSignal;
+  /** Gets what `--help` tells as data: that is how completion learns what a verb takes. */
+  hearHelp?(help: Help): void;
+}
+export interface Help {
+  readonly specs: readonly OptionSpec[];
+  /** What may stand right behind the verb: `encrypt` of `provision vault`. */
+  readonly words?: readonly string[];
 }
 export interface PromptOptions {
   /** Nothing is echoed while typing. */

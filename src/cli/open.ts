@@ -11,9 +11,10 @@ import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { usualPorts } from "../scheduler/usual-ports.ts";
 import { asRoot, groupsThere, withoutPlace } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
 import { connectionOptions, inventoryOptions, lockOptions, variableOptions } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 import { showAdminPassword } from "./user.ts";
 
 interface Opened extends LedService {
@@ -52,7 +53,10 @@ const specs: readonly OptionSpec[] = [
 export async function openCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText("provision open [marathon|mesos] [-i INVENTORY]", specs, io.columns));
+    showHelp(io, "provision open [marathon|mesos] [-i INVENTORY]", {
+      specs,
+      words: interfaces.map(({ name }) => name),
+    });
     return exitCodes.fine;
   }
   const chosen = interfaces.filter(({ name }) => options.rest.length === 0 || options.rest.includes(name));

@@ -12,7 +12,8 @@ import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { clusterCommand } from "./cluster.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { showHelp } from "./show-help.ts";
 import { throughSudo } from "./through-sudo.ts";
 
 const specs: readonly OptionSpec[] = [
@@ -38,7 +39,7 @@ const specs: readonly OptionSpec[] = [
 export async function rehearseCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText("provision rehearse [INVENTORY] [--keep]", specs, io.columns));
+    showHelp(io, "provision rehearse [INVENTORY] [--keep]", { specs });
     return exitCodes.fine;
   }
   if (await needsRoot()) return await throughSudo(["rehearse", ...argv], io);

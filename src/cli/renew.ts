@@ -4,7 +4,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import { clusterPlaybook } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, parseOptions } from "./parse-options.ts";
+import { badUsage, parseOptions } from "./parse-options.ts";
 import { prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
 import {
@@ -14,6 +14,7 @@ import {
   outputOptions,
   variableOptions,
 } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 import { whileLocked } from "./while-locked.ts";
 
 const about =
@@ -30,7 +31,7 @@ const specs = [
 export async function renewCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText(`provision renew [-i INVENTORY]\n\n${about}`, specs, io.columns));
+    showHelp(io, `provision renew [-i INVENTORY]\n\n${about}`, { specs });
     return exitCodes.fine;
   }
   const [surplus] = options.rest;

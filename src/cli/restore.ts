@@ -5,7 +5,7 @@ import { decodeBackup, describeBackup } from "../scheduler/marathon/backup/backu
 import { findBackupProgram } from "./backup.ts";
 import { clusterPlaybook, withVars } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, parseOptions } from "./parse-options.ts";
+import { badUsage, parseOptions } from "./parse-options.ts";
 import { prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
 import {
@@ -15,6 +15,7 @@ import {
   outputOptions,
   variableOptions,
 } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 import { readFileBytes } from "./vault-files.ts";
 import { whileLocked } from "./while-locked.ts";
 
@@ -32,7 +33,7 @@ const specs = [
 export async function restoreCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText(`provision restore FILE [-i INVENTORY]\n\n${about}`, specs, io.columns));
+    showHelp(io, `provision restore FILE [-i INVENTORY]\n\n${about}`, { specs });
     return exitCodes.fine;
   }
   const [file, surplus] = options.rest;

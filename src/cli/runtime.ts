@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { exitCodes } from "../base/exit-codes.ts";
 import { type Cpu, prepareRuntime } from "../cluster/runtime/prepare-runtime.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, parseOptions } from "./parse-options.ts";
+import { badUsage, parseOptions } from "./parse-options.ts";
 import { cpuOf, runtimeCacheDir } from "./runtime-vars.ts";
+import { showHelp } from "./show-help.ts";
 
 const cpuNamed = (name: string | undefined): Cpu => {
   const cpu =
@@ -25,7 +26,7 @@ const specs = [{ long: "help", short: "h", help: "show this" }] as const;
 export async function runtimeCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText("provision runtime CPU", specs, io.columns));
+    showHelp(io, "provision runtime CPU", { specs });
     return exitCodes.fine;
   }
   const cpu = cpuNamed(options.rest[0]);

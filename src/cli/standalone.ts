@@ -5,7 +5,8 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { ownState } from "../base/own-state.ts";
 import { usualPorts } from "../scheduler/usual-ports.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { showHelp } from "./show-help.ts";
 
 const options: readonly OptionSpec[] = [
   {
@@ -29,7 +30,7 @@ const options: readonly OptionSpec[] = [
 export async function standaloneCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const given = parseOptions(options, argv);
   if (given.has("help")) {
-    io.stdout(helpText("Usage: provision standalone [options]", options, io.columns));
+    showHelp(io, "Usage: provision standalone [options]", { specs: options });
     return exitCodes.fine;
   }
   if (given.rest.length > 0)

@@ -4,8 +4,9 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { parseYaml } from "../provisioning/source/parse-yaml.ts";
 import { mapOf, runAdHoc, scalar } from "./ad-hoc.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { adHocOptions } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 
 const specs: readonly OptionSpec[] = [
   { long: "module-name", short: "m", aliases: ["module"], takes: "MODULE", help: "the module (command)" },
@@ -31,7 +32,7 @@ const usualPollSeconds = 15;
 export async function taskCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText("provision task PATTERN [-i INVENTORY] -m MODULE -a ARGS", specs, io.columns));
+    showHelp(io, "provision task PATTERN [-i INVENTORY] -m MODULE -a ARGS", { specs });
     return exitCodes.fine;
   }
   const [pattern, surplus] = options.rest;

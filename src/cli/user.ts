@@ -7,9 +7,10 @@ import { changeUsers } from "../cluster/operations/user-file.ts";
 import { groupPath, hashPassword, rights, type UserFile, userName } from "../scheduler/http/users.ts";
 import { mastersAsRoot } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
-import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { prepareRun } from "./prepare-run.ts";
 import { connectionOptions, inventoryOptions, lockOptions, variableOptions } from "./run-options.ts";
+import { showHelp } from "./show-help.ts";
 import { whileLocked } from "./while-locked.ts";
 
 const specs: readonly OptionSpec[] = [
@@ -35,7 +36,7 @@ const newPassword = (): string => randomBytes(24).toString("base64url");
 export async function userCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
-    io.stdout(helpText(usage, specs, io.columns));
+    showHelp(io, usage, { specs, words: ["add", "remove", "list"] });
     return exitCodes.fine;
   }
   const [verb, name, surplus] = options.rest;

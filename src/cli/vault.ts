@@ -11,6 +11,7 @@ import { encryptVault, type Vault, type VaultSecret } from "../provisioning/vars
 import { readAnsibleConfig } from "./ansible-config.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { showHelp } from "./show-help.ts";
 import { editPrivately } from "./vault-edit.ts";
 import { readFileBytes, replaceFile } from "./vault-files.ts";
 import { readVault, vaultSources } from "./vault-passwords.ts";
@@ -74,9 +75,8 @@ export async function vaultCommand(argv: readonly string[], io: CliIo): Promise<
   const options = parseOptions(vaultOptions, argv);
   const [given, ...files] = [...options.rest, ...(options.afterDashes ?? [])];
   if (options.has("help") || given === undefined) {
-    const text = help(io.columns);
-    if (options.has("help")) io.stdout(text);
-    else io.stderr(text);
+    if (options.has("help")) showHelp(io, usages(), { specs: vaultOptions, words: Object.keys(verbs) });
+    else io.stderr(helpText(usages(), vaultOptions, io.columns));
     return options.has("help") ? exitCodes.fine : exitCodes.nothingRun;
   }
   const name = given.replaceAll("_", "-");
@@ -93,10 +93,10 @@ export async function vaultCommand(argv: readonly string[], io: CliIo): Promise<
   return exitCodes.fine;
 }
 
-function help(columns: number): string {
-  const usages = Object.values(verbs).map(({ usage }) => `  provision vault ${usage}`);
-  return helpText(`${usages.join("\n")}`, vaultOptions, columns);
-}
+const usages = (): string =>
+  Object.values(verbs)
+    .map(({ usage }) => `  provision vault ${usage}`)
+    .join("\n");
 
 /** All passwords given; without any, one that is asked for. */
 async function passwords({ options, io }: Work, confirm: boolean): Promise<Vault> {

@@ -50,6 +50,7 @@ describe("the words that may come", () => {
     ["a tag", ["inventory.ini", "--tags", ""], ["early", "late", "one"]],
     ["a module", ["task", "all", "-m", "apt_r"], ["apt_repository"]],
     ["a word behind a command", ["vault", "enc"], ["encrypt", "encrypt-string"]],
+    ["nothing that merely stands in its help", ["completion", ""], ["bash", "zsh", "fish"]],
     ["nothing for a value that only its user knows", ["inventory.ini", "--private-key", ""], []],
     ["nothing of a broken inventory", ["exec", "-i", "broken.ini", ""], []],
     ["nothing of an inventory that is not there", ["exec", "-i", "gone.ini", ""], []],
