@@ -166,6 +166,23 @@ const imports = files.flatMap((file) => importsOf(file, readFileSync(join(src, f
 const rawTime = /(?<![.\w])set(?:Timeout|Interval)\(|\bDate\.now\(|node:timers/;
 const rawJson = /JSON\.parse\((?!JSON\.stringify)/;
 
+/** What sentences are called here. One that goes by another name is not found. */
+const sentence = String.raw`\b(?:message|what|why|reason|summary|fix|failure|refusal|advice|step)\b`;
+const readsSentence = new RegExp(
+  String.raw`${sentence}\)?\??\.(?:includes|startsWith|endsWith|match|matchAll|search)\(|\.(?:test|exec)\((?:[\w?]+\.)*${sentence}(?![.?])`,
+);
+/** Who reads sentences that are not ours, and whose they are. */
+const readersOfOthers: Readonly<Record<string, string>> = {
+  "base/system-error.ts": "Node",
+  "provisioning/inventory/expand-range.ts": "a user: the step of a range",
+  "provisioning/source/parse-yaml.ts": "the package yaml",
+  "provisioning/transport/ssh-auth.ts": "the package ssh2",
+  "provisioning/vars/expressions/locate-faults.ts": "V8",
+  "scheduler/marathon/model/like-pattern.ts": "V8",
+  "scheduler/mesos/protocol/refusal-words.ts": "Mesos, whose protocol has no codes",
+  "scheduler/zookeeper/frame-connection.ts": "OpenSSL",
+};
+
 describe("the architecture", () => {
   test("a folder explains itself in its README.md", () => {
     const folders = ["provisioning", "cluster", ...rooms.filter((room) => room !== ".")];
@@ -217,6 +234,14 @@ describe("the architecture", () => {
     expect(own.filter((file) => rawTime.test(readFileSync(join(src, file), "utf8")))).toEqual([]);
     expect("const timer = setTimeout(work, ms);").toMatch(rawTime);
     expect("const until = Date.now() + ms;").toMatch(rawTime);
+  });
+
+  test("nothing is decided by the words of our own sentences: who knows a fact gives it a field", () => {
+    const readers = files.filter((file) => readsSentence.test(readFileSync(join(src, file), "utf8")));
+    expect(readers.toSorted()).toEqual(Object.keys(readersOfOthers));
+    expect("problem.what.startsWith(noMarathon)").toMatch(readsSentence);
+    expect("/^write (.+)$/.exec(step)").toMatch(readsSentence);
+    expect("/no key/.test(error.message)").toMatch(readsSentence);
   });
 
   test("folders import each other without a cycle", () => {

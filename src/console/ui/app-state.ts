@@ -27,7 +27,7 @@ export function stateOf(app: App, entry: QueueEntry | undefined): AppState {
   const failure = failureOfNow(app);
   const message = failure && (failure.message || failure.state);
   // The daemon tells the failure itself only while it puts the next try off.
-  const reason = message && why?.includes(message) ? why : [message, why].filter(Boolean).join("; ");
+  const reason = [entry?.tellsFailure === true ? undefined : message, why].filter(Boolean).join("; ");
   if (isShort && failure !== undefined) return { mood: "bad", word: "failing", why: reason };
   if (app.tasksUnhealthy > 0) return { mood: "bad", word: "unhealthy", why: reason || undefined };
   const isUnproven = app.healthChecks.length > 0 && app.tasksHealthy < app.instances;

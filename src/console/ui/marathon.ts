@@ -101,6 +101,8 @@ export interface QueueEntry {
   readonly lastUnusedOffers?: readonly UnusedOffer[];
   /** As an app's. */
   readonly waitsFor?: readonly string[] | undefined;
+  /** One of them is the app's last failure. */
+  readonly tellsFailure?: boolean | undefined;
 }
 
 export interface UnusedOffer {

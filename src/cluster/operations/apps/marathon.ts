@@ -75,6 +75,7 @@ const queueEntrySchema: z.ZodType<Queued> = z.object({
     })
     .default({ rejectSummaryLastOffers: [] }),
   waitsFor: z.array(text).optional(),
+  tellsFailure: z.boolean().optional(),
   gist: text.optional(),
 });
 const deploymentSchema = z.object({

@@ -4,7 +4,7 @@ import type { Offer } from "../../mesos/protocol/offer.ts";
 import type { Attribute, Resource } from "../../mesos/protocol/resource.ts";
 import { launchableAt } from "../core/backoff.ts";
 import { definitionOf, type MarathonState, type QueueEntry } from "../core/state.ts";
-import { gistOf, waitsFor } from "../core/waits-for.ts";
+import { gistOf, isFailureTold, waitsFor } from "../core/waits-for.ts";
 import { appJson } from "../model/app-json.ts";
 
 /** Of thousands that wait, so many are explained: it takes a look at every agent for each, while nothing else is done. */
@@ -31,6 +31,7 @@ export function queueJson(state: MarathonState, now: Moment, embeds: ReadonlySet
       },
       lastUnusedOffers: embeds.has("lastUnusedOffers") ? unusedJson(entry) : undefined,
       waitsFor: isExplained ? waitsFor(state, appId, now) : undefined,
+      tellsFailure: (isExplained && isFailureTold(state, appId, now)) || undefined,
       gist: isExplained && embeds.has("gist") ? gistOf(state, appId, now) : undefined,
       app: appJson(app),
     };

@@ -108,11 +108,15 @@ export function waitingApps(
     if (found.length >= mostApps) break;
     const { app } = action;
     if (isActionDone(state, deployment, action, now.monotonic)) continue;
-    const tellsFailure = retryOf(state, app, now.monotonic)?.failure !== undefined;
+    const tellsFailure = isFailureTold(state, app, now);
     found.push({ app, reasons: waitsFor(state, app, now), ...(tellsFailure && { tellsFailure }) });
   }
   return found;
 }
+
+/** Whether one of the reasons is the app's last failure. */
+export const isFailureTold = (state: MarathonState, appId: AppId, { monotonic }: Moment): boolean =>
+  retryOf(state, appId, monotonic)?.failure !== undefined;
 
 const atMost = (all: readonly string[]): readonly string[] =>
   all.length > mostTold ? [...all.slice(0, mostTold), `and ${all.length - mostTold} more`] : all;
