@@ -1,4 +1,5 @@
 /** Questions about packages: one dpkg-query (rpm, apk) for all, and apt-cache policy only for those that want it. */
+import { namedFields } from "../../base/named-fields.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import { decodeHostText } from "./host-text.ts";
 import type { PackageAnswer, Question } from "./question.ts";
@@ -8,13 +9,13 @@ export type PackageQuestion = Extract<Question, { of: "package" }>;
 
 const functions = `
 P() { if command -v dpkg-query >/dev/null 2>&1; then m dpkg
-dpkg-query -W -f '\${Package}\\t\${Architecture}\\t\${Version}\\t\${Status}\\n' -- "$@" 2>/dev/null
+dpkg-query -W -f 'name=\${Package}\\tarch=\${Architecture}\\tversion=\${Version}\\tstatus=\${Status}\\n' -- "$@" 2>/dev/null
 elif command -v rpm >/dev/null 2>&1; then m rpm
-rpm -q --qf '%{NAME}\\t%{ARCH}\\t%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\\tinstall ok installed\\n' -- "$@" 2>/dev/null
-elif command -v apk >/dev/null 2>&1; then m apk; for p do v=$(apk info -e -v -- "$p" 2>/dev/null) && printf '%s\\t\\t%s\\tinstall ok installed\\n' "$p" "\${v#"$p"-}"; done
+rpm -q --qf 'name=%{NAME}\\tarch=%{ARCH}\\tversion=%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\\tstatus=install ok installed\\n' -- "$@" 2>/dev/null
+elif command -v apk >/dev/null 2>&1; then m apk; for p do v=$(apk info -e -v -- "$p" 2>/dev/null) && printf 'name=%s\\tversion=%s\\tstatus=install ok installed\\n' "$p" "\${v#"$p"-}"; done
 fi; }
 PC() { if command -v apt-cache >/dev/null 2>&1; then m policy; apt-cache policy -- "$@" 2>/dev/null
-elif command -v dnf >/dev/null 2>&1; then m repoquery; dnf -q repoquery --latest-limit=1 --qf '%{name}\\t%{evr}\\n' -- "$@" 2>/dev/null
+elif command -v dnf >/dev/null 2>&1; then m repoquery; dnf -q repoquery --latest-limit=1 --qf 'name=%{name}\\tversion=%{evr}\\n' -- "$@" 2>/dev/null
 elif command -v apk >/dev/null 2>&1; then m policy; apk policy -- "$@" 2>/dev/null; fi; }
 `.trim();
 
@@ -59,8 +60,9 @@ function readInstalled(sections: Sections): Map<string, Installed[]> {
   const body = sections.get("dpkg") ?? sections.get("rpm") ?? sections.get("apk");
   if (body === undefined) return found;
   for (const line of decodeHostText(body).split("\n")) {
-    const [name, arch, version, status] = line.split("\t");
-    if (!name || arch === undefined || version === undefined || status === undefined) continue;
+    const { name, arch = "", version, status } = namedFields(line);
+    if (!name || version === undefined || status === undefined) continue;
+    // dpkg's three words: what is wanted, whether it is broken, how far it is.
     const [want, , state = ""] = status.split(" ");
     const row = { arch, version, installed: workingStates.has(state), held: want === "hold" };
     found.set(name, [...(found.get(name) ?? []), row]);
@@ -82,7 +84,7 @@ function readCandidates(sections: Sections): Map<string, string> {
     if (apk !== undefined && !found.has(name)) found.set(name, apk);
   }
   for (const line of decodeHostText(sections.get("repoquery") ?? Buffer.alloc(0)).split("\n")) {
-    const [pkg, version] = line.split("\t");
+    const { name: pkg, version } = namedFields(line);
     if (pkg && version) found.set(pkg, version.replace(/^0:/, ""));
   }
   return found;

@@ -1,5 +1,6 @@
 /** Processors, memory, mounts, block devices and what the firmware says of the machine. */
 import type { JsonObject } from "../../base/json.ts";
+import { namedFields } from "../../base/named-fields.ts";
 import { type DiskLinks, diskFacts, diskLinks } from "./facts-disks.ts";
 import type { RawFacts } from "./facts-output.ts";
 
@@ -101,11 +102,12 @@ function firmwareFacts({ file }: RawFacts): JsonObject {
 
 /** Of devices and network shares; sizes for those that were safe to ask. */
 function mountFacts({ file, section }: RawFacts, links: DiskLinks): JsonObject[] {
-  const sizes = new Map<string, number[]>();
-  for (const line of section("mounts").split("\n")) {
-    const match = /^((?:\d+ ){6})(.+)$/.exec(line);
-    if (match) sizes.set(match[2] ?? "", (match[1] ?? "").trim().split(" ").map(Number));
-  }
+  const sizes = new Map(
+    section("mounts")
+      .split("\n")
+      .map(namedFields)
+      .map((row) => [row.path, row]),
+  );
   const found: JsonObject[] = [];
   for (const line of file("/proc/mounts").split("\n")) {
     const [device = "", at = "", fstype = "", options = ""] = line.split(" ").map(unescapeMount);
@@ -125,20 +127,20 @@ function mountFacts({ file, section }: RawFacts, links: DiskLinks): JsonObject[]
   return found;
 }
 
-function sizeFacts(values: readonly number[] | undefined): JsonObject {
-  if (!values) return {};
-  const [size = 0, blocks = 0, free = 0, available = 0, inodes = 0, inodesFree = 0] = values;
-  return {
-    size_total: size * blocks,
-    size_available: size * available,
-    block_size: size,
-    block_total: blocks,
-    block_available: available,
-    block_used: blocks - free,
-    inode_total: inodes,
-    inode_available: inodesFree,
-    inode_used: inodes - inodesFree,
+function sizeFacts(row: ReturnType<typeof namedFields> = {}): JsonObject {
+  const count = (name: string): number => Number(row[name]);
+  const facts = {
+    size_total: count("size") * count("blocks"),
+    size_available: count("size") * count("available"),
+    block_size: count("size"),
+    block_total: count("blocks"),
+    block_available: count("available"),
+    block_used: count("blocks") - count("free"),
+    inode_total: count("inodes"),
+    inode_available: count("inodesFree"),
+    inode_used: count("inodes") - count("inodesFree"),
   };
+  return Object.values(facts).some(Number.isNaN) ? {} : facts;
 }
 
 const unescapeMount = (text: string): string =>

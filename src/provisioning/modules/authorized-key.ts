@@ -1,4 +1,5 @@
 import type { z } from "zod";
+import { namedFields } from "../../base/named-fields.ts";
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
 import { safeReadsSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
@@ -144,7 +145,7 @@ interface KeyState {
 function ask(given: KeyArgs, context: ModuleContext) {
   const show = `${safeReadsSh}
 h=$(getent passwd "$1" | cut -d: -f6); p=\${2:-$h/.ssh/authorized_keys}; printf 'path %s\\n' "$p"
-d=$(dirname -- "$p"); [ -d "$d" ] && stat -c 'folder %a %U %G' -- "$d"
+d=$(dirname -- "$p"); [ -d "$d" ] && stat -c 'folder mode=%a\towner=%U\tgroup=%G' -- "$d"
 show() ([ -f "$1" ] && [ -r "$1" ] || exit 0; take "$1" && { cat <&5; echo; } | LC_ALL=C sed "s/^/$2 /")
 show "$p" line && show "$3" key`;
   const path = given.path === undefined ? "" : hostPath(given.path, context);
@@ -159,7 +160,7 @@ show "$p" line && show "$3" key`;
 }
 
 function folderAnswer(line: string): PathAnswer {
-  const [mode = "", owner = "", group = ""] = line.split(" ");
+  const { mode = "", owner = "", group = "" } = namedFields(line);
   if (owner === "") return { stat: { exists: false } };
   const none = { uid: -1, gid: -1, size: 0, mtime: 0, atime: 0, ctime: 0, inode: 0, device: 0, nlink: 1 };
   return { stat: { exists: true, type: "directory", mode: Number.parseInt(mode, 8), owner, group, ...none } };

@@ -1,13 +1,14 @@
 import type { JsonObject } from "../../base/json.ts";
+import { namedFields } from "../../base/named-fields.ts";
 import { type NamedLines, namedLines } from "../module-kit/answers.ts";
 import { choice, defineArgs, list } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 
 const packagesSh = `if command -v dpkg-query >/dev/null; then echo manager apt
-  dpkg-query -W -f='\${db:Status-Status}\\t\${Package}\\t\${Version}\\t\${Architecture}\\t\${Section}\\n' | sed -n 's/^installed\\t/package /p'
-elif command -v rpm >/dev/null; then echo manager rpm; rpm -qa --qf 'package %{NAME}\\t%{VERSION}-%{RELEASE}\\t%{ARCH}\\t%{GROUP}\\n'
-elif command -v apk >/dev/null; then echo manager apk; apk info -v | sed 's/^/package /; s/-\\([0-9][^-]*-r[0-9]*\\)$/\\t\\1\\t\\t/'
+  dpkg-query -W -f='\${db:Status-Status}\\tname=\${Package}\\tversion=\${Version}\\tarch=\${Architecture}\\tcategory=\${Section}\\n' | sed -n 's/^installed\\t/package /p'
+elif command -v rpm >/dev/null; then echo manager rpm; rpm -qa --qf 'package name=%{NAME}\\tversion=%{VERSION}-%{RELEASE}\\tarch=%{ARCH}\\tcategory=%{GROUP}\\n'
+elif command -v apk >/dev/null; then echo manager apk; apk info -v | sed 's/^/package name=/; s/-\\([0-9][^-]*-r[0-9]*\\)$/\\tversion=\\1/'
 fi`;
 
 interface Package extends JsonObject {
@@ -18,7 +19,7 @@ function readPackages(said: NamedLines): { readonly manager: string; readonly pa
   const manager = said.one("manager");
   const packages: Record<string, Package[]> = {};
   for (const row of said.all("package")) {
-    const [name = "", version = "", arch = "", category = ""] = row.split("\t");
+    const { name = "", version = "", arch = "", category = "" } = namedFields(row);
     const entry = { name, version, arch, category, source: manager };
     packages[name] = [...(packages[name] ?? []), entry];
   }

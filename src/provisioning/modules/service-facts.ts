@@ -1,5 +1,6 @@
 import type { JsonObject } from "../../base/json.ts";
-import { linesSaid } from "../module-kit/answers.ts";
+import { namedFields } from "../../base/named-fields.ts";
+import { type NamedLines, namedLines } from "../module-kit/answers.ts";
 import { defineArgs } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { nothing } from "../module-kit/plan.ts";
@@ -12,31 +13,35 @@ else
   for f in /etc/init.d/*; do [ -x "$f" ] || continue; n=\${f##*/}; s=stopped
   "$f" status </dev/null >/dev/null 2>&1 && s=running
   e=disabled; for l in /etc/rc[2345].d/S[0-9][0-9]"$n"; do [ -e "$l" ] && e=enabled; done
-  echo "init $n $s $e"; done
+  printf 'init name=%s\\tstate=%s\\tstatus=%s\\n' "$n" $s $e; done
 fi`;
 
-function readServices(lines: readonly string[]): JsonObject {
+function readServices(said: NamedLines): JsonObject {
   const found: Record<string, { name: string; state: string; status?: string; source: string }> = {};
   const entry = (name: string, source: string) => {
     found[name] ??= { name, state: "unknown", status: "unknown", source };
     return found[name];
   };
-  for (const line of lines) {
-    const [kind, name = "", a = "", b = "", c = ""] = line.split(/\s+/);
-    if (kind === "unit") {
-      const states: Readonly<Record<string, string>> = { running: "running", failed: "failed" };
-      entry(name, "systemd").state = states[c] ?? (b === "active" ? c : "stopped");
-      if (a === "not-found") entry(name, "systemd").status = "not-found";
-    } else if (kind === "file") {
-      const unit = entry(name, "systemd");
-      unit.status = a;
-      if (unit.state === "unknown") unit.state = "inactive";
-    } else if (kind === "script") {
-      // As "service --status-all" tells of them, without running any: their state is their unit's.
-      const runs = found[`${name}.service`]?.state === "running";
-      found[name] = { name, state: runs ? "running" : "stopped", source: "sysv" };
-    } else if (kind === "init") Object.assign(entry(name, "sysv"), { state: a, status: b });
+  // The columns are systemctl's.
+  for (const row of said.all("unit")) {
+    const [name = "", load, active, sub = ""] = row.split(/\s+/);
+    const unit = entry(name, "systemd");
+    unit.state = sub === "running" || sub === "failed" || active === "active" ? sub : "stopped";
+    if (load === "not-found") unit.status = load;
   }
+  for (const row of said.all("file")) {
+    const [name = "", status = ""] = row.split(/\s+/);
+    const unit = entry(name, "systemd");
+    unit.status = status;
+    if (unit.state === "unknown") unit.state = "inactive";
+  }
+  for (const name of said.all("script")) {
+    // As "service --status-all" tells of them, without running any: their state is their unit's.
+    const runs = found[`${name}.service`]?.state === "running";
+    found[name] = { name, state: runs ? "running" : "stopped", source: "sysv" };
+  }
+  for (const { name = "", state = "", status } of said.all("init").map(namedFields))
+    found[name] = { name, state, status, source: "sysv" };
   return found;
 }
 
@@ -49,7 +54,7 @@ export default defineModule({
   reads: "host",
   readOnly: true,
   ask: () => ({ of: "script", sh: servicesSh, args: [] }),
-  read: (answer) => readServices(linesSaid(answer)),
+  read: (answer) => readServices(namedLines(answer)),
   plan: () => nothing,
   result: (services) => ({ ansible_facts: { services } }),
 });

@@ -1,4 +1,5 @@
 import type { JsonObject } from "../../base/json.ts";
+import { namedFields } from "../../base/named-fields.ts";
 import type { PathAnswer } from "../host/question.ts";
 import { type NamedLines, namedLines } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, refused } from "../module-kit/arguments.ts";
@@ -16,7 +17,7 @@ if [ -L "$f" ]; then printf 'source %s\\n' "$(readlink -f -- "$f")"; fi
 if [ -n "$2" ] && [ -f "$f" ] && { [ ! -L "$f" ] || [ "$4" = follow ]; }; then echo "checksum $("$2"sum <"$f" | cut -d' ' -f1)"; fi
 if [ -n "$3" ] && command -v file >/dev/null; then printf 'mime %s\\n' "$(file -b --mime -- "$f")"; fi
 if [ -n "$5" ] && command -v lsattr >/dev/null; then printf 'flags %s\\n' "$(lsattr -vd -- "$f" 2>/dev/null)"; fi
-stat \${4:+-L} -c 'blocks %o %b %t %T' -- "$f" 2>/dev/null`;
+stat \${4:+-L} -c 'blocks size=%o\tcount=%b\tmajor=%t\tminor=%T' -- "$f" 2>/dev/null`;
 
 interface StatState {
   readonly answer: PathAnswer;
@@ -62,14 +63,14 @@ function flagsOf(said: string): JsonObject {
   return { attributes, attr_flags: flags, version: version ?? null };
 }
 
-/** "BLOCK-SIZE BLOCKS MAJOR MINOR", the last two in hex: device_type is of a device itself. */
+/** Major and minor are in hex: device_type is of a device itself. */
 function blocksOf(said: string): JsonObject {
-  const [size = "", blocks, major = "0", minor = "0"] = said.split(" ");
-  if (blocks === undefined) return {};
+  const { size, count, major = "0", minor = "0" } = namedFields(said);
+  if (count === undefined) return {};
   const [high, low] = [Number.parseInt(major, 16), Number.parseInt(minor, 16)];
   return {
     block_size: Number(size),
-    blocks: Number(blocks),
+    blocks: Number(count),
     device_type: (low & 0xff) | (high << 8) | ((low & ~0xff) << 12),
   };
 }

@@ -1,7 +1,7 @@
 import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
 import type { HttpAnswer, PathAnswer, PathQuestion, ScriptAnswer, ScriptQuestion } from "../host/question.ts";
-import { linesOf, textOf } from "../module-kit/answers.ts";
+import { type NamedLines, namedLines, textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, list, path, refused, whole } from "../module-kit/arguments.ts";
 import { askAfter, attributeArgs, pathAfter, planAttributes, statOf } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -215,17 +215,15 @@ function planCarried(given: UnarchiveArgs, state: State, context: ModuleContext)
   };
 }
 
-const saidBy = ({ compared }: State): readonly string[] =>
-  linesOf(textOf(compared?.stdout ?? new Uint8Array()));
+const saidBy = ({ compared }: State): NamedLines => namedLines(compared ?? { stdout: new Uint8Array() });
 
 /** Folders end with a slash, as tar and unzip name them. */
 const listedAs = ({ path, type }: ArchiveEntry): string => (type === "directory" ? `${path}/` : path);
-const listedIn = (state: State): readonly string[] =>
-  saidBy(state).flatMap((line) => (line.startsWith("member ") ? [line.slice("member ".length)] : []));
+const listedIn = (state: State): readonly string[] => saidBy(state).all("member");
 
 const hasModes = ({ mode }: UnarchiveArgs, state: State): boolean =>
   saidBy(state)
-    .flatMap((line) => (line.startsWith("mode ") ? [line.slice("mode ".length)] : []))
+    .all("mode")
     .every((letters) => {
       const bits = bitsOf(letters);
       return mode === undefined || resolveMode(mode, { bits, isDirectory: letters.startsWith("d") }) === bits;
@@ -242,9 +240,8 @@ const missingSource = ({ src }: UnarchiveArgs): string => `"${src}" does not exi
 
 function planCompared(given: UnarchiveArgs, state: State, context: ModuleContext, isOurs: boolean): Plan {
   const file = archivePath(given, context);
-  const [verdict = "unreadable", ...names] = saidBy(state).filter(
-    (line) => !/^(?:member|mode|packed) /.test(line),
-  );
+  const said = saidBy(state);
+  const verdict = said.one("verdict") || "unreadable";
   const remove = { do: "run" as const, why: "take the archive away", argv: ["rm", "-f", "--", file] };
   const problems: Readonly<Record<string, string>> = {
     missing: missingSource(given),
@@ -262,15 +259,15 @@ function planCompared(given: UnarchiveArgs, state: State, context: ModuleContext
   if (verdict === "same" && hasModes(given, state))
     return isOurs ? { steps: [remove], diffs: [], unchanged: true } : nothing;
   const dest = hostPath(given.dest, context);
-  const kind = names.includes("zip") ? "zip" : "tar";
+  const kind = said.one("kind") === "zip" ? "zip" : "tar";
   const steps = extractSteps({ given, dest, kind, from: { file, isOurs } });
   return { steps, diffs: [{ path: dest, before: "", after: `(unpacked ${given.src})\n` }] };
 }
 
 /** As Ansible calls what opens the archive. */
 function handlerOf(given: UnarchiveArgs, state: State, context: ModuleContext): string | undefined {
-  const packed = saidBy(state).find((line) => line.startsWith("packed "));
-  const begin = packed === undefined ? bytesFor(given, context) : Buffer.from(packed.slice(7), "hex");
+  const said = saidBy(state);
+  const begin = said.has("packed") ? Buffer.from(said.one("packed"), "hex") : bytesFor(given, context);
   if (begin === undefined) return undefined;
   const kind = kindOfArchive(begin);
   return kind === "zip" ? "ZipArchive" : kind === "gzip" ? "TgzArchive" : "TarArchive";

@@ -191,7 +191,10 @@ describe("a service", () => {
       .services[0];
 
   test("that is well", () => {
-    const sections = { processes: "7 SS 100 12 1024", programs: "'/proc/7/exe' -> '/usr/bin/java'" };
+    const sections = {
+      processes: "pid=7\tstates=SS\tnewest=100\tused=12\tlimit=1024",
+      programs: "'/proc/7/exe' -> '/usr/bin/java'",
+    };
     expect(reportOf("zookeeper", {}, sections)).toEqual({
       service: "zookeeper",
       state: "active",
@@ -205,7 +208,10 @@ describe("a service", () => {
       program: "/usr/bin/java",
       openFiles: { used: 12, limit: 1024 },
     });
-    expect(reportOf("zookeeper", {}, { processes: "7 S 1 12 unlimited" })?.openFiles).toBeUndefined();
+    expect(
+      reportOf("zookeeper", {}, { processes: "pid=7\tstates=S\tnewest=1\tused=12\tlimit=unlimited" })
+        ?.openFiles,
+    ).toBeUndefined();
   });
 
   test("that its host does not have is left out; one that is masked is told", () => {
@@ -221,7 +227,11 @@ describe("a service", () => {
     ["mesos-slave", "ST", "active"],
     ["mesos-slave", "TS", "unhealthy"],
   ])("%s with processes in the states %s is %s", (name, states, state) => {
-    const report = reportOf(name, {}, { processes: `7 ${states} 1 12 1024` });
+    const report = reportOf(
+      name,
+      {},
+      { processes: `pid=7\tstates=${states}\tnewest=1\tused=12\tlimit=1024` },
+    );
     expect([report?.state, report?.isHalted]).toEqual([state, state !== "active"]);
   });
 
@@ -248,9 +258,9 @@ describe("a service", () => {
     ["marathon", "error[bad-flag]: Cannot listen on 10.0.0.1:8080: only root may", undefined],
   ])("of %s that says %j tells who has its port", (name, said, rival) => {
     const listeners = [
-      '22 1 users:(("sshd",pid=1,fd=3)) 0::/system.slice/ssh.service',
-      '80 12 users:(("nginx",pid=12,fd=3),("nginx",pid=14,fd=3)) 0::/system.slice/nginx.service',
-      '8080 13 users:(("python3",pid=13,fd=3)) 0::/user.slice/user-0.slice/session-1.scope',
+      'port=22\tpid=1\tusers=users:(("sshd",pid=1,fd=3))\tgroup=0::/system.slice/ssh.service',
+      'port=80\tpid=12\tusers=users:(("nginx",pid=12,fd=3),("nginx",pid=14,fd=3))\tgroup=0::/system.slice/nginx.service',
+      'port=8080\tpid=13\tusers=users:(("python3",pid=13,fd=3))\tgroup=0::/user.slice/user-0.slice/session-1.scope',
     ].join("\n");
     const sections = { [`words ${name}.service`]: said, listeners };
     expect(reportOf(name, { ActiveState: "failed" }, sections)?.rival).toEqual(rival);
@@ -277,7 +287,10 @@ describe("a service", () => {
     [{ LoadState: "not-found", ActiveState: "inactive" }, "S", undefined],
   ])("docker with a containerd of %j and %s says %s", (more, states, said) => {
     const units = [unit("docker"), unit("containerd", { MainPID: "8", ...more })].join("\n\n");
-    const [docker] = look({ units, processes: `7 S 1 1 9\n8 ${states} 1 1 9` }).services;
+    const [docker] = look({
+      units,
+      processes: `pid=7\tstates=S\tnewest=1\tused=1\tlimit=9\npid=8\tstates=${states}\tnewest=1\tused=1\tlimit=9`,
+    }).services;
     expect([docker?.state, docker?.said]).toEqual([said === undefined ? "active" : "unhealthy", said]);
   });
 
@@ -356,9 +369,9 @@ describe("HAProxy", () => {
     look({
       units: unit("haproxy"),
       boot: seconds(startedAt),
-      processes: "7 SS 0 12 1024",
-      "haproxy-check": "0",
-      "haproxy-mark": `${hash.slice(0, 16)} ${hash}`,
+      processes: "pid=7\tstates=SS\tnewest=0\tused=12\tlimit=1024",
+      "haproxy-check": "code=0",
+      "haproxy-mark": `mark=${hash.slice(0, 16)}\thash=${hash}`,
       ...sections,
     }).details.haproxy;
 
@@ -368,14 +381,14 @@ describe("HAProxy", () => {
     ["1\n[NOTICE] x\n[ALERT] unknown keyword", "[ALERT] unknown keyword"],
     ["1\nbad", "haproxy -c ends with 1"],
   ])("whose check says %j is refused for %j", (said, refusal) => {
-    expect(haproxy({ "haproxy-check": said })?.refusal).toBe(refusal);
+    expect(haproxy({ "haproxy-check": `code=${said}` })?.refusal).toBe(refusal);
   });
 
   test("has a file that was edited when its mark is of another text", () => {
     expect(haproxy({})?.isEdited).toBe(false);
-    expect(haproxy({ "haproxy-mark": `${hash.slice(0, 16)} f${hash}` })?.isEdited).toBe(true);
+    expect(haproxy({ "haproxy-mark": `mark=${hash.slice(0, 16)}\thash=f${hash}` })?.isEdited).toBe(true);
     // One that somebody wrote has none.
-    const foreign = haproxy({ "haproxy-mark": `# by hand ${hash}` });
+    const foreign = haproxy({ "haproxy-mark": `mark=# by hand\thash=${hash}` });
     expect([foreign?.isEdited, foreign?.isForeign]).toEqual([false, true]);
   });
 

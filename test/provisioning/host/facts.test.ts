@@ -141,7 +141,8 @@ const server: Read = {
     container: "kvmhost\n",
     python: "executable=/usr/bin/python3\nversion=Python 3.12.3\n",
     caps: "Current: = cap_chown,cap_kill+ep\n",
-    mounts: "4096 1000 400 300 50 20 /\n4096 9 8 7 6 5 /boot\n",
+    mounts:
+      "size=4096\tblocks=1000\tfree=400\tavailable=300\tinodes=50\tinodesFree=20\tpath=/\nsize=4096\tblocks=9\tfree=8\tavailable=7\tinodes=6\tinodesFree=5\tpath=/boot\n",
     disks: [
       "/dev/disk/by-id:",
       "lrwxrwxrwx 1 root root 9 Jan 1 wwn-2 -> ../../sda",

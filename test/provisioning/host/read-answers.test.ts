@@ -75,7 +75,7 @@ describe("packages", () => {
 
   test("dpkg: held, removed with its configuration, of another architecture", () => {
     const dpkg =
-      "a\tamd64\t1:2-3\thold ok installed\nb\tamd64\t1\tdeinstall ok config-files\nc\ti386\t5\tinstall ok installed\nd\tamd64\t7\tinstall ok half-installed\n";
+      "name=a\tarch=amd64\tversion=1:2-3\tstatus=hold ok installed\nname=b\tarch=amd64\tversion=1\tstatus=deinstall ok config-files\nname=c\tarch=i386\tversion=5\tstatus=install ok installed\nname=d\tarch=amd64\tversion=7\tstatus=install ok half-installed\n";
     const policy = "a:\n  Installed: 1:2-3\n  Candidate: 1:2-4\n  Version table:\nb:\n  Candidate: (none)\n";
     const packages = values(
       { dpkg, policy },
@@ -97,16 +97,19 @@ describe("packages", () => {
     expect(
       values(
         {
-          rpm: "bash\tx86_64\t5.1-2.el9\tinstall ok installed\npackage x is not installed\n",
-          repoquery: "bash\t0:5.2-1\n",
+          rpm: "name=bash\tarch=x86_64\tversion=5.1-2.el9\tstatus=install ok installed\npackage x is not installed\n",
+          repoquery: "name=bash\tversion=0:5.2-1\n",
         },
         ["bash", "x"].map(ask),
       ),
     ).toEqual([{ installed: true, version: "5.1-2.el9", candidate: "5.2-1" }, { installed: false }]);
     const policy = "bash policy:\n  5.2-r1:\n    http://mirror/main\n  5.2-r0:\n    lib/apk/db/installed\n";
-    expect(values({ apk: "bash\t\t5.2-r0\tinstall ok installed\n", policy }, ["bash"].map(ask))).toEqual([
-      { installed: true, version: "5.2-r0", candidate: "5.2-r1" },
-    ]);
+    expect(
+      values(
+        { apk: "name=bash\tarch=\tversion=5.2-r0\tstatus=install ok installed\n", policy },
+        ["bash"].map(ask),
+      ),
+    ).toEqual([{ installed: true, version: "5.2-r0", candidate: "5.2-r1" }]);
   });
 });
 

@@ -6,7 +6,7 @@
 export const haproxyScript = `
 c=/etc/haproxy/haproxy.cfg
 if [ -r $c ] && command -v haproxy >/dev/null; then
-  m haproxy-check; a=$(timeout 4 haproxy -c -f $c 2>&1); printf '%s\\n%s\\n' $? "$a"
+  m haproxy-check; a=$(timeout 4 haproxy -c -f $c 2>&1); printf 'code=%s\\n%s\\n' $? "$a"
   m haproxy-mark
   text=$(cat $c)
   mark=\${text##*description provision-}
@@ -14,7 +14,7 @@ if [ -r $c ] && command -v haproxy >/dev/null; then
 global
 "*}
   text=$(printf %s "$text")
-  printf '%.16s %s\\n' "$mark" "$(printf %s "$text" | sha256sum)"
+  printf 'mark=%.16s\\thash=%s\\n' "$mark" "$(printf %s "$text" | sha256sum)"
   m haproxy-backends
   [ -r /etc/haproxy/stats-password ] && timeout 3 bash -c '
     [[ $(</etc/haproxy/bridge.json) =~ \\"statsPort\\":\\ *([0-9]+) ]] && exec 3<>"/dev/tcp/127.0.0.1/\${BASH_REMATCH[1]}" || exit

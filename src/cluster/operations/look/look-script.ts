@@ -118,12 +118,12 @@ for p in $pids; do
   done
   while read -r a b c d e; do [ "$a $b $c" = 'Max open files' ] && limit=$d; done </proc/$p/limits
   set -- /proc/$p/fd/*
-  printf '%s %s %s %s %s\\n' $p "$states" $newest $# "$limit"
+  printf 'pid=%s\\tstates=%s\\tnewest=%s\\tused=%s\\tlimit=%s\\n' $p "$states" $newest $# "$limit"
 done
 m programs; set --; for p in $pids; do set -- "$@" /proc/$p/exe; done; [ $# = 0 ] || stat -c %N "$@" 2>/dev/null
 [ -z "$ill" ] || { m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
   pid=\${users#*pid=}; pid=\${pid%%,*}
-  read -r group 2>/dev/null </proc/$pid/cgroup && printf '%s %s %s %s\\n' "\${address##*:}" "$pid" "$users" "$group"
+  read -r group 2>/dev/null </proc/$pid/cgroup && printf 'port=%s\\tpid=%s\\tusers=%s\\tgroup=%s\\n' "\${address##*:}" "$pid" "$users" "$group"
 done; }
 for unit in $ill; do
   [ "$unit" != zookeeper.service ] || { m java; { timeout 3 java -version 2>&1; [ $? != 124 ] || echo late; } | head -n 3; }

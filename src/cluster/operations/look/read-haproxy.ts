@@ -1,3 +1,4 @@
+import { namedFields } from "../../../base/named-fields.ts";
 import type { HaproxyDetails } from "../cluster-report.ts";
 import { processesOf, type Reading } from "./read-services.ts";
 
@@ -7,8 +8,9 @@ const reloadMs = 30_000;
 /** `writtenAt`: the file, by the host's clock. */
 export function readHaproxy(reading: Reading, writtenAt: number): HaproxyDetails {
   const { text, now, toHere } = reading;
-  const [code = "", ...said] = text("haproxy-check").split("\n");
-  const [mark = "", hash = ""] = text("haproxy-mark").split(" ");
+  const said = text("haproxy-check").split("\n");
+  const code = said.map(namedFields).find((row) => "code" in row)?.code ?? "";
+  const { mark = "", hash = "" } = namedFields(text("haproxy-mark"));
   const pid = /^MainPID=(\d+)$/m.exec(blockOf(text("units"), "haproxy.service"))?.[1] ?? "";
   const newestAt = processesOf(reading).get(pid)?.newestAt;
   return {

@@ -1,5 +1,7 @@
 /** systemd's units and their processes → how each service fares, as far as its host can say without asking it. */
+
 import { lastErrorIn } from "../../../base/error-text.ts";
+import { namedFields } from "../../../base/named-fields.ts";
 import type { Service } from "../../services/services.ts";
 import type { ServiceReport } from "../cluster-report.ts";
 
@@ -87,7 +89,7 @@ export function processesOf({ text }: Pick<Reading, "text">): ReadonlyMap<string
     text("processes")
       .split("\n")
       .map((line) => {
-        const [pid = "", states = "", newest = "", used = "", limit = ""] = line.split(" ");
+        const { pid = "", states = "", newest = "", used = "", limit = "" } = namedFields(line);
         const openFiles = limit === "unlimited" ? undefined : { used: Number(used), limit: Number(limit) };
         const newestAt = boot + Number(newest) / ticks;
         return [pid, { states, newestAt, openFiles, program: programs.get(pid) ?? "" }];
@@ -219,13 +221,13 @@ function takenPorts(words: string): readonly (string | undefined)[] {
   return /in use/i.test(words) ? [...words.matchAll(soughtByOthers)].map(([, port]) => port) : [];
 }
 
-/** `PORT PID users:(("nginx",pid=7,fd=3)) 0::/system.slice/nginx.service`: those who listen. */
+/** Of those who listen, ss tells `users:(("nginx",pid=7,fd=3))`, and Linux `0::/system.slice/nginx.service`. */
 function rivalIn(words: string, listeners: string): ServiceReport["rival"] {
   const sought = new Set(takenPorts(words));
   for (const line of listeners.split("\n")) {
-    const [, port = "", pid, program = "", group = ""] =
-      /^(\d+) (\d+) \S*?"([^"]*)"\S* (.*)$/.exec(line) ?? [];
-    if (!sought.has(port)) continue;
+    const { port = "", pid, users = "", group = "" } = namedFields(line);
+    const program = /"([^"]*)"/.exec(users)?.[1];
+    if (!sought.has(port) || program === undefined) continue;
     const unit = /\/system\.slice\/(?:.*\/)?([\w@.-]+)\.service$/.exec(group)?.[1];
     return { port: Number(port), pid: Number(pid), program, unit };
   }

@@ -2,9 +2,11 @@
  * One machine by one way of reaching it. Everything that leaves for a host leaves here: questions, steps, and both in
  * one message. What was learnt is shared with the machine's other names.
  */
+
 import { ProvisionError } from "../../../base/errors.ts";
 import type { HostFacts } from "../../host/host-facts.ts";
 import type { Answer, Answers, Question } from "../../host/question.ts";
+import { namedLines } from "../../module-kit/answers.ts";
 import type { Frame, FrameResult, Session, Shell } from "../../transport/session.ts";
 import { limits } from "../api/time-limits.ts";
 import { accountChange } from "./account-changes.ts";
@@ -256,8 +258,8 @@ export class Machine {
   }
 
   async #lookAtMounts(): Promise<void> {
-    const lines = new TextDecoder().decode(await this.#look(networkMountsScript)).split("\n");
-    this.answers.machine.networkMounts = readNetworkMounts(lines);
+    const said = namedLines({ stdout: await this.#look(networkMountsScript) });
+    this.answers.machine.networkMounts = readNetworkMounts(said);
   }
 
   async #look(script: string, actingUser = actingAsLogin): Promise<Uint8Array> {

@@ -3,13 +3,13 @@
  * (rule: world at its turn). The mounts are read with nothing but the builtins of sh.
  */
 import type { Step } from "../../host/step.ts";
+import type { NamedLines } from "../../module-kit/answers.ts";
 
 /** Prints `mount <folder>` for each. */
 export const networkMountsScript = `while read -r d m t r; do case $t in nfs*|cifs|smb*|ceph|glusterfs|fuse.*|9p|lustre|afs|gfs2|ocfs2|virtiofs|beegfs)
 printf 'mount %b\\n' "$m";; esac; done </proc/mounts 2>/dev/null; exit 0`;
 
-export const readNetworkMounts = (lines: readonly string[]): readonly string[] =>
-  lines.filter((line) => line.startsWith("mount ")).map((line) => line.slice("mount ".length));
+export const readNetworkMounts = (said: NamedLines): readonly string[] => said.all("mount");
 
 const programs = /\bu?mount\b|\bmount\.|\b(sshfs|automount|autofs|zfs|glusterfs|ceph-fuse)\b/;
 

@@ -5,6 +5,7 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import { baseFactsScript, readBaseFacts } from "../../host/base-facts.ts";
+import { namedLines } from "../../module-kit/answers.ts";
 import type { Become, Frame, FrameResult } from "../../transport/session.ts";
 import { limits } from "../api/time-limits.ts";
 import { allFacts, factsFrames, learnFacts, readFactsFrames } from "../facts/gather-facts.ts";
@@ -34,7 +35,7 @@ import { applyLimits } from "./failure-limits.ts";
  * The name tells clones of one image apart, which share a machine-id. Without a machine-id the running kernel and its
  * mount namespace say which machine it is.
  */
-const worldScript = `uname -n
+const worldScript = `printf 'name %s\\n' "$(uname -n)"
 [ -s /etc/machine-id ] || { read -r b </proc/sys/kernel/random/boot_id && printf 'kernel %s %s\\n' "$b" "$(readlink /proc/self/ns/mnt)"; }
 ${networkMountsScript}`;
 
@@ -45,31 +46,27 @@ export async function makeFirstContact(run: RunState, machine: Machine, host: Ho
   const request = host.playFacts ?? allFacts;
   const base = baseFactsScript();
   const byLogin = wantsFacts && request.actingUser.key === actingAsLogin.key;
-  const frames = [
-    ask(base.script),
-    ask(worldScript),
-    ask(owedListScript),
-    ...(byLogin ? factsFrames(request) : []),
-  ];
+  const asked = { base: ask(base.script), world: ask(worldScript), owed: ask(owedListScript) };
+  const ofFacts = byLogin ? factsFrames(request) : [];
+  const frames = [...Object.values(asked), ...ofFacts];
   machine.shells.openEarly(become);
   const [results, early] = await Promise.all([
     machine.run(actingAsLogin, frames),
     askEarly(machine, { host, facts: wantsFacts && !byLogin ? request : undefined }),
   ]);
-  const [baseResult, worldResult, owedResult, ...own] = results;
-  const factsResults = byLogin ? own : early;
-  const facts = readBaseFacts(answered(baseResult).stdout);
-  const [name = "", ...lines] = new TextDecoder().decode(answered(worldResult).stdout).split("\n");
-  const kernel = lines.find((line) => line.startsWith("kernel "));
-  const id = facts.machineId ?? kernel;
-  host.foundNotes = readOwed(answered(owedResult).stdout);
+  const resultOf = (frame: Frame): FrameResult | undefined => results[frames.indexOf(frame)];
+  const factsResults = byLogin ? ofFacts.flatMap((frame) => resultOf(frame) ?? []) : early;
+  const facts = readBaseFacts(answered(resultOf(asked.base)).stdout);
+  const world = namedLines(answered(resultOf(asked.world)));
+  const id = facts.machineId ?? (world.has("kernel") ? `kernel ${world.one("kernel")}` : undefined);
+  host.foundNotes = readOwed(answered(resultOf(asked.owed)).stdout);
   // If the user whom the play becomes could not tell the facts, they are gathered when a task needs them, and that
   // task tells the error.
   if (factsResults.length > 0) learnFacts(run, host, request, readFactsFrames(factsResults, run.clock.now()));
   return {
     base: facts,
-    machineId: id === undefined ? `${host.name} alone` : `${id} ${name}`,
-    networkMounts: readNetworkMounts(lines),
+    machineId: id === undefined ? `${host.name} alone` : `${id} ${world.one("name")}`,
+    networkMounts: readNetworkMounts(world),
   };
 }
 

@@ -55,23 +55,23 @@ const isGnuSh = "tar --version 2>/dev/null | grep -q GNU";
 const topFoldersSh = `sed -n 's|^\\([^./][^/]*\\)/.*|\\1|p' | sort -u`;
 
 /**
- * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 more words for GNU tar, $7 which members of a zip, perhaps --list, then --exclude=…, --, members. Prints the members
- * that are listed, the modes that are there if $5 is in letters, then same, differs, missing,
- * no-tar, no-unzip or unreadable, then the archive's kind. GNU tar compares by itself; what it says of owners and modes
+ * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 more words for GNU tar, $7 which members of a zip, perhaps --list, then --exclude=…, --, members. Prints named lines:
+ * the archive's kind, each member that is listed, each mode that is there if $5 is in letters, and the verdict: same, differs,
+ * missing, no-tar, no-unzip or unreadable. GNU tar compares by itself; what it says of owners and modes
  * that the task sets, or that only root can set, does not count. Other tars (busybox) are asked for the members, which
  * are unpacked to a pipe and compared one by one, as zip's are.
  */
 export const compareSh = `f=$1 d=$2 o=$3 g=$4 m=$5 x=$6 z=$7; shift 7; w=; [ "$1" != --list ] || { w=1; shift; }
-[ -f "$f" ] || { echo missing; exit 0; }
-k=tar; case $(head -c 2 -- "$f") in PK) k=zip;; esac
+[ -f "$f" ] || { echo verdict missing; exit 0; }
+k=tar; case $(head -c 2 -- "$f") in PK) k=zip;; esac; echo "kind $k"
 echo "packed $(head -c 4 -- "$f" | od -An -tx1 | tr -d ' \\n')"
 if [ $k = zip ]; then
-  command -v unzip >/dev/null || { echo no-unzip; exit 0; }
-  l=$(eval "unzip -Z1 \\"\\$f\\" $z") || { echo unreadable; exit 0; }
+  command -v unzip >/dev/null || { echo verdict no-unzip; exit 0; }
+  l=$(eval "unzip -Z1 \\"\\$f\\" $z") || { echo verdict unreadable; exit 0; }
 else
-  command -v tar >/dev/null || { echo no-tar; exit 0; }
+  command -v tar >/dev/null || { echo verdict no-tar; exit 0; }
   [ -z "$x" ] || { ${isGnuSh} && l=$(eval "tar --show-transformed-names $x -tf "$f" "$@"" 2>/dev/null); } || x=
-  [ -n "$x" ] || l=$(tar -tf "$f" "$@") || { echo unreadable; exit 0; }
+  [ -n "$x" ] || l=$(tar -tf "$f" "$@") || { echo verdict unreadable; exit 0; }
 fi
 [ -z "$w" ] || printf '%s\\n' "$l" | sed 's/^/member /'
 if [ $k = tar ] && ${isGnuSh}; then
@@ -81,26 +81,25 @@ if [ $k = tar ] && ${isGnuSh}; then
   { [ -z "$o" ] && [ "$(id -u)" = 0 ]; } || s="$s|Uid differs"
   { [ -z "$g" ] && [ "$(id -u)" = 0 ]; } || s="$s|Gid differs"
   { [ -z "$m" ] && [ "$(id -u)" = 0 ]; } || s="$s|Mode differs"
-  eval "LC_ALL=C tar $x -df "$f" -C "$d" "$@"" 2>&1 | grep -Ev "$s" | grep -q . && { echo differs; echo $k; exit 0; }
+  eval "LC_ALL=C tar $x -df "$f" -C "$d" "$@"" 2>&1 | grep -Ev "$s" | grep -q . && { echo verdict differs; exit 0; }
 else
   printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
     */) [ -d "$d/$n" ] || exit 1;;
     *) if [ -L "$d/$n" ]; then :; elif [ ! -f "$d/$n" ]; then exit 1; elif [ $k = zip ]; then unzip -p "$f" "$n" | cmp -s - "$d/$n" || exit 1
        else tar -xOf "$f" "$n" | cmp -s - "$d/$n" || exit 1; fi;;
-  esac; done; } || { echo differs; echo $k; exit 0; }
+  esac; done; } || { echo verdict differs; exit 0; }
   # Modes that unzip sets: those of a zip from Unix, but for the bits that it takes off.
   [ $k = tar ] || [ -n "$m" ] || eval "unzip -Z \\"\\$f\\" $z" | { while read -r p v s a t c y h n; do case $s$p in
     *[sStT]*) ;;
     unx-*|unxd*) [ "$(ls -ld -- "$d/$n" | cut -c1-10)" = "$p" ] || exit 1;;
-  esac; done; } || { echo differs; echo $k; exit 0; }
+  esac; done; } || { echo verdict differs; exit 0; }
 fi
 { printf '%s\\n' "$l"; printf '%s\\n' "$l" | ${topFoldersSh}; } | { while IFS= read -r n; do
   [ -z "$o" ] || [ "$(stat -c %U -- "$d/$n")" = "$o" ] || [ "$(stat -c %u -- "$d/$n")" = "$o" ] || exit 1
   [ -z "$g" ] || [ "$(stat -c %G -- "$d/$n")" = "$g" ] || [ "$(stat -c %g -- "$d/$n")" = "$g" ] || exit 1
   case $m in [0-7]*) [ -L "$d/$n" ] || [ "$(printf '%04d' "$(stat -c %a -- "$d/$n")")" = "$m" ] || exit 1;;
     ?*) [ -L "$d/$n" ] || ls -ld -- "$d/$n" | cut -c1-10 | sed 's/^/mode /';; esac
-done; } && echo same || echo differs
-echo $k`;
+done; } && echo verdict same || echo verdict differs`;
 
 /**
  * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 "ours" when the archive is to be taken away, $7 "in place" when
