@@ -59,7 +59,12 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "provisioning/module-kit",
     "provisioning/modules",
   ],
-  "provisioning/transport": ["base", "provisioning/python", "provisioning/host"],
+  "provisioning/transport": [
+    "base",
+    "provisioning/source/full-names.ts",
+    "provisioning/python",
+    "provisioning/host",
+  ],
   ...Object.fromEntries(
     engineRooms.map((room, index) => [room, [...belowEngine, ...engineRooms.slice(0, index)]]),
   ),

@@ -3,6 +3,7 @@ import { accessSync, constants } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { ProvisionError, type Span } from "../base/errors.ts";
+import { expandHome } from "../base/expand-home.ts";
 import { statPath } from "../base/stat-path.ts";
 import { unquote } from "../provisioning/source/split-key-values.ts";
 import type { CliIo } from "./io.ts";
@@ -28,7 +29,7 @@ export function findConfig(io: CliIo): string | undefined {
 function namedConfig(io: CliIo): string | undefined {
   const named = io.env["ANSIBLE_CONFIG"];
   if (named === undefined) return undefined;
-  const path = resolve(io.cwd, named.replace(/^~(?=\/|$)/, io.env["HOME"] ?? homedir()));
+  const path = resolve(io.cwd, expandHome(named, io.env["HOME"]));
   return statPath(path)?.isDirectory() === true ? join(path, "ansible.cfg") : path;
 }
 

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
+import { expandHome } from "../base/expand-home.ts";
 import { nearest } from "../base/nearest.ts";
 import type { ConnectionDefaults } from "../provisioning/engine/api/run-request.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
@@ -55,7 +56,7 @@ export interface AnsibleConfig {
   readonly hidesRoleVars: boolean;
   readonly strategy: string | undefined;
   /** error_on_missing_handler = False. */
-  readonly pardonsMissingHandlers: boolean;
+  readonly allowsMissingHandlers: boolean;
   /** gathering = explicit: only plays that say gather_facts have facts. */
   readonly gathersExplicitly: boolean;
   /** What `shell` runs its text in. */
@@ -63,7 +64,7 @@ export interface AnsibleConfig {
   readonly pythonInterpreter?: string;
   readonly ansibleManaged?: string;
   readonly jinja2Native: boolean;
-  readonly pardonsUndefined: boolean;
+  readonly allowsUndefined: boolean;
   readonly diff: boolean;
   readonly galaxyServer?: string;
 }
@@ -176,11 +177,11 @@ function configOf(read: Settings): AnsibleConfig {
     shellExecutable: read.text("defaults.executable"),
     pythonInterpreter: read.text("defaults.interpreter_python"),
     ansibleManaged: read.text("defaults.ansible_managed"),
-    pardonsUndefined: !read.flag("defaults.error_on_undefined_vars", true),
+    allowsUndefined: !read.flag("defaults.error_on_undefined_vars", true),
     jinja2Native: read.flag("defaults.jinja2_native", false),
     anyErrorsFatal: read.flag("defaults.any_errors_fatal", false),
     strategy: read.text("defaults.strategy"),
-    pardonsMissingHandlers: !read.flag("defaults.error_on_missing_handler", true),
+    allowsMissingHandlers: !read.flag("defaults.error_on_missing_handler", true),
     mergesMaps: read.text("defaults.hash_behaviour") === "merge",
     hidesRoleVars: read.flag("defaults.private_role_vars", false),
     gathersExplicitly: read.text("defaults.gathering") === "explicit",
@@ -273,7 +274,7 @@ class Settings {
       .split(separator)
       .map((each) => each.trim())
       .filter((each) => each !== "")
-      .map((each) => resolve(base, this.#expanded(each).replace(/^~(?=\/|$)/, home)));
+      .map((each) => resolve(base, expandHome(this.#expanded(each), home)));
   }
 
   /** `$NAME` of the environment, and Ansible's own name for the folder at hand. */

@@ -1,6 +1,7 @@
 /** What may stand where somebody presses Tab. */
 import { readdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { expandHome } from "../base/expand-home.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
 import type { CliIo, Command, Help } from "./io.ts";
 import type { OptionSpec } from "./parse-options.ts";
@@ -139,7 +140,7 @@ function inventories(typed: string, io: CliIo): readonly Candidate[] {
 async function sourcesOf({ verb, args, options }: Line, io: CliIo): Promise<readonly string[]> {
   const given = options.get("inventory") ?? (takesInventory.has(verb) ? args[0] : undefined);
   // Shells hand the words over as they were typed.
-  if (given !== undefined) return [given.replace(/^~(?=\/)/, io.env["HOME"] ?? "~")];
+  if (given !== undefined) return [expandHome(given, io.env["HOME"] ?? "~")];
   if (verb === "rehearse") return [resolve(io.packageRoot, "inventory/rehearsal.ini")];
   const { usualInventory } = await import("./inventory-source.ts");
   const { readAnsibleConfig } = await import("./ansible-config.ts");

@@ -1,5 +1,6 @@
 /** Options and ansible.cfg → how hosts are reached where their variables say nothing. */
 import { resolve } from "node:path";
+import { expandHome } from "../base/expand-home.ts";
 import { nearest } from "../base/nearest.ts";
 import type { ConnectionDefaults } from "../provisioning/engine/api/run-request.ts";
 import {
@@ -96,10 +97,9 @@ async function passwordOfBecome(
 }
 
 const passwordFrom = (file: string, what: string, io: CliIo): string =>
-  readPasswordFile(expandHome(file, io), what).toString("utf8");
+  readPasswordFile(pathOf(file, io), what).toString("utf8");
 
-const expandHome = (file: string, io: CliIo): string =>
-  resolve(io.cwd, file.replace(/^~(?=\/)/, io.env["HOME"] ?? "~"));
+const pathOf = (file: string, io: CliIo): string => resolve(io.cwd, expandHome(file, io.env["HOME"] ?? "~"));
 
 const confirmHostKey =
   (io: CliIo) =>

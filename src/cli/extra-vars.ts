@@ -1,8 +1,8 @@
 /** `-e` in its three forms: name=value words, a JSON or YAML mapping, @file. Later ones win. */
 import { existsSync } from "node:fs";
-import { homedir } from "node:os";
 import { resolve } from "node:path";
 import { ProvisionError, type Span } from "../base/errors.ts";
+import { expandHome } from "../base/expand-home.ts";
 import { fileFix } from "../base/file-fix.ts";
 import { readVarsFile } from "../provisioning/inventory/vars-files.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
@@ -34,7 +34,7 @@ export function readExtraVars(
 function readOne(text: string, cwd: string, decrypt?: DecryptText): Iterable<[string, SourceNode]> {
   if (text === "") return [];
   if (text.startsWith("@")) {
-    const file = resolve(cwd, text.slice(1).replace(/^~(?=\/)/, homedir()));
+    const file = resolve(cwd, expandHome(text.slice(1)));
     if (!existsSync(file)) throw missing(file);
     return readVarsFile(file, decrypt).vars;
   }

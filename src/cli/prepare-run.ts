@@ -5,8 +5,8 @@ import { join, resolve } from "node:path";
 import { systemClock } from "../base/clock.ts";
 import { ErrorCollector, ProvisionError } from "../base/errors.ts";
 import type { Warn } from "../base/warn.ts";
+import { limits } from "../provisioning/engine/api/run-limits.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
-import { limits } from "../provisioning/engine/api/time-limits.ts";
 import { ForeignModules } from "../provisioning/foreign/foreign-modules.ts";
 import { type ForeignPlaces, foreignPlaces } from "../provisioning/foreign/places.ts";
 import { PythonPlugins } from "../provisioning/foreign/python-plugins.ts";
@@ -103,11 +103,11 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     mergesMaps: config.mergesMaps,
     hidesRoleVars: config.hidesRoleVars,
     strategy: config.strategy,
-    pardonsMissingHandlers: config.pardonsMissingHandlers,
+    allowsMissingHandlers: config.allowsMissingHandlers,
     templates: {
       managed: config.ansibleManaged,
       native: config.jinja2Native,
-      pardonsUndefined: config.pardonsUndefined,
+      allowsUndefined: config.pardonsUndefined,
     },
     configFile: config.file,
     factCache: config.factCache && factCache(config.factCache, options.has("flush-cache"), warn),

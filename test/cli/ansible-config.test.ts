@@ -77,13 +77,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["defaults", "ansible_managed", "", "by {file}", { ansibleManaged: "by {file}" }],
   ["defaults", "executable", "ANSIBLE_EXECUTABLE", "/bin/bash", { shellExecutable: "/bin/bash" }],
   ["defaults", "interpreter_python", "ANSIBLE_PYTHON_INTERPRETER", "/py", { pythonInterpreter: "/py" }],
-  [
-    "defaults",
-    "error_on_undefined_vars",
-    "ANSIBLE_ERROR_ON_UNDEFINED_VARS",
-    "no",
-    { pardonsUndefined: true },
-  ],
+  ["defaults", "error_on_undefined_vars", "ANSIBLE_ERROR_ON_UNDEFINED_VARS", "no", { allowsUndefined: true }],
   ["defaults", "jinja2_native", "ANSIBLE_JINJA2_NATIVE", "yes", { jinja2Native: true }],
   ["defaults", "any_errors_fatal", "ANSIBLE_ANY_ERRORS_FATAL", "True", { anyErrorsFatal: true }],
   ["defaults", "hash_behaviour", "ANSIBLE_HASH_BEHAVIOUR", "merge", { mergesMaps: true }],
@@ -94,7 +88,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
     "error_on_missing_handler",
     "ANSIBLE_ERROR_ON_MISSING_HANDLER",
     "False",
-    { pardonsMissingHandlers: true },
+    { allowsMissingHandlers: true },
   ],
   ["defaults", "task_timeout", "ANSIBLE_TASK_TIMEOUT", "7", { taskTimeoutSeconds: 7 }],
   [

@@ -78,8 +78,8 @@ export function outcomeOfEvents(text: string): Outcome {
     }
     if (event.type !== "task-host" || event.item !== undefined || includes.has(event.id)) continue;
     const { id, host, result, status } = event;
-    const isPardoned = status === "ignored" && result["unreachable"] === true;
-    const plain = isPardoned ? "unreachable" : (plainStatus[status] ?? status);
+    const wasCleared = status === "ignored" && result["unreachable"] === true;
+    const plain = wasCleared ? "unreachable" : (plainStatus[status] ?? status);
     lines.push({ id, host, text: line(titles.get(id) ?? "", host, plain, result) });
   }
   lines.sort((a, b) => a.id - b.id || (a.host < b.host ? -1 : 1));

@@ -26,9 +26,9 @@ import type {
 import type { SourceNode } from "../source/node.ts";
 import { toPlain } from "../source/to-plain.ts";
 import { checkCondition, checkNode, checkTemplateFile, type MayHave } from "../vars/check-templates.ts";
+import { limits } from "./api/run-limits.ts";
 import type { RunRequest } from "./api/run-request.ts";
 import type { TagChoice } from "./api/tag-choice.ts";
-import { limits } from "./api/time-limits.ts";
 import { modulesIn, modulesOf } from "./play/modules-in-use.ts";
 import { reachedIn, surelyReached } from "./play/refuse-sure-mistakes.ts";
 import type { StatementContext } from "./state/statement-context.ts";

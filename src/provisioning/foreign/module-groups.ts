@@ -1,9 +1,8 @@
 /** `module_defaults: {group/docker: …}`: which modules a group has, as its collection says. */
 import { join } from "node:path";
+import { lastName } from "../source/full-names.ts";
 import type { ForeignPlaces } from "./places.ts";
 import { groupIn } from "./routing.ts";
-
-const lastName = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
 
 /** By their last names. Undefined: no installed collection has this group. */
 export function modulesOfGroup(

@@ -1,7 +1,7 @@
 /** What is wanted: lines of a requirements.yml, words of a command line, and what roles and collections depend on. */
-import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
+import { expandHome } from "../../base/expand-home.ts";
 import { nearest } from "../../base/nearest.ts";
 import { keyOf, nodeAt, readList, readText, wrongShape } from "../playbook/read-values.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
@@ -176,7 +176,7 @@ function gitOrigin(src: string): Origin {
 const isPath = (src: string): boolean => /^[./~]|\/|\.tar\.\w+$|\.tgz$/.test(src);
 
 const pathOf = (path: string, folder: string): string =>
-  resolve(folder, path.replace(/^file:\/\//, "").replace(/^~(?=\/|$)/, homedir()));
+  resolve(folder, expandHome(path.replace(/^file:\/\//, "")));
 
 /** `https://git.example.com/repos/nginx.git` → `nginx`. */
 const lastPart = (src: string): string =>

@@ -3,6 +3,8 @@
  * one program for all of them where it takes many operands. Only programs that do the same when they run again: where
  * one fails, everything is run once more thing by thing, to learn which of them are as wanted.
  */
+
+import { isPlainName } from "../../base/is-plain-name.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { limits } from "./limits.ts";
 import { safePathsSh } from "./safe-paths.ts";
@@ -22,11 +24,8 @@ export function isRepeatable(step: Step): step is RunStep {
   if (step.do !== "run" || !isOwnProgram(step) || step.touches === undefined) return false;
   const { argv, env = {}, cwd, umask, okCodes } = step;
   const isPlain = cwd === undefined && umask === undefined && okCodes === undefined && argv.includes("--");
-  return isPlain && Object.keys(env).every(isAssignable) && (argv[0] !== "mkdir" || argv[1] === "-p");
+  return isPlain && Object.keys(env).every(isPlainName) && (argv[0] !== "mkdir" || argv[1] === "-p");
 }
-
-/** By sh: other names of an environment go through env(1). */
-export const isAssignable = (name: string): boolean => /^[A-Za-z_]\w*$/.test(name);
 
 const operandsOf = ({ argv }: RunStep): readonly string[] => argv.slice(argv.indexOf("--") + 1);
 

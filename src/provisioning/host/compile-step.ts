@@ -3,9 +3,10 @@
  * folder beside its place, is synced and validated, and only then takes the old one's name.
  */
 import { ProvisionError } from "../../base/errors.ts";
+import { isPlainName } from "../../base/is-plain-name.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { type HostScript, newNonce } from "./compile-questions.ts";
-import { changesPaths, compileChange, isAssignable, isOwnProgram } from "./compile-runs.ts";
+import { changesPaths, compileChange, isOwnProgram } from "./compile-runs.ts";
 import { decodeHostText } from "./host-text.ts";
 import { limits } from "./limits.ts";
 import { obstacleCodes, safePathsSh, sameOwnerSh, takeSh } from "./safe-paths.ts";
@@ -67,12 +68,13 @@ const directoryWord = (path: string): string => (path.startsWith("-") ? `./${pat
 /** Exported by the shell itself, so that no value stands in an argv. */
 const exports = (env: Env): string[] =>
   Object.entries(env)
-    .filter(([name]) => isAssignable(name))
+    .filter(([name]) => isPlainName(name))
     .map(([name, value]) => `export ${name}=${shellQuote(value)}`);
 
 /** A name that sh cannot assign goes through env(1). */
 function oddEnvironment(env: Env): string {
-  const others = Object.entries(env).filter(([name]) => !isAssignable(name));
+  // What sh cannot assign goes through env(1).
+  const others = Object.entries(env).filter(([name]) => !isPlainName(name));
   return others.length === 0 ? "" : `env ${shellWords(others.map(([name, value]) => `${name}=${value}`))} `;
 }
 

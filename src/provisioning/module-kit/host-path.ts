@@ -1,11 +1,12 @@
 /** Paths of the host as tasks write them: with ~ and $NAME, as the user who acts means them. */
 import { posix } from "node:path";
+import { expandHome } from "../../base/expand-home.ts";
 import type { ModuleContext } from "./module.ts";
 
 export function hostPath(path: string, { expand, facts }: ModuleContext): string {
   // Where no home is spoken of, it need not be known.
   if (!isExpandable(path)) return path;
-  return expand === undefined ? path.replace(/^~(?=\/|$)/, facts.base.home) : expand(path);
+  return expand === undefined ? expandHome(path, facts.base.home) : expand(path);
 }
 
 const isExpandable = (path: string): boolean => path.startsWith("~") || /\$\{?[A-Za-z_]/.test(path);

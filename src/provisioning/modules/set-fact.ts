@@ -1,10 +1,9 @@
 import type { z } from "zod";
+import { isPlainName } from "../../base/is-plain-name.ts";
 import type { JsonObject, JsonValue } from "../../base/json.ts";
 import { issueOf } from "../module-kit/argument-problem.ts";
 import { anyArgs } from "../module-kit/arguments.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
-
-const isName = (name: string): boolean => /^[A-Za-z_]\w*$/.test(name);
 
 /** `cacheable` is the only argument that is not itself a variable. */
 const args: z.ZodType<JsonObject> = anyArgs.superRefine((given, context) => {
@@ -18,7 +17,7 @@ const args: z.ZodType<JsonObject> = anyArgs.superRefine((given, context) => {
       }),
     );
   for (const name of names) {
-    if (isName(name)) continue;
+    if (isPlainName(name)) continue;
     const fix = `write "${name.replaceAll(/\W/g, "_")}" instead of "${name}"`;
     const says = `The variable name '${name}' is not valid. Variables must start with a letter or underscore character, and contain only letters, numbers and underscores.`;
     context.addIssue({ ...issueOf({ message: "is not a variable's name", fix, says }), path: [name] });

@@ -1,3 +1,4 @@
+import { isPlainName } from "../../base/is-plain-name.ts";
 import type { JsonObject, JsonValue } from "../../base/json.ts";
 import { defineArgs, map } from "../module-kit/arguments.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
@@ -8,7 +9,7 @@ import { argumentErrors } from "./parts/argument-spec.ts";
 function valuesOf(spec: JsonObject, provided: JsonObject, context: ControllerContext): JsonObject {
   const values: Record<string, JsonValue> = { ...provided };
   for (const name of Object.keys(spec)) {
-    if (Object.hasOwn(values, name) || !/^[A-Za-z_]\w*$/.test(name)) continue;
+    if (Object.hasOwn(values, name) || !isPlainName(name)) continue;
     if (context.evaluate(`${name} is defined`) === true) values[name] = context.evaluate(name);
   }
   return values;

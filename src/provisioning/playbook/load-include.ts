@@ -2,6 +2,7 @@
 import { dirname, join, resolve } from "node:path";
 import { ErrorCollector, ProvisionError } from "../../base/errors.ts";
 import { fileFix } from "../../base/file-fix.ts";
+import { withoutBuiltin } from "../source/full-names.ts";
 import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
 import { importedName, knowing } from "./import-names.ts";
@@ -27,13 +28,11 @@ import {
   wrongShape,
 } from "./read-values.ts";
 
-const short = (key: string): string => key.replace(/^ansible\.(builtin|legacy)\./, "");
-
 /** `include:` is the spelling before Ansible 2.4; it is dynamic when it loops, as it was. */
 export const isIncludeKeyword = (key: string): boolean =>
-  ["include_tasks", "include_role"].includes(short(key));
+  ["include_tasks", "include_role"].includes(withoutBuiltin(key));
 export const isImportKeyword = (key: string): boolean =>
-  ["import_tasks", "import_role", "include"].includes(short(key));
+  ["import_tasks", "import_role", "include"].includes(withoutBuiltin(key));
 
 export interface IncludeRequest {
   readonly map: MapNode;
@@ -131,7 +130,9 @@ function commonOf(map: MapNode, args: MapNode, context: LoadContext) {
 }
 
 export function includeStatement(request: IncludeRequest): IncludeTasks | IncludeRole {
-  return short(keyOf(request.entry)) === "include_role" ? includeRole(request) : includeTasks(request);
+  return withoutBuiltin(keyOf(request.entry)) === "include_role"
+    ? includeRole(request)
+    : includeTasks(request);
 }
 
 function includeTasks(request: IncludeRequest): IncludeTasks {
@@ -224,13 +225,13 @@ function isFlag(args: MapNode, key: string, otherwise: boolean): boolean {
 
 export function importStatement(request: IncludeRequest): Statement {
   const { entry, map, context } = request;
-  const isOldInclude = short(keyOf(entry)) === "include";
+  const isOldInclude = withoutBuiltin(keyOf(entry)) === "include";
   const hangsOnVariables =
     entry.value.kind === "scalar" && String(entry.value.value).split("=")[0]?.includes("{{");
   if (isOldInclude && (hangsOnVariables || loadLoop(map, context) !== undefined))
     return includeTasks(request);
   if (loadLoop(map, context) !== undefined) throw loopedImport(entry);
-  return short(keyOf(entry)) === "import_role" ? importRole(request) : importTasks(request);
+  return withoutBuiltin(keyOf(entry)) === "import_role" ? importRole(request) : importTasks(request);
 }
 
 function importTasks(request: IncludeRequest): Block {
@@ -240,12 +241,12 @@ function importTasks(request: IncludeRequest): Block {
   const vars = paramsOf(args);
   const inherited = readInherited(map);
   const own = overlay(vars, inherited.vars);
-  const path = importedName(short(keyOf(entry)), node, context, own);
+  const path = importedName(withoutBuiltin(keyOf(entry)), node, context, own);
   return {
     kind: "block",
     ...inherited,
     vars: own,
-    ...(short(keyOf(entry)) === "include" ? { varsAreParams: true } : {}),
+    ...(withoutBuiltin(keyOf(entry)) === "include" ? { varsAreParams: true } : {}),
     name: "",
     span: map.span,
     block: readTaskFile({ path, entry, context: knowing(context, { taskVars: own }) }),

@@ -1,5 +1,6 @@
 /** `loop:` and every `with_…:`, with loop_control. */
 import { ProvisionError } from "../../base/errors.ts";
+import { isPlainName } from "../../base/is-plain-name.ts";
 import { nearest } from "../../base/nearest.ts";
 import type { MapEntry, MapNode } from "../source/node.ts";
 import { lookups, shortLookup } from "../vars/expressions/lookups.ts";
@@ -77,7 +78,7 @@ export function loadLoop(map: MapNode, context: LoadContext): Loop | undefined {
     const value = at(name);
     if (value === undefined) return undefined;
     const written = readText(name, value);
-    if (/^[A-Za-z_]\w*$/.test(written) || written.includes("{{")) return written;
+    if (isPlainName(written) || written.includes("{{")) return written;
     throw wrongShape(name, "text", value, "the name of a variable");
   };
   const flag = (name: string, otherwise: boolean): boolean => {

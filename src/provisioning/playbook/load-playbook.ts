@@ -4,6 +4,7 @@ import { basename, dirname, resolve } from "node:path";
 import { ErrorCollector, ProvisionError } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
 import { statPath } from "../../base/stat-path.ts";
+import { withoutBuiltin } from "../source/full-names.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
 import { checkModuleDefaults } from "./check-arguments.ts";
@@ -139,7 +140,7 @@ const noPlaybook = (file: string, { span }: SourceNode): ProvisionError =>
 function loadEntry(node: SourceNode, context: LoadContext): Play[] {
   if (node.kind !== "map") throw wrongShape("a play", "mapping", node, "a mapping with hosts and tasks");
   const imported = node.entries.find((entry) =>
-    /^(ansible\.(builtin|legacy)\.)?(import_playbook|include)$/.test(keyOf(entry)),
+    ["import_playbook", "include"].includes(withoutBuiltin(keyOf(entry))),
   );
   return imported === undefined ? [loadPlay(node, context)] : importPlaybook(node, imported.value, context);
 }
@@ -148,7 +149,7 @@ const importKeywords = ["import_playbook", "name", "vars", "tags", "when"];
 
 function importPlaybook(map: MapNode, value: SourceNode, context: LoadContext): Play[] {
   for (const entry of map.entries) {
-    const key = keyOf(entry).replace(/^ansible\.(builtin|legacy)\./, "");
+    const key = withoutBuiltin(keyOf(entry));
     if (key === "include" || importKeywords.includes(key)) continue;
     if (isInherited(key)) {
       context.options.warn?.(

@@ -3,6 +3,7 @@
  * they import; include_tasks and include_role stay, and load at their turn.
  */
 import { ProvisionError } from "../../base/errors.ts";
+import { isPlainName } from "../../base/is-plain-name.ts";
 import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
 import { checkModuleDefaults, unknownArguments } from "./check-arguments.ts";
 import { knowing } from "./import-names.ts";
@@ -203,7 +204,7 @@ function readRegister(map: MapNode): string | undefined {
   const node = nodeAt(map, "register");
   if (node === undefined || (node.kind === "scalar" && node.value === null)) return undefined;
   const name = readText("register", node);
-  if (/^[A-Za-z_]\w*$/.test(name)) return name;
+  if (isPlainName(name)) return name;
   throw new ProvisionError({
     code: "bad-keyword",
     action: 'read "register"',

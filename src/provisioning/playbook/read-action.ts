@@ -1,6 +1,7 @@
 /** Which module a task calls, and with what: `copy: {…}`, `copy: src=a dest=b`, `action: copy src=a`, `command: ls`. */
 import { ProvisionError } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
+import { lastName } from "../source/full-names.ts";
 import type { MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
 import { type LoadContext, warnOf } from "./load-context.ts";
@@ -95,7 +96,7 @@ export function moduleNamed(name: string, context: LoadContext) {
     catalogue.foreign?.beside(name, search) ??
     catalogue.resolve(name) ??
     // Ansible's folder of modules has pages of documentation for these.
-    (Object.hasOwn(elsewhere, shortName(name)) ? undefined : catalogue.foreign?.find(name, search))
+    (Object.hasOwn(elsewhere, lastName(name)) ? undefined : catalogue.foreign?.find(name, search))
   );
 }
 
@@ -255,7 +256,7 @@ function missingModule(candidates: readonly MapEntry[], context: LoadContext): M
 }
 
 function mayBeMissing(name: string, context: LoadContext): boolean {
-  const short = shortName(name);
+  const short = lastName(name);
   if (context.options.catalogue.foreign === undefined || Object.hasOwn(elsewhere, short)) return false;
   return isOfOthers(name) || (/^\w+$/.test(short) && !isMisspeltKeyword(short, context));
 }
@@ -264,7 +265,7 @@ const isOfOthers = (name: string): boolean =>
   /^(?!ansible\.|community\.general\.)\w+\.\w+(\.\w+)+$/.test(name);
 
 const isNearOurs = (name: string, context: LoadContext): boolean =>
-  !isOfOthers(name) && nearest(shortName(name), context.options.catalogue.names) !== undefined;
+  !isOfOthers(name) && nearest(lastName(name), context.options.catalogue.names) !== undefined;
 
 function unknownModule(name: string, node: SourceNode, context: LoadContext): string {
   const { foreign } = context.options.catalogue;
@@ -273,7 +274,7 @@ function unknownModule(name: string, node: SourceNode, context: LoadContext): st
 }
 
 function moduleError(name: string, node: SourceNode, context: LoadContext): ProvisionError {
-  const short = shortName(name);
+  const short = lastName(name);
   const near = nearest(short, context.options.catalogue.names);
   return new ProvisionError({
     code: "unknown-module",
@@ -288,8 +289,6 @@ function moduleError(name: string, node: SourceNode, context: LoadContext): Prov
       (near === undefined ? "provision docs" : `write "${near}" instead of "${name}"`),
   });
 }
-
-const shortName = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
 
 /** What stands beside tasks, or beside plays. */
 const elsewhere: Readonly<Record<string, { readonly why: string; readonly fix: string }>> = {

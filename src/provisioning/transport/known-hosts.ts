@@ -1,5 +1,6 @@
 /** known_hosts: hashed names, patterns, [host]:port, @revoked. Certificate authorities are left out. */
 import { createHash, createHmac, randomBytes } from "node:crypto";
+import { wildcard } from "./ssh-wildcard.ts";
 
 export interface KnownHostLine {
   readonly marker: "" | "@revoked" | "@cert-authority";
@@ -52,14 +53,6 @@ export function hashedName(name: string): string {
 
 const matches = (pattern: string, name: string): boolean =>
   /[*?]/.test(pattern) ? wildcard(pattern).test(name) : pattern === name;
-
-const wildcard = (pattern: string): RegExp =>
-  new RegExp(
-    `^${pattern
-      .replace(/[.+^${}()|[\]\\]/g, "\\$&")
-      .replaceAll("*", ".*")
-      .replaceAll("?", ".")}$`,
-  );
 
 export type HostKeyVerdict =
   | { readonly is: "known" | "unknown" }

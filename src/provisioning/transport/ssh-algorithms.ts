@@ -3,6 +3,7 @@ import { createRequire } from "node:module";
 import type { ConnectConfig } from "ssh2";
 import { ProvisionError } from "../../base/errors.ts";
 import type { SshSettings } from "./ssh-settings.ts";
+import { wildcard } from "./ssh-wildcard.ts";
 
 type Algorithms = NonNullable<ConnectConfig["algorithms"]>;
 type Kind = keyof SshSettings["algorithms"];
@@ -81,10 +82,4 @@ function changed(settings: SshSettings, { kind, wish, usual }: Wish): readonly s
   });
 }
 
-const fits = (pattern: string, name: string): boolean =>
-  new RegExp(
-    `^${pattern
-      .replace(/[.+^${}()|[\]\\]/g, "\\$&")
-      .replaceAll("*", ".*")
-      .replaceAll("?", ".")}$`,
-  ).test(name);
+const fits = (pattern: string, name: string): boolean => wildcard(pattern).test(name);

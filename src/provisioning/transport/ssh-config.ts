@@ -6,11 +6,12 @@ import { globSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
+import { expandHome } from "../../base/expand-home.ts";
 import { ownName } from "../../base/own-name.ts";
 import { reasonOf } from "../../base/system-error.ts";
 import { type ConfigLine, parseConfigLines } from "./ssh-config-lines.ts";
 import { isForHost, isMatched } from "./ssh-match.ts";
-import { expandHome, expandTokens, type TokenValues } from "./ssh-tokens.ts";
+import { expandTokens, type TokenValues } from "./ssh-tokens.ts";
 
 /** Lines that are no file's: `from` is who says them. */
 export interface OptionLines {
@@ -138,7 +139,7 @@ class Reading {
     if (depth > deepestInclude) throw badFile(place, `files include each other ${deepestInclude} deep`);
     const base = place.startsWith("/etc/") ? "/etc/ssh" : join(homedir(), ".ssh");
     const files = args
-      .map(expandHome)
+      .map((path) => expandHome(path))
       .flatMap((name) => globSync(isAbsolute(name) ? name : join(base, name)).sort());
     for (const file of files) await this.apply(linesOf(file), true, depth);
   }

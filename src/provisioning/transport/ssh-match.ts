@@ -6,6 +6,7 @@ import { ownName } from "../../base/own-name.ts";
 import { limits } from "./limits.ts";
 import { badLine, type ConfigLine } from "./ssh-config-lines.ts";
 import { expandTokens, type TokenValues } from "./ssh-tokens.ts";
+import { wildcard } from "./ssh-wildcard.ts";
 
 export interface MatchRequest {
   readonly names: TokenValues;
@@ -37,11 +38,7 @@ const expressions = new Map<string, RegExp>();
 function matches(pattern: string, name: string): boolean {
   const known = expressions.get(pattern);
   if (known !== undefined) return known.test(name);
-  const source = pattern
-    .replace(/[.+^${}()|[\]\\]/g, "\\$&")
-    .replaceAll("*", ".*")
-    .replaceAll("?", ".");
-  const made = new RegExp(`^${source}$`, "is");
+  const made = wildcard(pattern, "is");
   expressions.set(pattern, made);
   return made.test(name);
 }

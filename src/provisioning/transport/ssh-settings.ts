@@ -2,12 +2,13 @@
 import { existsSync } from "node:fs";
 import { homedir, networkInterfaces } from "node:os";
 import { join } from "node:path";
+import { expandHome } from "../../base/expand-home.ts";
 import { ownName } from "../../base/own-name.ts";
 import { unheeded } from "./known-ssh-options.ts";
 import type { ConnectionPlan } from "./session.ts";
 import { type OptionLines, readSshConfig, type SshOptions } from "./ssh-config.ts";
 import { badLine } from "./ssh-config-lines.ts";
-import { expandHome, expandPath, expandTokens, type TokenValues } from "./ssh-tokens.ts";
+import { expandPath, expandTokens, type TokenValues } from "./ssh-tokens.ts";
 
 export interface SshSettings {
   /** As the inventory calls it. */

@@ -1,6 +1,7 @@
 /** `%h`, `%r` … and `${NAME}` in values of ssh_config. */
 import { createHash } from "node:crypto";
 import { homedir, hostname } from "node:os";
+import { expandHome } from "../../base/expand-home.ts";
 import { ownName } from "../../base/own-name.ts";
 
 export interface TokenValues {
@@ -35,8 +36,6 @@ export function expandTokens(text: string, values: TokenValues): string {
   };
   return text.replace(/%(.)/g, (whole, letter: string) => known[letter]?.() ?? whole);
 }
-
-export const expandHome = (path: string): string => path.replace(/^~(?=\/|$)/, homedir());
 
 /** Of a path: home, variables of the environment, tokens. */
 export const expandPath = (path: string, values: TokenValues): string =>

@@ -1,5 +1,6 @@
 /** What can be told of templates without values: syntax, and whether every filter, test and lookup exists. */
 import type { ProvisionError, Span } from "../../base/errors.ts";
+import { withoutBuiltin } from "../source/full-names.ts";
 import type { ScalarNode, SourceNode } from "../source/node.ts";
 import { withoutBraces } from "./conditions.ts";
 import type { Expression, Statement } from "./expressions/ast.ts";
@@ -42,7 +43,7 @@ function lookupIn(node: Expression): { readonly name: string; readonly at: numbe
     return undefined;
   const [first] = node.arguments.args;
   if (first?.type !== "constant" || typeof first.value !== "string") return undefined;
-  return { name: first.value.replace(/^ansible\.(?:builtin|legacy)\./, ""), at: first.at };
+  return { name: withoutBuiltin(first.value), at: first.at };
 }
 
 const isRendered = (node: ScalarNode): node is ScalarNode & { readonly value: string } =>

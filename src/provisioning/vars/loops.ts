@@ -1,5 +1,6 @@
 /** `loop` and `with_*`: the items that a task goes through. */
 import { ProvisionError, type Span } from "../../base/errors.ts";
+import { isPlainName } from "../../base/is-plain-name.ts";
 import type { JsonValue } from "../../base/json.ts";
 import type { SourceNode } from "../source/node.ts";
 import { faultOf } from "./expressions/locate-faults.ts";
@@ -90,8 +91,7 @@ function itemsOf(value: Value, span: Span): readonly JsonValue[] {
 
 /** Old playbooks name a variable without braces: `with_items: users`. */
 function bareVariable(over: SourceNode, renderer: Renderer): Value | undefined {
-  if (over.kind !== "scalar" || typeof over.value !== "string" || !/^[A-Za-z_]\w*$/.test(over.value))
-    return undefined;
+  if (over.kind !== "scalar" || typeof over.value !== "string" || !isPlainName(over.value)) return undefined;
   const value = renderer.variable(over.value);
   return value === undefined || value instanceof Undefined || typeof value === "string" ? undefined : value;
 }

@@ -34,7 +34,7 @@ export interface TemplateSettings {
   /** Results keep Python's types: none stays none, and text that is a number is one. */
   readonly native?: boolean | undefined;
   /** Text that uses an undefined variable stays as it is written. */
-  readonly pardonsUndefined?: boolean | undefined;
+  readonly allowsUndefined?: boolean | undefined;
 }
 
 export interface HostDirectory {

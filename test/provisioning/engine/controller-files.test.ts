@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, renameSync, symlinkSync, utimesSync, writeFileSyn
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { limits } from "../../../src/provisioning/engine/api/time-limits.ts";
+import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import type { TaskVariables } from "../../../src/provisioning/engine/scope/task-variables.ts";
 import {
   besidePlaybook,

@@ -1,7 +1,7 @@
 /** Messages to one machine that are under way together, and which of their answers are believed afterwards. */
 import { spawnSync } from "node:child_process";
 import { describe, expect, test, vi } from "vitest";
-import { limits } from "../../../src/provisioning/engine/api/time-limits.ts";
+import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { Machine } from "../../../src/provisioning/engine/machine/machine.ts";
 import type { Question } from "../../../src/provisioning/host/question.ts";

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { limits } from "../../../src/provisioning/engine/api/time-limits.ts";
+import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { Machine } from "../../../src/provisioning/engine/machine/machine.ts";
 import type { Env } from "../../../src/provisioning/host/step.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { limits } from "../../../src/provisioning/engine/api/time-limits.ts";
+import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { type Found, segmentsOf } from "../../../src/provisioning/engine/machine/steps-to-scripts.ts";
 import { limits as hostLimits } from "../../../src/provisioning/host/limits.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";

@@ -38,7 +38,7 @@ export interface RunRequest {
   /** The strategy of plays that name none. Default linear. */
   readonly strategy?: string | undefined;
   /** error_on_missing_handler = False: a task may notify a handler that does not exist. Default false. */
-  readonly pardonsMissingHandlers?: boolean;
+  readonly allowsMissingHandlers?: boolean;
   /** hash_behaviour = merge: see vars/merge-maps.ts. Default false. */
   readonly mergesMaps?: boolean;
   /** What stands in `vars/` of a role is seen by the role alone. */

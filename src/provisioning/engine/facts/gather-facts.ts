@@ -8,7 +8,7 @@ import type { Env } from "../../host/step.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { fnmatch } from "../../python/fnmatch.ts";
 import type { ConnectionPlan, Frame, FrameResult } from "../../transport/session.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { actingAsLogin, actingUserOf } from "../machine/acting-user.ts";
 import { becomeOf } from "../scope/become.ts";
 import { connectionOf, planOf } from "../scope/connection-plan.ts";

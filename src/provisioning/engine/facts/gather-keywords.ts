@@ -1,7 +1,7 @@
 /** gather_subset, gather_timeout and fact_path of a play, and the user who gathers, for facts that no task gathers. */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { type ActingUser, actingAsLogin, actingUserOf } from "../machine/acting-user.ts";
 import { becomeOf } from "../scope/become.ts";
 import { connectionOf } from "../scope/connection-plan.ts";

@@ -8,7 +8,7 @@ import { basename, dirname } from "node:path";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { Frame } from "../../transport/session.ts";
 import { owedFolder } from "../api/owed-notes-folder.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { writtenName } from "../scope/task-titles.ts";

@@ -77,7 +77,7 @@ function handlersNamed(
   const last = twins.find(({ around }) => around === chosen?.around) ?? chosen;
   const all = last === undefined ? listening : [...listening, last];
   if (all.length > 0) return all.map(({ handler }) => handler);
-  if (play.run.request.pardonsMissingHandlers) return [];
+  if (play.run.request.allowsMissingHandlers) return [];
   const near = nearest(name, play.handlers.map(titleOf));
   return new ProvisionError({
     code: "unknown-handler",

@@ -8,7 +8,7 @@ import type { HostFacts } from "../../host/host-facts.ts";
 import type { Answer, Answers, Question } from "../../host/question.ts";
 import { namedLines } from "../../module-kit/answers.ts";
 import type { Frame, FrameResult, Session, Shell } from "../../transport/session.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { accountChange } from "./account-changes.ts";
 import { type ActingUser, actingAsLogin } from "./acting-user.ts";
 import { AnswerStore, type MachineState, questionKey } from "./answer-store.ts";

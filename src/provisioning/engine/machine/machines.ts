@@ -8,7 +8,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { HostFacts } from "../../host/host-facts.ts";
 import type { ConnectionPlan, OpenSession } from "../../transport/session.ts";
 import type { EngineEvent } from "../api/events.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { MachineState } from "./answer-store.ts";
 import { Machine } from "./machine.ts";
 

@@ -1,5 +1,6 @@
 /** Questions as one script of a message, and its output as answers. */
 import { ProvisionError } from "../../../base/errors.ts";
+import { isPlainName } from "../../../base/is-plain-name.ts";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import { compileQuestions } from "../../host/compile-questions.ts";
 import type { Answers, Question } from "../../host/question.ts";
@@ -31,7 +32,7 @@ export function questionFrame(questions: readonly Question[], options: QuestionF
 /** Names that sh cannot assign are set for single commands only (host/compile-step.ts). */
 export function withEnvironment(script: string, env: Env): string {
   const exports = Object.entries(env)
-    .filter(([name]) => /^[A-Za-z_]\w*$/.test(name))
+    .filter(([name]) => isPlainName(name))
     .map(([name, value]) => `export ${name}=${shellQuote(value)}\n`);
   return exports.join("") + script;
 }

@@ -12,7 +12,7 @@ import { newNonce } from "../../host/compile-questions.ts";
 import { decodeHostText, encodeHostText } from "../../host/host-text.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 import type { Become, Program, Session } from "../../transport/session.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { farCommand } from "./check-rsync-command.ts";
 
 export interface RsyncRequest {

@@ -12,7 +12,7 @@ import type { CompiledStep } from "../../host/compile-step.ts";
 import type { Answers, Question } from "../../host/question.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 import type { Frame, FrameResult, Session, Shell } from "../../transport/session.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { type Bulk, bulkFrames, type DoneItem } from "./bulk-steps.ts";
 import type { Message, Timing } from "./message.ts";
 import { answersOf, questionFrame, withEnvironment } from "./question-frames.ts";

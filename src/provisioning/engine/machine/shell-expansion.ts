@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { decodeHostText } from "../../host/host-text.ts";
 import { expandingWord } from "../../module-kit/split-words.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import type { ActingUser } from "./acting-user.ts";
 import { withEnvironment } from "./question-frames.ts";
 

@@ -9,7 +9,7 @@ import { limits as hostLimits } from "../../host/limits.ts";
 import type { PathStat } from "../../host/question.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 import type { FrameResult } from "../../transport/session.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 
 export type FramedStep = Extract<Step, { do: "run" | "write" }>;
 type WriteStep = Extract<Step, { do: "write" }>;

@@ -11,7 +11,7 @@ import {
   type Session,
   type Shell,
 } from "../../transport/session.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { type AccountChange, accountChange, untilAway, wantsUsersAway } from "./account-changes.ts";
 import { type ActingUser, actingAsLogin } from "./acting-user.ts";
 

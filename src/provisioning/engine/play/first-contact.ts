@@ -7,7 +7,7 @@ import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import { baseFactsScript, readBaseFacts } from "../../host/base-facts.ts";
 import { namedLines } from "../../module-kit/answers.ts";
 import type { Become, Frame, FrameResult } from "../../transport/session.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { allFacts, factsFrames, learnFacts, readFactsFrames } from "../facts/gather-facts.ts";
 import { showOwed } from "../handlers/owed-handlers.ts";
 import { owedListScript, readOwed } from "../handlers/owed-notes.ts";

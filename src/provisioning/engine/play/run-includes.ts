@@ -17,7 +17,7 @@ import { dependenciesOf } from "../../playbook/role-dependencies.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
 import { layerOf } from "../../vars/precedence.ts";
 import { setVariable, type Variable } from "../../vars/variable.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { aroundHandlers, flatHandlers, withEntries } from "../handlers/play-handlers.ts";
 import { flagOf } from "../scope/keyword-values.ts";

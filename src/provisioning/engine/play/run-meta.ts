@@ -56,11 +56,11 @@ async function applyOne(
     case "clear_host_errors":
       for (const host of play.run.hosts()) {
         host.isLost = false;
-        host.pardons++;
+        host.clearings++;
       }
       play.run.failures.clear();
       forgiveFatal(play);
-      for (const host of play.batch) host.stop = afterPardon(host.stop);
+      for (const host of play.batch) host.stop = afterClearing(host.stop);
       return;
     case "refresh_inventory":
       await play.run.refreshInventory();
@@ -74,7 +74,7 @@ async function applyOne(
 }
 
 /** After clear_host_errors, an unreachable host takes part again at once, and a failed one from the next play on. */
-function afterPardon(stop: Stop | undefined): Stop | undefined {
+function afterClearing(stop: Stop | undefined): Stop | undefined {
   if (stop === undefined || stop.why === "unreachable") return undefined;
-  return stop.why === "ended" ? stop : { why: "ended", isGone: true, isPardoned: true };
+  return stop.why === "ended" ? stop : { why: "ended", isGone: true, wasCleared: true };
 }

@@ -82,7 +82,7 @@ async function runOnce(play: PlayState, block: Block, { hosts, around, upcoming 
   const always = { statements: block.always, from: 0, around: outer, next: upcoming };
   await runStatements(play, block.block, { hosts, around: inner, upcoming: always });
   if (inner.rescuable || block.always.length > 0) {
-    for (const host of hosts) if (isPardoned(host.stop)) host.stop = undefined;
+    for (const host of hosts) if (wasCleared(host.stop)) host.stop = undefined;
   }
   const failed = hosts.filter(({ stop }) => isRescuable(stop));
   if (block.rescue.length > 0 && failed.length > 0) {
@@ -109,17 +109,17 @@ async function runRescue(play: PlayState, block: Block, point: Point): Promise<v
 /** Runs on failed hosts too; they are failed again afterwards, unless their errors are cleared in it. */
 async function runAlways(play: PlayState, block: Block, point: Point): Promise<void> {
   const before = new Map<HostState, Stop>();
-  const pardons = new Map(point.hosts.map((host) => [host, host.pardons]));
+  const clearings = new Map(point.hosts.map((host) => [host, host.clearings]));
   for (const host of point.hosts) {
     if (!isRescuable(host.stop) || host.stop === undefined) continue;
     before.set(host, host.stop);
     host.stop = undefined;
   }
   await runStatements(play, block.always, point);
-  for (const [host, stop] of before) if (host.pardons === pardons.get(host)) host.stop ??= stop;
+  for (const [host, stop] of before) if (host.clearings === clearings.get(host)) host.stop ??= stop;
 }
 
-const isPardoned = (stop: Stop | undefined): boolean => stop?.why === "ended" && stop.isPardoned === true;
+const wasCleared = (stop: Stop | undefined): boolean => stop?.why === "ended" && stop.wasCleared === true;
 
 const isRescuable = (stop: Stop | undefined): boolean =>
   stop?.why === "failed" || (stop?.why === "halted" && stop.rescuable);

@@ -17,9 +17,9 @@ export type Stop =
   | { readonly why: "unreachable" }
   /**
    * By meta end_host, end_play or end_batch, which is no failure. `isGone`: it is not among ansible_play_hosts either.
-   * `isPardoned`: it had failed before clear_host_errors, and goes on behind a block that would have caught the failure.
+   * `wasCleared`: it had failed before clear_host_errors, and goes on behind a block that would have caught the failure.
    */
-  | { readonly why: "ended"; readonly isGone?: true; readonly isPardoned?: true }
+  | { readonly why: "ended"; readonly isGone?: true; readonly wasCleared?: true }
   /** Ended because of another host: any_errors_fatal, max_fail_percentage, a rolling wave that was lost. */
   | { readonly why: "halted"; readonly reason: string; readonly rescuable: boolean };
 
@@ -71,7 +71,7 @@ export class HostState {
   /** Runs what the host missed of the play since it was not reached: once its errors are cleared, as with Ansible. */
   missed: (() => Promise<void>)[] = [];
   /** How often meta: clear_host_errors was reached. */
-  pardons = 0;
+  clearings = 0;
   /** Handlers that run at the next flush. */
   readonly notified = new Set<Handler>();
   /** Handlers that an earlier run owes. They are notified after pre_tasks, which may mend what they failed at. */

@@ -8,7 +8,7 @@ import type { JsonValue } from "../../../base/json.ts";
 import type { AnyModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { Variable } from "../../vars/variable.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { type Machine, NotContacted } from "../machine/machine.ts";
 import type { QuestionBy } from "../machine/message.ts";
 import { NotExpanded } from "../machine/shell-expansion.ts";

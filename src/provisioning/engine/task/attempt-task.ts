@@ -7,7 +7,7 @@ import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { Session } from "../../transport/session.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { showOwed } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
 import type { Machine } from "../machine/machine.ts";

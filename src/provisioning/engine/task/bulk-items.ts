@@ -8,7 +8,7 @@ import { isRepeatable } from "../../host/compile-runs.ts";
 import type { Answers, Question } from "../../host/question.ts";
 import type { Step } from "../../host/step.ts";
 import type { Module } from "../../module-kit/module.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { isNeverChanged, notifiedBy } from "../handlers/resolve-notify.ts";
 import { accountChange } from "../machine/account-changes.ts";
 import type { ActingUser } from "../machine/acting-user.ts";

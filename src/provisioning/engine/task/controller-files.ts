@@ -25,8 +25,8 @@ import type { SourceAnswer, SourceRequest, Sources, TreeEntry } from "../../modu
 import { isVaultText, vaultMark } from "../../source/readable-text.ts";
 import { renderTemplateFile } from "../../vars/render.ts";
 import { templateVariables } from "../../vars/template-variables.ts";
+import { limits } from "../api/run-limits.ts";
 import type { OpenVaultFile } from "../api/run-request.ts";
-import { limits } from "../api/time-limits.ts";
 import { searchPath } from "../scope/search-path.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { TaskPoint } from "../state/play-point.ts";

@@ -11,10 +11,11 @@ import { wordsOfIssues } from "../../module-kit/argument-words.ts";
 import { textNames } from "../../module-kit/arguments.ts";
 import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
+import { lastName } from "../../source/full-names.ts";
 import type { Become } from "../../transport/session.ts";
 import { omitPlaceholder } from "../../vars/expressions/globals.ts";
 import { isTrue } from "../../vars/is-true.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { type ActingUser, actingUserOf } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { becomeOf } from "../scope/become.ts";
@@ -152,7 +153,6 @@ function moduleDefaults({ play, task, around }: TaskPoint, variables: TaskVariab
 /** A module may be named in full here and by its last name there. */
 const namesModule = (name: string, { module, action }: Task): boolean =>
   [module, action].some((own) => own === name || own === lastName(name) || lastName(own) === name);
-const lastName = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
 
 function objectOf(value: JsonValue, task: Task): JsonObject {
   if (isJsonObject(value)) return value;

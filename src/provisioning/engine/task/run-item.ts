@@ -6,7 +6,7 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import type { Condition, Task } from "../../playbook/model.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { isNeverChanged } from "../handlers/resolve-notify.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";

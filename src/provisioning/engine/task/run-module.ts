@@ -10,7 +10,7 @@ import type { Answers, Question } from "../../host/question.ts";
 import type { Step } from "../../host/step.ts";
 import type { Diff, Module, ModuleContext, Outcome, Plan } from "../../module-kit/module.ts";
 import type { ShownDiff, ShownFailure } from "../api/events.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 import {
   asWritten,
   type DoneSteps,

@@ -5,7 +5,7 @@ import { shellWords } from "../../../base/shell-quote.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 import { outputResult } from "../../module-kit/answers.ts";
 import type { ShownFailure } from "../api/events.ts";
-import { limits } from "../api/time-limits.ts";
+import { limits } from "../api/run-limits.ts";
 
 export interface Taken {
   readonly step: Step;

@@ -183,8 +183,8 @@ export class Renderer implements Runtime {
     try {
       return this.renderString(value, node.span, { subject, locals: new Locals(), asText });
     } catch (error) {
-      const isPardoned = this.context.settings?.pardonsUndefined === true;
-      if (isPardoned && error instanceof Fault && error.missing !== undefined) return value;
+      const isAllowed = this.context.settings?.allowsUndefined === true;
+      if (isAllowed && error instanceof Fault && error.missing !== undefined) return value;
       throw error;
     }
   }

@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { accessSync, constants, readFileSync, statSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { ProvisionError } from "../../../base/errors.ts";
+import { expandHome } from "../../../base/expand-home.ts";
 import { fileFix } from "../../../base/file-fix.ts";
 import { statPath } from "../../../base/stat-path.ts";
 import { isVaultText } from "../../source/readable-text.ts";
@@ -46,7 +47,7 @@ export async function readSecret(source: VaultSource, options: SecretOptions): P
     const typed = Buffer.from(await askTwice(id, options), "utf8");
     return { id, password: () => typed };
   }
-  const path = resolve(options.cwd, source.source.replace(/^~(?=\/)/, options.home ?? "~"));
+  const path = resolve(options.cwd, expandHome(source.source, options.home ?? "~"));
   if (statPath(path) === undefined) throw noPasswordFile(path, source.source, "the vault password");
   let kept: Uint8Array | undefined;
   return {

@@ -3,6 +3,7 @@
  * ("discovery.type"), and sets some by itself. Those pass it under other names, and `env` behind it gives them back their own:
  * it fills them in by itself, so that no value stands in the list of processes.
  */
+import { isPlainName } from "../../../base/is-plain-name.ts";
 
 interface Start {
   readonly argv: readonly string[];
@@ -11,7 +12,7 @@ interface Start {
 
 /** Of dash and bash, and the two that the supervisor's script uses. */
 const shellsOwn = /^(_|IFS|PWD|OLDPWD|PPID|OPTIND|OPTARG|LINENO|RANDOM|SHLVL|PS[124]|go|code)$/;
-const passes = (name: string): boolean => /^[A-Za-z_]\w*$/.test(name) && !shellsOwn.test(name);
+const passes = (name: string): boolean => isPlainName(name) && !shellsOwn.test(name);
 
 export function pastShell({ argv, env }: Start): Start {
   const variables = Object.entries(env);
