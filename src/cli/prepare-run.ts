@@ -107,7 +107,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     templates: {
       managed: config.ansibleManaged,
       native: config.jinja2Native,
-      allowsUndefined: config.pardonsUndefined,
+      allowsUndefined: config.allowsUndefined,
     },
     configFile: config.file,
     factCache: config.factCache && factCache(config.factCache, options.has("flush-cache"), warn),

@@ -78,10 +78,10 @@ describe("authorized_key", () => {
 
   test("an open folder is closed, and a file that could not be read is not replaced", async () => {
     const args = { user: "u", key: a };
-    const [first, second] = await stepsOf("authorized_key", args, host("folder 755 u 7"));
+    const [first, second] = await stepsOf("authorized_key", args, host("folder mode=755\towner=u\tgroup=7"));
     expect(first).toMatch(/chmod 0+700 /);
     expect(second).toContain("write /h/.ssh/keys u 7 0600 not through links");
-    expect(await stepsOf("authorized_key", args, host("folder 700 u 7"))).toHaveLength(1);
+    expect(await stepsOf("authorized_key", args, host("folder mode=700\towner=u\tgroup=7"))).toHaveLength(1);
     const refused = { ...host(), "script 0": { code: 1, stderr: "a link\n" } };
     expect(await tried("authorized_key", args, refused)).toMatchObject({ fail: "a link", steps: [] });
   });
@@ -134,7 +134,7 @@ describe("stat", () => {
       "access rx",
       "mime text/plain; charset=utf-8",
       "flags 12 ----i---e- /f",
-      "blocks 4096 8 8 101",
+      "blocks size=4096\tcount=8\tmajor=8\tminor=101",
     ];
     expect(await statOf({}, ...said)).toMatchObject({
       ...{ readable: true, writeable: false, executable: true, mimetype: "text/plain", charset: "utf-8" },
@@ -351,7 +351,11 @@ describe("unarchive", () => {
     ["zip", { keep_newer: true, include: ["x"] }, "unzip -uo /a x -d /d"],
     ["zip", { exclude: ["x", "y"], extra_opts: ["-j"] }, "unzip -o -j /a -x x y -d /d"],
   ])("a %s with %j", async (kind, args, command) => {
-    const [step = ""] = await stepsOf("unarchive", { ...remote, ...args }, host("differs", kind));
+    const [step = ""] = await stepsOf(
+      "unarchive",
+      { ...remote, ...args },
+      host("verdict differs", `kind ${kind}`),
+    );
     expect(step.slice(-command.length)).toBe(command);
     expect(step.includes("in place")).toBe("keep_newer" in args);
   });
@@ -361,7 +365,7 @@ describe("unarchive", () => {
     ["1f8b0800", "TgzArchive"],
     ["61626364", "TarArchive"],
   ])("what begins with %s is opened by %s", async (begin, handler) => {
-    const { result } = await tried("unarchive", remote, host(`packed ${begin}`, "same"));
+    const { result } = await tried("unarchive", remote, host(`packed ${begin}`, "verdict same"));
     expect(result).toMatchObject({ handler });
   });
 
@@ -370,7 +374,7 @@ describe("unarchive", () => {
     ["-rw-rw-r--", 1],
     ["drw-r--r--", 1],
   ])("a mode in letters is held against %s", async (letters, count) => {
-    const answers = host(`mode ${letters}`, "same", "tar");
+    const answers = host(`mode ${letters}`, "verdict same", "kind tar");
     expect(await stepsOf("unarchive", { ...remote, mode: "go-w,u+X" }, answers)).toHaveLength(count);
   });
 });

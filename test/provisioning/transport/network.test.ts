@@ -78,8 +78,8 @@ const coded = (code: string, message = "words") => Object.assign(new Error(messa
 test.each<[unknown, object]>([
   [new DOMException("x", "TimeoutError"), { failure: "no answer within 2 s", failedBy: "timeout" }],
   [coded("SELF_SIGNED_CERT_IN_CHAIN"), { failure: "words", failedBy: "trust" }],
-  [coded("ECONNREFUSED"), { failure: "words" }],
-  [coded("ECONNREFUSED", ""), { failure: "ECONNREFUSED" }],
+  [coded("ECONNREFUSED"), { failure: "words", failedBy: "refusal" }],
+  [coded("ECONNREFUSED", ""), { failure: "ECONNREFUSED", failedBy: "refusal" }],
 ])("a port that ends with %s is told as %j", async (error, wanted) => {
   expect(await failing(error).tcp({ host: "h", port: 1, timeoutMs: 2_000 })).toEqual({
     open: false,
