@@ -40,11 +40,13 @@ export class StreamRefused extends Error {
   override readonly name = "StreamRefused";
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
 
   constructor(url: string, { status, headers, body }: WireAnswer) {
     super(`${url}: answered ${status} ${body.toString("utf8").slice(0, 200)}`);
     this.status = status;
     this.headers = headers;
+    this.body = body.toString("utf8");
   }
 }
 
