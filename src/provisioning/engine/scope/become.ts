@@ -10,14 +10,14 @@ import type { HostPoint } from "../state/play-point.ts";
 import { keyword } from "../state/statement-context.ts";
 import { keywordValue } from "./keyword-values.ts";
 import type { TaskVariables } from "./task-variables.ts";
-import { hostVariables } from "./variable-layers.ts";
+import { variablesOfTarget } from "./variable-layers.ts";
 
 const passwordNames = ["ansible_become_password", "ansible_become_pass", "ansible_sudo_pass"];
 
 /** `target` is the host that is acted on. */
 export function becomeOf(point: HostPoint, variables: TaskVariables, target = point.host): Become | null {
   const { play, around, task } = point;
-  const own = target === point.host ? variables : hostVariables(play, target);
+  const own = variablesOfTarget(point, variables, target);
   const wanted = own.get("ansible_become") ?? keywordValue(point, "become", variables);
   const defaults = play.run.request.connection;
   if (!isTrue(wanted ?? defaults.become)) return null;

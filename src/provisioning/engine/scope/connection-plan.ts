@@ -16,7 +16,7 @@ import type { PlayState } from "../state/play-state.ts";
 import { keywordValue } from "./keyword-values.ts";
 import { readSshArguments } from "./ssh-arguments.ts";
 import type { TaskVariables } from "./task-variables.ts";
-import { hostVariables } from "./variable-layers.ts";
+import { variablesOfTarget } from "./variable-layers.ts";
 
 interface ConnectionRequest {
   readonly name: string;
@@ -39,7 +39,7 @@ export function connectionOf(
   variables: TaskVariables,
   target = point.host,
 ): ConnectionPlan {
-  const own = target === point.host ? variables : hostVariables(point.play, target);
+  const own = variablesOfTarget(point, variables, target);
   return planOf(point.play, target, own, {
     user: keywordValue(point, "remoteUser", variables),
     port: keywordValue(point, "port", variables),

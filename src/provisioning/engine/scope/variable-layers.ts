@@ -29,6 +29,37 @@ export const variablesOf = (point: HostPoint, loop?: LoopVariables): TaskVariabl
 export const hostVariables = (play: PlayState, host: HostState): TaskVariables =>
   variablesOf({ play, host, around: play.around, task: undefined });
 
+/**
+ * What says how `target` is reached and who acts there. For a delegate these are its own variables, with those of the
+ * task, its blocks and its roles: `vars: {ansible_become: false}` counts wherever the task acts. Such a variable may
+ * name what only the task's own host has, and its `inventory_hostname` is that host's.
+ */
+export function variablesOfTarget(
+  point: HostPoint,
+  variables: TaskVariables,
+  target: HostState,
+): TaskVariables {
+  if (target === point.host) return variables;
+  const ofHost = variables.context.scope;
+  const own = contextOf({ ...point, host: target }, undefined, point.host).scope;
+  const names = () => own.names();
+  const either = (name: string): Variable | undefined =>
+    own.lookup(name) ?? (name.startsWith(prefix) ? undefined : ofHost.lookup(name));
+  const asTaskSees = new TaskVariables({
+    ...variables.context,
+    scope: { names, lookup: (name) => (name === "inventory_hostname" ? ofHost.lookup(name) : either(name)) },
+  });
+  const lookup = (name: string): Variable | undefined => {
+    const found = either(name);
+    return found?.kind === "template" && layersOfTask.has(found.origin.layer)
+      ? dataVariable(asTaskSees.value(found.node), found.origin.layer)
+      : found;
+  };
+  return new TaskVariables({ ...variables.context, scope: { names, lookup } });
+}
+
+const layersOfTask: ReadonlySet<string> = new Set(["vars", "include params", "role params"]);
+
 /** Variables before the task's turn: `unknown` names, and values that may change until then, cannot be had. */
 export const variablesAhead = (
   point: HostPoint,
@@ -36,7 +67,12 @@ export const variablesAhead = (
   loop?: LoopVariables,
 ): TaskVariables => withoutEffects(withUnknown(variablesOf(point, loop), unknown));
 
-function contextOf({ play, host, around, task }: HostPoint, loop: LoopVariables | undefined): RenderContext {
+/** `player`: whose `vars_files` count where the host is none of the play's. */
+function contextOf(
+  { play, host, around, task }: HostPoint,
+  loop: LoopVariables | undefined,
+  player = host,
+): RenderContext {
   const { run } = play;
   const roles = around.roles.toReversed();
   const own = withDependencies(roles);
@@ -52,7 +88,7 @@ function contextOf({ play, host, around, task }: HostPoint, loop: LoopVariables 
     includeVars: host.includeVars,
     taskVars: blocks.map((block) => layerOf(block.vars, "vars")),
     roleVars: [...own, ...(run.request.hidesRoleVars ? [] : others)].flatMap(varsOfRole),
-    varsFiles: [play.varsFiles.get(host) ?? noVariables],
+    varsFiles: [play.varsFiles.get(host) ?? play.varsFiles.get(player) ?? noVariables],
     varsPrompt: play.playVars,
     playVars: [layerOf(play.play.vars, "play vars")],
     facts: factLayer(host),

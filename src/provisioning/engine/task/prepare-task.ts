@@ -24,7 +24,7 @@ import { environmentOf } from "../scope/environment.ts";
 import { keywordValue } from "../scope/keyword-values.ts";
 import { taskTitle } from "../scope/task-titles.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
-import { hostVariables } from "../scope/variable-layers.ts";
+import { variablesOfTarget } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/play-point.ts";
 import { besidePlaybook, fileSearchOf, readSources } from "./controller-files.ts";
@@ -235,8 +235,6 @@ export function moduleContext(
   const search = fileSearchOf(point);
   const ground = { host: point.host.name, beside: (path: string) => besidePlaybook(path, search) };
   const requests = module.kind === "host" ? module.sources?.(args as never, ground) : undefined;
-  const ofTarget = () =>
-    prepared.target === point.host ? variables : hostVariables(point.play, prepared.target);
   return {
     ...ground,
     facts: {
@@ -260,7 +258,7 @@ export function moduleContext(
       startsOn: () => whereItStarts(point, prepared, variables),
       isLocal: () => connectionOf(point, variables, prepared.target).connection === "local",
       loginHome: () => machine.base.home,
-      variable: (name) => ofTarget().get(name),
+      variable: (name) => variablesOfTarget(point, variables, prepared.target).get(name),
     },
   };
 }
