@@ -25,7 +25,7 @@ const keywords = [
   "salt_size",
   "unsafe",
 ];
-const schemes = ["sha512_crypt", "sha256_crypt"];
+const schemes = ["sha512_crypt", "sha256_crypt", "md5_crypt", "bcrypt"];
 
 export function loadPrompts(node: SourceNode | undefined, context: LoadContext): VarsPrompt[] {
   const items = node === undefined ? [] : readSeveral(node);
@@ -52,6 +52,7 @@ function promptOf(item: SourceNode, context: LoadContext): VarsPrompt {
   };
   checkChoice("encrypt", nodeAt(map, "encrypt"), schemes);
   const scheme = text("encrypt");
+  const saltSize = text("salt_size");
   return {
     name,
     prompt: text("prompt") ?? `input for ${name}`,
@@ -62,12 +63,10 @@ function promptOf(item: SourceNode, context: LoadContext): VarsPrompt {
       scheme === undefined
         ? undefined
         : {
-            algorithm: scheme === "sha256_crypt" ? "sha256" : "sha512",
+            scheme,
             salt: text("salt"),
-            saltSize: Number(text("salt_size") ?? usualSaltSize),
+            saltSize: saltSize === undefined ? undefined : Number(saltSize),
           },
     span: item.span,
   };
 }
-
-const usualSaltSize = 16;

@@ -85,9 +85,9 @@ export interface VarsPrompt {
   readonly confirm: boolean;
   /** The answer's hash is kept, as for /etc/shadow. */
   readonly encrypt?: {
-    readonly algorithm: "sha256" | "sha512";
+    readonly scheme: string;
     readonly salt: string | undefined;
-    readonly saltSize: number;
+    readonly saltSize: number | undefined;
   };
   readonly span: Span;
 }

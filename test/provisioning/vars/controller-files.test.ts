@@ -80,7 +80,7 @@ describe("lookups", () => {
     ["lookup('csvfile', 'b', file='table.csv', col=2)", 'the row "b" has no column 2'],
     ["lookup('csvfile', 'b', file='table.csv', delimiter=',,')", "one character"],
     ["lookup('pipe', 'echo no >&2; exit 3')", "ended with 3: no"],
-    ["lookup('password', '/dev/null encrypt=md5_crypt')", "knows sha512 and sha256"],
+    ["lookup('password', '/dev/null encrypt=des_crypt')", "knows sha512_crypt, sha256_crypt"],
   ])("%s is refused", (expression, said) => {
     expect(() => at(expression)).toThrow(said);
   });

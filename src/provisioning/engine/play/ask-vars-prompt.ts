@@ -1,7 +1,8 @@
 /** vars_prompt: each variable is asked for once, before the first batch of a play. */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { VarsPrompt } from "../../playbook/model.ts";
-import { randomSalt, shaCrypt } from "../../python/sha-crypt.ts";
+import { schemeOf } from "../../python/password-schemes.ts";
+import { randomSalt } from "../../python/sha-crypt.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -23,14 +24,18 @@ export async function askVarsPrompt(
   return answers;
 }
 
-/** The rounds of hashing that Ansible uses. */
-const rounds = { sha256: 535_000, sha512: 656_000 } as const;
-
-function encrypted({ encrypt }: VarsPrompt, password: string): string {
-  if (encrypt === undefined) return password;
-  const { algorithm, saltSize } = encrypt;
-  const salt = encrypt.salt ?? randomSalt(saltSize);
-  return shaCrypt({ algorithm, password, salt, rounds: rounds[algorithm] });
+function encrypted({ encrypt, name, span }: VarsPrompt, password: string): string {
+  const scheme = encrypt && schemeOf(encrypt.scheme);
+  if (encrypt === undefined || scheme === undefined) return password;
+  const salt = encrypt.salt ?? randomSalt(encrypt.saltSize ?? scheme.saltLength);
+  if (scheme.salt.test(salt)) return scheme.hash({ password, salt });
+  throw new ProvisionError({
+    code: "bad-argument",
+    action: `hash "${name}"`,
+    state: `its salt is "${salt}"`,
+    span,
+    why: `a salt of ${encrypt.scheme} has ${scheme.saltRule}`,
+  });
 }
 
 const confirmTries = 3;

@@ -15,6 +15,8 @@ interface Help {
   /** What the user can type to mend it. */
   readonly fix?: string | undefined;
   readonly missing?: Missing | undefined;
+  /** What a task registers of it, where conditions of playbooks look for other words than ours. */
+  readonly says?: string | undefined;
 }
 
 export interface FaultLocation {
@@ -33,15 +35,17 @@ export class Fault extends Error {
   readonly at: number | undefined;
   readonly fix: string | undefined;
   readonly missing: Missing | undefined;
+  readonly says: string | undefined;
   /** Set once the text that it happened in is known. */
   located: FaultLocation | undefined;
   /** The lazy variables through which the mistake was reached, innermost first. */
   readonly through: string[] = [];
-  constructor(message: string, at?: number, { fix, missing }: Help = {}) {
+  constructor(message: string, at?: number, { fix, missing, says }: Help = {}) {
     super(message);
     this.at = at;
     this.fix = fix;
     this.missing = missing;
+    this.says = says;
   }
 
   /** The same mistake at another offset. */

@@ -1,7 +1,7 @@
 - hosts: a
   gather_fact: false
   vars_prompt:
-    - {name: secret, promt: Which?, encrypt: md5_crypt}
+    - {name: secret, promt: Which?, encrypt: des_crypt}
   module_defaults: {fille: {mode: "0644"}, copy: {mod: "0644"}, group/cloud.all: {}, cloud.things.vm: {size: 1}}
   roles: [specified]
   tasks:

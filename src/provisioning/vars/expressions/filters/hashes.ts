@@ -1,9 +1,6 @@
 /** Digests, password hashes and UUIDs. */
 import { createHash, getHashes } from "node:crypto";
-import { hashSync } from "bcryptjs";
-import { ownEntry } from "../../../../base/own-entry.ts";
-import { md5Crypt } from "../../../python/md5-crypt.ts";
-import { shaCrypt } from "../../../python/sha-crypt.ts";
+import { bcrypt, type PasswordScheme, schemeNames, schemeOf } from "../../../python/password-schemes.ts";
 import { callForeign } from "../foreign.ts";
 import { expressionLimits } from "../limits.ts";
 import { asText, type Filter, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
@@ -33,52 +30,27 @@ const randomText = (call: Invocation, length: number, characters: string): strin
     "",
   );
 
-interface Kind {
-  readonly saltLength: number;
-  readonly salt: RegExp;
-  /** What Ansible writes without a number: passlib's own. */
-  readonly rounds: number;
-  readonly mostRounds: number;
-  readonly hash: (given: {
-    readonly password: string;
-    readonly salt: string;
-    readonly rounds: number;
-    readonly ident: string;
-  }) => string;
-}
+/** Each further round of bcrypt doubles the time. */
+const bcryptRounds = { least: 4, most: 14 } as const;
 
-const ofSha = (algorithm: "sha256" | "sha512", rounds: number): Kind => ({
-  saltLength: 16,
-  salt: /^[A-Za-z0-9./]{1,16}$/,
-  rounds,
-  mostRounds: expressionLimits.hashRounds,
-  hash: (given) => shaCrypt({ algorithm, password: given.password, salt: given.salt, rounds: given.rounds }),
-});
-const bcrypt: Kind = {
-  saltLength: 22,
-  salt: /^[A-Za-z0-9./]{22}$/,
-  rounds: 12,
-  // Each further round doubles the time.
-  mostRounds: 14,
-  hash({ password, salt, rounds, ident }) {
-    if (rounds < 4) throw new Fault("password_hash goes at least 4 rounds with bcrypt");
-    if (!/^2[aby]$/.test(ident)) throw new Fault(`bcrypt knows the idents 2a, 2b and 2y, and not "${ident}"`);
-    return hashSync(password, `$${ident}$${String(rounds).padStart(2, "0")}$${salt}`);
-  },
-};
-const kinds: Readonly<Record<string, Kind>> = {
-  sha512: ofSha("sha512", 656_000),
-  sha256: ofSha("sha256", 535_000),
-  md5: {
-    saltLength: 8,
-    salt: /^[A-Za-z0-9./]{1,8}$/,
-    rounds: 0,
-    mostRounds: 0,
-    hash: ({ password, salt }) => md5Crypt(password, salt),
-  },
-  bcrypt,
-  blowfish: bcrypt,
-};
+/** Throws where the scheme cannot hash with these. */
+export function checkedHash(
+  name: string,
+  scheme: PasswordScheme,
+  given: Parameters<PasswordScheme["hash"]>[0],
+): string {
+  const { password, salt, rounds, ident = "2b" } = given;
+  if (!scheme.salt.test(salt)) throw new Fault(`a salt of ${name} has ${scheme.saltRule}`);
+  const most = scheme === bcrypt ? bcryptRounds.most : expressionLimits.hashRounds;
+  if (rounds !== undefined && rounds > most) throw new Fault(`password_hash goes at most ${most} rounds`);
+  if (password.length > expressionLimits.passwordChars)
+    throw new Fault(`a password has at most ${expressionLimits.passwordChars} characters`);
+  if (scheme === bcrypt && rounds !== undefined && rounds < bcryptRounds.least)
+    throw new Fault(`password_hash goes at least ${bcryptRounds.least} rounds with bcrypt`);
+  if (scheme === bcrypt && !/^2[aby]$/.test(ident))
+    throw new Fault(`bcrypt knows the idents 2a, 2b and 2y, and not "${ident}"`);
+  return scheme.hash(given);
+}
 
 const passwordHash: Filter = (input, call) => {
   const [type, salt, size, rounds, ident] = parameters(call, [
@@ -89,7 +61,7 @@ const passwordHash: Filter = (input, call) => {
     "ident",
   ]);
   const name = textOf(type, "sha512").replace(/_crypt$/, "");
-  const kind = ownEntry(kinds, name);
+  const kind = schemeOf(name);
   if (kind === undefined) {
     const given = { args: [input, ...call.args], kwargs: call.kwargs };
     const made =
@@ -99,19 +71,15 @@ const passwordHash: Filter = (input, call) => {
         ? callForeign("filter", "ansible.builtin.password_hash", given, call.runtime)
         : undefined;
     if (made !== undefined) return made;
-    throw new Fault(`password_hash does not support "${name}": it knows ${Object.keys(kinds).join(", ")}`);
+    throw new Fault(`password_hash does not support "${name}": it knows ${schemeNames.join(", ")}`);
   }
   const chosen = textOf(salt, "") || randomText(call, wholeOf(size, kind.saltLength), saltCharacters);
-  if (!kind.salt.test(chosen))
-    throw new Fault(
-      `a salt of ${name} has ${kind === bcrypt ? 22 : `1 to ${kind.saltLength}`} letters, digits, points or slashes`,
-    );
-  const count = wholeOf(rounds, kind.rounds);
-  if (count > kind.mostRounds) throw new Fault(`password_hash goes at most ${kind.mostRounds} rounds`);
-  const password = asText(input);
-  if (password.length > expressionLimits.passwordChars)
-    throw new Fault(`a password has at most ${expressionLimits.passwordChars} characters`);
-  return kind.hash({ password, salt: chosen, rounds: count, ident: textOf(ident, "2b") });
+  return checkedHash(name, kind, {
+    password: asText(input),
+    salt: chosen,
+    ...(rounds === undefined || rounds === null ? {} : { rounds: wholeOf(rounds, 0) }),
+    ident: textOf(ident, "2b"),
+  });
 };
 
 const pythonNames: Readonly<Record<string, string>> = {

@@ -5,12 +5,13 @@ import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { makeFolder } from "../../../../base/make-folder.ts";
 import { statPath } from "../../../../base/stat-path.ts";
+import { type PasswordScheme, schemeNames, schemeOf } from "../../../python/password-schemes.ts";
 import { PythonRandom } from "../../../python/random.ts";
-import { shaCrypt } from "../../../python/sha-crypt.ts";
 import { splitLines } from "../../../python/split-lines.ts";
 import { isVaultText } from "../../../source/readable-text.ts";
 import { templateVariables } from "../../template-variables.ts";
 import { expandGlob } from "../expand-glob.ts";
+import { checkedHash } from "../filters/hashes.ts";
 import { expandUser } from "../filters/paths.ts";
 import type { Syntax } from "../lexer.ts";
 import { limitText } from "../limit-size.ts";
@@ -44,7 +45,13 @@ function wanted(call: LookupCall, term: Value, kind: "files" | "templates"): str
     throw new Fault(
       `there is no file "${name}" in ${call.renderer.context.searchPath.join(", ") || "any folder"}`,
       undefined,
-      { fix: "write its path as seen from there, or the whole one" },
+      {
+        fix: "write its path as seen from there, or the whole one",
+        says:
+          kind === "files"
+            ? `could not locate file in lookup: ${name}`
+            : `the template file ${name} could not be found for the lookup`,
+      },
     );
   return found;
 }
@@ -118,6 +125,8 @@ function command(text: string, call: LookupCall): string {
     const said = stderr?.trim().split("\n").at(-1) ?? "";
     throw new Fault(
       `the command "${text}" ended with ${status ?? "no exit code"}${said === "" ? "" : `: ${said}`}`,
+      undefined,
+      { says: `lookup_plugin.pipe(${text}) returned ${status}` },
     );
   }
 }
@@ -154,7 +163,9 @@ const firstFound: Lookup = (call) => {
     if (found !== undefined) return [resolve(found)];
   }
   if (skips || call.options.get("errors") === "ignore") return [];
-  throw new Fault(`none of these files is there: ${candidates.join(", ")}`);
+  throw new Fault(`none of these files is there: ${candidates.join(", ")}`, undefined, {
+    says: "No file was found when using first_found.",
+  });
 };
 
 const passwordCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.,:-_";
@@ -185,14 +196,14 @@ const password: Lookup = (call) =>
       kept?.password ??
       seededPassword(given.get("seed"), length, chars) ??
       randomPassword(length, chars, call);
-    const encrypt = given.get("encrypt") || undefined;
+    const encrypt = textOf(given.get("encrypt"), "");
+    const scheme = encrypt === "" ? undefined : knownScheme(encrypt);
     const salt =
-      encrypt === undefined
-        ? undefined
-        : (kept?.salt ?? randomPassword(16, passwordCharacters.slice(0, 62), call));
+      scheme && (kept?.salt ?? randomPassword(scheme.saltLength, passwordCharacters.slice(0, 62), call));
     if (path !== "/dev/null" && (kept === undefined || (salt !== undefined && kept.salt === undefined)))
       keepPassword(target, plain, salt, call);
-    return salt === undefined ? plain : encrypted(textOf(encrypt, ""), plain, salt);
+    if (scheme === undefined || salt === undefined) return plain;
+    return checkedHash(encrypt, scheme, { password: plain, salt, ident: textOf(given.get("ident"), "2b") });
   });
 
 function passwordAlphabet(given: Value | undefined): string {
@@ -216,7 +227,7 @@ function keptPassword(
   const at = content.lastIndexOf(" salt=");
   return at < 0
     ? { password: content, salt: undefined }
-    : { password: content.slice(0, at), salt: content.slice(at + 6) };
+    : { password: content.slice(0, at), salt: content.slice(at + 6).replace(/ ident=\w+$/, "") };
 }
 function keepPassword(file: string, plain: string, salt: string | undefined, call: LookupCall): void {
   if (call.renderer.context.allowCommands === false) return;
@@ -233,11 +244,11 @@ function seededPassword(seed: Value | undefined, length: number, chars: string):
   return Array.from({ length }, () => chars[source.below(chars.length)] ?? "").join("");
 }
 
-function encrypted(scheme: string, plain: string, salt: string): string {
-  const algorithm = scheme.replace(/_crypt$/, "");
-  if (algorithm !== "sha512" && algorithm !== "sha256")
-    throw new Fault(`the lookup password knows sha512 and sha256, not "${scheme}"`);
-  return shaCrypt({ algorithm, password: plain, salt, rounds: algorithm === "sha512" ? 656_000 : 535_000 });
+function knownScheme(name: string): PasswordScheme {
+  const scheme = schemeOf(name);
+  if (scheme === undefined)
+    throw new Fault(`the lookup password knows ${schemeNames.join(", ")}, not "${name}"`);
+  return scheme;
 }
 
 export const controllerLookups: Readonly<Record<string, Lookup>> = {

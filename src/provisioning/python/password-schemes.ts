@@ -1,0 +1,51 @@
+/** The ways to hash a password that the filter password_hash, the lookup password and vars_prompt have in common. */
+import { hashSync } from "bcryptjs";
+import { ownEntry } from "../../base/own-entry.ts";
+import { md5Crypt } from "./md5-crypt.ts";
+import { shaCrypt } from "./sha-crypt.ts";
+
+interface Given {
+  readonly password: string;
+  readonly salt: string;
+  readonly rounds?: number;
+  readonly ident?: string;
+}
+
+export interface PasswordScheme {
+  readonly saltLength: number;
+  readonly salt: RegExp;
+  /** What `salt` asks for, in words. */
+  readonly saltRule: string;
+  readonly hash: (given: Given) => string;
+}
+
+const saltOf = (least: number, most: number): Omit<PasswordScheme, "hash"> => ({
+  saltLength: most,
+  salt: new RegExp(`^[A-Za-z0-9./]{${least},${most}}$`),
+  saltRule: `${least === most ? most : `${least} to ${most}`} letters, digits, points or slashes`,
+});
+
+/** The usual numbers of rounds are passlib's, which Ansible takes. */
+const ofSha = (algorithm: "sha256" | "sha512", usualRounds: number): PasswordScheme => ({
+  ...saltOf(1, 16),
+  hash: ({ password, salt, rounds = usualRounds }) => shaCrypt({ algorithm, password, salt, rounds }),
+});
+
+export const bcrypt: PasswordScheme = {
+  ...saltOf(22, 22),
+  hash: ({ password, salt, rounds = 12, ident = "2b" }) =>
+    hashSync(password, `$${ident}$${String(rounds).padStart(2, "0")}$${salt}`),
+};
+
+const schemes: Readonly<Record<string, PasswordScheme>> = {
+  sha512_crypt: ofSha("sha512", 656_000),
+  sha256_crypt: ofSha("sha256", 535_000),
+  md5_crypt: { ...saltOf(1, 8), hash: ({ password, salt }) => md5Crypt(password, salt) },
+  bcrypt,
+};
+
+export const schemeNames: readonly string[] = Object.keys(schemes);
+
+/** "_crypt" may be left out. */
+export const schemeOf = (name: string): PasswordScheme | undefined =>
+  name === "blowfish" ? bcrypt : (ownEntry(schemes, name) ?? ownEntry(schemes, `${name}_crypt`));
