@@ -22,7 +22,11 @@ const args = defineArgs(
     exclusive: [["value", "values"]],
     check: ({ state, value, values = [], allow_no_value }) =>
       state === "present" && !allow_no_value && value === undefined && values.length === 0
-        ? requires("value", 'with state "present"')
+        ? requires(
+            "value",
+            'with state "present"',
+            "Parameter 'value(s)' must be defined if state=present and allow_no_value=False.",
+          )
         : undefined,
   },
 );

@@ -12,7 +12,7 @@ import { digestOf } from "../module-kit/digest.ts";
 import { tableOf } from "../module-kit/file-text.ts";
 import { folderOf, hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
-import { nothing, refuse } from "../module-kit/plan.ts";
+import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { fileAt } from "../module-kit/plan-file.ts";
 
 const args = defineArgs(
@@ -139,7 +139,12 @@ export default defineModule({
     }
     const other = otherName(given);
     if (other !== undefined) {
-      return refuse(`the key is of "${other}", not of "${given.name}"`);
+      return refuse(
+        told(
+          `the key is of "${other}", not of "${given.name}"`,
+          "Host parameter does not match hashed host field in supplied key",
+        ),
+      );
     }
     const before = file.content === undefined ? "" : textOf(file.content);
     const after = edited(before, given);

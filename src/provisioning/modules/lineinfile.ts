@@ -8,6 +8,9 @@ import { wholeLines } from "../module-kit/file-text.ts";
 import { told } from "../module-kit/plan.ts";
 import { pythonRegExp, pythonReplacement } from "../python/regexp.ts";
 
+const doubtOfEmpty = (value: unknown): string | undefined =>
+  value === "" ? "is empty, so every line matches: the last one is replaced, or all are removed" : undefined;
+
 const args = defineArgs(
   {
     encoding: refused("is not possible: a file is read as UTF-8, or else as Latin-1", { unless: "utf-8" }),
@@ -17,8 +20,9 @@ const args = defineArgs(
     line: text("The line. With backrefs it may hold \\1 and \\g<name>.", { aliases: ["value"] }),
     regexp: text("Python regular expression; the last line that matches is replaced, or all removed.", {
       aliases: ["regex"],
+      doubt: doubtOfEmpty,
     }),
-    search_string: text("As regexp, but plain text that the line must contain."),
+    search_string: text("As regexp, but plain text that the line must contain.", { doubt: doubtOfEmpty }),
     backrefs: flag("Put groups of regexp into line; when nothing matches, nothing is written.", {
       default: false,
     }),

@@ -1,3 +1,4 @@
+import type { JsonObject } from "../../base/json.ts";
 import { defineArgs, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
@@ -13,5 +14,6 @@ export default defineModule({
   ask: () => ({ of: "script", sh: "exit 0", args: [] }),
   read: (answer) => answer,
   plan: (args) => (args.data === "crash" ? refuse("boom") : nothing),
-  result: (_current, _outcome, args) => ({ ping: args.data }),
+  result: (_current, { failed }, args): JsonObject =>
+    failed ? { module_stdout: "", module_stderr: "Exception: boom\n" } : { ping: args.data },
 });

@@ -52,7 +52,7 @@ export default defineModule({
     if (!current.stat.exists) return refuse(missing);
     const isFolder = current.stat.type === "directory";
     const msg = `source is a directory and must be a file: ${path}`;
-    return refuse(isFolder ? told(`"${path}" ${why}`, msg) : `"${path}" ${why}`);
+    return refuse(told(`"${path}" ${why}`, isFolder ? msg : `file is not readable: ${path}`));
   },
   result(current, { failed, steps }, args, context): JsonObject {
     const content = current.content ?? steps[0]?.result.stdout;

@@ -79,7 +79,7 @@ function goalOf(args: TemplateArgs, context: ModuleContext): CopyGoal {
 
 function encodedSource(args: TemplateArgs, { sources }: ModuleContext): Source | undefined {
   const source = sourceOf(sources.src);
-  const isUsual = /^utf-?8$/i.test(args.output_encoding);
+  const isUsual = /^(?:utf-?8)?$/i.test(args.output_encoding);
   if (source === undefined || isUsual || !("bytes" in source)) return source;
   const bytes = encodeText(textOf(source.bytes), args.output_encoding);
   return bytes === undefined ? undefined : { bytes };

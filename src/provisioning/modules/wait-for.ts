@@ -180,7 +180,7 @@ function plan(given: WaitArgs, seen: Seen, context: ModuleContext): Plan {
   if (seen.refusal !== undefined) return refuse(seen.refusal);
   const timeoutMs = given.timeout * 1000;
   if (isIdle(given)) {
-    const leftMs = timeoutMs - context.elapsedMs;
+    const leftMs = given.delay * 1000 + timeoutMs - context.elapsedMs;
     return leftMs <= 0 || context.round > 0 ? nothing : { ...nothing, again: true, waitMs: leftMs };
   }
   if (!isLooking(given, context)) return { ...nothing, again: true, waitMs: given.delay * 1000 };

@@ -5,6 +5,7 @@ import { fileFix } from "../../base/file-fix.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
 import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
+import { omitPlaceholder } from "../vars/render.ts";
 import { importedName, knowing } from "./import-names.ts";
 import { baseDirOf, isFile, type LoadContext, readYamlFile } from "./load-context.ts";
 import { loadLoop } from "./load-loop.ts";
@@ -271,7 +272,8 @@ function importRole(request: IncludeRequest): Block {
   const inherited = readInherited(map);
   const from = (key: string): string | undefined => {
     const value = nodeAt(args, key);
-    return value === undefined ? undefined : importedName(key, value, context, inherited.vars);
+    const name = value && importedName(key, value, context, inherited.vars);
+    return name === omitPlaceholder ? undefined : name;
   };
   const role = loadRole(
     {

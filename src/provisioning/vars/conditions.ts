@@ -100,11 +100,16 @@ function filledIn(renderer: Renderer, text: string, span: Span, depth: number): 
     const word = String(value);
     if (/^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?|[Tt]rue|[Ff]alse)$/.test(word)) return word;
     if (/^[\w.]+$/.test(word) && mustBeName(text.slice(0, at), text.slice(at + part.length))) return word;
+    if (namesVariable(renderer, word)) return word;
     const written = word === "" ? undefined : sourceOf(renderer, word, { kind: "scalar", value: part, span });
     return written === undefined ? part : filledIn(renderer, written, span, depth + 1);
   });
   return withoutBraces(filled);
 }
+
+/** `{{ item }} > 0`, of items such as "web_count" that a filter has made. */
+const namesVariable = (renderer: Renderer, word: string): boolean =>
+  pathAlone.test(word) && renderer.context.scope.lookup(/\w+/.exec(word)?.[0] ?? "") !== undefined;
 
 /** Where no value makes sense. Whoever said the word only chooses a variable, as with `vars[word]`. */
 const mustBeName = (before: string, after: string): boolean =>

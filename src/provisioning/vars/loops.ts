@@ -10,6 +10,7 @@ import { withinLimits } from "./expressions/render-budget.ts";
 import { Renderer } from "./expressions/renderer.ts";
 import {
   aTypeName,
+  Fault,
   isList,
   isMapping,
   mappingKeys,
@@ -34,7 +35,7 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
   const expand = (): readonly JsonValue[] => {
     const written = form.endsWith("first_found") ? withoutUndefined(over, renderer) : over;
     const value = bareVariable(over, renderer) ?? renderer.renderNode(written);
-    if (form === "loop" || (form === "list" && isMapping(value))) return itemsOf(value, over.span);
+    if (form === "loop" || (form === "list" && isMapping(value))) return itemsOf(value, form, over.span);
     const terms = isList(value)
       ? value
       : keysOnly.has(form) && isMapping(value)
@@ -72,15 +73,18 @@ function withoutUndefined(node: SourceNode, renderer: Renderer): SourceNode {
 /** `with_items` and `with_flattened` go through the keys of a mapping, as Python does. */
 const keysOnly: ReadonlySet<string> = new Set(["items", "flattened"]);
 
-function itemsOf(value: Value, span: Span): readonly JsonValue[] {
+function itemsOf(value: Value, form: string, span: Span): readonly JsonValue[] {
   if (value instanceof Undefined) throw value.fault();
   if (isList(value)) return value.map(toData);
   const isDict = typeName(value) === "dict";
+  const state = `a list is wanted, and ${aTypeName(value)} was given`;
+  const says = form === "loop" ? `Invalid data passed to 'loop': ${state}` : "with_list expects a list";
   throw new ProvisionError({
     code: "bad-expression",
     action: "go through the loop",
-    state: `a list is wanted, and ${aTypeName(value)} was given`,
+    state,
     span,
+    cause: new Fault(state, undefined, { says }),
     fix: isDict
       ? 'write "{{ … | dict2items }}"'
       : typeName(value) === "int"

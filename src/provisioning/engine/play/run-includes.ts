@@ -15,7 +15,9 @@ import { readInherited } from "../../playbook/read-inherited.ts";
 import { nodeAt, readSeveral } from "../../playbook/read-values.ts";
 import { dependenciesOf } from "../../playbook/role-dependencies.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
+import { isTrue } from "../../vars/is-true.ts";
 import { layerOf } from "../../vars/precedence.ts";
+import { omitPlaceholder } from "../../vars/render.ts";
 import { setVariable, type Variable } from "../../vars/variable.ts";
 import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
@@ -278,16 +280,20 @@ async function wantedBy<Request>(
 }
 
 function roleRequest(include: IncludeRole, variables: TaskVariables): RoleRequest {
-  const part = (node: IncludeRole["tasksFrom"]): string | undefined =>
-    node === undefined ? undefined : variables.text(node);
+  const part = (node: SourceNode | undefined): string | undefined => {
+    const text = node && variables.text(node);
+    return text === omitPlaceholder ? undefined : text;
+  };
   const parts = compact({
     tasksFrom: part(include.tasksFrom),
     varsFrom: part(include.varsFrom),
     defaultsFrom: part(include.defaultsFrom),
     handlersFrom: part(include.handlersFrom),
   });
-  const flag = (node: SourceNode | undefined, otherwise: boolean): boolean =>
-    node === undefined ? otherwise : variables.flag(node);
+  const flag = (node: SourceNode | undefined, otherwise: boolean): boolean => {
+    const value = node === undefined ? omitPlaceholder : variables.value(node);
+    return value === omitPlaceholder ? otherwise : isTrue(value);
+  };
   return {
     load: { role: variables.text(include.roleName), ...parts },
     public: flag(include.public, false),

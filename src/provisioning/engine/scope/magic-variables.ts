@@ -75,6 +75,22 @@ const ofPlay: Readonly<Record<string, Make<PlayRequest>>> = {
   ansible_version: () => ({ full: "2.18.0", major: 2, minor: 18, revision: 0, string: "2.18.0" }),
 };
 
+/** Variables that tell of the role which a task is in. */
+const ofRole: Readonly<Record<string, Make<Pick<MagicRequest, "around">>>> = {
+  role_name: ({ around }) => {
+    const role = around?.roles.at(-1)?.role;
+    return role === undefined ? undefined : basename(role.dir);
+  },
+  role_path: ({ around }) => around?.roles.at(-1)?.role.dir,
+  ansible_role_name: ({ around }) => around?.roles.at(-1)?.role.name,
+  ansible_collection_name: ({ around }) =>
+    /ansible_collections\/([^/]+\/[^/]+)\/roles\//
+      .exec(around?.roles.at(-1)?.role.dir ?? "")?.[1]
+      ?.replace("/", "."),
+  ansible_parent_role_names: ({ around }) => parentRoles(around)?.map(({ name }) => name),
+  ansible_parent_role_paths: ({ around }) => parentRoles(around)?.map(({ dir }) => dir),
+};
+
 const makers: Readonly<Record<string, Make<MagicRequest>>> = {
   inventory_hostname: ({ host }) => host.name,
   inventory_hostname_short: ({ host }) => /^\d+(?:\.\d+){3}$|^[^.]*/.exec(host.name)?.[0] ?? host.name,
@@ -88,18 +104,7 @@ const makers: Readonly<Record<string, Make<MagicRequest>>> = {
   ansible_play_hosts: ({ play }) => names(play.allHosts.filter(isAlive)),
   ansible_play_hosts_all: ({ play }) => names(play.allHosts),
   ansible_play_batch: ({ play }) => names(play.batch.filter(isAlive)),
-  role_name: ({ around }) => {
-    const role = around?.roles.at(-1)?.role;
-    return role === undefined ? undefined : basename(role.dir);
-  },
-  role_path: ({ around }) => around?.roles.at(-1)?.role.dir,
-  ansible_role_name: ({ around }) => around?.roles.at(-1)?.role.name,
-  ansible_collection_name: ({ around }) =>
-    /ansible_collections\/([^/]+\/[^/]+)\/roles\//
-      .exec(around?.roles.at(-1)?.role.dir ?? "")?.[1]
-      ?.replace("/", "."),
-  ansible_parent_role_names: ({ around }) => parentRoles(around)?.map(({ name }) => name),
-  ansible_parent_role_paths: ({ around }) => parentRoles(around)?.map(({ dir }) => dir),
+  ...ofRole,
   ansible_search_path: ({ play, around, task }) =>
     around === undefined ? [] : searchPath(play, around, task),
 };
@@ -141,6 +146,9 @@ export function magicOfPlay(request: PlayRequest, name: string): Variable | unde
   }
   return made(ofPlay, request, name);
 }
+
+export const magicOfRole = (around: StatementContext, name: string): Variable | undefined =>
+  made(ofRole, { around }, name);
 
 function made<R>(makers: Readonly<Record<string, Make<R>>>, request: R, name: string): Variable | undefined {
   const value = Object.hasOwn(makers, name) ? makers[name]?.(request) : undefined;

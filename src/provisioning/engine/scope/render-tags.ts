@@ -12,7 +12,7 @@ import type { Variable } from "../../vars/variable.ts";
 import { isChosen } from "../api/tag-choice.ts";
 import type { RunState } from "../state/run-state.ts";
 import { enterBlock, type RoleInUse, type StatementContext, tagsOf } from "../state/statement-context.ts";
-import { magicOfPlay } from "./magic-variables.ts";
+import { magicOfPlay, magicOfRole } from "./magic-variables.ts";
 import { readFirstVarsFile } from "./play-vars-files.ts";
 import { renderWithoutHost } from "./render-without-host.ts";
 
@@ -82,12 +82,13 @@ function tagValue(play: TaggedPlay, tag: ScalarNode, around: StatementContext): 
   }
 }
 
-function scopeOfTags(tagged: TaggedPlay, { includeParams, roles }: StatementContext): LayeredScope {
+function scopeOfTags(tagged: TaggedPlay, around: StatementContext): LayeredScope {
+  const { includeParams, roles } = around;
   const { run, play, playVars, publicRoles } = tagged;
   // Of one name the last role of the play counts, not the role that the task is in: no task is looked at yet.
   const seen = [...publicRoles.toReversed(), ...roles.toReversed()];
   return new LayeredScope({
-    magic: { get: (name) => magicOfPlay({ run, play }, name), keys: () => [] },
+    magic: { get: (name) => magicOfPlay({ run, play }, name) ?? magicOfRole(around, name), keys: () => [] },
     extraVars: run.request.extraVars,
     includeParams: includeParams.toReversed(),
     roleVars: seen.flatMap(({ role, vars }) => [

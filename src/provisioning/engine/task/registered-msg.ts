@@ -38,8 +38,8 @@ export function wordsOf(error: ProvisionError): string | undefined {
   const { cause } = error;
   if (!(cause instanceof Fault)) return undefined;
   const { missing, located, through } = cause;
-  if (missing === undefined || missing.of === "demand") return cause.message;
-  const lack = lackOf(missing);
+  if (missing === undefined || missing.of === "demand") return cause.says ?? cause.message;
+  const lack = cause.says ?? lackOf(missing);
   // If the mistake is in a variable that is a template itself, that template is named as well.
   const said = through.length === 0 || located?.text === undefined ? lack : `${located.text}: ${lack}`;
   const condition = located?.expression;

@@ -69,12 +69,14 @@ type Time = { readonly set: readonly string[] } | "preserve" | Refusal;
 
 export function planTouch(args: TouchArgs, path: string, current: Current): Plan {
   const exists = current.own.stat.exists;
-  const times = [
+  const times: readonly Time[] = [
     timeOf("-m", args.modification_time, args.modification_time_format, exists),
     timeOf("-a", args.access_time, args.access_time_format, exists),
   ];
+  // Whoever may write to a file may set both times to now. To set one alone is for its owner.
+  const areBothNow = times.every((time) => time !== "preserve" && "set" in time && time.set.length === 1);
   const steps: Step[] = [];
-  for (const time of times) {
+  for (const time of areBothNow ? [{ set: [] }] : times) {
     if (time === "preserve") continue;
     if ("refused" in time) return refuse(time);
     if (hasTime(time.set, current)) continue;

@@ -1,6 +1,7 @@
 /** Names that every expression knows: functions, `omit`, `vars` and `hostvars`. A variable of the same name wins. */
 
 import { randomBytes } from "node:crypto";
+import type { SourceNode } from "../../source/node.ts";
 import { makeDateTime } from "./date-time.ts";
 import { limitItems } from "./limit-size.ts";
 import { callLookup } from "./lookups.ts";
@@ -81,6 +82,23 @@ class AllVariables extends PyObject {
   }
   override attribute(name: string): Value | undefined {
     return this.#renderer.variable(name);
+  }
+  /** Among all of a host's variables there are some that only a certain play can render: they stay as written. */
+  override listed(name: string): Value {
+    const value = super.listed(name);
+    const found = value instanceof Undefined ? this.#renderer.context.scope.lookup(name) : undefined;
+    return found?.kind === "template" ? this.#asFarAsDefined(found.node) : value;
+  }
+  #asFarAsDefined(node: SourceNode): Value {
+    if (node.kind === "list") return node.items.map((item) => this.#asFarAsDefined(item));
+    if (node.kind === "map")
+      return Dict.of(node.entries.map(({ key, value }) => [key.value, this.#asFarAsDefined(value)] as const));
+    try {
+      return this.#renderer.renderNode(node);
+    } catch (error) {
+      if (error instanceof Fault && error.missing !== undefined) return node.value;
+      throw error;
+    }
   }
   override keys(): readonly string[] {
     return [...this.#renderer.context.scope.names()];

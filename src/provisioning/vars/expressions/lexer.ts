@@ -15,6 +15,10 @@ export interface Syntax {
   readonly variable: readonly [string, string];
   readonly block: readonly [string, string];
   readonly comment: readonly [string, string];
+  /** A line that begins with this is a statement. */
+  readonly lineStatement?: string;
+  /** The rest of a line behind this is a comment. */
+  readonly lineComment?: string;
 }
 /** What Ansible sets: the newline after a block tag goes, blanks before it stay. */
 export const ansibleSyntax: Syntax = {
@@ -42,6 +46,8 @@ interface Opening {
   /** "-" strips blanks before, "+" keeps lstrip_blocks off. */
   readonly sign: string;
   readonly inside: number;
+  /** It ends with its line. */
+  readonly isLine?: boolean;
 }
 
 export function lexTemplate(text: string, syntax: Syntax): Token[] {
@@ -99,10 +105,41 @@ class Lexer {
       if (best === undefined || at < best.at || (at === best.at && mark.length > best.length))
         best = { tag, at, length: mark.length };
     }
+    const line = this.#nextLineOpening(from);
+    if (line !== undefined && (best === undefined || line.at <= best.at)) return line;
     if (best === undefined) return undefined;
     const inside = best.at + best.length;
     const sign = /[-+]/.test(this.#text[inside] ?? "") ? (this.#text[inside] ?? "") : "";
     return { tag: best.tag, at: best.at, sign, inside: inside + sign.length };
+  }
+
+  #nextLineOpening(from: number): Opening | undefined {
+    const { lineStatement, lineComment } = this.#syntax;
+    if (!lineStatement && !lineComment) return undefined;
+    const find = (tag: Tag, before: string, mark: string | undefined): Opening[] => {
+      if (!mark) return [];
+      const pattern = new RegExp(`${before}[ \\t]*${escapePattern(mark)}`, "gm");
+      pattern.lastIndex = from;
+      const at = pattern.exec(this.#text)?.index;
+      return at === undefined ? [] : [{ tag, at, sign: "", inside: pattern.lastIndex, isLine: true }];
+    };
+    return [...find("block", "^", lineStatement), ...find("comment", "(?:^|(?<=\\S))", lineComment)].sort(
+      (one, other) => one.at - other.at || other.inside - one.inside,
+    )[0];
+  }
+
+  /** A statement takes its line's end with it, and goes on where brackets are open. A comment leaves the end. */
+  #lexLine({ tag, at: start, inside }: Opening): number {
+    if (tag === "comment") return inside + (this.#match(/.*/y, inside) ?? "").length;
+    this.#tokens.push({ type: "open", tag: "block", at: start, end: inside });
+    const brackets: string[] = [];
+    for (let at = inside; ; ) {
+      const isOpen = brackets.length > 0 && at < this.#text.length;
+      const ending = isOpen ? undefined : this.#match(/\s*(?:\n|$)/y, at);
+      if (ending !== undefined)
+        return this.#push({ type: "close", tag: "block", at, end: at + ending.length });
+      at = /\s/.test(this.#text[at] ?? "") ? at + 1 : this.#lexOne(at, brackets, false);
+    }
   }
 
   #pushText(from: number, opening: Opening | undefined, stripStart: boolean): void {
@@ -128,6 +165,7 @@ class Lexer {
   }
 
   #lexOpening(opening: Opening): { at: number; stripNext: boolean } {
+    if (opening.isLine === true) return { at: this.#lexLine(opening), stripNext: false };
     if (opening.tag === "comment") return this.#skipComment(opening);
     const raw = this.#rawBlock(opening);
     if (raw !== undefined) return raw;

@@ -69,9 +69,15 @@ class TemplateParser {
     this.reader.next();
   }
 
+  /** The end of a tag that has a body: as in Python, a colon may stand there. */
+  closeHead(): void {
+    this.reader.skipOperator(":");
+    this.close();
+  }
+
   /** The rest of this tag, a body, and the end tag with its rest. */
   bodyUntil(end: string): Statement[] {
-    this.close();
+    this.closeHead();
     const body = this.statements([end]);
     this.reader.expectName();
     this.close();
@@ -160,6 +166,11 @@ const tags: Readonly<Record<string, TagParser>> = {
     parser.expressions.expression();
     return { type: "scope", body: parser.bodyUntil("endautoescape"), at };
   },
+  print(parser, at) {
+    const expression = parser.expressions.expression();
+    parser.close();
+    return { type: "output", expression, at };
+  },
   do(parser, at) {
     const expression = parser.expressions.tuple();
     parser.close();
@@ -213,7 +224,7 @@ function parseIf(parser: TemplateParser, at: number): Statement {
   let otherwise: readonly Statement[] = [];
   for (;;) {
     const test = parser.expressions.tuple({ conditional: false });
-    parser.close();
+    parser.closeHead();
     branches.push({ test, body: parser.statements(["elif", "else", "endif"]) });
     const end = parser.reader.expectName();
     if (end === "elif") continue;
@@ -229,7 +240,7 @@ function parseFor(parser: TemplateParser, at: number): Statement {
   const over = parser.expressions.tuple({ conditional: false, end: ["recursive", "if"] });
   const filter = parser.reader.skipName("if") ? parser.expressions.expression() : undefined;
   const recursive = parser.reader.skipName("recursive");
-  parser.close();
+  parser.closeHead();
   const body = parser.statements(["else", "endfor"]);
   let otherwise: readonly Statement[] = [];
   if (parser.reader.expectName() === "else") otherwise = parser.bodyUntil("endfor");
@@ -292,7 +303,7 @@ function parseFromImport(parser: TemplateParser, at: number): Statement {
 function parseBlock(parser: TemplateParser, at: number): Statement {
   const name = parser.reader.expectName("the name of the block");
   while (parser.reader.isName("scoped", "required")) parser.reader.next();
-  parser.close();
+  parser.closeHead();
   const body = parser.statements(["endblock"]);
   parser.reader.expectName();
   if (parser.reader.token.type === "name") {

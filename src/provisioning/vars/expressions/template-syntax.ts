@@ -48,6 +48,15 @@ function withSetting(syntax: Syntax, name: string, written: string): Syntax {
       return { ...syntax, comment: [value, syntax.comment[1]] };
     case "comment_end_string":
       return { ...syntax, comment: [syntax.comment[0], value] };
+    case "line_statement_prefix":
+      return { ...syntax, lineStatement: value };
+    case "line_comment_prefix":
+      return { ...syntax, lineComment: value };
+    case "newline_sequence":
+      return { ...syntax, newline: value === "\\r\\n" ? "\r\n" : value === "\\r" ? "\r" : "\n" };
+    // The newlines at a file's end are kept anyway.
+    case "keep_trailing_newline":
+      return syntax;
     default:
       throw new Fault(`the "#jinja2:" line has no setting "${name}"`, 0);
   }

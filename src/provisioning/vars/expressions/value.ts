@@ -55,6 +55,10 @@ export abstract class PyObject {
   item(key: Value): Value | undefined {
     return typeof key === "string" ? this.attribute(key) : undefined;
   }
+  /** The member where the mapping is taken as a whole. */
+  listed(key: string): Value {
+    return this.item(key) ?? null;
+  }
   method(_name: string, _args: CallArgs): Value | undefined {
     return undefined;
   }
@@ -82,7 +86,7 @@ export abstract class PyObject {
   json(): JsonValue {
     const keys = this.keys();
     if (keys === undefined) return this.text();
-    return Object.fromEntries(keys.map((key) => [key, toJson(this.item(key) ?? null)]));
+    return Object.fromEntries(keys.map((key) => [key, toJson(this.listed(key))]));
   }
   /** As a module gets it. */
   argument(): JsonValue {
@@ -228,7 +232,7 @@ export function mappingKeys(map: Mapping): Value[] {
 }
 export function mappingEntries(map: Mapping): [Value, Value][] {
   if (map instanceof Dict) return [...map.entries()];
-  if (map instanceof PyObject) return [...(map.keys() ?? [])].map((key) => [key, map.item(key) ?? null]);
+  if (map instanceof PyObject) return [...(map.keys() ?? [])].map((key) => [key, map.listed(key)]);
   return Object.entries(map);
 }
 

@@ -5,7 +5,7 @@ import { iterate } from "../members.ts";
 import { asText, type Filter, flagOf, parameters, textOf } from "../runtime.ts";
 import { compareLoose } from "../tests/version.ts";
 import { str } from "../text.ts";
-import { Dict, Fault, isList, isMapping, mappingGet, type Value } from "../value.ts";
+import { aTypeName, Dict, Fault, isList, isMapping, mappingGet, type Value } from "../value.ts";
 import { collectionFilters } from "./collections.ts";
 
 function memberOf(item: Value, key: string, filter: string): Value {
@@ -56,6 +56,8 @@ export const communityFilters: Readonly<Record<string, Filter>> = {
   },
   lists_mergeby: listsMergeby,
   counter: (input) => {
+    if (typeof input !== "string" && !isList(input))
+      throw new Fault(`Argument for community.general.counter must be a sequence, not ${aTypeName(input)}`);
     const made = new Dict();
     for (const item of iterate(input)) made.set(item, Number(made.get(item) ?? 0) + 1);
     return made;

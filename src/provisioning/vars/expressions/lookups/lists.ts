@@ -96,14 +96,14 @@ function numbers(settings: ReadonlyMap<string, string>): Value[] {
 
 const together: Lookup = ({ terms }) => {
   const lists = listsOf(terms);
-  if (lists.length === 0) throw new Fault("together wants lists");
+  if (lists.length === 0) throw new Fault("with_together requires at least one element in each list");
   const size = Math.max(...lists.map((list) => list.length));
   return Array.from({ length: size }, (_, index) => lists.map((list) => list[index] ?? null));
 };
 
 const nested: Lookup = ({ terms }) => {
   const lists = listsOf(terms);
-  if (lists.length === 0) throw new Fault("nested wants lists");
+  if (lists.length === 0) throw new Fault("with_nested requires at least one element in the nested list");
   return product(lists).map((row) => row.flatMap((item) => (isList(item) ? [...item] : [item])));
 };
 

@@ -2,6 +2,7 @@
 
 import { unquote } from "../../../source/split-key-values.ts";
 import { parseCsv } from "../csv.ts";
+import { nameFix } from "../fault.ts";
 import { exec, regexOf } from "../filters/regex.ts";
 import type { LookupCall } from "../lookup.ts";
 import { flagOf, textOf, wholeOf } from "../runtime.ts";
@@ -76,8 +77,19 @@ function sectionsOf(text: string, fold: (name: string) => string): ReadonlyMap<s
   return sections;
 }
 
+const csvSettings = ["file", "col", "keycol", "delimiter", "default", "encoding"];
+
 export function readCsv(term: Value, call: LookupCall, read: ReadFile): Value {
   const { key, settings } = settingsOf(term, call);
+  if (/^(?:file|col|delimiter|default|encoding)=/.test(key))
+    throw new Fault(`"${key}" stands where csvfile wants the key to look for`, undefined, {
+      says: "Search key is required but was not found",
+    });
+  const unknown = [...settings.keys()].find((name) => !csvSettings.includes(name) && !call.options.has(name));
+  if (unknown !== undefined)
+    throw new Fault(`${unknown} is not a valid option of csvfile`, undefined, {
+      fix: nameFix(unknown, csvSettings),
+    });
   const given = textOf(settings.get("delimiter"), "TAB");
   const delimiter = given === "TAB" || given === "\\t" || given === "t" ? "\t" : given;
   if (delimiter.length !== 1) throw new Fault("csvfile wants one character as its delimiter");

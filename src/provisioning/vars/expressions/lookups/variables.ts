@@ -2,10 +2,19 @@
 import { pythonRegExp } from "../../../python/regexp.ts";
 import type { Lookup } from "../lookup.ts";
 import { str } from "../text.ts";
-import { Fault, isList, Undefined, type Value } from "../value.ts";
+import { Fault, isList, isNumeric, Undefined, type Value } from "../value.ts";
 
 const names = (terms: readonly Value[]): string[] =>
-  terms.flatMap((term) => (isList(term) ? term.map(str) : [str(term)]));
+  terms
+    .flatMap((term) => (isList(term) ? term : [term]))
+    .map((term) => {
+      const name = str(term);
+      if (isNumeric(term))
+        throw new Fault(`${name} is no name of a variable`, undefined, {
+          says: `Invalid setting identifier, "${name}" is not a string`,
+        });
+      return name;
+    });
 
 export const variableLookups: Readonly<Record<string, Lookup>> = {
   vars: ({ terms, options, renderer }) =>
@@ -16,13 +25,19 @@ export const variableLookups: Readonly<Record<string, Lookup>> = {
       if (usual !== undefined) return usual;
       throw value instanceof Undefined
         ? value.fault()
-        : new Undefined({ of: "member", name, message: `there is no variable "${name}"`, at: 0 }).fault();
+        : new Fault(`there is no variable "${name}"`, 0, {
+            missing: { of: "member", name },
+            says: `No variable found with this name: ${name}`,
+          });
     }),
   varnames: ({ terms, renderer }) => {
     const all = [...new Set(renderer.context.scope.names())].sort();
     return names(terms).flatMap((pattern) => {
       const made = pythonRegExp(pattern);
-      if ("refused" in made) throw new Fault(made.refused);
+      if ("refused" in made)
+        throw new Fault(made.refused, undefined, {
+          says: `Unable to use "${pattern}" as a search parameter: ${made.refused}`,
+        });
       return all.filter((name) => made.regexp.test(name));
     });
   },
