@@ -36,20 +36,6 @@ stat() { :; }
   expect(stdout.match(/^large .*/gm)).toEqual(["large /", "large /var/lib"]);
 });
 
-test("what a server says is not lost behind the places of Java's traces", () => {
-  const script = lookScript({ services, names: [], depth: "services", busyMs: 1_000 });
-  const words = script.slice(script.indexOf("for unit in $ill"), script.indexOf("\nm address"));
-  const host = `m() { :; }
-ill=marathon.service
-timeout() { shift; "$@"; }
-journalctl() { case $* in *MESSAGE_ID*) return ;; esac; echo 'Unable to load database'; seq 100 | sed 's/^/\tat org.apache.Server.java:/'; echo ended; }
-`;
-  const { stdout } = spawnSync("sh", ["-c", host + words.slice(0, words.indexOf("\ndone") + 5)], {
-    encoding: "utf8",
-  });
-  expect(stdout).toBe("Unable to load database\nended\n");
-});
-
 describe("a host", () => {
   test("tells its times by its own clock, and they are shown by ours", () => {
     const files = `${seconds(ago(3_600) + 60_000)} regular file /var/lib/provision/owed/x`;

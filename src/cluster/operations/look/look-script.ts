@@ -130,7 +130,9 @@ for unit in $ill; do
   # 5eb0…: what systemd says when it starts a unit again by itself.
   m "restarts $unit"; timeout 2 journalctl -q --no-pager -n 3 -o short-unix UNIT="$unit" MESSAGE_ID=5eb03494b6584870a536b337290809b3 2>/dev/null
   # Of a trace of Java's the places are left out: they would take the room of what it says.
-  m "words $unit"; timeout 2 journalctl -q --no-pager -n 200 -o cat -u "$unit" 2>/dev/null | sed '/^\tat /d' | tail -n 30
+  # So would the lines that systemd has for each process of each task, at each end of a slave: its own words come apart, and first.
+  m "words $unit"; [ "$unit" != mesos-slave.service ] || timeout 2 journalctl -q --no-pager -n 30 -o cat _SYSTEMD_UNIT="$unit" 2>/dev/null
+  timeout 2 journalctl -q --no-pager -n 200 -o cat -u "$unit" 2>/dev/null | sed '/^\tat /d; /: Unit process /d; /: Found left-over /d; /This usually indicates/d' | tail -n 30
 done`;
 
 /** Of the network card by which the host reaches others; and how many connections Linux follows, of how many. */

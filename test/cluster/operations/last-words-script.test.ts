@@ -1,0 +1,35 @@
+/** Which lines of the journal a host prints of a service that is ill. */
+
+import { spawnSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { lookScript } from "../../../src/cluster/operations/look/look-script.ts";
+import { services } from "../../../src/cluster/services/services.ts";
+
+test("what a server says is not lost behind the places of Java's traces", () => {
+  const script = lookScript({ services, names: [], depth: "services", busyMs: 1_000 });
+  const words = script.slice(script.indexOf("for unit in $ill"), script.indexOf("\nm address"));
+  const host = `m() { :; }
+ill=marathon.service
+timeout() { shift; "$@"; }
+journalctl() { case $* in *MESSAGE_ID*) return ;; esac; echo 'Unable to load database'; seq 100 | sed 's/^/\tat org.apache.Server.java:/'; echo ended; }
+`;
+  const { stdout } = spawnSync("sh", ["-c", host + words.slice(0, words.indexOf("\ndone") + 5)], {
+    encoding: "utf8",
+  });
+  expect(stdout).toBe("Unable to load database\nended\n");
+});
+
+test("what a slave says is not lost behind systemd's lines about its tasks", () => {
+  const script = lookScript({ services, names: [], depth: "services", busyMs: 1_000 });
+  const words = script.slice(script.indexOf("for unit in $ill"));
+  const host = `m() { :; }
+ill=mesos-slave.service
+timeout() { shift; "$@"; }
+journalctl() { case $* in *MESSAGE_ID*) ;; *_SYSTEMD_UNIT*) echo 'error[port-in-use]: Cannot listen' ;;
+*) seq 200 | sed 's/.*/mesos-slave.service: Unit process & (sh) remains running after unit stopped./' ;; esac; }
+`;
+  const { stdout } = spawnSync("sh", ["-c", host + words.slice(0, words.indexOf("\ndone") + 5)], {
+    encoding: "utf8",
+  });
+  expect(stdout).toBe("error[port-in-use]: Cannot listen\n");
+});
