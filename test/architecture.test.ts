@@ -195,6 +195,18 @@ describe("the architecture", () => {
     expect(silent).toEqual([]);
   });
 
+  test("a folder within a room is told of by the nearest README.md", () => {
+    const readmeOf = (folder: string): string =>
+      existsSync(join(src, folder, "README.md")) ? folder : readmeOf(dirname(folder));
+    const untold = [...new Set(files.map(dirname))].filter((folder) => {
+      if (folder === "." || readmeOf(folder) === folder) return false;
+      const name = relative(readmeOf(folder), folder);
+      const text = readFileSync(join(src, readmeOf(folder), "README.md"), "utf8");
+      return !text.includes(`(${name})`) && !text.includes(`\`${name}/\``);
+    });
+    expect(untold).toEqual([]);
+  });
+
   test("every file stands in a listed room", () => {
     expect(files.filter((file) => roomOf(file) === "." && file !== "main.ts")).toEqual([]);
   });

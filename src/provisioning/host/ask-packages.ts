@@ -45,7 +45,7 @@ export function readPackages(sections: Sections): (question: PackageQuestion) =>
     const candidate = candidates.get(bareName(name)) ?? candidates.get(bare);
     return {
       installed: row?.installed ?? false,
-      ...(row?.installed ? { version: row.version } : {}),
+      version: row?.installed ? row.version : undefined,
       candidate,
       ...(row?.held ? { held: true } : {}),
     };

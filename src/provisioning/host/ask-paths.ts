@@ -167,7 +167,7 @@ export function readPaths(
     return {
       stat,
       sha256,
-      ...(content === undefined || tooLarge ? {} : { content }),
+      content: tooLarge ? undefined : content,
       ...(tooLarge ? { contentTooLarge: true as const } : {}),
       linkTarget,
       ...(denied ? { denied: true as const } : {}),

@@ -24,7 +24,7 @@ export function readGatherKeywords(state: PlayState): void {
     const request: PlayFacts = {
       subset,
       actingUser: gathererOf(state, host, variables),
-      ...(seconds === undefined || !(seconds > 0) ? {} : { timeoutMs: seconds * 1000 }),
+      timeoutMs: seconds !== undefined && seconds > 0 ? seconds * 1000 : undefined,
       factPath: factPath === undefined ? undefined : variables.text(factPath),
     };
     host.playFacts = request;

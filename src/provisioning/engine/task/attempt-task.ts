@@ -97,7 +97,7 @@ async function runOnController(
     ...(failed
       ? { failure: { message: ended.why ?? message ?? `"${task.module}" failed`, fix: ended.fix } }
       : {}),
-    ...(message === undefined || failed ? {} : { message }),
+    message: failed ? undefined : message,
   };
 }
 
