@@ -58,7 +58,8 @@ interface EnsembleOptions {
   readonly tls?: string;
   /** As while a cluster changes over to TLS or back: plain text is taken as well, and access lists are not looked at. */
   readonly isChanging?: boolean;
-  readonly heapMb?: number;
+  /** Of the JVM. Usually those with which it starts soonest; without its second compiler it encrypts many times slower. */
+  readonly javaOptions?: readonly string[];
 }
 
 const startTimeoutMs = 60_000;
@@ -68,7 +69,7 @@ export async function startZooKeeper({
   tickMs = 500,
   tls,
   isChanging = false,
-  heapMb = 96,
+  javaOptions = ["-Xmx96m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto"],
 }: EnsembleOptions = {}): Promise<ZooKeeperEnsemble> {
   const asked = isChanging ? undefined : tls;
   const dir = await mkdtemp(join(tmpdir(), "provision-zk-"));
@@ -87,7 +88,7 @@ export async function startZooKeeper({
         peers,
         tls,
         isChanging,
-        heapMb,
+        javaOptions,
         electionPort: port(size + 2 * index + 1),
       }),
     ),
@@ -129,7 +130,7 @@ interface ServerPlan {
   readonly electionPort: number;
   readonly tls: string | undefined;
   readonly isChanging: boolean;
-  readonly heapMb: number;
+  readonly javaOptions: readonly string[];
 }
 
 /** As the role zookeeper has them. */
@@ -145,7 +146,7 @@ const tlsSettings = (folder: string): readonly string[] => [
 ];
 
 async function prepareServer(plan: ServerPlan): Promise<ZooKeeperTestServer> {
-  const { dir, id, port, electionPort, tickMs, peers, tls, isChanging, heapMb } = plan;
+  const { dir, id, port, electionPort, tickMs, peers, tls, isChanging, javaOptions } = plan;
   const portSetting = tls === undefined || isChanging ? "clientPort" : "secureClientPort";
   await mkdir(join(dir, "data"), { recursive: true });
   await writeFile(join(dir, "data", "myid"), `${id}\n`);
@@ -189,7 +190,7 @@ async function prepareServer(plan: ServerPlan): Promise<ZooKeeperTestServer> {
     },
     wipe: () => rm(join(dir, "data", "version-2"), { recursive: true, force: true }),
     start: async () => {
-      if (!isRunning()) child = launch(dir, heapMb);
+      if (!isRunning()) child = launch(dir, javaOptions);
       await waitUntilServing(port, isChanging ? undefined : tls, async () => {
         if (isRunning()) return;
         throw new Error(
@@ -200,8 +201,7 @@ async function prepareServer(plan: ServerPlan): Promise<ZooKeeperTestServer> {
   };
 }
 
-function launch(dir: string, heapMb: number): ChildProcess {
-  const options = [`-Xmx${heapMb}m`, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto"];
+function launch(dir: string, options: readonly string[]): ChildProcess {
   const properties = [
     "-Dzookeeper.log.dir=.",
     "-Dzookeeper.root.logger=WARN,CONSOLE",

@@ -23,6 +23,9 @@ interface BenchOptions {
   readonly sessionSeconds: number;
 }
 
+/** Marathon asks for offers anew every second or two at most: a wait that the apps before have caused is no launch's. */
+export const restMs = 3_000;
+export const requestsAtOnce = 25;
 const pollMs = 50;
 /** Of one session. */
 const mostTicks = 20;
@@ -55,7 +58,7 @@ export class BenchCluster {
     const folder = authority?.certify({ role: "master" });
     // As the role sets it, unless the session is longer than its servers would grant.
     const tickMs = Math.max(1_000, (sessionSeconds * 1_000) / mostTicks);
-    const zookeeper = await startZooKeeper({ tickMs, heapMb: 1_024, tls: folder });
+    const zookeeper = await startZooKeeper({ tickMs, javaOptions: ["-Xmx1024m"], tls: folder });
     return new BenchCluster(zookeeper, authority, folder, sessionSeconds);
   }
 
@@ -114,27 +117,39 @@ export class BenchCluster {
     await once(agents.stdout, "data", { signal: AbortSignal.timeout(waitMs) });
   }
 
-  async ask(daemon: Daemon, path: string, json?: unknown): Promise<unknown> {
-    return JSON.parse((await this.askForBytes(daemon, path, json)).toString());
+  async ask(daemon: Daemon, path: string, json?: unknown, method?: string): Promise<unknown> {
+    return JSON.parse((await this.askForBytes(daemon, path, json, method)).toString());
+  }
+
+  /** An app that any agent has room for. */
+  async post(marathon: Daemon, id: string, instances: number): Promise<void> {
+    await this.ask(marathon, "/v2/apps", { id, instances, cmd: "exec sleep 100000", cpus: 0.01, mem: 1 });
+  }
+
+  untilRunning(master: Daemon, tasks: number): Promise<void> {
+    return until(async () => {
+      const metrics = (await this.ask(master, "/metrics/snapshot")) as Record<string, number>;
+      return metrics["master/tasks_running"] === tasks;
+    });
+  }
+
+  untilDeployed(marathon: Daemon): Promise<void> {
+    return until(async () => ((await this.ask(marathon, "/v2/deployments")) as unknown[]).length === 0);
   }
 
   /** Until the last byte is here: what a client makes of it is the client's time. */
-  async askForBytes(daemon: Daemon, path: string, json?: unknown): Promise<Buffer> {
+  async askForBytes(daemon: Daemon, path: string, json?: unknown, method?: string): Promise<Buffer> {
     const tls = this.#tls?.masters;
     const { status, bytes } = await requestBytes({
       url: `${tls === undefined ? "http" : "https"}://127.0.0.1:${daemon.port}${path}`,
       tls,
+      method,
       headers: { Accept: "application/json", "Content-Type": "application/json" },
       body: JSON.stringify(json),
       timeoutMs: 60_000,
     });
     if (status >= 300) throw new Error(`${path} answered ${status}: ${bytes}`);
     return bytes;
-  }
-
-  /** What the master counts, by its names of Mesos. */
-  async untilMaster(master: Daemon, isSo: (metrics: Record<string, number>) => boolean): Promise<void> {
-    await until(async () => isSo((await this.ask(master, "/metrics/snapshot")) as Record<string, number>));
   }
 
   async stop(): Promise<void> {
@@ -145,7 +160,7 @@ export class BenchCluster {
   }
 }
 
-export async function until(isSo: () => Promise<boolean>): Promise<void> {
+async function until(isSo: () => Promise<boolean>): Promise<void> {
   const end = performance.now() + waitMs;
   while (!(await isSo().catch(() => false))) {
     if (performance.now() > end) throw new Error("it does not come to an end");

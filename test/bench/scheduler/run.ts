@@ -14,7 +14,7 @@ import { parseArgs } from "node:util";
 import pLimit from "p-limit";
 import { pause } from "../../../src/base/timers.ts";
 import { whyNoChromium } from "../../support/chromium.ts";
-import { BenchCluster, type Daemon, until } from "./cluster.ts";
+import { BenchCluster, type Daemon, requestsAtOnce, restMs } from "./cluster.ts";
 import { measureFirstView } from "./first-view.ts";
 import { type Leaders, type Measured, measure } from "./measure.ts";
 import { type Failover, type Results, report, writeReport } from "./report.ts";
@@ -43,19 +43,9 @@ const size = {
   instances: Number(values.instances ?? usual.instances),
   tasks: Number(values.tasks ?? usual.tasks),
 };
-const postsAtOnce = 25;
 const instancesPerApp = 5_000;
-/** Marathon asks for offers anew every second or two at most: a wait that the apps before have caused is no launch's. */
-const restMs = 3_000;
 
 const say = (text: string): void => void process.stderr.write(`${text}\n`);
-const app = (id: string, instances: number): object => ({
-  id,
-  instances,
-  cmd: "exec sleep 100000",
-  cpus: 0.01,
-  mem: 1,
-});
 
 async function run(cluster: BenchCluster): Promise<Results> {
   const leaders: Leaders = { master: await cluster.startMaster(), marathon: await cluster.startMarathon() };
@@ -63,17 +53,17 @@ async function run(cluster: BenchCluster): Promise<Results> {
   let tasks = 0;
   const untilRunning = (more: number): Promise<void> => {
     tasks += more;
-    return cluster.untilMaster(leaders.master, (metrics) => metrics["master/tasks_running"] === tasks);
+    return cluster.untilRunning(leaders.master, tasks);
   };
-  const post = async (id: string, instances: number): Promise<void> =>
-    void (await cluster.ask(leaders.marathon, "/v2/apps", app(id, instances)));
+  const post = (id: string, instances: number): Promise<void> =>
+    cluster.post(leaders.marathon, id, instances);
   const measured = async (what: string, work: () => Promise<void>): Promise<Measured> => {
     const found = await measure(cluster, leaders, work);
     say(`${what}: ${JSON.stringify(found)}`);
     return found;
   };
 
-  const limit = pLimit(postsAtOnce);
+  const limit = pLimit(requestsAtOnce);
   const ids = Array.from({ length: size.apps }, (_, index) => `/group${index % 10}/app${index}`);
   const posts = await measured(`${size.apps} apps posted`, async () => {
     await Promise.all(ids.map((id) => limit(post, id, 1)));
@@ -94,10 +84,7 @@ async function run(cluster: BenchCluster): Promise<Results> {
     await untilRunning(count);
     say(`${tasks} tasks`);
   }
-  await until(async () => {
-    const { length } = (await cluster.ask(leaders.marathon, "/v2/deployments")) as readonly unknown[];
-    return length === 0;
-  });
+  await cluster.untilDeployed(leaders.marathon);
   const memory = { marathon: memoryMiBOf(leaders.marathon.pid), master: memoryMiBOf(leaders.master.pid) };
   say(`memory with ${tasks} tasks: ${JSON.stringify(memory)}`);
   const failovers = await measureFailovers(cluster, leaders, tasks);
@@ -121,7 +108,7 @@ async function measureFailovers(
     );
     const nextMaster = await cluster.startMaster();
     measured[`master ${how}`] = await handOver(master, nextMaster, signal, () =>
-      cluster.untilMaster(nextMaster, (metrics) => metrics["master/tasks_running"] === tasks),
+      cluster.untilRunning(nextMaster, tasks),
     );
     say(`${JSON.stringify(measured)}\n${nextMarathon.process.output}`);
     [marathon, master] = [nextMarathon, nextMaster];
