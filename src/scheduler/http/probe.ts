@@ -22,6 +22,8 @@ interface ProbeOutcome extends Partial<HttpAnswer> {
   readonly isMissed?: true;
   /** Nothing listens there. */
   readonly isRefused?: true;
+  /** The time was over before an answer came. */
+  readonly isTimedOut?: true;
 }
 
 export type Probe = (target: ProbeTarget) => Promise<ProbeOutcome>;
@@ -67,7 +69,7 @@ function limit(
   });
   return later(timeoutMs, () => {
     const failure = `no answer within ${timeoutMs} ms`;
-    end(isFound ? { failure } : { failure, isMissed: true });
+    end(isFound ? { failure, isTimedOut: true } : { failure, isMissed: true });
   });
 }
 

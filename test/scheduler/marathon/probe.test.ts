@@ -80,6 +80,7 @@ describe("a probe", () => {
     for (const protocol of ["HTTP", "HTTPS"] as const)
       expect(await probe({ ...target, protocol, host: "slave1", port, timeoutMs: 5_000 })).toEqual({
         failure: "no answer within 5000 ms",
+        isTimedOut: true,
       });
     vi.useRealTimers();
     find.mockRestore();

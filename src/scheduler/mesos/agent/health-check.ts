@@ -193,10 +193,11 @@ async function answersWell(
       location,
       failure,
       isMissed,
+      isTimedOut,
     } = await look({ ...targetOf(url), timeoutMs: deadline - performance.now() });
     if (isMissed === true) return undefined;
     // The time that was left is another one at each look.
-    const cause = failure?.replace(/within [\d.e-]+ ms/, "in time") ?? `answered ${status}`;
+    const cause = isTimedOut === true ? "no answer in time" : (failure ?? `answered ${status}`);
     if (statuses.length > 0) return statuses.includes(status) || cause;
     if (location === undefined || status < 300) return (status >= 200 && status < 400) || cause;
     url = URL.parse(location, url.href);
