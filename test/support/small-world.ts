@@ -9,9 +9,10 @@ import { once } from "node:events";
 import { chmodSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { BaseSession } from "../../src/provisioning/transport/base-session.ts";
+import type { Become } from "../../src/provisioning/transport/become-methods.ts";
 import { spawnChannel } from "../../src/provisioning/transport/local-channel.ts";
 import { directNetwork } from "../../src/provisioning/transport/network.ts";
-import type { Become, OpenSession, Session, Shell } from "../../src/provisioning/transport/session.ts";
+import type { OpenSession, Session, Shell } from "../../src/provisioning/transport/session.ts";
 import { newFolder } from "./run-playbook.ts";
 
 export const canMakeWorlds = (): boolean => {

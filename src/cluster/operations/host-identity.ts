@@ -6,7 +6,8 @@ import { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { connect, type PeerCertificate } from "node:tls";
 import type { HttpRequest } from "../../provisioning/host/question.ts";
-import type { Become, Session } from "../../provisioning/transport/session.ts";
+import type { Become } from "../../provisioning/transport/become-methods.ts";
+import type { Session } from "../../provisioning/transport/session.ts";
 
 export type HostIdentity = NonNullable<HttpRequest["tls"]>;
 

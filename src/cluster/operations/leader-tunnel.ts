@@ -5,7 +5,8 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { HttpAnswer } from "../../provisioning/host/question.ts";
-import type { Become, Session } from "../../provisioning/transport/session.ts";
+import type { Become } from "../../provisioning/transport/become-methods.ts";
+import type { Session } from "../../provisioning/transport/session.ts";
 import { type HostIdentity, identityOf, mustBeMaster, secured } from "./host-identity.ts";
 
 export interface LedService {

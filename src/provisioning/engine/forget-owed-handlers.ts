@@ -11,7 +11,7 @@ import { targetsOf } from "./play/run-play.ts";
 import { becomeOf } from "./scope/become.ts";
 import { connectionOf } from "./scope/connection-plan.ts";
 import { variablesOf } from "./scope/variable-layers.ts";
-import type { FoundNote } from "./state/handler.ts";
+import type { FoundNote } from "./state/handler-types.ts";
 import { startPlayState } from "./state/play-state.ts";
 import type { RunState } from "./state/run-state.ts";
 import { aroundPlay } from "./state/statement-context.ts";

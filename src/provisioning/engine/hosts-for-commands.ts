@@ -3,7 +3,8 @@
  * connections of a run are made by machine/machines.ts.
  */
 import type { JsonValue } from "../../base/json.ts";
-import type { Become, Session } from "../transport/session.ts";
+import type { Become } from "../transport/become-methods.ts";
+import type { Session } from "../transport/session.ts";
 import type { RunRequest } from "./api/run-request.ts";
 import { createRunState } from "./play/create-run-state.ts";
 import { targetsOf } from "./play/run-play.ts";

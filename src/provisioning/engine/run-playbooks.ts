@@ -6,7 +6,7 @@ import { nearest } from "../../base/nearest.ts";
 import type { EmitEvent } from "./api/events.ts";
 import { limits } from "./api/run-limits.ts";
 import type { RunRequest, RunSummary } from "./api/run-request.ts";
-import { keepFacts } from "./facts/cached-facts.ts";
+import { keepFacts } from "./facts/save-facts-to-cache.ts";
 import { reportOwed } from "./handlers/owed-handlers.ts";
 import { createRunState } from "./play/create-run-state.ts";
 import { refuseSureMistakes } from "./play/refuse-sure-mistakes.ts";

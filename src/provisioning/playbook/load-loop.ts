@@ -3,7 +3,7 @@ import { ProvisionError } from "../../base/errors.ts";
 import { isPlainName } from "../../base/is-plain-name.ts";
 import { nearest } from "../../base/nearest.ts";
 import type { MapEntry, MapNode } from "../source/node.ts";
-import { lookups, shortLookup } from "../vars/expressions/lookups.ts";
+import { lookups, shortLookup } from "../vars/expressions/run-lookup.ts";
 import type { LoadContext } from "./load-context.ts";
 import type { Loop } from "./model.ts";
 import {

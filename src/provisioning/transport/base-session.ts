@@ -5,14 +5,14 @@ import { shellQuote } from "../../base/shell-quote.ts";
 import type { HttpAnswer, HttpRequest, TcpAnswer, TcpRequest } from "../host/question.ts";
 import { safeReadsSh } from "../host/safe-paths.ts";
 import type { Env } from "../host/step.ts";
-import { type Launch, launchOf } from "./become-command.ts";
+import type { Become } from "./become-methods.ts";
+import { type Launch, launchOf } from "./become-methods.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial } from "./dial.ts";
 import { limits } from "./limits.ts";
 import { LiveShell } from "./live-shell.ts";
 import { ChannelProgram } from "./program.ts";
 import {
-  type Become,
   becomesNonRoot,
   type ConnectionPlan,
   type DownloadOptions,

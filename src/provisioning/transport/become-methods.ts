@@ -1,6 +1,9 @@
+/** The ways to become another user: how his shell is started, and what sudo's and su's failures mean. */
+import { randomBytes } from "node:crypto";
+import { ProvisionError } from "../../base/errors.ts";
+import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
 
-/** The ways to become another user. How each is started stands in become-command.ts. */
 const becomeMethods = ["sudo", "su"] as const;
 export type BecomeMethod = (typeof becomeMethods)[number];
 export const usualBecomeMethod: BecomeMethod = "sudo";
@@ -10,3 +13,120 @@ export const becomeMethodNamed = (name: unknown): BecomeMethod | undefined =>
   becomeMethods.find((method) => method === withoutBuiltin(String(name)));
 
 export const becomeMethodWords = becomeMethods.join(" or ");
+
+export interface Become {
+  readonly user: string;
+  readonly method: BecomeMethod;
+  readonly password?: string;
+  readonly flags?: readonly string[];
+  /** The program, where it is not found by its name. */
+  readonly exe?: string;
+}
+
+export interface Launch {
+  readonly command: string;
+  /** The password goes out only after exactly this was read on stderr, and only once. */
+  readonly prompt?: { readonly text: string | RegExp; readonly password: string };
+  /** Printed on stdout by the shell that was asked for; absent: nothing is asked, the first message may go at once. */
+  readonly ready?: string;
+  /** The first argument of the shell that was asked for. Another, which a start-up file began, reads input as well. */
+  readonly word?: string;
+}
+
+const shell = "/bin/sh";
+const word = "provision";
+
+export function launchOf(become: Become | null): Launch {
+  if (become === null) return { command: `exec ${shell}` };
+  return launchers[become.method](become);
+}
+
+const launchers: Readonly<Record<BecomeMethod, (become: Become) => Launch>> = { sudo, su };
+
+function sudo({ user, password, flags, exe = "sudo" }: Become): Launch {
+  const given = flags ?? ["-H"];
+  if (password === undefined)
+    return {
+      command: `exec ${shellWords([exe, ...given, "-n", "-u", user, "--", shell, "-s", word])}`,
+      word,
+    };
+  const text = `[provision ${randomBytes(12).toString("hex")}] password:`;
+  const ready = randomBytes(16).toString("hex");
+  const inner = `printf '%s\\n' ${ready}; exec ${shell}`;
+  const words = [exe, ...given, "-S", "-p", text, "-u", user, "--", shell, "-c", inner];
+  return { command: `exec ${shellWords(words)}`, prompt: { text, password }, ready };
+}
+
+/** su's prompt is the system's own and in its language, but always the last thing on a line of its own. */
+function su({ user, password, flags = [], exe = "su" }: Become): Launch {
+  const ready = randomBytes(16).toString("hex");
+  const inner = `printf '%s\\n' ${ready}; exec ${shell}`;
+  const command = `exec ${shellWords([exe, ...flags, user, "-s", shell, "-c", inner])}`;
+  return password === undefined
+    ? { command, ready }
+    : { command, ready, prompt: { text: /[:：]\s*$/, password } };
+}
+
+/** Whether stderr ends with the prompt. sudo-rs, Ubuntu's sudo since 25.10, wraps ours: `[sudo: OURS] Password: `. */
+export function isAsked(prompt: string | RegExp, heard: string): boolean {
+  if (typeof prompt !== "string") return prompt.test(heard);
+  const [, behind] = heard.slice(heard.lastIndexOf("\n") + 1).split(`[sudo: ${prompt}`);
+  return behind === undefined ? heard.endsWith(prompt) : /^\] .*[:：] $/.test(behind);
+}
+
+export interface BecomeFailure {
+  readonly become: Become;
+  readonly host: string;
+  readonly stderr: string;
+  readonly passwordSent: boolean;
+  readonly askedAgain: boolean;
+}
+
+interface Reason {
+  readonly when: RegExp;
+  readonly state: (failure: BecomeFailure) => string;
+  readonly fix?: string;
+}
+
+const reasons: readonly Reason[] = [
+  {
+    when: /(password|authentication) is required|no password was provided|no askpass|authentication fail(ure|ed)/i,
+    state: ({ become, passwordSent }) =>
+      passwordSent ? `${become.method} refused the password` : `${become.method} wants a password`,
+    fix: "run again with -K (--ask-become-pass), or set ansible_become_password",
+  },
+  {
+    when: /not in the sudoers file|may not run sudo|is not allowed to (execute|run)|I'm afraid I can't do that/,
+    state: () => "the login user may not use sudo",
+    fix: "add the login user to the sudo group on that host",
+  },
+  {
+    when: /must have a tty/,
+    state: () => "sudo there works on terminals only (requiretty)",
+    fix: 'add "Defaults !requiretty" to the sudoers file of that host',
+  },
+  {
+    when: /unknown user|user \S+ (does not exist|not found)|No passwd entry/,
+    state: ({ become }) => `the host has no user "${become.user}"`,
+    fix: "a task before it makes one: user: {name: …}",
+  },
+  {
+    when: /not found|No such file/,
+    state: ({ become }) => `the host has no ${become.exe ?? become.method}`,
+  },
+];
+
+export function becomeFailed(failure: BecomeFailure): ProvisionError {
+  const { become, host, stderr, askedAgain } = failure;
+  const reason = reasons.find(({ when }) => when.test(stderr));
+  const heard = stderr.trim().split("\n").slice(-3).join("; ");
+  const wrong = askedAgain ? `${become.method} refused the password` : undefined;
+  const fix = askedAgain ? reasons[0]?.fix : reason?.fix;
+  return new ProvisionError({
+    code: "become-failed",
+    action: `become "${become.user}" on "${host}"`,
+    state: wrong ?? reason?.state(failure) ?? `${become.method} ended: ${shellQuote(heard)}`,
+    why: reason || askedAgain ? undefined : "a shell of that user was expected",
+    fix,
+  });
+}

@@ -5,10 +5,11 @@
 import { ProvisionError } from "../../base/errors.ts";
 import { newNonce } from "../host/compile-questions.ts";
 import { decodeHostText, encodeHostText } from "../host/host-text.ts";
-import { becomeFailed, isAsked, type Launch } from "./become-command.ts";
+import type { Become } from "./become-methods.ts";
+import { becomeFailed, isAsked, type Launch } from "./become-methods.ts";
 import type { Channel } from "./channel.ts";
 import { limits } from "./limits.ts";
-import type { Become, Program, ProgramScript } from "./session.ts";
+import type { Program, ProgramScript } from "./session.ts";
 
 interface ProgramPlan extends ProgramScript {
   readonly launch: Launch;

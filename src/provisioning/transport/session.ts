@@ -2,7 +2,7 @@
 
 import type { HttpAnswer, HttpRequest, TcpAnswer, TcpRequest } from "../host/question.ts";
 import type { Env } from "../host/step.ts";
-import type { BecomeMethod } from "./become-methods.ts";
+import type { Become } from "./become-methods.ts";
 import type { Dial } from "./dial.ts";
 import type { OptionLines } from "./ssh-config.ts";
 
@@ -44,15 +44,6 @@ export interface Shell {
   readonly user: string;
   /** One message: every frame in order. Rejects with code connection-lost when the connection ends in between. */
   exchange(frames: readonly Frame[]): Promise<readonly FrameResult[]>;
-}
-
-export interface Become {
-  readonly user: string;
-  readonly method: BecomeMethod;
-  readonly password?: string;
-  readonly flags?: readonly string[];
-  /** The program, where it is not found by its name. */
-  readonly exe?: string;
 }
 
 /** Becomes a user like postgres or www-data, who has no say in who users are and what they may do. */

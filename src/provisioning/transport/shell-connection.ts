@@ -6,7 +6,8 @@
 import type { ProvisionError } from "../../base/errors.ts";
 import { newNonce } from "../host/compile-questions.ts";
 import { decodeHostText } from "../host/host-text.ts";
-import { becomeFailed, isAsked, type Launch } from "./become-command.ts";
+import type { Become } from "./become-methods.ts";
+import { becomeFailed, isAsked, type Launch } from "./become-methods.ts";
 import type { Channel } from "./channel.ts";
 import { limits } from "./limits.ts";
 import { MarkReader } from "./mark-reader.ts";
@@ -21,7 +22,7 @@ import {
   resultOf,
   type Side,
 } from "./pending-message.ts";
-import type { Become, Frame, ShellProcess } from "./session.ts";
+import type { Frame, ShellProcess } from "./session.ts";
 import { lost, neverSpoke, noPrintf, noShell, otherShell, tooMuch } from "./shell-problems.ts";
 import { encodeMessage, preamble } from "./shell-text.ts";
 

@@ -1,7 +1,7 @@
 /** Why a shell cannot be had, or no longer. */
 import { ProvisionError } from "../../base/errors.ts";
+import type { Become } from "./become-methods.ts";
 import { limits } from "./limits.ts";
-import type { Become } from "./session.ts";
 
 export const lost = (host: string, why: string, cause?: unknown): ProvisionError =>
   new ProvisionError({

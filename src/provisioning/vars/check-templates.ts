@@ -8,7 +8,7 @@ import { filters, hasFilter, hasTest, tests } from "./expressions/builtins.ts";
 import { compileExpression, compileFile, compileString, isTemplate } from "./expressions/compile.ts";
 import { unknownName } from "./expressions/fault.ts";
 import { locate, locateInFile } from "./expressions/locate.ts";
-import { lookups, shortLookup } from "./expressions/lookups.ts";
+import { lookups, shortLookup } from "./expressions/run-lookup.ts";
 import { fileSyntax } from "./expressions/template-syntax.ts";
 import { Fault } from "./expressions/value.ts";
 import { expressionsIn } from "./expressions/walk.ts";

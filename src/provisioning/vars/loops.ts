@@ -4,10 +4,10 @@ import { isPlainName } from "../../base/is-plain-name.ts";
 import type { JsonValue } from "../../base/json.ts";
 import type { SourceNode } from "../source/node.ts";
 import { faultOf } from "./expressions/locate-faults.ts";
-import type { LookupCall } from "./expressions/lookup.ts";
-import { runLookup } from "./expressions/lookups.ts";
+import type { LookupCall } from "./expressions/lookup-types.ts";
 import { withinLimits } from "./expressions/render-budget.ts";
 import { Renderer } from "./expressions/renderer.ts";
+import { runLookup } from "./expressions/run-lookup.ts";
 import {
   aTypeName,
   Fault,

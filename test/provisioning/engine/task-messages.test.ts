@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { HostMessages, type TaskAttempt } from "../../../src/provisioning/engine/task/messages-of-attempt.ts";
+import { HostMessages, type TaskAttempt } from "../../../src/provisioning/engine/task/send-task-messages.ts";
 
 test("what a task waits for is told once, and makes what is known of hosts old each time", async () => {
   const told: string[] = [];

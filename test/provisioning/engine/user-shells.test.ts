@@ -3,7 +3,8 @@ import { expect, test } from "vitest";
 import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { UserShells } from "../../../src/provisioning/engine/machine/user-shells.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
-import type { Become, Session } from "../../../src/provisioning/transport/session.ts";
+import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
+import type { Session } from "../../../src/provisioning/transport/session.ts";
 
 const as = (user: string) => ({ ...actingAsLogin, become: { method: "sudo", user } as Become });
 const running = (...argv: string[]): readonly Step[] => [{ do: "run", why: "", argv }];

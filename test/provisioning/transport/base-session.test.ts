@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { BaseSession } from "../../../src/provisioning/transport/base-session.ts";
-import { type Launch, launchOf } from "../../../src/provisioning/transport/become-command.ts";
-import type { Become } from "../../../src/provisioning/transport/session.ts";
+import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
+import { type Launch, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
 
 const sudo = (user: string): Become => ({ user, method: "sudo" });
 

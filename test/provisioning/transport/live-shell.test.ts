@@ -1,6 +1,6 @@
 /** A user's shell stays there for the engine, whatever becomes of the connections behind it. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { launchOf } from "../../../src/provisioning/transport/become-command.ts";
+import { launchOf } from "../../../src/provisioning/transport/become-methods.ts";
 import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { LiveShell } from "../../../src/provisioning/transport/live-shell.ts";
 import { ShellConnection } from "../../../src/provisioning/transport/shell-connection.ts";

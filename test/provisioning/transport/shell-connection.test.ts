@@ -1,8 +1,8 @@
 /** What a shell's words mean, word by word and to the millisecond. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { type Launch, launchOf } from "../../../src/provisioning/transport/become-command.ts";
+import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
+import { type Launch, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
 import { limits } from "../../../src/provisioning/transport/limits.ts";
-import type { Become } from "../../../src/provisioning/transport/session.ts";
 import { ShellConnection } from "../../../src/provisioning/transport/shell-connection.ts";
 import { ScriptedHost } from "./scripted-host.ts";
 import { ask, brief, step, streaming } from "./sessions.ts";

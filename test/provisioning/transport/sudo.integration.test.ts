@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { BaseSession } from "../../../src/provisioning/transport/base-session.ts";
-import type { Become } from "../../../src/provisioning/transport/session.ts";
+import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
 import { because } from "../../support/because.ts";
 import { ask, brief, shellSession, step, streaming } from "./sessions.ts";
 

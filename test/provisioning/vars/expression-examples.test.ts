@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { filters, tests } from "../../../src/provisioning/vars/expressions/builtins.ts";
-import { lookups } from "../../../src/provisioning/vars/expressions/lookups.ts";
+import { lookups } from "../../../src/provisioning/vars/expressions/run-lookup.ts";
 import type { HostDirectory } from "../../../src/provisioning/vars/render-context.ts";
 import { contextOf, renderText, span } from "./contexts.ts";
 import {

@@ -5,7 +5,7 @@ import { z } from "zod";
 import { prometheusText } from "../../../src/scheduler/http/prometheus-text.ts";
 import { allMetrics } from "../../../src/scheduler/mesos/daemon/common-routes.ts";
 import { mesosMeanings } from "../../../src/scheduler/mesos/daemon/metric-meanings.ts";
-import { Timings } from "../../../src/scheduler/mesos/master/timings.ts";
+import { Timings } from "../../../src/scheduler/mesos/master/duration-metrics.ts";
 
 const goldenSchema = z.object({ metrics: z.record(z.string(), z.number()) });
 

@@ -3,7 +3,8 @@ import { z } from "zod";
 import { ProvisionError } from "../../../base/errors.ts";
 import { parseJson } from "../../../base/parse-json.ts";
 import { shellWords } from "../../../base/shell-quote.ts";
-import type { Become, Session } from "../../../provisioning/transport/session.ts";
+import type { Become } from "../../../provisioning/transport/become-methods.ts";
+import type { Session } from "../../../provisioning/transport/session.ts";
 import type { Service } from "../../services/services.ts";
 import type { LogLine } from "./log-line.ts";
 

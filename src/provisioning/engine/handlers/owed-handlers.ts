@@ -4,7 +4,7 @@ import { type ActingUser, actingAsLogin, rootBy } from "../machine/acting-user.t
 import type { Machine } from "../machine/machine.ts";
 import { becomeOf } from "../scope/become.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
-import type { FoundNote, HandlerEntry } from "../state/handler.ts";
+import type { FoundNote, HandlerEntry } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";

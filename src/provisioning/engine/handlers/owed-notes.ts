@@ -12,7 +12,7 @@ import { limits } from "../api/run-limits.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { writtenName } from "../scope/task-titles.ts";
-import type { FoundNote, Handler, OwedNote, WrittenNote } from "../state/handler.ts";
+import type { FoundNote, Handler, OwedNote, WrittenNote } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { HostPoint } from "../state/play-point.ts";
 import type { PlayState } from "../state/play-state.ts";

@@ -1,7 +1,7 @@
 /** The handlers of a play. A role that is used with several sets of variables has a handler for each. */
 import type { Statement } from "../../playbook/model.ts";
 import { writtenName } from "../scope/task-titles.ts";
-import type { HandlerEntry } from "../state/handler.ts";
+import type { HandlerEntry } from "../state/handler-types.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { enterBlock, enterRole, type StatementContext } from "../state/statement-context.ts";
 

@@ -3,7 +3,7 @@
  * question).
  */
 import type { Env } from "../../host/step.ts";
-import type { Become } from "../../transport/session.ts";
+import type { Become } from "../../transport/become-methods.ts";
 
 export interface ActingUser {
   readonly become: Become | null;

@@ -23,14 +23,14 @@ import {
   type QuestionBy,
   type Reply,
   type Timing,
-} from "./message.ts";
+} from "./message-types.ts";
 import { mayHaveMounted, networkMountsScript, readNetworkMounts } from "./network-mounts.ts";
 import { answersOf, isFramed, questionFrame } from "./question-frames.ts";
 import { ReconnectingSession } from "./reconnecting-session.ts";
 import { RoundTripTime } from "./round-trip-time.ts";
 import { runSteps } from "./run-steps.ts";
 import { ShellExpansion } from "./shell-expansion.ts";
-import { actualUser, baseFor, knownHome } from "./user-facts.ts";
+import { actualUser, baseFor, knownHome } from "./user-identity.ts";
 import { UserShells } from "./user-shells.ts";
 
 const nothingAsked = { asked: [], answers: [], atMs: 0, isWhole: true };

@@ -11,7 +11,8 @@ import { later } from "../../../base/timers.ts";
 import { newNonce } from "../../host/compile-questions.ts";
 import { decodeHostText, encodeHostText } from "../../host/host-text.ts";
 import type { Step, StepResult } from "../../host/step.ts";
-import type { Become, Program, Session } from "../../transport/session.ts";
+import type { Become } from "../../transport/become-methods.ts";
+import type { Program, Session } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
 import { farCommand } from "./check-rsync-command.ts";
 

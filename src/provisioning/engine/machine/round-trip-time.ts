@@ -1,6 +1,6 @@
 /** How much of a message's time was spent on the network, and how much on the host. */
 import type { FrameResult } from "../../transport/session.ts";
-import type { Timing } from "./message.ts";
+import type { Timing } from "./message-types.ts";
 
 export class RoundTripTime {
   /**

@@ -14,7 +14,7 @@ import type { Step, StepResult } from "../../host/step.ts";
 import type { Frame, FrameResult, Session, Shell } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
 import { type Bulk, bulkFrames, type DoneItem } from "./bulk-steps.ts";
-import type { Message, Timing } from "./message.ts";
+import type { Message, Timing } from "./message-types.ts";
 import { answersOf, questionFrame, withEnvironment } from "./question-frames.ts";
 import { relayRsync } from "./relay-rsync.ts";
 import {

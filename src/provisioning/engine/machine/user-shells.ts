@@ -3,8 +3,8 @@
  * that may have changed users, groups or sudo (rule: fresh shells).
  */
 import type { Step } from "../../host/step.ts";
+import type { Become } from "../../transport/become-methods.ts";
 import {
-  type Become,
   becomesNonRoot,
   type Frame,
   type FrameResult,

@@ -9,7 +9,7 @@ import { forgetOwed } from "../handlers/owed-notes.ts";
 import { forcesHandlers, wholeNumberOf } from "../scope/keyword-values.ts";
 import { handlerTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
-import type { Handler } from "../state/handler.ts";
+import type { Handler } from "../state/handler-types.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { RunStatements } from "../state/play-point.ts";
 import type { PlayState } from "../state/play-state.ts";

@@ -6,9 +6,9 @@ import type { Play } from "../../playbook/model.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { wantsFacts } from "../facts/wants-facts.ts";
 import { handlersOf } from "../handlers/play-handlers.ts";
-import { readPlayVarsFiles } from "../scope/play-vars-files.ts";
-import { checkTags } from "../scope/render-tags.ts";
+import { readPlayVarsFiles } from "../scope/read-vars-files.ts";
 import { playTitle, renderWithoutHost } from "../scope/render-without-host.ts";
+import { checkTags } from "../scope/task-tags.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import { importedRolesOf } from "../state/imported-role-vars.ts";
@@ -17,9 +17,9 @@ import type { RunState } from "../state/run-state.ts";
 import { aroundPlay } from "../state/statement-context.ts";
 import { askVarsPrompt } from "./ask-vars-prompt.ts";
 import { contactAll } from "./first-contact.ts";
-import { batchesOf } from "./host-batches.ts";
 import { modulesOf, tellMissing } from "./modules-in-use.ts";
 import { runSections, type Section, sectionsOf, upcomingFrom } from "./run-sections.ts";
+import { batchesOf } from "./serial-batches.ts";
 
 export interface PlaybookPlay {
   readonly play: Play;

@@ -3,8 +3,8 @@
  * over them.
  */
 import { ProvisionError } from "../../../base/errors.ts";
+import type { Become } from "../../transport/become-methods.ts";
 import { becomeMethodNamed, becomeMethodWords, usualBecomeMethod } from "../../transport/become-methods.ts";
-import type { Become } from "../../transport/session.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import type { HostPoint } from "../state/play-point.ts";
 import { keyword } from "../state/statement-context.ts";

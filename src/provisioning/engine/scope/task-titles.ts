@@ -1,7 +1,7 @@
 /** Names of tasks and handlers, as they are shown and notified. */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { Task } from "../../playbook/model.ts";
-import type { Handler } from "../state/handler.ts";
+import type { Handler } from "../state/handler-types.ts";
 import type { TaskVariables } from "./task-variables.ts";
 
 /** What cannot be rendered yet is shown as written, and so is the module of a task without a name. */

@@ -2,13 +2,13 @@
 import type { JsonObject } from "../../../base/json.ts";
 import type { FactKind } from "../../host/fact-subsets.ts";
 import type { FactRequest } from "../../host/facts-script.ts";
-import type { Become } from "../../transport/session.ts";
+import type { Become } from "../../transport/become-methods.ts";
 import type { Variable } from "../../vars/variable.ts";
 import type { HostRecap, TaskStatus } from "../api/events.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
-import type { QuestionBy } from "../machine/message.ts";
-import type { FoundNote, Handler, WrittenNote } from "./handler.ts";
+import type { QuestionBy } from "../machine/message-types.ts";
+import type { FoundNote, Handler, WrittenNote } from "./handler-types.ts";
 
 /** Why a host takes part in the play no longer. */
 export type Stop =

@@ -5,7 +5,7 @@
 import type { LimitFunction } from "p-limit";
 import type { Play, Role, Task } from "../../playbook/model.ts";
 import type { Variable } from "../../vars/variable.ts";
-import type { HandlerEntry } from "./handler.ts";
+import type { HandlerEntry } from "./handler-types.ts";
 import type { HostState } from "./host-state.ts";
 import type { RunState } from "./run-state.ts";
 import type { RoleInUse, StatementContext } from "./statement-context.ts";

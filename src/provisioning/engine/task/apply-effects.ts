@@ -10,7 +10,7 @@ import { keepingTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
 import { flagOf } from "../scope/keyword-values.ts";
-import { readPlayVarsFiles } from "../scope/play-vars-files.ts";
+import { readPlayVarsFiles } from "../scope/read-vars-files.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { RunState } from "../state/run-state.ts";

@@ -13,7 +13,7 @@ import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve
 import type { Machine } from "../machine/machine.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
-import type { Handler } from "../state/handler.ts";
+import type { Handler } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/play-point.ts";
 import {
@@ -28,9 +28,9 @@ import {
 } from "./async-jobs.ts";
 import { asActionSays, asItSays } from "./foreign-result.ts";
 import type { HostTask, LoopProgress } from "./host-task.ts";
-import { HostMessages } from "./messages-of-attempt.ts";
 import { actingUserOfTask, moduleContext, type PreparedTask, prepareTask } from "./prepare-task.ts";
 import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.ts";
+import { HostMessages } from "./send-task-messages.ts";
 import { emptyOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 export async function attemptTask(

@@ -17,7 +17,7 @@ import type { Machine } from "../machine/machine.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
 import { isUnknownAhead, withoutEffects, withUnknown } from "../scope/unknown-ahead.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
-import type { Handler } from "../state/handler.ts";
+import type { Handler } from "../state/handler-types.ts";
 import { conditionsOf } from "../state/statement-context.ts";
 import { isForItsTurn } from "./ask-ahead.ts";
 import type { HostTask, LoopProgress } from "./host-task.ts";

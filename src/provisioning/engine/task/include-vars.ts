@@ -7,7 +7,7 @@ import type { Effect } from "../../module-kit/module.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { mergedVariable } from "../../vars/merge-maps.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
-import { findVarsFile, readVarsFile } from "../scope/play-vars-files.ts";
+import { findVarsFile, readVarsFile } from "../scope/read-vars-files.ts";
 import { searchPath } from "../scope/search-path.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";

@@ -12,7 +12,7 @@ import { textNames } from "../../module-kit/arguments.ts";
 import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import { lastName } from "../../source/full-names.ts";
-import type { Become } from "../../transport/session.ts";
+import type { Become } from "../../transport/become-methods.ts";
 import { omitPlaceholder } from "../../vars/expressions/globals.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { limits } from "../api/run-limits.ts";

@@ -1,6 +1,6 @@
 /**
  * One module on one host: ask, decide, act, and again if the module says so. What the module wants is decided by its pure
- * functions; how questions and steps reach the host, and what travels with them, is messages-of-attempt.ts. Check mode ends
+ * functions; how questions and steps reach the host, and what travels with them, is send-task-messages.ts. Check mode ends
  * before the first step that would change something.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -18,7 +18,7 @@ import {
   type LostSteps,
   nobodyKnows,
 } from "../machine/lost-message.ts";
-import { failureResult, failureWords, stepFailure, type Taken, takenSteps } from "./step-results.ts";
+import { failureResult, failureWords, stepFailure, type Taken, takenSteps } from "./step-failure.ts";
 
 export interface ModuleRequest {
   readonly module: Module<unknown, unknown>;

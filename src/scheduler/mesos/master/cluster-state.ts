@@ -12,36 +12,9 @@ import type { Attribute } from "../protocol/resource.ts";
 import { Resources } from "../protocol/resources.ts";
 import type { SchedulerCall } from "../protocol/scheduler-call.ts";
 import type { KillPolicy, TaskInfo, TaskState, TaskStatus } from "../protocol/task.ts";
+import type { MasterSettings } from "./default-settings.ts";
 import { Ring } from "./ring.ts";
 import { UsageHistory } from "./usage-history.ts";
-
-export interface MasterSettings {
-  readonly agentPingTimeoutMs: number;
-  readonly maxAgentPingTimeouts: number;
-  readonly agentReregisterTimeoutMs: number;
-  /** 0: offers stay until used or declined. */
-  readonly offerTimeoutMs: number;
-  readonly maxCompletedFrameworks: number;
-  readonly maxCompletedTasksPerFramework: number;
-  /** Agents given up are remembered at most so many and so long. */
-  readonly maxLostAgents: number;
-  readonly lostAgentMemoryMs: number;
-  readonly heartbeatIntervalMs: number;
-  readonly roleWeights: Readonly<Record<string, number>>;
-}
-
-export const defaultMasterSettings: MasterSettings = {
-  agentPingTimeoutMs: 15_000,
-  maxAgentPingTimeouts: 5,
-  agentReregisterTimeoutMs: 600_000,
-  offerTimeoutMs: 0,
-  maxCompletedFrameworks: 50,
-  maxCompletedTasksPerFramework: 1000,
-  maxLostAgents: 102_400,
-  lostAgentMemoryMs: 14 * 86_400_000,
-  heartbeatIntervalMs: 15_000,
-  roleWeights: {},
-};
 
 /** What shows of a task once it is launched; its command went to the agent. */
 export type TaskSummary = Pick<

@@ -9,7 +9,7 @@ import {
   sharedUnsupportedUnless,
   tlsVariables,
 } from "../daemon/addresses.ts";
-import { defaultMasterSettings as settings } from "./cluster-state.ts";
+import { defaultMasterSettings as settings } from "./default-settings.ts";
 
 export const masterFlags = {
   zk: {

@@ -17,7 +17,7 @@ import { agentHelloSchema } from "../protocol/agent-link.ts";
 import { mesosVersion } from "../protocol/master-info.ts";
 import { schedulerCallSchema } from "../protocol/scheduler-call.ts";
 import { prepareWire } from "../protocol/wire.ts";
-import type { MasterSettings } from "./cluster-state.ts";
+import type { MasterSettings } from "./default-settings.ts";
 import { type masterFlags, masterSpec } from "./flags.ts";
 import { type MasterOptions, runMaster } from "./run-master.ts";
 

@@ -10,10 +10,10 @@ import type { Store } from "../../store.ts";
 import { BufferedStream } from "../daemon/buffered-stream.ts";
 import type { Candidacy, Electorate, Log } from "../daemon/coordination.ts";
 import { type MasterInfo, masterInfo } from "../protocol/master-info.ts";
-import type { MasterSettings } from "./cluster-state.ts";
 import { decide, type MasterCore, newMaster } from "./decide.ts";
+import type { MasterSettings } from "./default-settings.ts";
+import { Timings } from "./duration-metrics.ts";
 import { Registrar } from "./registrar.ts";
-import { Timings } from "./timings.ts";
 import type { Answer, MasterAction, MasterEvent } from "./turn.ts";
 
 export interface MasterDaemonOptions {

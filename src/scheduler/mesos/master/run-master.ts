@@ -11,7 +11,7 @@ import { clusterPages } from "../daemon/cluster-pages.ts";
 import type { Electorate, Log, RunningDaemon } from "../daemon/coordination.ts";
 import { filesRoutes } from "../daemon/files-api.ts";
 import { agentLinkRequests, agentLinkRoutes } from "./agent-link-api.ts";
-import { defaultMasterSettings, type MasterSettings } from "./cluster-state.ts";
+import { defaultMasterSettings, type MasterSettings } from "./default-settings.ts";
 import { libprocessRoutes } from "./libprocess-routes.ts";
 import { MasterDaemon } from "./master-daemon.ts";
 import { masterPages } from "./master-page.ts";

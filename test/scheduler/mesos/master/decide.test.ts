@@ -1,9 +1,6 @@
 import { describe, expect, test } from "vitest";
-import {
-  type AgentRecord,
-  defaultMasterSettings,
-  freeOf,
-} from "../../../../src/scheduler/mesos/master/cluster-state.ts";
+import { type AgentRecord, freeOf } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
+import { defaultMasterSettings } from "../../../../src/scheduler/mesos/master/default-settings.ts";
 import type { AgentOrder } from "../../../../src/scheduler/mesos/master/turn.ts";
 import { Resources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";

@@ -1,8 +1,8 @@
 /** The master at the edges of its rules: limits, the last millisecond, and what is said to whom. */
 import { describe, expect, test } from "vitest";
+import { Timings } from "../../../../src/scheduler/mesos/master/duration-metrics.ts";
 import { refuseMs } from "../../../../src/scheduler/mesos/master/offers.ts";
 import { Shares } from "../../../../src/scheduler/mesos/master/shares.ts";
-import { Timings } from "../../../../src/scheduler/mesos/master/timings.ts";
 import type { FrameworkInfo } from "../../../../src/scheduler/mesos/protocol/framework.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import type { TaskState } from "../../../../src/scheduler/mesos/protocol/task.ts";

@@ -3,6 +3,7 @@ import { jsonPieces } from "../../../../src/scheduler/http/json-text.ts";
 import { Query } from "../../../../src/scheduler/http/query.ts";
 import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
 import type { AgentRecord } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
+import { Timings } from "../../../../src/scheduler/mesos/master/duration-metrics.ts";
 import type { MasterDaemon } from "../../../../src/scheduler/mesos/master/master-daemon.ts";
 import { masterMetrics } from "../../../../src/scheduler/mesos/master/metrics.ts";
 import { operatorApiRoute } from "../../../../src/scheduler/mesos/master/operator-api.ts";
@@ -14,7 +15,6 @@ import {
   summaryModel,
   tasksModel,
 } from "../../../../src/scheduler/mesos/master/state-endpoints.ts";
-import { Timings } from "../../../../src/scheduler/mesos/master/timings.ts";
 import type { FrameworkInfo } from "../../../../src/scheduler/mesos/protocol/framework.ts";
 import { Story } from "../../../support/story.ts";
 import { offersIn, running, Stage, taskOn } from "./stage.ts";

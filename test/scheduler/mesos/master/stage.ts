@@ -1,11 +1,11 @@
 /** A master's core with a tape of what it did, and short names for what may happen to it. */
 
+import type { AgentRecord } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
+import { decide, type MasterCore, newMaster } from "../../../../src/scheduler/mesos/master/decide.ts";
 import {
-  type AgentRecord,
   defaultMasterSettings,
   type MasterSettings,
-} from "../../../../src/scheduler/mesos/master/cluster-state.ts";
-import { decide, type MasterCore, newMaster } from "../../../../src/scheduler/mesos/master/decide.ts";
+} from "../../../../src/scheduler/mesos/master/default-settings.ts";
 import type {
   Answer,
   MasterAction,

@@ -16,7 +16,7 @@ import { expandUser } from "../filters/paths.ts";
 import type { Syntax } from "../lexer.ts";
 import { limitText } from "../limit-size.ts";
 import { expressionLimits } from "../limits.ts";
-import type { Lookup, LookupCall } from "../lookup.ts";
+import type { Lookup, LookupCall } from "../lookup-types.ts";
 import { dataIn, literalIn } from "../rendered-string.ts";
 import { flagOf, textOf, wholeOf } from "../runtime.ts";
 import { templateFileSyntax } from "../template-syntax.ts";

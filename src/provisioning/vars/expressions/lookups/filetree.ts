@@ -4,7 +4,7 @@ import { isAbsolute, join } from "node:path";
 import { statPath } from "../../../../base/stat-path.ts";
 import { expandUser } from "../filters/paths.ts";
 import { expressionLimits } from "../limits.ts";
-import type { Lookup } from "../lookup.ts";
+import type { Lookup } from "../lookup-types.ts";
 import { str } from "../text.ts";
 import { Fault, type Value } from "../value.ts";
 

@@ -4,7 +4,7 @@ import { innerList } from "../filters/lists.ts";
 import { product } from "../filters/sets.ts";
 import { formatPercent } from "../format-percent.ts";
 import { limitItems } from "../limit-size.ts";
-import type { Lookup } from "../lookup.ts";
+import type { Lookup } from "../lookup-types.ts";
 import { flagOf } from "../runtime.ts";
 import { repr, str } from "../text.ts";
 import {

@@ -4,7 +4,7 @@ import { unquote } from "../../../source/split-key-values.ts";
 import { parseCsv } from "../csv.ts";
 import { nameFix } from "../fault.ts";
 import { exec, regexOf } from "../filters/regex.ts";
-import type { LookupCall } from "../lookup.ts";
+import type { LookupCall } from "../lookup-types.ts";
 import { flagOf, textOf, wholeOf } from "../runtime.ts";
 import { str } from "../text.ts";
 import { Fault, type Value } from "../value.ts";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { proxyVariables } from "../../../../base/proxy-variables.ts";
 import { splitLines } from "../../../python/split-lines.ts";
 import { expressionLimits } from "../limits.ts";
-import type { Lookup, LookupCall } from "../lookup.ts";
+import type { Lookup, LookupCall } from "../lookup-types.ts";
 import { flagOf, textOf, wholeOf } from "../runtime.ts";
 import { str } from "../text.ts";
 import { Fault, isMapping, mappingEntries } from "../value.ts";

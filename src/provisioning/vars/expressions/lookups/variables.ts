@@ -1,6 +1,6 @@
 /** Lookups of variables by name. */
 import { pythonRegExp } from "../../../python/regexp.ts";
-import type { Lookup } from "../lookup.ts";
+import type { Lookup } from "../lookup-types.ts";
 import { str } from "../text.ts";
 import { Fault, isList, isNumeric, Undefined, type Value } from "../value.ts";
 

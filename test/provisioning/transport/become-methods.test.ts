@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { becomeFailed, isAsked, launchOf } from "../../../src/provisioning/transport/become-command.ts";
+import { becomeFailed, isAsked, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
 
 const become = { user: "root", method: "sudo" } as const;
 const refused = (stderr: string, more = {}) =>

@@ -13,7 +13,7 @@ import { isChosen } from "../api/tag-choice.ts";
 import type { RunState } from "../state/run-state.ts";
 import { enterBlock, type RoleInUse, type StatementContext, tagsOf } from "../state/statement-context.ts";
 import { magicOfPlay, magicOfRole } from "./magic-variables.ts";
-import { readFirstVarsFile } from "./play-vars-files.ts";
+import { readFirstVarsFile } from "./read-vars-files.ts";
 import { renderWithoutHost } from "./render-without-host.ts";
 
 /** A play, as far as tags see it. */

@@ -1,6 +1,6 @@
 /** What a failed step registers, in the words that conditions of playbooks look for. */
 import { expect, test } from "vitest";
-import { failureWords, stepFailure, type Taken } from "../../../src/provisioning/engine/task/step-results.ts";
+import { failureWords, stepFailure, type Taken } from "../../../src/provisioning/engine/task/step-failure.ts";
 
 const taken = (step: object, result: object = {}): Taken =>
   ({ step: { do: "run", why: "run it", ...step }, result: { code: 1, ...result } }) as unknown as Taken;

@@ -10,14 +10,14 @@ import { OwedNotes } from "../handlers/owed-notes.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import { isLostConnection } from "../machine/lost-message.ts";
 import type { Machine } from "../machine/machine.ts";
-import type { Reply } from "../machine/message.ts";
-import type { Handler } from "../state/handler.ts";
+import type { Reply } from "../machine/message-types.ts";
+import type { Handler } from "../state/handler-types.ts";
 import { questionsAhead } from "./ask-ahead.ts";
 import type { TaskJob } from "./async-jobs.ts";
 import { bulkBehind, foundAt, type NotifyingBulk } from "./bulk-items.ts";
 import type { HostTask, LoopProgress } from "./host-task.ts";
 import type { Acted, Action, Asked, Lost, ModuleHost } from "./run-module.ts";
-import { takenSteps } from "./step-results.ts";
+import { takenSteps } from "./step-failure.ts";
 
 export interface TaskAttempt {
   readonly work: HostTask;

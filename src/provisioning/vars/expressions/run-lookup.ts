@@ -3,7 +3,7 @@
 import { ownEntry } from "../../../base/own-entry.ts";
 import { unknownName } from "./fault.ts";
 import { callForeign } from "./foreign.ts";
-import type { Lookup, LookupCall } from "./lookup.ts";
+import type { Lookup, LookupCall } from "./lookup-types.ts";
 import { controllerLookups } from "./lookups/controller.ts";
 import { filetree } from "./lookups/filetree.ts";
 import { listLookups } from "./lookups/lists.ts";
