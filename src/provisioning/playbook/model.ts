@@ -43,7 +43,7 @@ export interface Inherited {
   readonly debugger?: SourceNode;
 }
 
-/** A name, or a template that makes one or several: see engine/scope/task-tags.ts. */
+/** A name, or a template that makes one or several: see engine/scope/render-and-choose-tags.ts. */
 export type Tag = string | ScalarNode;
 
 /** Bare Jinja, without braces. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isWritten } from "../../../src/provisioning/engine/machine/lost-message.ts";
+import { isWritten } from "../../../src/provisioning/engine/machine/steps-after-lost-reply.ts";
 import type { Answers } from "../../../src/provisioning/host/question.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 

@@ -12,8 +12,7 @@ import { limits } from "../api/run-limits.ts";
 import { accountChange } from "./account-changes.ts";
 import { type ActingUser, actingAsLogin } from "./acting-user.ts";
 import { AnswerStore, type MachineState, questionKey } from "./answer-store.ts";
-import { HostRequests } from "./host-requests.ts";
-import { isLostConnection } from "./lost-message.ts";
+import { HostRequests } from "./http-from-host.ts";
 import {
   byActingUser,
   framedQuestions,
@@ -30,6 +29,7 @@ import { ReconnectingSession } from "./reconnecting-session.ts";
 import { RoundTripTime } from "./round-trip-time.ts";
 import { runSteps } from "./run-steps.ts";
 import { ShellExpansion } from "./shell-expansion.ts";
+import { isLostConnection } from "./steps-after-lost-reply.ts";
 import { actualUser, baseFor, knownHome } from "./user-identity.ts";
 import { UserShells } from "./user-shells.ts";
 

@@ -25,7 +25,7 @@ import { aroundHandlers, flatHandlers, withEntries } from "../handlers/play-hand
 import { flagOf } from "../scope/keyword-values.ts";
 import { itemsUnlessSkipped } from "../scope/loop-items.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
-import { checkTags, hasChosenTags } from "../scope/task-tags.ts";
+import { checkTags, hasChosenTags } from "../scope/render-and-choose-tags.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";

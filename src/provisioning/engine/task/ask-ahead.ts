@@ -14,7 +14,7 @@ import type { QuestionBy } from "../machine/message-types.ts";
 import { NotExpanded } from "../machine/shell-expansion.ts";
 import { MissingFacts } from "../scope/facts-needed-error.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
-import { hasChosenTags } from "../scope/task-tags.ts";
+import { hasChosenTags } from "../scope/render-and-choose-tags.ts";
 import { taskTitle } from "../scope/task-titles.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { isUnknownAhead } from "../scope/unknown-ahead.ts";

@@ -1,7 +1,7 @@
 /** A task on one host, with those who hear how it goes, and the progress of its loop. */
 import type { JsonValue } from "../../../base/json.ts";
 import type { DoneItem } from "../machine/bulk-steps.ts";
-import type { LostSteps } from "../machine/lost-message.ts";
+import type { LostSteps } from "../machine/steps-after-lost-reply.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/play-point.ts";
 import type { Upcoming } from "../state/upcoming-statements.ts";

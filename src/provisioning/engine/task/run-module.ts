@@ -17,7 +17,7 @@ import {
   isWritten,
   type LostSteps,
   nobodyKnows,
-} from "../machine/lost-message.ts";
+} from "../machine/steps-after-lost-reply.ts";
 import { failureResult, failureWords, stepFailure, type Taken, takenSteps } from "./step-failure.ts";
 
 export interface ModuleRequest {

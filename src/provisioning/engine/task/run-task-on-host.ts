@@ -4,17 +4,17 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/jso
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import type { DoneItem } from "../machine/bulk-steps.ts";
-import type { LostSteps } from "../machine/lost-message.ts";
+import type { LostSteps } from "../machine/steps-after-lost-reply.ts";
 import { MissingFacts } from "../scope/facts-needed-error.ts";
 import { itemsUnlessSkipped } from "../scope/loop-items.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import { conditionsOf, keyword } from "../state/statement-context.ts";
+import { type CurrentVariables, runItem, variablesWithResult } from "./conditions-and-retries.ts";
 import type { HostTask } from "./host-task.ts";
 import { outcomeOfError, unsureOutcomeOf } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
-import { type CurrentVariables, runItem, variablesWithResult } from "./run-item.ts";
 import { type ItemOutcome, loopOutcome, skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 export async function runTaskOnHost(work: HostTask): Promise<TaskOutcome> {

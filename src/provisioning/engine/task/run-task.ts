@@ -14,7 +14,7 @@ import type { TaskStatus } from "../api/events.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
 import { flagOf, wholeNumberOf } from "../scope/keyword-values.ts";
-import { hasChosenTags } from "../scope/task-tags.ts";
+import { hasChosenTags } from "../scope/render-and-choose-tags.ts";
 import { taskTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";

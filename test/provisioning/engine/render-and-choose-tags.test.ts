@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { checkTags, type TaggedPlay } from "../../../src/provisioning/engine/scope/task-tags.ts";
+import { checkTags, type TaggedPlay } from "../../../src/provisioning/engine/scope/render-and-choose-tags.ts";
 import { aroundPlay } from "../../../src/provisioning/engine/state/statement-context.ts";
 import { catalogue } from "../../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
