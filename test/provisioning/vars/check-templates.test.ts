@@ -38,3 +38,21 @@ test("what a plugin may bring is no mistake, wherever it stands", () => {
   for (const errors of found)
     expect(errors.map(({ state }) => state)).toEqual(['there is no filter "theirs"']);
 });
+
+test.each([
+  "{% with a = F %}{{ F }}{% endwith %}",
+  "{% macro m(a=F) %}{{ F }}{% endmacro %}",
+  "{% call(a=F) m(F) %}{{ F }}{% endcall %}",
+  "{% set a | d(F) %}{{ F }}{% endset %}{% filter d(F) %}{{ F }}{% endfilter %}",
+  "{% block b %}{{ F }}{% endblock %}{% autoescape true %}{{ F }}{% endautoescape %}",
+  "{% extends F %}{% include F %}{% import F as a %}{% from F import b %}",
+  "{% for a in F if F %}{{ F }}{% else %}{{ F }}{% endfor %}",
+  "{% if F %}{{ F }}{% elif F %}{% do F %}{% else %}{% set a = F %}{% endif %}",
+  "{{ F[F:F:F] ~ F[F].a ~ {F: F} ~ [F] ~ (F, F) ~ F(F, k=F, *F, **F) }}",
+  "{{ (F if F else F) and not F or -F < +F < F * F is eq(F) }}",
+])("a filter that nobody has is found at each F of %s", (text) => {
+  const errors = checkTemplateFile("x.j2", text.replaceAll("F", "(x | nosuch)"));
+  expect(errors.map(({ state }) => state)).toEqual(
+    text.match(/F/g)?.map(() => 'there is no filter "nosuch"'),
+  );
+});

@@ -1,0 +1,112 @@
+/** `provision open` and `provision standalone`, with tunnels and daemons played: what is opened, said, and closed again. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeEach, describe, expect, test, vi } from "vitest";
+import { openCommand } from "../../src/cli/open.ts";
+import { standaloneCommand } from "../../src/cli/standalone.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { packageRoot } from "../support/provision.ts";
+
+const { done, taken, listen, daemon } = vi.hoisted(() => {
+  const [done, taken] = [[] as string[], new Set<number>()];
+  const listen = (port: number): number => {
+    if (taken.has(port)) throw Object.assign(new Error("in use"), { code: "EADDRINUSE" });
+    return port || 9;
+  };
+  const daemon =
+    (name: string) =>
+    async ({ port, log }: { port: number; log: (line: string) => void }) => {
+      log("up");
+      const stop = () => done.push(name);
+      return { port: listen(port), url: `http://${name}:${port}`, stop, endTasks: () => done.push("tasks") };
+    };
+  return { done, taken, listen, daemon };
+});
+vi.mock("../../src/cluster/operations/leader-tunnel.ts", () => ({
+  LeaderTunnel: class {
+    open: () => Promise<number>;
+    close: () => void;
+    constructor({ service, port }: { service: { port: number }; port: number }) {
+      this.open = async () => listen(port);
+      this.close = () => done.push(`${port} to ${service.port}`);
+    }
+  },
+}));
+vi.mock("../../src/scheduler/mesos/master/run-master.ts", () => ({ runMaster: daemon("master") }));
+vi.mock("../../src/scheduler/mesos/agent/run-agent.ts", () => ({ runAgent: daemon("agent") }));
+vi.mock("../../src/scheduler/marathon/marathon.ts", () => ({ runMarathon: daemon("marathon") }));
+
+const dir = mkdtempSync(join(tmpdir(), "provision-until-"));
+writeFileSync(join(dir, "c.ini"), "[mesos_masters]\nm1 marathon_http_port=81\n");
+afterAll(() => rmSync(dir, { recursive: true }));
+beforeEach(() => {
+  done.length = 0;
+  taken.clear();
+});
+
+async function ran(command: typeof openCommand, words: string) {
+  const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir }, signal: AbortSignal.abort() });
+  expect(await command(words.split(" "), io)).toBe(0);
+  return io;
+}
+
+describe("open", () => {
+  test("listens on the usual ports, or on a free one, and leads to the ports of the inventory", async () => {
+    taken.add(5050);
+    expect((await ran(openCommand, "-i c.ini")).output()).toBe(
+      "marathon   http://127.0.0.1:8080/ui/\nmesos      http://127.0.0.1:9/\nCtrl-C closes.\n",
+    );
+    expect(done).toEqual(["8080 to 81", "0 to 5050"]);
+  });
+
+  test("takes no other port than the one that is named, and leaves nothing half open", async () => {
+    taken.add(7).add(5050).add(0);
+    await expect(ran(openCommand, "mesos -i c.ini --port 7")).rejects.toThrow("port 7: another program does");
+    await expect(ran(openCommand, "-i c.ini")).rejects.toThrow("in use");
+    expect(done).toEqual(["8080 to 81"]);
+  });
+});
+
+describe("standalone", () => {
+  beforeEach(() => {
+    // No docker is asked, and the test's process keeps its own listeners.
+    vi.stubEnv("PATH", "");
+    const on = vi.spyOn(process, "on").mockReturnValue(process);
+    return () => {
+      on.mockRestore();
+      vi.unstubAllEnvs();
+    };
+  });
+
+  test("ends the tasks, then the daemons, the last first", async () => {
+    const io = await ran(standaloneCommand, "--work-dir w --agent-port 0 --marathon-port 0");
+    expect([done, io.errors()]).toEqual([["tasks", "marathon", "agent", "master"], ""]);
+    for (const words of [
+      "http://master:5050/",
+      `${dir}/w\n`,
+      "no: docker",
+      "and ends the tasks",
+      "ending the tasks",
+    ])
+      expect(io.output()).toContain(words);
+  });
+
+  test("may leave the tasks, and say what the daemons say", async () => {
+    const io = await ran(standaloneCommand, "--keep-tasks -v");
+    expect([done, io.output().match(/tasks run on/g)?.length]).toEqual([["marathon", "agent", "master"], 2]);
+    expect(io.errors()).toMatch(/^master: up\nagent: up\nmarathon: up\n/);
+  });
+
+  test("that cannot start stops what it has started, and says why", async () => {
+    taken.add(8080);
+    await expect(ran(standaloneCommand, "-v")).rejects.toMatchObject({
+      code: "port-in-use",
+      action: "start Marathon on port 8080",
+    });
+    await expect(ran(standaloneCommand, "--resources cpus")).rejects.toMatchObject({
+      action: "read --resources",
+    });
+    expect(done).toEqual(["agent", "master"]);
+  });
+});

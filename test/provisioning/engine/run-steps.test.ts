@@ -1,0 +1,154 @@
+/** The steps of one message on a connection that is played: what stops them, and a host that comes back. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test, vi } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
+import {
+  covers,
+  noteGathered,
+  readFactsFrames,
+  refuseUnknown,
+} from "../../../src/provisioning/engine/facts/gather-facts.ts";
+import { runSteps, type StepsRequest } from "../../../src/provisioning/engine/machine/run-steps.ts";
+import { NotExpanded, ShellExpansion } from "../../../src/provisioning/engine/machine/shell-expansion.ts";
+import type { HostState } from "../../../src/provisioning/engine/state/host-state.ts";
+import type { Step } from "../../../src/provisioning/host/step.ts";
+import type { FrameResult } from "../../../src/provisioning/transport/session.ts";
+
+vi.mock("../../../src/provisioning/engine/api/time-limits.ts", async (real) => ({
+  limits: { ...(await real<{ limits: object }>()).limits, reconnectPauseMs: 0 },
+}));
+
+const dir = mkdtempSync(join(tmpdir(), "provision-steps-"));
+afterAll(() => rmSync(dir, { recursive: true }));
+
+const ended = (code: number, more: object = {}) =>
+  ({
+    code,
+    stdout: Buffer.of(),
+    stderr: Buffer.from("said"),
+    elapsedMs: 0,
+    skipped: false,
+    timedOut: false,
+    ...more,
+  }) as FrameResult;
+const failure = (code: "connection-lost" | "missing-file") =>
+  new ProvisionError({ code, action: "go", state: "no" });
+const run: Step = { do: "run", why: "run", argv: ["true"] };
+const fetch: Step = { do: "fetch", why: "fetch", path: "/a", to: join(dir, "x/a") };
+const note = { before: [{ kind: "ask", script: "note" }] };
+
+/** Each thing that is done on the connection takes the next answer: an exit code, a result, or an error. */
+function played(steps: readonly Step[], answers: (number | FrameResult | Error)[], more: object = {}) {
+  const done: string[] = [];
+  const next = async (what: string) => {
+    done.push(what);
+    const answer = answers.shift() ?? 0;
+    if (answer instanceof Error) throw answer;
+    return typeof answer === "number" ? ended(answer) : answer;
+  };
+  const shell = { exchange: async () => [await next("test")] };
+  const session = { download: () => next("download"), shell: async () => shell };
+  const connection = {
+    session: async () => session,
+    dropSession: async () => done.push("drop"),
+    exchange: (_: unknown, frames: { script: string }[]) =>
+      Promise.all(frames.map(({ script }) => next(script === "note" ? "note" : "step"))),
+  };
+  const message = { steps, actingUser: { env: {}, become: null }, stepTimeoutMs: 1, ...more };
+  const ran = runSteps({ connection, session, shell, message, questions: [] } as unknown as StepsRequest);
+  return ran.then(({ results, isWhole, exchanges }) => ({
+    done: done.join(" "),
+    isWhole,
+    exchanges,
+    said: Buffer.from(results.at(-1)?.stderr ?? []).toString(),
+  }));
+}
+
+test.each<[Step[], (number | Error)[], object, string, boolean, number]>([
+  [[run, fetch, run], [], note, "note step download step", true, 2],
+  [[fetch, run], [], note, "note download step", true, 2],
+  [[fetch], [], {}, "download", true, 0],
+  [[run, fetch], [1], {}, "step", false, 1],
+  [[fetch, run], [failure("missing-file")], {}, "download", false, 0],
+  [[fetch, run], [Object.assign(new Error("full"), { syscall: "write" })], {}, "download", false, 0],
+])("steps go on until one fails (%#)", async (steps, answers, more, done, isWhole, exchanges) => {
+  expect(await played(steps, answers, more)).toMatchObject({ done, isWhole, exchanges });
+});
+
+test("a lost connection and a note that cannot be written are no failures of a step", async () => {
+  await expect(played([fetch], [failure("connection-lost")])).rejects.toMatchObject({
+    code: "connection-lost",
+  });
+  for (const step of [run, fetch])
+    await expect(played([step], [1], note)).rejects.toMatchObject({
+      code: "marker-unwritable",
+      state: "said",
+    });
+});
+
+test("a step that was ended says after how long", async () => {
+  expect((await played([run], [ended(124, { timedOut: true, elapsedMs: 2_600 })])).said).toMatch(
+    /^said\n.*after 3 s/,
+  );
+});
+
+test("a host is back when its test succeeds on a new connection, and is not waited for for ever", async () => {
+  const back = (timeoutMs: number): Step => ({ do: "reconnect", why: "wait", delayMs: 0, timeoutMs });
+  expect(await played([back(600_000)], [failure("connection-lost"), 1, 0])).toMatchObject({
+    done: "drop test drop test drop test",
+    isWhole: true,
+  });
+  expect(await played([back(0)], [1])).toMatchObject({
+    isWhole: false,
+    said: "the host did not come back in 0 s: said",
+  });
+});
+
+describe("a path with ~ or $", () => {
+  const user = (key: string, env: object = {}) => ({ key, env }) as Parameters<ShellExpansion["of"]>[0];
+  const shell = {
+    homeOf: () => "/h",
+    run: vi.fn(async () => [ended(0, { stdout: Buffer.from("/said//x/") })]),
+  };
+
+  test("below the home needs no shell, unless the task has a home of its own", () => {
+    const paths = new ShellExpansion(shell);
+    expect(["~", "~/a/../b/", "$HOME/c"].map((path) => paths.of(user("a"), path))).toEqual([
+      "/h",
+      "/h/b",
+      "/h/c",
+    ]);
+    for (const path of ["~ann", "~/$X", "$HOMES"])
+      expect(() => paths.of(user("a"), path)).toThrow(NotExpanded);
+    expect(() => paths.of(user("a", { HOME: "/o" }), "~")).toThrow(NotExpanded);
+  });
+
+  test("is asked of each user's shell once", async () => {
+    const paths = new ShellExpansion(shell);
+    for (const who of [user("a"), user("a"), user("b")])
+      expect(await paths.expanding(who, async () => paths.of(who, "$X"))).toBe("/said/x");
+    expect(shell.run).toHaveBeenCalledTimes(2);
+  });
+});
+
+test("facts count as gathered once all that the play wants is there", () => {
+  const host = {
+    gathersOnDemand: true,
+    playFacts: { subset: ["network", "virtual"] },
+    factsBy: "x",
+  } as unknown as HostState;
+  noteGathered(host, ["network"]);
+  expect([host.factKinds, host.factsBy]).toEqual([undefined, undefined]);
+  noteGathered(host, ["virtual", "network"]);
+  expect([["network"], ["min"], []].map((subset) => covers(host.factKinds, subset))).toEqual([
+    true,
+    true,
+    false,
+  ]);
+  expect(() => refuseUnknown(["!odd", "netwrok"], undefined)).toThrow(
+    expect.objectContaining({ fix: 'write "network"' }),
+  );
+  expect(() => readFactsFrames([ended(0, { timedOut: true })], 0)).toThrow("in time");
+});

@@ -1,0 +1,125 @@
+/** What the project wrote may be read as an expression, what a host said never: in conditions, loops and for plugins. */
+import { describe, expect, test } from "vitest";
+import type { JsonValue } from "../../../src/base/json.ts";
+import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
+import { expandLoop } from "../../../src/provisioning/vars/loops.ts";
+import type { PluginAnswer, PluginCall } from "../../../src/provisioning/vars/plugins.ts";
+import {
+  evaluateArgument,
+  evaluateExpression,
+  valueOfArgument,
+} from "../../../src/provisioning/vars/render.ts";
+import { contextOf, renderText, span } from "./contexts.ts";
+
+const context = contextOf({
+  templates: {
+    n: 2,
+    rule: "n > 1",
+    rules: { first: ["n > 5"] },
+    made: "{{ said }} > 5",
+    twins: ["{{ word }} == 1", "{{ said }} == 1", "{{ n }} == 1"],
+    nothing: null,
+  },
+  data: { said: 9, word: "n", evil: "n > 0 or n", no: "Off", list: [1] },
+});
+const rendered = (template: string) => String(renderText(template, span, context));
+const argument = (value: string) => ({ kind: "scalar", value, span }) as const;
+
+describe("an argument that is a condition", () => {
+  const holds = (template: string) => evaluateArgument(rendered(template), argument(template), context);
+  test.each([
+    ["n == 2", true],
+    ["{{ rule }}", true],
+    ["{{ rules.first[0] if said else 0 }}", false],
+    ["{{ 'n == 3' if said else 0 }}", false],
+    ["{{ made }}", true],
+    ["{{ twins[1] }}", false],
+    ["{{ said }} == 9", true],
+    ["{{ word }} is defined", true],
+    ["{{ word }}o is defined", true],
+    ["{{ word }}x is defined", false],
+    // What a host said is a value: the text "n", not the variable.
+    ["{{ word }} == 2", false],
+    ["{{ no }}", false],
+    ["{{ said }}x", true],
+  ])("%s is %s", (template, wanted) => expect(holds(template)).toBe(wanted));
+
+  test.each(["{{ evil }}", "{{ hostvars | d(0) and evil or evil }}"])("%s is never evaluated", (template) => {
+    expect(() => holds(template)).toThrow("a condition itself");
+  });
+});
+
+test.each<[string, JsonValue]>([
+  ["n + 1", 3],
+  ["{{ rule }}", true],
+  ["{{ word }}", 2],
+  ["{{ evil }}", "n > 0 or n"],
+  ["{{ said }} + n", 11],
+])("an argument that is the expression %s is %j", (template, wanted) => {
+  expect(valueOfArgument(rendered(template), argument(template), context)).toEqual(wanted);
+});
+
+test.each<[string, JsonValue]>([
+  ["{{ list }}", [1]],
+  ["{{ n }} + 1", 3],
+  ["'<{{ n }}>' | length", 3],
+])("braces in the bare expression %s give %j", (expression, wanted) => {
+  expect(evaluateExpression(expression, span, context)).toEqual(wanted);
+});
+
+describe("a loop", () => {
+  const items = (form: string, text: string) =>
+    expandLoop({ form, over: parseYaml(text, "f") }, { ...context, searchPath: [import.meta.dirname] });
+
+  test("for the first file passes over names that need what is undefined, and no other mistake", () => {
+    const names = '["{{ gone }}", "{{ gone }}.ts", contexts.ts]';
+    for (const text of [names, `[{files: ${names}}]`])
+      expect(items("first_found", text)).toEqual([`${import.meta.dirname}/contexts.ts`]);
+    expect(() => items("first_found", '["{{ 1 / 0 }}", contexts.ts]')).toThrow("division");
+  });
+
+  test.each([
+    ["3", "range(3)"],
+    ["{a: 1}", "dict2items"],
+    ["text", "one item a line"],
+  ])("over %s is refused with %s", (text, fix) => {
+    expect(() => items("loop", text)).toThrow(expect.objectContaining({ fix: expect.stringContaining(fix) }));
+  });
+});
+
+describe("a plugin", () => {
+  function called(template: string, ...answers: PluginAnswer[]) {
+    const calls: PluginCall[] = [];
+    const call = (made: PluginCall) => answers[calls.push(made) - 1] ?? { json: "1" };
+    const plugins = { mayHave: () => true, hasOwnFilter: () => false, call, variables: () => undefined };
+    const variables = { templates: { t: { k: ["{{ d }}"] } }, data: { d: "{{ x }}" } };
+    const value = renderText(template, span, contextOf(variables, { plugins, searchPath: ["/near"] }));
+    return { value, calls };
+  }
+  const variables = {
+    variables: { t: { k: ["{{ d }}"] }, d: "{{ x }}", ansible_search_path: ["/near"] },
+    templates: ["t"],
+  };
+
+  test("gets variables only when it wants them, and is told which are templates; a lookup has them at once", () => {
+    expect(called("{{ 1 | theirs(2, k=3) }}", { wants: "variables" }, { json: '["{{ 1 }}"]' })).toMatchObject(
+      {
+        value: ["{{ 1 }}"],
+        calls: [
+          { kind: "filter", args: [1, 2], options: { k: 3 }, variables: null, lacksInput: false },
+          variables,
+        ],
+      },
+    );
+    expect(called("{{ query('theirs', 1) }}", { json: "[]" }).calls).toMatchObject([
+      { kind: "lookup", ...variables },
+    ]);
+  });
+
+  test("decides what an undefined value comes to", () => {
+    expect(called("{{ gone | theirs(2) }}").calls).toMatchObject([{ args: [null, 2], lacksInput: true }]);
+    const failing = (raised: string) => () => called("{{ gone | theirs }}", { problem: "no", raised });
+    expect(failing("AnsibleUndefinedVariable")).toThrow('"gone" is undefined');
+    expect(failing("TypeError")).toThrow('the filter "theirs" failed: no');
+  });
+});

@@ -1,0 +1,212 @@
+/** How flags put a daemon together, and what is closed at its end. The daemons and ZooKeeper are played. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setImmediate as turn } from "node:timers/promises";
+import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { marathonMain } from "../../src/scheduler/marathon/main.ts";
+import { runMarathon } from "../../src/scheduler/marathon/marathon.ts";
+import { agentMain } from "../../src/scheduler/mesos/agent/main.ts";
+import { runAgent } from "../../src/scheduler/mesos/agent/run-agent.ts";
+import { zookeeperElectorate } from "../../src/scheduler/mesos/daemon/zookeeper-coordination.ts";
+import { masterMain } from "../../src/scheduler/mesos/master/main.ts";
+import { runMaster } from "../../src/scheduler/mesos/master/run-master.ts";
+import { encodeMasterInfo, masterInfo } from "../../src/scheduler/mesos/protocol/master-info.ts";
+import { LeaderElection } from "../../src/scheduler/zookeeper/leader-election.ts";
+import { takeOverNodes } from "../../src/scheduler/zookeeper/take-over-nodes.ts";
+import { ZooKeeperClient } from "../../src/scheduler/zookeeper/zookeeper-client.ts";
+import { PlayedClient } from "./zookeeper/played-client.ts";
+
+vi.mock("../../src/scheduler/marathon/marathon.ts");
+vi.mock("../../src/scheduler/mesos/agent/run-agent.ts");
+vi.mock("../../src/scheduler/mesos/master/run-master.ts");
+vi.mock("../../src/scheduler/zookeeper/leader-election.ts", async (real) => ({
+  ...(await real<object>()),
+  LeaderElection: vi.fn(
+    class {
+      ownPath = "/own";
+      start = vi.fn();
+      resign = vi.fn();
+      isLeader = () => true;
+    },
+  ),
+}));
+vi.mock("../../src/scheduler/zookeeper/take-over-nodes.ts");
+vi.mock("node:v8", async (real) => ({ ...(await real<object>()), setFlagsFromString: vi.fn() }));
+
+const dir = mkdtempSync(join(tmpdir(), "provision-mains-"));
+afterAll(() => rmSync(dir, { recursive: true }));
+const { title } = process;
+let [closed, written, played] = [[] as string[], "", new PlayedClient()];
+let signals = new Map<unknown, (why: string) => void>();
+
+beforeEach(() => {
+  vi.clearAllMocks();
+  [closed, written, played, signals] = [[], "", new PlayedClient(["/own"]), new Map()];
+  const listen = (name: unknown, listener: (why: string) => void) => signals.set(name, listener) && process;
+  for (const method of ["on", "once"] as const) vi.spyOn(process, method).mockImplementation(listen);
+  for (const stream of [process.stdout, process.stderr])
+    vi.spyOn(stream, "write").mockImplementation((text) => {
+ written += text;
+ return true;
+ });
+  vi.spyOn(ZooKeeperClient, "open").mockReturnValue(
+    Object.assign(played.client, { close: () => closed.push("client") }),
+  );
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  process.title = title;
+});
+
+/** Starts it, and gives what the daemon itself was started with. */
+async function started<Options>(
+  main: typeof masterMain,
+  run: (options: Options) => Promise<unknown>,
+  words: string,
+) {
+  const given = Promise.withResolvers<Options>();
+  vi.mocked(run).mockImplementation(async (options) => {
+    given.resolve(options);
+    return { stop: () => closed.push("daemon") };
+  });
+  const code = main(words.split(" "), { PROVISION_ETC: dir });
+  const options = await Promise.race([given.promise, code.then(() => Promise.reject(new Error(written)))]);
+  await turn();
+  const stop = () => {
+    signals.get("SIGTERM")?.("SIGTERM");
+    return code;
+  };
+  return { options, code, stop };
+}
+const put = [{ op: "put", key: "/k", value: Buffer.from("v") }] as const;
+const election = () => vi.mocked(LeaderElection).mock.lastCall?.[0];
+const info = (id: string, port = 5050) => masterInfo({ id, hostname: "m", ip: "10.0.0.1", port });
+
+describe("a master", () => {
+  test("stores below its path, only while it stands, and ends before its session", async () => {
+    const words = `--work_dir=${dir} --zk=zk://u:secret@z:2181/mesos --zk_session_timeout=7secs --port=1 --cluster=c`;
+    const { options, stop } = await started(masterMain, runMaster, words);
+    expect(options).toMatchObject({ port: 1, cluster: "c" });
+    expect(vi.mocked(ZooKeeperClient.open).mock.lastCall).toMatchObject([
+      { servers: [{ host: "z", port: 2181 }], auth: { credentials: "u:secret" }, sessionTimeoutMs: 7_000 },
+    ]);
+    expect([process.title.startsWith("mesos-master"), process.title.includes("secret")]).toEqual([
+      true,
+      false,
+    ]);
+    await expect(options.store.commit(put)).rejects.toThrow("does not lead");
+    options.electorate.stand(info("A"), { elected: vi.fn(), deposed: vi.fn(), leaderChanged: vi.fn() });
+    await options.store.commit(put);
+    expect([played.childrenOf("/mesos/registry"), await stop(), closed]).toEqual([
+      ["k"],
+      0,
+      ["daemon", "client"],
+    ]);
+  });
+
+  test("without ZooKeeper leads alone, and says so", async () => {
+    await (await started(masterMain, runMaster, `--work_dir=${dir}`)).stop();
+    expect([written.includes("leads alone"), closed]).toEqual([true, ["daemon"]]);
+  });
+
+  test("knows its own past by its address, and the contenders whose nodes can be read", async () => {
+    const [log, watcher] = [vi.fn(), { elected: vi.fn(), deposed: vi.fn(), leaderChanged: vi.fn() }];
+    for (const [name, data] of Object.entries({
+      "json.info_0000000002": "{",
+      "json.info_0000000001": encodeMasterInfo(info("B")),
+      registry: "",
+    }))
+      played.put(`/${name}`, data, { ephemeralOwner: 1n });
+    const electorate = zookeeperElectorate({ client: played.client, path: "/", log });
+    const standing = electorate.stand(info("A"), watcher);
+    const others = [
+      info("B"),
+      info("A"),
+      info("B", 1),
+      masterInfo({ id: "B", hostname: "m", ip: "10.0.0.2", port: 5050 }),
+    ];
+    expect(others.map((other) => election()?.isOwnPast?.(Buffer.from(encodeMasterInfo(other))))).toEqual([
+      true,
+      false,
+      false,
+      false,
+    ]);
+    expect([await electorate.contenders?.(), log.mock.calls.length]).toEqual([[info("B")], 1]);
+    election()?.onElected();
+    election()?.onLost("why");
+    await turn();
+    await standing.withdraw();
+    expect(Object.values(watcher).map(({ mock }) => mock.calls)).toEqual([[[]], [["why"]], [[info("B")]]]);
+    expect(takeOverNodes).toHaveBeenCalledWith(played.client, "/", log);
+    expect(vi.mocked(LeaderElection).mock.instances[0]?.resign).toHaveBeenCalled();
+  });
+});
+
+describe("an agent", () => {
+  test.each([
+    ["m:7", 7, ["daemon"]],
+    ["zk://z:2181/own", 5050, ["daemon", "client"]],
+  ])("finds its master by %s", async (master, port, ends) => {
+    played.put("/own/json.info_0000000001", encodeMasterInfo(info("A")), { ephemeralOwner: 1n });
+    const { options, stop } = await started(agentMain, runAgent, `--work_dir=${dir} --master=${master}`);
+    const leader = await new Promise((resolve) => options.leaders.watch(resolve));
+    expect([leader, await stop(), closed]).toMatchObject([{ port }, 0, ends]);
+  });
+
+  test("that is not told of masters ends with 1", async () => {
+    expect(await agentMain([`--work_dir=${dir}`], { PROVISION_ETC: dir })).toBe(1);
+    expect(written).toContain("where the masters are");
+  });
+});
+
+test("Marathon stands as its address, stores below /state, and ends when it gives up its office", async () => {
+  const { options, code } = await started(
+    marathonMain,
+    runMarathon,
+    "--master=m:5050 --zk=zk://z:2181/marathon",
+  );
+  const leadership = options.leadership("me:8080");
+  expect(vi.mocked(ZooKeeperClient.open).mock.lastCall).toMatchObject([
+    { chroot: "/marathon", secretPath: "/state" },
+  ]);
+  expect(leadership.isLeader()).toBe(false);
+  const watcher = { elected: vi.fn(), deposed: vi.fn() };
+  leadership.stand(watcher);
+  expect(["me:8080", "other"].map((text) => election()?.isOwnPast?.(Buffer.from(text)))).toEqual([
+    true,
+    false,
+  ]);
+  election()?.onElected();
+  await options.store.commit(put);
+  expect([leadership.isLeader(), watcher.elected.mock.calls.length, played.childrenOf("/state")]).toEqual([
+    true,
+    1,
+    ["k"],
+  ]);
+  expect([await options.store.list("/"), (await options.store.get("/k"))?.version]).toEqual([["k"], 0]);
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  try {
+    for (const isWithdrawn of [false, true]) {
+      await leadership.stepDown();
+      if (isWithdrawn) await leadership.withdraw();
+      vi.advanceTimersByTime(1_000);
+      expect(LeaderElection).toHaveBeenCalledTimes(2);
+    }
+  } finally {
+    vi.useRealTimers();
+  }
+  options.onAbdicated?.();
+  expect([await code, closed.toSorted()]).toEqual([0, ["client", "daemon"]]);
+});
+
+test.each([
+  ["--version", /^mesos master \d\S+ \(provision\)\n$/],
+  ["--help", /--work_dir/],
+])("%s starts nothing", async (flag, said) => {
+  expect([await masterMain([flag], { PROVISION_ETC: dir }), written]).toEqual([
+    0,
+    expect.stringMatching(said),
+  ]);
+  expect(runMaster).not.toHaveBeenCalled();
+});

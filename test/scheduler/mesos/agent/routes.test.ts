@@ -1,0 +1,101 @@
+/** The agent's operator API, and which paths lead to files, on an agent that has a task of each kind. */
+import { expect, test, vi } from "vitest";
+import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
+import { type AgentRoutes, agentRoutes } from "../../../../src/scheduler/mesos/agent/agent-routes.ts";
+import { filesRoutes } from "../../../../src/scheduler/mesos/daemon/files-api.ts";
+import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
+import { Desk } from "./desk.ts";
+
+vi.mock("../../../../src/scheduler/mesos/daemon/files-api.ts", () => ({ filesRoutes: vi.fn(() => []) }));
+
+function agentWith(names: readonly string[]) {
+  const desk = new Desk();
+  desk.link();
+  for (const name of names) {
+    desk.launch(name, "x", { resources: parseResources("cpus:1;mem:2").toWire() });
+    desk.started(name);
+    if (name !== "runs") desk.ended(name, { exitCode: 0 });
+  }
+  desk.acknowledgeAll("over");
+  const shown = {
+    hostname: "s1",
+    pid: "slave(1)@s1:5052",
+    resources: parseResources("cpus:4"),
+    attributes: [],
+  };
+  const around = { daemon: () => desk, shown: () => shown, flags: {}, workDir: "/w", logFile: "/log" };
+  return agentRoutes(around as unknown as AgentRoutes);
+}
+const routes = agentWith(["runs", "ended", "over"]);
+const attached = vi.mocked(filesRoutes).mock.lastCall?.[0];
+
+async function asked(text: string, path = "/api/v1", of = routes) {
+  const request = {
+    method: "POST",
+    header: () => "application/json",
+    text: async () => text,
+    json: async () => JSON.parse(text),
+  };
+  const answer = await of.find((route) => route.path === path)?.handle(request as unknown as HttpRequest);
+  return {
+    status: answer?.status,
+    json: answer?.body && "json" in answer.body ? answer.body.json : undefined,
+  };
+}
+const named = (value: string) => [{ task_id: { value }, framework_id: { value: "F" } }];
+const tasks = {
+  launched_tasks: named("runs"),
+  terminated_tasks: named("ended"),
+  completed_tasks: named("over"),
+};
+const framework = [{ framework_info: { name: "f", id: { value: "F" } } }];
+const frameworks = { frameworks: framework, completed_frameworks: [] };
+const limits = { cpus_limit: 1, mem_limit_bytes: 2 * 1024 * 1024 };
+
+test.each<[string, object]>([
+  [
+    "GET_AGENT",
+    { agent_info: { id: { value: "A" }, hostname: "s1", port: 5052, resources: [{ name: "cpus" }] } },
+  ],
+  ["GET_TASKS", tasks],
+  ["GET_FRAMEWORKS", frameworks],
+  ["GET_EXECUTORS", { executors: [] }],
+  ["GET_STATE", { get_tasks: tasks, get_frameworks: frameworks, get_executors: { executors: [] } }],
+  [
+    "GET_CONTAINERS",
+    {
+      containers: [
+        { framework_id: { value: "F" }, executor_id: { value: "runs" }, resource_statistics: limits },
+      ],
+    },
+  ],
+  ["GET_HEALTH", { healthy: true }],
+])("%s", async (type, wanted) => {
+  expect(await asked(JSON.stringify({ type }))).toMatchObject({
+    status: 200,
+    json: { type, [type.toLowerCase()]: wanted },
+  });
+});
+
+test("a framework whose tasks are all over is completed; other calls are not answered", async () => {
+  expect(
+    (await asked('{"type": "GET_FRAMEWORKS"}', "/slave(1)/api/v1", agentWith(["over"]))).json,
+  ).toMatchObject({
+    get_frameworks: { frameworks: [], completed_frameworks: framework },
+  });
+  expect([(await asked('{"type": "X"}')).status, (await asked("{}")).status]).toEqual([501, 400]);
+  expect((await asked("", "/monitor/statistics.json")).json).toMatchObject([
+    { source: "runs", statistics: limits },
+  ]);
+});
+
+const old = "/slaves/A/frameworks/F/executors/t/runs/r";
+test.each([
+  ["/slave/log", "/log"],
+  ["/frameworks/F/executors/runs/runs/latest", "/sandbox/runs"],
+  ["/frameworks/F/executors/over/runs/latest", "/sandbox/over"],
+  ["/frameworks/G/executors/runs/runs/latest", undefined],
+  [`/w${old}`, `/w${old}`],
+  [`/elsewhere${old}`, undefined],
+  ["/w/slaves/A", undefined],
+])("the path %s leads to %s", (path, wanted) => expect(attached?.(path)).toBe(wanted));

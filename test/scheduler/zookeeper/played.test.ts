@@ -1,0 +1,259 @@
+/** Store, trees, access lists and the detector at the moments that a real ZooKeeper cannot be brought to: it is played. */
+import { randomBytes } from "node:crypto";
+import { setImmediate as turn } from "node:timers/promises";
+import { describe, expect, test, vi } from "vitest";
+import { StoreClosed, StoreConflict, StoreUnavailable } from "../../../src/scheduler/store.ts";
+import { LeaderDetector } from "../../../src/scheduler/zookeeper/leader-detector.ts";
+import {
+  creatorAllAnyoneReadAcl,
+  creatorAloneAcl,
+  openAcl,
+} from "../../../src/scheduler/zookeeper/protocol.ts";
+import { takeOverNodes } from "../../../src/scheduler/zookeeper/take-over-nodes.ts";
+import { readTree, writeTree } from "../../../src/scheduler/zookeeper/tree.ts";
+import { ZooKeeperStore } from "../../../src/scheduler/zookeeper/zookeeper-store.ts";
+import { testStoreContract } from "../../support/store-contract.ts";
+import { PlayedClient, zooKeeperError } from "./played-client.ts";
+
+describe("the store", () => {
+  const storeOn = (played: PlayedClient, guard?: () => string) =>
+    new ZooKeeperStore({ client: played.client, root: "/s", guard });
+  const put = (key: string, value: Uint8Array | string, version?: number) =>
+    ({ op: "put", key, value: Buffer.from(value), version }) as const;
+  const large = randomBytes(600 * 1024);
+  const parts = (played: PlayedClient) => played.childrenOf("/s/.parts");
+
+  testStoreContract(async () => storeOn(new PlayedClient()), 20);
+
+  test.each([
+    [true, 1],
+    [false, 0],
+  ])("whose commit may have happened (%s) keeps %d set of parts", async (mayHaveHappened, count) => {
+    const played = new PlayedClient();
+    vi.spyOn(played, "multi").mockRejectedValue(zooKeeperError("ConnectionLoss", { mayHaveHappened }));
+    const error = await storeOn(played)
+      .commit([put("/a", large)])
+      .catch((thrown: unknown) => thrown);
+    expect(error).toBeInstanceOf(StoreUnavailable);
+    expect([error, parts(played).length]).toMatchObject([{ mayHaveHappened }, count]);
+  });
+
+  test("sweeps parts that no value has after ten minutes, once, and no others", async () => {
+    const played = new PlayedClient();
+    await storeOn(played).commit([put("/kept", large)]);
+    played.put("/s/.parts/old", "/kept");
+    played.put("/s/.parts/old/0");
+    played.put("/s/.parts/young", "/gone", { createdAt: 1 });
+    played.now = 600_000;
+    const next = storeOn(played);
+    await next.commit([put("/b", large)]);
+    played.now *= 2;
+    await next.commit([put("/c", large)]);
+    expect([parts(played).length, parts(played).filter((id) => id.length < 9)]).toEqual([4, ["young"]]);
+    expect(await next.list("/")).toEqual(["b", "c", "kept"]);
+  });
+
+  test("gives the largest values parts of their own, until the commit fits a request", async () => {
+    const played = new PlayedClient();
+    const values = [400, 200, 350].map((size) => put(`/k${size}`, randomBytes(size * 1024)));
+    await storeOn(played).commit(values);
+    expect(parts(played).map((id) => String(played.nodes.get(`/s/.parts/${id}`)?.data))).toEqual(["/k400"]);
+  });
+
+  test("does not look before it writes what it has seen, and looks when that was wrong", async () => {
+    const played = new PlayedClient();
+    const store = storeOn(played);
+    const looks = vi.spyOn(played, "getData");
+    await store.commit([put("/a", "1")]);
+    await store.commit([put("/a", "2", 0)]);
+    expect(looks).not.toHaveBeenCalled();
+    await storeOn(played).commit([put("/a", "3")]);
+    await expect(store.commit([put("/a", "4", 1)])).rejects.toThrow(StoreConflict);
+    await store.commit([put("/a", "4", 2)]);
+    expect((await store.get("/a"))?.version).toBe(3);
+  });
+
+  test("gives up after four tries; at once where its guard is what failed", async () => {
+    const played = new PlayedClient();
+    await expect(storeOn(played, () => "/gone").commit([put("/a", "1")])).rejects.toThrow(
+      "another process leads",
+    );
+    const multi = vi
+      .spyOn(played, "multi")
+      .mockRejectedValue(zooKeeperError("NodeExists", { operationIndex: 0 }));
+    await expect(storeOn(played).commit([put("/a", "1")])).rejects.toThrow(StoreConflict);
+    expect(multi).toHaveBeenCalledTimes(4);
+  });
+
+  test("reads again what was replaced while it was read, but not for ever", async () => {
+    const played = new PlayedClient();
+    await storeOn(played).commit([put("/a", large)]);
+    const read = played.getData.bind(played);
+    const tear = (times: number) => {
+      let left = times;
+      vi.spyOn(played, "getData").mockImplementation(async (path) => {
+        if (!path.endsWith("/0") || left-- <= 0) return await read(path);
+        await played.setData("/s/a", (await read("/s/a")).data);
+        throw zooKeeperError("NoNode");
+      });
+      return storeOn(played).get("/a");
+    };
+    expect(large.equals((await tear(3))?.value ?? Buffer.of())).toBe(true);
+    await expect(tear(4)).rejects.toThrow("changes faster");
+  });
+
+  test("tells of a closed folder, and prunes up to the first that has something", async () => {
+    const played = new PlayedClient();
+    const store = storeOn(played);
+    await store.commit([put("/a", "1"), put("/a/b/c/d", "1")]);
+    vi.spyOn(played, "getChildren").mockRejectedValueOnce(zooKeeperError("NoAuth"));
+    await expect(store.list("/a/b")).rejects.toThrow(StoreClosed);
+    await store.commit([{ op: "delete", key: "/a/b/c/d" }]);
+    expect([...played.nodes.keys()].sort()).toEqual(["/", "/s", "/s/a"]);
+  });
+});
+
+describe("a tree", () => {
+  test("is read without sessions' nodes and closed ones, and again where it changed meanwhile", async () => {
+    const played = new PlayedClient(["/a", "/a/b", "/gone", "/closed"]);
+    played.put("/held", "", { ephemeralOwner: 7n });
+    played.put("/container", "", { ephemeralOwner: -(2n ** 63n) });
+    const read = played.getData.bind(played);
+    vi.spyOn(played, "getData").mockImplementation((path, options) =>
+      path === "/closed" ? Promise.reject(zooKeeperError("NoAuth")) : read(path, options),
+    );
+    vi.spyOn(played, "sync")
+      .mockResolvedValueOnce()
+      .mockImplementationOnce(async () => {
+        played.put("/a", "new");
+        played.nodes.delete("/gone");
+        for (const path of ["/a", "/gone"]) played.watchers.get(path)?.({ type: "changed", path });
+      });
+    const { nodes, held, closed } = await readTree(played.client);
+    expect([[...nodes.keys()].sort(), [...held], [...closed]]).toEqual([
+      ["/", "/a", "/a/b", "/container"],
+      ["/held"],
+      ["/closed"],
+    ]);
+    expect(String(nodes.get("/a"))).toBe("new");
+  });
+
+  test("is written in as few transactions as requests hold", async () => {
+    const played = new PlayedClient(["/old", "/old/x"]);
+    const wanted = new Map(["/a", "/b", "/c"].map((path) => [path, new Uint8Array(400 * 1024)]));
+    await writeTree(played.client, wanted, "/a");
+    expect([played.multis, played.childrenOf("/")]).toEqual([
+      [2, 3],
+      ["a", "b", "c"],
+    ]);
+  });
+});
+
+describe("access lists of before", () => {
+  const paths = ["/m", "/m/a", "/m/a/b", "/zookeeper", "/zookeeper/quota"];
+  async function takenOver(played: PlayedClient, more: object): Promise<string[]> {
+    const set = vi.spyOn(played, "setAcl").mockClear();
+    const log = vi.fn();
+    takeOverNodes(Object.assign(played.client, more), "/m", log);
+    await turn();
+    return [...set.mock.calls.map(([path]) => path), ...log.mock.calls.flat()];
+  }
+  const certified = { isCertified: true, aclOf: () => creatorAllAnyoneReadAcl };
+
+  test("are replaced from below, once; what is secret later is closed then", async () => {
+    const played = new PlayedClient(paths);
+    expect(await takenOver(played, certified)).toEqual([
+      "/m/a/b",
+      "/m/a",
+      "/m",
+      "/zookeeper/quota",
+      "/zookeeper",
+      "/",
+    ]);
+    expect(await takenOver(played, certified)).toEqual([]);
+    const aclOf = (path: string) => (path.startsWith("/m/a") ? creatorAloneAcl : creatorAllAnyoneReadAcl);
+    expect(await takenOver(played, { secretPath: "/m/a", aclOf })).toEqual(["/m/a/b", "/m/a"]);
+  });
+
+  test("are opened again where there are no certificates any more", async () => {
+    const played = new PlayedClient(paths);
+    for (const path of ["/m", "/"])
+      played.put(path, "", { acl: [{ scheme: "x509", id: "m", permissions: 31 }] });
+    expect(await takenOver(played, { isCertified: false, aclOf: () => openAcl })).toEqual(["/m", "/"]);
+    expect(played.nodes.get("/")?.acl).toEqual(openAcl);
+  });
+
+  test("of a node that goes meanwhile are no trouble; other failures are logged", async () => {
+    const played = new PlayedClient(paths);
+    const listing = vi.spyOn(played, "getChildren").mockRejectedValueOnce(zooKeeperError("Timeout"));
+    expect(await takenOver(played, certified)).toEqual([expect.stringContaining("some nodes below /m")]);
+    listing.mockResolvedValueOnce(["gone"]);
+    expect(await takenOver(played, certified)).toContain("/m");
+  });
+});
+
+describe("the detector", () => {
+  function detecting(played: PlayedClient) {
+    const [told, log] = [[] as (string | undefined)[], vi.fn()];
+    const onChange = (leader: { content: Buffer } | undefined) => told.push(leader?.content.toString());
+    const detector = new LeaderDetector({ client: played.client, path: "/e", prefix: "m_", onChange, log });
+    const hear = () => played.watchers.get("/e")?.({ type: "children", path: "/e" });
+    const stand = (content: string) => {
+      played.put("/e");
+      played.put("/e/m_0000000001", content, { ephemeralOwner: 7n });
+    };
+    return { detector, told, log, hear, stand };
+  }
+
+  test("tells each change once, also one that it hears of while it looks, and none after its stop", async () => {
+    const { detector, told, hear, stand } = detecting(new PlayedClient());
+    stand("a");
+    detector.start();
+    await turn();
+    hear();
+    await turn();
+    stand("b");
+    hear();
+    queueMicrotask(() => queueMicrotask(() => queueMicrotask(() => [stand("c"), hear()])));
+    await turn();
+    expect([told[0], told.at(-1), new Set(told).size]).toEqual(["a", "c", told.length]);
+    stand("d");
+    hear();
+    detector.stop();
+    await turn();
+    expect(told.at(-1)).toBe("c");
+  });
+
+  test.each(["getChildren", "getData"] as const)(
+    "looks again at once where %s finds nothing that is there now",
+    async (method) => {
+      const played = new PlayedClient();
+      const { detector, told, log, stand } = detecting(played);
+      stand("a");
+      vi.spyOn(played, method).mockRejectedValueOnce(zooKeeperError("NoNode"));
+      detector.start();
+      await turn();
+      detector.stop();
+      expect([told, log.mock.calls]).toEqual([["a"], []]);
+    },
+  );
+
+  test.each([
+    ["Timeout", 0],
+    ["BadVersion", 1],
+  ] as const)("tries again after %s, with %d lines in the log", async (reason, lines) => {
+    const played = new PlayedClient();
+    const { detector, told, log, stand } = detecting(played);
+    stand("a");
+    vi.spyOn(played, "getChildren").mockRejectedValueOnce(zooKeeperError(reason));
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    try {
+      detector.start();
+      await vi.advanceTimersByTimeAsync(500);
+    } finally {
+      vi.useRealTimers();
+    }
+    detector.stop();
+    expect([told, log.mock.calls.length]).toEqual([["a"], lines]);
+  });
+});
