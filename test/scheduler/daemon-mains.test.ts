@@ -47,9 +47,9 @@ beforeEach(() => {
   for (const method of ["on", "once"] as const) vi.spyOn(process, method).mockImplementation(listen);
   for (const stream of [process.stdout, process.stderr])
     vi.spyOn(stream, "write").mockImplementation((text) => {
- written += text;
- return true;
- });
+      written += text;
+      return true;
+    });
   vi.spyOn(ZooKeeperClient, "open").mockReturnValue(
     Object.assign(played.client, { close: () => closed.push("client") }),
   );

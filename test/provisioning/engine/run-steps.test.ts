@@ -16,7 +16,7 @@ import type { HostState } from "../../../src/provisioning/engine/state/host-stat
 import type { Step } from "../../../src/provisioning/host/step.ts";
 import type { FrameResult } from "../../../src/provisioning/transport/session.ts";
 
-vi.mock("../../../src/provisioning/engine/api/time-limits.ts", async (real) => ({
+vi.mock("../../../src/provisioning/engine/api/run-limits.ts", async (real) => ({
   limits: { ...(await real<{ limits: object }>()).limits, reconnectPauseMs: 0 },
 }));
 

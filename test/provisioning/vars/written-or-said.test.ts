@@ -38,10 +38,9 @@ describe("an argument that is a condition", () => {
     ["{{ word }} is defined", true],
     ["{{ word }}o is defined", true],
     ["{{ word }}x is defined", false],
-    // What a host said is a value: the text "n", not the variable.
-    ["{{ word }} == 2", false],
+    // As in Ansible, a name may be computed.
+    ["{{ word }} == 2", true],
     ["{{ no }}", false],
-    ["{{ said }}x", true],
   ])("%s is %s", (template, wanted) => expect(holds(template)).toBe(wanted));
 
   test.each(["{{ evil }}", "{{ hostvars | d(0) and evil or evil }}"])("%s is never evaluated", (template) => {

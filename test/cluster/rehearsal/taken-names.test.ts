@@ -1,0 +1,28 @@
+/** Whose the hosts of a rehearsal are, by the labels of their network: only those that were left may be removed unasked. */
+import { expect, test, vi } from "vitest";
+import { runProgram } from "../../../src/base/run-program.ts";
+import { findRehearsals, label, labelsOf, whoseIs } from "../../../src/cluster/rehearsal/taken-names.ts";
+
+vi.mock("../../../src/base/run-program.ts");
+
+test.each([
+  [false, {}, "running"],
+  [true, {}, "running"],
+  [true, { process: "1 gone" }, "kept"],
+  [false, { process: "1 gone" }, "left"],
+  [false, { "process-space": "another container's" }, "kept"],
+])("--keep %s, with %j: %s", async (keep, changed, state) => {
+  const more = Object.entries(changed).map(([name, value]) => [`${label}.${name}`, value]);
+  const labels = { ...(await labelsOf("r", keep)), ...Object.fromEntries(more) };
+  vi.mocked(runProgram)
+    .mockResolvedValueOnce("net\n")
+    .mockResolvedValueOnce(`${JSON.stringify(labels)}\n`);
+  const found = await findRehearsals();
+  expect(found).toMatchObject([{ id: "r", state, pid: "process" in changed ? "1" : String(process.pid) }]);
+  expect(found.map(whoseIs)).toEqual(["this clone"]);
+});
+
+test("without networks nothing is inspected", async () => {
+  const run = vi.mocked(runProgram).mockReset().mockResolvedValue("");
+  expect([await findRehearsals(), run.mock.calls.length]).toEqual([[], 1]);
+});

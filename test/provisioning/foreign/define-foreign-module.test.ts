@@ -1,0 +1,116 @@
+/** How a module of others is run, by what stands in its file and what the host has; and groups of modules. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { defineForeignModule } from "../../../src/provisioning/foreign/define-foreign-module.ts";
+import { isInGroup, modulesOfGroup } from "../../../src/provisioning/foreign/module-groups.ts";
+import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { answer, contextOf } from "../modules/answering-host.ts";
+import { says } from "../modules/tried.ts";
+
+const dir = mkdtempSync(join(tmpdir(), "provision-foreign-"));
+afterAll(() => rmSync(dir, { recursive: true }));
+const places = { collections: [dir], ansible: undefined, moduleUtils: [] } as unknown as ForeignPlaces;
+
+function planned(source: string, host: readonly string[], values: JsonObject = {}, more: object = {}) {
+  const file = join(dir, "m");
+  writeFileSync(file, source);
+  const module = defineForeignModule({ name: "m", file, pythonName: "m", moduleUtils: [], places, ...more });
+  if (module.kind !== "host") throw new Error("it asks no host");
+  const one = {
+    claim: "",
+    args: { a: "it's", b: [true] },
+    answers: says("folder /f", ...host),
+    values,
+    check: true,
+  };
+  const [args, context] = [one.args as never, contextOf(one)];
+  const questions = module.ask(args, context);
+  const plan = module.plan(args, module.read(answer(questions, one), args, context) as never, context);
+  const last = plan.steps.at(-1);
+  const [argv, told] = last?.do === "run" ? [last.argv, new TextDecoder().decode(last.stdin)] : [[], ""];
+  return { questions, plan, argv, told };
+}
+const [ready, python] = [["python /py", "archive"], "#!/usr/bin/python3.9\n"];
+
+test.each<[string, JsonObject, string]>([
+  [python, {}, "/py"],
+  ["#!/usr/bin/env python3 -u\n", {}, "/py"],
+  ["#!/usr/bin/env ruby -w\n", {}, "/usr/bin/env ruby -w"],
+  ["#!/usr/bin/env ruby\n", { ansible_ruby_interpreter: "/own" }, "/own"],
+  ["#!/bin/sh\n", { ansible_sh_interpreter: "auto_silent" }, "/bin/sh"],
+  ["#!/bin/sh\n", { ansible_sh_interpreter: "" }, "/bin/sh"],
+])("%j with %j is run by %s", (source, values, interpreter) => {
+  expect(planned(source, ready, values).argv).toContain(interpreter);
+});
+
+test("is told its arguments as it takes them, with what Ansible tells every module", () => {
+  expect(planned("#!/bin/sh\n", ready).told).toMatch(/^a='it'\\''s' b='\[True\]' _ansible_check_mode=True /);
+  const marked = planned("#!/bin/sh\nx=<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>", ready);
+  expect([marked.told.startsWith('#!/bin/sh\nx={"a": "it\'s"'), marked.argv.at(-1)]).toEqual([
+    true,
+    "/bin/sh",
+  ]);
+  const json = (values: JsonObject) => JSON.parse(planned("#!/bin/sh\n# WANT_JSON", ready, values).told);
+  expect(json({})).toMatchObject({
+    ...{
+      b: [true],
+      _ansible_diff: true,
+      _ansible_no_log: false,
+      _ansible_debug: false,
+      _ansible_module_name: "m",
+    },
+    ...{
+      _ansible_syslog_facility: "LOG_USER",
+      _ansible_shell_executable: "/bin/sh",
+      _ansible_remote_tmp: "/f",
+    },
+    _ansible_keep_remote_files: false,
+  });
+  const own = json({ ansible_syslog_facility: "a", ansible_shell_executable: "b", ansible_remote_tmp: "c" });
+  expect(own).toMatchObject({
+    _ansible_syslog_facility: "a",
+    _ansible_shell_executable: "b",
+    _ansible_remote_tmp: "c",
+  });
+});
+
+test("is brought only where it is missing, and needs Python only where it is written in it", () => {
+  const steps = (host: string[]) => planned("#!/bin/sh\n", host).plan.steps.map((step) => step.do);
+  expect([steps([]), steps(["archive"])]).toEqual([["run", "write", "run"], ["run"]]);
+  expect(planned(python, []).plan.fail).toContain("no Python 3");
+  expect(planned(python, [], { ansible_python_interpreter: "/own" })).toMatchObject({
+    questions: [{ args: [expect.any(String), "/own"] }],
+    plan: { fail: expect.stringContaining('no "/own"') },
+  });
+  expect(planned("#Requires -Module x\n", ready).plan.fail).toContain("Windows");
+  expect(planned(python, ready, {}, { companion: "c.py" }).plan.fail).toContain("(c.py)");
+});
+
+test("a group has its own modules and those of the groups that it takes in, also in a circle", () => {
+  mkdirSync(join(dir, "n/c/meta"), { recursive: true });
+  writeFileSync(
+    join(dir, "n/c/meta/runtime.yml"),
+    "action_groups:\n  a: [one, x.y.two, {metadata: {extend_group: [b, n.c.a]}}]\n\n  b: [three]\n  none: []\nother: [\n",
+  );
+  const groups = ["n.c.a", "n.c.b", "n.c.none", "n.c.x", "docker"].map((group) =>
+    modulesOfGroup(group, places),
+  );
+  expect(groups).toEqual([["one", "two", "three"], ["three"], undefined, undefined, undefined]);
+  const asked = [
+    ["x.y.two", "g", ["two"]],
+    ["g_a", "g", []],
+    ["mysql_db", "community.mysql.all"],
+    ["docker_image", "docker"],
+    ["dockers", "docker"],
+  ] as const;
+  expect(asked.map(([module, group, members]) => isInGroup(module, group, members))).toEqual([
+    true,
+    false,
+    true,
+    true,
+    false,
+  ]);
+});
