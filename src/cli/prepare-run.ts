@@ -10,6 +10,7 @@ import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import { ForeignModules } from "../provisioning/foreign/foreign-modules.ts";
 import { type ForeignPlaces, foreignPlaces } from "../provisioning/foreign/places.ts";
 import { PythonPlugins } from "../provisioning/foreign/python-plugins.ts";
+import { hostsByGroup } from "../provisioning/inventory/group-order.ts";
 import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import { loadInventory } from "../provisioning/inventory/load-inventory.ts";
 import { catalogue, loadModule } from "../provisioning/modules/index.ts";
@@ -73,6 +74,8 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     loadPlaybook(file, {
       catalogue: { ...catalogue, foreign },
       extraVars,
+      cwd: io.cwd,
+      groups: () => hostsByGroup(inventory),
       warn,
       ...rolePlaces(io, config, places),
       ...vaults.decrypt,

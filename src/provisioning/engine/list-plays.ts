@@ -5,9 +5,9 @@ import { dataVariable, type Variable } from "../vars/variable.ts";
 import type { RunRequest } from "./api/run-request.ts";
 import { createRunState } from "./play/create-run-state.ts";
 import { targetsOf } from "./play/run-play.ts";
-import { type TaggedPlay, tagNames } from "./scope/render-and-choose-tags.ts";
-import { renderWithoutHost } from "./scope/render-without-host.ts";
-import { importedRolesOf } from "./state/imported-role-vars.ts";
+import { playBeforeHosts, variablesOfPlay } from "./scope/play-scope.ts";
+import { tagNames } from "./scope/render-and-choose-tags.ts";
+import type { PlayState } from "./state/play-state.ts";
 import type { RunState } from "./state/run-state.ts";
 import { aroundPlay, enterBlock, enterRole, type StatementContext } from "./state/statement-context.ts";
 
@@ -37,7 +37,7 @@ export class ListedPlay {
   readonly #run: RunState;
   readonly #play: Play;
   readonly #around: StatementContext;
-  #tagged: TaggedPlay | undefined;
+  #state: PlayState | undefined;
 
   constructor(run: RunState, play: Play) {
     this.#run = run;
@@ -51,15 +51,15 @@ export class ListedPlay {
   }
 
   get pattern(): string {
-    return [renderWithoutHost(this.#run, this.#play, this.#play.hosts)].flat().map(String).join(",");
+    return [variablesOfPlay(this.#beforeHosts()).value(this.#play.hosts)].flat().map(String).join(",");
   }
 
   get hosts(): readonly string[] {
-    return targetsOf(this.#run, this.#play).map(({ name }) => name);
+    return targetsOf(this.#run, this.#play, this.#beforeHosts().playVars).map(({ name }) => name);
   }
 
   get tags(): readonly string[] {
-    return tagNames(this.#taggedPlay(), this.#around, { tags: [], when: [] });
+    return tagNames(this.#beforeHosts(), this.#around, { tags: [], when: [] });
   }
 
   get tasks(): readonly ListedTask[] {
@@ -76,15 +76,9 @@ export class ListedPlay {
     return this.#play.varsPrompt.length > 0;
   }
 
-  #taggedPlay(): TaggedPlay {
-    const play = this.#play;
-    this.#tagged ??= {
-      run: this.#run,
-      play,
-      playVars: defaultsOfPrompts(this.#run, play),
-      publicRoles: [...play.roles, ...importedRolesOf(play)],
-    };
-    return this.#tagged;
+  #beforeHosts(): PlayState {
+    this.#state ??= playBeforeHosts(this.#run, this.#play, defaultsOfPrompts(this.#run, this.#play));
+    return this.#state;
   }
 
   #listed(statements: readonly Statement[], around: StatementContext): ListedTask[] {
@@ -95,7 +89,7 @@ export class ListedPlay {
       }
       return {
         title: titleOf(statement),
-        tags: tagNames(this.#taggedPlay(), around, statement),
+        tags: tagNames(this.#beforeHosts(), around, statement),
         isInclude: statement.kind !== "task",
       };
     });
@@ -105,7 +99,9 @@ export class ListedPlay {
 const defaultsOfPrompts = (run: RunState, play: Play): ReadonlyMap<string, Variable> =>
   new Map(
     play.varsPrompt.flatMap(({ name, default: answer }) =>
-      answer === undefined ? [] : [[name, dataVariable(renderWithoutHost(run, play, answer), "vars_prompt")]],
+      answer === undefined
+        ? []
+        : [[name, dataVariable(variablesOfPlay(playBeforeHosts(run, play)).value(answer), "vars_prompt")]],
     ),
   );
 

@@ -64,6 +64,17 @@ export async function checkPlaybooks(request: RunRequest): Promise<readonly Prov
 
 const mayCome: ReadonlySet<ErrorCode> = new Set(["missing-file", "unknown-role"]);
 
+/** What an include with a loop imports may be named by its item, which only a run knows. */
+function unlessNamedByItem(load: () => readonly Statement[]): readonly Statement[] {
+  try {
+    return load();
+  } catch (error) {
+    const cause = error instanceof ProvisionError && error.code === "bad-task" ? error.cause : undefined;
+    if (cause instanceof ProvisionError && cause.code === "undefined-variable") return [];
+    throw error;
+  }
+}
+
 const allTags: TagChoice = { only: [], skip: [] };
 
 class Checker {
@@ -137,11 +148,12 @@ class Checker {
     const key = [include.kind, include.baseDir, include.role?.dir, name, from].join("\0");
     if (this.#includes.has(key) || this.#includes.size >= limits.checkedIncludes) return;
     this.#includes.add(key);
-    const found = this.#attempt(() => {
+    const load = (): readonly Statement[] => {
       if (include.kind === "include-tasks") return include.load(name);
       const { role } = include.load({ role: name, ...(from === "" ? {} : { tasksFrom: from }) });
       return [...role.tasks, ...role.handlers];
-    });
+    };
+    const found = this.#attempt(() => (include.loop === undefined ? load() : unlessNamedByItem(load)));
     if (found === undefined) return;
     this.included.push(found);
     const around = this.#sure.get(include);

@@ -13,6 +13,18 @@ export function hostsOfGroup(inventory: Inventory, name: string): readonly strin
   return [...hosts];
 }
 
+const keptGroups = new WeakMap<Inventory, Readonly<Record<string, readonly string[]>>>();
+
+export function hostsByGroup(inventory: Inventory): Readonly<Record<string, readonly string[]>> {
+  const known = keptGroups.get(inventory);
+  if (known !== undefined) return known;
+  const made = Object.fromEntries(
+    [...inventory.groups.keys()].map((name) => [name, hostsOfGroup(inventory, name)]),
+  );
+  keptGroups.set(inventory, made);
+  return made;
+}
+
 /** Every group above a host, direct or not, from the weakest to the strongest: depth, priority, name. */
 export function groupsOfHost(inventory: Inventory, host: InventoryHost): readonly InventoryGroup[] {
   const parents = parentsOf(inventory);

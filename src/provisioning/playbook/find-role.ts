@@ -3,6 +3,7 @@ import { readdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join, resolve, sep } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
+import { expandHome } from "../../base/expand-home.ts";
 import { nearest } from "../../base/nearest.ts";
 import { findYaml, isFolder, type LoadContext } from "./load-context.ts";
 
@@ -16,11 +17,14 @@ export function findRole(name: string, span: Span, context: LoadContext): FoundR
   const inCollection = collectionRole(name, context);
   if (inCollection !== undefined) return inCollection;
   const folders = roleFolders(context);
-  const direct = resolve(context.playbookDir, name);
+  const direct = resolve(context.playbookDir, expandHome(name));
   if (name.includes("/") && isFolder(direct))
     return { dir: direct, name: fullName(direct) ?? basename(direct) };
   const dir = folders.map((folder) => join(folder, name)).find(isFolder);
   if (dir !== undefined) return { dir, name: fullName(dir) ?? name };
+  const fromHere = context.options.cwd === undefined ? undefined : resolve(context.options.cwd, name);
+  if (fromHere !== undefined && name.includes("/") && isFolder(fromHere))
+    return { dir: fromHere, name: fullName(fromHere) ?? basename(fromHere) };
   throw unknownRole(name, span, context);
 }
 

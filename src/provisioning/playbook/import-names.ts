@@ -1,6 +1,6 @@
 /**
  * Names of what is imported may hold variables, as far as they are known before there is a host: those of -e, of the
- * play, of its roles, of the blocks around and of the import itself.
+ * play, of its roles, of the blocks and includes around and of the import itself, and the groups.
  */
 import { ProvisionError } from "../../base/errors.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
@@ -31,6 +31,13 @@ export function knowing(context: LoadContext, vars: Partial<Record<Kind, MapNode
   return { ...context, names: { parts, use: context.names.use } };
 }
 
+/** What an include brings knows the variables of its loop. */
+export function knowingItem(context: LoadContext, item: Layer | undefined): LoadContext {
+  if (item === undefined) return context;
+  const { parts, use } = context.names;
+  return { ...context, names: { parts: { ...parts, taskVars: [item, ...(parts.taskVars ?? [])] }, use } };
+}
+
 export function importedName(keyword: string, node: SourceNode, outer: LoadContext, own?: MapNode): string {
   const text = readText(keyword, node);
   if (!text.includes("{{")) return text;
@@ -38,6 +45,9 @@ export function importedName(keyword: string, node: SourceNode, outer: LoadConte
   const context = knowing(outer, { taskVars: own });
   const magic = new Map([
     ["playbook_dir", dataVariable(context.playbookDir, "magic")],
+    ...(context.options.groups === undefined
+      ? []
+      : ([["groups", dataVariable(context.options.groups(), "magic")]] as const)),
     ...(context.role === undefined
       ? []
       : ([
@@ -59,6 +69,7 @@ export function importedName(keyword: string, node: SourceNode, outer: LoadConte
       action: `read "${keyword}"`,
       state: `"${text}" holds a variable that is not known yet: ${error.state}`,
       span: node.span,
+      cause: error,
       why: "an import is read before any host is asked: it sees -e, and the variables of the play and its roles",
       fix:
         keyword.startsWith("import_") && keyword !== "import_playbook"

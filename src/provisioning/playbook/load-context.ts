@@ -5,6 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { ErrorCollector, ProvisionError, type Span } from "../../base/errors.ts";
+import type { JsonValue } from "../../base/json.ts";
 import { statPath } from "../../base/stat-path.ts";
 import type { Warn } from "../../base/warn.ts";
 import type { SourceNode } from "../source/node.ts";
@@ -17,12 +18,16 @@ export interface LoadOptions {
   readonly catalogue: ModuleCatalogue;
   /** Further folders with roles, after `roles/` beside the playbook. */
   readonly rolesPath: readonly string[];
+  /** The path of a role may start here too. */
+  readonly cwd?: string;
   /** Where collections are, instead of the usual places; those beside the playbook come first always. */
   readonly collectionsPath?: readonly string[];
   /** Opens text that starts with `$ANSIBLE_VAULT`. */
   readonly decrypt?: ((text: string, span: Span) => string) | undefined;
   /** -e: names of imports may hold them. */
   readonly extraVars?: Layer;
+  /** Hosts by group, for the same. */
+  readonly groups?: () => JsonValue;
   readonly warn?: Warn | undefined;
 }
 

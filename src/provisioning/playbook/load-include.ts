@@ -1,12 +1,13 @@
 /** include_* (at their turn) and import_* (now), of tasks and of roles. */
 import { dirname, join, resolve } from "node:path";
 import { ErrorCollector, ProvisionError } from "../../base/errors.ts";
+import { expandHome } from "../../base/expand-home.ts";
 import { fileFix } from "../../base/file-fix.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
 import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
 import { omitPlaceholder } from "../vars/render.ts";
-import { importedName, knowing } from "./import-names.ts";
+import { importedName, knowing, knowingItem } from "./import-names.ts";
 import { baseDirOf, isFile, type LoadContext, readYamlFile } from "./load-context.ts";
 import { loadLoop } from "./load-loop.ts";
 import { loadRole, roleBlock } from "./load-role.ts";
@@ -139,17 +140,18 @@ export function includeStatement(request: IncludeRequest): IncludeTasks | Includ
 function includeTasks(request: IncludeRequest): IncludeTasks {
   const { map, entry, context } = request;
   const args = argumentsOf(request, "file");
+  const vars = overlay(readInherited(map).vars, paramsOf(args));
   return {
     kind: "include-tasks",
     ...commonOf(map, args, context),
-    vars: overlay(readInherited(map).vars, paramsOf(args)),
+    vars,
     file: needed(args, "file", entry),
     listen: readListen(map, context.inHandlers),
-    load: (path) => {
+    load: (path, item) => {
       const handlers: Statement[] = [];
       const errors = new ErrorCollector();
       const inner = {
-        ...context,
+        ...knowingItem(knowing(context, { taskVars: vars }), item),
         errors,
         // At its turn a file may include itself, as long as a condition ends that.
         importing: [],
@@ -195,11 +197,12 @@ function includeRole(request: IncludeRequest): IncludeRole {
     handlersFrom: nodeAt(args, "handlers_from"),
     public: truthAt(args, "public"),
     allowDuplicates: truthAt(args, "allow_duplicates"),
-    load: ({ role, ...from }) => {
+    load: ({ role, ...from }, item) => {
       const errors = new ErrorCollector();
       const handlers: Statement[] = [];
       const addHandlers = (more: readonly Statement[]) => handlers.push(...more);
-      const inner = { ...context, errors, importing: [], addHandlers };
+      const seeing = knowingItem(knowing(context, { taskVars: readInherited(map).vars }), item);
+      const inner = { ...seeing, errors, importing: [], addHandlers };
       const loaded = loadRole({ name: role, span: entry.key.span, from, validates }, inner);
       errors.throwIfAny();
       return { kind: "role", tags: [], when: [], role: loaded, params: undefined, span: map.span, handlers };
@@ -344,5 +347,5 @@ function taskFolders({ role, inHandlers, fileDir, playbookDir }: LoadContext): s
 
 const findTaskFile = (path: string, context: LoadContext): string | undefined =>
   taskFolders(context)
-    .map((folder) => resolve(folder, path))
+    .map((folder) => resolve(folder, expandHome(path)))
     .find(isFile);

@@ -47,7 +47,8 @@ function promptOf(item: SourceNode, context: LoadContext): VarsPrompt {
   const flag = (key: string, otherwise: boolean): boolean => {
     const value = nodeAt(map, key);
     if (value === undefined) return otherwise;
-    if (value.kind === "scalar" && typeof value.value === "boolean") return value.value;
+    const word = value.kind === "scalar" ? String(value.value) : "";
+    if (/^(?:yes|no|true|false)$/i.test(word)) return /^[yt]/i.test(word);
     throw wrongShape(key, "truth", value);
   };
   checkChoice("encrypt", nodeAt(map, "encrypt"), schemes);

@@ -4,6 +4,7 @@
  */
 import type { ProvisionError, Span } from "../../base/errors.ts";
 import type { MapNode, ScalarNode, SourceNode } from "../source/node.ts";
+import type { Layer } from "../vars/precedence.ts";
 
 export interface Playbook {
   readonly file: string;
@@ -225,8 +226,8 @@ export interface IncludeTasks extends Inherited, MayFail {
   readonly baseDir: string;
   /** It stands for one task whose module is named by a template, which is `file`: only that task is counted. */
   readonly isAction?: true;
-  /** Reads and checks the file; `path` is rendered. Throws ProvisionError. */
-  load(path: string): readonly Statement[];
+  /** Reads and checks the file; `path` is rendered, `item` holds the variables of the loop. Throws ProvisionError. */
+  load(path: string, item?: Layer): readonly Statement[];
 }
 export interface IncludeRole extends Inherited, MayFail {
   readonly kind: "include-role";
@@ -245,13 +246,16 @@ export interface IncludeRole extends Inherited, MayFail {
   readonly role: Role | undefined;
   readonly baseDir: string;
   /** `handlers`: of the roles that it imports. */
-  load(request: {
-    readonly role: string;
-    readonly tasksFrom?: string;
-    readonly varsFrom?: string;
-    readonly defaultsFrom?: string;
-    readonly handlersFrom?: string;
-  }): RoleInvocation & { readonly handlers: readonly Statement[] };
+  load(
+    request: {
+      readonly role: string;
+      readonly tasksFrom?: string;
+      readonly varsFrom?: string;
+      readonly defaultsFrom?: string;
+      readonly handlersFrom?: string;
+    },
+    item?: Layer,
+  ): RoleInvocation & { readonly handlers: readonly Statement[] };
 }
 
 interface ForeignCatalogue {

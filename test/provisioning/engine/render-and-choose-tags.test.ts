@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { checkTags, type TaggedPlay } from "../../../src/provisioning/engine/scope/render-and-choose-tags.ts";
+import type { PlayWithoutHost } from "../../../src/provisioning/engine/scope/play-scope.ts";
+import { checkTags } from "../../../src/provisioning/engine/scope/render-and-choose-tags.ts";
 import { aroundPlay } from "../../../src/provisioning/engine/state/statement-context.ts";
 import { catalogue } from "../../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
@@ -23,6 +24,11 @@ test.each(["block", "rescue", "always"])("a tag that cannot be rendered is told,
   const [play] = loadPlaybook(file, { catalogue, rolesPath: [] }).plays;
   if (play === undefined) throw new Error("no play");
   const request = { extraVars: new Map(), environment: { env: {} }, tags: { only: [], skip: [] } };
-  const tagged = { run: { request }, play, playVars: new Map(), publicRoles: [] } as unknown as TaggedPlay;
+  const tagged = {
+    run: { request },
+    play,
+    playVars: new Map(),
+    publicRoles: [],
+  } as unknown as PlayWithoutHost;
   expect(() => checkTags(tagged, aroundPlay(play), play.tasks)).toThrow("nowhere");
 });

@@ -151,10 +151,10 @@ test("a prompt is private and asked once, unless it says otherwise", () => {
     {name: c, prompt: p, private: false, confirm: true, default: d, encrypt: sha256_crypt, salt: s, salt_size: 7}]`);
   expect(plain(varsPrompt)).toMatchObject([
     { prompt: "input for a", private: true, confirm: false, encrypt: undefined },
-    { encrypt: { algorithm: "sha512", saltSize: 16 } },
+    { encrypt: { scheme: "sha512_crypt", saltSize: undefined } },
     {
       ...{ prompt: "p", private: false, confirm: true, default: "d" },
-      encrypt: { algorithm: "sha256", salt: "s", saltSize: 7 },
+      encrypt: { scheme: "sha256_crypt", salt: "s", saltSize: 7 },
     },
   ]);
 });

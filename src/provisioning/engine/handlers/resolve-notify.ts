@@ -3,6 +3,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { nearest } from "../../../base/nearest.ts";
 import type { Role, Task } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
+import { omitPlaceholder } from "../../vars/render.ts";
 import { handlerTitle, writtenName } from "../scope/task-titles.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
@@ -45,7 +46,9 @@ export const isNeverChanged = ({ changedWhen = [] }: Task): boolean =>
 
 function namesIn(node: SourceNode, variables: TaskVariables): readonly string[] {
   const value = variables.value(node);
-  return (Array.isArray(value) ? value : [value]).filter((each) => each !== null && each !== "").map(String);
+  return (Array.isArray(value) ? value : [value])
+    .filter((each) => each !== null && each !== "" && each !== omitPlaceholder)
+    .map(String);
 }
 
 function handlersNamed(

@@ -4,18 +4,14 @@ import type { VarsPrompt } from "../../playbook/model.ts";
 import { schemeOf } from "../../python/password-schemes.ts";
 import { randomSalt } from "../../python/sha-crypt.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
-import { hostVariables } from "../scope/variable-layers.ts";
-import type { HostState } from "../state/host-state.ts";
+import { variablesOfPlay } from "../scope/play-scope.ts";
 import type { PlayState } from "../state/play-state.ts";
 
-export async function askVarsPrompt(
-  state: PlayState,
-  first: HostState,
-): Promise<ReadonlyMap<string, Variable>> {
+export async function askVarsPrompt(state: PlayState): Promise<ReadonlyMap<string, Variable>> {
   const answers = new Map<string, Variable>();
   for (const prompt of state.play.varsPrompt) {
     if (state.run.request.extraVars.has(prompt.name)) continue;
-    const answer = await answerTo(prompt, state, first);
+    const answer = await answerTo(prompt, state);
     // A default that nobody was asked for stands in the playbook, for all to read.
     const isTyped = state.run.request.prompt !== undefined;
     if (prompt.private && isTyped && answer !== "") state.run.request.secrets?.add(answer);
@@ -40,17 +36,17 @@ function encrypted({ encrypt, name, span }: VarsPrompt, password: string): strin
 
 const confirmTries = 3;
 
-async function answerTo(prompt: VarsPrompt, state: PlayState, first: HostState): Promise<string> {
+async function answerTo(prompt: VarsPrompt, state: PlayState): Promise<string> {
   const { run } = state;
-  const fallback =
-    prompt.default === undefined ? undefined : hostVariables(state, first).text(prompt.default);
+  const variables = variablesOfPlay(state);
+  const fallback = prompt.default === undefined ? undefined : variables.text(prompt.default);
   if (run.request.prompt === undefined) return unasked(prompt, fallback, state);
-  const shown = fallback === undefined || prompt.private ? prompt.prompt : `${prompt.prompt} [${fallback}]`;
+  const question = variables.text({ kind: "scalar", value: prompt.prompt, span: prompt.span });
+  const shown = fallback === undefined || prompt.private ? question : `${question} [${fallback}]`;
   for (let attempt = 0; attempt < confirmTries; attempt++) {
     const given = await run.ask(`${shown}: `, prompt.private);
     const answer = given === "" && fallback !== undefined ? fallback : given;
-    if (!prompt.confirm || (await run.ask(`${prompt.prompt} (again): `, prompt.private)) === given)
-      return answer;
+    if (!prompt.confirm || (await run.ask(`${question} (again): `, prompt.private)) === given) return answer;
   }
   throw new ProvisionError({
     code: "bad-argument",

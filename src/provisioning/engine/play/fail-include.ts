@@ -28,7 +28,7 @@ export function failTask(work: FailedInclude, { host, around }: WhereItFailed, e
   const { play, include } = work;
   const outcome = outcomeOfError(error);
   if (include.register !== undefined) host.setVars.set(include.register, setVariable(outcome.result));
-  if (flagOf(keyword(around, include, "ignoreErrors"), { play, host, around })) {
+  if (flagOf(keyword(around, include, "ignoreErrors"), { play, host, around, task: include })) {
     host.count("ignored");
     tellFailure(work, host, outcome, "ignored");
   } else if (around.rescuable) {

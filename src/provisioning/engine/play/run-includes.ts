@@ -68,7 +68,7 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
   if (inclusions === undefined) return;
   const loaded = inclusions.map((each) => ({
     ...each,
-    statements: tryLoad(work, each.hosts, () => include.load(each.request)),
+    statements: tryLoad(work, each.hosts, () => include.load(each.request, each.vars)),
   }));
   applyLimits(play, include, point);
   for (const { statements, vars, hosts, through } of loaded) {
@@ -94,7 +94,7 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
   if (inclusions === undefined) return;
   const loaded = inclusions.map((each) => ({
     ...each,
-    invocation: tryLoad(work, each.hosts, () => include.load(each.request.load)),
+    invocation: tryLoad(work, each.hosts, () => include.load(each.request.load, each.vars)),
   }));
   applyLimits(play, include, point);
   for (const { request, invocation, vars, hosts, through } of loaded) {
@@ -207,7 +207,9 @@ async function inclusionsOf<Request>(
   const [first] = point.hosts;
   if (first === undefined || !hasChosenTags(play, point.around, include)) return undefined;
   const once = keyword(point.around, include, "runOnce");
-  const isOnce = await withFacts(play, async () => flagOf(once, { play, host: first, around: point.around }));
+  const isOnce = await withFacts(play, async () =>
+    flagOf(once, { play, host: first, around: point.around, task: include }),
+  );
   // In a block that is run once, each of the included tasks is run once, for all hosts.
   const isShared = isOnce && include.runOnce === undefined;
   const perHost = await Promise.all(

@@ -1,14 +1,15 @@
 /** A play: its hosts in batches, and each batch through pre_tasks, roles, tasks and post_tasks. */
-import { ProvisionError } from "../../../base/errors.ts";
+import { ErrorCollector, ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import { matchPattern } from "../../inventory/match-pattern.ts";
 import type { Play } from "../../playbook/model.ts";
+import { toPlain } from "../../source/to-plain.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { wantsFacts } from "../facts/wants-facts.ts";
 import { handlersOf } from "../handlers/play-handlers.ts";
+import { playBeforeHosts, variablesOfPlay } from "../scope/play-scope.ts";
 import { readPlayVarsFiles } from "../scope/read-vars-files.ts";
 import { checkTags } from "../scope/render-and-choose-tags.ts";
-import { playTitle, renderWithoutHost } from "../scope/render-without-host.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import { importedRolesOf } from "../state/imported-role-vars.ts";
@@ -32,26 +33,20 @@ export async function runPlay(
   { play, playbookFile }: PlaybookPlay,
 ): Promise<string | undefined> {
   const startedAt = run.clock.monotonic();
-  const allHosts = targetsOf(run, play);
+  // An answer may say where the play runs. If it cannot, nobody is asked for a play without hosts.
+  const asksFirst = play.varsPrompt.length > 0 && JSON.stringify(toPlain(play.hosts)).includes("{{");
+  const early = asksFirst ? await askVarsPrompt(playBeforeHosts(run, play)) : undefined;
+  const allHosts = await withFacts(playBeforeHosts(run, play), async () => targetsOf(run, play, early));
   if (allHosts.length > 0) run.hadHosts = true;
   const hosts = allHosts.filter(({ isLost }) => !isLost);
   const [first] = hosts;
   if (first === undefined) return undefined;
-  const start = {
-    run,
-    play,
-    playbookFile,
-    batch: hosts,
-    allHosts,
-    around: aroundPlay(play),
-    playVars: new Map(),
-  };
-  const unasked = startPlayState(start);
-  const playVars = await askVarsPrompt(unasked, first);
-  const batches = batchesOf(unasked, first, hosts);
-  const title = playTitle(run, play);
+  const playVars = early ?? (await askVarsPrompt(playBeforeHosts(run, play)));
+  const start = { run, play, playbookFile, batch: hosts, allHosts, around: aroundPlay(play), playVars };
+  const batches = batchesOf(startPlayState(start), first, hosts);
+  const title = titleOf(playBeforeHosts(run, play, playVars));
   for (const [index, batch] of batches.entries()) {
-    const state = startPlayState({ ...start, batch, playVars });
+    const state = startPlayState({ ...start, batch });
     run.emit({
       type: "play-start",
       play: title,
@@ -66,16 +61,23 @@ export async function runPlay(
   return undefined;
 }
 
+/** What cannot be rendered without a host is shown as written. */
+function titleOf(state: PlayState): string {
+  const { name, span } = state.play;
+  const render = () => variablesOfPlay(state).text({ kind: "scalar", value: name, span });
+  return (name.includes("hostvars") ? undefined : new ErrorCollector().attempt(render)) ?? name;
+}
+
 /** Hosts of the play within --limit, in order. Those that an earlier play lost are among them. */
-export function targetsOf(run: RunState, play: Play): readonly HostState[] {
-  const pattern = renderWithoutHost(run, play, play.hosts);
+export function targetsOf(run: RunState, play: Play, answers?: PlayState["playVars"]): readonly HostState[] {
+  const pattern = variablesOfPlay(playBeforeHosts(run, play, answers)).value(play.hosts);
   const names = matchPattern([pattern].flat().map(String), run.inventory, {
     onUnmatched: (unmatched) => run.passOver(unmatched),
     span: play.hosts.span,
     action: `choose the hosts of play "${play.name}"`,
     cwd: run.request.environment.cwd,
   });
-  return run.limited(names).map((name) => run.hostNamed(name));
+  return [...new Set(run.limited(names).map((name) => run.hostNamed(name)))];
 }
 
 async function runBatch(state: PlayState, batches: number): Promise<string | undefined> {

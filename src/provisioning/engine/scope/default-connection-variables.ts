@@ -11,6 +11,9 @@ import { keyword } from "../state/statement-context.ts";
 const origin = { layer: "how the host is reached" };
 export const isImplied = (variable: Variable): boolean => variable.origin.layer === origin.layer;
 
+/** Commands on the controller name it. It does not choose the Python of modules: that one is looked for. */
+export const usualPython: Variable = dataVariable("/usr/bin/python3", origin.layer);
+
 const keywords = {
   ansible_user: "remoteUser",
   ansible_port: "port",
@@ -36,17 +39,19 @@ export function impliedVariables({ play, host, around, task }: HostPoint): Layer
   const { connection, port, user } = run.request.connection;
   const get = (given: string): Variable | undefined => {
     const name = older[given] ?? given;
+    const isController = isImplicitLocalhost(host.name, run.inventory);
     if (name === "ansible_host") return dataVariable(host.name, origin.layer);
     if (name === "ansible_timeout")
       return dataVariable((run.request.connection.timeoutMs ?? 10_000) / 1000, origin.layer);
     if (isProgram(name)) {
       const program = run.request.connection[programs[name]];
-      return program === undefined ? undefined : dataVariable(program, origin.layer);
+      if (program !== undefined) return dataVariable(program, origin.layer);
+      return isController && name === "ansible_python_interpreter" ? usualPython : undefined;
     }
     if (!isKeyword(name)) return undefined;
     const node = keyword(around, task, keywords[name]);
     if (node !== undefined) return { kind: "template", node, origin };
-    const kind = isImplicitLocalhost(host.name, run.inventory) ? "local" : (connection ?? "ssh");
+    const kind = isController ? "local" : (connection ?? "ssh");
     const value = { ansible_user: user, ansible_port: port, ansible_connection: kind }[name];
     return value === undefined ? undefined : dataVariable(value, origin.layer);
   };

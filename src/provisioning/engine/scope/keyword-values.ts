@@ -22,18 +22,18 @@ export function keywordValue(
   return undefined;
 }
 
-/** A task's own `vars` do not decide about it: only the variables around it are seen. */
-type AroundTask = Omit<HostPoint, "task">;
+/** Without a task, only the variables around it are seen. */
+type AroundTask = Omit<HostPoint, "task"> & Partial<Pick<HostPoint, "task">>;
 
 /** `item`: the loop's variables, where the keyword counts for one item. */
 export const flagOf = (node: SourceNode | undefined, point: AroundTask, item: JsonObject = {}): boolean =>
   node !== undefined &&
-  variablesOf({ ...point, task: undefined })
+  variablesOf({ task: undefined, ...point })
     .withData(item)
     .flag(node);
 
 export function wholeNumberOf(node: SourceNode, point: AroundTask, what: string, least = 1): number {
-  const value = variablesOf({ ...point, task: undefined }).value(node);
+  const value = variablesOf({ task: undefined, ...point }).value(node);
   const number = typeof value === "string" && /^\s*\d+\s*$/.test(value) ? Number(value) : value;
   if (typeof number === "number" && Number.isInteger(number) && number >= least) return number;
   throw new ProvisionError({

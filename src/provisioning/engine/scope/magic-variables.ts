@@ -1,8 +1,7 @@
 /** Variables that Ansible sets itself, and that nothing overrides. */
 import { basename, dirname } from "node:path";
 import type { JsonValue } from "../../../base/json.ts";
-import { groupNamesOf, hostsOfGroup } from "../../inventory/group-order.ts";
-import type { Inventory } from "../../inventory/inventory.ts";
+import { groupNamesOf, hostsByGroup } from "../../inventory/group-order.ts";
 import type { Play, Role } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
@@ -47,7 +46,7 @@ const isAlive = ({ stop, isLost }: HostState): boolean =>
 
 /** Variables that are the same for all hosts. */
 const ofPlay: Readonly<Record<string, Make<PlayRequest>>> = {
-  groups: ({ run }) => groupsOf(run.inventory),
+  groups: ({ run }) => hostsByGroup(run.inventory),
   playbook_dir: ({ play }) => play.baseDir,
   ansible_play_name: ({ run, play }) => playTitle(run, play),
   ansible_play_role_names: ({ play }) => roleNames(play).own,
@@ -153,18 +152,6 @@ export const magicOfRole = (around: StatementContext, name: string): Variable | 
 function made<R>(makers: Readonly<Record<string, Make<R>>>, request: R, name: string): Variable | undefined {
   const value = Object.hasOwn(makers, name) ? makers[name]?.(request) : undefined;
   return value === undefined ? undefined : dataVariable(value, "magic");
-}
-
-const keptGroups = new WeakMap<Inventory, JsonValue>();
-
-function groupsOf(inventory: Inventory): JsonValue {
-  const known = keptGroups.get(inventory);
-  if (known !== undefined) return known;
-  const made = Object.fromEntries(
-    [...inventory.groups.keys()].map((name) => [name, hostsOfGroup(inventory, name)]),
-  );
-  keptGroups.set(inventory, made);
-  return made;
 }
 
 function sourceOf(run: RunState, host: HostState): string | undefined {

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { basename, isAbsolute, join, resolve } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
+import { expandHome } from "../../../base/expand-home.ts";
 import { fileFix } from "../../../base/file-fix.ts";
 import { statPath } from "../../../base/stat-path.ts";
 import type { Play } from "../../playbook/model.ts";
@@ -15,7 +16,8 @@ import type { RunState } from "../state/run-state.ts";
 import { MissingFacts } from "./facts-needed-error.ts";
 import { hostVariables } from "./variable-layers.ts";
 
-export function findVarsFile(path: string, folders: readonly string[], span: Span): string {
+export function findVarsFile(given: string, folders: readonly string[], span: Span): string {
+  const path = expandHome(given);
   const places =
     path === ""
       ? []

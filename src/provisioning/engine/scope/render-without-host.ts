@@ -1,4 +1,4 @@
-/** Values of a play that are needed before there are hosts. They see -e and the play's own `vars` only. */
+/** Names of a play and of its files. They see -e and the play's own `vars` only. */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import type { Play } from "../../playbook/model.ts";
@@ -13,7 +13,7 @@ export function renderWithoutHost({ request }: RunState, play: Play, node: Sourc
   return render(node, { scope, searchPath: [play.baseDir], openVault });
 }
 
-/** The play's name, as it is shown. What cannot be rendered without a host is shown as written. */
+/** `ansible_play_name`. What cannot be rendered with these stays as written. */
 export function playTitle(run: RunState, play: Play): string {
   const { name, span } = play;
   if (!name.includes("{{")) return name;

@@ -2,7 +2,7 @@
 
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
-import { matchPattern } from "../../inventory/match-pattern.ts";
+import { isImplicitLocalhost, matchPattern } from "../../inventory/match-pattern.ts";
 import type { Inherited, Role } from "../../playbook/model.ts";
 import { type Layer, LayeredScope, layerOf, type ScopeParts } from "../../vars/precedence.ts";
 import type { HostDirectory, RenderContext } from "../../vars/render-context.ts";
@@ -105,6 +105,9 @@ function contextOf(
     hosts: directoryOf(run, play),
   });
 }
+
+export const contextOfPlay = (play: PlayState, scope: Scope): RenderContext =>
+  renderContext(play.run, { scope, searchPath: [play.play.baseDir], hosts: directoryOf(play.run, play) });
 
 const noVariables: LoopVariables = new Map();
 
@@ -216,7 +219,8 @@ function directoryOf(run: RunState, play: PlayState): HostDirectory {
         onUnmatched: () => undefined,
       }),
     context: (name) => {
-      if (name !== "localhost" && !run.inventory.hosts.has(name) && !run.hasHost(name)) return undefined;
+      const isKnown = run.inventory.hosts.has(name) || run.hasHost(name);
+      if (!isKnown && !isImplicitLocalhost(name, run.inventory)) return undefined;
       const scope = scopeOfOther(run, play, run.hostNamed(name));
       return renderContext(run, { scope, searchPath: [play.play.baseDir], hosts: directory });
     },

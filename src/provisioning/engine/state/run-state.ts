@@ -5,7 +5,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import type { Warn } from "../../../base/warn.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
-import { matchPattern, type Unmatched } from "../../inventory/match-pattern.ts";
+import { isImplicitLocalhost, matchPattern, type Unmatched } from "../../inventory/match-pattern.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { EmitEvent, EngineEvent } from "../api/events.ts";
@@ -118,6 +118,12 @@ export class RunState {
   hostNamed(name: string): HostState {
     const known = this.#hosts.get(name);
     if (known !== undefined) return known;
+    // The controller is one host, whether it is called localhost or 127.0.0.1, and keeps the name that came first.
+    const isController = (each: string): boolean => isImplicitLocalhost(each, this.inventory);
+    const twin = isController(name)
+      ? [...this.#hosts.values()].find((each) => isController(each.name))
+      : undefined;
+    if (twin !== undefined) return twin;
     const host = new HostState(name, this.request.factCache?.read(name));
     this.#hosts.set(name, host);
     return host;

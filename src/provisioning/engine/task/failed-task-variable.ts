@@ -28,6 +28,7 @@ export function failedTaskOf(point: TaskPoint, title: string): JsonObject {
       ...Object.fromEntries(map.entries.map(({ key, value }) => [keyText(key), rendered(value)])),
       ...(freeForm && { _raw_params: rendered(freeForm) }),
     },
+    loop: task.loop === undefined ? null : rendered(task.loop.over),
     register: task.register ?? null,
     tags: task.tags.map((tag) => (typeof tag === "string" ? tag : toPlain(tag))),
     vars: task.vars === undefined ? {} : toPlain(task.vars),

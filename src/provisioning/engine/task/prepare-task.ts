@@ -20,6 +20,7 @@ import { type ActingUser, actingUserOf } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { becomeOf } from "../scope/become.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
+import { usualPython } from "../scope/default-connection-variables.ts";
 import { environmentOf } from "../scope/environment.ts";
 import { keywordValue } from "../scope/keyword-values.ts";
 import { taskTitle } from "../scope/task-titles.ts";
@@ -258,7 +259,10 @@ export function moduleContext(
       startsOn: () => whereItStarts(point, prepared, variables),
       isLocal: () => connectionOf(point, variables, prepared.target).connection === "local",
       loginHome: () => machine.base.home,
-      variable: (name) => variablesOfTarget(point, variables, prepared.target).get(name),
+      variable: (name) => {
+        const ofTarget = variablesOfTarget(point, variables, prepared.target);
+        return ofTarget.context.scope.lookup(name) === usualPython ? undefined : ofTarget.get(name);
+      },
     },
   };
 }

@@ -82,7 +82,12 @@ class TaskRun {
       throttle === undefined
         ? 0
         : await withFacts(this.#play, async () =>
-            wholeNumberOf(throttle, { play: this.#play, host: first, around }, "throttle", 0),
+            wholeNumberOf(
+              throttle,
+              { play: this.#play, host: first, around, task: this.#task },
+              "throttle",
+              0,
+            ),
           );
     const throttled = most > 0 ? this.#throttle(most) : undefined;
     const work = (host: HostState): Promise<void> => this.#host(host, once);
@@ -160,7 +165,9 @@ class TaskRun {
   ): Promise<boolean> {
     const { around } = this.#point;
     const node = keyword(around, this.#task, name);
-    return withFacts(this.#play, async () => flagOf(node, { play: this.#play, host, around }, item));
+    return withFacts(this.#play, async () =>
+      flagOf(node, { play: this.#play, host, around, task: this.#task }, item),
+    );
   }
 
   async #hides(host: HostState): Promise<boolean> {

@@ -2,6 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { SourceNode } from "../../source/node.ts";
+import { toPlain } from "../../source/to-plain.ts";
 import { makeDateTime } from "./date-time.ts";
 import { limitItems } from "./limit-size.ts";
 import { Cycler, Joiner, Namespace, NativeFunction } from "./loop.ts";
@@ -72,6 +73,23 @@ function range(start: number, stop: number, step: number): number[] {
   return Array.from({ length: count }, (_, index) => start + index * step);
 }
 
+const holdsVault = (node: SourceNode): boolean =>
+  node.kind === "scalar"
+    ? node.tag === "!vault"
+    : (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).some(holdsVault);
+
+const beingListed = new WeakSet<SourceNode>();
+
+function orElse(make: () => Value, otherwise: () => Value): Value {
+  try {
+    const value = make();
+    return value instanceof Undefined ? otherwise() : value;
+  } catch (error) {
+    if (error instanceof Fault) return otherwise();
+    throw error;
+  }
+}
+
 /** `vars`: the scope itself, each member rendered when it is used. */
 class AllVariables extends PyObject {
   override readonly typeName = "dict";
@@ -83,22 +101,34 @@ class AllVariables extends PyObject {
   override attribute(name: string): Value | undefined {
     return this.#renderer.variable(name);
   }
-  /** Among all of a host's variables there are some that only a certain play can render: they stay as written. */
+  /**
+   * Among all variables there are some that only a certain play can render, and the one that is going through them:
+   * they stay as they are written.
+   */
   override listed(name: string): Value {
-    const value = super.listed(name);
-    const found = value instanceof Undefined ? this.#renderer.context.scope.lookup(name) : undefined;
-    return found?.kind === "template" ? this.#asFarAsDefined(found.node) : value;
-  }
-  #asFarAsDefined(node: SourceNode): Value {
-    if (node.kind === "list") return node.items.map((item) => this.#asFarAsDefined(item));
-    if (node.kind === "map")
-      return Dict.of(node.entries.map(({ key, value }) => [key.value, this.#asFarAsDefined(value)] as const));
+    const found = this.#renderer.context.scope.lookup(name);
+    // A value that no password opens is an error: its cipher must not be taken for it.
+    if (found?.kind !== "template" || holdsVault(found.node)) return super.listed(name);
+    if (beingListed.has(found.node)) return toPlain(found.node);
+    beingListed.add(found.node);
     try {
-      return this.#renderer.renderNode(node);
-    } catch (error) {
-      if (error instanceof Fault && error.missing !== undefined) return node.value;
-      throw error;
+      return orElse(
+        () => super.listed(name),
+        () => this.#asFarAsItGoes(found.node),
+      );
+    } finally {
+      beingListed.delete(found.node);
     }
+  }
+  #asFarAsItGoes(node: SourceNode): Value {
+    const member = (inner: SourceNode): Value =>
+      orElse(
+        () => this.#renderer.renderNode(inner),
+        () => this.#asFarAsItGoes(inner),
+      );
+    if (node.kind === "scalar") return node.value;
+    if (node.kind === "list") return node.items.map(member);
+    return Dict.of(node.entries.map(({ key, value }) => [key.value, member(value)] as const));
   }
   override keys(): readonly string[] {
     return [...this.#renderer.context.scope.names()];
