@@ -13,6 +13,7 @@ import { statPath } from "../../base/stat-path.ts";
 import { doubtsOf } from "../module-kit/argument-doubts.ts";
 import { areForAnsible } from "../module-kit/argument-problem.ts";
 import type { AnyModule } from "../module-kit/module.ts";
+import { NameNotKnownYet } from "../playbook/import-names.ts";
 import type {
   Condition,
   IncludeRole,
@@ -69,8 +70,7 @@ function unlessNamedByItem(load: () => readonly Statement[]): readonly Statement
   try {
     return load();
   } catch (error) {
-    const cause = error instanceof ProvisionError && error.code === "bad-task" ? error.cause : undefined;
-    if (cause instanceof ProvisionError && cause.code === "undefined-variable") return [];
+    if (error instanceof NameNotKnownYet) return [];
     throw error;
   }
 }

@@ -10,6 +10,8 @@ import { dataVariable } from "../vars/variable.ts";
 import type { KnownNames, LoadContext } from "./load-context.ts";
 import { readText } from "./read-values.ts";
 
+export class NameNotKnownYet extends ProvisionError {}
+
 type Kind = Exclude<keyof KnownNames["parts"], "extraVars">;
 
 /** Not by layerOf, which keeps the first name that a map is given: that is for the run to say. */
@@ -64,12 +66,11 @@ export function importedName(keyword: string, node: SourceNode, outer: LoadConte
     });
   } catch (error) {
     if (!(error instanceof ProvisionError) || error.code !== "undefined-variable") throw error;
-    throw new ProvisionError({
+    throw new NameNotKnownYet({
       code: "bad-task",
       action: `read "${keyword}"`,
       state: `"${text}" holds a variable that is not known yet: ${error.state}`,
       span: node.span,
-      cause: error,
       why: "an import is read before any host is asked: it sees -e, and the variables of the play and its roles",
       fix:
         keyword.startsWith("import_") && keyword !== "import_playbook"
