@@ -13,7 +13,7 @@ import { statPath } from "../../base/stat-path.ts";
 import { doubtsOf } from "../module-kit/argument-doubts.ts";
 import { areForAnsible } from "../module-kit/argument-problem.ts";
 import type { AnyModule } from "../module-kit/module.ts";
-import { NameNotKnownYet } from "../playbook/import-names.ts";
+import { isNameNotKnownYet } from "../playbook/import-names.ts";
 import type {
   Condition,
   IncludeRole,
@@ -70,7 +70,7 @@ function unlessNamedByItem(load: () => readonly Statement[]): readonly Statement
   try {
     return load();
   } catch (error) {
-    if (error instanceof NameNotKnownYet) return [];
+    if (isNameNotKnownYet(error)) return [];
     throw error;
   }
 }

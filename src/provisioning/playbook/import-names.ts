@@ -10,7 +10,10 @@ import { dataVariable } from "../vars/variable.ts";
 import type { KnownNames, LoadContext } from "./load-context.ts";
 import { readText } from "./read-values.ts";
 
-export class NameNotKnownYet extends ProvisionError {}
+const whyNotKnown =
+  "an import is read before any host is asked: it sees -e, and the variables of the play and its roles";
+export const isNameNotKnownYet = (error: unknown): boolean =>
+  error instanceof ProvisionError && error.why === whyNotKnown;
 
 type Kind = Exclude<keyof KnownNames["parts"], "extraVars">;
 
@@ -66,12 +69,12 @@ export function importedName(keyword: string, node: SourceNode, outer: LoadConte
     });
   } catch (error) {
     if (!(error instanceof ProvisionError) || error.code !== "undefined-variable") throw error;
-    throw new NameNotKnownYet({
+    throw new ProvisionError({
       code: "bad-task",
       action: `read "${keyword}"`,
       state: `"${text}" holds a variable that is not known yet: ${error.state}`,
       span: node.span,
-      why: "an import is read before any host is asked: it sees -e, and the variables of the play and its roles",
+      why: whyNotKnown,
       fix:
         keyword.startsWith("import_") && keyword !== "import_playbook"
           ? `write "${keyword.replace("import", "include")}" instead of "${keyword}"`
