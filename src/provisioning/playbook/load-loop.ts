@@ -28,7 +28,12 @@ const controlKeywords = [
 
 export const isLoopKeyword = (key: string): boolean => key === "loop" || key.startsWith("with_");
 
-const formOf = (key: string): string => (key === "loop" ? key : shortLookup(key.slice("with_".length)));
+/** A lookup that is not built in keeps the name of its collection: it is found by it. */
+function formOf(key: string): string {
+  if (key === "loop") return key;
+  const name = key.slice("with_".length);
+  return Object.hasOwn(lookups, shortLookup(name)) ? shortLookup(name) : name;
+}
 
 /** Every lookup can stand behind `with_`. */
 function refuseUnknownForm(entry: MapEntry, { options }: LoadContext): void {
