@@ -131,6 +131,16 @@ describe("a path with ~ or $", () => {
       expect(await paths.expanding(who, async () => paths.of(who, "$X"))).toBe("/said/x");
     expect(shell.run).toHaveBeenCalledTimes(2);
   });
+
+  test("a path is asked by its name, and a user's number of id", async () => {
+    const paths = new ShellExpansion(shell);
+    const asked = async (work: () => unknown) => {
+      await paths.expanding(user("a"), async () => work());
+      return JSON.stringify(shell.run.mock.lastCall);
+    };
+    expect(await asked(() => paths.of(user("a"), "$WHERE"))).toContain("WHERE");
+    expect(await asked(() => paths.uidOf(user("a")))).toContain("$(id -u)");
+  });
 });
 
 test("facts count as gathered once all that the play wants is there", () => {

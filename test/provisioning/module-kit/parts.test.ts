@@ -30,6 +30,7 @@ import {
   nameOfBody,
   requestOf,
   shownUrl,
+  tlsOf,
   wrongUrl,
 } from "../../../src/provisioning/module-kit/http-request.ts";
 import { argumentErrors } from "../../../src/provisioning/modules/parts/argument-spec.ts";
@@ -300,4 +301,15 @@ describe("user", () => {
     );
     expect(commands.map((argv) => argv.slice(argv[0] === "sh" ? 3 : 0).join(" "))).toEqual(wanted);
   });
+});
+
+test.each<[string[], object | undefined]>([
+  [[], undefined],
+  [["cert"], { cert: "cert", key: "cert" }],
+  [["cert", "key"], { cert: "cert", key: "key" }],
+  [["key"], { key: "key" }],
+  [["ca"], { ca: "ca" }],
+])("a client with the files %j shows %j: a certificate's file may hold its key", (names, wanted) => {
+  const files = Object.fromEntries(names.map((name) => [name, { content: name }]));
+  expect(tlsOf(files as unknown as Parameters<typeof tlsOf>[0])).toEqual(wanted);
 });

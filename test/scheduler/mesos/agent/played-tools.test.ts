@@ -4,7 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
-import { makeImageReady, workingDirectoryOf } from "../../../../src/scheduler/mesos/agent/docker-image.ts";
+import {
+  exposedPorts,
+  makeImageReady,
+  workingDirectoryOf,
+} from "../../../../src/scheduler/mesos/agent/docker-image.ts";
 import {
   askTool,
   runTool,
@@ -130,4 +134,30 @@ describe("an image", () => {
     answering({}, { stdout });
     expect(await workingDirectoryOf("i", { docker: "d", signal })).toBe(wanted);
   });
+});
+
+test.each<[string, string[], Partial<ToolResult>]>([
+  ["sh", ["-c", "printf a; printf b >&2"], { exitCode: 0, stdout: "a", stderr: "b" }],
+  ["sh", ["-c", "printf a; exit 3"], { exitCode: 3, stdout: "a", stderr: "" }],
+  ["sh", ["-c", "printf b >&2; kill -9 $$"], { exitCode: undefined, isMissing: false, stderr: "b" }],
+  ["/no/such", [], { exitCode: undefined, isMissing: true, stderr: expect.stringContaining("ENOENT") }],
+  ["sh", ["\0"], { exitCode: undefined, stdout: "" }],
+])("a real tool, %s %j, never throws", async (command, args, wanted) => {
+  const real = await vi.importActual<{ runTool: typeof runTool }>(
+    "../../../../src/scheduler/mesos/agent/run-tool.ts",
+  );
+  expect(await real.runTool(command, args)).toMatchObject(wanted);
+});
+
+test.each([
+  [undefined, '{"80/tcp":{}}', []],
+  ["0", '{"80/tcp":{}}', []],
+  ["7,8,9", '{"443/tcp":{},"53/udp":{}}', ["7:53/udp", "8:443/tcp"]],
+  ["7,8", "null", ["7:7/tcp"]],
+  ["7", "", ["7:7/tcp"]],
+])("the host's ports %s go to what an image exposes, %s", async (value, stdout, wanted) => {
+  answering({}, { stdout });
+  const labels = value === undefined ? [] : [{ key: "provision.exposed-ports", value }];
+  const ports = await exposedPorts({ labels: { labels } } as AgentTask["info"], { docker: "d", signal });
+  expect(ports.map((port) => `${port.host_port}:${port.container_port}/${port.protocol}`)).toEqual(wanted);
 });

@@ -5,7 +5,7 @@ import { refuseMs } from "../../../../src/scheduler/mesos/master/offers.ts";
 import { Shares } from "../../../../src/scheduler/mesos/master/shares.ts";
 import type { FrameworkInfo } from "../../../../src/scheduler/mesos/protocol/framework.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
-import type { TaskState } from "../../../../src/scheduler/mesos/protocol/task.ts";
+import { shownOf, type TaskState } from "../../../../src/scheduler/mesos/protocol/task.ts";
 import {
   agentOf,
   commandsTo,
@@ -275,4 +275,17 @@ test("timings tell the last one, and percentiles of the last thousand", () => {
     ...{ [`${run}/p50`]: 500, [`${run}/p90`]: 900, [`${run}/p95`]: 950, [`${run}/p999`]: 999 },
     "registrar/state_store_ms/max": 0,
   });
+});
+
+test.each([
+  [1, 1, ["data", "labels", "name"]],
+  [20_000, 1, ["labels", "name"]],
+  [1, 20_000, ["name"]],
+])("of a task with %d characters of data and %d of labels others hear %j", (data, label, wanted) => {
+  const labels = { labels: [{ key: "k".repeat(label) }] };
+  const info = { name: "n".repeat(300), data: "d".repeat(data), labels };
+  const shown = shownOf(info);
+  expect(Object.keys(JSON.parse(JSON.stringify(shown))).sort()).toEqual(wanted);
+  expect(shown.name).toHaveLength(wanted.length === 3 ? 300 : 255);
+  expect(shownOf(info)).toBe(shown);
 });
