@@ -603,8 +603,16 @@ describe("what the roles lay down", () => {
       // In check mode nobody is asked.
       { item: { unit: "mesos-slave" }, skipped: true },
     ];
-    const vars = { scheduler_runtime_numbers: { results: answers } };
+    const vars = {
+      scheduler_runtime_numbers: { results: answers },
+      scheduler_runtime_active: { stdout_lines: [] },
+    };
     expect(ofRuntime("scheduler_runtime_well", vars)).toEqual(["mesos-master", "marathon", "haproxy-bridge"]);
+    // Where a change was broken off, what answers now is what the new version has left.
+    const noted = { stdout: JSON.stringify({ names: "mesos-slave", well: ["mesos-slave"] }) };
+    expect(ofRuntime("scheduler_runtime_well", { ...vars, scheduler_runtime_noted: noted })).toEqual([
+      "mesos-slave",
+    ]);
   });
 
   test("and do besides, on a bare master and a bare slave", async () => {

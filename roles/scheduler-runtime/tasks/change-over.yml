@@ -6,6 +6,23 @@
   changed_when: false
   check_mode: false
 
+# A run that takes the change up would see what the new version has broken, and take it for broken before.
+- name: what works is noted
+  copy:
+    content: "{{ scheduler_runtime_now | to_json }}"
+    dest: "{{ scheduler_runtime_note }}"
+    mode: "0644"
+  when: not scheduler_runtime_interrupted.stat.exists
+
+- name: what worked when the change began
+  command:
+    argv: [cat, "{{ scheduler_runtime_note }}"]
+  register: scheduler_runtime_noted
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: scheduler_runtime_interrupted.stat.exists
+
 # As long as this link is there the change goes on: the next run takes it up where this one is broken off.
 - name: the version to go back to
   file:
@@ -23,10 +40,10 @@
     - import_tasks: restart.yml
   rescue:
     - name: what the daemons said
-      # With --since, journalctl's own -n would give the first lines.
+      # With --since, journalctl's own -n would give the first lines. The places of a trace would take the room of its words.
       shell: >-
         journalctl -q --no-pager -o cat --since=-2min
-        {{ scheduler_runtime_units | map("regex_replace", "^", "_SYSTEMD_UNIT=") | join(" + ") }} | tail -n 5
+        {{ scheduler_runtime_units | map("regex_replace", "^", "_SYSTEMD_UNIT=") | join(" + ") }} | sed '/^ *at /d' | tail -n 5
       register: scheduler_runtime_said
       changed_when: false
 
@@ -44,6 +61,12 @@
             path: "{{ scheduler_runtime_dir }}/before"
             state: absent
       always:
+        # Where the version before does not come up either, the next run must get as far as the configuration.
+        - name: the note has served
+          file:
+            path: "{{ scheduler_runtime_note }}"
+            state: absent
+
         # The slaves would be next.
         - name: the new version does not work
           any_errors_fatal: true
@@ -56,4 +79,9 @@
 - name: nothing to go back from
   file:
     path: "{{ scheduler_runtime_dir }}/before"
+    state: absent
+
+- name: the note has served
+  file:
+    path: "{{ scheduler_runtime_note }}"
     state: absent

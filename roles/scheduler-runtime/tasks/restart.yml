@@ -1,6 +1,6 @@
 - name: daemons restart
   shell: systemctl restart {{ scheduler_runtime_names }} && systemctl reset-failed {{ scheduler_runtime_names }}
-  when: scheduler_runtime_active.stdout != ""
+  when: scheduler_runtime_names != ""
 
 # One that cannot work ends, and is started again and again.
 - name: daemons stay
@@ -11,7 +11,7 @@
         { echo "$unit ends again and again" >&2; exit 1; }
     done
   changed_when: false
-  when: scheduler_runtime_active.stdout != ""
+  when: scheduler_runtime_names != ""
 
 - name: daemons answer
   uri:

@@ -28,12 +28,17 @@ scheduler_runtime_urls: "{{ scheduler_runtime_listening.stdout | from_json }}"
 # Mesos and Marathon of packages have units of the same names, and do not run from here.
 scheduler_runtime_own: "{{ scheduler_runtime_daemons | map(attribute='unit') | list if scheduler_source | default('builtin') == 'builtin' else [] }}"
 scheduler_runtime_units: "{{ (scheduler_runtime_own + ['haproxy-bridge']) | map('regex_replace', '$', '.service') | list }}"
-# Those of them that run on this host.
-scheduler_runtime_names: "{{ scheduler_runtime_active.stdout_lines | map('regex_replace', '\\.service.*', '') | join(' ') }}"
-# What did not answer before need not do so with the new version: it may wait for the configuration that this run brings.
-scheduler_runtime_well: >-
-  {{ scheduler_runtime_numbers.results | selectattr('status', 'defined') | selectattr('status', 'in', [200, 401, 403])
-  | map(attribute='item.unit') | list + ['haproxy-bridge'] }}
+scheduler_runtime_now:
+  # Those of them that run on this host.
+  names: "{{ scheduler_runtime_active.stdout_lines | map('regex_replace', '\\.service.*', '') | join(' ') }}"
+  # What did not answer before need not do so with the new version: it may wait for the configuration that this run brings.
+  well: >-
+    {{ scheduler_runtime_numbers.results | selectattr('status', 'defined') | selectattr('status', 'in', [200, 401, 403])
+    | map(attribute='item.unit') | list + ['haproxy-bridge'] }}
+scheduler_runtime_note: "{{ scheduler_runtime_dir }}/before.json"
+scheduler_runtime_then: "{{ scheduler_runtime_noted.stdout | from_json if scheduler_runtime_noted.stdout | default('') else scheduler_runtime_now }}"
+scheduler_runtime_names: "{{ scheduler_runtime_then.names }}"
+scheduler_runtime_well: "{{ scheduler_runtime_then.well }}"
 # Who asks for one role alone does not ask for new daemons.
 scheduler_runtime_is_new: >-
   {{ scheduler_runtime_link.stat.lnk_target != scheduler_runtime.version
