@@ -1,5 +1,5 @@
 /** `provision init [DIR]`: three questions, or none, and a folder to grow from: inventory, variables and site.yml. */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
@@ -91,13 +91,18 @@ async function ask<T>(io: CliIo, question: string, read: (text: string) => T): P
 
 /** What came there since it was looked for is not written over either, nor written through when it is a link. */
 function write(folder: string, files: Readonly<Record<(typeof fileNames)[number], string>>): void {
+  const begun: string[] = [];
   for (const name of fileNames) {
     const file = join(folder, name);
     makeFolder(dirname(file));
+    begun.push(file);
     try {
       writeFileSync(file, files[name], { flag: "wx" });
     } catch (error) {
-      throw hasCode(error, "EEXIST") ? isThere(file) : error;
+      if (hasCode(error, "EEXIST")) throw isThere(file);
+      // What a full disk left of them would stand in the way of the next try.
+      for (const each of begun) rmSync(each, { force: true });
+      throw error;
     }
   }
 }

@@ -17,6 +17,7 @@ import {
 import { basename, dirname, join, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { fileFix } from "../base/file-fix.ts";
+import { systemProblem } from "../base/system-error.ts";
 
 export function readFileBytes(name: string, cwd: string): Uint8Array {
   try {
@@ -75,6 +76,7 @@ export function replaceFile(
       code: "missing-file",
       action: `write "${name}"`,
       state: `it cannot be written (${code})`,
+      fix: systemProblem(cause)?.fix,
       cause,
     });
   }
