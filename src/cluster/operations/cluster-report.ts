@@ -34,6 +34,8 @@ export interface Trouble {
   readonly said: string;
   /** What to do about it, where that is known: a key or a password is wanted. */
   readonly advice?: string | undefined;
+  /** Its time was over: with more of it, it may answer. */
+  readonly isLate?: boolean;
 }
 
 /** "none": it was asked, and serves nobody. */

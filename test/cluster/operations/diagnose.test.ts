@@ -93,7 +93,7 @@ describe("no false alarm", () => {
       {
         hosts: {
           m1: {
-            details: { owedSince: ago(20) },
+            details: { owedSince: ago(20), isLocked: true },
             services: { marathon: { changedConfiguration: { path: "/etc/default/marathon", at: ago(20) } } },
           },
         },

@@ -222,7 +222,9 @@ const clusters: Readonly<Record<string, Cluster>> = {
     hosts: { m1: routing({ ...problem, isOfThisNode: true }), m2: routing() },
   },
   "a run ended too early": s1({ details: { owedSince: ago(10 * minute) } }),
-  "a run is at work": s1({ details: { owedSince: ago(10 * minute - 1) } }),
+  "a run is at work": {
+    hosts: { m1: { details: { isLocked: true } }, s1: { details: { owedSince: ago(10 * minute - 1) } } },
+  },
 };
 
 test("what is wrong, why it matters and what to type", async () => {

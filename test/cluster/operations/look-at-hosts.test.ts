@@ -66,7 +66,7 @@ test("what cannot be reached and what says nothing are told apart", async () => 
   expect(off).toEqual({
     host: "off",
     services: [],
-    trouble: { kind: "unreachable", said: "nobody is there" },
+    trouble: { kind: "unreachable", said: "nobody is there", isLate: false },
   });
   const [silent] = await look(
     hostNamed("silent", async () => shellSession(["sleep", "30"])),

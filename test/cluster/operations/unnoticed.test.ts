@@ -1,7 +1,7 @@
 /** Faults beside which all services run, and moments at which something only seems to be wrong. */
 import { expect, test } from "vitest";
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
-import { ago, app, diagnosed, reportOf } from "./support/cluster.ts";
+import { agent, ago, app, diagnosed, reportOf } from "./support/cluster.ts";
 import { look, unit } from "./support/printed-look.ts";
 
 test("a backup that failed is told with the words of its last try", () => {
@@ -134,4 +134,55 @@ test("a Docker that runs and has lost its socket gets it back", () => {
 test("a firewall that lets in everybody is told", () => {
   const { admitsAll } = look({ "admits-all": "add element inet provision allowed { 0.0.0.0/0 }" }).details;
   expect(diagnosed({ hosts: { m1: { details: { admitsAll } } } })).toMatchObject([{ kind: "cluster-open" }]);
+});
+
+test("an agent that the inventory lacks is told, where all slaves are found among the agents", () => {
+  const told = (agents: readonly ReturnType<typeof agent>[]) =>
+    diagnosed({ hosts: { s2: { details: { address: "10.0.0.2" } } }, mesos: { agents } })
+      .filter(({ kind }) => kind === "agent-unlisted")
+      .flatMap(({ hosts }) => hosts);
+  const [s1, s2] = [agent("s1"), agent("s2.example.com", { ip: "10.0.0.2" })];
+  expect(told([s1, s2, agent("s9")])).toEqual(["s9"]);
+  expect(told([s1, s2, agent("s9", { isActive: false })])).toEqual([]);
+  expect(told([s1, agent("s2.example.com")])).toEqual([]);
+});
+
+test.each(["unreachable", "silent"] as const)(
+  "a host that is %s for want of time may be given more",
+  (kind) => {
+    const fixOf = (isLate: boolean) =>
+      diagnosed({ hosts: { s1: { trouble: { kind, said: "", isLate } } } })[0]?.fix;
+    expect(fixOf(true)).toContain("provision doctor -T 60");
+    expect(fixOf(false)).not.toContain("-T");
+  },
+);
+
+test("a ca.pem that was removed is one finding", () => {
+  const drifts = [{ host: "s1", paths: ["/etc/provision/tls/ca.pem"] }];
+  expect(diagnosed({ hosts: { s1: { details: { hasLostIdentity: true } } } }, drifts)).toMatchObject([
+    { kind: "identity-lost", follows: [{ kind: "files-edited" }] },
+  ]);
+});
+
+test("HAProxy is not called stale where systemd had no time to name its process", () => {
+  const files = `${ago(600) / 1000} regular file /etc/haproxy/haproxy.cfg`;
+  const { haproxy } = look({ boot: "1000", files, "haproxy-check": "0", late: "" }).details;
+  expect(haproxy?.isStale).toBe(false);
+});
+
+test("what a run has left undone is told as soon as its lock is free", () => {
+  const s1 = { details: { owedSince: ago(20) } };
+  expect(diagnosed({ hosts: { s1 } })).toMatchObject([{ kind: "handlers-owed" }]);
+  expect(diagnosed({ hosts: { s1, m2: { details: { isLocked: true } } } })).toEqual([]);
+  const whole = reportOf({ hosts: { s1 } });
+  expect(diagnose({ ...whole, hosts: whole.hosts.filter(({ host }) => host === "s1") }, String)).toEqual([]);
+});
+
+test("two versions are no fault while a run goes host by host", () => {
+  const of = (digit: string) => ({
+    services: { marathon: { program: `/opt/provision/${digit.repeat(16)}/bin/node` } },
+  });
+  const hosts = { m1: of("a"), m2: of("b") };
+  expect(diagnosed({ hosts })).toMatchObject([{ kind: "version-apart" }]);
+  expect(diagnosed({ hosts: { ...hosts, m3: { details: { isLocked: true } } } })).toEqual([]);
 });

@@ -23,7 +23,15 @@ export const isYoung = ({ startedAt }: Pick<ServiceReport, "startedAt">, now: nu
 /** Somebody has just written to the host by a playbook whose handlers are yet to run. */
 const runMs = 10 * 60_000;
 export const isBeingProvisioned = ({ details }: DetailedHost, { report }: Around): boolean =>
-  details.owedSince !== undefined && report.at - details.owedSince < runMs;
+  details.owedSince !== undefined && report.at - details.owedSince < runMs && isRunAtWork(report) !== false;
+
+/** By its lock, which is on the masters. Undefined: none of them has told. */
+export function isRunAtWork({ hosts, ensemble }: ClusterReport): boolean | undefined {
+  if (hosts.some(({ details }) => details?.isLocked === true)) return true;
+  return hosts.some(({ host, details }) => ensemble.includes(host) && details?.isWhole === true)
+    ? false
+    : undefined;
+}
 
 /** A slave that is gone or does nothing: what ran there may have no other place. */
 export const lostSlaves = ({ report }: Around): readonly Cause[] =>

@@ -1,6 +1,7 @@
 /** Files that a run of the playbook would write anew. */
 import { services } from "../../services/services.ts";
 import { type Finding, listed, there } from "../finding.ts";
+import { certificatesFolder } from "../host-identity.ts";
 import { means } from "../look/read-services.ts";
 import { type Around, detailed, isBeingProvisioned } from "./around.ts";
 
@@ -43,6 +44,9 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
             { kind: "service-missing", host: host.host },
             ...(own.every((path) => `${path}/`.startsWith(`${host.details.ensemble?.dataFolder}/`))
               ? [{ kind: "data-foreign", host: host.host }]
+              : []),
+            ...(own.every((path) => path.startsWith(`${certificatesFolder}/`))
+              ? [{ kind: "identity-lost", host: host.host }]
               : []),
             // Alone: its command mends no other file.
             ...(own.length === 1 ? [{ kind: "identity-lost", host: host.host, subject: own[0] }] : []),

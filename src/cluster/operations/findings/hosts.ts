@@ -1,6 +1,6 @@
 /** Hosts that are gone, do not answer, or run out of something. */
 import { shellQuote } from "../../../base/shell-quote.ts";
-import type { FileSystem } from "../cluster-report.ts";
+import type { FileSystem, Trouble } from "../cluster-report.ts";
 import { type Finding, there } from "../finding.ts";
 import type { Quorum } from "../quorum.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
@@ -25,7 +25,7 @@ function allUnreachable({ report, type }: Around): readonly Finding[] {
       weight: "outage",
       what: `none of the ${lost.length} hosts can be reached from here`,
       why: "nothing is known of the cluster: it may be well, and this machine's network, user or key be the reason",
-      fix: type(`exec ${first.host}`, "-- true"),
+      fix: type(`exec ${first.host}`, "-- true") + ifSlow(first.trouble, type),
     },
   ];
 }
@@ -43,7 +43,7 @@ function troubleOf(
         host,
         what: `${there} does not say how it fares: ${trouble.said}`,
         why: "one can log in, and nothing is known of its services",
-        fix: trouble.advice ?? type(`exec ${there}`, "-b -- systemctl --failed"),
+        fix: trouble.advice ?? type(`exec ${there}`, "-b -- systemctl --failed") + ifSlow(trouble, type),
       },
     ];
   const isMaster = report.ensemble.includes(host);
@@ -56,11 +56,18 @@ function troubleOf(
       why: isMaster
         ? withoutMaster(quorum, report.ensemble.length)
         : "what ran there is started on other slaves, as far as they have room",
-      fix: trouble.advice ?? `start the host (${type(`exec ${there}`, "-- true")} says whether it answers)`,
+      fix:
+        trouble.advice ??
+        `start the host (${type(`exec ${there}`, "-- true")} says whether it answers)${ifSlow(trouble, type)}`,
       after: [{ kind: "all-unreachable" }],
     },
   ];
 }
+
+const ifSlow = (trouble: Trouble | undefined, type: Around["type"]): string =>
+  trouble?.isLate === true
+    ? `  # if it is only slow: ${type("doctor", "-T 60")} waits ten times as long`
+    : "";
 
 function withoutMaster({ serving, idle, lost, needed, stands }: Quorum, servers: number): string {
   const isWholeAsked = serving.length + idle.length + lost.length === servers;

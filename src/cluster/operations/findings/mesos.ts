@@ -1,8 +1,8 @@
 /** Leaders, agents and frameworks, as the masters see them themselves. */
 import type { HostReport } from "../cluster-report.ts";
 import { type Cause, type Finding, there } from "../finding.ts";
-import { type LedMesos, unnamedLeader } from "../look/mesos-view.ts";
-import { type Around, ailmentsOf, detailed, isYoung } from "./around.ts";
+import { type AgentView, type LedMesos, unnamedLeader } from "../look/mesos-view.ts";
+import { type Around, ailmentsOf, detailed, isRunAtWork, isYoung } from "./around.ts";
 
 export const mesosFindings = (around: Around): readonly Finding[] => [
   ...leaderFindings("mesos-master", around),
@@ -12,6 +12,7 @@ export const mesosFindings = (around: Around): readonly Finding[] => [
       ? []
       : [
           ...agentFindings(mesos.led, around),
+          ...unlistedFindings(mesos.led, around),
           ...drainedFindings(mesos.led, around),
           ...frameworkFindings(mesos.led, around),
         ],
@@ -134,18 +135,33 @@ function agentFindings({ agents, awaited, electedAt }: LedMesos, around: Around)
   ];
 }
 
+const isAgentOf = ({ host, details }: HostReport, { hostname, ip }: AgentView): boolean =>
+  hostname === host || (ip !== undefined && ip === details?.address);
+
+/** Agents may have other names than their hosts: only where each slave is found among them are the rest nobody's. */
+function unlistedFindings({ agents }: LedMesos, { report, type }: Around): readonly Finding[] {
+  const slaves = report.hosts.filter(({ host }) => report.slaves.includes(host));
+  const found = slaves.filter((slave) => agents.some((agent) => isAgentOf(slave, agent)));
+  if (found.length < report.slaves.length) return [];
+  return agents
+    .filter((agent) => agent.isActive && !slaves.some((slave) => isAgentOf(slave, agent)))
+    .map(({ hostname }) => ({
+      kind: "agent-unlisted",
+      weight: "drift",
+      // It is what the agent calls itself, and so goes into no command.
+      host: hostname,
+      what: `Mesos gives tasks to ${there}, which the inventory does not have among mesos_slaves`,
+      why: "nobody looks after it, and a run may shut it out of the cluster with the tasks that it has",
+      fix: `write it under [mesos_slaves], then ${type("run")}  # if it is to go: provision decommission, while it stands there`,
+    }));
+}
+
 /** By whoever ended too early to take it back, or meant it. Nobody is told of it while a run is at work. */
 function drainedFindings({ agents }: LedMesos, { report, type }: Around): readonly Finding[] {
-  if (report.hosts.some(({ details }) => details?.isLocked === true)) return [];
+  if (isRunAtWork(report) === true) return [];
   const drained = agents.filter(({ isDeactivated }) => isDeactivated);
   return report.hosts
-    .filter(
-      ({ host, details }) =>
-        report.slaves.includes(host) &&
-        drained.some(
-          ({ hostname, ip }) => hostname === host || (ip !== undefined && ip === details?.address),
-        ),
-    )
+    .filter((each) => report.slaves.includes(each.host) && drained.some((agent) => isAgentOf(each, agent)))
     .map(({ host }) => ({
       kind: "agent-drained",
       weight: "drift",

@@ -1,7 +1,7 @@
 /** Built-in daemons of several versions. */
 import type { ServiceReport } from "../cluster-report.ts";
 import { type Finding, listed } from "../finding.ts";
-import { type Around, detailed, isBeingProvisioned } from "./around.ts";
+import { type Around, detailed, isBeingProvisioned, isRunAtWork } from "./around.ts";
 
 /** Of "/opt/provision/4f2c…/bin/node": a hash of what is inside. */
 export const versionOf = ({ program = "" }: ServiceReport): string | undefined =>
@@ -25,7 +25,9 @@ function versionsApart(around: Around): readonly (readonly [string, readonly str
 export function versionFindings(around: Around): readonly Finding[] {
   const apart = versionsApart(around);
   // A run that is at work goes host by host.
-  if (apart.length === 0 || detailed(around).some((host) => isBeingProvisioned(host, around))) return [];
+  const isAtWork =
+    isRunAtWork(around.report) ?? detailed(around).some((host) => isBeingProvisioned(host, around));
+  if (apart.length === 0 || isAtWork) return [];
   const places = apart.map(([version, hosts]) => `${version} on ${listed(hosts)}`);
   return [
     {

@@ -88,9 +88,11 @@ async function question(
 const slow = (ms: number): Trouble => ({
   kind: "silent",
   said: `it takes more than ${Math.floor(ms / 1000)} s to answer a few questions`,
+  isLate: true,
 });
 
 function troubleOf(kind: Trouble["kind"], error: unknown): Trouble {
-  if (error instanceof ProvisionError) return { kind, said: error.state, advice: error.fix };
-  throw error;
+  if (!(error instanceof ProvisionError)) throw error;
+  const isLate = error.code === "host-timeout" || error.code === "connection-timeout";
+  return { kind, said: error.state, advice: error.fix, isLate };
 }

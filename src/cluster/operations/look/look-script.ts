@@ -84,6 +84,8 @@ end() { m then; date +%s.%N; m end; exit 0; }`;
  */
 const unitsScript = (services: readonly Service[]): string => `
 u=$(TZ=UTC timeout 4 systemctl show --property=${unitProperties} ${shellWords(services.flatMap(({ unit, needs = [] }) => [unit].concat(needs)))})
+# What it had said when its time was over is not all of them.
+[ $? != 124 ] || u=
 # It tells of units that the host does not have, too: where it says nothing it had no time.
 [ -n "$u" ] || [ ! -d /run/systemd/system ] || m late
 m units; printf '%s\\n' "$u"

@@ -88,6 +88,7 @@ export function processesOf({ text }: Pick<Reading, "text">): ReadonlyMap<string
   return new Map(
     text("processes")
       .split("\n")
+      .filter((line) => line !== "")
       .map((line) => {
         const { pid = "", states = "", newest = "", used = "", limit = "" } = namedFields(line);
         const openFiles = limit === "unlimited" ? undefined : { used: Number(used), limit: Number(limit) };
