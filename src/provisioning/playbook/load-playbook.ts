@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { ErrorCollector, ProvisionError } from "../../base/errors.ts";
+import { expandHome } from "../../base/expand-home.ts";
 import { nearest } from "../../base/nearest.ts";
 import { statPath } from "../../base/stat-path.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
@@ -215,7 +216,10 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
   const around = collectionAround(outer.playbookDir);
   const varsFiles = severalAt(map, "vars_files");
   const context: LoadContext = {
-    ...knowing(outer, { playVars: inherited.vars, varsFiles: knownFiles(varsFiles, outer) }),
+    ...knowing(outer, {
+      playVars: inherited.vars,
+      varsFiles: knownFiles(varsFiles, knowing(outer, { playVars: inherited.vars })),
+    }),
     collections: [
       ...(named === undefined ? [] : readNames("collections", named)),
       ...(around === undefined ? [] : [around.name]),
@@ -250,11 +254,14 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
   return { ...play, handlers: [...handlers, ...importedHandlers] };
 }
 
-/** Files of variables whose names are plain; what is wrong with one is told when the play runs. */
+/** Files of variables whose names are known already; what is wrong with one is told when the play runs. */
 function knownFiles(files: readonly SourceNode[], context: LoadContext): MapNode | undefined {
   const read = (node: SourceNode): MapNode | undefined => {
-    if (node.kind !== "scalar" || String(node.value).includes("{{")) return undefined;
-    const file = resolve(context.playbookDir, String(node.value));
+    // A lookup would run once more, and before anybody has asked for the file.
+    if (node.kind !== "scalar" || /\b(?:lookup|query|q)\(/.test(String(node.value))) return undefined;
+    const name = new ErrorCollector().attempt(() => importedName("vars_files", node, context));
+    if (name === undefined) return undefined;
+    const file = resolve(context.playbookDir, expandHome(name));
     const found = isFile(file)
       ? new ErrorCollector().attempt(() => readYamlFile(file, context.options))
       : undefined;

@@ -43,7 +43,10 @@ export async function runPlay(
   if (first === undefined) return undefined;
   const playVars = early ?? (await askVarsPrompt(playBeforeHosts(run, play)));
   const start = { run, play, playbookFile, batch: hosts, allHosts, around: aroundPlay(play), playVars };
-  const batches = batchesOf(startPlayState(start), first, hosts);
+  const whole = startPlayState(start);
+  // `serial` may name a variable of a role or of a file.
+  if (play.serial !== undefined) learnVariables(whole, [first]);
+  const batches = batchesOf(whole, first, hosts);
   const title = titleOf(playBeforeHosts(run, play, playVars));
   for (const [index, batch] of batches.entries()) {
     const state = startPlayState({ ...start, batch });
@@ -80,6 +83,11 @@ export function targetsOf(run: RunState, play: Play, answers?: PlayState["playVa
   return [...new Set(run.limited(names).map((name) => run.hostNamed(name)))];
 }
 
+function learnVariables(state: PlayState, hosts: readonly HostState[]): void {
+  state.publicRoles.push(...state.play.roles, ...importedRolesOf(state.play));
+  for (const host of hosts) readPlayVarsFiles(state, host, true);
+}
+
 async function runBatch(state: PlayState, batches: number): Promise<string | undefined> {
   const { batch, play } = state;
   for (const host of batch) {
@@ -89,8 +97,7 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
     host.owedEarlier.clear();
   }
   state.handlers = handlersOf(state);
-  state.publicRoles.push(...play.roles, ...importedRolesOf(play));
-  for (const host of batch) readPlayVarsFiles(state, host, true);
+  learnVariables(state, batch);
   const sections = sectionsOf(state);
   for (const { statements, around } of sections) checkTags(state, around, statements);
   // Modules are read from disk while the hosts are connected to.
