@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { marked, markOf } from "../../../src/scheduler/discovery/config-text.ts";
-import { adjustHaproxy, askHaproxy } from "../../../src/scheduler/discovery/running-haproxy.ts";
+import { adjustHaproxy, askHaproxy, lostSections } from "../../../src/scheduler/discovery/running-haproxy.ts";
 
 test("a HAProxy that hears only some of what it is told runs neither the old file nor the new one", async () => {
   const folder = mkdtempSync(join(tmpdir(), "provision-haproxy-"));
@@ -38,4 +38,32 @@ test("a HAProxy that hears only some of what it is told runs neither the old fil
   expect(await adjustHaproxy(both, one)).toBe(false);
   expect(told).toBe(2);
   expect(await askHaproxy(both)).toEqual({ pid: 7, mark: undefined });
+});
+
+test.each([
+  [[[]], []],
+  [[["OPEN", "OPEN"]], []],
+  [[["OPEN", "PAUSED"]], ["s1"]],
+  // All at once: it has stepped aside for a new worker, and is asked again.
+  [
+    [
+      ["PAUSED", "PAUSED"],
+      ["PAUSED", "OPEN"],
+    ],
+    ["s0"],
+  ],
+])("of sections that are %j, %j are lost", async (rounds, wanted) => {
+  const folder = mkdtempSync(join(tmpdir(), "provision-haproxy-"));
+  const socketPath = join(folder, "admin.sock");
+  const answers = rounds.map((states) =>
+    states.map((state, at) => `s${at},FRONTEND,${",".repeat(15)}${state},\n`).join(""),
+  );
+  const server = createServer((socket) => socket.once("data", () => socket.end(answers.shift() ?? "")));
+  await new Promise<void>((resolve) => server.listen(socketPath, resolve));
+  onTestFinished(() => {
+    server.close();
+    rmSync(folder, { recursive: true });
+  });
+  expect([...(await lostSections(`global\n    stats socket ${socketPath}\n`))]).toEqual(wanted);
+  expect(answers).toEqual([]);
 });
