@@ -82,10 +82,11 @@ const ofRole: Readonly<Record<string, Make<Pick<MagicRequest, "around">>>> = {
   },
   role_path: ({ around }) => around?.roles.at(-1)?.role.dir,
   ansible_role_name: ({ around }) => around?.roles.at(-1)?.role.name,
-  ansible_collection_name: ({ around }) =>
-    /ansible_collections\/([^/]+\/[^/]+)\/roles\//
-      .exec(around?.roles.at(-1)?.role.dir ?? "")?.[1]
-      ?.replace("/", "."),
+  ansible_collection_name: ({ around }) => {
+    const role = around?.roles.at(-1)?.role;
+    if (role === undefined) return undefined;
+    return /ansible_collections\/([^/]+\/[^/]+)\/roles\//.exec(role.dir)?.[1]?.replace("/", ".") ?? null;
+  },
   ansible_parent_role_names: ({ around }) => parentRoles(around)?.map(({ name }) => name),
   ansible_parent_role_paths: ({ around }) => parentRoles(around)?.map(({ dir }) => dir),
 };

@@ -77,5 +77,12 @@ export const communityFilters: Readonly<Record<string, Filter>> = {
       Dict.of((given ?? head).map((name, index) => [name, row[index] ?? null] as const)),
     );
   },
-  unicode_normalize: (input, call) => asText(input).normalize(textOf(parameters(call, ["form"])[0], "NFC")),
+  unicode_normalize: (input, call) => {
+    const form = textOf(parameters(call, ["form"])[0], "NFC");
+    if (typeof input !== "string")
+      throw new Fault(`${call.name} wants text, and ${aTypeName(input)} was given`);
+    if (!/^NFK?[CD]$/.test(form))
+      throw new Fault(`${call.name} knows NFC, NFD, NFKC and NFKD, not "${form}"`);
+    return input.normalize(form);
+  },
 };

@@ -18,12 +18,13 @@ interface Given {
 function given(value: Value, version: 4 | 6 | undefined): Given | undefined {
   if (typeof value === "boolean" || value === null) return undefined;
   const text = str(value);
-  if (/^\d+$/.test(text)) {
-    const ip = BigInt(text);
-    const isFour = version !== 6 && ip < 2n ** 32n;
-    if (ip >= 2n ** 128n) return undefined;
-    const net = isFour ? new IpNetwork(4, ip, 32) : new IpNetwork(6, ip, 128);
-    return { net, hasPrefix: false, shown: net.text };
+  const [, digits, prefix] = /^(\d+)(?:\/(\d+))?$/.exec(text) ?? [];
+  if (digits !== undefined) {
+    const ip = BigInt(digits);
+    const isFour = version !== 6 && ip < 2n ** 32n && Number(prefix ?? 0) <= 32;
+    if (ip >= 2n ** 128n || Number(prefix ?? 0) > 128) return undefined;
+    const net = new IpNetwork(isFour ? 4 : 6, ip, Number(prefix ?? (isFour ? 32 : 128)));
+    return { net, hasPrefix: prefix !== undefined, shown: net.text };
   }
   const net = parseIpNetwork(text.trim());
   return net === undefined ? undefined : { net, hasPrefix: text.includes("/"), shown: text };
