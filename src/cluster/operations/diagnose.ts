@@ -4,6 +4,7 @@ import { type Diagnosis, type HowToType, sortByCause } from "./finding.ts";
 import { appFindings } from "./findings/apps.ts";
 import type { Around } from "./findings/around.ts";
 import { backupFindings } from "./findings/backups.ts";
+import { certificateFindings } from "./findings/certificates.ts";
 import { type Comparison, driftFindings } from "./findings/drift.ts";
 import { firewallFindings } from "./findings/firewall.ts";
 import { haproxyFindings } from "./findings/haproxy.ts";
@@ -38,6 +39,7 @@ export function diagnose(
     ...zooKeeperFindings(around),
     ...serviceFindings(around),
     ...mesosFindings(around),
+    ...certificateFindings(around),
     ...haproxyFindings(around),
     ...appFindings(around),
     ...routingFindings(around),
