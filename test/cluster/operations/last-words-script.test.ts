@@ -33,3 +33,21 @@ journalctl() { case $* in *MESSAGE_ID*) ;; *_SYSTEMD_UNIT*) echo 'error[port-in-
   });
   expect(stdout).toBe("error[port-in-use]: Cannot listen\n");
 });
+
+test.each([
+  ["v2", ["0::/system.slice/haproxy.service"], 0],
+  ["v1", ["13:hugetlb:/", "9:name=systemd:/system.slice/haproxy.service", "0::/"], 1],
+])("the unit of who listens on a port is found under cgroup %s", (_version, lines, wanted) => {
+  const script = lookScript({ services, names: [], depth: "services", busyMs: 1_000 });
+  const listeners = script.slice(script.indexOf('[ -z "$ill" ]'), script.indexOf("for unit in $ill"));
+  const host = `m() { :; }
+ill=haproxy.service
+timeout() { echo 'LISTEN 0 9 *:80 *:* users:(("haproxy",pid=7,fd=3))'; }
+`;
+  const { stdout } = spawnSync(
+    "sh",
+    ["-c", host + listeners.replace("</proc/$pid/cgroup", `<<EOF\n${lines.join("\n")}\nEOF`)],
+    { encoding: "utf8" },
+  );
+  expect(stdout).toContain(`\tgroup=${lines[wanted]}\n`);
+});

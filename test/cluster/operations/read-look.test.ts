@@ -241,11 +241,17 @@ describe("a service", () => {
       ),
       { port: 8080, pid: 13, program: "python3", unit: undefined },
     ],
+    [
+      "haproxy",
+      "cannot bind socket (Address already in use) for [0.0.0.0:443]",
+      { port: 443, pid: 15, program: "nc", unit: undefined },
+    ],
     ["marathon", "error[bad-flag]: Cannot listen on 10.0.0.1:8080: only root may", undefined],
   ])("of %s that says %j tells who has its port", (name, said, rival) => {
     const listeners = [
       'port=22\tpid=1\tusers=users:(("sshd",pid=1,fd=3))\tgroup=0::/system.slice/ssh.service',
       'port=80\tpid=12\tusers=users:(("nginx",pid=12,fd=3),("nginx",pid=14,fd=3))\tgroup=0::/system.slice/nginx.service',
+      'port=443\tpid=15\tusers=users:(("nc",pid=15,fd=3))\tgroup=0::/system.slice/ssh.service',
       'port=8080\tpid=13\tusers=users:(("python3",pid=13,fd=3))\tgroup=0::/user.slice/user-0.slice/session-1.scope',
     ].join("\n");
     const sections = { [`words ${name}.service`]: said, listeners };

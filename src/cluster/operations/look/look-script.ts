@@ -125,7 +125,9 @@ done
 m programs; set --; for p in $pids; do set -- "$@" /proc/$p/exe; done; [ $# = 0 ] || stat -c %N "$@" 2>/dev/null
 [ -z "$ill" ] || { m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
   pid=\${users#*pid=}; pid=\${pid%%,*}
-  read -r group 2>/dev/null </proc/$pid/cgroup && printf 'port=%s\\tpid=%s\\tusers=%s\\tgroup=%s\\n' "\${address##*:}" "$pid" "$users" "$group"
+  # Under cgroup v1 each controller has a line, and not all of them name the unit.
+  group=; while read -r line; do case $line in *:name=systemd:* | 0::*) group=\${group:-$line} ;; esac; done 2>/dev/null </proc/$pid/cgroup
+  [ -z "$group" ] || printf 'port=%s\\tpid=%s\\tusers=%s\\tgroup=%s\\n' "\${address##*:}" "$pid" "$users" "$group"
 done; }
 for unit in $ill; do
   [ "$unit" != zookeeper.service ] || { m java; { timeout 3 java -version 2>&1; [ $? != 124 ] || echo late; } | head -n 3; }

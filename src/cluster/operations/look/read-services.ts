@@ -222,6 +222,9 @@ function takenPorts(words: string): readonly (string | undefined)[] {
   return /in use/i.test(words) ? [...words.matchAll(soughtByOthers)].map(([, port]) => port) : [];
 }
 
+/** What people start by them may stay in their unit. Who ends that to free a port locks everybody out, or ends all jobs. */
+const startsOthers: ReadonlySet<string | undefined> = new Set(["ssh", "sshd", "cron", "atd"]);
+
 /** Of those who listen, ss tells `users:(("nginx",pid=7,fd=3))`, and Linux `0::/system.slice/nginx.service`. */
 function rivalIn(words: string, listeners: string): ServiceReport["rival"] {
   const sought = new Set(takenPorts(words));
@@ -230,7 +233,7 @@ function rivalIn(words: string, listeners: string): ServiceReport["rival"] {
     const program = /"([^"]*)"/.exec(users)?.[1];
     if (!sought.has(port) || program === undefined) continue;
     const unit = /\/system\.slice\/(?:.*\/)?([\w@.-]+)\.service$/.exec(group)?.[1];
-    return { port: Number(port), pid: Number(pid), program, unit };
+    return { port: Number(port), pid: Number(pid), program, unit: startsOthers.has(unit) ? undefined : unit };
   }
   return undefined;
 }
