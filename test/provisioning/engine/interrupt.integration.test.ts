@@ -45,6 +45,20 @@ describe("an interrupted run", () => {
     expect(existsSync(join(dir, "late")) || existsSync(join(dir, "next"))).toBe(false);
   });
 
+  test("never calls a task rescued that it ended: no rescue runs", async () => {
+    const stop = new AbortController();
+    const running = runText({
+      playbook: play(`    - block: [{shell: 'touch {{ d }}/began; sleep 60'}]
+      rescue: [{command: id}]
+`),
+      extraVars: [`d=${dir}`],
+      signal: stop.signal,
+    });
+    await vi.waitFor(() => expect(existsSync(join(dir, "began"))).toBe(true), { timeout: 10_000 });
+    stop.abort();
+    expect((await running).summary).toMatchObject({ exitCode: 130, recap: [{ failed: 1, rescued: 0 }] });
+  });
+
   test("ends while a handler runs that others wait behind", async () => {
     const stop = new AbortController();
     const handlers = "  handlers: [{name: one, pause: {minutes: 60}}, {name: two, command: id}]\n";

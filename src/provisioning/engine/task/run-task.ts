@@ -192,7 +192,7 @@ class TaskRun {
     }
     if (status === "failed" || status === "rescued") {
       host.stop = { why: "failed", task: this.#told(host), result: outcome.result };
-      if (!around.rescuable) this.#play.run.noteFailed(host, "failed");
+      if (status === "failed") this.#play.run.noteFailed(host, "failed");
     }
     return status;
   }
@@ -216,7 +216,9 @@ class TaskRun {
 
   #statusOf(outcome: TaskOutcome, isIgnored: boolean): TaskStatus {
     if (outcome.unreachable) return isIgnored ? "ignored" : "unreachable";
-    if (outcome.failed) return isIgnored ? "ignored" : this.#point.around.rescuable ? "rescued" : "failed";
+    // Nothing runs after an interruption, and so no rescue does.
+    const isRescued = this.#point.around.rescuable && !this.#play.run.isInterrupted;
+    if (outcome.failed) return isIgnored ? "ignored" : isRescued ? "rescued" : "failed";
     if (outcome.skipped) return "skipped";
     if (outcome.wouldAct) return "would-change";
     return outcome.changed ? "changed" : outcome.unsure ? "unsure" : "ok";
