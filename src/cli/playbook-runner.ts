@@ -1,4 +1,4 @@
-/** Runs playbooks for the cluster's verbs, with the options that the user gave the verb. */
+/** Runs a rehearsal's playbooks as any run does: with the options that the user gave, and under the cluster's lock. */
 
 import type { Change, PlaybookRun, RunPlaybook } from "../cluster/operations/run-playbook.ts";
 import type { EngineEvent } from "../provisioning/engine/api/events.ts";
@@ -8,6 +8,7 @@ import { prepareRun } from "./prepare-run.ts";
 import { runReported } from "./report-run.ts";
 import { prepareVars } from "./run.ts";
 import { allRunOptions } from "./run-options.ts";
+import { whileLocked } from "./while-locked.ts";
 
 /** `argv`: options only, without inventories. */
 export const playbookRunner =
@@ -18,13 +19,13 @@ export const playbookRunner =
     const extraMagic = await prepareVars(prepared.request, io);
     const request = extraMagic === undefined ? prepared.request : { ...prepared.request, extraMagic };
     const changes: Changes = { tasks: new Map(), found: [] };
-    const summary = await runReported({
-      prepared: { ...prepared, request },
-      options,
-      io,
-      watch: (event) => noteChange(changes, event),
+    const watch = (event: EngineEvent): void => noteChange(changes, event);
+    // Whoever asks doctor meanwhile is told by the lock that what is half done is being done.
+    const exitCode = await whileLocked(prepared, { what: "rehearse", options, io }, async (locked) => {
+      const admitted = { ...prepared, request: { ...request, admission: locked.taken } };
+      return (await runReported({ prepared: admitted, options, io: locked.io, watch })).exitCode;
     });
-    return { exitCode: summary.exitCode, recap: summary.recap, changes: changes.found };
+    return { exitCode, changes: changes.found };
   };
 
 const argvOf = ({ inventories, limit = [], extraVars = {} }: PlaybookRun): string[] => [

@@ -2,7 +2,6 @@
  * How the cluster's verbs reach the engine: cli/ gives a function that runs playbooks with the user's options (user, key,
  * become, vault …) and reports in the user's form. So no verb has a second way to a host.
  */
-import type { HostRecap } from "../../provisioning/engine/api/events.ts";
 
 export interface PlaybookRun {
   /** Read in order; a later one wins. */
@@ -22,7 +21,6 @@ export interface Change {
 
 export interface PlaybookResult {
   readonly exitCode: number;
-  readonly recap: readonly HostRecap[];
   /** Every task that changed a host, in order. */
   readonly changes: readonly Change[];
 }
