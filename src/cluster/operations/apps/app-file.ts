@@ -1,6 +1,7 @@
 /** Files that say what is to run: an app, a list of apps, or a group; YAML or JSON. Pure. */
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
+import { nearest } from "../../../base/nearest.ts";
 import type { Warn } from "../../../base/warn.ts";
 import type { SourceNode } from "../../../provisioning/source/node.ts";
 import { toPlain } from "../../../provisioning/source/to-plain.ts";
@@ -51,7 +52,19 @@ function readOne(node: SourceNode): Said {
   if (typeof json["id"] !== "string" || json["id"] === "")
     throw badApp(node.span, 'it has no "id"', "an app or a group is known by its id", "id: /www");
   const kind = "apps" in json || "groups" in json ? "group" : "app";
+  if (kind === "app") refuseMisspeltGroup(node);
   return { kind, id: absoluteId(json["id"]), json, node };
+}
+
+/** It would be taken for an app, and Marathon would ask for its command. */
+function refuseMisspeltGroup(node: SourceNode): void {
+  const entries = node.kind === "map" ? node.entries : [];
+  if (entries.some(({ key }) => ["cmd", "args", "container"].includes(String(key.value)))) return;
+  for (const { key, value } of entries) {
+    const meant = value.kind === "list" ? nearest(String(key.value), ["apps", "groups"]) : undefined;
+    if (meant === undefined) continue;
+    throw badApp(key.span, `"${key.value}" is not known`, 'a group has "apps" or "groups"', `write ${meant}`);
+  }
 }
 
 /** The apps that it names. Whether they are right is Marathon's to say. */

@@ -41,6 +41,8 @@ interface Filling {
   readonly own: ReadonlySet<string>;
   /** What stands here is for their shell. */
   readonly isShell: boolean;
+  /** What stands here is a variable or a label. */
+  readonly mayBeEmpty?: boolean;
   readonly errors: ErrorCollector;
 }
 
@@ -58,19 +60,25 @@ function fillNode(node: SourceNode, filling: Filling): SourceNode {
     value: fillNode(value, {
       ...within,
       isShell: filling.isShell || key.value === "cmd" || key.value === "command",
+      mayBeEmpty: filling.mayBeEmpty === true || key.value === "env" || key.value === "labels",
     }),
   }));
   return { ...node, span, entries } satisfies MapNode;
 }
 
-/** A CI gives a variable that nobody set as an empty one. The id would be that of the group above, which its file replaces. */
+/**
+ * A CI gives a variable that nobody set as an empty one. Without a part, the id would be that of the group above or of an
+ * app in it, which its file replaces.
+ */
 function refuseNameless(id: SourceNode | undefined, { environment, errors }: Filling): void {
   if (id?.kind !== "scalar" || typeof id.value !== "string") return;
-  const [, last = ""] = /\/((?:\$\{\w+\})+)\/*$/.exec(reveal(id.value)) ?? [];
-  const names = last.match(/\w+/g) ?? [];
-  if (names.length === 0 || names.some((name) => environment[name] !== "")) return;
-  const state = `${names.join(" and ")} is empty, so the id would name the group above, with all that is in it`;
-  errors.add(unfilled(placeOf(last, revealed(id.span)), state, `give ${names[0]} a value`));
+  for (const [part] of reveal(id.value).matchAll(/(?<=\/)(?:\$\{\w+\})+(?=\/|$)/g)) {
+    const names = [...new Set(part.match(/\w+/g))];
+    if (names.some((name) => environment[name] !== "")) continue;
+    const empty = `${names.join(" and ")} ${names.length === 1 ? "is" : "are"} empty`;
+    const state = `${empty}, so the id would lack a part, and name another app or group`;
+    errors.add(unfilled(placeOf(part, revealed(id.span)), state, `give ${names[0]} a value`));
+  }
 }
 
 function fillScalar(node: ScalarNode, filling: Filling): ScalarNode {
@@ -83,7 +91,15 @@ function fillScalar(node: ScalarNode, filling: Filling): ScalarNode {
   );
   // `instances: ${COUNT}` is a number, as if it had been written there; what stands in quotes is text.
   const isPlain = /^\$\{\w+\}$/.test(text) && node.span.sourceLine?.[node.span.column - 1] === "$";
-  return { ...node, value: isPlain ? plainValue(filled).value : filled };
+  if (!isPlain) return { ...node, value: filled };
+  if (filled.trim() !== "") return { ...node, value: plainValue(filled).value };
+  // YAML would take nothing for "not said", and the field would have its default in silence.
+  if (!filling.mayBeEmpty) {
+    const name = text.slice(2, -1);
+    const fix = `give ${name} a value, or write "${text}" for an empty text`;
+    filling.errors.add(unfilled(placeOf(text, node.span), `${name} is empty`, fix));
+  }
+  return { ...node, value: filled };
 }
 
 /** Marathon gives them to every task. */

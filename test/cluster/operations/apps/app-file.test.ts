@@ -129,9 +129,23 @@ test("names are what is written, also those that YAML would take for a truth or 
   ]);
 });
 
-test("a variable that is empty does not make an id that of the group above", () => {
+test("a variable that is empty does not make an id that of another app or group", () => {
   const ids = (id: string) => read(`id: ${id}\napps: []\n`, { E: "" }).map((said) => said.id);
-  for (const id of ["/${E}", "/shop/${E}/", "shop/${E}${E}"])
+  for (const id of ["/${E}", "/shop/${E}/", "shop/${E}${E}", "/shop/${E}/web", "/${E}/web"])
     expect(errorsOf(() => ids(id))).toEqual([expect.stringContaining("is empty")]);
   expect(["/shop${E}", "${E}/shop", "/"].flatMap(ids)).toEqual(["/shop", "/shop", "/"]);
+});
+
+test("a bare variable that is empty is refused, but as the value of a variable or a label", () => {
+  for (const E of ["", " "])
+    expect(errorsOf(() => read("id: a\ninstances: ${E}\n", { E }))).toEqual(["2:12 E is empty"]);
+  expect(jsonOf('id: a\nuser: "${E}"\nenv:\n  A: ${E}\nlabels:\n  b: ${E}\n', { E: "" })).toEqual([
+    { id: "a", user: "", env: { A: "" }, labels: { b: "" } },
+  ]);
+});
+
+test("a group whose list is misspelt is not taken for an app", () => {
+  expect(errorsOf(() => read("id: g\naps: []\n"))).toEqual(['2:1 "aps" is not known']);
+  expect(errorsOf(() => read("id: g\ngroup: []\n"))).toEqual(['2:1 "group" is not known']);
+  expect(errorsOf(() => read("id: a\ncmd: x\naps: []\n"))).toEqual([]);
 });
