@@ -68,7 +68,7 @@ export class LeaderTerm {
         onCalls: (calls) => this.#driver?.send(calls),
         onEvents: (events) => {
           for (const event of events) {
-            this.history.note(event);
+            this.history.note(event, this.#engine?.state);
             if (event.eventType === "deployment_failed") void this.#tellFailure(event);
             else hub.publish(event);
           }

@@ -134,7 +134,7 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
     await page.sees("1 instance of /never failed, the last on");
     await page.click("history");
     await page.sees("failed: Failed to fetch all URIs");
-    await page.sees("a deployment scales it");
+    await page.sees("a deployment starts it, scales it");
   });
 
   test("a log is followed and searched, and a hostile line, id or label is only text", async () => {
@@ -262,7 +262,7 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
     const tabs = ["instances", "history", "configuration"].map((tab) => `/app/${app}?tab=${tab}`);
     for (const place of ["/apps", ...tabs, `/edit/${app}`, "/new"]) {
       const page = await open(place, { width: 390 });
-      await page.until((text) => /New app|Kill|provisioned|Since|Save|Create/.test(text));
+      await page.until((text) => /New app|Kill|placed|Since|Save|Create/.test(text));
       expect([place, await page.run("document.documentElement.scrollWidth <= 390")]).toEqual([place, true]);
     }
   });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { waitsInList } from "../../../src/scheduler/marathon/api/app-info.ts";
 import { History } from "../../../src/scheduler/marathon/api/history.ts";
 import { World } from "./support/world.ts";
 
@@ -26,12 +27,12 @@ test("what happened to an app and its instances is told in words, the newest fir
   ).toEqual([
     "the deployment failed: 1 instance of /www failed, the last on s1.local: exited with status 3",
     "2 failed: exited with status 3",
-    "2 provisioned",
+    "2 placed",
     "a deployment replaces its instances",
     "the deployment is done",
     "1 running",
-    "1 provisioned",
-    "a deployment scales it, or changes it without a restart",
+    "1 placed",
+    "a deployment starts it, scales it, or changes it in place",
   ]);
   expect(history.of("/www")[1]).toMatchObject({ host: "s1.local", timestamp: "2026-01-01T00:00:05.000Z" });
   expect(history.of("/other")).toEqual([]);
@@ -52,4 +53,20 @@ test("it is bounded for one app and for all", () => {
   expect(Math.max(...kept)).toBe(200);
   expect(kept.reduce((sum, each) => sum + each, 0)).toBeLessThanOrEqual(50_000);
   expect(kept.at(-1)).toBe(200);
+});
+
+test("of an instance that falls ill the history and the list of apps tell the check's answer", () => {
+  const world = new World();
+  world.create({ id: "www", cmd: "serve", healthChecks: [{ protocol: "HTTP", path: "/up" }] });
+  world.offer({ s1: {} });
+  world.runAll("/www");
+  const result = { appId: "/www", instanceId: world.instances("/www")[0]?.id ?? "", check: 0 };
+  const listed = () => waitsInList(world.state, world)(world.state.apps.get("/www") ?? expect.fail());
+  world.send({ type: "health", result: { ...result, alive: true } });
+  expect(listed()).toEqual({});
+  world.send({ type: "health", result: { ...result, alive: false, cause: "answered 404" } });
+  expect(listed()).toEqual({ waitsFor: ["s1.local: the check /up fails since 0 s: answered 404"] });
+  const history = new History();
+  for (const event of world.events) history.note(event, world.state);
+  expect(history.of("/www")[0]).toMatchObject({ text: "unhealthy: answered 404", host: "s1.local" });
 });

@@ -3,6 +3,7 @@ import type { Moment } from "../../../base/clock.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { JsonList } from "../../http/json-text.ts";
 import { readinessJson } from "../core/deployment-json.ts";
+import { healthOf } from "../core/readiness.ts";
 import { isFresh } from "../core/reconcile-app.ts";
 import type { MarathonState } from "../core/state.ts";
 import { instancesOf } from "../core/state.ts";
@@ -47,14 +48,17 @@ export function appInfo(state: MarathonState, app: AppDefinition, { embeds, now 
 }
 
 /**
- * Of apps in a deployment, or left by one that failed or was stopped. Those that lack instances are explained by the queue: that takes a
- * look at every agent.
+ * Of apps that are unhealthy, in a deployment, or left by one that failed or was stopped. Those that lack instances are
+ * explained by the queue: that takes a look at every agent.
  */
 export function waitsInList(state: MarathonState, now: Moment): (app: AppDefinition) => object {
   const failed = new Set([...state.failedDeployments.values()].map(({ version }) => version));
+  const isUnhealthy = ({ id, healthChecks }: AppDefinition): boolean =>
+    healthChecks.length > 0 &&
+    [...instancesOf(state, id).values()].some((one) => healthOf(state, one) === false);
   return (app) =>
     !state.queue.has(app.id) &&
-    (state.deploying.has(app.id) || failed.has(app.version) || isLeftUndone(state, app))
+    (state.deploying.has(app.id) || failed.has(app.version) || isLeftUndone(state, app) || isUnhealthy(app))
       ? { waitsFor: waitsFor(state, app.id, now) }
       : {};
 }

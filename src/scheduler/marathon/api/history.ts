@@ -4,6 +4,8 @@
  */
 import type { JsonValue } from "../../../base/json.ts";
 import type { MarathonEvent } from "../core/draft.ts";
+import { checksOf } from "../core/readiness.ts";
+import { instancesOf, type MarathonState } from "../core/state.ts";
 import type { AppId } from "../model/app.ts";
 
 export interface Happening {
@@ -32,7 +34,8 @@ export class History {
     return (this.#apps.get(appId) ?? []).toReversed();
   }
 
-  note(event: MarathonEvent): void {
+  /** The state has what the original's events do not say: where an instance is, and what its check answered. */
+  note(event: MarathonEvent, state?: MarathonState): void {
     const { eventType, timestamp } = event;
     if (eventType === "status_update_event") {
       // That Mesos was asked again says nothing of the instance.
@@ -40,28 +43,31 @@ export class History {
       this.#status = { taskId: textOf(event["taskId"]), message };
       return;
     }
-    const ofInstance = this.#ofInstance(event);
+    const taskId = textOf(event["instanceId"]);
+    const appId = textOf(event["runSpecId"] ?? event["appId"]);
+    const isOfHealth = eventType === "health_status_changed_event";
+    const instance = isOfHealth && state !== undefined ? instancesOf(state, appId).get(taskId) : undefined;
+    const answer = state && instance && checksOf(state, instance)?.complaint?.cause;
+    const ofInstance = this.#ofInstance(event, answer);
     if (ofInstance !== undefined) {
-      const taskId = textOf(event["instanceId"]);
-      const host = textOf(event["host"]);
-      const appId = textOf(event["runSpecId"] ?? event["appId"]);
+      const host = instance?.host ?? textOf(event["host"]);
       this.#add(appId, { timestamp, text: ofInstance, taskId, ...(host === "" ? {} : { host }) });
       return;
     }
-    for (const [appId, text] of ofDeployment(event)) this.#add(appId, { timestamp, text });
+    for (const [app, text] of ofDeployment(event)) this.#add(app, { timestamp, text });
   }
 
-  #ofInstance(event: MarathonEvent): string | undefined {
+  #ofInstance(event: MarathonEvent, answer: string | undefined): string | undefined {
     switch (event.eventType) {
       case "instance_changed_event": {
-        const condition = textOf(event["condition"]).toLowerCase();
+        const condition = textOf(event["condition"]).toLowerCase().replace("provisioned", "placed");
         if (condition === "running" && event["goal"] !== "Running")
           return "leaves the proxies, and is to end";
         const { taskId, message } = this.#status;
         return taskId !== event["instanceId"] || message === "" ? condition : `${condition}: ${message}`;
       }
       case "health_status_changed_event":
-        return event["alive"] === true ? "healthy" : "unhealthy";
+        return event["alive"] === true ? "healthy" : answer ? `unhealthy: ${answer}` : "unhealthy";
       case "unhealthy_instance_kill_event":
         return `is to end, as a health check failed: ${textOf(event["reason"])}`;
       default:
@@ -88,7 +94,7 @@ export class History {
 }
 
 const actions: Readonly<Record<string, string>> = {
-  ScaleApplication: "a deployment scales it, or changes it without a restart",
+  ScaleApplication: "a deployment starts it, scales it, or changes it in place",
   RestartApplication: "a deployment replaces its instances",
   StopApplication: "a deployment ends it",
 };
