@@ -1,5 +1,5 @@
 /** One app: how it fares, what it waits for, and all that one does to it. */
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { AppLogs } from "./app-logs.tsx";
 import { stateOf } from "./app-state.ts";
 import { call, RequestRefused } from "./call.ts";
@@ -13,6 +13,7 @@ import type { App, Deployment, FailedDeployment, Info, Queue } from "./marathon.
 import { linkTo, linkToApp, type Place } from "./route.ts";
 import { useShell } from "./shell.tsx";
 import { megabytes, plural } from "./text.ts";
+import { replacePlace } from "./use-place.ts";
 import { Versions } from "./versions.tsx";
 import { Why } from "./why.tsx";
 
@@ -27,6 +28,14 @@ export function AppPage({ place, marathon }: { place: Place; marathon: string })
   const failed = useLive<readonly FailedDeployment[]>(`${marathon}/v2/deployments/failed`, 5_000);
   const info = useLive<Info>(`${marathon}/v2/info`, 10_000);
   const isGone = live.error instanceof RequestRefused && live.error.status === 404;
+  const group = useLive<{ readonly id?: string }>(
+    isGone ? `${marathon}/v2/groups${id}?embed=group.groups` : undefined,
+    10_000,
+  );
+  const isGroup = isGone && group.value?.id === id;
+  useEffect(() => {
+    if (isGroup) replacePlace(linkTo(["apps"], { search: `${id}/` }));
+  }, [isGroup, id]);
   const app = live.value?.app;
   if (isGone || app === undefined)
     return (

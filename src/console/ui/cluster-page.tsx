@@ -105,7 +105,7 @@ function Tab({ tab, state, search }: { tab: (typeof tabs)[number]; state: Master
   return <Tasks key={tab} state={state} isEnded={tab === "ended"} search={search} />;
 }
 
-/** All agents together: used, offered to frameworks, free. */
+/** All agents together: used, offered to frameworks, free. Room where nothing can start is not free. */
 function Usage({ state: { slaves: agents, frameworks, hostname } }: { state: MasterState }) {
   const { points = [] } = useLive<UsageHistory>("/ui/mesos/usage", 15_000).value ?? {};
   const courseOf = (kind: "cpus" | "mem" | "tasks"): readonly Point[] =>
@@ -113,6 +113,14 @@ function Usage({ state: { slaves: agents, frameworks, hostname } }: { state: Mas
   const all = sumOf(agents.map(({ resources }) => resources));
   const used = sumOf(agents.map(({ used_resources }) => used_resources));
   const offered = sumOf(agents.map(({ offered_resources }) => offered_resources));
+  const closed = agents.filter(({ active, deactivated }) => !active || deactivated === true);
+  const restOf = (some: readonly Agent[], kind: (typeof kinds)[number][1]): number =>
+    some.reduce(
+      (sum, one) =>
+        sum + Math.max(0, one.resources[kind] - one.used_resources[kind] - one.offered_resources[kind]),
+      0,
+    );
+  const open = agents.filter(({ active, deactivated }) => active && deactivated !== true);
   return (
     <dl class="usage">
       {kinds.map(([name, kind, text]) => (
@@ -122,8 +130,8 @@ function Usage({ state: { slaves: agents, frameworks, hostname } }: { state: Mas
           </dt>
           <dd>
             <Share all={all[kind]} used={used[kind]} offered={offered[kind]} />
-            {text(used[kind])} used, {text(offered[kind])} offered,{" "}
-            {text(Math.max(0, all[kind] - used[kind] - offered[kind]))} free
+            {text(used[kind])} used, {text(offered[kind])} offered, {text(restOf(open, kind))} free
+            {closed.length === 0 ? "" : `, ${text(restOf(closed, kind))} drained or away`}
             {kind === "disk" ? null : (
               <Chart name={`${name} used`} points={courseOf(kind)} all={all[kind]} text={text} />
             )}

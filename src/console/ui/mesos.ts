@@ -35,11 +35,13 @@ export interface Agent {
 /** One that is not connected. */
 export type AbsentAgent = Pick<Agent, "id" | "hostname" | "active" | "deactivated">;
 
-export function offerOf({ active, deactivated }: AbsentAgent): {
+export function offerOf({ active, deactivated, used_resources: used }: AbsentAgent & Partial<Agent>): {
   readonly mood: Mood;
   readonly word: string;
 } {
-  if (deactivated === true) return { mood: "wait", word: "drained" };
+  // Who reads "drained" switches the machine off.
+  const isInUse = used !== undefined && used.cpus + used.mem > 0;
+  if (deactivated === true) return { mood: "wait", word: isInUse ? "draining" : "drained" };
   return active ? { mood: "good", word: "active" } : { mood: "bad", word: "away" };
 }
 

@@ -142,9 +142,9 @@ describe.skipIf(because(whyNoChromium))("the console of Mesos", () => {
     await page.click("127.0.0.1");
     await page.click("Drain");
     await page.click("Drain it");
-    await page.sees("drained");
+    await page.until((text) => /drain(ed|ing)/.test(text));
     await page.click("Bring back");
-    await page.until((text) => text.includes("away") && !text.includes("drained"));
+    await page.until((text) => text.includes("away") && !/drain(ed|ing)/.test(text));
     await page.click("Mark gone");
     await page.sees("Is 127.0.0.1 gone for good?");
     await page.click("Mark it gone");

@@ -92,6 +92,12 @@ describe("the page of an app", () => {
     );
   });
 
+  test("leads to the apps of a group, where the id is a group's", async () => {
+    const answers = { "/v2/groups/shop": { id: "/shop" }, "/v2/apps": { apps: [web()] } };
+    await visit({ at: "#/app/shop", answers });
+    await once(() => expect(location.hash).toBe("#/apps?search=%2Fshop%2F"));
+  });
+
   test("forgets a failed deployment once the app was changed again", async () => {
     const failed = { id: "d", timestamp: ago(30), appId: "/shop/web", reason: "x", onFailure: "hold" };
     const failures = { "/v2/deployments/failed": [failed] };

@@ -85,7 +85,7 @@ describe("the cluster", () => {
   test("says who leads, who would after him, and what all agents have, use and offer", async () => {
     await visitCluster();
     await sees("Atticled by master1 for 4 min, then 10.0.0.2, version 1.21 agent lost");
-    await sees("CPUs 121 used, 2 offered, 9 free");
+    await sees("CPUs 121 used, 2 offered, 1 free, 8 drained or away");
     const charts = [...document.querySelectorAll("svg")].map((chart) => chart.getAttribute("aria-label"));
     expect(charts).toEqual([
       "CPUs used in the last 5 min: from 1 to 2, at most 3",
@@ -96,6 +96,12 @@ describe("the cluster", () => {
     expect(document.querySelector("svg path")?.getAttribute("d")).toBe(
       "M300000 100L300000 91.7L540000 75.0L600000 83.3L600000 100Z",
     );
+  });
+
+  test("calls an agent drained only when nothing runs there any more", async () => {
+    const busy = agent("S1", { deactivated: true, used_resources: { cpus: 1, mem: 0, disk: 0 } });
+    await visitCluster({ "/ui/mesos/state": { ...state, slaves: [busy] } });
+    await sees("slave-S1draining");
   });
 
   test("lists its agents as people count, and finds them by attributes and tasks", async () => {
