@@ -84,12 +84,11 @@ async function fetchEach(fetching: Fetching): Promise<void> {
       );
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
-      throw new FetchFailed(
-        hideUrlPasswords(`Failed to fetch all URIs for container: '${uri.value}': ${why}`),
-        {
-          cause,
-        },
-      );
+      // A message is cut at its end, where the reason stands.
+      const shown = hideUrlPasswords(uri.value).replace(/^(.{500}).+/su, "$1…");
+      throw new FetchFailed(`Failed to fetch all URIs for container: '${shown}': ${hideUrlPasswords(why)}`, {
+        cause,
+      });
     }
   }
 }

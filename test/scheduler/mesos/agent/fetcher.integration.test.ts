@@ -142,6 +142,9 @@ test("a download that breaks off fails, and so does one that is not there", asyn
     /^Failed to fetch all URIs for container: 'http:\/\/…@127/,
   );
   await expect(fetchInto([{ value: `${url}/none` }])).rejects.toThrow("the server answered 404");
+  await expect(fetchInto([{ value: `${url}/none?${"a".repeat(12_000)}` }])).rejects.toThrow(
+    /^.{1,600}answered 404/,
+  );
   server.close();
 });
 
