@@ -25,6 +25,8 @@ const daemon = createServer({
     { method: "GET", path: "/nothing", handle: () => emptyResponse(204) },
     { method: "GET", path: "/locked", handle: () => jsonResponse(409, locked) },
     { method: "PUT", path: "/between", handle: () => textResponse(502, "Could not reach m1") },
+    { method: "GET", path: "/login", handle: () => textResponse(200, "<!DOCTYPE html><form>") },
+    { method: "GET", path: "/gateway", handle: () => textResponse(504, "<html><h1>Timeout</h1></html>") },
     { method: "GET", path: "/busy", handle: () => textResponse(503, "not now") },
     {
       method: "GET",
@@ -51,6 +53,11 @@ afterAll(async () => {
 });
 
 const write = (name: string, content: string | Buffer): void => writeFileSync(join(folder, name), content);
+
+test("the pages of a proxy in between are not shown as markup", async () => {
+  await expect(call("/login")).rejects.toThrow("A web page answered");
+  await expect(call("/gateway")).rejects.toThrow(/^The daemon answered 504$/);
+});
 
 test("what is sent is JSON, and what comes too, if anything does", async () => {
   expect(await call("/echo", "PUT", { a: 1 })).toEqual({ type: "application/json", said: '{"a":1}' });

@@ -18,7 +18,10 @@ export class RequestRefused extends Error {
   constructor(status: number, text: string) {
     const { message, details, deployments } = bodyOf(text);
     const violations = Array.isArray(details) ? (details as readonly Violation[]) : [];
-    const said = [message ?? text.slice(0, 500), typeof details === "string" ? details : undefined];
+    const said = [
+      message ?? (isPage(text) ? undefined : text.slice(0, 500)),
+      typeof details === "string" ? details : undefined,
+    ];
     super(said.filter(Boolean).join(". ") || `The daemon answered ${status}`);
     this.status = status;
     this.violations = violations;
@@ -31,6 +34,9 @@ interface ErrorBody {
   readonly details?: unknown;
   readonly deployments?: unknown;
 }
+
+/** A proxy in between answers with web pages of its own. */
+const isPage = (text: string): boolean => /^\s*<(!doctype|html)/i.test(text);
 
 function bodyOf(text: string): ErrorBody {
   try {
@@ -76,6 +82,8 @@ export async function call<T>(
       refused.message += ". Another leader may be taking over: try again in some seconds";
     throw refused;
   }
+  if (isPage(text))
+    throw new Error("A web page answered in place of the daemon, perhaps a proxy's login: reload this page");
   const warnings = warningsIn(answer.headers.get("warning"));
   if (warnings.length > 0) warn?.(warnings);
   return (text === "" ? undefined : JSON.parse(text)) as T;
