@@ -1,7 +1,12 @@
 /** Where the leading master is: fixed, or followed in ZooKeeper by the nodes json.info_*. */
 import type { HostTls } from "../host-tls.ts";
 import type { HostPort } from "../http/origin.ts";
-import { decodeMasterInfo, masterHostPort, masterNodePrefix } from "../mesos/protocol/master-info.ts";
+import {
+  decodeMasterInfo,
+  masterHostPort,
+  masterNodePrefix,
+  noMasterAt,
+} from "../mesos/protocol/master-info.ts";
 import type { ZooKeeperAddress } from "../zookeeper/connect-string.ts";
 import { LeaderDetector } from "../zookeeper/leader-detector.ts";
 import { ZooKeeperClient } from "../zookeeper/zookeeper-client.ts";
@@ -31,6 +36,7 @@ export function masterInZooKeeper(
     client,
     path: "/",
     prefix: masterNodePrefix,
+    ifNobody: noMasterAt(address.path),
     log,
     onChange: (leader) => {
       try {

@@ -16,6 +16,8 @@ export interface LeaderDetectorOptions {
   readonly prefix: string;
   /** Called when it changes; undefined: nobody leads. The last known leader stands while ZooKeeper is away. */
   readonly onChange: (leader: DetectedLeader | undefined) => void;
+  /** Logged where the first look finds no leader: that is no change, and a wrong path looks just so. */
+  readonly ifNobody?: string | undefined;
   readonly log?: (line: string) => void;
 }
 
@@ -26,6 +28,7 @@ export class LeaderDetector {
   readonly #options: LeaderDetectorOptions;
   #leader: DetectedLeader | undefined;
   #isRunning = false;
+  #hasLooked = false;
   #isWorking = false;
   #isAskedAgain = false;
   #retryTimer: Timer | undefined;
@@ -89,7 +92,11 @@ export class LeaderDetector {
   }
 
   #found(leader: DetectedLeader | undefined): void {
-    if (!this.#isRunning || isSame(leader, this.#leader)) return;
+    if (!this.#isRunning) return;
+    const { ifNobody, log } = this.#options;
+    if (!this.#hasLooked && leader === undefined && ifNobody !== undefined) log?.(ifNobody);
+    this.#hasLooked = true;
+    if (isSame(leader, this.#leader)) return;
     this.#leader = leader;
     callListener(() => this.#options.onChange(leader));
   }

@@ -205,6 +205,24 @@ describe("the detector", () => {
     return { detector, told, log, hear, stand };
   }
 
+  test.each([false, true])(
+    "says once that nobody is there at first, and not later (somebody is: %s)",
+    async (isThere) => {
+      const played = new PlayedClient();
+      const { stand, hear, log } = detecting(played);
+      if (isThere) stand("a");
+      const options = { client: played.client, path: "/e", prefix: "m_", onChange: vi.fn(), log };
+      const detector = new LeaderDetector({ ...options, ifNobody: "nobody" });
+      detector.start();
+      await turn();
+      played.nodes.delete("/e/m_0000000001");
+      hear();
+      await turn();
+      detector.stop();
+      expect(log.mock.calls).toEqual(isThere ? [] : [["nobody"]]);
+    },
+  );
+
   test("tells each change once, also one that it hears of while it looks, and none after its stop", async () => {
     const { detector, told, hear, stand } = detecting(new PlayedClient());
     stand("a");

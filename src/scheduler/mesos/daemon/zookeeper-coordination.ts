@@ -8,6 +8,7 @@ import {
   encodeMasterInfo,
   type MasterInfo,
   masterNodePrefix,
+  noMasterAt,
 } from "../protocol/master-info.ts";
 import { WireError } from "../protocol/wire.ts";
 import type { Electorate, LeaderSource, Log } from "./coordination.ts";
@@ -70,7 +71,7 @@ async function readContenders({ client, path, log }: InZooKeeper): Promise<reado
 
 export const zookeeperLeaders = (where: InZooKeeper): LeaderSource => ({
   watch(onLeader) {
-    const detector = detect(where, onLeader);
+    const detector = detect(where, onLeader, noMasterAt(where.path));
     detector.start();
     return () => {
       detector.stop();
@@ -79,10 +80,15 @@ export const zookeeperLeaders = (where: InZooKeeper): LeaderSource => ({
   },
 });
 
-const detect = (where: InZooKeeper, onLeader: (leader: MasterInfo | undefined) => void): LeaderDetector =>
+const detect = (
+  where: InZooKeeper,
+  onLeader: (leader: MasterInfo | undefined) => void,
+  ifNobody?: string,
+): LeaderDetector =>
   new LeaderDetector({
     ...where,
     prefix: masterNodePrefix,
+    ifNobody,
     onChange: (leader) =>
       onLeader(leader === undefined ? undefined : readMasterInfo(leader.content, where.log)),
   });

@@ -76,3 +76,6 @@ export function decodeMasterInfo(bytes: Uint8Array): MasterInfo {
   }
   return parseWire(masterInfoSchema, json);
 }
+
+export const noMasterAt = (path: string): string =>
+  `no Mesos master leads at ${path} in ZooKeeper, and one is waited for. If one runs, --master names another path than its --zk`;
