@@ -14,7 +14,7 @@ import { isTerminal, type TaskStatus } from "../protocol/task.ts";
 import { type AgentSettings, type AgentState, type AgentTask, keyOf, newAgentState } from "./agent-state.ts";
 import type { AgentIdentity, Checkpoint, Recovered } from "./checkpoint.ts";
 import { chores } from "./chores.ts";
-import type { Containerizer, ContainerObserver } from "./containerizer.ts";
+import { type Containerizer, type ContainerObserver, missingContainerizer } from "./containerizer.ts";
 import { decide } from "./decide.ts";
 import { checkHealth } from "./health-check.ts";
 import { helloOf } from "./hello.ts";
@@ -217,7 +217,7 @@ export class AgentDaemon {
   }
 
   #containerizerOf(task: AgentTask): Containerizer {
-    return this.#options.containerizers[task.kind] ?? missing(task.kind);
+    return this.#options.containerizers[task.kind] ?? missingContainerizer(task.kind);
   }
 
   #observe(task: AgentTask): ContainerObserver {
@@ -268,20 +268,3 @@ export class AgentDaemon {
 const taskName = ({ frameworkId, info }: AgentTask): string => `task ${info.task_id.value} of ${frameworkId}`;
 const frameworkName = (id = ""): string => `framework ${id}`;
 const notWritten = (): Error => new Error("The agent cannot write the task down: see its log");
-
-const missing = (kind: AgentTask["kind"]): Containerizer => {
-  const fail = (observer: ContainerObserver): void =>
-    queueMicrotask(() =>
-      observer.ended({
-        problem: `this agent has no containerizer for ${kind} tasks: see --containerizers`,
-        reason: "REASON_CONTAINER_LAUNCH_FAILED",
-      }),
-    );
-  return {
-    start: (_task, _framework, observer) => fail(observer),
-    recover: (_task, observer) => fail(observer),
-    stop: () => undefined,
-    check: () => Promise.resolve(undefined),
-    close: () => undefined,
-  };
-};

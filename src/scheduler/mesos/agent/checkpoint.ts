@@ -6,7 +6,9 @@
 
 import { createHash } from "node:crypto";
 import {
+  accessSync,
   closeSync,
+  constants,
   existsSync,
   fsyncSync,
   openSync,
@@ -18,6 +20,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { z } from "zod";
+import { ProvisionError } from "../../../base/errors.ts";
 import { makeFolder } from "../../../base/make-folder.ts";
 import { parseJson } from "../../../base/parse-json.ts";
 import { hasCode } from "../../../base/system-error.ts";
@@ -70,6 +73,26 @@ export class Checkpoint {
   constructor(workDir: string) {
     this.#meta = join(workDir, "meta");
     this.#room = new HeldRoom(join(this.#meta, "room"));
+  }
+
+  /** Throws where no task could be written down, so none could begin. A full disk passes: the agent makes room on it. */
+  checkWritable(): void {
+    const workDir = dirname(this.#meta);
+    for (const folder of [workDir, this.#meta]) {
+      try {
+        accessSync(folder, constants.W_OK);
+      } catch (cause) {
+        if (!hasCode(cause, "EROFS", "EACCES", "EPERM")) continue;
+        const isDisk = hasCode(cause, "EROFS");
+        throw new ProvisionError({
+          code: "system-error",
+          action: `keep tasks in ${folder}`,
+          state: isDisk ? "its file system is read-only" : "the agent may not write there",
+          fix: `${isDisk ? "see in dmesg whether the disk has failed, and mount it for writing" : "give the folder to the agent's user"}; or name another --work_dir`,
+          cause,
+        });
+      }
+    }
   }
 
   /** Makes sure that something can be written when the disk is full. Throws when it is. */

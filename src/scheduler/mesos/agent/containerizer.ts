@@ -29,3 +29,21 @@ export interface Containerizer {
   /** The agent stops; its tasks go on. */
   close(): void;
 }
+
+/** Stands in for one that the agent was started without. */
+export const missingContainerizer = (kind: AgentTask["kind"]): Containerizer => {
+  const fail = (observer: ContainerObserver): void =>
+    queueMicrotask(() =>
+      observer.ended({
+        problem: `this agent has no containerizer for ${kind} tasks: see --containerizers`,
+        reason: "REASON_CONTAINER_LAUNCH_FAILED",
+      }),
+    );
+  return {
+    start: (_task, _framework, observer) => fail(observer),
+    recover: (_task, observer) => fail(observer),
+    stop: () => undefined,
+    check: () => Promise.resolve(undefined),
+    close: () => undefined,
+  };
+};

@@ -5,17 +5,19 @@ import type { AgentOptions } from "./agent-options.ts";
 import type { AgentTask } from "./agent-state.ts";
 import type { Cgroups } from "./cgroups.ts";
 import { type ContainerSurroundings, commandWays } from "./command-container.ts";
-import type { Containerizer } from "./containerizer.ts";
+import { type Containerizer, missingContainerizer } from "./containerizer.ts";
 import { isFull, usualReserveBytes } from "./disk-space.ts";
 import { type DockerOptions, dockerWays } from "./docker-container.ts";
 import { removeOrphans } from "./docker-engine.ts";
-import { RunContainers } from "./run-container.ts";
+import { type ContainerWays, RunContainers } from "./run-container.ts";
 import { usualLogLimits } from "./task-logs.ts";
 
 export interface Shared
   extends Pick<ContainerSurroundings, "environment" | "runFolder" | "takeBackPorts" | "instancesBeside"> {
   readonly workDir: string;
   readonly cgroups: Cgroups | undefined;
+  /** Of the tasks that the agent's life before has left. */
+  readonly kindsLeft: readonly AgentTask["kind"][];
   /** What the agent ended a container for, if it did. */
   readonly whyEnded: (containerId: string) => string | undefined;
 }
@@ -26,7 +28,7 @@ export interface Containerizers extends Pick<AgentDaemonOptions, "containerizers
 }
 
 export function openContainerizers(options: AgentOptions, shared: Shared): Containerizers {
-  const { workDir, cgroups, whyEnded, ...own } = shared;
+  const { workDir, cgroups, kindsLeft, whyEnded, ...own } = shared;
   const around: ContainerSurroundings = {
     ...own,
     ip: options.ip,
@@ -43,12 +45,28 @@ export function openContainerizers(options: AgentOptions, shared: Shared): Conta
   const containerizers: Partial<Record<AgentTask["kind"], Containerizer>> = {};
   if (kinds.includes("mesos")) containerizers.command = new RunContainers(commandWays(around, cgroups));
   if (kinds.includes("docker")) containerizers.docker = new RunContainers(dockerWays(around, docker));
+  if (kindsLeft.includes("command"))
+    containerizers.command ??= startingNone("command", commandWays(around, cgroups));
+  if (kindsLeft.includes("docker"))
+    containerizers.docker ??= startingNone("docker", dockerWays(around, docker));
   return {
     containerizers,
     removeOrphans: async (isKnown, signal) => {
-      if (kinds.includes("docker"))
+      if (containerizers.docker !== undefined)
         await removeOrphans({ docker: docker.docker, around }, docker.owner, isKnown, signal);
     },
+  };
+}
+
+/** What runs is watched to its end, though its kind is taken no more: nobody else would ever end it. */
+function startingNone(kind: AgentTask["kind"], ways: ContainerWays): Containerizer {
+  const left = new RunContainers(ways);
+  return {
+    start: missingContainerizer(kind).start,
+    recover: left.recover.bind(left),
+    stop: left.stop.bind(left),
+    check: left.check.bind(left),
+    close: left.close.bind(left),
   };
 }
 

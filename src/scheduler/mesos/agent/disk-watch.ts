@@ -22,6 +22,7 @@ export function watchDisk({ workDir, reserveBytes, checkpoint, collect, log }: D
   let looks = 0;
   let wasFull = false;
   let isLooking = false;
+  let lastTrouble = "";
   const look = async (): Promise<void> => {
     const free = await freeBytes(workDir);
     const isFull = free < reserveBytes;
@@ -32,13 +33,18 @@ export function watchDisk({ workDir, reserveBytes, checkpoint, collect, log }: D
     if (!isFull && wasFull) log(`the disk of ${workDir} has room again: ${Math.floor(free / mb)} MB`);
     wasFull = isFull;
     if (isFull || looks++ % looksBetweenSweeps === 0) await collect();
+    checkpoint.checkWritable();
     if (!isFull) checkpoint.takeRoom();
+    lastTrouble = "";
   };
   return every(lookEveryMs, () => {
     if (isLooking) return;
     isLooking = true;
     look()
-      .catch((error: unknown) => log(`looking at the disk of ${workDir}: ${String(error)}`))
+      .catch((error: unknown) => {
+        if (String(error) !== lastTrouble) log(`looking at the disk of ${workDir}: ${String(error)}`);
+        lastTrouble = String(error);
+      })
       .finally(() => {
         isLooking = false;
       });

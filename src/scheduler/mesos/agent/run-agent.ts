@@ -86,6 +86,7 @@ export async function runAgent(options: AgentOptions): Promise<RunningAgent> {
   const { containerizers, removeOrphans } = openContainerizers(options, {
     workDir,
     cgroups,
+    kindsLeft: recovered.tasks.map(({ kind }) => kind),
     environment,
     takeBackPorts: (ports) => takeBackPorts(ports, tasksOf(running()), onThief),
     instancesBeside: ({ frameworkId, info }) =>
@@ -166,6 +167,7 @@ async function prepare(options: AgentOptions): Promise<Before> {
   const workDir = resolve(options.workDir);
   makeFolder(workDir);
   const checkpoint = new Checkpoint(workDir);
+  checkpoint.checkWritable();
   const resources = await detectResources(options.resources ?? "", workDir);
   const attributes = parseAttributes(options.attributes ?? "");
   const identity = { resources: resources.toWire(), attributes };

@@ -75,7 +75,7 @@ test("old sandboxes are swept once a minute, and at each look while the disk is 
     note("sweep");
     return new Promise<void>((resolve) => setTimeout(resolve, sweepMs));
   };
-  const checkpoint = { takeRoom } as unknown as Checkpoint;
+  const checkpoint = { takeRoom, checkWritable: () => undefined } as unknown as Checkpoint;
   has(10 * mb);
   watchDisk({ workDir: "/w", reserveBytes: 10 * mb, checkpoint, collect, log: note });
   await pass(70_000);
@@ -96,4 +96,29 @@ test("old sandboxes are swept once a minute, and at each look while the disk is 
     "100 looking at the disk of /w: Error: gone",
   ]);
   expect(takeRoom).toHaveBeenCalledTimes(15);
+});
+
+test("a disk that turns read-only is told once, and again after it was well", async () => {
+  vi.useFakeTimers();
+  const [log, checkWritable] = [vi.fn(), vi.fn()];
+  const fail = (): never => {
+    throw new Error("read-only");
+  };
+  checkWritable.mockImplementation(fail);
+  const checkpoint = { takeRoom: vi.fn(), checkWritable } as unknown as Checkpoint;
+  has(10 * mb);
+  const watch = watchDisk({
+    workDir: "/w",
+    reserveBytes: mb,
+    checkpoint,
+    collect: async () => undefined,
+    log,
+  });
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect(log.mock.calls).toEqual([[expect.stringContaining("read-only")]]);
+  checkWritable.mockImplementationOnce(() => undefined);
+  await vi.advanceTimersByTimeAsync(20_000);
+  watch.stop();
+  vi.useRealTimers();
+  expect(log).toHaveBeenCalledTimes(2);
 });

@@ -94,6 +94,12 @@ describe.skipIf(because(problem))("on a full disk", () => {
     },
   );
 
+  test("that has turned read-only an agent does not start, and says why", async () => {
+    await cluster.agents.pop()?.stop();
+    execFileSync("mount", ["-o", "remount,ro,bind", workDir()]);
+    await expect(cluster.agent()).rejects.toThrow("its file system is read-only");
+  });
+
   test("a task that prints without end fills no disk, and is ended like any other", async () => {
     framework.launch({ id: "chatty", command: { value: "yes; exit 1" } });
     await framework.state("chatty", "TASK_RUNNING");

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { requestJson } from "../../../../src/scheduler/http/request-json.ts";
 import type { AgentOptions } from "../../../../src/scheduler/mesos/agent/agent-options.ts";
 import { StageCluster } from "../stage-cluster.ts";
+import { TestFramework } from "../test-framework.ts";
 
 test.each<Partial<AgentOptions>>([{ resources: "cpus:5;mem:1024;disk:1000" }, { attributes: "rack:a" }])(
   "an agent that was started with %j once is that from then on, under its old id",
@@ -25,3 +26,25 @@ test.each<Partial<AgentOptions>>([{ resources: "cpus:5;mem:1024;disk:1000" }, { 
     });
   },
 );
+
+test("an agent that lost a containerizer keeps that one's task until it is killed", async () => {
+  const cluster = new StageCluster();
+  onTestFinished(() => cluster.stop());
+  const master = await cluster.master();
+  await cluster.agent();
+  const framework = new TestFramework(master.url);
+  onTestFinished(() => framework.close());
+  await cluster.until(() => master.isLeading);
+  await framework.subscribe();
+  framework.launch({ id: "old", command: { value: "exec sleep 600" } });
+  await framework.state("old", "TASK_RUNNING");
+  await cluster.agents.pop()?.stop();
+  await cluster.agent({ containerizers: [] });
+  // A kill may be lost while the agent is on its way back.
+  await cluster.until(async () => {
+    await framework.kill("old");
+    return framework.statesOf("old").some((state) => state === "TASK_KILLED" || state === "TASK_FAILED");
+  });
+  expect(framework.statesOf("old")).not.toContain("TASK_FAILED");
+  await cluster.until(() => cluster.supervisors().length === 0);
+});
