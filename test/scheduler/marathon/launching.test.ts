@@ -138,7 +138,7 @@ describe("launching", () => {
         ],
       },
     ]);
-    expect(queueJson(world.state, world, new Set())[0]).not.toHaveProperty("lastUnusedOffers");
+    expect(JSON.stringify(queueJson(world.state, world, new Set()))).not.toContain("lastUnusedOffers");
   });
 
   test("a named network without a name is Marathon's default", () => {
