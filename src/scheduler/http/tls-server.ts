@@ -5,6 +5,7 @@ import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
 import { every, later } from "../../base/timers.ts";
 import type { HostTls } from "../host-tls.ts";
+import { endOutlivedConnections } from "./outlived-connections.ts";
 
 const handshakeByte = 22;
 const silenceMs = 30_000;
@@ -22,6 +23,7 @@ export function createTlsServer(tls: HostTls, options: ServerOptions): Server {
     requestCert: true,
     rejectUnauthorized: false,
   });
+  endOutlivedConnections(node, tls);
   const beginTls = node.listeners("connection");
   node.removeAllListeners("connection");
   node.on("connection", (socket: Socket) => {

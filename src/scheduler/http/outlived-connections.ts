@@ -1,0 +1,55 @@
+/**
+ * A certificate is checked when a connection begins. Who has stolen a key could keep one open, and go on as its host after
+ * `provision renew`: so connections end with the authority that vouched for them. The cluster's daemons connect again.
+ */
+import { X509Certificate } from "node:crypto";
+import type { Server } from "node:https";
+import type { Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import { every, later } from "../../base/timers.ts";
+import type { HostTls } from "../host-tls.ts";
+
+const lookAgainMs = 1_000;
+/** Time for the answer to a request that is on its way: it may wait 20 seconds for a leader. */
+const graceMs = 30_000;
+
+export function endOutlivedConnections(server: Server, tls: HostTls): void {
+  /** With the authorities by which each was last found good. */
+  const open = new Map<TLSSocket, string | undefined>();
+  const outlived = new WeakSet<Socket>();
+  server.on("secureConnection", (socket: TLSSocket) => {
+    if (!socket.authorized) return;
+    open.set(socket, undefined);
+    socket.once("close", () => open.delete(socket));
+  });
+  server.prependListener("request", ({ socket }, response) => {
+    if (outlived.has(socket)) response.shouldKeepAlive = false;
+  });
+  const look = every(lookAgainMs, () => {
+    let authorities: readonly X509Certificate[] | undefined;
+    const { ca } = tls.files;
+    for (const [socket, foundGoodBy] of open) {
+      if (foundGoodBy === ca) continue;
+      authorities ??= certificatesIn(ca);
+      // A file that is damaged shall not end what still works.
+      if (authorities.length === 0) return;
+      const shown = socket.getPeerX509Certificate();
+      if (authorities.some(({ publicKey }) => shown?.verify(publicKey))) open.set(socket, ca);
+      else {
+        open.delete(socket);
+        outlived.add(socket);
+        later(graceMs, () => socket.destroy()).unref();
+      }
+    }
+  }).unref();
+  server.once("close", () => look.stop());
+}
+
+function certificatesIn(pem: string): readonly X509Certificate[] {
+  try {
+    const texts = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+    return texts.map((text) => new X509Certificate(text));
+  } catch {
+    return [];
+  }
+}
