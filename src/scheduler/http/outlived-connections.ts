@@ -17,9 +17,11 @@ export function endOutlivedConnections(server: Server, tls: HostTls): void {
   /** With the authorities by which each was last found good. */
   const open = new Map<TLSSocket, string | undefined>();
   const outlived = new WeakSet<Socket>();
+  /** Until they change, handshakes know no others: a thousand agents that come at once need no second look. */
+  let onlyEver: string | undefined = tls.files.ca;
   server.on("secureConnection", (socket: TLSSocket) => {
     if (!socket.authorized) return;
-    open.set(socket, undefined);
+    open.set(socket, onlyEver);
     socket.once("close", () => open.delete(socket));
   });
   server.prependListener("request", ({ socket }, response) => {
@@ -28,6 +30,7 @@ export function endOutlivedConnections(server: Server, tls: HostTls): void {
   const look = every(lookAgainMs, () => {
     let authorities: readonly X509Certificate[] | undefined;
     const { ca } = tls.files;
+    if (ca !== onlyEver) onlyEver = undefined;
     for (const [socket, foundGoodBy] of open) {
       if (foundGoodBy === ca) continue;
       authorities ??= certificatesIn(ca);
