@@ -6,8 +6,7 @@ import { type App, schemas } from "../cluster/operations/apps/marathon.ts";
 import {
   changedLines,
   failedVersions,
-  isOtherConfiguration,
-  neverServed,
+  isWayBack,
   rollbackBody,
 } from "../cluster/operations/apps/rollback.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
@@ -83,13 +82,13 @@ const readVersion = ({ marathon }: AppCall, app: App, version: string): Promise<
     action: `read ${app.id} of ${version}`,
   });
 
-/** The newest of another configuration that did not fail: scaling makes versions too. */
+/** The newest way back that did not fail: scaling makes versions too. */
 async function versionBefore(call: AppCall, app: App, versions: readonly string[]): Promise<App> {
   const failed = failedVersions(app, await failedDeployments(call.marathon));
   for (const version of versions) {
     if (version >= app.version || failed.has(version)) continue;
     const then = await readVersion(call, app, version);
-    if (isOtherConfiguration(then, app) && !neverServed(then, app)) return then;
+    if (isWayBack(then, app)) return then;
   }
   throw notThere(
     `roll ${app.id} back`,

@@ -36,19 +36,33 @@ export const failedVersions = (app: App, failed: readonly FailedDeployment[]): R
       .map(({ version }) => version),
   );
 
-/** It came after all instances that serve, and has replaced none of them: a try before the one that is to be undone. */
-export function neverServed(then: App, app: App): boolean {
-  const serving = (app.tasks ?? []).filter(
+const servingOf = (app: App) =>
+  (app.tasks ?? []).filter(
     ({ state, healthCheckResults: results = [] }) =>
       state === "TASK_RUNNING" &&
       (results.length > 0 || app.healthChecks.length === 0) &&
       results.every(({ alive }) => alive),
   );
+
+/** It came after all instances that serve, and has replaced none of them: a try before the one that is to be undone. */
+export function neverServed(then: App, app: App): boolean {
+  const serving = servingOf(app);
   return serving.length > 0 && !serving.some((task) => isOfNow(then, task));
 }
 
+/**
+ * Whether a rollback goes to that earlier version. While a deployment is under way it is that which is taken back: where it
+ * only scales or restarts what serves, the release stays.
+ */
+export function isWayBack(then: App, app: App): boolean {
+  if (isOtherConfiguration(then, app)) return !neverServed(then, app);
+  if (app.deployments.length === 0) return false;
+  const serving = servingOf(app);
+  return serving.length === 0 ? then.instances === 0 : serving.every((task) => isOfNow(then, task));
+}
+
 /** Whether two versions of an app differ in more than how often it runs. */
-export function isOtherConfiguration(a: App, b: App): boolean {
+function isOtherConfiguration(a: App, b: App): boolean {
   const [first, second] = [a, b].map((app) => ({ ...definitionOf(app), instances: 0 }));
   return !isDeepStrictEqual(first, second);
 }

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import {
   changedLines,
   failedVersions,
+  isWayBack,
   neverServed,
   rollbackBody,
 } from "../../../../src/cluster/operations/apps/rollback.ts";
@@ -51,6 +52,30 @@ test("nor is a try that came after all instances that serve", () => {
     ],
   });
   expect([neverServed(at("2"), now), neverServed(at("1"), now)]).toEqual([true, false]);
+});
+
+test("a scale or restart that is under way is taken back, and not the release that serves", () => {
+  const task = {
+    id: "t",
+    appId: "/www",
+    host: "h",
+    slaveId: "s",
+    ports: [],
+    stagedAt: "",
+    state: "TASK_RUNNING",
+  };
+  const before = appOf({ instances: 1, versionInfo: { lastConfigChangeAt: "2" } });
+  const midway = (...served: string[]) =>
+    appOf({
+      instances: 6,
+      deployments: [{ id: "d" }],
+      tasks: served.map((version) => ({ ...task, version })),
+    });
+  expect(isWayBack(before, midway("2", "3"))).toBe(true);
+  expect(isWayBack({ ...before, instances: 0 }, midway())).toBe(true);
+  expect(isWayBack(before, { ...midway("2"), deployments: [] })).toBe(false);
+  // A release that has not taken over, or of which nothing serves, is what has to go.
+  expect([isWayBack(before, midway("1", "2")), isWayBack(before, midway())]).toEqual([false, false]);
 });
 
 test("each value that becomes another one is told", () => {
