@@ -395,6 +395,12 @@ describe("what does not fit is refused in Marathon's words", () => {
       "Port names must be unique.",
     ],
     [
+      { id: "a", cmd: "x", portDefinitions: [], healthChecks: [{ protocol: "MESOS_HTTP" }] },
+      422,
+      "/healthChecks(0)",
+      "Health check port indices must address an element of the ports array or container port mappings.",
+    ],
+    [
       { id: "a", cmd: "x", healthChecks: [{ protocol: "HTTP", portIndex: 1 }] },
       422,
       "/healthChecks(0)",

@@ -30,8 +30,10 @@ function healthViolations(app: AppSpec, check: HealthCheck, path: string): reado
     violations(`${path}/${key}`, rangeErrors(check[key] ?? 0, 0, healthBounds[key])),
   );
   const { portIndex, port, protocol, command } = check;
-  const exists = portIndex === undefined ? port !== undefined : portIndex < portsOf(app).length;
-  if (!isRunByAgent(check) && !exists) {
+  // An agent asks the port that is named, whatever the index; without either it asks the first.
+  const isNamed = port !== undefined && (portIndex === undefined || isRunByAgent(check));
+  const exists = isNamed || (portIndex ?? 0) < portsOf(app).length;
+  if (protocol !== "COMMAND" && !exists) {
     const sentence =
       "Health check port indices must address an element of the ports array or container port mappings.";
     found.push(violation(path, sentence));
