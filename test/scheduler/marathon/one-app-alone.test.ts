@@ -72,7 +72,9 @@ describe("what goes wrong for one app", () => {
       world.wait(10_000);
     }
     expect(world.instances("/nothing")).toHaveLength(2_000);
-    expect(waitsFor(world.state, "/nothing", world)).toContain("a1.local: excluded by hostname MAX_PER 1000");
+    expect(waitsFor(world.state, "/nothing", world)).toContain(
+      "a1.local: excluded by hostname MAX_PER 1000 (a1.local has that many)",
+    );
   });
 
   test("whose instances fail on one host only comes up on the others, though that host has the most room", () => {

@@ -23,6 +23,17 @@ test("agents are told with what they lack, the most hopeful first, and many are 
   ]);
 });
 
+test("a limit that is reached is told from an attribute that is missing, and before it", () => {
+  const world = new World();
+  world.create({ ...app, instances: 2, constraints: [["rack", "MAX_PER", "1"]] });
+  world.offer({ s1: {}, s2: { attributes: { rack: "r1" } } });
+  world.runAll("/www");
+  expect(words(world)).toEqual([
+    "s2.local: excluded by rack MAX_PER 1 (r1 has that many)",
+    "s1.local: excluded by rack MAX_PER 1 (it has no attribute rack)",
+  ]);
+});
+
 test("what has been given away in the same moment is gone", () => {
   const world = new World();
   world.create({ ...app, instances: 3 });

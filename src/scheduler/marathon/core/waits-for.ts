@@ -14,7 +14,7 @@ import {
 import { courseOf, type Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { launchableAt } from "./backoff.ts";
-import { Placement } from "./constraints.ts";
+import { fieldOf, type Place, Placement } from "./constraints.ts";
 import { isLyingThere } from "./deaf-agents.ts";
 import { isActionDone } from "./deployments.ts";
 import type { Lack } from "./free-resources.ts";
@@ -251,8 +251,12 @@ function obstacleOn(
   placement: Placement,
 ): Obstacle | undefined {
   const against = placement.against(place);
-  if (against.length > 0)
-    return { words: () => `excluded by ${against.map(constraintText).join(" and ")}`, weight: 3 };
+  if (against.length > 0) {
+    const words = (): string =>
+      `excluded by ${against.map((one) => exclusionText(one, place)).join(" and ")}`;
+    const isUnfit = against.some(({ field }) => fieldOf(place, field) === undefined);
+    return { words, weight: isUnfit ? 3.5 : 3 };
+  }
   if (!free.hasRole(roles))
     return { words: () => `offers nothing to the role ${[...roles].join(" or ")}`, weight: 4 };
   const lacks = free.lacks(definition, roles);
@@ -283,6 +287,13 @@ function portsText(definition: AppDefinition): string {
 
 const constraintText = ({ field, operator, value = "" }: Constraint): string =>
   `${field} ${operator} ${value}`.trimEnd();
+
+function exclusionText(constraint: Constraint, place: Place): string {
+  const { field, operator } = constraint;
+  const [text, value] = [constraintText(constraint), fieldOf(place, field)];
+  if (value === undefined) return `${text} (it has no attribute ${field})`;
+  return operator === "MAX_PER" ? `${text} (${value} has that many)` : text;
+}
 
 const units = { cpus: "CPUs", mem: "MB of memory", disk: "MB of disk", gpus: "GPUs" } as const;
 const lackText = ({ name, missing }: Lack): string => `${missing} ${units[name]}`;
