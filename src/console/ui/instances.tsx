@@ -94,9 +94,15 @@ function TaskState({ task, app }: { task: Task; app: App }) {
   const isEach = isOfNow(app, task) && results.length === app.healthChecks.length;
   const failed = results.find(({ alive }) => !alive);
   const isRunning = task.state === "TASK_RUNNING";
-  const mood: Mood = failed !== undefined ? "bad" : moodOf(task.state);
-  const word =
-    failed !== undefined ? "unhealthy" : isRunning && results.length > 0 ? "healthy" : wordOf(task.state);
+  // One of an older version may have other checks than the app has now.
+  const isAwaited = isRunning && isOfNow(app, task) && results.length < app.healthChecks.length;
+  const passed = isAwaited
+    ? "not healthy yet"
+    : isRunning && results.length > 0
+      ? "healthy"
+      : wordOf(task.state);
+  const mood: Mood = failed !== undefined ? "bad" : isAwaited ? "wait" : moodOf(task.state);
+  const word = failed !== undefined ? "unhealthy" : passed;
   return (
     <>
       <State mood={mood}>{word}</State>

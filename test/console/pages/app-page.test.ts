@@ -207,6 +207,7 @@ describe("instances", () => {
       }),
       instance("web.2", { healthCheckResults: [sick], version: ago(9_000) }),
       instance("shop_web.instance-0123456789", { state: "TASK_STAGING", startedAt: undefined }),
+      instance("web.3"),
     ];
     const measured = { timestamp: 1, mem_rss_bytes: 3 * 1024 * 1024 };
     const answers = answersFor(web({ tasks, healthChecks: [{ path: "/up" }] }), {
@@ -224,6 +225,7 @@ describe("instances", () => {
         "LogsKill",
       ],
       ["…e-0123456789", "staging", "slave1", "", "2 min", "LogsKill"],
+      ["web.3", "not healthy yet", "slave1", "", "2 min", "LogsKill"],
     ]);
     expect(await linkOf("slave1:31000")).toBe("http://10.0.0.1:31000");
     expect(await linkOf("Logs")).toBe("#/files/S1/F1/web.1?app=%2Fshop%2Fweb&file=stdout");
