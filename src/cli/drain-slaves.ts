@@ -69,6 +69,7 @@ export async function offerStarted(prepared: Prepared, io: CliIo): Promise<void>
   try {
     const names = await namesInMesos(hosts, prepared, io);
     await offerDrained({
+      marathon: new Marathon(cluster.marathon, io.signal),
       mesosUrl: cluster.mesos,
       hosts: names,
       patienceMs: returnMs,

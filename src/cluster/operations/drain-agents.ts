@@ -9,7 +9,7 @@ import { pause } from "../../base/timers.ts";
 import { waitsFor } from "../../console/ui/app-state.ts";
 import { plural } from "../../console/ui/text.ts";
 import { type Answer, HttpCallError, requestBytes } from "../../scheduler/http/http-client.ts";
-import { type Marathon, schemas } from "./apps/marathon.ts";
+import { Marathon, schemas } from "./apps/marathon.ts";
 import { gistOfQueued } from "./apps/waiting-words.ts";
 
 export interface Drain {
@@ -32,6 +32,7 @@ const agentSchema = z.object({
 const agentsSchema = z.object({ slaves: z.array(agentSchema) });
 type Master = Pick<Drain, "mesosUrl" | "hosts">;
 const pollMs = 500;
+const keepPatienceMs = 5_000;
 /** While masters change, nobody leads for some seconds. Who is drained would stay so if that ended it. */
 const masterPatienceMs = 30_000;
 
@@ -59,18 +60,22 @@ export async function drainAgents(drain: Drain): Promise<Drained> {
     await untilEmpty(drain, new Set(ids));
     return { offerAgain, markGone: () => orderAll("MARK_AGENT_GONE") };
   } catch (error) {
+    await keepTasks(drain, ids);
     await offerAgain();
     throw error;
   }
 }
 
 /** Who was drained is offered again once it has started: a `stop` that was killed left it so. */
-export async function offerDrained(drain: Omit<Drain, "marathon">): Promise<void> {
+export async function offerDrained(drain: Drain): Promise<void> {
   const until = performance.now() + drain.patienceMs;
   for (;;) {
     const { slaves } = agentsSchema.parse(await askMesos(drain, "/slaves"));
-    for (const { id, hostname, deactivated } of slaves)
-      if (deactivated && drain.hosts.includes(hostname)) await order(drain, "REACTIVATE_AGENT", id);
+    for (const { id, hostname, deactivated } of slaves) {
+      if (!deactivated || !drain.hosts.includes(hostname)) continue;
+      await keepTasks(drain, [id]);
+      await order(drain, "REACTIVATE_AGENT", id);
+    }
     const missing = drain.hosts.filter((host) => !slaves.some(({ hostname }) => hostname === host));
     if (missing.length === 0) return;
     if (performance.now() >= until) {
@@ -112,6 +117,22 @@ async function untilEmpty(drain: Drain, agents: ReadonlySet<string>): Promise<vo
 async function replaceTasks(marathon: Marathon, ids: readonly string[]): Promise<void> {
   const how = { action: "replace tasks", method: "POST", body: { ids } } as const;
   await marathon.ask("/v2/tasks/delete?replace=true", schemas.anything, how);
+}
+
+/** What has not moved yet stays. It is said after Ctrl-C too, and the agents are offered again whatever Marathon answers. */
+async function keepTasks({ marathon: { url }, say }: Drain, agents: readonly string[]): Promise<void> {
+  const signal = AbortSignal.timeout(keepPatienceMs);
+  const marathon = new Marathon(url, signal);
+  const action = "call off the move of tasks";
+  try {
+    const { tasks } = await marathon.ask("/v2/tasks", schemas.tasks, { action });
+    const ids = tasks.filter(({ slaveId }) => agents.includes(slaveId)).map(({ id }) => id);
+    if (ids.length > 0)
+      await marathon.ask("/v2/tasks/keep", schemas.anything, { action, method: "POST", body: { ids } });
+  } catch (error) {
+    if (!(error instanceof ProvisionError || signal.aborted)) throw error;
+    say("Marathon did not call off the move: tasks that were to go may still be replaced");
+  }
 }
 
 /** Empty: nothing of them is still to be launched. */

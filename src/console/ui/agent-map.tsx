@@ -1,7 +1,7 @@
-/** All agents at a glance: each as high as its CPUs are used. */
+/** All agents at a glance: each as high as its CPUs or its memory are used, whichever is nearer to its end. */
 import { type Agent, type Framework, offerOf } from "./mesos.ts";
 import { linkTo } from "./route.ts";
-import { number, plural } from "./text.ts";
+import { megabytes, number, plural } from "./text.ts";
 
 /** The names of the tasks on each. */
 export function tasksByAgent(frameworks: readonly Framework[]): ReadonlyMap<string, readonly string[]> {
@@ -32,15 +32,16 @@ export const AgentMap = ({ agents, found, tasks }: AgentMapProps) =>
       {agents.map((agent) => {
         const { id, hostname, resources, used_resources: used } = agent;
         const count = plural(tasks.get(id)?.length ?? 0, "task");
+        const share = (kind: "cpus" | "mem"): number => used[kind] / Math.max(resources[kind], 1e-9);
         return (
           <a
             key={id}
             class={found.has(agent) ? offerOf(agent).mood : "faint"}
             href={linkTo(["agent", id])}
             tabIndex={-1}
-            title={`${hostname}, ${offerOf(agent).word}: ${number(used.cpus)} of ${number(resources.cpus)} CPUs, ${count}`}
+            title={`${hostname}, ${offerOf(agent).word}: ${number(used.cpus)} of ${number(resources.cpus)} CPUs, ${megabytes(used.mem)} of ${megabytes(resources.mem)}, ${count}`}
           >
-            <i style={{ height: `${Math.min(100, (100 * used.cpus) / Math.max(resources.cpus, 1e-9))}%` }} />
+            <i style={{ height: `${Math.min(100, 100 * Math.max(share("cpus"), share("mem")))}%` }} />
           </a>
         );
       })}

@@ -29,16 +29,21 @@ export function AgentOrders({ id, marathon, isAway }: AgentOrdersProps) {
   // Its place is kept: what stands below must not move under a click.
   if (agent === undefined) return <div class="actions" />;
   const { mood, word } = offerOf(agent);
+  const orderTasks = async (order: string): Promise<void> => {
+    const { tasks } = await call<{ readonly tasks: readonly Task[] }>(`${marathon}/v2/tasks`);
+    const ids = tasks.filter(({ slaveId }) => slaveId === id).map((task) => task.id);
+    if (ids.length > 0) await call(`${marathon}/v2/tasks/${order}`, "POST", { ids });
+  };
+  // Marathon hears it first, or the first offer would replace what has not moved yet.
+  const bringBack = (): Promise<void> => orderTasks("keep").finally(() => call(`${path}/reactivate`, "POST"));
   const drain = async (): Promise<void> => {
     const text =
       "Nothing more starts on it, and each of its instances ends when another one serves elsewhere.";
     if (!(await ask({ title: `Drain ${agent.hostname}?`, text, yes: "Drain it" }))) return;
     await act(async () => {
       await call(`${path}/deactivate`, "POST");
-      const { tasks } = await call<{ readonly tasks: readonly Task[] }>(`${marathon}/v2/tasks`);
-      const ids = tasks.filter(({ slaveId }) => slaveId === id).map((task) => task.id);
       // Each serves until another one does in its place.
-      if (ids.length > 0) await call(`${marathon}/v2/tasks/delete?replace=true`, "POST", { ids });
+      await orderTasks("delete?replace=true");
     });
   };
   const markGone = async (): Promise<void> => {
@@ -52,7 +57,7 @@ export function AgentOrders({ id, marathon, isAway }: AgentOrdersProps) {
       {isAway ? <h1>{agent.hostname}</h1> : null}
       <State mood={mood}>{word}</State>
       {agent.deactivated === true ? (
-        <button type="button" onClick={() => void act(() => call(`${path}/reactivate`, "POST"))}>
+        <button type="button" onClick={() => void act(bringBack)}>
           Bring back
         </button>
       ) : (

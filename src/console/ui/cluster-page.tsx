@@ -182,7 +182,9 @@ function Agents({ state: { slaves: agents, frameworks }, search }: { state: Mast
       .map(([name, value]) => `${name}:${value}`)
       .join(" ");
   const textOf = (agent: Agent): string =>
-    [agent.hostname, agent.id, attributesOf(agent), ...(tasks.get(agent.id) ?? [])].join(" ").toLowerCase();
+    [agent.hostname, agent.id, offerOf(agent).word, attributesOf(agent), ...(tasks.get(agent.id) ?? [])]
+      .join(" ")
+      .toLowerCase();
   const all = agents.toSorted((a, b) => compareNames(a.hostname, b.hostname));
   const found = all.filter((agent) => textOf(agent).includes(search));
   if (found.length === 0)

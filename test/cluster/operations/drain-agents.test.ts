@@ -24,6 +24,7 @@ let url = "";
 
 beforeEach(async () => {
   told = [];
+  lists = [[]];
   agents = [["s1", "s2"]];
   refusal = undefined;
   server = createServer({
@@ -67,6 +68,14 @@ beforeEach(async () => {
           return jsonResponse(200, {});
         },
       },
+      {
+        method: "POST",
+        path: "/v2/tasks/keep",
+        handle: async (request) => {
+          told.push(`keep ${JSON.parse(await request.text()).ids}`);
+          return emptyResponse(204);
+        },
+      },
       { method: "GET", path: "/v2/queue", handle: () => jsonResponse(200, { queue: [entry] }) },
     ],
   });
@@ -105,7 +114,7 @@ test("tasks that can go nowhere keep the agent, which is offered again", async (
     state: "tasks of /www cannot be replaced elsewhere",
     why: "/www waits: a slave",
   });
-  expect(told.at(-1)).toBe("REACTIVATE_AGENT s1");
+  expect(told.slice(-2)).toEqual(["keep a", "REACTIVATE_AGENT s1"]);
 });
 
 test("an agent is offered again although nobody leads just then", async () => {
@@ -127,7 +136,14 @@ test("a leader that ends while it is asked is as none", async () => {
   await once(way, "listening");
   const mesosUrl = `http://127.0.0.1:${(way.address() as AddressInfo).port}`;
   const { signal } = new AbortController();
-  await offerDrained({ mesosUrl, hosts: ["s1"], patienceMs: 0, say: () => undefined, signal });
+  await offerDrained({
+    marathon: new Marathon(url, signal),
+    mesosUrl,
+    hosts: ["s1"],
+    patienceMs: 0,
+    say: () => undefined,
+    signal,
+  });
   expect(told).toEqual(["REACTIVATE_AGENT s1"]);
   way.close();
 });
@@ -144,8 +160,23 @@ test("who was left drained is offered again as soon as Mesos has it, and nobody 
   ];
   const { signal } = new AbortController();
   const say = (line: string): number => told.push(line);
-  await offerDrained({ mesosUrl: url, hosts: ["s1", "s2"], patienceMs: 60_000, say, signal });
-  expect(told).toEqual(["REACTIVATE_AGENT s1"]);
-  await offerDrained({ mesosUrl: url, hosts: ["s4"], patienceMs: 0, say, signal });
+  lists = [[task("a", "s1"), task("b", "s2")]];
+  await offerDrained({
+    marathon: new Marathon(url, signal),
+    mesosUrl: url,
+    hosts: ["s1", "s2"],
+    patienceMs: 60_000,
+    say,
+    signal,
+  });
+  expect(told).toEqual(["keep a", "REACTIVATE_AGENT s1"]);
+  await offerDrained({
+    marathon: new Marathon(url, signal),
+    mesosUrl: url,
+    hosts: ["s4"],
+    patienceMs: 0,
+    say,
+    signal,
+  });
   expect(told.at(-1)).toBe("Mesos does not have s4 yet: provision doctor says why");
 });

@@ -118,9 +118,9 @@ describe("the cluster", () => {
     await sees("No agent fits.");
   });
 
-  test("draws a map once there are many agents, each as high as its CPUs are used", async () => {
+  test("draws a map once there are many agents, each as high as its CPUs or its memory are used", async () => {
     const many = Array.from({ length: 8 }, (_, index) =>
-      agent(`S${index}`, { used_resources: { cpus: index, mem: 0, disk: 0 } }),
+      agent(`S${index}`, { used_resources: { cpus: index, mem: index === 1 ? 3_072 : 0, disk: 0 } }),
     );
     await visitCluster(
       { "/ui/mesos/state": { ...state, slaves: many, frameworks: [marathon] } },
@@ -128,11 +128,11 @@ describe("the cluster", () => {
     );
     await once(() => expect(document.querySelectorAll(".map a")).toHaveLength(8));
     const bars = [...document.querySelectorAll<HTMLElement>(".map a")];
-    expect(bars[2]?.title).toBe("slave-S2, active: 2 of 4 CPUs, 1 task");
+    expect(bars[2]?.title).toBe("slave-S2, active: 2 of 4 CPUs, 0 MB of 4 GB, 1 task");
     expect(bars.map((bar) => bar.className)).toEqual(many.map(({ id }) => (id === "S2" ? "good" : "faint")));
     expect(bars.map((bar) => bar.querySelector("i")?.style.height)).toEqual([
       "0%",
-      "25%",
+      "75%",
       "50%",
       "75%",
       "100%",
@@ -271,6 +271,7 @@ describe("an agent", () => {
     const drained = { slaves: [agent("S1", { hostname: "slave1", deactivated: true })] };
     const { changes } = await visitCluster({ ...ofAgent, "/ui/mesos/slaves": drained }, "#/agent/S1");
     await click("Bring back");
+    await once(() => expect(changes).toHaveLength(2));
     await click("Mark gone");
     await sees("Is slave1 gone for good?");
     await click("Cancel");
@@ -278,7 +279,11 @@ describe("an agent", () => {
     await click("Mark gone");
     await click("Mark it gone");
     await once(() =>
-      expect(changes).toEqual(["POST /ui/mesos/agents/S1/reactivate", "POST /ui/mesos/agents/S1/gone"]),
+      expect(changes).toEqual([
+        'POST /ui/marathon/v2/tasks/keep {"ids":["web.1"]}',
+        "POST /ui/mesos/agents/S1/reactivate",
+        "POST /ui/mesos/agents/S1/gone",
+      ]),
     );
   });
 

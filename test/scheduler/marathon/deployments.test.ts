@@ -77,6 +77,17 @@ describe("scaling", () => {
     expect(world.state.queue.size).toBe(0);
   });
 
+  test("a task that is kept after all stays, and its successor is no longer asked for or ends", () => {
+    const world = new World();
+    world.up({ ...app, instances: 2 }, { a1: {} });
+    const ids = world.instances("/www").map(({ id }) => id);
+    world.run({ kind: "killTasks", ids, scale: false, wipe: false, replace: true, force: false });
+    world.offer({ a2: { cpus: app.cpus } });
+    expect([world.living("/www").length, world.state.queue.size]).toEqual([3, 1]);
+    world.run({ kind: "keepTasks", ids });
+    expect([world.living("/www").map(({ id }) => id), world.state.queue.size]).toEqual([ids, 0]);
+  });
+
   test("a task that is to be replaced ends first where the app never has two", () => {
     const world = new World();
     const upgradeStrategy = { minimumHealthCapacity: 0, maximumOverCapacity: 0 };

@@ -29,6 +29,7 @@ test.each([
   ["PATCH", "/v2/apps", [{ id: "/new", cmd: "serve" }], 404, "/new"],
   ["PUT", "/v2/apps", ["a", "/a"].map((id) => ({ id, cmd: "serve" })), 422, "/a is named twice"],
   ["PUT", "/v2/apps", {}, 400, "error.expected.jsarray"],
+  ["POST", "/v2/tasks/keep", { ids: "all" }, 400, "error.expected.jsarray"],
   ["POST", "/v2/tasks/delete", { ids: "all" }, 400, "error.expected.jsarray"],
   ["GET", "/v2/groups/shop/versions/2001-01-01T00:00:00.000Z", undefined, 404, "2001-01-01"],
   ["GET", "/v2/pods", undefined, 200, "[]"],

@@ -141,6 +141,7 @@ function touchedBy(command: Command, state: MarathonState): readonly AppId[] | u
     case "updateApps":
       return command.updates.map(({ id }) => id);
     case "killTasks":
+    case "keepTasks":
       return command.ids.map(appOfInstance);
     case "revertDeployment": {
       const found = state.deployments.get(command.id);

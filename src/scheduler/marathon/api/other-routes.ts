@@ -24,6 +24,7 @@ import { endpointLines, taskText } from "./task-json.ts";
 export const otherRoutes = (context: ApiContext): readonly Route[] => [
   { method: "GET", path: "/v2/tasks", handle: (request) => listTasks(context, request) },
   { method: "POST", path: "/v2/tasks/delete", handle: (request) => deleteTasks(context, request) },
+  { method: "POST", path: "/v2/tasks/keep", handle: (request) => keepTasks(context, request) },
   { method: "GET", path: "/v2/queue", handle: (request) => showQueue(context, request) },
   { method: "DELETE", path: "/v2/queue/*id/delay", handle: (request) => resetDelay(context, request) },
   { method: "GET", path: "/v2/history/*id", handle: (request) => showHistory(context, request) },
@@ -80,13 +81,22 @@ const showMetrics = (context: ApiContext, request: HttpRequest): HttpResponse =>
     ? textResponse(200, metricsText(stateOrNone(context)))
     : jsonResponse(200, metricsJson(stateOrNone(context)));
 
-async function deleteTasks(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {
+async function namedTasks(context: ApiContext, request: HttpRequest): Promise<readonly Instance[]> {
   const body = await bodyOf(request);
   const ids = isJsonObject(body) ? body.ids : undefined;
   if (!Array.isArray(ids)) throw invalidJson([{ path: "/ids", errors: ["error.expected.jsarray"] }]);
   const names = ids.filter((id): id is string => typeof id === "string");
-  const instances = names.flatMap((id) => instanceById(context.state(), appOfInstance(id), id) ?? []);
-  return await kill(context, request, instances, (tasks) => ({ tasks }));
+  return names.flatMap((id) => instanceById(context.state(), appOfInstance(id), id) ?? []);
+}
+
+async function deleteTasks(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {
+  return await kill(context, request, await namedTasks(context, request), (tasks) => ({ tasks }));
+}
+
+async function keepTasks(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {
+  const ids = (await namedTasks(context, request)).map(({ id }) => id);
+  await context.run({ kind: "keepTasks", ids });
+  return emptyResponse(204);
 }
 
 function showQueue({ state, clock }: ApiContext, { query }: HttpRequest): HttpResponse {

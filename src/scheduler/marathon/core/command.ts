@@ -31,6 +31,8 @@ export type Command =
       readonly replace?: boolean;
       readonly force: boolean;
     }
+  /** Those that were to be replaced stay after all. */
+  | { readonly kind: "keepTasks"; readonly ids: readonly InstanceId[] }
   | {
       readonly kind: "changeGroup";
       readonly id: AppId;

@@ -12,7 +12,7 @@ import { cancelDeployment } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
 import { formerOf } from "./fail-deployment.ts";
 import { changeGroup, deleteApp, deleteGroup, enforceRole } from "./handle-group.ts";
-import { replaceInstance, stopInstance } from "./kill.ts";
+import { keepInstance, replaceInstance, stopInstance } from "./kill.ts";
 import { specOf } from "./spec-of.ts";
 import { definitionOf, instanceById } from "./state.ts";
 
@@ -33,6 +33,9 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
     }
     case "killTasks":
       return killTasks(draft, command);
+    case "keepTasks":
+      for (const instance of namedIn(draft, command)) keepInstance(draft, instance);
+      return {};
     case "changeGroup":
       return changeGroup(draft, command);
     case "deleteGroup":
@@ -94,8 +97,11 @@ function updated(draft: Draft, base: AppDefinition, said: AppsUpdate, partial: b
   return { spec: specOf(draft, { ...said, base: partial ? base : undefined }) };
 }
 
+const namedIn = (draft: Draft, { ids }: CommandOf<"killTasks" | "keepTasks">): readonly Instance[] =>
+  ids.flatMap((id) => instanceById(draft.state, appOfInstance(id), id) ?? []);
+
 function killTasks(draft: Draft, command: CommandOf<"killTasks">): CommandResult {
-  const instances = command.ids.flatMap((id) => instanceById(draft.state, appOfInstance(id), id) ?? []);
+  const instances = namedIn(draft, command);
   if (!command.scale) {
     for (const instance of instances) {
       if (command.replace && instance.condition !== "unreachable") replaceInstance(draft, instance);

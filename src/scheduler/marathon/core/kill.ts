@@ -46,6 +46,10 @@ export function replaceInstance(draft: Draft, instance: Instance): void {
   if (isToLive(instance)) draft.putInstance({ ...instance, isToBeReplaced: true });
 }
 
+export function keepInstance(draft: Draft, instance: Instance): void {
+  if (instance.isToBeReplaced === true) draft.putInstance({ ...instance, isToBeReplaced: false });
+}
+
 function askToKill(draft: Draft, instance: Pick<Instance, "id" | "agentId">): void {
   const { since, attempts: before } = draft.state.kills.get(instance.id) ?? {
     since: draft.monotonic,
