@@ -36,3 +36,10 @@ test("a handler is forgotten by its name", async () => {
   const next = await provision("hosts.ini", "--plain", "-e", "fine=true");
   expect([next.code, next.text.includes("ran")]).toEqual([0, false]);
 });
+
+test("a host that cannot be asked is not said to owe nothing", async () => {
+  writeFileSync(join(dir, "hosts.ini"), "away ansible_host=127.0.0.1 ansible_port=1\n");
+  const { code, text, errors } = await provision("forget", "hosts.ini");
+  expect([code, text]).toEqual([4, ""]);
+  expect(errors).toMatch(/^away: /);
+});

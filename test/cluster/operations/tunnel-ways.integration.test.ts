@@ -1,4 +1,5 @@
 /** By which master a connection goes to the leader. Real ssh is in cli/open.integration.test.ts. */
+import { once } from "node:events";
 import { connect } from "node:net";
 import { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
@@ -9,7 +10,8 @@ import type { Frame, Session } from "../../../src/provisioning/transport/session
 
 afterEach(() => vi.restoreAllMocks());
 
-async function opened() {
+async function opened({ leaderHangsUp = true } = {}) {
+  const dialled: Duplex[] = [];
   const world = { leader: "m2", away: new Set<string>(), ms: 0, course: [] as string[] };
   vi.spyOn(performance, "now").mockImplementation(() => world.ms);
   const master = (name: string): WayIn => {
@@ -32,7 +34,8 @@ async function opened() {
         does(`dials ${host}:${port}`);
         const far = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
         far.push(`here is ${host}`);
-        far.push(null);
+        if (leaderHangsUp) far.push(null);
+        dialled.push(far);
         return far;
       },
       close: async () => void world.course.push(`${name} is left`),
@@ -55,7 +58,7 @@ async function opened() {
     const answer = await text(connect(port, "127.0.0.1"));
     return [...world.course.splice(0), answer];
   };
-  return { world, tunnel, visit };
+  return { world, tunnel, visit, port, dialled };
 }
 
 const asks = (name: string): string => `${name} asks http://10.0.0.9:8080/v2/leader`;
@@ -104,3 +107,22 @@ test("a master that goes is left for another, which is kept; without any the vis
     `HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${why}\n`,
   ]);
 });
+
+test("a visitor who goes takes the connection to the leader along", async () => {
+  const { port, dialled } = await opened({ leaderHangsUp: false });
+  const visitor = connect(port, "127.0.0.1");
+  await once(visitor, "data");
+  visitor.resetAndDestroy();
+  await expect.poll(() => dialled.map(({ destroyed }) => destroyed)).toEqual([true]);
+});
+
+test.each([undefined, new Error("reset")])(
+  "a connection to the leader that ends (%s) lets the visitor go",
+  async (error) => {
+    const { port, dialled } = await opened({ leaderHangsUp: false });
+    const visitor = connect(port, "127.0.0.1");
+    await once(visitor, "data");
+    dialled[0]?.destroy(error);
+    await expect.poll(() => visitor.destroyed).toBe(true);
+  },
+);

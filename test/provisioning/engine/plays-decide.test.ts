@@ -76,6 +76,14 @@ describe("a play sees of itself", () => {
     expect(seen).toBe("a.example.com: mine | outer,inner | base | base,inner,outer | hosts.ini | True | 2");
   });
 
+  test("no parent roles outside a role that another has brought in", async () => {
+    const [seen] = await see([
+      "ansible_parent_role_names is defined",
+      "ansible_parent_role_paths is defined",
+    ]);
+    expect(seen).toBe("a.example.com: False | False");
+  });
+
   test("how it was started", async () => {
     const options = [
       "ansible_check_mode",

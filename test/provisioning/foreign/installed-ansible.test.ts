@@ -1,10 +1,16 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { installedAnsible } from "../../../src/provisioning/foreign/installed-ansible.ts";
 import { moduleFiles } from "../../../src/provisioning/foreign/module-files.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
 import { inNewFolders } from "../../support/run-playbook.ts";
+
+// This machine may have an Ansible of its own, which would be found first.
+vi.mock(import("node:fs"), async (original) => {
+  const fs = await original();
+  return { ...fs, existsSync: (path) => !String(path).startsWith("/usr/") && fs.existsSync(path) };
+});
 
 let dir = "";
 inNewFolders((folder) => {
@@ -28,6 +34,21 @@ test("pip --user: the program's own place counts before that of its Python", () 
   write("local/bin/ansible-playbook", `#!${dir}/usr/bin/python3.12\n`);
   const python = `${dir}/usr/bin/python3.12`;
   expect(installedAnsible({ PATH: `${dir}/local/bin` })).toEqual({ ansible, python });
+});
+
+test("pip --user is found where its programs are not on the PATH", () => {
+  vi.stubEnv("HOME", dir);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(installedAnsible({ PATH: dir }).ansible).toBeUndefined();
+  const ansible = install(".local");
+  expect(installedAnsible({ PATH: dir })).toEqual({ ansible, python: "/usr/bin/python3" });
+});
+
+test("an active virtual environment counts before the PATH", () => {
+  install("local");
+  write("local/bin/ansible-playbook");
+  const ansible = install("venv");
+  expect(installedAnsible({ PATH: `${dir}/local/bin`, VIRTUAL_ENV: `${dir}/venv` }).ansible).toBe(ansible);
 });
 
 test("pipx: a link leads to an environment, whose programs may begin with sh", () => {

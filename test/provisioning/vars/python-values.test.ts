@@ -24,3 +24,10 @@ test("a time stands in JSON as Ansible's encoder writes it, with a T", () => {
   const text = "{{ ['2026-01-02 03:04:05' | to_datetime] | to_json }}";
   expect(renderText(text, span, contextOf({}))).toBe('["2026-01-02T03:04:05"]');
 });
+
+test.each(["[missing] | to_json", "{'a': missing} | to_nice_json", "[{'a': [missing]}] | tojson"])(
+  "%s names what is undefined",
+  (expression) => {
+    expect(() => renderText(`{{ ${expression} }}`, span, contextOf({}))).toThrow('"missing" is undefined');
+  },
+);

@@ -8,6 +8,9 @@ const sealed = (text: string): string => encryptVault(Buffer.from(text), prod);
 
 test.each([
   ["hunter22", ["hunter22"]],
+  ["password: hunter22  \ntoken: 't0ken' \n", ["hunter22", "t0ken"]],
+  ["password: hunter22\r\ntoken: 't0ken'\r\n", ["hunter22", "t0ken"]],
+  ["keys:\n  - first-key\n  - name: four", ["first-key", "four"]],
   ["user: ann\npassword: 'hunter22'\ntoken: \"t0ken\"\nok: true\n- host: '{{ x }}'", ["hunter22", "t0ken"]],
 ])("what stands in %j is hidden from then on, but no common words", (text, hidden) => {
   const vault = new Vault([dev, prod]);

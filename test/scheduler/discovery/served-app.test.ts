@@ -34,6 +34,19 @@ test("only what runs is served, and what is being killed is said to leave", () =
 });
 
 test.each([
+  ["container", [{ ipAddress: "10.1.0.7" }], "10.1.0.7", 80],
+  ["container", [], "agent", 31_000],
+  ["container/bridge", [{ ipAddress: "172.17.0.2" }], "agent", 31_000],
+])("a task on a %s network with the addresses %j is served at %s:%d", (mode, ipAddresses, host, port) => {
+  const { instances } = read({
+    networks: [{ mode }],
+    container: { portMappings: [{ containerPort: 80, servicePort: 10_000 }] },
+    tasks: [{ id: "t", host: "agent", ports: [31_000], ipAddresses }],
+  });
+  expect(instances).toMatchObject([{ host, ports: [port] }]);
+});
+
+test.each([
   ["1", 1],
   ["65535", 65_535],
   ["0", undefined],

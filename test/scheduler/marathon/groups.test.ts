@@ -332,6 +332,15 @@ describe("a group that only an app's id has made", () => {
     expect([ids(world), world.state.groups.size]).toEqual([[id], 0]);
   });
 
+  test("is back when the deployment of the app that it gave way to is taken back", () => {
+    const world = emptied();
+    const before = [...world.state.groups.keys()].sort();
+    world.create(app("/team"));
+    const id = world.state.deploying.get("/team") ?? "";
+    world.run({ kind: "revertDeployment", id, cancelOnly: false });
+    expect([ids(world), [...world.state.groups.keys()].sort()]).toEqual([[], before]);
+  });
+
   test("does not while it has apps", () => {
     const world = shop();
     expect(refusal(() => world.create(app("/shop")))).toMatchObject([422, expect.anything()]);

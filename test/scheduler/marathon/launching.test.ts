@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { queueJson } from "../../../src/scheduler/marathon/api/queue-json.ts";
+import { launchableAt } from "../../../src/scheduler/marathon/core/backoff.ts";
 import { World } from "./support/world.ts";
 
 const app = { id: "www", cmd: "serve", cpus: 0.5, mem: 64 };
@@ -292,6 +293,22 @@ describe("backoff", () => {
     expect(world.state.backoffs.size).toBe(0);
     expect(world.state.queue.get("/www")?.count).toBe(1);
   });
+
+  test.each([
+    ["TASK_FAILED", {}],
+    ["TASK_KILLED", { healthy: false }],
+  ] as const)(
+    "is not for a new configuration when an instance of the former one ends as %s",
+    (state, more) => {
+      const world = new World();
+      world.up({ ...app, backoffSeconds: 50 }, { a1: {} });
+      const [former = expect.fail()] = world.living("/www");
+      world.update("/www", { cmd: "other" });
+      world.status(former, state, more);
+      const now = world.state.apps.get("/www") ?? expect.fail();
+      expect(launchableAt(world.state, now)).toBe(0);
+    },
+  );
 
   test("is forgotten by DELETE of the delay and by a new configuration", () => {
     const world = new World();

@@ -32,6 +32,14 @@ describe("an agent that keeps its id", () => {
     };
     expect([fits("equal"), fits("additive"), fits("any")]).toEqual([whenEqual, whenAdditive, true]);
   });
+
+  test.each(["equal", "additive"] as const)("keeps each of its attributes, also none, under %s", (policy) => {
+    const change = (before: string, now: string) => () =>
+      checkCompatible(offering("cpus:2", before), offering("cpus:2", now), policy);
+    expect(change("", "")).not.toThrow();
+    expect(change("rack:a;zone:b", "zone:b;rack:a")).not.toThrow();
+    expect(change("rack:a;zone:b", "rack:a;zone:c")).toThrow();
+  });
 });
 
 test("what is not said is detected, and the host keeps a part of it", async () => {
