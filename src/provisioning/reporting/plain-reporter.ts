@@ -1,4 +1,5 @@
 /** Lines that a CI log reads well: time, status, host, task; details indented below. */
+import { every } from "../../base/timers.ts";
 import type { EngineEvent } from "../engine/api/events.ts";
 import { paintStatus, palette } from "./colour.ts";
 import { visibleWidth } from "./fit-text.ts";
@@ -22,15 +23,19 @@ import { TaskTally } from "./task-tally.ts";
 const statusWidth = 12;
 /** Tasks stand in a column of their own, unless a host's name is longer than this. */
 const mostHostColumns = 32;
+/** A log that is silent for minutes looks like a run that hangs, and CI servers end such jobs. */
+const longTaskMs = 60_000;
 
 export function plainReporter(options: ReporterOptions): Reporter {
   const style: TextStyle = { ...options, colours: palette(options.colour) };
   const lines = new PlainLines(style, options.profile);
+  const write = (all: readonly string[]): void => {
+    for (const line of all) options.write(`${line.trimEnd()}\n`);
+  };
+  const reminder = every(longTaskMs, () => write(lines.longTasks(Date.now()))).unref();
   return {
-    report: (event) => {
-      for (const line of lines.of(event)) options.write(`${line.trimEnd()}\n`);
-    },
-    close: async () => {},
+    report: (event) => write(lines.of(event)),
+    close: async () => reminder.stop(),
   };
 }
 
@@ -42,6 +47,8 @@ class PlainLines {
   #hostWidth = 0;
   /** Task and host whose items were told. */
   readonly #items = new Set<string>();
+  /** Tasks at work by their ids: when each began, and which hosts have not ended it. */
+  readonly #running = new Map<number, { readonly since: number; readonly hosts: Set<string> }>();
 
   constructor(style: TextStyle, profile: boolean) {
     this.#style = style;
@@ -52,7 +59,27 @@ class PlainLines {
   of(event: EngineEvent): string[] {
     this.#profile?.add(event);
     this.#tally.add(event);
+    this.#noteRunning(event);
     return this.#plan.of(event).flatMap((each) => this.#lines(each));
+  }
+
+  longTasks(now: number): string[] {
+    return [...this.#running]
+      .filter(([, task]) => task.hosts.size > 0 && now - task.since >= longTaskMs)
+      .map(([id, task]) => {
+        const who = task.hosts.size === 1 ? [...task.hosts].join() : hosts(task.hosts.size);
+        const text = `${this.#tally.title(id)}: at work for ${ms(now - task.since)}`;
+        return this.#line(now, "…", this.#hostText(who, text));
+      });
+  }
+
+  #noteRunning(event: EngineEvent): void {
+    // A pause may have a question on the screen.
+    if (event.type === "task-start" && event.module !== "pause")
+      this.#running.set(event.id, { since: event.atMs, hosts: new Set(event.hosts) });
+    if (event.type === "task-host" && event.item === undefined)
+      this.#running.get(event.id)?.hosts.delete(event.host);
+    if (event.type === "task-end") this.#running.delete(event.id);
   }
 
   #lines(event: EngineEvent): string[] {
