@@ -108,6 +108,8 @@ export interface HostDetails {
   readonly fileSystems: readonly FileSystem[];
   /** What the kernel killed for want of memory in the last day. */
   readonly kills: readonly { readonly at: number; readonly what: string }[];
+  /** Files and folders of daemons that not even root can change: `chattr +i`. */
+  readonly immutable?: readonly string[];
   /** The last backup that its timer was to make, if that failed. */
   readonly failedBackup?: { readonly at: number | undefined; readonly said: string | undefined } | undefined;
   /** Handlers that an interrupted run left behind: when the last one was noted. */

@@ -186,3 +186,16 @@ test("two versions are no fault while a run goes host by host", () => {
   expect(diagnosed({ hosts })).toMatchObject([{ kind: "version-apart" }]);
   expect(diagnosed({ hosts: { ...hosts, m3: { details: { isLocked: true } } } })).toEqual([]);
 });
+
+test("data that not even root may write is told, though its server still runs", () => {
+  const data = "/var/lib/zookeeper/version-2";
+  const attributes = `----i---------e------- ${data}\n----i---------e------- ${data}/log.1\n--------------e------- /var/lib/mesos`;
+  const { immutable } = look({ attributes }).details;
+  expect(diagnosed({ hosts: { m1: { details: { immutable } } } })).toMatchObject([
+    {
+      kind: "disk-read-only",
+      subject: data,
+      fix: expect.stringMatching(`chattr -i ${data} ${data}/log.1$`),
+    },
+  ]);
+});

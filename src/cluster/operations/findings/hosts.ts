@@ -1,7 +1,7 @@
 /** Hosts that are gone, do not answer, or run out of something. */
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { FileSystem, Trouble } from "../cluster-report.ts";
-import { type Finding, there } from "../finding.ts";
+import { type Finding, listed, there } from "../finding.ts";
 import type { Quorum } from "../quorum.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
 
@@ -10,6 +10,7 @@ export const hostFindings = (around: Around): readonly Finding[] => [
   ...around.report.hosts.flatMap((host) => troubleOf(host, around)),
   ...detailed(around).flatMap((host) => [
     ...host.details.fileSystems.flatMap((fileSystem) => diskFindings(host, fileSystem, around)),
+    ...immutableFindings(host, around),
     ...memoryFindings(host, around),
   ]),
 ];
@@ -124,6 +125,23 @@ function diskFindings(
       fix: type(`exec ${there}`, `-b -- ${removeFiles(fileSystem)}`),
     });
   return findings;
+}
+
+function immutableFindings({ host, details }: DetailedHost, { type }: Around): readonly Finding[] {
+  const { immutable = [] } = details;
+  const topmost = immutable.filter((path) => !immutable.some((other) => path.startsWith(`${other}/`)));
+  if (topmost.length === 0) return [];
+  return [
+    {
+      kind: "disk-read-only",
+      weight: "failure",
+      host,
+      subject: topmost[0],
+      what: `${listed(topmost)} on ${there} cannot be written: somebody set chattr +i`,
+      why: "the daemon that writes there fails at it, and no run can mend that",
+      fix: type(`exec ${there}`, `-b -- chattr -i ${immutable.join(" ")}`),
+    },
+  ];
 }
 
 /** Less than this is no reason for a full disk. */

@@ -180,6 +180,10 @@ m files; stat -L -c '%Y %F %n' /etc/haproxy/haproxy.cfg ${owedFolder}/* ${[...ne
 const writtenPlaces =
   "/ /etc /tmp /run /opt /var/lib /var/log /var/lib/zookeeper /var/log/zookeeper /var/lib/mesos /var/log/mesos /var/lib/docker";
 
+/** Beside ZooKeeper's data: what daemons write only now and then, and so miss only when it matters. */
+const daemonsPlaces =
+  "/var/lib/mesos /var/lib/mesos/meta /var/lib/docker /etc/haproxy /etc/haproxy/haproxy.cfg";
+
 /** What no command of ours may name to make room: programs, and what daemons keep. */
 const neededPlaces =
   "/usr /boot /etc /opt /var/lib/dpkg /var/lib/docker/[!c]* /var/lib/containerd /var/lib/mesos/meta /var/lib/mysql /var/lib/postgresql /var/lib/mongodb /var/lib/redis /var/lib/elasticsearch /var/lib/prometheus /var/lib/influxdb /var/lib/etcd /var/lib/libvirt */version-2 */swap*";
@@ -192,9 +196,13 @@ const needed = `\\( ${neededPlaces
 const resourcesScript = `
 m memory; cat /proc/meminfo
 m mounts; cat /proc/mounts
-disks=$(timeout 3 df --output=pcent,ipcent,avail,target ${writtenPlaces} "$z" 2>/dev/null | awk '!seen[$4]++')
+disks=$(timeout 3 df --output=pcent,ipcent,avail,target ${writtenPlaces} "$z" "$z/version-2" 2>/dev/null | awk '!seen[$4]++')
 [ -n "$disks" ] || m late
 m disks; printf '%s\\n' "$disks"
+# Only where df came back: a dead mount would hold the shell itself.
+m attributes; set --
+[ -z "$disks" ] || for each in "$z" "$z/version-2" "$z"/version-2/* ${daemonsPlaces}; do [ ! -e "$each" ] || [ -w "$each" ] || set -- "$@" "$each"; done
+[ $# = 0 ] || timeout 2 lsattr -d "$@" 2>/dev/null
 printf '%s\\n' "$disks" | while read -r used inodes free place; do
   case "$used $inodes" in
     9?%* | 100%* | *' 9'?% | *' 100%')

@@ -67,6 +67,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       admitsAll: text("admits-all") === "" ? undefined : true,
       refusingRules: linesOf(text("rules")),
       fileSystems: readFileSystems(text),
+      immutable: immutableIn(text("attributes")),
       kills: text("kills")
         .split("\n")
         .flatMap((line) => {
@@ -106,6 +107,10 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
 }
 
 const linesOf = (text: string): readonly string[] => text.split("\n").filter((line) => line !== "");
+
+/** lsattr: `----i---------e------- PATH`. */
+const immutableIn = (attributes: string): readonly string[] =>
+  [...attributes.matchAll(/^\S*i\S* (\/[\w./-]+)$/gm)].map(([, path = ""]) => path);
 
 /** Of the last try. Its own words say more than systemd's, which are all there is where it could not be started. */
 function failedBackupIn(journal: string, toHere: HostLook["toHere"]): HostDetails["failedBackup"] {
