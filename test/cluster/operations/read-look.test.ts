@@ -258,6 +258,14 @@ describe("a service", () => {
     expect(reportOf(name, { ActiveState: "failed" }, sections)?.rival).toEqual(rival);
   });
 
+  test("whose worker was stopped is hung also while it reloads", () => {
+    const processes = "pid=7\tstates=ST\tnewest=1\tused=1\tlimit=9";
+    expect(reportOf("haproxy", { ActiveState: "reloading" }, { processes })).toMatchObject({
+      state: "unhealthy",
+      isHalted: true,
+    });
+  });
+
   const inAnyWords = { code: "bad-flag", action: "go on", state: "the file /etc/other is fine" } as const;
   test.each([
     ["marathon", errorText(new ProvisionError({ ...inAnyWords, obstacle: { file: "/etc/a" } })), "/etc/a"],

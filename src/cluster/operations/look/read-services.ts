@@ -124,10 +124,12 @@ function reportOf(
   // Tasks and containers live below these two: theirs are no business of the service.
   const hasOwnChildren = name !== "mesos-slave" && name !== "docker";
   const isStopped = (hasOwnChildren ? process?.states : process?.states[0])?.includes("T") === true;
+  // A reload waits for the worker that was stopped, fails, and is tried again: it may be reloading for good.
+  const isHung = isStopped && (state === "active" || state === "reloading");
   return {
     service: name,
     state:
-      unit.get("LoadState") === "masked" ? "masked" : state === "active" && isStopped ? "unhealthy" : state,
+      unit.get("LoadState") === "masked" ? "masked" : isHung ? "unhealthy" : state,
     said: isStopped
       ? "its process was stopped (SIGSTOP), and does nothing"
       : lastWords(text(`words ${unitName}.service`)),
