@@ -6,7 +6,9 @@ import { diagnose } from "../cluster/operations/diagnose.ts";
 import { diagnosisJson, diagnosisText, type HowToType } from "../cluster/operations/finding.ts";
 import { unseenIn } from "../cluster/operations/findings/unseen.ts";
 import { services } from "../cluster/services/services.ts";
+import { playbookKey } from "../provisioning/engine/api/owed-notes-folder.ts";
 import { jsonLine, stripControls } from "../provisioning/reporting/mask-secrets.ts";
+import { defaultPlaybook } from "./default-playbook.ts";
 import { findDrifts } from "./find-drifts.ts";
 import { gatherCluster, withoutPlace } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
@@ -26,7 +28,8 @@ export async function doctorCommand(options: ParsedOptions, io: CliIo): Promise<
     },
   );
   const comparison = await findDrifts(prepared, report, { doneMs: patience.doneMs, io });
-  const diagnoses = diagnose(report, howToType(options), comparison);
+  const playbook = playbookKey(defaultPlaybook(io, prepared.inventory));
+  const diagnoses = diagnose(report, howToType(options), { ...comparison, playbook });
   if (diagnoses[0]?.weight !== "unknown")
     for (const line of unseenIn(report, comparison.gap)) io.stderr(`${stripControls(line)}\n`);
   if (options.has("json")) io.stdout(jsonLine({ findings: diagnoses.map(diagnosisJson) }));

@@ -114,6 +114,8 @@ export interface HostDetails {
   readonly failedBackup?: { readonly at: number | undefined; readonly said: string | undefined } | undefined;
   /** Handlers that an interrupted run left behind: when the last one was noted. */
   readonly owedSince?: number | undefined;
+  /** The playbooks whose handlers they are, as their notes name them. */
+  readonly owedTo?: readonly string[];
   /** Of the masters. */
   readonly names: readonly LookedUpName[];
   /** As many as there was time for. */

@@ -25,7 +25,7 @@ import { quorumOf } from "./quorum.ts";
 export function diagnose(
   report: ClusterReport,
   type: HowToType,
-  { drifts, gap }: Comparison = { drifts: [] },
+  { drifts, gap, playbook }: Comparison = { drifts: [] },
 ): readonly Diagnosis[] {
   const around: Around = { report, quorum: quorumOf(report), type };
   const left = report.hosts.filter(hasLeft).map(({ host }) => host);
@@ -44,7 +44,7 @@ export function diagnose(
     ...appFindings(around),
     ...routingFindings(around),
     ...backupFindings(around),
-    ...owedFindings(around),
+    ...owedFindings(around, playbook),
   ].filter(({ host }) => host === undefined || !left.includes(host));
   const all = [...leftFindings(around), ...found];
   // Beside a fault it would be a second finding for one cause: what is ill answers slowly, and fails a run.

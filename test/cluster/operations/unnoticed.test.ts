@@ -199,3 +199,14 @@ test("data that not even root may write is told, though its server still runs", 
     },
   ]);
 });
+
+test.each([
+  ["ops/site.yml", "a run ended on s1", /^run -l s1$/],
+  ["ops/mine.yml", "a run of ops/mine.yml ended on s1", /^run -l s1 && forget -l s1 {2}#/],
+])("handlers that are owed to %s are told with a command that ends the debt", (playbook, what, fix) => {
+  const { owedTo = [] } = look({ owed: JSON.stringify({ playbook, role: "", handler: "h" }) }).details;
+  const report = reportOf({ hosts: { s1: { details: { owedSince: ago(60), owedTo } } } });
+  expect(
+    diagnose(report, (...words) => words.join(" "), { drifts: [], playbook: "ops/site.yml" }),
+  ).toMatchObject([{ what: expect.stringContaining(what), fix: expect.stringMatching(fix) }]);
+});

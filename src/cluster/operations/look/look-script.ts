@@ -174,6 +174,7 @@ fi 2>/dev/null`;
 
 /** What services read at their start, and handlers that are owed: when each was written. */
 const filesScript = (services: readonly Service[]): string => `
+m owed; for each in ${owedFolder}/*; do read -r line 2>/dev/null <"$each" && printf '%s\\n' "$line"; done
 m files; stat -L -c '%Y %F %n' /etc/haproxy/haproxy.cfg ${owedFolder}/* ${[...new Set(services.flatMap(({ configuration }) => configuration))].join(" ")} 2>/dev/null`;
 
 /** Every place that a daemon of the cluster writes to. */

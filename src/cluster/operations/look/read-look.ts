@@ -76,6 +76,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
         }),
       failedBackup: sections.get("backup-failed") && failedBackupIn(text("backup-failed"), toHere),
       owedSince: owedAt === 0 ? undefined : toHere(owedAt),
+      owedTo: [...text("owed").matchAll(/"playbook":"([^"]{1,200})"/g)].map(([, playbook = ""]) => playbook),
       names: sections.startingWith("name").map(([name, body]) => lookedUp(name, body.toString("utf8"))),
       slaveNames: sections
         .startingWith("slave-name")

@@ -1,5 +1,6 @@
 /** Handlers that an earlier run owes: they are shown and run, or reported if nobody defines them any more. */
 
+import { playbookKey } from "../api/owed-notes-folder.ts";
 import { type ActingUser, actingAsLogin, rootBy } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { becomeOf } from "../scope/become.ts";
@@ -8,7 +9,7 @@ import type { FoundNote, HandlerEntry } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
-import { noteKey, noteOf, playbookKey } from "./owed-notes.ts";
+import { noteKey, noteOf } from "./owed-notes.ts";
 
 /** Shows the owed handlers that this play defines, and keeps them for `notifyOwed`. */
 export function showOwed(state: PlayState, host: HostState, machine: Machine): void {

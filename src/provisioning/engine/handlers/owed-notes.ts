@@ -4,10 +4,9 @@
  */
 
 import { createHash } from "node:crypto";
-import { basename, dirname } from "node:path";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { Frame } from "../../transport/session.ts";
-import { owedFolder } from "../api/owed-notes-folder.ts";
+import { owedFolder, playbookKey } from "../api/owed-notes-folder.ts";
 import { limits } from "../api/run-limits.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -16,8 +15,6 @@ import type { FoundNote, Handler, OwedNote, WrittenNote } from "../state/handler
 import type { HostState } from "../state/host-state.ts";
 import type { HostPoint } from "../state/play-point.ts";
 import type { PlayState } from "../state/play-state.ts";
-
-export const playbookKey = (file: string): string => `${basename(dirname(file))}/${basename(file)}`;
 
 export const noteOf = (play: PlayState, handler: Handler): OwedNote => ({
   playbook: playbookKey(play.playbookFile),
