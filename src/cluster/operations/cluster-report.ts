@@ -198,6 +198,8 @@ interface EnsembleFiles {
   readonly damage?: string | undefined;
   /** A file of its data that belongs to somebody else. */
   readonly foreignFile?: string | undefined;
+  /** One whose mode keeps its own owner from reading or writing it. */
+  readonly shutFile?: string | undefined;
 }
 
 export interface HaproxyDetails {

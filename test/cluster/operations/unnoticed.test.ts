@@ -210,3 +210,14 @@ test.each([
     diagnose(report, (...words) => words.join(" "), { drifts: [], playbook: "ops/site.yml" }),
   ).toMatchObject([{ what: expect.stringContaining(what), fix: expect.stringMatching(fix) }]);
 });
+
+test("ZooKeeper's data that its owner may not write is told", () => {
+  const { ensemble } = look({
+    "zoo.cfg": "server.1=m1:2888\nserver.2=m2:2888\nserver.3=m3:2888",
+    myid: "1",
+    "zookeeper-shut": "/var/lib/zookeeper/version-2",
+  }).details;
+  expect(diagnosed({ hosts: { m1: { details: { ensemble } } } })).toMatchObject([
+    { kind: "data-foreign", fix: expect.stringContaining("chmod -R u+rwX /var/lib/zookeeper ") },
+  ]);
+});

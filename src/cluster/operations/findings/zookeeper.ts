@@ -144,10 +144,15 @@ function wrongIds(around: Around): readonly Finding[] {
   });
 }
 
-/** Somebody started it as root, or copied them. */
+/** Somebody started it as root, copied them, or changed their modes. */
 function foreignData({ host, details }: DetailedHost, { type }: Around): readonly Finding[] {
-  const file = details.ensemble?.foreignFile;
+  const { foreignFile, shutFile } = details.ensemble ?? {};
+  const file = foreignFile ?? shutFile;
   if (file === undefined) return [];
+  const [state, mend] =
+    foreignFile === undefined
+      ? ["has a mode that shuts out", "chmod -R u+rwX"]
+      : ["does not belong to", "chown -R zookeeper:"];
   const folder = file.replace(/\/version-2.*$/, "");
   return [
     {
@@ -155,9 +160,9 @@ function foreignData({ host, details }: DetailedHost, { type }: Around): readonl
       weight: "failure",
       host,
       subject: "zookeeper",
-      what: `data of ZooKeeper on ${there} does not belong to the user zookeeper: ${file}`,
+      what: `data of ZooKeeper on ${there} ${state} the user zookeeper: ${file}`,
       why: "the server cannot write it, and ends at its next start at the latest",
-      fix: `${type(`exec ${there}`, `-b -- chown -R zookeeper: ${folder}`)} && ${type(`restart zookeeper -l ${there}`)}`,
+      fix: `${type(`exec ${there}`, `-b -- ${mend} ${folder}`)} && ${type(`restart zookeeper -l ${there}`)}`,
     },
   ];
 }

@@ -169,6 +169,7 @@ if [ -r /etc/zookeeper/conf/zoo.cfg ]; then
   done </etc/zookeeper/conf/zoo.cfg
   m myid; read -r id <"$z/myid" && printf '%s\\n' "$id"
   m zookeeper-foreign; find "$z/version-2" ! -user zookeeper -print -quit
+  m zookeeper-shut; find "$z/version-2" ! -perm -u+rw -print -quit
   m zookeeper-data; stat -c %b "$z"/version-2/*
 fi 2>/dev/null`;
 

@@ -165,6 +165,7 @@ function ensembleIn(
     badJava: badJavaIn(text("java"), text("words zookeeper.service")),
     damage: damageIn(text("words zookeeper.service")),
     foreignFile: text("zookeeper-foreign") || undefined,
+    shutFile: text("zookeeper-shut") || undefined,
   };
 }
 
