@@ -116,3 +116,13 @@ test("an include that fails in its condition registers why, and is shown by what
   expect(shown(ran)).toEqual(["a: True True"]);
   expect(outcomes(ran)).toEqual(["include_tasks a ignored", "include_role a rescued", "debug a ok"]);
 });
+
+test("a failure under run_once that its include rescues stops no host that is outside", async () => {
+  const ran = await runWithoutHosts({
+    playbook: `- {hosts: all, gather_facts: false, tasks: [
+      {include_tasks: once.yml, when: inventory_hostname == 'b'}, {debug: {msg: further}}]}`,
+    inventory: "a\nb\n",
+    files: { "once.yml": "- {block: [{fail: {}, run_once: true}], rescue: [{debug: {msg: up}}]}" },
+  });
+  expect(shown(ran).toSorted()).toEqual(["a: further", "b: further", "b: up"]);
+});

@@ -14,7 +14,10 @@ export interface RollingWork {
 export async function inWaves(play: PlayState, { hosts, size, title, work }: RollingWork): Promise<void> {
   for (let from = 0; from < hosts.length; from += size) {
     const wave = hosts.slice(from, from + size);
+    const { inStep } = play;
+    play.inStep &&= wave;
     await work(wave);
+    play.inStep = inStep;
     // A wave takes long enough for anybody to have done anything (rule: answers age).
     play.run.machines.expire();
     const lost = wave.filter(({ stop }) => stop !== undefined && stop.why !== "ended");

@@ -140,6 +140,7 @@ async function runByStrategy(state: PlayState, sections: readonly Section[]): Pr
   switch (strategy.replace(/^(?:ansible\.(?:builtin|legacy)\.|mitogen_)/, "")) {
     case "linear":
     case "debug":
+      state.inStep = batch;
       return runSections(state, sections, batch);
     case "free":
       return forEachAtMost(batch.length, batch, (host) => runSections(state, sections, [host]));

@@ -93,6 +93,13 @@ async function runOnce(play: PlayState, block: Block, { hosts, around, upcoming 
 
 async function runRescue(play: PlayState, block: Block, point: Point): Promise<void> {
   const { hosts } = point;
+  // Hosts outside this block that run_once has failed with these would never come to a rescue: they go on.
+  const results = new Set(hosts.map(({ stop }) => (stop?.why === "failed" ? stop.result : undefined)));
+  const inside = new Set(hosts);
+  for (const host of play.batch) {
+    const isOutside = !inside.has(host);
+    if (isOutside && host.stop?.why === "failed" && results.has(host.stop.result)) host.stop = undefined;
+  }
   for (const host of hosts) {
     const { stop } = host;
     host.stop = undefined;

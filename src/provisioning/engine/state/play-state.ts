@@ -39,6 +39,8 @@ export interface PlayState extends PlayStart {
   readonly lackVarsFiles: Set<HostState>;
   /** One limiter for each task with `throttle`. It is kept here because hosts may reach the task at different times. */
   readonly throttles: Map<Task, LimitFunction>;
+  /** Hosts that go from task to task together: the batch, or a wave of `rolling`. Undefined where each goes by itself. */
+  inStep: readonly HostState[] | undefined;
   isEnded: boolean;
   /** The run ends after this batch. */
   halted: { readonly reason: string; readonly how: "fatal" | "limit" } | undefined;
@@ -53,6 +55,7 @@ export const startPlayState = (start: PlayStart): PlayState => ({
   varsFiles: new Map(),
   lackVarsFiles: new Set(),
   throttles: new Map(),
+  inStep: undefined,
   isEnded: false,
   halted: undefined,
 });

@@ -8,7 +8,7 @@ import type { Upcoming } from "../state/upcoming-statements.ts";
 import type { ItemOutcome } from "./task-outcome.ts";
 
 export interface HostTask extends TaskPoint {
-  /** Hosts that get what this one learns: under run_once all hosts of the task (rule: shared before use). */
+  /** Hosts that get what this one learns: under run_once the whole batch (rule: shared before use). */
   readonly sharers: readonly HostState[];
   readonly upcoming: Upcoming | undefined;
   /** An item of a loop has ended. */

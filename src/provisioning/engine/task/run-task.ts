@@ -128,7 +128,7 @@ class TaskRun {
     const { run } = play;
     const startedAt = run.clock.monotonic();
     const noLog = await this.#hides(host);
-    const sharers = once ? this.#point.hosts : [host];
+    const sharers = once ? this.#sharers() : [host];
     const items: ItemOutcome[] = [];
     const outcome = await runTaskOnHost({
       play,
@@ -154,8 +154,13 @@ class TaskRun {
     for (const each of sharers) this.#register(each, outcome);
     // Under run_once all hosts share the result, but only this one was changed and notifies.
     await withFacts(play, async () => this.#notify(host, outcome, isIgnored, items));
-    if (once && (status === "failed" || status === "rescued")) this.#failSharers(host, outcome);
+    if (once && (status === "failed" || status === "rescued")) this.#failSharers(sharers, host, outcome);
     this.#emitHost({ host, outcome, status, elapsedMs, noLog });
+  }
+
+  /** Of run_once: also the hosts that an include, a rescue or a handler leaves out. */
+  #sharers(): readonly HostState[] {
+    return this.#play.inStep?.filter(({ stop }) => stop?.why !== "unreachable") ?? this.#point.hosts;
   }
 
   #asked(
@@ -264,9 +269,9 @@ class TaskRun {
       failedTaskOf({ play: this.#play, task: this.#task, host, around: this.#point.around }, this.#title);
   }
 
-  #failSharers(failed: HostState, outcome: TaskOutcome): void {
+  #failSharers(sharers: readonly HostState[], failed: HostState, outcome: TaskOutcome): void {
     const task = this.#told(failed);
-    for (const host of this.#point.hosts) {
+    for (const host of sharers) {
       if (host !== failed) host.stop ??= { why: "failed", task, result: outcome.result };
     }
   }
