@@ -175,6 +175,9 @@ async function writeInventory({ folder, id, addresses, privateKeyFile }: Invento
       ansible_host: address,
       ansible_connection: "ssh",
       ansible_user: "ubuntu",
+      // These spellings count first: left as the user's inventory has them, they would lead to the real host.
+      ansible_ssh_host: "{{ ansible_host }}",
+      ansible_ssh_user: "{{ ansible_user }}",
       ansible_ssh_private_key_file: privateKeyFile,
       ansible_ssh_common_args: `-o UserKnownHostsFile=${knownHostsFile}`,
     };

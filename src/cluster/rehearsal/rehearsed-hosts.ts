@@ -15,7 +15,7 @@ export function rehearsedHosts(inventory: Inventory, playbookDirs: readonly stri
   );
   for (const host of hosts) {
     const real = filesOf(host, layers)
-      .map((vars) => vars.get("ansible_host"))
+      .map((vars) => vars.get("ansible_ssh_host") ?? vars.get("ansible_host"))
       .find((variable) => variable !== undefined);
     if (real !== undefined)
       throw new ProvisionError({

@@ -21,11 +21,14 @@ test("hosts of other groups are containers too: a playbook that names them must 
   expect(await rehearsed()).toEqual(["m1", "db1"]);
 });
 
-test("an address in host_vars, which would lead to the real host, is refused", async () => {
-  mkdirSync(join(folder, "host_vars"));
-  writeFileSync(join(folder, "host_vars", "db1.yml"), "ansible_host: 203.0.113.7\n");
-  await expect(rehearsed()).rejects.toMatchObject({
-    action: 'rehearse "db1"',
-    span: { file: join(folder, "host_vars", "db1.yml"), line: 1 },
-  });
-});
+test.each(["ansible_host", "ansible_ssh_host"])(
+  "%s in host_vars, which would lead to the real host, is refused",
+  async (name) => {
+    mkdirSync(join(folder, "host_vars"));
+    writeFileSync(join(folder, "host_vars", "db1.yml"), `${name}: 203.0.113.7\n`);
+    await expect(rehearsed()).rejects.toMatchObject({
+      action: 'rehearse "db1"',
+      span: { file: join(folder, "host_vars", "db1.yml"), line: 1 },
+    });
+  },
+);

@@ -86,6 +86,20 @@ test("the host's password comes before the options', and is kept out of what is 
   expect(become({}, { become: true }).secrets).toEqual([]);
 });
 
+test("the method's own spellings come before the general ones, and another method's do not count", () => {
+  const host = {
+    ansible_become_user: "ann",
+    ansible_become_password: "all",
+    ansible_su_user: "bob",
+    ansible_su_pass: "su",
+  };
+  expect(become(host, { become: true, becomeMethod: "su" }).become).toMatchObject({
+    user: "bob",
+    password: "su",
+  });
+  expect(become(host, { become: true }).become).toMatchObject({ user: "ann", password: "all" });
+});
+
 test("a method that there is not is refused", () => {
   expect(() => become({}, { become: true, becomeMethod: "magic" })).toThrow('become_method is "magic"');
 });

@@ -140,6 +140,11 @@ describe("how a host is reached", () => {
       { host: "10.0.0.1", port: 2222, user: "x" },
     ],
     ["a ansible_ssh_host=b ansible_ssh_port=23", "", { name: "a", host: "b", port: 23 }],
+    [
+      "a ansible_ssh_host=old ansible_ssh_port=23 ansible_ssh_user=old",
+      "  vars: {ansible_host: new, ansible_port: 24, ansible_user: new}\n",
+      { host: "old", port: 23, user: "old" },
+    ],
     ["a", "  remote_user: deploy\n  port: 24\n", { user: "deploy", port: 24 }],
     ["a ansible_user=x", "  remote_user: deploy\n", { user: "x" }],
     ["a ansible_connection=paramiko", "", { connection: "ssh" }],

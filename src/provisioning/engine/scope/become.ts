@@ -12,8 +12,6 @@ import { keywordValue } from "./keyword-values.ts";
 import type { TaskVariables } from "./task-variables.ts";
 import { variablesOfTarget } from "./variable-layers.ts";
 
-const passwordNames = ["ansible_become_password", "ansible_become_pass", "ansible_sudo_pass"];
-
 /** `target` is the host that is acted on. */
 export function becomeOf(point: HostPoint, variables: TaskVariables, target = point.host): Become | null {
   const { play, around, task } = point;
@@ -21,14 +19,16 @@ export function becomeOf(point: HostPoint, variables: TaskVariables, target = po
   const wanted = own.get("ansible_become") ?? keywordValue(point, "become", variables);
   const defaults = play.run.request.connection;
   if (!isTrue(wanted ?? defaults.become)) return null;
-  const user =
-    own.get("ansible_become_user") ?? keywordValue(point, "becomeUser", variables) ?? defaults.becomeUser;
   const named =
     own.get("ansible_become_method") ??
     keywordValue(point, "becomeMethod", variables) ??
     defaults.becomeMethod ??
     usualBecomeMethod;
   const method = becomeMethodNamed(named);
+  // The method's own spelling (ansible_sudo_user, ansible_su_pass) counts before the general one.
+  const setting = (name: string) =>
+    (method && own.get(`ansible_${method}_${name}`)) ?? own.get(`ansible_become_${name}`);
+  const user = setting("user") ?? keywordValue(point, "becomeUser", variables) ?? defaults.becomeUser;
   if (method === undefined) {
     throw new ProvisionError({
       code: "bad-argument",
@@ -38,11 +38,11 @@ export function becomeOf(point: HostPoint, variables: TaskVariables, target = po
       why: `become_method is ${becomeMethodWords}`,
     });
   }
-  const password = passwordNames.map((name) => own.get(name)).find((value) => value !== undefined);
-  const flags = own.get("ansible_become_flags") ?? keywordValue(point, "becomeFlags", variables);
+  const password = setting("pass") ?? own.get("ansible_become_password");
+  const flags = setting("flags") ?? keywordValue(point, "becomeFlags", variables);
   const flagWords =
     typeof flags === "string" && flags.trim() !== "" ? flags.trim().split(/\s+/) : defaults.becomeFlags;
-  const exe = own.get("ansible_become_exe") ?? keywordValue(point, "becomeExe", variables);
+  const exe = setting("exe") ?? keywordValue(point, "becomeExe", variables);
   const secret = password === undefined || password === null ? defaults.becomePassword : String(password);
   if (secret !== undefined) play.run.request.secrets?.add(secret);
   return {

@@ -83,8 +83,9 @@ const connections: Readonly<Record<string, ConnectionPlan["connection"]>> = {
 
 function connectionPlan(request: ConnectionRequest): ConnectionPlan {
   const { name, variable, keywords, defaults } = request;
+  // Of two spellings the one with "ssh" counts, as in Ansible, wherever each of them is set: it is the last here.
   const text = (...names: readonly string[]): string | undefined => {
-    const value = names.map(variable).find((each) => each !== undefined && each !== null && each !== "");
+    const value = names.map(variable).findLast((each) => each !== undefined && each !== null && each !== "");
     return value === undefined ? undefined : String(value);
   };
   const port =
@@ -99,7 +100,7 @@ function connectionPlan(request: ConnectionRequest): ConnectionPlan {
     user: text("ansible_user", "ansible_ssh_user") ?? orUndefined(keywords.user) ?? defaults.user,
     password: text("ansible_password", "ansible_ssh_pass", "ansible_ssh_password") ?? defaults.password,
     privateKeyFile:
-      text("ansible_ssh_private_key_file", "ansible_private_key_file") ?? defaults.privateKeyFile,
+      text("ansible_private_key_file", "ansible_ssh_private_key_file") ?? defaults.privateKeyFile,
     connectTimeoutMs:
       seconds === undefined ? (defaults.timeoutMs ?? limits.connectTimeoutMs) : timeoutMs(name, seconds),
     isTimeoutGiven: seconds !== undefined || defaults.timeoutMs !== undefined,

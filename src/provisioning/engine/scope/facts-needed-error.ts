@@ -12,6 +12,6 @@ export class MissingFacts extends Error {
 
 /** Names that begin like facts and are none. */
 const notFacts =
-  /^ansible_(host|port|user|password|connection|become\w*|ssh_\w+|private_key_file|python_interpreter|timeout|check_mode|diff_mode|version|play_\w+|playbook_\w+|role_name|parent_role_\w+|search_path|loop\w*|index_var|managed|limit|run_tags|skip_tags|inventory_sources|forks|verbosity|config_file|facts_parallel|failed_\w+|shell_\w+|group_priority|delegated_vars|dependent_role_names|host_key_checking|sudo_pass|su_pass|async_dir|verbosity)$/;
+  /^ansible_(host|port|user|password|connection|become\w*|ssh_\w+|private_key_file|python_interpreter|timeout|check_mode|diff_mode|version|play_\w+|playbook_\w+|role_name|parent_role_\w+|search_path|loop\w*|index_var|managed|limit|run_tags|skip_tags|inventory_sources|forks|verbosity|config_file|facts_parallel|failed_\w+|shell_\w+|group_priority|delegated_vars|dependent_role_names|host_key_checking|su(?:do)?_(?:pass|user|exe|flags)|async_dir|verbosity)$/;
 
 export const isNoFact = (name: string): boolean => notFacts.test(name);
