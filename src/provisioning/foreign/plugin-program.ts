@@ -119,7 +119,7 @@ def evaluate(expression, variables, **own):
     templar = Templar(loader=files, variables=dict(variables or {}, **own))
     return {'json': json.dumps(plain(templar.evaluate_expression(as_template(expression))))}
 
-def answer(kind, name, args, options, variables, lacksInput=False, templates=()):
+def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping=False, templates=()):
     if variables:
         variables = {k: written(v) if k in templates else as_data(v) for k, v in variables.items()}
         variables['hostvars'] = HostVars()
@@ -130,7 +130,7 @@ def answer(kind, name, args, options, variables, lacksInput=False, templates=())
         lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
         if lookup is None: return {'unknown': True}
         if is_new: return evaluate('query(_name, *_terms, **_options)', variables, _name=name, _terms=args, _options=options)
-        return {'json': json.dumps(plain(lookup.run(as_data(args), variables=variables, **as_data(options))))}
+        return {'json': json.dumps(plain(lookup.run(as_data(args[0] if isBareMapping else args), variables=variables, **as_data(options))))}
     if kind == 'vars':
         from ansible.inventory.group import Group
         from ansible.inventory.host import Host

@@ -8,13 +8,15 @@ export interface ArgumentProblem {
   readonly fix?: string | ((name: string) => string) | undefined;
   /** In the words that conditions of playbooks look for in `msg`: see argument-words.ts. */
   readonly says?: string | ((name: string) => string) | undefined;
+  /** What is registered beside `msg`. */
+  readonly details?: string | undefined;
   /** Nothing is wrong with it, but only Ansible's module of this name can do it. */
   readonly isForAnsible?: boolean | undefined;
 }
 
 /** As zod keeps it. */
-export const issueOf = ({ message, fix, says, isForAnsible }: ArgumentProblem) =>
-  ({ code: "custom", message, params: { fix, says, isForAnsible } }) as const;
+export const issueOf = ({ message, fix, says, details, isForAnsible }: ArgumentProblem) =>
+  ({ code: "custom", message, params: { fix, says, details, isForAnsible } }) as const;
 
 export const areForAnsible = (issues: readonly z.core.$ZodIssue[]): boolean =>
   issues.some((issue) => issue.code === "custom" && issue.params?.["isForAnsible"] === true);
@@ -22,11 +24,13 @@ export const areForAnsible = (issues: readonly z.core.$ZodIssue[]): boolean =>
 export class Refused extends Error implements ArgumentProblem {
   readonly fix: ArgumentProblem["fix"];
   readonly says: ArgumentProblem["says"];
+  readonly details: ArgumentProblem["details"];
   readonly isForAnsible: ArgumentProblem["isForAnsible"];
-  constructor({ message, fix, says, isForAnsible }: ArgumentProblem) {
+  constructor({ message, fix, says, details, isForAnsible }: ArgumentProblem) {
     super(message);
     this.fix = fix;
     this.says = says;
+    this.details = details;
     this.isForAnsible = isForAnsible;
   }
 }

@@ -30,6 +30,12 @@ export function wordsOfIssues(
   return ofOne ?? (unknown.length === 0 ? said[0]?.text : unknownWords(module, schema, unknown));
 }
 
+/** What such a task registers beside `msg`. */
+export function detailsOfIssues(issues: readonly Issue[]): JsonObject {
+  const details = issues.map(({ params }) => params?.["details"]).find((each) => typeof each === "string");
+  return details === undefined ? {} : { details };
+}
+
 /** All names, then all other spellings of them. */
 function unknownWords(module: string, schema: z.ZodType, unknown: readonly string[]): string {
   const known = argumentsOf(schema) ?? new Map<string, ArgumentInfo>();

@@ -20,7 +20,8 @@ export function readMode(value: JsonValue): { readonly mode: Mode } | { readonly
   const clauses = value.replace(/,$/, "");
   if (symbolic.test(clauses)) return { mode: { kind: "symbolic", clauses } };
   const refused = wants('a mode like "0644" or "u=rw,g=r"', value);
-  return { refused: { ...refused, says: "mode must be in octal or symbolic form" } };
+  const details = `bad symbolic permission for mode: ${clauses.split(",").find((each) => !symbolic.test(each))}`;
+  return { refused: { ...refused, says: "mode must be in octal or symbolic form", details } };
 }
 
 /** The owner reads, may do what the group may, and the group what others may: so look the modes that people mean. */

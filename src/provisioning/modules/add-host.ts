@@ -43,7 +43,7 @@ export default defineControllerModule({
     const groups = asList(firstOf(given, groupKeys));
     const own = Object.entries(given).filter(([key]) => ![...nameKeys, ...groupKeys].includes(key));
     const vars: JsonObject = {
-      ...compact<JsonObject>({ ansible_port: port }),
+      ...compact<JsonObject>({ ansible_port: port, ansible_ssh_port: port }),
       ...Object.fromEntries(own),
     };
     return {

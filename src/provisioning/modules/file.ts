@@ -79,6 +79,13 @@ const sourcePath = (args: FileArgs, context: ModuleContext): string =>
 
 const wantsFolder = (args: FileArgs): boolean => args.state === "directory" || args.recurse;
 
+/** Where a hard link goes if the path is a folder. */
+const pathInside = (args: FileArgs, context: ModuleContext): string =>
+  posix.join(pathOf(args, context), posix.basename(args.src ?? ""));
+const mayGoInside = (args: FileArgs): boolean => args.state === "hard" && args.src !== undefined;
+
+type Seen = Current & { readonly path: string };
+
 function ask(args: FileArgs, context: ModuleContext) {
   const path = pathOf(args, context);
   const words = [path, args.owner ?? "", args.group ?? ""];
@@ -87,18 +94,22 @@ function ask(args: FileArgs, context: ModuleContext) {
     followed: askAfter(path),
     above: wantsFolder(args) ? foldersAbove(path).map((above) => askAfter(above)) : [],
     src: args.src === undefined ? undefined : askAfter(sourcePath(args, context)),
+    inside: mayGoInside(args) ? askAfter(pathInside(args, context), false) : undefined,
     below: args.recurse ? { of: "script", sh: belowSh, args: words } : undefined,
     content:
       args.state === "absent" && context.diff ? { of: "script", sh: contentSh, args: [path] } : undefined,
   } satisfies Asking;
 }
 
-function read(answers: Answered<ReturnType<typeof ask>>, args: FileArgs, context: ModuleContext): Current {
+function read(answers: Answered<ReturnType<typeof ask>>, args: FileArgs, context: ModuleContext): Seen {
   const lines = answers.below === undefined ? [] : linesSaid(answers.below);
   const folders = foldersAbove(pathOf(args, context));
   const isFolder = statOf(answers.own)?.type === "directory";
+  const inside = statOf(answers.followed)?.type === "directory" ? answers.inside : undefined;
   return {
     ...answers,
+    path: pathOf(args, context),
+    ...(inside && { path: pathInside(args, context), own: inside, followed: inside }),
     content: answers.content && isFolder ? contentOf(linesSaid(answers.content)) : undefined,
     above: answers.above.map(({ stat }, index) => ({ path: folders[index] ?? "", exists: stat.exists })),
     below: {
@@ -119,8 +130,8 @@ function stateOf(args: FileArgs, current: Current): FileState {
   return "file";
 }
 
-function plan(args: FileArgs, current: Current, context: ModuleContext): Plan {
-  const path = pathOf(args, context);
+function plan(args: FileArgs, current: Seen, context: ModuleContext): Plan {
+  const { path } = current;
   if (current.own.denied === true && !current.own.stat.exists) {
     return refuse(`this user may not look at "${path}": become: true may help`);
   }
@@ -319,15 +330,13 @@ export default defineFlagged(
     ask,
     read,
     plan,
-    after(args, current, context) {
+    after(args, current) {
       const state = stateOf(args, current);
-      return state === "absent"
-        ? undefined
-        : askAfter(pathOf(args, context), args.follow && state !== "link");
+      return state === "absent" ? undefined : askAfter(current.path, args.follow && state !== "link");
     },
-    result(current, outcome, args, context) {
+    result(current, outcome, args) {
       const state = stateOf(args, current);
-      const path = pathOf(args, context);
+      const { path } = current;
       const touched = statOf(current.followed)?.type === "directory" ? "directory" : "file";
       const shown = state === "touch" ? touched : state;
       const diff = outcome.failed ? {} : { diff: stateDiff(path, args, current, state) };
@@ -346,8 +355,10 @@ export default defineFlagged(
     },
   },
   {
-    candidates: (args, context) => [pathOf(args, context)],
-    path: (args, current, context) =>
-      stateOf(args, current) === "absent" ? undefined : pathOf(args, context),
+    candidates: (args, context) => [
+      pathOf(args, context),
+      ...(mayGoInside(args) ? [pathInside(args, context)] : []),
+    ],
+    path: (args, current) => (stateOf(args, current) === "absent" ? undefined : current.path),
   },
 );

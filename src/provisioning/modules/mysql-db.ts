@@ -21,7 +21,7 @@ import {
   mysqlStep,
   readMysql,
 } from "./parts/mysql-login.ts";
-import { mysqlName, mysqlText } from "./parts/sql-text.ts";
+import { mysqlName, mysqlText, withoutGuard } from "./parts/sql-text.ts";
 
 const ofOld = "Of Ansible; has no effect.";
 
@@ -232,7 +232,7 @@ export default defineModule({
       db_list: given.name,
       executed_commands: context.check
         ? undefined
-        : [...statementsFor(given, state.known).values(), ...shown],
+        : [...statementsFor(given, state.known).values(), ...shown].map(withoutGuard),
       msg: command === undefined ? undefined : outcomeOutput(outcome).stdout,
     };
   },

@@ -28,7 +28,7 @@ import {
   readPostgresql,
   unlessDone,
 } from "./parts/postgresql-login.ts";
-import { postgresqlName, postgresqlText } from "./parts/sql-text.ts";
+import { postgresqlName, postgresqlText, withoutGuard } from "./parts/sql-text.ts";
 
 const args = defineArgs(
   {
@@ -182,7 +182,8 @@ export default defineModule({
     if (!isFile(given))
       return {
         db: given.db,
-        executed_commands: state.problem || context.check ? [] : statementsFor(given, state),
+        executed_commands:
+          state.problem || context.check ? [] : statementsFor(given, state).map(withoutGuard),
       };
     const command = fileCommand(given, context);
     const cmd = "refused" in command ? undefined : command.shown;

@@ -1,3 +1,4 @@
+import { compact } from "../../base/compact.ts";
 import type { Step } from "../host/step.ts";
 import { bytesOf, namedLines } from "../module-kit/answers.ts";
 import { choice, defineArgs, text } from "../module-kit/arguments.ts";
@@ -61,5 +62,8 @@ export default defineModule({
     const diffs = isRight ? [] : [{ path: "timezone", before: `${state.zone}\n`, after: `${name}\n` }];
     return { steps, diffs };
   },
-  result: (state, _outcome, args) => ({ name: args.name ?? state.zone }),
+  result(state, _outcome, { name, hwclock }) {
+    const before = { name: name && state.zone, hwclock: hwclock && (state.isLocal ? "local" : "UTC") };
+    return { name: name ?? state.zone, diff: { before: compact(before), after: compact({ name, hwclock }) } };
+  },
 });

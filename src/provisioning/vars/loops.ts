@@ -41,7 +41,8 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
       : keysOnly.has(form) && isMapping(value)
         ? mappingKeys(value)
         : [value];
-    return runLookup(form, { terms, options: new Map(), renderer, folder }).map(toData);
+    const call = { terms, isBareMapping: isMapping(value), options: new Map(), renderer, folder };
+    return runLookup(form, call).map(toData);
   };
   try {
     return withinLimits(expand);

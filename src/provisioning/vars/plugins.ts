@@ -13,6 +13,8 @@ export interface PluginCall {
   readonly options: JsonObject;
   /** A filter or a test is applied to an undefined value. Its first argument is null here. */
   readonly lacksInput?: boolean;
+  /** A lookup gets its one argument itself, not a list of it. */
+  readonly isBareMapping?: boolean;
   /** Null where the plugin may need none. If it does, it answers that it wants them. */
   readonly variables: JsonObject | null;
   /** Those of the variables that may still be templates. All others are data, and never rendered. */

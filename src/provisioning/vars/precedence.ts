@@ -103,9 +103,10 @@ export class LayeredScope implements Scope {
     return known.get(name);
   }
 
+  /** The weakest first, each where it was first written: in this order playbooks join the lists that `varnames` finds. */
   *names(): Iterable<string> {
     const seen = new Set<string>();
-    for (const layer of this.layers) {
+    for (const layer of this.layers.toReversed()) {
       for (const name of layer.keys()) {
         if (seen.has(name)) continue;
         seen.add(name);

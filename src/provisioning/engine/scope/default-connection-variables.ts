@@ -40,7 +40,7 @@ export function impliedVariables({ play, host, around, task }: HostPoint): Layer
   const get = (given: string): Variable | undefined => {
     const name = older[given] ?? given;
     const isController = isImplicitLocalhost(host.name, run.inventory);
-    if (name === "ansible_host") return dataVariable(host.name, origin.layer);
+    if (name === "ansible_host") return dataVariable(isController ? "127.0.0.1" : host.name, origin.layer);
     if (name === "ansible_timeout")
       return dataVariable((run.request.connection.timeoutMs ?? 10_000) / 1000, origin.layer);
     if (isProgram(name)) {

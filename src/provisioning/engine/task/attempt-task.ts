@@ -39,8 +39,8 @@ export async function attemptTask(
   loop?: LoopProgress,
 ): Promise<TaskOutcome> {
   const prepared = prepareTask(work, variables);
-  for (const doubt of doubtsOf(prepared.module.args, prepared.given))
-    work.play.run.tell(doubt, work.task.span);
+  const doubts = doubtsOf(prepared.module.args, prepared.given);
+  for (const doubt of doubts) work.play.run.tell(doubt, work.task.span);
   // A module that only looks never changes anything, so it notifies nobody, unless changed_when says otherwise.
   const { module } = prepared;
   const isHarmless = module.kind === "controller" ? module.judgesItself !== true : module.readOnly === true;
@@ -51,13 +51,20 @@ export async function attemptTask(
       ? []
       : notifiedIfThere(work, variables, (error) => unknown.push(error));
   const job = jobOf(work, variables);
-  const outcome =
+  const ended =
     prepared.module.kind === "controller"
       ? await runOnController(work, prepared, prepared.module, { variables, loop: undefined, notified, job })
       : await runOnMachine(work, prepared, { variables, loop, notified, job });
   for (const { message, fix, span } of unknown)
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
+  const outcome = work.task.register === undefined ? ended : withWarnings(ended, doubts);
   return prepared.delegatedTo === undefined ? outcome : { ...outcome, delegatedTo: prepared.delegatedTo };
+}
+
+function withWarnings(outcome: TaskOutcome, doubts: readonly string[]): TaskOutcome {
+  if (doubts.length === 0) return outcome;
+  const warnings = [outcome.result["warnings"] ?? [], doubts].flat();
+  return { ...outcome, result: { ...outcome.result, warnings } };
 }
 
 async function runOnController(

@@ -7,7 +7,7 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/jso
 import type { Env } from "../../host/step.ts";
 import { type ArgumentProblem, areForAnsible } from "../../module-kit/argument-problem.ts";
 import { secretsOf } from "../../module-kit/argument-secrets.ts";
-import { wordsOfIssues } from "../../module-kit/argument-words.ts";
+import { detailsOfIssues, wordsOfIssues } from "../../module-kit/argument-words.ts";
 import { textNames } from "../../module-kit/arguments.ts";
 import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
@@ -115,7 +115,7 @@ function argsOf(
   throw new WrongArguments(
     badArguments(task, taskTitle(task, variables), issues),
     wordsOfIssues(task.action, module.args, issues),
-    "whenRefused" in module ? module.whenRefused : undefined,
+    { ...("whenRefused" in module ? module.whenRefused : undefined), ...detailsOfIssues(issues) },
   );
 }
 

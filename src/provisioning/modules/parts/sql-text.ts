@@ -20,3 +20,7 @@ export const postgresqlText = (value: string): string => {
   return value.includes("\\") ? `E${quoted.replaceAll("\\", "\\\\")}` : quoted;
 };
 export const postgresqlName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+
+/** As `executed_commands` tells it: without the words that only guard against somebody who does the same meanwhile. */
+export const withoutGuard = (statement: string): string =>
+  statement.replace(/^(\w+ DATABASE) IF (?:NOT )?EXISTS/, "$1");

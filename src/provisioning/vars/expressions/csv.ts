@@ -1,14 +1,22 @@
 /** Rows and cells of CSV text. */
-export function parseCsv(text: string, delimiter: string, skipsBlanks = false): string[][] {
+import { Fault } from "./value.ts";
+
+/** Text behind a closing quote belongs to the cell, unless `isStrict`. */
+export function parseCsv(text: string, delimiter: string, skipsBlanks = false, isStrict = false): string[][] {
   const rows: string[][] = [];
   let row: string[] = [];
   const mark = delimiter.replace(/[\\^$.*+?()[\]{}|/-]/, "\\$&");
   const cell = new RegExp(
-    `${skipsBlanks ? " *" : ""}(?:"((?:[^"]|"")*)"|([^${mark}\\r\\n]*))(${mark}|\\r?\\n|$)`,
+    `${skipsBlanks ? " *" : ""}(?:"((?:[^"]|"")*)")?([^${mark}\\r\\n]*)(${mark}|\\r?\\n|$)`,
     "g",
   );
   for (const match of text.matchAll(cell)) {
-    row.push(match[1] === undefined ? (match[2] ?? "") : match[1].replaceAll('""', '"'));
+    const [, quoted, bare = ""] = match;
+    if (isStrict && quoted !== undefined && bare !== "")
+      throw new Fault(
+        `Unable to process file: "${delimiter}" must follow a closing quote, in row ${rows.length + 1}`,
+      );
+    row.push((quoted ?? "").replaceAll('""', '"') + bare);
     if (match[3] === delimiter) continue;
     rows.push(row);
     row = [];

@@ -12,7 +12,7 @@ import { type CallArgs, Fault, toData, Undefined, type Value } from "./value.ts"
 export function callForeign(
   kind: PluginKind,
   name: string,
-  { args, kwargs }: CallArgs,
+  { args, kwargs, isBareMapping = false }: CallArgs & { readonly isBareMapping?: boolean | undefined },
   runtime: Runtime,
 ): Value | undefined {
   const { plugins, searchPath: near } = runtime.context;
@@ -22,7 +22,7 @@ export function callForeign(
   const [input] = args;
   const missing = kind !== "lookup" && input instanceof Undefined ? input : undefined;
   const given = (missing === undefined ? args : [null, ...args.slice(1)]).map(toData);
-  const call = { kind, name, near, args: given, options, lacksInput: missing !== undefined };
+  const call = { kind, name, near, args: given, options, lacksInput: missing !== undefined, isBareMapping };
   const first = plugins.call({
     ...call,
     ...(kind === "lookup" ? variablesFor(runtime) : { variables: null }),

@@ -4,6 +4,8 @@ import type { Value } from "./value.ts";
 
 export interface LookupCall {
   readonly terms: readonly Value[];
+  /** The one term is a mapping behind `with_…`, which a plugin gets in place of the list of terms. */
+  readonly isBareMapping?: boolean;
   readonly options: ReadonlyMap<string, Value>;
   readonly renderer: Runtime;
   /** The folder of roles and playbooks that files are looked for in. Default: files. */

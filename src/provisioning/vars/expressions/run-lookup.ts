@@ -33,9 +33,12 @@ export function runLookup(name: string, call: LookupCall): readonly Value[] {
   return lookup(call);
 }
 
-function foreignLookup(name: string, { terms, options, renderer }: LookupCall): readonly Value[] {
+function foreignLookup(
+  name: string,
+  { terms, isBareMapping, options, renderer }: LookupCall,
+): readonly Value[] {
   renderer.markImpure(`lookup("${name}")`);
-  const found = callForeign("lookup", name, { args: terms, kwargs: options }, renderer);
+  const found = callForeign("lookup", name, { args: terms, kwargs: options, isBareMapping }, renderer);
   if (found === undefined) throw unknownName("lookup", shortLookup(name), Object.keys(lookups));
   return Array.isArray(found) ? found : [found];
 }

@@ -64,14 +64,18 @@ export const communityFilters: Readonly<Record<string, Filter>> = {
   },
   crc32: (input) => crc32(asText(input)).toString(16),
   from_csv: (input, call) => {
-    const [, names, delimiter, skipsBlanks] = parameters(call, [
+    const [dialect, names, delimiter, skipsBlanks, strict] = parameters(call, [
       "dialect",
       "fieldnames",
       "delimiter",
       "skipinitialspace",
       "strict",
     ]);
-    const [head = [], ...rows] = parseCsv(asText(input), textOf(delimiter, ","), skipsBlanks === true);
+    const mark = textOf(delimiter, dialect === "excel-tab" ? "\t" : ",");
+    const text = asText(input);
+    const all = parseCsv(text, mark, skipsBlanks === true, strict === true);
+    const [head, ...rows] = all.filter((row) => row.length > 1 || row[0] !== "");
+    if (head === undefined) return [];
     const given = names === undefined || names === null ? undefined : iterate(names).map(str);
     return (given === undefined ? rows : [head, ...rows]).map((row) =>
       Dict.of((given ?? head).map((name, index) => [name, row[index] ?? null] as const)),

@@ -228,7 +228,7 @@ const ipsubnet: Filter = (input, call) => {
   if (net.size === 1n) return supernet(net, prefix + (place ?? 0));
   if (prefix < net.prefix) throw new Fault(`a /${net.prefix} network has no subnets of the size /${prefix}`);
   const count = 1n << BigInt(prefix - net.prefix);
-  if (place === undefined) return fromBigInt(count);
+  if (place === undefined) return String(count);
   const rank = place < 0 ? BigInt(place) + count : BigInt(place);
   if (rank < 0n || rank >= count) return false;
   return new IpNetwork(net.version, net.first + (rank << BigInt(net.bits - prefix)), prefix).text;
@@ -238,7 +238,7 @@ const supernet = (net: IpNetwork, prefix: number): Value =>
 /** Which subnet it is of the larger one, counted from 1. */
 function rankIn(net: IpNetwork, larger: IpNetwork): Value {
   if (!larger.has(net)) throw new Fault(`${net.text} is not in the network ${larger.text}`);
-  return fromBigInt(((net.first - larger.first) >> BigInt(net.bits - net.prefix)) + 1n);
+  return String(((net.first - larger.first) >> BigInt(net.bits - net.prefix)) + 1n);
 }
 
 const nthhost: Filter = (input, call) => {

@@ -80,7 +80,8 @@ function numbers(settings: ReadonlyMap<string, string>): Value[] {
   const stride = number("stride") ?? 1;
   if (count !== undefined && settings.has("end"))
     throw new Fault("can't specify both count and end in with_sequence");
-  const end = count === undefined ? number("end") : start + (count - 1) * stride;
+  // Ansible reckons the end so: backwards it gives more numbers than were asked for, and playbooks have got used to them.
+  const end = count === undefined ? number("end") : start + count * stride - 1;
   if (end === undefined) throw new Fault("must specify count or end in with_sequence");
   if (count === 0 || stride === 0) return [];
   if (stride > 0 && end < start) throw new Fault("to count backwards make stride negative");

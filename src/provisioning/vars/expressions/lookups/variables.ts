@@ -31,7 +31,7 @@ export const variableLookups: Readonly<Record<string, Lookup>> = {
           });
     }),
   varnames: ({ terms, renderer }) => {
-    const all = [...new Set(renderer.context.scope.names())].sort();
+    const all = [...new Set(renderer.context.scope.names())];
     return names(terms).flatMap((pattern) => {
       const made = pythonRegExp(pattern);
       if ("refused" in made)
