@@ -76,7 +76,7 @@ export interface ServiceReport {
   readonly dropIns?: readonly string[] | undefined;
 }
 
-interface Rival {
+export interface Rival {
   readonly port: number;
   readonly pid: number;
   readonly program: string;
@@ -152,6 +152,8 @@ export interface HostDetails {
   readonly refusedCertificate?: string | undefined;
   /** What its bridge cannot serve; undefined where none runs. */
   readonly routing?: readonly Problem[] | undefined;
+  /** Who has the ports that its bridge leaves out. */
+  readonly routingRivals?: readonly Rival[] | undefined;
 }
 
 export interface FileSystem {

@@ -8,6 +8,7 @@ const answerSchema = z.object({
       what: z.string(),
       isOfThisNode: z.boolean().optional(),
       matter: z.string().optional(),
+      port: z.number().optional(),
       lacksMarathon: z.boolean().optional(),
     }),
   ),

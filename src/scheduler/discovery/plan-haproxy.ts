@@ -27,7 +27,8 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
   // Another program may have a port of the node's own: the others are served all the same.
   const listen = (port: number | undefined, loss: string, address = "*"): number | undefined => {
     const why = port === undefined ? undefined : options.unbindable?.get(bindOf(address, port));
-    if (why !== undefined) problems.push(withDetails(`port ${port} is not served, so ${loss}`, why));
+    if (why !== undefined)
+      problems.push({ ...withDetails(`port ${port} is not served, so ${loss}`, why), port });
     return why === undefined ? port : undefined;
   };
   const front = listen(own.front, "no host name leads to an app");

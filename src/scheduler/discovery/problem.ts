@@ -7,6 +7,8 @@ export interface Problem {
   readonly isOfThisNode?: boolean;
   /** How `what` begins, where it goes on with details that differ from node to node. */
   readonly matter?: string;
+  /** One of the node's own, on which HAProxy cannot listen. */
+  readonly port?: number | undefined;
   /** The bridge hears of no apps at all. */
   readonly lacksMarathon?: boolean;
 }

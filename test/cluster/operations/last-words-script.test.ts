@@ -39,7 +39,7 @@ test.each([
   ["v1", ["13:hugetlb:/", "9:name=systemd:/system.slice/haproxy.service", "0::/"], 1],
 ])("the unit of who listens on a port is found under cgroup %s", (_version, lines, wanted) => {
   const script = lookScript({ services, names: [], depth: "services", busyMs: 1_000 });
-  const listeners = script.slice(script.indexOf('[ -z "$ill" ]'), script.indexOf("for unit in $ill"));
+  const listeners = script.slice(script.indexOf('[ -z "$ill'), script.indexOf("for unit in $ill"));
   const host = `m() { :; }
 ill=haproxy.service
 timeout() { echo 'LISTEN 0 9 *:80 *:* users:(("haproxy",pid=7,fd=3))'; }

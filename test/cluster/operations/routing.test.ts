@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { readRoutingProblems } from "../../../src/cluster/operations/routing-problems.ts";
 import type { Problem } from "../../../src/scheduler/discovery/problem.ts";
 import { diagnosed } from "./support/cluster.ts";
+import { look } from "./support/printed-look.ts";
 
 const wrong = (hosts: Readonly<Record<string, readonly Problem[] | undefined>>): string[] =>
   diagnosed({
@@ -35,3 +36,17 @@ test.each(["", "cat: no such file", "[]", '{"problems": [1]}', '{"problems": "x"
     expect(readRoutingProblems(text)).toBeUndefined();
   },
 );
+
+test("who has a port that HAProxy does without is named, with the command that frees it", () => {
+  const { routing, routingRivals } = look({
+    routing: JSON.stringify({ problems: [{ what: "in any words", port: 80 }] }),
+    listeners: 'port=80\tpid=12\tusers=users:(("nginx",pid=12,fd=3))\tgroup=0::/system.slice/nginx.service',
+  }).details;
+  expect(diagnosed({ hosts: { m1: { details: { routing, routingRivals } } } })).toMatchObject([
+    {
+      kind: "port-taken",
+      fix: expect.stringContaining("systemctl disable --now nginx"),
+      follows: [{ kind: "not-routed" }],
+    },
+  ]);
+});

@@ -2,6 +2,7 @@
 import { type Problem, problemLine } from "../../../scheduler/discovery/problem.ts";
 import type { Cause, Finding } from "../finding.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
+import { rivalFindings } from "./services.ts";
 
 const maxFindings = 20;
 const common = { weight: "failure", why: "whoever asks for it does not get it" } as const;
@@ -40,8 +41,19 @@ const withoutMarathon = ({ report }: Around): readonly Cause[] =>
 const matterOf = ({ problem, line }: { readonly problem: Problem; readonly line: string }): string =>
   problem.matter ?? line;
 
+export const routingFindings = (around: Around): readonly Finding[] => [
+  ...detailed(around)
+    .filter((host) => !isStopped(host) && !isJustStarted(host, around))
+    .flatMap(({ host, details }) =>
+      (details.routingRivals ?? []).flatMap((rival) =>
+        rivalFindings({ host, name: "haproxy", rival }, around),
+      ),
+    ),
+  ...problemFindings(around),
+];
+
 /** Each problem once, with the hosts that have it. */
-export function routingFindings(around: Around): readonly Finding[] {
+function problemFindings(around: Around): readonly Finding[] {
   const { type } = around;
   const bridges = detailed(around).flatMap((host) => {
     const { routing } = host.details;
@@ -65,6 +77,7 @@ export function routingFindings(around: Around): readonly Finding[] {
     const fix = app === undefined ? logs : `change or delete the app "${app}"`;
     const after = names.flatMap((host) => [
       { kind: "files-edited", host, subject: "haproxy-bridge" },
+      ...(same[0]?.problem.port === undefined ? [] : [{ kind: "port-taken", host, subject: "haproxy" }]),
       // What is no fault of an app may be that the bridge gets no answer.
       ...(app === undefined ? [...withoutAnswer(host), ...withoutMarathon(around)] : []),
       ...["service-down", "service-hung", "haproxy-invalid"].map((kind) => ({

@@ -1,6 +1,6 @@
 /** Services that do not run, do not answer, or run with something else than what is on their host's disk. */
 import { services } from "../../services/services.ts";
-import type { ClusterReport, ServiceReport } from "../cluster-report.ts";
+import type { ClusterReport, Rival, ServiceReport } from "../cluster-report.ts";
 import { type Cause, type Finding, there } from "../finding.ts";
 import { certificatesFolder } from "../host-identity.ts";
 import {
@@ -152,12 +152,19 @@ const reasons = (host: string, service: string): readonly Cause[] => [
   ...(service === "haproxy" ? [{ kind: "haproxy-invalid", host }] : []),
 ];
 
-function takenPort(host: string, service: ServiceReport, { report, type }: Around): readonly Finding[] {
+function takenPort(host: string, service: ServiceReport, around: Around): readonly Finding[] {
   const { service: name, rival } = service;
   // Its journal still tells of what was.
-  if (service.state === "active" && !isYoung(service, report.at)) return [];
+  if (service.state === "active" && !isYoung(service, around.report.at)) return [];
+  return rival === undefined ? [] : rivalFindings({ host, name, rival }, around);
+}
+
+export function rivalFindings(
+  { host, name, rival }: { readonly host: string; readonly name: string; readonly rival: Rival },
+  { report, type }: Around,
+): readonly Finding[] {
   // What the cluster's own services take from each other is a matter of their configuration.
-  if (rival === undefined || services.some(({ unit }) => unit === rival.unit)) return [];
+  if (services.some(({ unit }) => unit === rival.unit)) return [];
   const { port, pid, program, unit } = rival;
   const end = type(
     `exec ${there}`,

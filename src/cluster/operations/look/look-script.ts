@@ -123,7 +123,9 @@ for p in $pids; do
   printf 'pid=%s\\tstates=%s\\tnewest=%s\\tused=%s\\tlimit=%s\\n' $p "$states" $newest $# "$limit"
 done
 m programs; set --; for p in $pids; do set -- "$@" /proc/$p/exe; done; [ $# = 0 ] || stat -c %N "$@" 2>/dev/null
-[ -z "$ill" ] || { m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
+# HAProxy runs on without a port that another program has: its bridge knows.
+read -r line 2>/dev/null </run/haproxy-bridge.json; case $line in *'"port":'*) unbound=yes ;; *) unbound= ;; esac
+[ -z "$ill$unbound" ] || { m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
   pid=\${users#*pid=}; pid=\${pid%%,*}
   # Under cgroup v1 each controller has a line, and not all of them name the unit.
   group=; while read -r line; do case $line in *:name=systemd:* | 0::*) group=\${group:-$line} ;; esac; done 2>/dev/null </proc/$pid/cgroup

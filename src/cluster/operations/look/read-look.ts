@@ -17,7 +17,7 @@ import { readRoutingProblems } from "../routing-problems.ts";
 import { type Addresses, settingsIn } from "./addresses.ts";
 import { readFileSystems } from "./read-file-systems.ts";
 import { readHaproxy } from "./read-haproxy.ts";
-import { lastWords, readServices, ticks, writtenIn } from "./read-services.ts";
+import { lastWords, readServices, rivalIn, ticks, writtenIn } from "./read-services.ts";
 
 export interface HostLook {
   readonly services: readonly ServiceReport[];
@@ -49,6 +49,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
     Math.max(0, ...writtenIn(text("files"), [pattern]).map(({ at }) => at));
   const identity = identityIn(sections.get("identity"));
   const owedAt = written(`${owedFolder}/*`);
+  const routing = readRoutingProblems(text("routing"));
   return {
     services: readServices(reading),
     addresses: settingsIn(text("address")),
@@ -102,7 +103,8 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       distrustsMasters: sections.get("distrusts-masters") !== undefined,
       refusedCertificate:
         identity && refusedOf(identity, sections.get(`certificate ${zooKeeperCertificate}`)),
-      routing: readRoutingProblems(text("routing")),
+      routing,
+      routingRivals: routing?.flatMap(({ port }) => rivalIn([port?.toString()], text("listeners")) ?? []),
     },
   };
 }

@@ -128,13 +128,12 @@ function reportOf(
   const isHung = isStopped && (state === "active" || state === "reloading");
   return {
     service: name,
-    state:
-      unit.get("LoadState") === "masked" ? "masked" : isHung ? "unhealthy" : state,
+    state: unit.get("LoadState") === "masked" ? "masked" : isHung ? "unhealthy" : state,
     said: isStopped
       ? "its process was stopped (SIGSTOP), and does nothing"
       : lastWords(text(`words ${unitName}.service`)),
     isHalted: isStopped,
-    rival: rivalIn(text(`words ${unitName}.service`), text("listeners")),
+    rival: rivalIn(takenPorts(text(`words ${unitName}.service`)), text("listeners")),
     advice: lastErrorIn(text(`words ${unitName}.service`))?.fix,
     badFile: badFileIn(text(`words ${unitName}.service`)),
     enabled: unit.get("UnitFileState") === "enabled",
@@ -228,8 +227,8 @@ function takenPorts(words: string): readonly (string | undefined)[] {
 const startsOthers: ReadonlySet<string | undefined> = new Set(["ssh", "sshd", "cron", "atd"]);
 
 /** Of those who listen, ss tells `users:(("nginx",pid=7,fd=3))`, and Linux `0::/system.slice/nginx.service`. */
-function rivalIn(words: string, listeners: string): ServiceReport["rival"] {
-  const sought = new Set(takenPorts(words));
+export function rivalIn(ports: readonly (string | undefined)[], listeners: string): ServiceReport["rival"] {
+  const sought = new Set(ports);
   for (const line of listeners.split("\n")) {
     const { port = "", pid, users = "", group = "" } = namedFields(line);
     const program = /"([^"]*)"/.exec(users)?.[1];
