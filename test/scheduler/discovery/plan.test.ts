@@ -141,6 +141,7 @@ test.each([
   });
   expect((["front", "appIds", "stats"] as const).filter((each) => view[each] === null)).toEqual([part]);
   expect([problems.length, view.backends.length]).toEqual([1, 1]);
+  expect(problems[0]?.port).toBe(Number(bind.split(":")[1]));
 });
 
 describe("files", () => {
