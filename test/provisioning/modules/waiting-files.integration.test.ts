@@ -18,3 +18,7 @@ test("a folder is copied, and compared, without waiting for a FIFO in it", async
   expect(existsSync(join(folder, "to/fifo"))).toBe(true);
   expect(await host.run("copy", args)).toMatchObject({ changed: false });
 });
+
+test("a FIFO in the place of a package's file is not waited for", async () => {
+  expect((await host.run("apt", { deb: `${folder}/from/fifo` })).fail).toContain("from/fifo");
+});

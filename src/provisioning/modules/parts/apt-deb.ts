@@ -29,7 +29,7 @@ export interface DebArgs extends AptOptions {
 
 /** Name, version, installed version. A fetched file goes at once if it will not be needed: $2 says when. */
 const debSh = `drop() { case $2 in "$3"|always) rm -f -- "$1";; esac; exit 0; }
-n=$(dpkg-deb -f "$1" Package 2>/dev/null) && [ -n "$n" ] || drop "$@" needless
+[ -f "$1" ] && n=$(dpkg-deb -f "$1" Package 2>/dev/null) && [ -n "$n" ] || drop "$@" needless
 v=$(dpkg-deb -f "$1" Version)
 i=$(dpkg-query -W -f='\${db:Status-Status} \${Version}\\n' "$n" 2>/dev/null | sed -n 's/^installed //p')
 printf '%s %s\\n' name "$n" version "$v" installed "$i"
