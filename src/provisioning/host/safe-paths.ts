@@ -1,3 +1,4 @@
+import { shellQuote } from "../../base/shell-quote.ts";
 import type { StepResult } from "./step.ts";
 
 /** Exit codes that no program of ours has: why a change was refused. */
@@ -120,6 +121,22 @@ export const takeSh = take.trim();
 
 /** For a question, which needs nothing else of the above. */
 export const safeReadsSh = [fail, firm, ours, reach, walk, take].map((text) => text.trim()).join("\n");
+
+/**
+ * vet PATH: for a program that goes by the whole path itself, and so follows every link. Fails where a change of ours
+ * would, as far as the path exists. It cannot see a link that is put there afterwards. To stand behind safeReadsSh.
+ */
+export const vetSh = `vet() ( p=$1; case $p in /*) ;; *) p=./$p;; esac
+until (cd -P -- "$p") 2>/dev/null; do [ ! -L "$p" ] || { reach "$p" follow; exit; }
+case $p in /*/*|./*) p=\${p%/*};; *) exit 0;; esac; done; reach "\${p%/}/." )`;
+
+/** Ends the script unless rsync may have this path. The last name of what it sends is not followed, but sent as a link. */
+export const vetRsyncSh = (...ends: readonly { readonly path: string; readonly sends: boolean }[]): string =>
+  [
+    safeReadsSh,
+    vetSh,
+    ...ends.map(({ path, sends }) => `vet ${shellQuote(sends ? path.replace(/[^/]*$/, "") : path)} || exit`),
+  ].join("\n");
 
 /**
  * Before a file gets a content that was made of its old one: that may have been read through a link to a file of somebody

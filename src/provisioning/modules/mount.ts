@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import type { PathStat } from "../host/question.ts";
+import { safeReadsSh, vetSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
 import { bytesOf, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
@@ -54,6 +55,8 @@ interface MountState {
   readonly stat: PathStat | undefined;
   readonly isMounted: boolean;
   readonly folderExists: boolean;
+  /** Why its paths cannot be trusted. */
+  readonly distrust: string | undefined;
 }
 
 const pathOf = (given: MountArgs): string => (given.path === "/" ? "/" : given.path.replace(/\/+$/, ""));
@@ -76,7 +79,20 @@ function tableAfter(given: MountArgs, state: MountState): string {
 const anewSh = `if [ "$4" = options ] && mount -o "remount,$2" "$5" 2>/dev/null; then exit 0; fi
 umount "$5" && mount -t "$1" -o "$2" "$3" "$5"`;
 
+/** mount follows every link, now and at each start: whose link it is would choose what is covered, or shown. */
+function pathsToVet(given: MountArgs): readonly string[] {
+  if (!["mounted", "present", "ephemeral"].includes(given.state)) return [];
+  const binds = /(^|,)r?bind(,|$)/.test(optionsOf(given));
+  return [pathOf(given), ...(binds && given.src !== undefined ? [given.src] : [])];
+}
+
+/** Code 7: it prints why a path is refused. */
+const mountsSh = `${safeReadsSh}
+${vetSh}
+for path do vet "$path" 2>&1 || exit 7; done; cat /proc/self/mounts`;
+
 function plan(given: MountArgs, state: MountState): Plan {
+  if (state.distrust !== undefined) return refuse(state.distrust);
   const path = pathOf(given);
   const after = tableAfter(given, state);
   const isWritten = after !== state.table;
@@ -126,12 +142,13 @@ export default defineModule({
   ask: (given) => ({
     table: askContent(given.fstab),
     folder: askAfter(pathOf(given)),
-    mounts: { of: "script", sh: "cat /proc/self/mounts", args: [] },
+    mounts: { of: "script", sh: mountsSh, args: pathsToVet(given) },
   }),
   read: ({ table, folder, mounts }, given): MountState => ({
     table: table.content === undefined ? "" : textOf(table.content),
     stat: fileAt(table),
     folderExists: folder.stat.exists,
+    distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : undefined,
     isMounted: isMountedAt(textOf(mounts.stdout), pathOf(given)),
   }),
   plan,

@@ -1,17 +1,11 @@
 import type { JsonObject } from "../../base/json.ts";
-import { limits } from "../host/limits.ts";
 import { safeReadsSh } from "../host/safe-paths.ts";
-import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, path } from "../module-kit/arguments.ts";
+import { askSource, readSource } from "../module-kit/ask-source.ts";
 import { askAfter } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
-
-/** Code 7: there is no file that may be read. */
-const startSh = `[ -f "$1" ] && [ -r "$1" ] || exit 7
-${safeReadsSh}
-take "$1"; head -c ${limits.contentBytes + 1} <&5`;
 
 const wholeSh = `${safeReadsSh}
 take "$1"; cat <&5`;
@@ -26,13 +20,11 @@ export default defineModule({
   readOnly: true,
   ask: (args, context) => ({
     file: askAfter(hostPath(args.src, context)),
-    start: { of: "script", sh: startSh, args: [hostPath(args.src, context)] },
+    start: askSource(hostPath(args.src, context)),
   }),
-  read({ file, start: { code, stdout, stderr } }) {
-    const isLarge = stdout.length > limits.contentBytes;
-    const refused = code === 0 || code === 7 ? undefined : textOf(stderr).trim();
-    const isRead = file.stat.exists && code === 0 && !isLarge;
-    return { stat: file.stat, content: isRead ? stdout : undefined, isLarge, refused };
+  read({ file, start }) {
+    const source = readSource(start);
+    return { ...source, stat: file.stat, content: file.stat.exists ? source.content : undefined };
   },
   plan(args, current, context) {
     const path = hostPath(args.src, context);

@@ -1,6 +1,7 @@
 import type { z } from "zod";
 import type { JsonValue } from "../../base/json.ts";
 import { shellWords } from "../../base/shell-quote.ts";
+import { vetRsyncSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
 import { linesOf, outcomeOutput } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
@@ -164,9 +165,10 @@ function plan(args: SyncArgs, context: ModuleContext): Plan {
     return refuse(`there is no "${args.src}" on the controller: it would be ${source.path}`);
   const why = `synchronize ${args.src} to ${args.dest}`;
   const argv = argvOf(args, context);
+  const ends = argv.slice(-2).map((path, at) => ({ path, sends: at === 0 }));
   const step: Step =
     startsOn === "host"
-      ? { do: "run", why, argv: ["sh", "-c", withRsyncSh, "sh", ...argv] }
+      ? { do: "run", why, argv: ["sh", "-c", `${vetRsyncSh(...ends)}\n${withRsyncSh}`, "sh", ...argv] }
       : { do: "rsync", why, argv, far: farEnd(args, context), asLogin: args.rsync_path !== undefined };
   // In check mode it looks only.
   return { steps: [step], diffs: [], unchanged: true };

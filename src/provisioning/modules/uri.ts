@@ -4,7 +4,8 @@ import { isJsonObject, type JsonObject, type JsonValue, parseData, pythonJson } 
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
 import { bytesOf, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, raw, text, whole, wholes } from "../module-kit/arguments.ts";
-import { askAfter, askContent, attributeArgs, pathAfter, statOf } from "../module-kit/attributes.ts";
+import { askSource, readSource } from "../module-kit/ask-source.ts";
+import { askAfter, attributeArgs, pathAfter, statOf } from "../module-kit/attributes.ts";
 import { defineFlagged } from "../module-kit/file-flags.ts";
 import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import {
@@ -138,7 +139,7 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
   if (looksFirst(given) && context.round === 0) {
     const { src } = given;
     return {
-      body: given.remote_src && src !== undefined ? askContent(hostPath(src, context)) : undefined,
+      body: given.remote_src && src !== undefined ? askSource(hostPath(src, context)) : undefined,
       guards: askGuards(given, context),
       client: askClient(given, context),
     };
@@ -167,12 +168,16 @@ function read(
   given: UriArgs,
 ): UriState {
   if (guards === undefined) return answers;
+  const source = body && readSource(body);
   const noBody = `"${given.src}" is not a file of the host that this user may read, or too long`;
   return {
     needless: readGuards(guards, given),
-    wrong: body !== undefined && body.content === undefined ? noBody : wrongClient(given, client),
+    wrong:
+      source !== undefined && source.content === undefined
+        ? (source.refused ?? noBody)
+        : wrongClient(given, client),
     client,
-    body: body?.content,
+    body: source?.content,
   };
 }
 

@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import type { z } from "zod";
+import { safeReadsSh, vetSh } from "../host/safe-paths.ts";
 import { linesOf, namedLines, outcomeOutput } from "../module-kit/answers.ts";
 import {
   choice,
@@ -93,12 +94,25 @@ getent group "$1" >/dev/null 2>&1 && echo own-group
 [ -z "$2" ] || printf 'group %s\\n' "$(getent group "$2" | cut -d: -f1)"
 h=$3; [ -n "$h" ] || h=$(getent passwd "$1" | cut -d: -f6); [ -n "$h" ] && [ -d "$h" ] && echo home
 k=$4; case $k in /*) ;; *) k=$h/$k;; esac; [ -e "$k" ] && echo key
-if [ -f "$k.pub" ]; then
-  printf 'public-key %s\\n' "$(head -n 1 -- "$k.pub" 2>/dev/null)"
-  printf 'fingerprint %s\\n' "$(ssh-keygen -l -f "$k.pub" 2>/dev/null | head -n 1)"
-fi
 printf 'host %s\\n' "$(hostname)"; shift 4
 for g; do getent group "$g" >/dev/null 2>&1 || printf 'unknown-group %s\\n' "$g"; done`;
+
+/** Behind moreSh. The user can put a link in the key's place, and playbooks hand out what is read here. */
+const publicKeySh = `if [ -f "$k.pub" ] && [ -r "$k.pub" ]; then
+  if said=$(exec 2>&1; take "$k.pub"; head -n 1 <&5); then
+    printf 'public-key %s\\nfingerprint %s\\n' "$said" "$(printf '%s\\n' "$said" | ssh-keygen -l -f - 2>/dev/null)"
+  else printf 'distrust %s\\n' "$said"; fi
+fi`;
+
+/** Behind moreSh. useradd and usermod follow every link on the way to a home that they make. */
+const newHomeSh = `${vetSh}
+[ -d "$h" ] || said=$(vet "$h" 2>&1) || printf 'distrust %s\\n' "$said"`;
+
+function scriptOf(args: UserArgs): string {
+  const makesHome = args.home !== undefined && (args.create_home || args.move_home);
+  const more = [...(makesHome ? [newHomeSh] : []), ...(args.generate_ssh_key ? [publicKeySh] : [])];
+  return args.state === "absent" || more.length === 0 ? moreSh : [safeReadsSh, moreSh, ...more].join("\n");
+}
 
 type UserArgs = z.infer<typeof args>;
 
@@ -107,7 +121,7 @@ function ask(args: UserArgs) {
   const words = [args.name, args.group ?? "", args.home ?? "", keyFileOf(args), ...groups];
   return {
     user: { of: "user", name: args.name },
-    more: { of: "script", sh: moreSh, args: words },
+    more: { of: "script", sh: scriptOf(args), args: words },
     parent: args.home === undefined ? undefined : askAfter(folderOf(args.home)),
   } satisfies Asking;
 }
@@ -124,6 +138,7 @@ function read({ user, more, parent }: Answered<ReturnType<typeof ask>>): UserSta
     hasKey: said.has("key"),
     publicKey: said.one("public-key").trimEnd(),
     fingerprint: said.one("fingerprint"),
+    distrust: said.one("distrust"),
     host: said.one("host"),
     unknownGroups: said.all("unknown-group"),
   };

@@ -1,6 +1,14 @@
 /** The real rsync between two sessions of this machine. Over ssh: modules/synchronize.slow.test.ts. */
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { relayRsync } from "../../../src/provisioning/engine/machine/relay-rsync.ts";
@@ -18,7 +26,15 @@ inNewFolders((folder) => {
   writeFileSync(join(dir, "page"), "hello\n");
 });
 
-async function push({ src = "page", planned = "copy", rsync = "rsync", isTrusted = true }) {
+type Push = Partial<Record<"src" | "dest" | "planned" | "rsync", string> & { isTrusted: boolean }>;
+
+async function push({
+  src = "page",
+  dest = "copy",
+  planned = dest,
+  rsync = "rsync",
+  isTrusted = true,
+}: Push) {
   const [from, to] = [shellSession(["/bin/sh"]), shellSession(["/bin/sh"])];
   onTestFinished(async () => void (await Promise.all([from.close(), to.close()])));
   const argv = [
@@ -26,7 +42,7 @@ async function push({ src = "page", planned = "copy", rsync = "rsync", isTrusted
     `--rsync-path=${rsync}`,
     "--out-format=%n",
     join(dir, src),
-    `far:${join(dir, "copy")}`,
+    `far:${join(dir, dest)}`,
   ];
   const far = { rsync, path: join(dir, planned), sends: false };
   const step = { do: "rsync", why: "push", argv, far } as const;
@@ -45,6 +61,18 @@ describe.skipIf(because(whyNoRsync))("rsync over the run's own connections", () 
     });
     expect(readFileSync(join(dir, "copy"), "utf8")).toBe("hello\n");
   });
+
+  test.each(["open/link", "open/link/", "open/link/new"])(
+    "does not follow a link of others: %s",
+    async (dest) => {
+      for (const folder of ["open", "closed"]) mkdirSync(join(dir, folder));
+      chmodSync(join(dir, "open"), 0o777);
+      symlinkSync("../closed", join(dir, "open/link"));
+      const stderr = expect.stringContaining("by a link that others can put into");
+      expect(await push({ dest })).toMatchObject({ ok: false, stderr });
+      expect(readdirSync(join(dir, "closed"))).toEqual([]);
+    },
+  );
 
   test("keeps its errors apart", async () => {
     const stderr = expect.stringContaining("No such file");

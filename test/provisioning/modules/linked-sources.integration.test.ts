@@ -18,7 +18,7 @@ describe.skipIf(because(whyNotRoot))("what root reads in a user's folder", () =>
   beforeAll(() => {
     sh(`umask 022; chmod 755 .; mkdir etc home home/parts; mkdir -m 700 closed
 echo secret >closed/file; echo open >etc/open; echo secret >etc/secret; tar -cf etc/secret.tar -C etc secret; chmod 600 etc/secret*
-cd home; ln -s ../etc ../etc/secret ../etc/secret.tar ../etc/open ../closed/file .; ln -s ../../etc/secret parts; mkfifo fifo; chown -hR 4321 .
+cd home; ln -s ../etc ../etc/secret ../etc/secret.tar ../etc/open ../closed/file .; ln -s ../../etc/secret parts; ln -s secret id.pub; touch ../id; ln -s ../id .; mkfifo fifo; chown -hR 4321 .
 ln -s ../etc/secret roots; ln -s secret roots-to-his; ln -s /proc/self/mounts ../mtab`);
   });
 
@@ -33,11 +33,23 @@ ln -s ../etc/secret roots; ln -s secret roots-to-his; ln -s /proc/self/mounts ..
     ["slurp", { src: `${home}/etc/secret` }],
     ["slurp", { src: `${home}/roots-to-his` }],
     ["fetch", { src: `${home}/secret`, dest: `${home}/out`, flat: true }],
+    ["uri", { url: "http://127.0.0.1:1/", method: "POST", src: `${home}/secret`, remote_src: true }],
     ["tempfile", { path: `${home}/etc` }],
   ])("%s does not go through his link to what is closed to him (%#)", async (module, args) => {
     expect((await host.run(module, args)).fail).toContain("by a link that others can put into");
     expect(sh("find home -type f")).toBe("");
     expect(readdirSync(join(root, "etc"))).toEqual(["open", "secret", "secret.tar"]);
+  });
+
+  const disk = { state: "present", fstab: `${root}/fstab`, fstype: "none" };
+  test.each<[string, JsonObject]>([
+    ["user", { name: "root", generate_ssh_key: true, ssh_key_file: `${home}/id` }],
+    ["user", { name: "no:such", home: `${home}/etc/new/home` }],
+    ["mount", { ...disk, src: "none", path: `${home}/etc` }],
+    ["mount", { ...disk, src: `${home}/etc`, path: `${root}/shown`, opts: "ro,bind" }],
+  ])("%s does not hand his link to a program that would follow it (%#)", async (module, args) => {
+    const { fail } = await host.run(module, args);
+    expect(fail).toContain("by a link that others can put into");
   });
 
   test("his link to what everybody may read is followed", async () => {

@@ -10,6 +10,7 @@ import { shellQuote, shellWords } from "../../../base/shell-quote.ts";
 import { later } from "../../../base/timers.ts";
 import { newNonce } from "../../host/compile-questions.ts";
 import { decodeHostText, encodeHostText } from "../../host/host-text.ts";
+import { vetRsyncSh } from "../../host/safe-paths.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import type { Program, Session } from "../../transport/session.ts";
@@ -67,7 +68,7 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
     const far = await connect(near, async (asked) => {
       const command = isTrusted ? asked : farCommand(asked, step);
       if (command === undefined) throw notAsPlanned(asked);
-      const script = `exec sh -c ${shellQuote(command)}`;
+      const script = `exec sh -c ${shellQuote(`${vetRsyncSh(step.far)}\n${command}`)}`;
       const program = await request.to.program({ script }, request.become);
       programs.push(program);
       return program;

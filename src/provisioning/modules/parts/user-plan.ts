@@ -87,6 +87,8 @@ export interface UserState {
   readonly publicKey: string;
   /** As `ssh-keygen -l` shows it; empty when there is no key. */
   readonly fingerprint: string;
+  /** Why his home or his key cannot be trusted; else empty. */
+  readonly distrust: string;
   readonly host: string;
   /** Of the groups that the task names, those that the host does not know. */
   readonly unknownGroups: readonly string[];
@@ -104,6 +106,7 @@ export function planUser(args: UserArgs, state: UserState): Plan {
     const steps = state.user.exists ? [run(`remove the user ${name}`, ["userdel", ...flags, name])] : [];
     return { steps, diffs: [] };
   }
+  if (state.distrust !== "") return refuse(state.distrust);
   if (args.group !== undefined && state.groupName === "") {
     return refuse(noGroup(args.group));
   }
