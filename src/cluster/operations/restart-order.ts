@@ -2,6 +2,7 @@
 import { ProvisionError } from "../../base/errors.ts";
 import type { Service } from "../services/services.ts";
 import type { ClusterReport, HostReport } from "./cluster-report.ts";
+import { hasLeft } from "./findings/left.ts";
 import { majorityOf } from "./quorum.ts";
 
 export interface Interruption {
@@ -71,8 +72,10 @@ function stillNeeded(
   const missing = report.hosts.filter((each) => !serves(service, each) && !left.includes(each.host));
   const needed = neededOf(plan);
   const off = missing.filter(({ trouble }) => trouble !== undefined).map((each) => each.host);
-  const down = missing.filter(({ trouble }) => trouble === undefined).map((each) => each.host);
+  const gone = missing.filter(hasLeft).map((each) => each.host);
+  const down = missing.map((each) => each.host).filter((name) => !off.includes(name) && !gone.includes(name));
   const reasons = [
+    ...(gone.length === 0 ? [] : [`${gone.join(", ")}: left the cluster (decommission)`]),
     ...(down.length === 0 ? [] : [`${down.join(", ")}: it does not serve`]),
     ...(off.length === 0 ? [] : [`${off.join(", ")}: cannot be reached`]),
   ];
@@ -90,6 +93,9 @@ function stillNeeded(
         ? `provision restart ${service.name} -l ${down.join(",")}`
         : off.length > 0
           ? `start the hosts first: ${off.join(", ")}`
-          : `name fewer hosts; provision stop ${service.name} stops all of it`,
+          : gone.length > 0
+            ? // It has no keys any more: a restart would not bring it back.
+              `put another host in the place of ${gone.join(", ")} in the inventory, and run provision for all first`
+            : `name fewer hosts; provision stop ${service.name} stops all of it`,
   });
 }

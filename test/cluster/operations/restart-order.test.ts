@@ -89,3 +89,23 @@ describe("masters and Marathons restart as long as another one can lead", () => 
     expect(plan("restart", "marathon", states)).toMatch(said);
   });
 });
+
+test("a master that was decommissioned is to be replaced before the next one goes, not restarted", () => {
+  const carried = services.filter(({ carriedBy }) => carriedBy !== undefined);
+  const ended = carried.map(({ name }) => ({
+    service: name,
+    state: "inactive",
+    enabled: false,
+    restarts: 0,
+  }));
+  const hosts = [
+    reportOf("m1", "zookeeper", "leads"),
+    reportOf("m2", "zookeeper", "serves"),
+    { host: "m3", services: ended },
+  ];
+  const stop = (service: Interruption["service"]) =>
+    planInterruption({ verb: "stop", service, report: { hosts }, chosen: ["m2"] });
+  expect(() => carried.map(stop)).toThrow(
+    expect.objectContaining({ fix: expect.stringContaining("another host in the place of m3") }),
+  );
+});
