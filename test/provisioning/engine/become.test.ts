@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { becomeOf } from "../../../src/provisioning/engine/scope/become.ts";
 import type { TaskVariables } from "../../../src/provisioning/engine/scope/task-variables.ts";
-import type { HostPoint } from "../../../src/provisioning/engine/state/play-point.ts";
+import type { HostPoint } from "../../../src/provisioning/engine/state/hosts-at-statement.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 

@@ -16,7 +16,7 @@ import { environmentOf } from "../scope/environment.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState, PlayFacts } from "../state/host-state.ts";
-import type { TaskPoint } from "../state/play-point.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
 

@@ -13,7 +13,7 @@ import type { Machine } from "../machine/machine.ts";
 import { writtenName } from "../scope/task-titles.ts";
 import type { FoundNote, Handler, OwedNote, WrittenNote } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { HostPoint } from "../state/play-point.ts";
+import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 
 export const noteOf = (play: PlayState, handler: Handler): OwedNote => ({

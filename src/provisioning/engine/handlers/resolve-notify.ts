@@ -8,7 +8,7 @@ import { handlerTitle, writtenName } from "../scope/task-titles.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { Handler, HandlerEntry } from "../state/handler-types.ts";
-import type { TaskPoint } from "../state/play-point.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { StatementContext } from "../state/statement-context.ts";
 
 /**

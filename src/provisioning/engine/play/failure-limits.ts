@@ -3,7 +3,7 @@ import type { Inherited } from "../../playbook/model.ts";
 import { flagOf, maxFailPercentage } from "../scope/keyword-values.ts";
 import { haltPlay } from "../state/halt-play.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { Point } from "../state/play-point.ts";
+import type { Point } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { keyword } from "../state/statement-context.ts";
 

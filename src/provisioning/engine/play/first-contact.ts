@@ -23,7 +23,7 @@ import { flagOf } from "../scope/keyword-values.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostState, PlayFacts } from "../state/host-state.ts";
-import type { HostPoint } from "../state/play-point.ts";
+import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
 import type { Upcoming } from "../state/upcoming-statements.ts";

@@ -11,7 +11,7 @@ import { handlerTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
-import type { RunStatements } from "../state/play-point.ts";
+import type { RunStatements } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { StatementContext } from "../state/statement-context.ts";
 import type { Upcoming } from "../state/upcoming-statements.ts";

@@ -29,8 +29,8 @@ import { checkTags, hasChosenTags } from "../scope/render-and-choose-tags.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
+import type { HostPoint, Point, RunStatements } from "../state/hosts-at-statement.ts";
 import { importedRoles } from "../state/imported-role-vars.ts";
-import type { HostPoint, Point, RunStatements } from "../state/play-point.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { noteRole, withoutRole } from "../state/roles-done.ts";
 import {

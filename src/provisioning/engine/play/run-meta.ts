@@ -2,7 +2,7 @@
 import type { MetaAction } from "../../module-kit/meta-actions.ts";
 import { forgiveFatal } from "../state/halt-play.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
-import type { Point, RunStatements } from "../state/play-point.ts";
+import type { Point, RunStatements } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { StatementContext } from "../state/statement-context.ts";
 import type { MetaRequest } from "../task/run-task.ts";

@@ -8,7 +8,7 @@ import { setVariable } from "../../vars/variable.ts";
 import { wholeNumberOf } from "../scope/keyword-values.ts";
 import { forgiveFatal } from "../state/halt-play.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
-import type { Point } from "../state/play-point.ts";
+import type { Point } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { hasLeftRole, withoutRole } from "../state/roles-done.ts";
 import { enterBlock } from "../state/statement-context.ts";

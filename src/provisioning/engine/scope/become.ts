@@ -6,7 +6,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import { becomeMethodNamed, becomeMethodWords, usualBecomeMethod } from "../../transport/become-methods.ts";
 import { isTrue } from "../../vars/is-true.ts";
-import type { HostPoint } from "../state/play-point.ts";
+import type { HostPoint } from "../state/hosts-at-statement.ts";
 import { keyword } from "../state/statement-context.ts";
 import { keywordValue } from "./keyword-values.ts";
 import type { TaskVariables } from "./task-variables.ts";

@@ -11,7 +11,7 @@ import { isTrue } from "../../vars/is-true.ts";
 import { limits } from "../api/run-limits.ts";
 import type { ConnectionDefaults } from "../api/run-request.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { HostPoint } from "../state/play-point.ts";
+import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { keywordValue } from "./keyword-values.ts";
 import { readSshArguments } from "./ssh-arguments.ts";

@@ -5,7 +5,7 @@
 import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
 import type { Layer } from "../../vars/precedence.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
-import type { HostPoint } from "../state/play-point.ts";
+import type { HostPoint } from "../state/hosts-at-statement.ts";
 import { keyword } from "../state/statement-context.ts";
 
 const origin = { layer: "how the host is reached" };

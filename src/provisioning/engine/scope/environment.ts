@@ -5,7 +5,7 @@ import type { Env } from "../../host/step.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { str } from "../../vars/expressions/text.ts";
 import { dropOmitted } from "../../vars/render.ts";
-import type { HostPoint } from "../state/play-point.ts";
+import type { HostPoint } from "../state/hosts-at-statement.ts";
 import { environmentsOf } from "../state/statement-context.ts";
 import { MissingFacts } from "./facts-needed-error.ts";
 import type { TaskVariables } from "./task-variables.ts";

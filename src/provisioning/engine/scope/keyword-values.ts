@@ -3,7 +3,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { omitPlaceholder } from "../../vars/render.ts";
-import type { HostPoint } from "../state/play-point.ts";
+import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { type Keyword, settingsOf } from "../state/statement-context.ts";
 import type { TaskVariables } from "./task-variables.ts";

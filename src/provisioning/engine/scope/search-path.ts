@@ -1,6 +1,6 @@
 /** Folders of the controller that relative paths are looked for in. */
 import { dirname } from "node:path";
-import type { Located } from "../state/play-point.ts";
+import type { Located } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { StatementContext } from "../state/statement-context.ts";
 

@@ -8,7 +8,7 @@ import { type Layer, LayeredScope, layerOf, type ScopeParts } from "../../vars/p
 import type { HostDirectory, RenderContext } from "../../vars/render-context.ts";
 import { dataVariable, type Scope, type Variable } from "../../vars/variable.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { HostPoint } from "../state/play-point.ts";
+import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
 import type { RoleInUse } from "../state/statement-context.ts";

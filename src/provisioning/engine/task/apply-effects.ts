@@ -15,7 +15,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { RunState } from "../state/run-state.ts";
 import { keyword } from "../state/statement-context.ts";
-import type { HostTask } from "./host-task.ts";
+import type { HostTask } from "./host-task-types.ts";
 import { loadVarsFiles } from "./include-vars.ts";
 import { skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
 

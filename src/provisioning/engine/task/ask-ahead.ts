@@ -20,11 +20,11 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import { isUnknownAhead } from "../scope/unknown-ahead.ts";
 import { variablesAhead, variablesOf } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { HostPoint, TaskPoint } from "../state/play-point.ts";
+import type { HostPoint, TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { conditionsOf, keyword } from "../state/statement-context.ts";
 import { type SingleStatement, type Upcoming, upcomingStatements } from "../state/upcoming-statements.ts";
-import type { HostTask, LoopProgress } from "./host-task.ts";
+import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { actingUserOfTask, moduleContext, prepareTask } from "./prepare-task.ts";
 
 export interface LookAhead {

@@ -11,7 +11,7 @@ import { textOf } from "../../module-kit/answers.ts";
 import { jobsFolder, makeJobsFolder, startJob } from "../../module-kit/async-job.ts";
 import type { Module } from "../../module-kit/module.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
-import type { TaskPoint } from "../state/play-point.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { asItSays } from "./foreign-result.ts";
 import type { PreparedTask } from "./prepare-task.ts";

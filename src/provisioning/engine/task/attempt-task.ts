@@ -15,7 +15,7 @@ import { connectionOf } from "../scope/connection-plan.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { TaskPoint } from "../state/play-point.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import {
   asJob,
   endedJobOf,
@@ -27,7 +27,7 @@ import {
   withJob,
 } from "./async-jobs.ts";
 import { asActionSays, asItSays } from "./foreign-result.ts";
-import type { HostTask, LoopProgress } from "./host-task.ts";
+import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { actingUserOfTask, moduleContext, type PreparedTask, prepareTask } from "./prepare-task.ts";
 import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.ts";
 import { HostMessages } from "./send-task-messages.ts";

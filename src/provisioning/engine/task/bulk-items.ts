@@ -20,7 +20,7 @@ import { variablesOf } from "../scope/variable-layers.ts";
 import type { Handler } from "../state/handler-types.ts";
 import { conditionsOf } from "../state/statement-context.ts";
 import { isForItsTurn } from "./ask-ahead.ts";
-import type { HostTask, LoopProgress } from "./host-task.ts";
+import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { ChangedPaths, changesContentOnly } from "./paths-changed-in-bulk.ts";
 import { actingUserOfTask, moduleContext, prepareTask } from "./prepare-task.ts";
 

@@ -13,7 +13,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import { conditionsOf } from "../state/statement-context.ts";
 import { applyEffects } from "./apply-effects.ts";
 import { attemptTask } from "./attempt-task.ts";
-import type { HostTask, LoopProgress } from "./host-task.ts";
+import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { failureToJudge, unsureOutcome, unsureOutcomeOf } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
 import { skippedOutcome, type TaskOutcome } from "./task-outcome.ts";

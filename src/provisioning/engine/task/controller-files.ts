@@ -29,7 +29,7 @@ import { limits } from "../api/run-limits.ts";
 import type { OpenVaultFile } from "../api/run-request.ts";
 import { searchPath } from "../scope/search-path.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
-import type { TaskPoint } from "../state/play-point.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import { readingSource, ToldError } from "./registered-msg.ts";
 
 /** Where relative paths of a task are looked for. */

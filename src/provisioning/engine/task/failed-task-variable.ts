@@ -5,7 +5,7 @@ import { keyText, toPlain } from "../../source/to-plain.ts";
 import { MissingFacts } from "../scope/facts-needed-error.ts";
 import { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
-import type { TaskPoint } from "../state/play-point.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
 
 /** `title`: the task's name as rendered. A task without a name has an empty one. */
 export function failedTaskOf(point: TaskPoint, title: string): JsonObject {

@@ -12,7 +12,7 @@ import { searchPath } from "../scope/search-path.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { HostTask } from "./host-task.ts";
+import type { HostTask } from "./host-task-types.ts";
 import { readingSource, ToldError } from "./registered-msg.ts";
 import type { TaskOutcome } from "./task-outcome.ts";
 

@@ -4,7 +4,7 @@ import type { ErrorCode } from "../../../base/error-codes.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { systemProblem } from "../../../base/system-error.ts";
-import type { HostTask } from "./host-task.ts";
+import type { HostTask } from "./host-task-types.ts";
 import { WrongArguments } from "./prepare-task.ts";
 import { BadSource, ToldError, wordsOf } from "./registered-msg.ts";
 import { emptyOutcome, failedOutcome, type TaskOutcome } from "./task-outcome.ts";

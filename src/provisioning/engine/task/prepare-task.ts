@@ -27,7 +27,7 @@ import { taskTitle } from "../scope/task-titles.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOfTarget } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { TaskPoint } from "../state/play-point.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import { besidePlaybook, fileSearchOf, readSources } from "./controller-files.ts";
 import { ToldError } from "./registered-msg.ts";
 

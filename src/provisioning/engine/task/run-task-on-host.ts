@@ -12,7 +12,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import { conditionsOf, keyword } from "../state/statement-context.ts";
 import { type CurrentVariables, runItem, variablesWithResult } from "./conditions-and-retries.ts";
-import type { HostTask } from "./host-task.ts";
+import type { HostTask } from "./host-task-types.ts";
 import { outcomeOfError, unsureOutcomeOf } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
 import { type ItemOutcome, loopOutcome, skippedOutcome, type TaskOutcome } from "./task-outcome.ts";

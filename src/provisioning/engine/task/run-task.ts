@@ -18,7 +18,7 @@ import { hasChosenTags } from "../scope/render-and-choose-tags.ts";
 import { taskTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { Point } from "../state/play-point.ts";
+import type { Point } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { noteRole } from "../state/roles-done.ts";
 import { keyword } from "../state/statement-context.ts";

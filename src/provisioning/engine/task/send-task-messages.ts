@@ -15,7 +15,7 @@ import type { Handler } from "../state/handler-types.ts";
 import { questionsAhead } from "./ask-ahead.ts";
 import type { TaskJob } from "./async-jobs.ts";
 import { bulkBehind, foundAt, type NotifyingBulk } from "./bulk-items.ts";
-import type { HostTask, LoopProgress } from "./host-task.ts";
+import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import type { Acted, Action, Asked, Lost, ModuleHost } from "./run-module.ts";
 import { takenSteps } from "./step-failure.ts";
 

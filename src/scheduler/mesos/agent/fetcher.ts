@@ -15,7 +15,7 @@ import { openCall } from "../../http/http-client.ts";
 import type { CommandUri } from "../protocol/task.ts";
 import { chores } from "./chores.ts";
 import { keepingReserve } from "./disk-space.ts";
-import { downloadAgent } from "./download-agent.ts";
+import { downloadAgent } from "./download-proxy-and-trust.ts";
 import { processTurn } from "./process-turn.ts";
 import { lastLine, runTool } from "./run-tool.ts";
 import { usualPath } from "./task-environment.ts";

@@ -3,7 +3,7 @@ import type { JsonValue } from "../../../base/json.ts";
 import type { DoneItem } from "../machine/bulk-steps.ts";
 import type { LostSteps } from "../machine/steps-after-lost-reply.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { TaskPoint } from "../state/play-point.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { Upcoming } from "../state/upcoming-statements.ts";
 import type { ItemOutcome } from "./task-outcome.ts";
 
