@@ -86,8 +86,18 @@ export class HttpRequest {
   }
 
   bytes(): Promise<Buffer> {
-    this.#body ??= readBody(this.incoming, this.#maxBodyBytes, this.#onBytes);
+    this.#body ??= this.#read();
     return this.#body;
+  }
+
+  /** Who holds a body back would keep his rights for minutes after he has lost them. */
+  async #read(): Promise<Buffer> {
+    const body = await readBody(this.incoming, this.#maxBodyBytes, this.#onBytes);
+    if (this.user?.isStill?.() !== false) return body;
+    throw new HttpError({
+      status: 403,
+      message: `${this.user.name} was removed or changed while this request came, and nothing is done: ask again`,
+    });
   }
 
   /** Without the byte order mark that Windows editors and PowerShell begin a file with. */
