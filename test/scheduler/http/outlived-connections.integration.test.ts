@@ -7,8 +7,10 @@ import { HostTls } from "../../../src/scheduler/host-tls.ts";
 import { createTlsServer } from "../../../src/scheduler/http/tls-server.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 
-test("connections end with the authority that vouched for them, after their last answer", async () => {
-  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "setTimeout", "clearTimeout", "performance"] });
+async function serve() {
+  vi.useFakeTimers({
+    toFake: ["setInterval", "clearInterval", "setTimeout", "clearTimeout", "performance", "Date"],
+  });
   const authority = new TestAuthority();
   const folder = authority.certify({ role: "master" });
   const tls = new HostTls(folder);
@@ -31,6 +33,11 @@ test("connections end with the authority that vouched for them, after their last
         else answer.once("end", () => setImmediate(resolve, answer));
       }).on("error", reject);
     });
+  return { authority, folder, tls, ask };
+}
+
+test("connections end with the authority that vouched for them, after their last answer", async () => {
+  const { authority, folder, tls, ask } = await serve();
   const caller = (): Agent => new Agent({ ...tls.files, keepAlive: true });
   const nextStep = (): void => {
     authority.turn();
@@ -50,6 +57,28 @@ test("connections end with the authority that vouched for them, after their last
   expect((await ask(thief)).headers.connection).toBe("keep-alive");
 
   nextStep();
+  expect((await ask(thief)).headers.connection).toBe("close");
+  vi.advanceTimersByTime(30_000);
+  await streamEnded;
+  expect((await ask(renewed)).headers.connection).toBe("keep-alive");
+  expect(socket.destroyed).toBe(false);
+});
+
+test("connections end when the certificate expires that they were begun with", async () => {
+  const { authority, ask } = await serve();
+  const caller = (days: number): Agent =>
+    new Agent({ ...new HostTls(authority.certify({ role: "master", days })).files, keepAlive: true });
+  const [thief, renewed] = [caller(1), caller(30)];
+  const stream = await ask(thief, "/stream");
+  const streamEnded = new Promise((resolve) => stream.once("close", resolve));
+  const { socket } = await ask(renewed, "/stream");
+  await ask(thief);
+  await ask(renewed);
+  vi.advanceTimersByTime(2_000);
+  expect((await ask(thief)).headers.connection).toBe("keep-alive");
+
+  vi.setSystemTime(Date.now() + 2 * 86_400_000);
+  vi.advanceTimersByTime(2_000);
   expect((await ask(thief)).headers.connection).toBe("close");
   vi.advanceTimersByTime(30_000);
   await streamEnded;
