@@ -7,6 +7,7 @@ import { X509Certificate } from "node:crypto";
 import type { Server } from "node:https";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
+import { systemClock } from "../../base/clock.ts";
 import { every, later } from "../../base/timers.ts";
 import type { HostTls } from "../host-tls.ts";
 
@@ -43,7 +44,8 @@ export function endOutlivedConnections(server: Server, tls: HostTls): void {
     let authorities: readonly X509Certificate[] | undefined;
     const { ca } = tls.files;
     if (ca !== onlyEver) onlyEver = undefined;
-    const now = Date.now();
+    // A certificate ends at a date, by the same clock that handshakes go by.
+    const now = systemClock.now();
     for (const [socket, known] of open) {
       known.expiresAt ??= socket.getPeerX509Certificate()?.validToDate.getTime() ?? 0;
       if (now > known.expiresAt) end(socket);
