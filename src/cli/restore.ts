@@ -20,7 +20,7 @@ import { readFileBytes } from "./vault-files.ts";
 import { whileLocked } from "./while-locked.ts";
 
 const about =
-  "Puts a backup in the place of what the cluster and its apps have in ZooKeeper. Tasks that it knows run on.";
+  "Puts a backup in the place of what the cluster and its apps have in ZooKeeper. The apps that it has run on.";
 const specs = [
   // All masters forget what they know.
   ...inventoryOptions.filter(({ long }) => long !== "limit"),

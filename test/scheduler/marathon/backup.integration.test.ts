@@ -6,11 +6,15 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { decodeBackup } from "../../../src/scheduler/marathon/backup/backup-file.ts";
+import { stateIn } from "../../../src/scheduler/marathon/backup/keep-running.ts";
+import { operationsOf } from "../../../src/scheduler/marathon/storage/state-store.ts";
 import { readTree } from "../../../src/scheduler/zookeeper/tree.ts";
 import { ZooKeeperClient } from "../../../src/scheduler/zookeeper/zookeeper-client.ts";
+import { ZooKeeperStore } from "../../../src/scheduler/zookeeper/zookeeper-store.ts";
 import { because } from "../../support/because.ts";
 import { packageRoot } from "../../support/provision.ts";
 import { startZooKeeper, whyNoZooKeeper, type ZooKeeperEnsemble } from "../../support/zookeeper.ts";
+import { World } from "./support/world.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "provision-backup-"));
 const file = join(folder, "backup");
@@ -93,5 +97,29 @@ describe.skipIf(because(whyNoZooKeeper))("a backup of what ZooKeeper holds", () 
     expect([...nodes.keys()].sort()).toEqual([...before.keys()].sort());
     expect(nodes).toEqual(before);
     expect(decodeBackup(await clusterBackup(), "now").marathon).toEqual(before);
+  });
+
+  test("leaves an app the instances that it has now, and Mesos their agent", async () => {
+    await client.deleteRecursive("/state");
+    const store = () => new ZooKeeperStore({ client, root: "/state" });
+    const world = new World();
+    world.up({ id: "web", cmd: "old" }, { a1: {} });
+    await store().commit(operationsOf(world.writes.splice(0)));
+    writeFileSync(file, await clusterBackup());
+    world.update("/web", { cmd: "new" });
+    world.offer({ a2: {} });
+    world.runAll("/web");
+    world.killAll("/web");
+    await store().commit(operationsOf(world.writes));
+    const mesos = await connect("/mesos");
+    for (const agent of ["a2", "idle"]) await mesos.createRecursive(`/registry/agents/${agent}`);
+    await clusterBackup(`--restore=${file}`);
+    const { apps, instances } = await stateIn(store());
+    expect(apps.get("/web")?.cmd).toBe("old");
+    expect([...(instances.get("/web")?.values() ?? [])]).toMatchObject([
+      { agentId: "a2", isToBeReplaced: true },
+    ]);
+    expect(await mesos.getChildren("/registry/agents")).toEqual(["a2"]);
+    await mesos.close();
   });
 });

@@ -18,8 +18,14 @@ vi.mock("../../../src/scheduler/zookeeper/zookeeper-client.ts", () => ({
     }),
   },
 }));
+vi.mock("../../../src/scheduler/zookeeper/zookeeper-store.ts", async () => ({
+  ZooKeeperStore: (await import("../../support/memory-store.ts")).MemoryStore,
+}));
 vi.mock("../../../src/scheduler/zookeeper/tree.ts", () => ({
-  readTree: async ({ chroot }: { chroot: string }) => ({ held: chroot === "/marathon" ? held : new Set() }),
+  readTree: async ({ chroot }: { chroot: string }) => ({
+    nodes,
+    held: chroot === "/marathon" ? held : new Set(),
+  }),
   writeTree: async ({ chroot }: { chroot: string }) => written.push(chroot),
 }));
 

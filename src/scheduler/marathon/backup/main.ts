@@ -12,9 +12,12 @@ import { closedWords } from "../../store.ts";
 import { readTree, type TreeNodes, writeTree } from "../../zookeeper/tree.ts";
 import { ZooKeeperClient } from "../../zookeeper/zookeeper-client.ts";
 import { readZooKeeperFlag } from "../../zookeeper/zookeeper-flag.ts";
+import { ZooKeeperStore } from "../../zookeeper/zookeeper-store.ts";
+import { emptyState } from "../core/state.ts";
 import { marathonSpec } from "../flags.ts";
 import { statePath } from "../leadership.ts";
 import { decodeBackup, encodeBackup } from "./backup-file.ts";
+import { keepRunning, stateIn, withAgentsAtWork } from "./keep-running.ts";
 
 const usage = `Usage: cluster-backup > FILE
        cluster-backup --restore=FILE   (while no Marathon and no mesos-master runs)
@@ -104,27 +107,34 @@ interface Clients {
 
 async function restore(file: string, { mesos, marathon }: Clients): Promise<void> {
   const backup = decodeBackup(readFileSync(file), file);
-  const trees: readonly (readonly [ZooKeeperClient | undefined, TreeNodes | undefined])[] = [
-    [mesos, backup.mesos],
-    [marathon, backup.marathon],
-  ];
-  for (const [client] of trees) if (client !== undefined) await untilAlone(client);
+  const agents = mesos && (await untilAlone(mesos));
+  await untilAlone(marathon);
+  // A store remembers nodes: none is used across the writing of the tree.
+  const store = () => new ZooKeeperStore({ client: marathon, root: statePath });
+  // That it cannot be read may be the very reason for the backup.
+  const before = await stateIn(store()).catch((error: unknown) => {
+    logToStderr(`only the instances that the backup knows run on: ${String(error)}`);
+    return emptyState();
+  });
   // What was begun is ended: a tree may take several transactions.
   for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"]) process.on(signal, () => undefined);
-  for (const [client, nodes] of trees)
-    if (client !== undefined && nodes !== undefined) await writeTree(client, nodes, fence);
+  if (mesos && agents && backup.mesos)
+    await writeTree(mesos, withAgentsAtWork(backup.mesos, agents, before), fence);
+  await writeTree(marathon, backup.marathon, fence);
+  await keepRunning(store(), before);
 }
 
 /** The sessions of daemons that were killed outlast them. */
 const patienceMs = 30_000;
 const lookAgainMs = 500;
 
-async function untilAlone(client: ZooKeeperClient): Promise<void> {
+/** Gives what the tree holds then. */
+async function untilAlone(client: ZooKeeperClient): Promise<TreeNodes> {
   const deadline = performance.now() + patienceMs;
   for (;;) {
-    const { held } = await readTree(client);
+    const { nodes, held } = await readTree(client);
     const [path] = held;
-    if (path === undefined) return;
+    if (path === undefined) return nodes;
     if (performance.now() > deadline) throw stillThere((await client.getData(path)).data.toString("utf8"));
     await pause(lookAgainMs);
   }
