@@ -294,7 +294,7 @@ describe("user", () => {
   ])("%j where the host has %j", (args, state, wanted) => {
     const { steps } = planUser(
       { name: "u", state: "present", update_password: "always", ...args } as UserArgs,
-      { user: there, hasHome: true, unknownGroups: [], ...state } as unknown as UserState,
+      { user: there, hasHome: true, distrust: "", unknownGroups: [], ...state } as unknown as UserState,
     );
     const commands = steps.flatMap((step) =>
       step.do === "run" && step.argv[0] !== "awk" ? [step.argv] : [],
