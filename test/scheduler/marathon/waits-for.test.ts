@@ -171,3 +171,52 @@ test("an agent that does not answer a launch is named as that", () => {
     "s1.local: an instance waits since 20 s for the agent, which is busy or silent",
   ]);
 });
+
+test("the agent where a fixed port is taken comes before those that may never offer it", () => {
+  const world = new World();
+  const fixed = { ...app, ports: [80], requirePorts: true };
+  world.up({ ...fixed, id: "first" }, { s9: { ports: "80-80" } });
+  world.create(fixed);
+  world.offer({ s1: { cpus: 0.5 }, s2: {}, s3: {} });
+  expect(words(world).slice(0, 2)).toEqual([
+    "s9.local: port 80 is taken by /first",
+    expect.stringContaining("s1.local: port 80 is taken, or not among"),
+  ]);
+});
+
+const move = (world: World): void => {
+  const ids = world.instances("/www").map(({ id }) => id);
+  world.run({ kind: "killTasks", ids, scale: false, wipe: false, replace: true, force: false });
+};
+
+test("an agent that an instance is to leave is not the hopeful one, and holds no deployment up", () => {
+  const world = new World();
+  world.up({ ...app, constraints: [["hostname", "UNIQUE"]] }, { s1: {}, s2: { cpus: 0.5 } });
+  move(world);
+  expect(words(world)).toEqual([
+    "s2.local: 0.5 CPUs short",
+    "s1.local: an instance is to move from it: it may be drained",
+  ]);
+  world.update("/www", { labels: { a: "b" } });
+  expect(world.deployments()).toBe(0);
+});
+
+test.each([
+  ["rack", "UNIQUE"],
+  ["rack", "MAX_PER", "1"],
+  ["rack", "GROUP_BY", "2"],
+])("an instance that is to move does not count beside its successor: %s %s", (...constraint) => {
+  const world = new World();
+  const inRack = (rack: string) => ({ attributes: { rack } });
+  world.create({ ...app, instances: 2, constraints: [constraint] });
+  world.offer({ s1: inRack("r1") });
+  world.runAll("/www");
+  move(world);
+  world.offer({ s2: inRack("r1") });
+  world.runAll("/www");
+  expect([world.living("/www").length, world.deployments()]).toEqual([2, 1]);
+  world.offer({ s3: inRack("r2") });
+  world.runAll("/www");
+  world.killAll("/www");
+  expect([world.living("/www").length, world.deployments()]).toEqual([2, 0]);
+});

@@ -8,7 +8,9 @@ import {
   type DeploymentAction,
   type DeploymentChange,
 } from "../model/deployment.ts";
+import type { Instance } from "../model/instance.ts";
 import { parentOf } from "../model/path-id.ts";
+import { fieldOf, Placement } from "./constraints.ts";
 import { levelsOf } from "./dependencies.ts";
 import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
 import type { Draft } from "./draft.ts";
@@ -140,8 +142,27 @@ export function isServing(
   if (action === "StopApplication" || definition === undefined) return living.length === 0;
   const counted = action === "RestartApplication" ? living.filter((one) => isFresh(one, definition)) : living;
   if (counted.length !== living.length || living.length !== definition.instances) return false;
-  return living.every((instance) => isReady(state, instance, now));
+  return living.every((instance) => isReady(state, instance, now)) && !hasStandIn(definition, living);
 }
+
+/**
+ * One that is to move gives up its place under the constraints. Where another has taken that place, the two are one instance.
+ * Otherwise it counts: a drain with nowhere to go holds no deployment up.
+ */
+function hasStandIn(definition: AppDefinition, living: readonly Instance[]): boolean {
+  const moving = living.filter((one) => one.isToBeReplaced === true);
+  if (moving.length === 0) return false;
+  const placed = living.filter((one) => one.isToBeReplaced !== true);
+  const constraints = definition.constraints.filter(({ operator }) => limiting.has(operator));
+  const placement = new Placement({ ...definition, constraints, placed, agents: living });
+  return moving.some((one) => {
+    const isTaken = placement.against(one).some(({ field }) => fieldOf(one, field) !== undefined);
+    placement.add(one);
+    return isTaken;
+  });
+}
+
+const limiting: ReadonlySet<string> = new Set(["UNIQUE", "MAX_PER", "GROUP_BY"]);
 
 /** `touched`: apps and groups that the request named. */
 export function finishDeployment(

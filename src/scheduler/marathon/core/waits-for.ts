@@ -234,21 +234,29 @@ function agentsInWords(
   const placed = stayingOf(state, definition, now);
   const placement = new Placement({ ...definition, placed, agents });
   const roles = rolesOf(state, definition);
+  const holders = portHolders(state, definition);
+  const all = [...instancesOf(state, definition.id).values()];
+  const left = new Set(all.flatMap((one) => (one.isToBeReplaced === true ? one.host : [])));
   const inOrder = agents
     .map((agent) => ({
       host: agent.host,
-      ...(obstacleOn(agent, definition, roles, placement) ??
-        silence(now - Math.max(askedAt, agent.seenAt), lasting)),
+      ...(obstacleOn(agent, definition, { roles, placement, holders }) ??
+        silence(now - Math.max(askedAt, agent.seenAt), lasting, left.has(agent.host))),
     }))
     .sort((a, b) => a.weight - b.weight || (a.host < b.host ? -1 : 1));
   return inOrder.map(({ host, words }, index) => (index < mostTold ? `${host}: ${words()}` : host));
 }
 
+interface Around {
+  readonly roles: ReadonlySet<string>;
+  readonly placement: Placement;
+  readonly holders: ReadonlyMap<string, string>;
+}
+
 function obstacleOn(
   { free, ...place }: KnownAgent,
   definition: AppDefinition,
-  roles: ReadonlySet<string>,
-  placement: Placement,
+  { roles, placement, holders }: Around,
 ): Obstacle | undefined {
   const against = placement.against(place);
   if (against.length > 0) {
@@ -259,29 +267,48 @@ function obstacleOn(
   }
   if (!free.hasRole(roles))
     return { words: () => `offers nothing to the role ${[...roles].join(" or ")}`, weight: 4 };
+  const hasPorts = free.hasPorts(definition, roles);
+  const holder = holders.get(place.host);
+  // No CPU that comes free helps an agent that may never offer the port.
+  if (!hasPorts && holder === undefined && fixedPortsOf(definition).length > 0)
+    return { words: () => unofferedText(definition), weight: 2.5 };
   const lacks = free.lacks(definition, roles);
   if (lacks.length > 0) {
     const worst = Math.max(...lacks.map(({ missing, wanted }) => missing / wanted));
     return { words: () => `${lacks.map(lackText).join(" and ")} short`, weight: worst };
   }
-  if (!free.hasPorts(definition, roles)) return { words: () => portsText(definition), weight: 2 };
-  return undefined;
+  return hasPorts ? undefined : { words: () => holder ?? "the ports are taken", weight: 2 };
 }
 
 /** An agent that was declined is offered again within half of this. */
 const offerPatienceMs = 10_000;
 
 /** Of an agent that had room in its last offer. Mesos tells no framework that one is drained or has fallen silent. */
-function silence(ms: number, lasting: Telling["lasting"]): Obstacle {
-  if (ms < offerPatienceMs) return { words: () => "has room, and is asked next", weight: 0 };
+function silence(ms: number, lasting: Telling["lasting"], isLeft: boolean): Obstacle {
+  if (ms < offerPatienceMs)
+    return isLeft
+      ? { words: () => "an instance is to move from it: it may be drained", weight: 1.5 }
+      : { words: () => "had room in its last offer, and is asked again", weight: 0 };
   return { words: () => `offers nothing since ${lasting(ms)}: it may be drained, away or full`, weight: 1.5 };
 }
 
+const fixedPortsOf = (definition: AppDefinition): readonly number[] =>
+  portsOf(definition).flatMap(({ hostPort }) => hostPort || []);
+
+/** By host, in words: which app has one of the ports that this one insists on. */
+function portHolders(state: MarathonState, definition: AppDefinition): ReadonlyMap<string, string> {
+  const fixed = new Set<number | null>(fixedPortsOf(definition));
+  const found = new Map<string, string>();
+  if (fixed.size === 0) return found;
+  for (const instances of state.instances.values())
+    for (const { host, appId, hostPorts } of instances.values())
+      for (const port of hostPorts) if (fixed.has(port)) found.set(host, `port ${port} is taken by ${appId}`);
+  return found;
+}
+
 /** An offer does not tell a port that is taken from one that is never offered, as 80 mostly is. */
-function portsText(definition: AppDefinition): string {
-  const fixed = portsOf(definition).flatMap(({ hostPort }) => hostPort || []);
-  if (fixed.length === 0) return "the ports are taken";
-  const ports = atMost(fixed.map(String)).join(", ");
+function unofferedText(definition: AppDefinition): string {
+  const ports = atMost(fixedPortsOf(definition).map(String)).join(", ");
   return `port ${ports} is taken, or not among those that it offers (mostly 31000-32000)`;
 }
 
