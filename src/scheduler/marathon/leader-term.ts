@@ -11,6 +11,7 @@ import { History } from "./api/history.ts";
 import { coreEventsOf } from "./core/decide.ts";
 import type { MarathonEvent } from "./core/draft.ts";
 import { tickMs } from "./core/handle-tick.ts";
+import { replacementEvent } from "./core/kill.ts";
 import type { Settings } from "./core/state.ts";
 import { lastWordsOf } from "./driver/last-words.ts";
 import { type MasterDetector, SchedulerDriver } from "./driver/scheduler-driver.ts";
@@ -70,7 +71,7 @@ export class LeaderTerm {
           for (const event of events) {
             this.history.note(event, this.#engine?.state);
             if (event.eventType === "deployment_failed") void this.#tellFailure(event);
-            else hub.publish(event);
+            else if (event.eventType !== replacementEvent) hub.publish(event);
           }
         },
         onEnd: (cause) => this.#onEngineEnd(cause),

@@ -70,3 +70,18 @@ test("of an instance that falls ill the history and the list of apps tell the ch
   for (const event of world.events) history.note(event, world.state);
   expect(history.of("/www")[0]).toMatchObject({ text: "unhealthy: answered 404", host: "s1.local" });
 });
+
+test("a drain is told once, and so is its end", () => {
+  const world = new World();
+  world.up({ id: "www", cmd: "serve" }, { s1: {} });
+  world.events.length = 0;
+  const ids = world.instances("/www").map(({ id }) => id);
+  const drain = { kind: "killTasks", ids, scale: false, wipe: false, replace: true, force: false } as const;
+  for (const command of [drain, drain, { kind: "keepTasks", ids } as const]) world.run(command);
+  const history = new History();
+  for (const event of world.events) history.note(event);
+  expect(history.of("/www")).toMatchObject([
+    { text: "stays after all" },
+    { text: expect.stringContaining("its agent is drained"), taskId: ids[0], host: "s1.local" },
+  ]);
+});

@@ -4,6 +4,7 @@
  */
 import type { JsonValue } from "../../../base/json.ts";
 import type { MarathonEvent } from "../core/draft.ts";
+import { replacementEvent } from "../core/kill.ts";
 import { checksOf } from "../core/readiness.ts";
 import { instancesOf, type MarathonState } from "../core/state.ts";
 import type { AppId } from "../model/app.ts";
@@ -70,6 +71,10 @@ export class History {
         return event["alive"] === true ? "healthy" : answer ? `unhealthy: ${answer}` : "unhealthy";
       case "unhealthy_instance_kill_event":
         return `is to end, as a health check failed: ${textOf(event["reason"])}`;
+      case replacementEvent:
+        return event["isToBeReplaced"] === true
+          ? "is to be replaced, as its agent is drained or somebody asked for it"
+          : "stays after all";
       default:
         return undefined;
     }

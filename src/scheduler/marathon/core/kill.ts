@@ -43,11 +43,21 @@ export function retireInstance(draft: Draft, instance: Instance): void {
 
 /** It lives on until another one serves; how many go and come at once is for the app's upgradeStrategy to say. */
 export function replaceInstance(draft: Draft, instance: Instance): void {
-  if (isToLive(instance)) draft.putInstance({ ...instance, isToBeReplaced: true });
+  if (isToLive(instance)) mark(draft, instance, true);
 }
 
 export function keepInstance(draft: Draft, instance: Instance): void {
-  if (instance.isToBeReplaced === true) draft.putInstance({ ...instance, isToBeReplaced: false });
+  mark(draft, instance, false);
+}
+
+/** For the history alone: the original has no such event, and some of its clients refuse what they do not know. */
+export const replacementEvent = "instance_replacement";
+
+function mark(draft: Draft, instance: Instance, isToBeReplaced: boolean): void {
+  if ((instance.isToBeReplaced === true) === isToBeReplaced) return;
+  draft.putInstance({ ...instance, isToBeReplaced });
+  const { id: instanceId, appId, host } = instance;
+  draft.tell(replacementEvent, { instanceId, appId, host, isToBeReplaced });
 }
 
 function askToKill(draft: Draft, instance: Pick<Instance, "id" | "agentId">): void {
