@@ -108,6 +108,9 @@
 - ours: only what agents fetch
   app: { id: /a, cmd: x, uris: ["hdfs://namenode/a.tgz"] }
   errors: { /fetch(0)/uri: "agents fetch http, https and file, not hdfs" }
+- ours: no empty tag, as a variable without a value leaves it
+  app: { id: /a, container: { type: DOCKER, docker: { image: "x:" } } }
+  errors: { /container/docker/image: has nothing after its }
 - ours: only what docker run can take
   app:
     id: /a

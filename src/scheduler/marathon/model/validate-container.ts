@@ -27,6 +27,10 @@ export function containerViolations(app: AppSpec): readonly Violation[] {
 function imageErrors({ docker }: Container): readonly string[] {
   if (docker === undefined) return [];
   if (docker.image === "") return ["must not be empty"];
+  if (/:(@|$)|@$/.test(docker.image))
+    return [
+      `has nothing after its ":" or "@": name a tag, as in "nginx:1.27", or set the variable that holds it`,
+    ];
   return /^[^\s\p{Cc}-][^\s\p{Cc}]*$/u.test(docker.image) ? [] : ["is not the name of a Docker image"];
 }
 
