@@ -1,13 +1,15 @@
 /** All agents at a glance: each as high as its CPUs or its memory are used, whichever is nearer to its end. */
-import { type Agent, type Framework, offerOf } from "./mesos.ts";
+import { type Agent, appOf, type Framework, offerOf } from "./mesos.ts";
 import { linkTo } from "./route.ts";
 import { megabytes, number, plural } from "./text.ts";
 
-/** The names of the tasks on each. */
+/** The tasks on each, by the names that they are searched for. */
 export function tasksByAgent(frameworks: readonly Framework[]): ReadonlyMap<string, readonly string[]> {
   const found = new Map<string, string[]>();
   for (const { tasks } of frameworks)
-    for (const { slave_id, name } of tasks) {
+    for (const task of tasks) {
+      const { slave_id } = task;
+      const name = `${task.name} ${appOf(task)}`;
       const names = found.get(slave_id);
       if (names === undefined) found.set(slave_id, [name]);
       else names.push(name);

@@ -106,7 +106,7 @@ function TaskState({ task, app }: { task: Task; app: App }) {
   return (
     <>
       <State mood={mood}>{word}</State>
-      {isOfNow(app, task) ? null : <span class="quiet"> of an older version</span>}
+      {isOfNow(app, task) ? null : <span class="quiet"> from before the last change or restart</span>}
       {results.map((result, index) => (
         // Checks without a result are left out of the list, and then nothing tells which is which.
         <LastAnswer key={index} result={result} check={isEach ? app.healthChecks[index] : undefined} />

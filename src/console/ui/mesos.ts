@@ -160,3 +160,6 @@ export const kinds = [
   ["Memory", "mem", megabytes],
   ["Disk", "disk", megabytes],
 ] as const;
+
+/** The app as people write it, `/shop/web`, if the task is Marathon's: that calls it `shop_web.<uuid>`. */
+export const appOf = ({ id }: MesosTask): string => `/${id.replace(/\.[^.]*$/, "").replaceAll("_", "/")}`;

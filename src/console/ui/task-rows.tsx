@@ -1,6 +1,6 @@
 /** Tasks of Mesos, whichever framework they are of; each leads to its logs. */
 import { Ago, Empty, State } from "./kit.tsx";
-import { type MesosTask, moodOf, wordOf } from "./mesos.ts";
+import { appOf, type MesosTask, moodOf, wordOf } from "./mesos.ts";
 import { linkTo } from "./route.ts";
 import { megabytes, number } from "./text.ts";
 import { VirtualRows } from "./virtual-rows.tsx";
@@ -30,7 +30,9 @@ const columns = [
 
 export function TaskRows({ label, views, search }: TaskRowsProps) {
   const found = views.filter(({ task, host, framework }) =>
-    `${task.id} ${task.name} ${framework} ${wordOf(task.state)} ${host}`.toLowerCase().includes(search),
+    `${task.id} ${task.name} ${appOf(task)} ${framework} ${wordOf(task.state)} ${host}`
+      .toLowerCase()
+      .includes(search),
   );
   if (found.length === 0) return <Empty>{views.length === 0 ? "None." : "No task fits."}</Empty>;
   return (

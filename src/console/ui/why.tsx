@@ -56,7 +56,8 @@ function Waiting({ entry, app, marathon }: { entry: QueueEntry; app: App; marath
       {rows.length === 0 ? null : (
         <>
           <p class="quiet">
-            Each wants {plural(app.cpus, "CPU")} and {megabytes(app.mem)}.
+            Each wants {plural(app.cpus, "CPU")} and {megabytes(app.mem)}. The table has only{" "}
+            {plural(rows.length, "agent")} of the newest offers: there may be more.
           </p>
           <Table label="Agents that do not fit" columns={columns} rows={rows} />
         </>

@@ -218,7 +218,7 @@ describe("instances", () => {
       ["web.1", "healthy/up passed 2 s ago", "slave1:31000", "3 MB", "2 min", "LogsKill"],
       [
         "web.2",
-        "unhealthy of an older versiona check failed 5 s ago: timeout",
+        "unhealthy from before the last change or restarta check failed 5 s ago: timeout",
         "slave1",
         "",
         "2 min",
@@ -288,7 +288,7 @@ describe("why an app has too few instances", () => {
     };
     await visit({ at, answers: answersFor(web({ tasksRunning: 0 }), { "/v2/queue": { queue: [waiting] } }) });
     await rows("Agents that do not fit", [["slave1", "too few free CPUs, SomethingNew", "0.3 CPUs, 512 MB"]]);
-    await sees("Each wants 0.5 CPUs and 64 MB.");
+    await sees("Each wants 0.5 CPUs and 64 MB. The table has only 1 agent of the newest offers");
     expect(pageText()).not.toContain("Try now");
   });
 

@@ -158,6 +158,15 @@ describe("the cluster", () => {
     );
   });
 
+  test("finds tasks and agents by the id of an app", async () => {
+    const tasks = [task("shop_web.1", { name: "web.shop", slave_id: "S2" }), task("web.1")];
+    const frameworks = [framework("F1", { tasks })];
+    await visitCluster({ "/ui/mesos/state": { ...state, frameworks } }, "#/cluster/tasks?search=/shop/web");
+    await once(() => expect(rowsOf("Tasks").map(([id]) => id)).toEqual(["shop_web.1"]));
+    location.hash = (await linkOf("agents")) ?? "";
+    await once(() => expect(rowsOf("Agents").map(([name]) => name)).toEqual(["slave-S2"]));
+  });
+
   test("lists its roles, with what the frameworks of each hold", async () => {
     const roles = [{ name: "*", weight: 2, frameworks: ["F1", "F9"], resources: marathon.used_resources }];
     await visitCluster({ "/ui/mesos/roles": { roles } }, "#/cluster/roles");
