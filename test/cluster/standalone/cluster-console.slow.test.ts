@@ -87,6 +87,21 @@ describe.skipIf(because(whyNoChromium))("the console of Mesos", () => {
     }
   });
 
+  test("on a narrow screen the longest state of an agent is not clipped", async () => {
+    const page = await browser.open(`${cluster.master.url}/#/cluster/agents`, { width: 390 });
+    await page.sees("active");
+    const spare = `(() => {
+      const cell = document.querySelector("td.how");
+      const state = cell.firstChild.cloneNode();
+      state.textContent = "draining";
+      cell.append(state);
+      const { width } = state.getBoundingClientRect();
+      state.remove();
+      return cell.clientWidth - 2 * parseFloat(getComputedStyle(cell).paddingLeft) - width;
+    })()`;
+    expect(await page.run(spare)).toBeGreaterThan(0);
+  });
+
   test("axe finds nothing to mend, by day and by night", async () => {
     const axe = await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
     await requestJson({
