@@ -21,6 +21,7 @@ import {
   addTask,
   completeTask,
   forFramework,
+  listedTask,
   type MasterStatus,
   recordStatus,
   repeatKill,
@@ -130,7 +131,7 @@ interface Coming {
 function admit(turn: Turn, { record, session, hello, wasGivenUp }: Coming): void {
   const { state, date } = turn;
   const { id: agentId, deactivated = false } = record;
-  state.awaited.delete(agentId);
+  const wasAwaited = state.awaited.delete(agentId);
   state.unreachable.delete(agentId);
   const agent = { ...newAgent(agentId, turn), deactivated };
   state.agents.set(agentId, agent);
@@ -140,7 +141,7 @@ function admit(turn: Turn, { record, session, hello, wasGivenUp }: Coming): void
     agent.reregisteredAt = date;
   }
   attach(turn, agent, session, hello);
-  takeOver(turn, agent, hello, wasGivenUp);
+  takeOver(turn, agent, hello, { wasGivenUp, wasAway: wasAwaited || wasGivenUp });
   if (wasGivenUp) endUnreported(turn, agent);
   turn.act({ do: "log", text: `agent ${agentId} (${agent.hostname}) registered with ${agent.total}` });
 }
@@ -167,7 +168,7 @@ function welcomeBack(turn: Turn, agent: Agent, { session, from, hello }: Hello):
   }
   attach(turn, agent, session, hello);
   dropUnreported(turn, agent, hello);
-  takeOver(turn, agent, hello, false);
+  takeOver(turn, agent, hello, { wasGivenUp: false, wasAway: false });
   return accepted;
 }
 
@@ -251,7 +252,13 @@ function tellEnd(
   tell(turn, framework, status);
 }
 
-function takeOver(turn: Turn, agent: Agent, hello: AgentHello, wasGivenUp: boolean): void {
+interface Return {
+  readonly wasGivenUp: boolean;
+  /** The registry knew it, and it had no word in this leader's picture of the tasks. */
+  readonly wasAway: boolean;
+}
+
+function takeOver(turn: Turn, agent: Agent, hello: AgentHello, how: Return): void {
   for (const info of hello.frameworks) {
     const frameworkId = info.id?.value ?? "";
     if (turn.state.frameworks.has(frameworkId)) continue;
@@ -263,10 +270,10 @@ function takeOver(turn: Turn, agent: Agent, hello: AgentHello, wasGivenUp: boole
         command: { type: "SHUTDOWN_FRAMEWORK", framework_id: id(frameworkId) },
       });
   }
-  for (const report of hello.tasks) takeOverTask(turn, agent, report, wasGivenUp);
+  for (const report of hello.tasks) takeOverTask(turn, agent, report, how);
 }
 
-function takeOverTask(turn: Turn, agent: Agent, report: TaskReport, wasGivenUp: boolean): void {
+function takeOverTask(turn: Turn, agent: Agent, report: TaskReport, { wasGivenUp, wasAway }: Return): void {
   const framework = turn.state.findFramework(report.framework_id.value);
   if (framework === undefined) return;
   const taskId = report.info.task_id.value;
@@ -279,17 +286,20 @@ function takeOverTask(turn: Turn, agent: Agent, report: TaskReport, wasGivenUp: 
   }
   if (runsElsewhere(framework, taskId, agent)) {
     turn.act({ do: "log", text: `agent ${agent.id} reports task ${taskId}, which another agent runs` });
-    return;
+    // Who spoke first may have lied: both claims stand, see settleTask.
+    if (!wasAway || listedTask(framework, taskId)?.isHearsay !== true) return;
   }
-  if (isTerminal(report.state) && [...framework.completedTasks].some(({ id }) => id === taskId)) return;
-  const lost = framework.unreachableTasks.get(taskId);
+  if (isTerminal(report.state) && hasEndedOn(agent, framework, taskId)) return;
+  const unreachable = framework.unreachableTasks.get(taskId);
+  const lost = unreachable?.agentId === agent.id ? unreachable : undefined;
   const role = lost?.role ?? roleOf(report) ?? framework.roles[0] ?? "*";
   const { info, state, statuses } = report;
-  const task = addTask(turn, { framework, agent, info, role, state, statuses });
+  const isHearsay = lost?.isHearsay ?? true;
+  const task = addTask(turn, { framework, agent, info, role, state, statuses, isHearsay });
   if (lost !== undefined) {
     framework.unreachableTasks.delete(taskId);
     task.kill = lost.kill;
-  } else if (wasToldLost(framework, taskId, wasGivenUp)) task.kill = { policy: undefined };
+  } else if (wasToldLost(agent, framework, taskId, wasGivenUp)) task.kill = { policy: undefined };
   repeatKill(turn, task);
   if (lost !== undefined && !isTerminal(state))
     tell(
@@ -309,9 +319,14 @@ function takeOverTask(turn: Turn, agent: Agent, report: TaskReport, wasGivenUp: 
  * Its framework was told TASK_LOST, which is final: what still runs must not go on beside its replacement. That an agent
  * was given up is in the registry, so a later leader knows it too.
  */
-const wasToldLost = (framework: Framework, taskId: string, wasGivenUp: boolean): boolean =>
-  (wasGivenUp && !hasCapability(framework.info, "PARTITION_AWARE")) ||
-  [...framework.completedTasks].some(({ id }) => id === taskId);
+const wasToldLost = (agent: Agent, framework: Framework, taskId: string, wasGivenUp: boolean): boolean =>
+  (wasGivenUp && !hasCapability(framework.info, "PARTITION_AWARE")) || hasEndedOn(agent, framework, taskId);
+
+const hasEndedOn = (agent: Agent, framework: Framework, taskId: string): boolean =>
+  [...framework.completedTasks].some(
+    // What another agent only said of it ends nothing here.
+    ({ id, agentId, isHearsay }) => id === taskId && (agentId === agent.id || !isHearsay),
+  );
 
 const roleOf = ({ info }: TaskReport): string | undefined =>
   info.resources.find(({ allocation_info }) => allocation_info?.role !== undefined)?.allocation_info?.role;

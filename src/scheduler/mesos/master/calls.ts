@@ -1,12 +1,12 @@
 /** What a subscribed framework may ask for, call by call. Launching has its own file. */
-import { isTerminal } from "../protocol/task.ts";
+import { isTerminal, taskKey } from "../protocol/task.ts";
 import { id } from "../protocol/wire.ts";
 import { acceptOffers } from "./accept.ts";
 import type { Framework } from "./cluster-state.ts";
 import { removeFramework, suppress, updateFramework } from "./frameworks.ts";
 import { offerToEveryone, refuseMs, removeOffer } from "./offers.ts";
 import { reconcileAll, reconcileTask } from "./reconcile.ts";
-import { completeTask, repeatKill } from "./tasks.ts";
+import { completeTask, repeatKill, settleTask } from "./tasks.ts";
 import { type Answer, accepted, type OtherCall, type Turn } from "./turn.ts";
 
 type Call<Type extends OtherCall["type"]> = Extract<OtherCall, { type: Type }>;
@@ -92,8 +92,8 @@ function revive(turn: Turn, framework: Framework, asked: readonly string[]): Ans
 
 /** Forwarded now, and again when the agent comes back. An unknown task is answered as RECONCILE would. */
 function kill(turn: Turn, framework: Framework, { kill }: Call<"KILL">): Answer {
-  const task = framework.tasks.get(kill.task_id.value);
-  if (task === undefined) {
+  const task = settleTask(turn, framework, kill.task_id.value, kill.agent_id?.value);
+  if (task === undefined || framework.tasks.get(task.id) !== task) {
     reconcileTask(turn, framework, kill.task_id.value, kill.agent_id?.value);
     return accepted;
   }
@@ -104,8 +104,8 @@ function kill(turn: Turn, framework: Framework, { kill }: Call<"KILL">): Answer 
 
 function acknowledge(turn: Turn, framework: Framework, { acknowledge }: Call<"ACKNOWLEDGE">): Answer {
   const { task_id, agent_id, uuid } = acknowledge;
-  const task = framework.tasks.get(task_id.value);
   const agent = turn.state.agents.get(agent_id.value);
+  const task = agent?.tasks.get(taskKey(framework.id, task_id.value)) ?? framework.tasks.get(task_id.value);
   if (agent === undefined || (task !== undefined && task.agentId !== agent.id)) return accepted;
   if (agent.session !== undefined)
     turn.act({

@@ -29,6 +29,8 @@ export interface MesosTask {
   readonly role: string;
   readonly summary: TaskSummary;
   readonly resources: Resources;
+  /** This leader has not launched it, and knows only from its agent that it is there. */
+  readonly isHearsay: boolean;
   /** The newest state known, acknowledged or not. */
   state: TaskState;
   /** Newest last, one a state. */

@@ -14,7 +14,7 @@ import {
   recordOf,
 } from "./cluster-state.ts";
 import { rescindOffersOfAgent } from "./offers.ts";
-import { completeTask, forFramework, recordStatus, statusOfMaster, tell } from "./tasks.ts";
+import { completeTask, forFramework, recordStatus, statusOfMaster, tell, unlistTask } from "./tasks.ts";
 import type { Turn } from "./turn.ts";
 
 export function pingAgents(turn: Turn): void {
@@ -114,7 +114,7 @@ function giveUpTask(turn: Turn, task: MesosTask, record: AgentRecord): void {
 }
 
 function setAside(turn: Turn, framework: Framework, task: MesosTask): void {
-  framework.tasks.delete(task.id);
+  unlistTask(framework, task);
   framework.unreachableTasks.set(task.id, task);
   if (framework.unreachableTasks.size <= turn.state.settings.maxCompletedTasksPerFramework) return;
   const [oldest] = framework.unreachableTasks.values();

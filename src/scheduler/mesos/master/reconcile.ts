@@ -1,7 +1,7 @@
 /** What is known of a task, on request. */
 import { isTerminal, type TaskState } from "../protocol/task.ts";
 import type { Framework, MesosTask } from "./cluster-state.ts";
-import { forFramework, statusOfMaster, tell } from "./tasks.ts";
+import { forFramework, settleTask, statusOfMaster, tell } from "./tasks.ts";
 import type { Turn } from "./turn.ts";
 
 export function reconcileAll(turn: Turn, framework: Framework): void {
@@ -16,7 +16,7 @@ export function reconcileTask(
   taskId: string,
   agentId: string | undefined,
 ): void {
-  const task = framework.tasks.get(taskId) ?? framework.unreachableTasks.get(taskId);
+  const task = settleTask(turn, framework, taskId, agentId);
   if (task !== undefined) {
     tellState(turn, framework, task, task.state);
     return;

@@ -25,12 +25,13 @@ export interface NewTask {
   readonly role: string;
   readonly state: TaskState;
   readonly statuses?: readonly TaskStatus[];
+  readonly isHearsay?: boolean;
 }
 
 /** Also of a framework that is gone: its task holds resources until the agent says that it ended. */
 export function addTask(
   { allocator }: Turn,
-  { framework, agent, info, role, state, statuses }: NewTask,
+  { framework, agent, info, role, state, statuses, isHearsay = false }: NewTask,
 ): MesosTask {
   const task: MesosTask = {
     id: info.task_id.value,
@@ -39,12 +40,13 @@ export function addTask(
     role,
     summary: summaryOf(info, framework.info.user),
     resources: Resources.fromWire(info.resources),
+    isHearsay,
     state,
     statuses: (statuses ?? []).slice(-maxStatuses),
     unacknowledged: statuses?.at(-1)?.uuid,
     kill: undefined,
   };
-  framework.tasks.set(task.id, task);
+  if (!runsElsewhere(framework, task.id, agent)) framework.tasks.set(task.id, task);
   agent.tasks.set(taskKey(framework.id, task.id), task);
   if (isLiving(state)) {
     agent.used = agent.used.plus(task.resources);
@@ -61,9 +63,41 @@ function summaryOf(info: TaskInfo, user: string): TaskSummary {
 
 /** One agent has no say in what another one runs. */
 export const runsElsewhere = (framework: Framework, taskId: string, { id: agentId }: Agent): boolean => {
-  const task = framework.tasks.get(taskId) ?? framework.unreachableTasks.get(taskId);
+  const task = listedTask(framework, taskId);
   return task !== undefined && task.agentId !== agentId;
 };
+
+export const listedTask = (framework: Framework, taskId: string): MesosTask | undefined =>
+  framework.tasks.get(taskId) ?? framework.unreachableTasks.get(taskId);
+
+/**
+ * The task that a framework means. After a change of leaders several agents may have claimed it, and the first is listed:
+ * the framework knows where it has launched it, so the claim of the agent that it names is listed from now on.
+ */
+export function settleTask(
+  { state }: Turn,
+  framework: Framework,
+  taskId: string,
+  agentId: string | undefined,
+): MesosTask | undefined {
+  const listed = listedTask(framework, taskId);
+  if (agentId === undefined || listed?.agentId === agentId || listed?.isHearsay === false) return listed;
+  const claimed = state.agents.get(agentId)?.tasks.get(taskKey(framework.id, taskId));
+  if (claimed !== undefined) {
+    framework.unreachableTasks.delete(taskId);
+    framework.tasks.set(taskId, claimed);
+    return claimed;
+  }
+  const isKnown = [state.agents, state.awaited, state.unreachable, state.gone].some((all) =>
+    all.has(agentId),
+  );
+  return isKnown ? undefined : listed;
+}
+
+/** A rival's claim to the same id stays. */
+export function unlistTask({ tasks, unreachableTasks }: Framework, task: MesosTask): void {
+  for (const list of [tasks, unreachableTasks]) if (list.get(task.id) === task) list.delete(task.id);
+}
 
 /** `latest` is where the task is now; `status` may be an older update that is only now being told. */
 export function recordStatus(turn: Turn, task: MesosTask, status: TaskStatus, latest: TaskState): void {
@@ -103,8 +137,7 @@ export function countEnd({ state: { tally } }: Turn, latest: TaskState): void {
 export function completeTask(turn: Turn, task: MesosTask): void {
   if (isLiving(task.state)) releaseTask(turn, task);
   const framework = turn.state.findFramework(task.frameworkId);
-  framework?.tasks.delete(task.id);
-  framework?.unreachableTasks.delete(task.id);
+  if (framework !== undefined) unlistTask(framework, task);
   framework?.completedTasks.push(task);
   const agent = turn.state.agents.get(task.agentId);
   // One that was full has room for another task, and is offered again.

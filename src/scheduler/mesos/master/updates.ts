@@ -21,7 +21,11 @@ function passOn(turn: Turn, agent: Agent, message: Extract<AgentMessage, { type:
   const status = { ...message.status, agent_id: id(agent.id) };
   const task = agent.tasks.get(taskKey(framework_id.value, status.task_id.value));
   const framework = turn.state.frameworks.get(framework_id.value);
-  if (framework !== undefined && runsElsewhere(framework, status.task_id.value, agent)) {
+  if (
+    task === undefined &&
+    framework !== undefined &&
+    runsElsewhere(framework, status.task_id.value, agent)
+  ) {
     const text = `agent ${agent.id} reports on task ${status.task_id.value}, which another agent runs`;
     turn.act({ do: "log", text });
     return;

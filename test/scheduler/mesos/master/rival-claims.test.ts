@@ -1,0 +1,80 @@
+/** A new leader knows tasks only by what agents say, and the first to speak may lie. Their framework knows where they are. */
+import { expect, test } from "vitest";
+import { recordOf } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
+import type { TaskReport } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
+import { agentOf, commandsTo, partitionAware, Stage, statusesIn, taskOn } from "./stage.ts";
+
+const framework_id = id("F");
+const report: TaskReport = {
+  framework_id,
+  info: taskOn(undefined, "t"),
+  state: "TASK_RUNNING",
+  statuses: [],
+};
+const named = { task_id: id("t"), agent_id: id("honest") };
+
+function claimedByLiar(): Stage {
+  const records = ["liar", "honest"].map((name) =>
+    recordOf({ id: name, hostname: name, ip: name, port: 5051, deactivated: false }, "admitted", 0),
+  );
+  const stage = new Stage({ records });
+  stage.framework("f", { ...partitionAware, id: framework_id });
+  stage.agent("liar", { id: "liar", tasks: [report] });
+  stage.take();
+  return stage;
+}
+const honestComes = (stage: Stage) => stage.agent("honest", { id: "honest", tasks: [report] });
+const told = (stage: Stage): string[] =>
+  statusesIn(stage.take(), "f").map(({ agent_id, state }) => `${agent_id?.value} ${state}`);
+const reconcile = (stage: Stage) =>
+  stage.call("f", { type: "RECONCILE", framework_id, reconcile: { tasks: [named] } });
+
+test("the agent that runs it is heard all the same, and its room is not offered twice", () => {
+  const stage = claimedByLiar();
+  honestComes(stage);
+  expect(String(agentOf(stage, "honest").used)).toContain("cpus:1");
+  stage.update("honest", "F", { taskId: "t", state: "TASK_FAILED" });
+  expect(told(stage)).toEqual(["honest TASK_FAILED"]);
+  stage.acknowledge("f", "F", "honest", "t", "u-TASK_FAILED");
+  expect(commandsTo(stage.tape, "honest")).toMatchObject([{ type: "ACKNOWLEDGE" }]);
+  expect(agentOf(stage, "honest").tasks.size).toBe(0);
+});
+
+test("a kill goes to the agent that the framework names", () => {
+  const stage = claimedByLiar();
+  honestComes(stage);
+  stage.take();
+  stage.call("f", { type: "KILL", framework_id, kill: named });
+  expect(commandsTo(stage.tape, "honest")).toMatchObject([{ type: "KILL" }]);
+});
+
+test.each(["before", "after"])(
+  "a liar that says it has ended, %s its agent is back, ends nothing",
+  (when) => {
+    const stage = claimedByLiar();
+    if (when === "after") honestComes(stage);
+    stage.update("liar", "F", { taskId: "t", state: "TASK_FINISHED" });
+    stage.acknowledge("f", "F", "liar", "t", "u-TASK_FINISHED");
+    if (when === "before") honestComes(stage);
+    expect(commandsTo(stage.take(), "honest")).toMatchObject([{ type: "REGISTERED" }]);
+    reconcile(stage);
+    expect(told(stage)).toEqual(["honest TASK_RUNNING"]);
+    expect(stage.core.state.frameworks.get("F")?.tasks.get("t")?.agentId).toBe("honest");
+  },
+);
+
+test("a liar does not hide that the task's agent never came back", () => {
+  const stage = claimedByLiar();
+  stage.tick(stage.core.state.settings.agentReregisterTimeoutMs);
+  stage.take();
+  reconcile(stage);
+  expect(told(stage)).toEqual(["honest TASK_UNREACHABLE"]);
+});
+
+test("an agent that the registry did not know has no say in what another has reported", () => {
+  const stage = claimedByLiar();
+  stage.agent("new", { id: "new", tasks: [report] });
+  stage.update("new", "F", { taskId: "t", state: "TASK_FAILED" });
+  expect(told(stage)).toEqual([]);
+});
