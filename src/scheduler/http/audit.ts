@@ -2,10 +2,12 @@
  * Who asked for which change, and what came of it: one line of the daemon's log each, `audit {…}` in JSON. Neither bodies
  * nor queries, as they may hold secrets. `provision logs marathon mesos-master --grep audit` reads them all.
  */
+import { posix } from "node:path";
 import { compact } from "../../base/compact.ts";
 import { nameInCertificate } from "./refuse-caller.ts";
 import type { HttpRequest } from "./request.ts";
 import type { HttpResponse } from "./response.ts";
+import { splitPath } from "./route-pattern.ts";
 
 const mostChars = 500;
 /** Of each person, and of all others together: who is refused by the thousand must not push out what others did. */
@@ -29,9 +31,9 @@ export class AuditLog {
       // Its end is what our own daemons saw; all before it is whatever the caller says.
       forwardedFor: request.header("x-forwarded-for")?.slice(-mostChars),
       method: request.method,
-      path: request.path.slice(0, mostChars),
+      path: cut(withoutPadding(request.path)),
       call: call?.slice(0, mostChars),
-      about: request.noted.about?.join(" ").slice(0, mostChars) || undefined,
+      about: cut(request.noted.about?.join(" ") ?? "") || undefined,
       status,
       passedTo: request.noted.passedTo,
     });
@@ -47,6 +49,12 @@ export class AuditLog {
     return count > mostRefusalsPerSecond;
   }
 }
+
+const cut = (text: string): string => (text.length > mostChars ? `${text.slice(0, mostChars)}…` : text);
+
+/** Slashes and `x/../` by the hundred lead to the same app, and would push its name out of the line. */
+const withoutPadding = (path: string): string =>
+  path.length > mostChars ? posix.normalize(`/${splitPath(path)?.join("/") ?? path}`) : path;
 
 const isReading = ({ method }: HttpRequest, call: string | undefined): boolean =>
   ["GET", "HEAD", "OPTIONS"].includes(method) || call?.startsWith("GET_") === true;

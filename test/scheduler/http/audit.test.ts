@@ -30,3 +30,17 @@ test("a long tale of where a request came from does not hide the address that ou
   new AuditLog((line) => log.push(line)).note(Object.assign(asked("ann"), { header }), { status: 200 });
   expect(log.join()).toMatch(/^audit .{0,800}, 192\.0\.2\.7"/);
 });
+
+test.each(["/", "x/../", "%2e/", "x%2f..%2f"])("a path padded with %s still names its app", (padding) => {
+  const log: string[] = [];
+  const path = `/v2/apps/${padding.repeat(600)}www`;
+  new AuditLog((line) => log.push(line)).note(Object.assign(asked("ann"), { path }), { status: 200 });
+  expect(log.join()).toContain('"path":"/v2/apps/www"');
+});
+
+test("a list of apps that is cut says so", () => {
+  const log: string[] = [];
+  const noted = { about: Array.from({ length: 200 }, (_, index) => `/app${index}`) };
+  new AuditLog((line) => log.push(line)).note(Object.assign(asked("ann"), { noted }), { status: 200 });
+  expect(log.join()).toContain('…","status":200');
+});
