@@ -3,12 +3,14 @@
  * one `head` for all contents, one `readlink`. Names with a newline or a backslash, which these tools print in their
  * own ways, are asked one by one.
  */
+
 import { ProvisionError } from "../../base/errors.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { decodeHostText } from "./host-text.ts";
 import { limits } from "./limits.ts";
 import { parseListing, parseStat, statFormat } from "./path-stat.ts";
 import type { PathAnswer, PathQuestion, PathStat } from "./question.ts";
+import { directSh, safeReadsSh } from "./safe-paths.ts";
 import { badAnswer, type Sections } from "./sections.ts";
 
 type Want = PathQuestion["want"][number];
@@ -65,13 +67,20 @@ function planPaths(questions: readonly PathQuestion[]): PathPlan {
   const wanting = (want: Want): string[] => [
     ...new Set(asked.filter(({ wants }) => wants.has(want)).map(({ name }) => name)),
   ];
+  const sources = new Set(wanting("source"));
   const named = (follow: boolean): string[] =>
     asked.filter((entry) => entry.follow === follow).map(({ name }) => name);
   return {
     stat: chunksOf("s", named(false)),
     statFollowed: chunksOf("S", named(true)),
     hash: chunksOf("h", wanting("hash")),
-    content: chunksOf("c", wanting("content")),
+    content: [
+      ...chunksOf(
+        "c",
+        wanting("content").filter((name) => !sources.has(name)),
+      ),
+      ...chunksOf("v", [...sources]),
+    ],
     link: chunksOf("l", wanting("link")),
   };
 }
@@ -111,17 +120,24 @@ openssl dgst -sha256 -r "$@" 2>/dev/null; [ $? != 127 ] || m nohash; }
 H() { m "$1"; shift; b=; for p do [ -f "$p" ] || { b=1; break; }; done; [ -n "$b" ] || { HX "$@"; return; }
 l= i=0; for p do i=$((i+1)); [ -f "$p" ] && l="$l \\"\\\${$i}\\""; done; [ -z "$l" ] || eval "HX $l"; }
 H1() { m "$1"; if [ -f "$2" ] && [ -r "$2" ]; then HX <"$2"; fi; }
-C() { k=$1; shift; l= a= i=0; for p do [ -f "$p" ] && [ -r "$p" ] && l="$l $i"; i=$((i+1)); [ -f "$p" ] && [ -r "$p" ] && a="$a \\"\\\${$i}\\" /proc/self/environ"; done
+C() { k=$1; shift; l= a= i=0; for p do if [ -f "$p" ] && [ -r "$p" ]; then
+if [ "$k" = "\${k#v}" ] && direct "$p"; then l="$l $i" a="$a \\"\\\${$((i+1))}\\" /proc/self/environ"; else CT "$k $i" "$p"; fi; fi; i=$((i+1)); done
 [ -n "$a" ] || return 0; m "$k$l"; [ -r /proc/self/environ ] && eval "env -i N=$N head -q -c ${limits.contentBytes + 1} $a" 2>/dev/null && return 0
-i=0; for p do [ -f "$p" ] && [ -r "$p" ] && { m "$k single $i"; head -c ${limits.contentBytes + 1} <"$p"; }; i=$((i+1)); done; }
+i=0; for p do case "$l " in *" $i "*) ;; *) false;; esac && { m "$k single $i"; head -c ${limits.contentBytes + 1} <"$p"; }; i=$((i+1)); done; }
 L() { k=$1; shift; i=0; l= a=; for p do [ -L "$p" ] && l="$l $i"; i=$((i+1)); [ -L "$p" ] && a="$a \\"\\\${$i}\\""; done
 [ -n "$a" ] || return 0; m "$k$l"; eval "readlink -z -- $a" 2>/dev/null && return 0
 i=0; for p do [ -L "$p" ] && { m "$k single $i"; readlink -- "$p"; }; i=$((i+1)); done; }
 `.trim();
 
+/** CT reads what has a link on its way, and sources. Sent only where a content is asked for. */
+const takingFunctions = `${directSh}
+CT() { m "t$1"; e=$(exec 2>&1; y=; CS; take "$2"; exec head -c ${limits.contentBytes + 1} <&5 >&3) || { m "d$1"; printf %s "$e"; }; } 3>&1
+CS() { ${safeReadsSh}
+}`;
+
 export function pathScript(questions: readonly PathQuestion[]): string {
   const plan = planPaths(questions);
-  const lines = [functions];
+  const lines = plan.content.length === 0 ? [functions] : [functions, takingFunctions];
   let current: readonly string[] | undefined;
   const emit = (chunk: Chunk, call: string): void => {
     if (!current || !sameNames(current, chunk.names)) lines.push(`set -- ${shellWords(chunk.names)}`);
@@ -151,6 +167,9 @@ export function readPaths(
   for (const chunk of plan.statFollowed) readStats(sections, chunk, true, stats, refused);
   const hashes = new Map(plan.hash.flatMap((chunk) => readHashes(sections, chunk)));
   const contents = new Map(plan.content.flatMap((chunk) => readContents(sections, chunk)));
+  const doubts = new Map(plan.content.flatMap((chunk) => readTaken(sections, chunk, "d")));
+  for (const [name, content] of plan.content.flatMap((chunk) => readTaken(sections, chunk, "t")))
+    if (!doubts.has(name)) contents.set(name, content);
   const links = new Map(plan.link.flatMap((chunk) => readLinks(sections, chunk)));
   return ({ path, follow = false, want }) => {
     const name = nameOf(path);
@@ -158,6 +177,7 @@ export function readPaths(
     const isFile = stat.exists && stat.type === "file";
     const sha256 = isFile && want.includes("hash") ? hashes.get(name) : undefined;
     const content = want.includes("content") ? contents.get(name) : undefined;
+    const doubt = want.includes("content") ? doubts.get(name) : undefined;
     const linkTarget = want.includes("link") ? links.get(name) : undefined;
     const tooLarge = content !== undefined && content.length > limits.contentBytes;
     const denied =
@@ -171,6 +191,7 @@ export function readPaths(
       ...(tooLarge ? { contentTooLarge: true as const } : {}),
       linkTarget,
       ...(denied ? { denied: true as const } : {}),
+      ...(doubt === undefined ? {} : { distrust: decodeHostText(doubt) }),
     };
   };
 }
@@ -216,6 +237,10 @@ function readHashes(sections: Sections, { id, names }: Chunk): [string, string][
   }
   return found;
 }
+
+/** What CT has read ("t"), or why it has not ("d"). */
+const readTaken = (sections: Sections, { id, names }: Chunk, kind: "t" | "d"): [string, Buffer][] =>
+  sections.startingWith(kind + id).map(([place, body]) => [names[Number(place)] ?? "", body]);
 
 /** The section's name ends with the places of the files that follow, each closed by the environ of `head`. */
 function readContents(sections: Sections, { id, names }: Chunk): [string, Buffer][] {

@@ -8,10 +8,15 @@ const distinct = (questions: readonly ScriptQuestion[]): Map<string, ScriptQuest
   new Map(questions.map((question) => [scriptKey(question), question]));
 
 export function scriptScript(questions: readonly ScriptQuestion[]): string {
+  // The items of a loop ask in the same words: these travel once.
+  const texts = new Map<string, string>();
   return [...distinct(questions).values()]
     .map(({ sh, args }, i) => {
+      const name = texts.get(sh) ?? `_asks${i}`;
+      const text = texts.has(sh) ? "" : `${name}=${shellQuote(sh)}; `;
+      texts.set(sh, name);
       const open = `m "x${i}"; m "x${i}" >&2`;
-      return `${open}; (set -- ${shellWords(args)}; eval ${shellQuote(sh)}); m "z${i} $?"; m "z${i}" >&2`;
+      return `${text}${open}; (set -- ${shellWords(args)}; eval "$${name}"); m "z${i} $?"; m "z${i}" >&2`;
     })
     .join("\n");
 }

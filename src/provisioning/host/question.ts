@@ -3,7 +3,8 @@ export type Question =
   | {
       readonly of: "path";
       readonly path: string;
-      readonly want: readonly ("stat" | "hash" | "content" | "link")[];
+      /** "source" beside "content": it goes elsewhere, so a link that is put there meanwhile must be seen too. Costs processes. */
+      readonly want: readonly ("stat" | "hash" | "content" | "source" | "link")[];
       /** Look through symbolic links for stat and hash. Default false. */
       readonly follow?: boolean;
     }
@@ -96,6 +97,8 @@ export interface PathAnswer {
   readonly contentTooLarge?: true;
   /** The login may not look: whether the path exists, or what it holds, is not known. */
   readonly denied?: true;
+  /** Why the content was not read: it lies behind a link of somebody who may not read it. */
+  readonly distrust?: string;
   readonly linkTarget?: string;
 }
 export interface PackageAnswer {

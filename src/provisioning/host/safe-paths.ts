@@ -41,7 +41,7 @@ reach() { case $1 in /*) ;; *) set -- "./$1" "$2";; esac
 s=$PWD n=\${1##*/} d=\${1%/*}; d=\${d:-/}
 [ -d "$d/." ] || gone "$d"
 cd -P -- "$d" 2>/dev/null || fail "this user may not enter $d"
-if [ "$PWD" != "$d" ] || { [ -n "$2" ] && [ -L "./$n" ]; }; then cd -P -- "$s" && walk "$1" "$2"; fi; }`;
+if [ "$PWD" != "$d" ] || { [ -n "$2" ] && [ -L "./$n" ]; }; then case $1 in /*) ;; *) cd -P -- "$s";; esac && walk "$1" "$2"; fi; }`;
 
 /** The same where links are on the way: step by step, b being the first folder in which others could have put one. */
 const walk = `
@@ -50,7 +50,7 @@ while :; do while case $r in /*|./*) ;; *) false;; esac; do r=\${r#*/}; done
 n=\${r%%/*}; m=\${r#"$n"}
 if [ -L "./$n" ] && [ -n "$m$2" ]; then i=$((i+1)); [ $i -le 40 ] || fail "the symbolic link $1 leads in a circle"
 [ -n "$m" ] || d=
-if [ "$2" = read ]; then aim "$1"; else [ -n "$b" ] || ours || { b=$T o=$u; }
+if [ "$2" = read ] || [ "$2" = use ]; then aim "$1"; else [ -n "$b" ] || ours || { b=$T o=$u; }
 l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"; fi
 r=\${l%?x}$m; case $r in /*) cd /;; esac
 elif [ -z "$m" ]; then break
@@ -123,12 +123,17 @@ export const takeSh = take.trim();
 export const safeReadsSh = [fail, firm, ours, reach, walk, take].map((text) => text.trim()).join("\n");
 
 /**
- * vet PATH: for a program that goes by the whole path itself, and so follows every link. Fails where a change of ours
+ * vet PATH [HOW]: for a program that goes by the whole path itself, and so follows every link. Fails where a change of ours
  * would, as far as the path exists. It cannot see a link that is put there afterwards. To stand behind safeReadsSh.
+ * With "use" a link of root's is followed wherever it lies; with "read" also one to what everybody may read.
  */
 export const vetSh = `vet() ( p=$1; case $p in /*) ;; *) p=./$p;; esac
-until (cd -P -- "$p") 2>/dev/null; do [ ! -L "$p" ] || { reach "$p" follow; exit; }
-case $p in /*/*|./*) p=\${p%/*};; *) exit 0;; esac; done; reach "\${p%/}/." )`;
+until (cd -P -- "$p") 2>/dev/null; do [ ! -L "$p" ] || { reach "$p" "\${2:-follow}"; exit; }
+case $p in /*/*|./*) p=\${p%/*};; *) exit 0;; esac; done; reach "\${p%/}/." "$2" )`;
+
+/** direct PATH [FOLDER]: whether no link is on the way to it, from that folder on. It starts no process. */
+export const directSh = `direct() { x=$1; while [ -n "$x" ] && [ "$x" != "$2" ]; do [ ! -L "$x" ] || return 1
+case $x in */*) x=\${x%/*};; *) break;; esac; done; }`;
 
 /** Ends the script unless rsync may have this path. The last name of what it sends is not followed, but sent as a link. */
 export const vetRsyncSh = (...ends: readonly { readonly path: string; readonly sends: boolean }[]): string =>

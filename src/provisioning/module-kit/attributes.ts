@@ -131,6 +131,12 @@ export const askContent = (path: string): PathQuestion => ({
   follow: true,
 });
 
+/** The same of a file whose content goes elsewhere. */
+export const askSourceFile = (path: string): PathQuestion => ({
+  ...askContent(path),
+  want: ["stat", "content", "source"],
+});
+
 /** The question whose answer `pathAfter` reads. */
 export const askAfter = (path: string, follow = true): PathQuestion => ({
   of: "path",

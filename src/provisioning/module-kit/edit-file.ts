@@ -140,6 +140,7 @@ function planEdit<Args extends EditArgs>(
   context: ModuleContext,
 ): Plan {
   const path = hostPath(args.path, context);
+  if (answer.distrust !== undefined) return refuse(answer.distrust);
   const unreadable = whyUnreadable(answer);
   if (statOf(answer)?.type === "directory")
     return refuse(

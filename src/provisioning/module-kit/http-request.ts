@@ -5,7 +5,7 @@ import type { HttpAnswer, HttpQuestion, HttpRequest, PathQuestion } from "../hos
 import type { Source } from "../host/step.ts";
 import type { ArgumentProblem } from "./argument-problem.ts";
 import { flag, list, map, path, refused, text } from "./arguments.ts";
-import { askContent } from "./attributes.ts";
+import { askSourceFile } from "./attributes.ts";
 import { type DigestAlgorithm, digestOf } from "./digest.ts";
 import { baseName, hostPath } from "./host-path.ts";
 import type { Answered, ModuleContext } from "./module.ts";
@@ -117,7 +117,7 @@ export const download = (url: string, options: DownloadOptions = {}): HttpQuesti
 /** Certificates are files of the host: asked for first, so that the request can carry them. */
 export function askClient(args: ClientArgs, context: ModuleContext) {
   const look = (file: string | undefined): PathQuestion | undefined =>
-    file === undefined ? undefined : askContent(hostPath(file, context));
+    file === undefined ? undefined : askSourceFile(hostPath(file, context));
   return { cert: look(args.client_cert), key: look(args.client_key), ca: look(args.ca_path) };
 }
 export type ClientFiles = Answered<ReturnType<typeof askClient>>;
@@ -129,7 +129,7 @@ export function wrongClient(args: ClientArgs, { cert, key, ca }: ClientFiles): s
     [args.ca_path, ca],
   ] as const;
   const wrong = files.find(([, answer]) => answer !== undefined && answer.content === undefined);
-  return wrong && `"${wrong[0]}" is not a file of the host that this user may read`;
+  return wrong && (wrong[1]?.distrust ?? `"${wrong[0]}" is not a file of the host that this user may read`);
 }
 
 export function tlsOf({ cert, key, ca }: ClientFiles): HttpRequest["tls"] {

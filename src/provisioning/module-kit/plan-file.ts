@@ -49,7 +49,9 @@ export function planFile(goal: FileGoal): Plan {
     return refuse(`"${goal.path}" is a directory`);
   }
   if (goal.current.denied === true) {
-    return refuse(`"${goal.path}" may not be read by this user: become: true may help`);
+    return refuse(
+      goal.current.distrust ?? `"${goal.path}" may not be read by this user: become: true may help`,
+    );
   }
   if (stat?.type === "file" && goal.current.sha256 === goal.sha256) {
     const attributes = planAttributes(goal.path, stat, goal.wanted);

@@ -5,6 +5,7 @@ import type { HttpAnswer, PathAnswer, PathQuestion } from "../host/question.ts";
 import { bytesOf, linesSaid } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
+import { askSourceFile } from "../module-kit/attributes.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { digestOf } from "../module-kit/digest.ts";
@@ -13,6 +14,7 @@ import { download, wrongUrl } from "../module-kit/http-request.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { planFile } from "../module-kit/plan-file.ts";
+import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
 import { holdsKey, isInArmour, keyFingerprint, withKey } from "./parts/openpgp-key.ts";
 
 const args = defineArgs(
@@ -51,6 +53,7 @@ gpg --show-keys --with-colons -- "$f" 2>/dev/null | grep -qi "^fpr:.*$1:" && pri
 const idOf = ({ id }: KeyArgs): string => (id ?? "").replace(/^0x/, "").toUpperCase();
 
 interface KeyState {
+  readonly distrust: string | undefined;
   /** Files that hold the key. */
   readonly holders: readonly string[];
   /** The fingerprint that they were sought by, where the task gives no id. */
@@ -73,19 +76,23 @@ function placeOf(given: KeyArgs, isArmoured: boolean): string {
 }
 
 function ask(given: KeyArgs, context: ModuleContext, known: KeyState | undefined) {
-  const look = (path: string, follow: boolean): PathQuestion => ({
+  const look = (path: string): PathQuestion => ({
     of: "path",
     path,
     want: ["stat", "hash", "content"],
-    follow,
+    follow: false,
   });
   const { url } = given;
   const id = idToRemove(given, known) ?? idOf(given);
   return {
-    holders: { of: "script", sh: findSh, args: [id, given.keyring ?? ""] },
-    file: given.file === undefined ? undefined : look(hostPath(given.file, context), true),
-    armoured: look(placeOf(given, true), false),
-    binary: look(placeOf(given, false), false),
+    holders: {
+      of: "script",
+      sh: vetFirstSh({ used: [given.keyring] }) + findSh,
+      args: [id, given.keyring ?? ""],
+    },
+    file: given.file === undefined ? undefined : askSourceFile(hostPath(given.file, context)),
+    armoured: look(placeOf(given, true)),
+    binary: look(placeOf(given, false)),
     fetched:
       url === undefined || context.round === 0
         ? undefined
@@ -101,10 +108,12 @@ const read = (
 ): KeyState => ({
   sought: idToRemove(given, known),
   holders: linesSaid(holders),
+  distrust: distrustIn(holders) ?? files.file?.distrust,
   ...files,
 });
 
 function plan(given: KeyArgs, state: KeyState): Plan {
+  if (state.distrust !== undefined) return refuse(state.distrust);
   if (given.state === "absent" && given.id !== undefined) return planAbsent(given, state, idOf(given));
   if (given.id !== undefined && state.holders.length > 0) return nothing;
   if (given.keyserver !== undefined) return planKeyserver(given, state);

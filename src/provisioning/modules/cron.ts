@@ -57,6 +57,7 @@ const args = defineArgs(
 export type CronArgs = z.infer<typeof args>;
 
 interface CronState {
+  readonly distrust?: string | undefined;
   readonly table: string;
   readonly stat?: PathStat | undefined;
   readonly hasCrontab: boolean;
@@ -83,13 +84,14 @@ function ask(args: CronArgs) {
 function read({ own, file }: Answered<ReturnType<typeof ask>>): CronState {
   if (own !== undefined) return { table: textOf(own.stdout), hasCrontab: own.code !== 7 };
   const table = file.content === undefined ? "" : textOf(file.content);
-  return { table, stat: fileAt(file), hasCrontab: true };
+  return { table, stat: fileAt(file), hasCrontab: true, distrust: file.distrust };
 }
 
 const installSh = `if [ -n "$1" ] && [ "$1" != "$(id -un)" ]; then crontab -u "$1" -; else crontab -; fi`;
 const backupSh = `f=$(mktemp /tmp/crontab.XXXXXX) && cat >"$f" && printf 'backup: %s\\n' "$f"`;
 
 function plan(args: CronArgs, state: CronState, context: ModuleContext): Plan {
+  if (state.distrust !== undefined) return refuse(state.distrust);
   if (!state.hasCrontab) {
     return refuse("there is no crontab on the host: install the package cron");
   }

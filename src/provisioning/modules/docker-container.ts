@@ -2,6 +2,7 @@ import { textOf } from "../module-kit/answers.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { Answered, ModuleContext, ModuleResult, Outcome } from "../module-kit/module.ts";
+import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { type ContainerArgs, containerArgs } from "./parts/docker-container-args.ts";
 import { type ContainerState, isRelative, planContainer } from "./parts/docker-container-plan.ts";
 import { isAttachedRun } from "./parts/docker-container-steps.ts";
@@ -35,9 +36,16 @@ function ask(given: ContainerArgs, context: ModuleContext) {
     envFile:
       given.env_file === undefined
         ? undefined
-        : ({ of: "path", path: hostPath(given.env_file, context), want: ["content"] } as const),
+        : ({ of: "path", path: hostPath(given.env_file, context), want: ["content", "source"] } as const),
+    vetted: askVetted({ used: boundPaths(given).map((path) => hostPath(path, context)) }),
   };
 }
+
+/** What the container gets of the host. */
+const boundPaths = ({ volumes = [], mounts = [] }: ContainerArgs): readonly string[] => [
+  ...volumes.flatMap((volume) => /^([/.~][^:]*):\//.exec(volume)?.[1] ?? []),
+  ...mounts.flatMap(({ type, source }) => (type === "bind" && source !== undefined ? [source] : [])),
+];
 
 function read(
   answers: Answered<ReturnType<typeof ask>>,
@@ -52,6 +60,7 @@ function read(
   const networks = answers.networks ? readInspected(answers.networks) : nobody;
   const ownImage = answers.ownImage ? readInspected(answers.ownImage) : nobody;
   const envFile = answers.envFile?.content;
+  const distrust = distrustIn(answers.vetted) ?? answers.envFile?.distrust;
   const lacksFile = given.env_file !== undefined && given.state !== "absent" && envFile === undefined;
   return {
     container: container.found[0],
@@ -63,6 +72,7 @@ function read(
     folder: answers.folder && textOf(answers.folder.stdout).trim(),
     imageAtFirst: known === undefined ? image.found[0]?.["Id"] : known.imageAtFirst,
     problem:
+      (distrust === undefined ? undefined : { refused: distrust }) ??
       container.problem ??
       image.problem ??
       others.problem ??

@@ -21,6 +21,7 @@ import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import { anyTexts, members } from "../module-kit/member-arguments.ts";
 import type { Answered, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
+import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { askDocker, dockerStep, dockerWords, engineArgs, readInspected } from "./parts/docker-engine.ts";
 import { isImageId, withTag } from "./parts/docker-image-name.ts";
 
@@ -116,6 +117,7 @@ function ask(given: ImageArgs, context: ModuleContext) {
   const inspect = (name: string) => askDocker(given, "image", "inspect", "--", name);
   const image = inspect(referenceOf(given));
   if (given.state === "absent") return { image };
+  const whole = (path: string | undefined) => path && hostPath(path, context);
   return {
     image,
     named: given.repository === undefined ? undefined : inspect(namedOf(given)),
@@ -127,6 +129,10 @@ function ask(given: ImageArgs, context: ModuleContext) {
       given.build === undefined
         ? undefined
         : ({ of: "path", path: hostPath(given.build.path, context), want: ["stat"], follow: true } as const),
+    vetted: askVetted({
+      files: [whole(given.load_path)],
+      used: [whole(given.archive_path), whole(given.build?.path)],
+    }),
   };
 }
 
@@ -137,6 +143,7 @@ function read(
   known: ImageState | undefined,
 ): ImageState {
   const image = readInspected(answers.image);
+  const distrust = distrustIn(answers.vetted);
   const { stat } = answers.folder ?? {};
   return {
     image: image.found[0],
@@ -145,7 +152,7 @@ function read(
     buildsFrom: stat?.exists === true && stat.type === "directory",
     first: known?.first ?? known,
     before: known && { ...known, before: undefined, first: undefined },
-    problem: image.problem,
+    problem: distrust === undefined ? image.problem : { refused: distrust },
   };
 }
 

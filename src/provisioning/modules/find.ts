@@ -2,8 +2,10 @@ import type { z } from "zod";
 import { boundedRegexps } from "../../base/bounded-regexp.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
+import { shellQuote } from "../../base/shell-quote.ts";
 import { parseStat, statFormat } from "../host/path-stat.ts";
 import type { PathStat, ScriptAnswer } from "../host/question.ts";
+import { directSh, safeReadsSh, vetSh } from "../host/safe-paths.ts";
 import { textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, mode, refused, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -49,6 +51,19 @@ interface Found {
   readonly stat: PathStat;
 }
 
+/** $1 a folder whose way is trusted, or nothing, then files: prints those that may be read. */
+const pickSh = `${safeReadsSh}
+${directSh}
+top=\${1%/}; shift; for file do if direct "$file" "$top" || (take "$file"); then printf '%s\\0' "$file"; fi; done`;
+
+/** each FOLDER COMMAND…: on its files, but for those behind a link of somebody who may not read them. */
+const eachSh = `${safeReadsSh}
+${vetSh}
+each() { top=$1 from=$1; shift; vet "$top" use || from=
+if [ "$l" = -P ] && [ -n "$from" ]; then find -P "$top" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec "$@" {} +
+else find $l "$top" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec sh -c ${shellQuote(pickSh)} sh "$from" {} + | xargs -0 -r "$@"; fi; } 2>/dev/null
+`;
+
 /**
  * $1 depth ("" without limit), $2 a depth whose names are counted ("" for none), $3 -L or -P, $4 and $5 the pattern of
  * contains for grep -P and -E, $6 -z for whole files, $7 the program for checksums, if any, then the folders. The files are UTF-8, whatever
@@ -61,8 +76,8 @@ one() {
 }
 for p do [ -d "$p" ] || { printf 'missing %s\\n' "$p"; continue; }; one "$p"; done
 [ -z "$c" ] || { echo contains; g=-P; export LC_ALL=C.UTF-8; echo 1 | grep -qP '\\d' 2>/dev/null || { g=-E; c=$e; }
-for p do find $l "$p" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec grep -l $g $z -e "$c" -- {} + 2>/dev/null; done; }
-[ -z "$h" ] || { echo sums; for p do find $l "$p" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec "$h" -- {} + 2>/dev/null; done; }
+for p do each "$p" grep -l $g $z -e "$c" --; done; }
+[ -z "$h" ] || { echo sums; for p do each "$p" "$h" --; done; }
 exit 0`;
 
 function readFound(line: string): Found | undefined {
@@ -226,7 +241,8 @@ export default defineModule({
       given.get_checksum ? `${given.checksum_algorithm}sum` : "",
     ];
     const paths = given.paths.map((path) => hostPath(path, context));
-    return { of: "script", sh: findSh, args: [...flags, ...paths] };
+    const opensFiles = given.contains !== undefined || given.get_checksum;
+    return { of: "script", sh: opensFiles ? eachSh + findSh : findSh, args: [...flags, ...paths] };
   },
   read,
   plan: (_given, { chosen }) => ("refused" in chosen ? refuse(chosen) : nothing),

@@ -6,7 +6,7 @@ import { namedLines } from "../module-kit/answers.ts";
 import { defineArgs, flag, path, text, whole } from "../module-kit/arguments.ts";
 import {
   askAfter,
-  askContent,
+  askSourceFile,
   attributeArgs,
   attributeDiffs,
   pathAfter,
@@ -130,7 +130,7 @@ function ask(given: GetArgs, context: ModuleContext, known: GetState | undefined
     answer: file === undefined ? request(given.url, { digests, more: sinceOf(given, known) }) : undefined,
     file: file === undefined ? undefined : askFile(file, digests),
     list: list === undefined || listFile !== undefined ? undefined : request(list, {}),
-    listFile: listFile === undefined ? undefined : askContent(listFile),
+    listFile: listFile === undefined ? undefined : askSourceFile(listFile),
   };
 }
 

@@ -11,6 +11,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { folderOf, hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
+import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
 
 const args = defineArgs(
   {
@@ -81,6 +82,7 @@ elif [ -e "$d" ] && [ -n "$(ls -A -- "$d" 2>/dev/null)" ]; then echo occupied; f
 echo refs; "$g" ls-remote -- "$r"`;
 
 interface GitState {
+  readonly distrust: string | undefined;
   readonly hasGit: boolean;
   readonly isThere: boolean;
   readonly isOccupied: boolean;
@@ -101,6 +103,7 @@ function read(answer: ScriptAnswer): GitState {
     own.find((line) => line.startsWith(`${name} `))?.slice(name.length + 1) ?? "";
   const refs = lines.slice(mark + 1).map((line) => line.split("\t").reverse() as [string, string]);
   return {
+    distrust: distrustIn(answer),
     hasGit: answer.code !== 7,
     isThere: own.includes("exists"),
     isOccupied: own.includes("occupied"),
@@ -165,8 +168,19 @@ function sshCommand(given: GitArgs, context: ModuleContext): string {
   return options.length === 0 ? "" : `ssh -o BatchMode=yes ${options.join(" ")}`;
 }
 
+function vettingSh({ dest, repo, reference, key_file }: GitArgs, context: ModuleContext): string {
+  const whole = (path: string | undefined) => path && hostPath(path, context);
+  const local = /^(?:file:\/\/)?(\/.*)/s.exec(repo)?.[1];
+  return vetFirstSh({
+    files: [whole(key_file)],
+    read: [local, whole(reference)],
+    used: [`${whole(dest)}/.git`],
+  });
+}
+
 function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
   const dest = hostPath(given.dest, context);
+  if (state.distrust !== undefined) return refuse(state.distrust);
   if (!state.hasGit)
     return refuse(
       given.executable === "git"
@@ -328,7 +342,7 @@ export default defineModule({
   reads: "world",
   ask: (given, context) => ({
     of: "script",
-    sh: lookSh,
+    sh: vettingSh(given, context) + lookSh,
     args: [
       given.executable,
       hostPath(given.dest, context),

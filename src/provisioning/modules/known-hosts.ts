@@ -134,6 +134,7 @@ export default defineModule({
   read: (answers) => answers,
   plan(given, { file, folder }, context): Plan {
     const path = hostPath(given.path, context);
+    if (file.distrust !== undefined) return refuse(file.distrust);
     if (given.state === "present" && shortKey(given).length === 0) {
       return refuse("key must have the form: HOST TYPE DATA");
     }

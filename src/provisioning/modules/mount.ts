@@ -148,7 +148,7 @@ export default defineModule({
     table: table.content === undefined ? "" : textOf(table.content),
     stat: fileAt(table),
     folderExists: folder.stat.exists,
-    distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : undefined,
+    distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : table.distrust,
     isMounted: isMountedAt(textOf(mounts.stdout), pathOf(given)),
   }),
   plan,

@@ -11,6 +11,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
+import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
 
 const args = defineArgs(
   {
@@ -57,9 +58,10 @@ const nameIn = (wanted: string): string => /^@?[^@]*/.exec(wanted)?.[0] ?? wante
 function ask(args: NpmArgs, context: ModuleContext) {
   const folder = args.path === undefined ? "" : hostPath(args.path, context);
   const scope = [...given(args.global, "--global"), ...given(args.production, "--production")];
+  const vetting = vetFirstSh({ used: [folder && `${folder}/node_modules`] });
   const look = (...words: readonly string[]): ScriptQuestion => ({
     of: "script",
-    sh: args.registry === undefined ? runSh : `export npm_config_registry=$1; shift; ${runSh}`,
+    sh: vetting + (args.registry === undefined ? runSh : `export npm_config_registry=$1; shift; ${runSh}`),
     args: [
       ...(args.registry === undefined ? [] : [args.registry]),
       folder,
@@ -77,6 +79,7 @@ function ask(args: NpmArgs, context: ModuleContext) {
 }
 
 interface NpmState {
+  readonly distrust: string | undefined;
   readonly found: "yes" | "no folder" | "no npm";
   /** Name → version; what is missing, or does not fit package.json, has none. */
   readonly packages: ReadonlyMap<string, string | undefined>;
@@ -111,6 +114,7 @@ function read(
     ],
   );
   return {
+    distrust: distrustIn(list),
     found: list.code === 6 ? "no folder" : list.code === 7 ? "no npm" : "yes",
     packages: new Map(packages),
     isOutdated:
@@ -145,6 +149,7 @@ function npmStep(args: NpmArgs, context: ModuleContext, verb: string): Step {
 }
 
 function plan(args: NpmArgs, state: NpmState, context: ModuleContext): Plan {
+  if (state.distrust !== undefined) return refuse(state.distrust);
   if (state.found === "no npm")
     return args.executable === undefined
       ? refuse("there is no npm on the host", "a task before it: apt: {name: npm}")

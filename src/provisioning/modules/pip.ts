@@ -9,6 +9,7 @@ import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { splitWords } from "../module-kit/split-words.ts";
+import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
 import { listPackagesSh } from "./parts/list-packages.ts";
 import {
   conflictIn,
@@ -63,6 +64,7 @@ const rehearsalSh = 'cd -- "$1" && shift && export LC_ALL=C PIP_DISABLE_PIP_VERS
 const inEnvironmentSh = 'PATH=$1/bin:$PATH; shift\nexec "$@"';
 
 interface PipState {
+  readonly distrust: string | undefined;
   readonly found: "yes" | "no" | "no environment" | "no folder";
   /** How it is called. */
   readonly pip: readonly string[];
@@ -103,7 +105,13 @@ function ask(given: PipArgs, context: ModuleContext, known: PipState | undefined
     pythonOf(context) ?? "",
     folderOf(given, context),
   ];
-  const look: ScriptQuestion = { of: "script", sh: listPackagesSh, args: words };
+  const { requirements: file, chdir } = given;
+  const vetting = vetFirstSh({
+    files: [file === undefined || file.startsWith("/") ? file : joinPath(folderOf(given, context), file)],
+    read: [chdir && folderOf(given, context)],
+    used: [environmentOf(given, context)],
+  });
+  const look: ScriptQuestion = { of: "script", sh: vetting + listPackagesSh, args: words };
   const rehearses = context.check && known !== undefined && given.state !== "absent";
   return { look, rehearsal: rehearses ? rehearsalOf(given, known.pip, context) : undefined };
 }
@@ -118,6 +126,7 @@ function read(
   known: PipState | undefined,
 ): PipState {
   return {
+    distrust: distrustIn(look),
     found: findings[look.code] ?? "yes",
     pip: namedLines(look).all("word"),
     installed: linesSaid(look).filter((line) => /^\S+==/.test(line)),
@@ -153,6 +162,7 @@ function pipWords(given: PipArgs): readonly string[] {
 const wantedOf = ({ name = [], version }: PipArgs): readonly Requirement[] => requirementsIn(name, version);
 
 function plan(given: PipArgs, state: PipState, context: ModuleContext): Plan {
+  if (state.distrust !== undefined) return refuse(state.distrust);
   if (state.found === "no folder") return refuse(`there is no folder "${given.chdir}" on the host`);
   if (state.found === "no") return withoutPip(given);
   if (state.found === "no environment") return inNewEnvironment(given, context);

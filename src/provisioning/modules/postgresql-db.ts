@@ -11,6 +11,7 @@ import { hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 import { splitWords } from "../module-kit/split-words.ts";
+import { vetFirstSh } from "../module-kit/vet-paths.ts";
 import { packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
 import {
   databaseChanges,
@@ -114,7 +115,8 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
   if (format === "d") {
     const place = isDump ? [`--file=${target}`] : [];
     const sh = isDump ? 'client "$@"' : 'target=$1; shift; client "$@" <&- "$target"';
-    return { sh: client + sh, words: [...(isDump ? [] : [target]), ...flags, ...place], shown };
+    const vetting = vetFirstSh(isDump ? { used: [target] } : { read: [target] });
+    return { sh: vetting + client + sh, words: [...(isDump ? [] : [target]), ...flags, ...place], shown };
   }
   const sh = isDump ? `dump() { client "$@"; }\n${writeDumpSh}` : `load() { client "$@"; }\n${readDumpSh}`;
   return { sh: client + sh, words: [target, packerOf(target), ...flags], shown };

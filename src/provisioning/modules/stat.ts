@@ -1,6 +1,7 @@
 import type { JsonObject } from "../../base/json.ts";
 import { namedFields } from "../../base/named-fields.ts";
 import type { PathAnswer } from "../host/question.ts";
+import { safeReadsSh } from "../host/safe-paths.ts";
 import { type NamedLines, namedLines } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, refused } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -10,11 +11,12 @@ import { nothing } from "../module-kit/plan.ts";
 import { statResult } from "../module-kit/stat-result.ts";
 
 /** $1 the path, $2 the algorithm; $3 to $5 are empty unless the mime type, following links and flags are wanted. */
-const moreSh = `f=$1
+const moreSh = `${safeReadsSh}
+f=$1
 a=; [ -r "$f" ] && a=r; [ -w "$f" ] && a=\${a}w; [ -x "$f" ] && a=\${a}x
 echo "access $a"
 if [ -L "$f" ]; then printf 'source %s\\n' "$(readlink -f -- "$f")"; fi
-if [ -n "$2" ] && [ -f "$f" ] && { [ ! -L "$f" ] || [ "$4" = follow ]; }; then echo "checksum $("$2"sum <"$f" | cut -d' ' -f1)"; fi
+if [ -n "$2" ] && [ -f "$f" ] && { [ ! -L "$f" ] || [ "$4" = follow ]; }; then c=$(exec 2>/dev/null; take "$1"; exec "$2"sum <&5); echo "checksum \${c%% *}"; fi
 if [ -n "$3" ] && command -v file >/dev/null; then printf 'mime %s\\n' "$(file -b --mime -- "$f")"; fi
 if [ -n "$5" ] && command -v lsattr >/dev/null; then printf 'flags %s\\n' "$(lsattr -vd -- "$f" 2>/dev/null)"; fi
 stat \${4:+-L} -c 'blocks size=%o\tcount=%b\tmajor=%t\tminor=%T' -- "$f" 2>/dev/null`;

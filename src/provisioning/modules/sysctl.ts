@@ -8,6 +8,7 @@ import { askContent } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { tableOf } from "../module-kit/file-text.ts";
 import type { Plan } from "../module-kit/module.ts";
+import { refuse } from "../module-kit/plan.ts";
 import { fileAt } from "../module-kit/plan-file.ts";
 
 const args = defineArgs(
@@ -30,6 +31,7 @@ const args = defineArgs(
 type SysctlArgs = z.infer<typeof args>;
 
 interface SysctlState {
+  readonly distrust: string | undefined;
   readonly file: string;
   readonly stat: PathStat | undefined;
   readonly live: string | undefined;
@@ -71,6 +73,7 @@ function tidied(line: string): string {
 }
 
 function plan(given: SysctlArgs, state: SysctlState): Plan {
+  if (state.distrust !== undefined) return refuse(state.distrust);
   const after = edited(state.file, given);
   const isWritten = after !== state.file;
   const ignore = given.ignoreerrors ? ["-e"] : [];
@@ -111,6 +114,7 @@ export default defineModule({
   read: ({ file, live }): SysctlState => ({
     file: file.content === undefined ? "" : textOf(file.content),
     stat: fileAt(file),
+    distrust: file.distrust,
     live: live.code === 0 ? collapsed(textOf(live.stdout)) : undefined,
   }),
   plan,

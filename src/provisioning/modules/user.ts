@@ -17,6 +17,7 @@ import { askAfter } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { folderOf } from "../module-kit/host-path.ts";
 import type { Answered, Asking } from "../module-kit/module.ts";
+import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { keyFileOf, planUser, readShadow, type UserState } from "./parts/user-plan.ts";
 
 const ofOthers = "Of other systems; has no effect.";
@@ -123,10 +124,11 @@ function ask(args: UserArgs) {
     user: { of: "user", name: args.name },
     more: { of: "script", sh: scriptOf(args), args: words },
     parent: args.home === undefined ? undefined : askAfter(folderOf(args.home)),
+    skeleton: askVetted({ used: [args.state === "absent" ? undefined : args.skeleton] }),
   } satisfies Asking;
 }
 
-function read({ user, more, parent }: Answered<ReturnType<typeof ask>>): UserState {
+function read({ user, more, parent, skeleton }: Answered<ReturnType<typeof ask>>): UserState {
   const said = namedLines(more);
   return {
     user,
@@ -138,7 +140,7 @@ function read({ user, more, parent }: Answered<ReturnType<typeof ask>>): UserSta
     hasKey: said.has("key"),
     publicKey: said.one("public-key").trimEnd(),
     fingerprint: said.one("fingerprint"),
-    distrust: said.one("distrust"),
+    distrust: (user.exists && said.has("home") ? undefined : distrustIn(skeleton)) ?? said.one("distrust"),
     host: said.one("host"),
     unknownGroups: said.all("unknown-group"),
   };

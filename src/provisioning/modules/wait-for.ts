@@ -93,6 +93,8 @@ interface Seen {
   /** Of the path. */
   readonly stat?: PathStat | undefined;
   readonly refusal?: Refusal;
+  /** Why the file was not read. It is waited for all the same: it may just have been rotated. */
+  readonly distrust?: string;
 }
 
 const isIdle = (given: WaitArgs): boolean => !given.port && !given.path;
@@ -110,7 +112,8 @@ function ask(given: WaitArgs, context: ModuleContext) {
     const timeoutMs = given.connect_timeout * 1000;
     return { port: { of: "tcp", host, port, timeoutMs, listen: listening(given, context) } } satisfies Asking;
   }
-  const want = given.search_regex === undefined ? (["stat"] as const) : (["stat", "content"] as const);
+  const want =
+    given.search_regex === undefined ? (["stat"] as const) : (["stat", "content", "source"] as const);
   return { file: { of: "path", path: hostPath(path, context), want, follow: true } } satisfies Asking;
 }
 
@@ -137,6 +140,7 @@ function read({ connections, port, file }: Answered<ReturnType<typeof ask>>, giv
   const { content } = file;
   const stat = statOf(file);
   if (!wantsPresence(given)) return { isSo: stat === undefined, stat };
+  if (file.distrust !== undefined) return { isSo: false, stat, distrust: file.distrust };
   if (given.search_regex === undefined || content === undefined) {
     return { isSo: stat !== undefined && given.search_regex === undefined, stat };
   }
@@ -185,7 +189,7 @@ function plan(given: WaitArgs, seen: Seen, context: ModuleContext): Plan {
   }
   if (!isLooking(given, context)) return { ...nothing, again: true, waitMs: given.delay * 1000 };
   if (seen.isSo) return nothing;
-  if (context.elapsedMs >= timeoutMs) return refuse(given.msg ?? tooLate(given));
+  if (context.elapsedMs >= timeoutMs) return refuse(seen.distrust ?? given.msg ?? tooLate(given));
   return { ...nothing, again: true, waitMs: given.sleep * 1000 };
 }
 

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { readDumpSh, writeDumpSh } from "../../../src/provisioning/modules/parts/dump-file.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
 import { LocalHost, localFacts } from "./local-host.ts";
 
@@ -18,8 +19,8 @@ describe.skipIf(because(whyNotRoot))("what root reads in a user's folder", () =>
   beforeAll(() => {
     sh(`umask 022; chmod 755 .; mkdir etc home home/parts; mkdir -m 700 closed
 echo secret >closed/file; echo open >etc/open; echo secret >etc/secret; tar -cf etc/secret.tar -C etc secret; chmod 600 etc/secret*
-cd home; ln -s ../etc ../etc/secret ../etc/secret.tar ../etc/open ../closed/file .; ln -s ../../etc/secret parts; ln -s secret id.pub; touch ../id; ln -s ../id .; mkfifo fifo; chown -hR 4321 .
-ln -s ../etc/secret roots; ln -s secret roots-to-his; ln -s /proc/self/mounts ../mtab`);
+cd home; ln -s ../etc ../etc/secret ../etc/secret.tar ../etc/open ../closed/file .; ln -s ../../etc/secret parts; ln -s secret id.pub; touch ../id; ln -s ../id .; ln -s ../closed .; ln -s parts own; mkfifo fifo pipe; chown -hR 4321 .
+ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his; ln -s /proc/self/mounts ../mtab`);
   });
 
   test.each<[string, JsonObject]>([
@@ -50,6 +51,78 @@ ln -s ../etc/secret roots; ln -s secret roots-to-his; ln -s /proc/self/mounts ..
   ])("%s does not hand his link to a program that would follow it (%#)", async (module, args) => {
     const { fail } = await host.run(module, args);
     expect(fail).toContain("by a link that others can put into");
+  });
+
+  const secret = `${home}/secret`;
+  const image = { name: "web", docker_host: "unix:///none" };
+  test.each<[string, JsonObject]>([
+    ["wait_for", { path: secret, search_regex: "(.+)", timeout: 0 }],
+    ["apt_key", { file: secret }],
+    ["apt_key", { id: "0123ABCD", state: "absent", keyring: secret }],
+    ["lineinfile", { path: secret, line: "secret" }],
+    ["replace", { path: `${home}/etc/secret`, regexp: "none" }],
+    ["known_hosts", { path: secret, name: "none", state: "absent" }],
+    ["cron", { cron_file: secret, user: "root", name: "none", state: "absent" }],
+    ["sysctl", { sysctl_file: secret, name: "none", state: "absent", reload: false }],
+    ["mount", { fstab: secret, path: `${root}/none`, state: "absent" }],
+    ["uri", { url: "https://127.0.0.1:1/", client_cert: secret }],
+    ["git", { repo: `${root}/none`, dest: `${home}/etc`, clone: false }],
+    ["git", { repo: `${home}/closed`, dest: `${root}/none` }],
+    ["git", { repo: `${root}/none`, dest: `${root}/none`, key_file: secret }],
+    ["pip", { requirements: "secret", chdir: home, executable: "false" }],
+    ["pip", { name: "none", state: "absent", virtualenv: `${home}/etc` }],
+    ["npm", { path: `${home}/etc`, executable: "false" }],
+    ["user", { name: "no:such", skeleton: `${home}/etc` }],
+    ["docker_image", { ...image, source: "load", load_path: secret }],
+    ["docker_image", { ...image, source: "local", archive_path: `${home}/etc/web.tar` }],
+    ["docker_image", { ...image, source: "build", build: { path: `${home}/etc` } }],
+    ["docker_container", { ...image, image: "web", env_file: secret }],
+    ["docker_container", { ...image, image: "web", volumes: [`${home}/etc:/data`] }],
+    ["postgresql_db", { name: "shop", state: "dump", target: `${home}/etc/shop.dir` }],
+    ["postgresql_db", { name: "shop", state: "restore", target: secret }],
+  ])("%s refuses his link before anything is read or run (%#)", async (module, args) => {
+    const { fail, diffs } = await host.run(module, args);
+    expect(fail).toContain("by a link that others can put into");
+    expect(diffs).toEqual([]);
+  });
+
+  test("a diff does not show what his link leads to", async () => {
+    const { diffs } = await host.run("copy", { content: "new", dest: secret, follow: true }, {});
+    expect(diffs).toEqual([]);
+  });
+
+  test("stat and find tell nothing of a content that is closed to him", async () => {
+    const sumOf = async (name: string) =>
+      (await host.run("stat", { path: `${home}/${name}`, follow: true })).result.stat;
+    expect(await sumOf("secret")).not.toHaveProperty("checksum");
+    for (const name of ["open", "roots"]) expect(await sumOf(name)).toHaveProperty("checksum");
+    const found = async (args: JsonObject) =>
+      (await host.run("find", { contains: "secret|open", file_type: "file", ...args })).result.files;
+    expect(await found({ paths: `${home}/etc/` })).toMatchObject([{ path: `${home}/etc/open` }]);
+    const summed = { paths: `${home}/etc`, follow: true, get_checksum: true, contains: "" };
+    expect(await found({ ...summed, patterns: "secret" })).not.toHaveProperty("0.checksum");
+    expect(await found({ paths: `${root}/etc`, patterns: "secret" })).toHaveLength(1);
+  });
+
+  test("links of root's, and his to what is his or open, serve as before", async () => {
+    const waited = (name: string) =>
+      host.run("wait_for", { path: `${home}/${name}`, search_regex: "(.+)", timeout: 0 });
+    expect((await waited("roots")).result.match_groups).toEqual(["secret"]);
+    expect((await waited("open")).result.match_groups).toEqual(["open"]);
+    expect((await host.run("lineinfile", { path: `${home}/open`, line: "open" })).fail).toBeUndefined();
+    for (const name of ["roots-folder", "own"]) {
+      const args = { name: "none", state: "absent", virtualenv: `${home}/${name}/venv` };
+      expect((await host.run("pip", args)).fail).toBeUndefined();
+    }
+  });
+
+  test("programs are not left to wait on his FIFO", async () => {
+    const { fail } = await host.run("pip", { requirements: `${home}/pipe`, executable: "false" });
+    expect(fail).toContain("is no regular file");
+    for (const script of [readDumpSh, writeDumpSh]) {
+      const { stderr } = await host.sh(`set -- ${home}/pipe cat\n${script}`);
+      expect(stderr.toString()).toContain("is no regular file");
+    }
   });
 
   test("his link to what everybody may read is followed", async () => {

@@ -2,8 +2,10 @@
  * How mysql_db and mysql_user talk to the server: by the client's own programs. What the login says goes into an option
  * file that only its user can read, and that lasts as long as the client runs: no password stands in an argv.
  */
+
 import type { Refusal } from "../../../base/refusal.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../../host/question.ts";
+import { safeReadsSh } from "../../host/safe-paths.ts";
 import type { Step } from "../../host/step.ts";
 import { bytesOf, linesSaid, namedLines, textOf } from "../../module-kit/answers.ts";
 import { flag, path, text, whole } from "../../module-kit/arguments.ts";
@@ -107,7 +109,10 @@ const clientSh = `early=$1 config=$2; shift 2
 tool() { command -v "$1" || command -v "$2"; }
 own=$(mktemp) || exit 9
 ${cleanUpSh('rm -f -- "$own"')}
-options() { { printf '[client]\\n%s\\n' "$early"; cat -- "$config" 2>/dev/null; printf '\\n[client]\\n'; cat; } >"$own"; }
+settings() ( [ -f "$config" ] && [ -r "$config" ] || exit 0
+${safeReadsSh}
+take "$config"; exec cat <&5 )
+options() { { printf '[client]\\n%s\\n' "$early"; settings; printf '\\n[client]\\n'; cat; } >"$own"; }
 client() { program=$1; shift; HOME=/ "$program" "\${defaults:---defaults-extra-file}=$own" "$@"; }
 sql() { client "$(tool mariadb mysql)" --batch --binary-mode --local-infile=0 --default-character-set=utf8mb4 "$@"; }`;
 
