@@ -3,8 +3,10 @@ import type { Step } from "../host/step.ts";
 import { linesSaid } from "../module-kit/answers.ts";
 import { choice, defineArgs, items, path, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
+import { folderOf } from "../module-kit/host-path.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
+import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
 
 interface Follower {
   readonly name: string;
@@ -17,6 +19,7 @@ interface Alternative {
   readonly followers: readonly Omit<Follower, "link">[];
 }
 interface AlternativesState {
+  readonly distrust?: string | undefined;
   readonly hasTool: boolean;
   readonly isThere: boolean;
   readonly link: string | undefined;
@@ -67,6 +70,9 @@ function readQuery(lines: readonly string[]): Omit<AlternativesState, "hasTool" 
   };
 }
 
+const querySh =
+  'command -v update-alternatives >/dev/null || exit 7; LC_ALL=C update-alternatives --query "$1"';
+
 const usualPriority = 50;
 
 export default defineModule({
@@ -94,21 +100,23 @@ export default defineModule({
   ),
   example: "- name: vim edits\n  alternatives: {name: editor, path: /usr/bin/vim.basic}\n",
   reads: "host",
-  ask: ({ name, path: target }) => ({
+  ask: ({ name, path: target, link }) => ({
     query: {
       of: "script",
-      sh: 'command -v update-alternatives >/dev/null || exit 7; LC_ALL=C update-alternatives --query "$1"',
+      sh: vetFirstSh({ used: [link && folderOf(link)] }) + querySh,
       args: [name],
     },
     program: { of: "path", path: target, want: ["stat"] },
   }),
   read: ({ query, program }): AlternativesState => ({
+    distrust: distrustIn(query),
     hasTool: query.code !== 7,
     isThere: program.stat.exists,
     ...readQuery(query.code === 0 ? linesSaid(query) : []),
   }),
   plan(given, current): Plan {
     const { name, path: target, state } = given;
+    if (current.distrust !== undefined) return refuse(current.distrust);
     if (!current.hasTool) return refuse("there is no update-alternatives on the host");
     const steps: Step[] = [];
     const run = (why: string, ...argv: readonly string[]) =>

@@ -4,7 +4,8 @@ import { linesSaid, outcomeOutput, outputResult } from "../module-kit/answers.ts
 import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Answered, Asking, Plan } from "../module-kit/module.ts";
-import { nothing } from "../module-kit/plan.ts";
+import { nothing, refuse } from "../module-kit/plan.ts";
+import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
 
 const args = defineArgs({
   name: list("Packages, groups (@name), files; `*` with latest: all.", { aliases: ["pkg"], default: [] }),
@@ -99,11 +100,13 @@ const packageIn = (line: string): JsonObject => {
 };
 
 function ask(args: DnfArgs) {
+  const root = args.installroot === "/" ? undefined : args.installroot;
+  const vetting = vetFirstSh({ files: [args.conf_file], used: [root, args.download_dir] });
   const dnf = (...words: readonly string[]) =>
-    ({ of: "script", sh: '"$@"', args: ["dnf", ...words] }) satisfies Asking;
+    ({ of: "script", sh: `${vetting}"$@"`, args: ["dnf", ...words] }) satisfies Asking;
   const names = args.name.filter((name) => name !== "*");
   return {
-    installed: { of: "script", sh: installedSh, args: args.name },
+    installed: { of: "script", sh: vetting + installedSh, args: args.name },
     upgrades: goalOf(args) === "latest" ? dnf(...flagsOf(args), "check-update", ...names) : undefined,
     listed:
       args.list === undefined
@@ -116,6 +119,7 @@ function ask(args: DnfArgs) {
 function read({ upgrades, unneeded, listed, ...answers }: Answered<ReturnType<typeof ask>>, args: DnfArgs) {
   const installed = linesSaid(answers.installed);
   return {
+    distrust: distrustIn(answers.installed),
     missing: args.name.filter((name, index) => name !== "*" && installed[index] !== "yes"),
     // dnf's word for "there are upgrades".
     hasUpgrades: upgrades?.code === 100,
@@ -130,6 +134,7 @@ function read({ upgrades, unneeded, listed, ...answers }: Answered<ReturnType<ty
 }
 
 function plan(args: DnfArgs, state: ReturnType<typeof read>): Plan {
+  if (state.distrust !== undefined) return refuse(state.distrust);
   if (args.list !== undefined) return nothing;
   const goal = goalOf(args);
   const run = (verb: string, names: readonly string[]): Plan => ({

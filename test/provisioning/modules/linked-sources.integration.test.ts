@@ -72,6 +72,9 @@ ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his;
     ["pip", { requirements: "secret", chdir: home, executable: "false" }],
     ["pip", { name: "none", state: "absent", virtualenv: `${home}/etc` }],
     ["npm", { path: `${home}/etc`, executable: "false" }],
+    ["apt", { deb: secret }],
+    ["dnf", { list: "installed", conf_file: secret }],
+    ["alternatives", { name: "none", path: `${root}/none`, link: `${home}/etc/none` }],
     ["user", { name: "no:such", skeleton: `${home}/etc` }],
     ["docker_image", { ...image, source: "load", load_path: secret }],
     ["docker_image", { ...image, source: "local", archive_path: `${home}/etc/web.tar` }],
@@ -84,6 +87,15 @@ ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his;
     const { fail, diffs } = await host.run(module, args);
     expect(fail).toContain("by a link that others can put into");
     expect(diffs).toEqual([]);
+  });
+
+  test("the options of a database's client are not read through his link", async () => {
+    sh(`mkdir bin; printf '#!/bin/sh\\ncat "\${1#*=}" >&2; exit 1\\n' >bin/mariadb; chmod +x bin/mariadb`);
+    const shell = ["env", `PATH=${root}/bin:${process.env.PATH}`, "sh"];
+    const withClient = new LocalHost({ shell, facts: localFacts(root) });
+    const { fail } = await withClient.run("mysql_db", { name: "shop", config_file: secret });
+    expect(fail).toContain("by a link that others can put into");
+    expect(fail).not.toMatch(/^secret$/m);
   });
 
   test("a diff does not show what his link leads to", async () => {

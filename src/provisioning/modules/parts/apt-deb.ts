@@ -1,4 +1,5 @@
 /** apt's deb argument: a package file that lies on the host, or an address that it is fetched from. */
+
 import type { Step } from "../../host/step.ts";
 import { namedLines } from "../../module-kit/answers.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
@@ -7,9 +8,11 @@ import { hostPath } from "../../module-kit/host-path.ts";
 import { download } from "../../module-kit/http-request.ts";
 import type { Answered, ModuleContext, Plan } from "../../module-kit/module.ts";
 import { nothing, refuse } from "../../module-kit/plan.ts";
+import { distrustIn, vetFirstSh } from "../../module-kit/vet-paths.ts";
 import { type AptOptions, aptGet, aptStep } from "./apt-command.ts";
 
 interface DebState {
+  readonly distrust?: string | undefined;
   /** Undefined: there is no such package file. */
   readonly name: string | undefined;
   readonly version: string;
@@ -52,8 +55,9 @@ export function askDeb(args: DebArgs, context: ModuleContext) {
   if (args.deb === undefined) return {};
   const url = addressOf(args);
   const drop = url === undefined ? "never" : context.check ? "always" : "needless";
+  const vetting = url === undefined ? vetFirstSh({ files: [fileOf(args, context)] }) : "";
   if (url === undefined || context.round > 1)
-    return { file: { of: "script", sh: debSh, args: [fileOf(args, context), drop] } as const };
+    return { file: { of: "script", sh: vetting + debSh, args: [fileOf(args, context), drop] } as const };
   if (context.round === 0) return {};
   return { fetched: download(url, { timeoutMs: fetchLimitMs }) };
 }
@@ -70,6 +74,7 @@ export function readDeb({ file, fetched }: Answered<ReturnType<typeof askDeb>>):
   if (file === undefined) return { known: "nothing" };
   const said = namedLines(file);
   const state = {
+    distrust: distrustIn(file),
     name: said.one("name") || undefined,
     version: said.one("version"),
     installed: said.one("installed"),
@@ -111,6 +116,7 @@ const removeAfterSh = `f=$1; shift; ${cleanUpSh('rm -f -- "$f"')}; "$@"`;
 function planInstall(args: DebArgs, state: DebState, context: ModuleContext): Plan {
   const file = fileOf(args, context);
   const isFetched = addressOf(args) !== undefined;
+  if (state.distrust !== undefined) return refuse(state.distrust);
   if (state.name === undefined) return refuse(`"${args.deb}" is not a package file`);
   if (state.installed === state.version) return nothing;
   const why = `install ${state.name}`;
