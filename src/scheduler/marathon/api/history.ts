@@ -2,7 +2,9 @@
  * What happened lately to each app and its instances, in words, as the events told it. For people who look at an app: it is
  * kept in memory alone, and the next leader begins anew.
  */
+
 import type { JsonValue } from "../../../base/json.ts";
+import { repeatedStateMessage } from "../../mesos/protocol/task.ts";
 import type { MarathonEvent } from "../core/draft.ts";
 import { replacementEvent } from "../core/kill.ts";
 import { checksOf } from "../core/readiness.ts";
@@ -40,7 +42,7 @@ export class History {
     const { eventType, timestamp } = event;
     if (eventType === "status_update_event") {
       // That Mesos was asked again says nothing of the instance.
-      const message = textOf(event["message"]).replace(/^Reconciliation: Latest task state$/, "");
+      const message = event["message"] === repeatedStateMessage ? "" : textOf(event["message"]);
       this.#status = { taskId: textOf(event["taskId"]), message };
       return;
     }

@@ -1,5 +1,5 @@
 /** What is known of a task, on request. */
-import { isTerminal, type TaskState } from "../protocol/task.ts";
+import { isTerminal, repeatedStateMessage, type TaskState } from "../protocol/task.ts";
 import type { Framework, MesosTask } from "./cluster-state.ts";
 import { forFramework, settleTask, statusOfMaster, tell } from "./tasks.ts";
 import type { Turn } from "./turn.ts";
@@ -44,7 +44,7 @@ function tellState(turn: Turn, framework: Framework, task: MesosTask, state: Tas
     agentId: task.agentId,
     state: forFramework(framework, state),
     reason: "REASON_RECONCILIATION",
-    message: whyEnded ?? "Reconciliation: Latest task state",
+    message: whyEnded ?? repeatedStateMessage,
     healthy: last?.healthy,
   });
   if (last?.container_status !== undefined) status.container_status = last.container_status;

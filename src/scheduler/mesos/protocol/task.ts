@@ -271,3 +271,6 @@ export type TaskStatus = z.infer<typeof wholeStatusSchema>;
 
 /** Ids of tasks are a framework's own. */
 export const taskKey = (frameworkId: string, taskId: string): string => `${frameworkId}\0${taskId}`;
+
+/** The message of an update that only repeats a state, as Mesos words it. Marathon's events carry no reason to tell it by. */
+export const repeatedStateMessage = "Reconciliation: Latest task state";
