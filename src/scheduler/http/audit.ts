@@ -1,6 +1,7 @@
 /**
- * Who asked for which change, and what came of it: one line of the daemon's log each, `audit {…}` in JSON. Neither bodies
- * nor queries, as they may hold secrets. `provision logs marathon mesos-master --grep audit` reads them all.
+ * Who asked for which change, and what came of it, and who came with a wrong password: one line of the daemon's log each,
+ * `audit {…}` in JSON. Neither bodies nor queries, as they may hold secrets.
+ * `provision logs marathon mesos-master --grep audit` reads them all.
  */
 import { posix } from "node:path";
 import { compact } from "../../base/compact.ts";
@@ -22,7 +23,8 @@ export class AuditLog {
   }
 
   note(request: HttpRequest, { status, call }: HttpResponse): void {
-    if (isReading(request, call) || this.#isOneOfMany(status, request.user?.name)) return;
+    const isGuess = status === 401 && request.header("authorization") !== undefined;
+    if ((isReading(request, call) && !isGuess) || this.#isOneOfMany(status, request.user?.name)) return;
     const entry = compact({
       time: new Date().toISOString(),
       user: request.user?.name,

@@ -24,6 +24,18 @@ test("whoever is refused by the thousand, and however, pushes out nothing that o
   expect(log).toHaveLength(2);
 });
 
+test.each([
+  ["Basic d3Jvbmc=", 401, 1],
+  ["Basic cmlnaHQ=", 200, 0],
+  [undefined, 401, 0],
+])("of a reader who shows %s and gets %d there are %d lines", (shown, status, lines) => {
+  const log: string[] = [];
+  const header = (name: string) => (name === "authorization" ? shown : undefined);
+  new AuditLog((line) => log.push(line)).note(Object.assign(asked(), { method: "GET", header }), { status });
+  expect(log).toHaveLength(lines);
+  expect(log.join()).not.toContain("Basic");
+});
+
 test("a long tale of where a request came from does not hide the address that our own daemon saw", () => {
   const log: string[] = [];
   const header = () => `${"10.0.0.1, ".repeat(1_000)}192.0.2.7`;
