@@ -840,6 +840,34 @@ describe("what the roles lay down", () => {
     expect(evaluateCondition("zookeeper_speaks_tls", span, context)).toBe(speaksTls);
   });
 
+  test.each([
+    { what: "is new", before: "", trusts: "masters" },
+    {
+      what: "admits masters alone",
+      before: "secureClientPort=2181\nssl.trustStore.location=/t/masters.pem",
+      trusts: "masters",
+    },
+    {
+      what: "admits slaves",
+      before: "secureClientPort=2181\nssl.trustStore.location=/t/ca.pem",
+      trusts: "ca",
+    },
+    { what: "speaks plain text", before: "clientPort=2181", trusts: "ca" },
+  ])("before the slaves' turn, an ensemble that $what takes clients of $trusts.pem", ({ before, trusts }) => {
+    const links = before === "" ? "" : `# Written by provision\n${before}`;
+    const vars = { ...builtin, cluster_tls: true };
+    const cluster: Cluster = {
+      masters: 3,
+      slaves: 1,
+      vars,
+      serviceManager: "systemd",
+      links,
+      logs: [1, 1, 1],
+    };
+    const isSo = `zookeeper_tls_config["ssl.trustStore.location"] == "/etc/provision/tls/${trusts}.pem"`;
+    expect(evaluateCondition(isSo, masters.span, contextOf(cluster, "master1", rolesOf(masters)))).toBe(true);
+  });
+
   test("an older haproxy-bridge is not told of authorities by a run that does not bring a newer one", () => {
     const tasks = rolesOf(masters).flatMap((role) => [...tasksOf(role.tasks)]);
     const guard = tasks.find((task) => textOf(argument(task, "that")).includes("haproxy_acme_known"));

@@ -80,6 +80,11 @@ async function answerOn(name: string, port: number, path: string): Promise<strin
   return [...lines, ...(lines[0]?.includes(" 200 ") ? ["fine"] : [])].join("\n");
 }
 
+async function zooKeeperTells(name: string): Promise<string> {
+  const client = `openssl s_client -quiet -connect ${address("master1")}:2181 -cert /etc/provision/tls/host.pem`;
+  return (await linesOf(name, `echo srvr | sudo timeout 20 ${client} 2>&1`)).join("\n");
+}
+
 async function answersOn(name: string, port: number, path: string, wanted = /fine$/): Promise<void> {
   const deadline = performance.now() + appTimeoutMs;
   for (;;) {
@@ -261,6 +266,11 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
 
   test("strangers are refused, and not left to wait, on every port that the cluster keeps to itself", async () => {
     expect(await knocks()).toEqual(refused);
+  });
+
+  test("ZooKeeper speaks with masters, and not with a slave that shows its certificate", async () => {
+    expect(await zooKeeperTells("master2")).toContain("Mode:");
+    expect(await zooKeeperTells("slave1")).toContain("alert");
   });
 
   test("a plain container gets to apps, and to nothing of the cluster on its own host and on others", async () => {
@@ -524,6 +534,7 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
     await changeOver("closing the cluster");
     expect(await knocks()).toEqual(refused);
     expect(await answerOn("master1", 8080, "/v2/apps")).toMatch(/fine$/);
+    expect(await zooKeeperTells("slave1")).toContain("alert");
     await vi.waitFor(async () => expect(await diagnosisOf(inventoryArgs())).toEqual([]), settling);
   });
 });

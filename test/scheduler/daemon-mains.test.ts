@@ -146,12 +146,15 @@ describe("a master", () => {
 describe("an agent", () => {
   test.each([
     ["m:7", 7, ["daemon"]],
-    ["zk://z:2181/own", 5050, ["daemon", "client"]],
+    ["zk://z:2181/own", 5050, ["client", "daemon"]],
   ])("finds its master by %s", async (master, port, ends) => {
     played.put("/own/json.info_0000000001", encodeMasterInfo(info("A")), { ephemeralOwner: 1n });
     const { options, stop } = await started(agentMain, runAgent, `--work_dir=${dir} --master=${master}`);
-    const leader = await new Promise((resolve) => options.leaders.watch(resolve));
-    expect([leader, await stop(), closed]).toMatchObject([{ port }, 0, ends]);
+    const leader = Promise.withResolvers();
+    const unwatch = options.leaders.watch(leader.resolve);
+    expect(await leader.promise).toMatchObject({ port });
+    await unwatch();
+    expect([await stop(), closed]).toEqual([0, ends]);
   });
 
   test("that is not told of masters ends with 1", async () => {

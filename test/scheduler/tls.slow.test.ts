@@ -42,7 +42,7 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
   let [masterPort, slavePort, marathonPort, followerPort]: (number | undefined)[] = [];
 
   beforeAll(async () => {
-    zookeeper = await startZooKeeper({ size: 3, tls: master });
+    zookeeper = await startZooKeeper({ size: 3, tls: master, admitsSlaves: true });
     [masterPort, slavePort, marathonPort, followerPort] = await freePorts(4);
     const zk = `zk://${zookeeper.connectString}`;
     const mesos = ["--ip=127.0.0.1", "--hostname=localhost"];
@@ -65,7 +65,7 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
       new DaemonUnderTest("mesos-slave", [
         ...mesos,
         `--port=${slavePort}`,
-        `--master=${zk}/mesos`,
+        `--masters=127.0.0.1:${masterPort}`,
         `--tls_dir=${slave}`,
         `--work_dir=${authority.folder}/agent`,
         "--resources=cpus:1;mem:64;disk:64",
@@ -458,6 +458,18 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
     await vi.waitFor(async () => expect(await shown()).not.toBe(before), { timeout: 10_000 });
   });
 });
+
+test.skipIf(because(whyNoZooKeeper))(
+  "once all slaves ask the masters, ZooKeeper admits none of them",
+  async () => {
+    const zookeeper = await startZooKeeper({ tls: master });
+    onTestFinished(() => zookeeper.stop());
+    const told = Promise.withResolvers<string>();
+    const client = ZooKeeperClient.open({ servers: zookeeper.servers, tls: of(slave), log: told.resolve });
+    expect(await told.promise).toContain("refuses this host's certificate");
+    await client.close();
+  },
+);
 
 describe.skipIf(because(whyNoZooKeeper))("a cluster that goes back to plain text", () => {
   test("nodes of its certificates belong to all again once somebody leads without one", async () => {

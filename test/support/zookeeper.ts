@@ -58,6 +58,8 @@ interface EnsembleOptions {
   readonly tls?: string;
   /** As while a cluster changes over to TLS or back: plain text is taken as well, and access lists are not looked at. */
   readonly isChanging?: boolean;
+  /** As until a run has reached all slaves. */
+  readonly admitsSlaves?: boolean;
   /** Of the JVM. Usually those with which it starts soonest; without its second compiler it encrypts many times slower. */
   readonly javaOptions?: readonly string[];
 }
@@ -69,6 +71,7 @@ export async function startZooKeeper({
   tickMs = 500,
   tls,
   isChanging = false,
+  admitsSlaves = isChanging,
   javaOptions = ["-Xmx96m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto"],
 }: EnsembleOptions = {}): Promise<ZooKeeperEnsemble> {
   const asked = isChanging ? undefined : tls;
@@ -88,6 +91,7 @@ export async function startZooKeeper({
         peers,
         tls,
         isChanging,
+        admitsSlaves,
         javaOptions,
         electionPort: port(size + 2 * index + 1),
       }),
@@ -130,17 +134,18 @@ interface ServerPlan {
   readonly electionPort: number;
   readonly tls: string | undefined;
   readonly isChanging: boolean;
+  readonly admitsSlaves: boolean;
   readonly javaOptions: readonly string[];
 }
 
 /** As the role zookeeper has them. */
-const tlsSettings = (folder: string): readonly string[] => [
+const tlsSettings = (folder: string, admitsSlaves: boolean): readonly string[] => [
   "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
   "authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider",
   "sslQuorum=true",
   ...["ssl", "ssl.quorum"].flatMap((which) => [
     `${which}.keyStore.location=${folder}/host.pem`,
-    `${which}.trustStore.location=${folder}/${which === "ssl" ? "ca" : "masters"}.pem`,
+    `${which}.trustStore.location=${folder}/${which === "ssl" && admitsSlaves ? "ca" : "masters"}.pem`,
     `${which}.hostnameVerification=false`,
   ]),
 ];
@@ -155,7 +160,7 @@ async function prepareServer(plan: ServerPlan): Promise<ZooKeeperTestServer> {
     `dataDir=${join(dir, "data")}`,
     `${portSetting}=${port}`,
     `${portSetting}Address=127.0.0.1`,
-    ...(tls === undefined ? [] : tlsSettings(tls)),
+    ...(tls === undefined ? [] : tlsSettings(tls, plan.admitsSlaves)),
     ...(isChanging ? ["portUnification=true", "client.portUnification=true", "skipACL=yes"] : []),
     "initLimit=50",
     "syncLimit=10",

@@ -53,6 +53,33 @@
     mode: "0644"
   notify: restart mesos-slave
 
+- name: the addresses of masters that this run leaves out
+  setup:
+    gather_subset: ["!all", network]
+  delegate_to: "{{ item }}"
+  delegate_facts: true
+  loop: "{{ mesos_slave_masters_unknown }}"
+  run_once: true
+  ignore_unreachable: true
+  when: mesos_tls_dir != "" and ansible_limit is defined
+
+# While a master is silent, its address stays what it was.
+- name: whom it asks who leads, as ZooKeeper admits no slave
+  copy:
+    content: "{{ mesos_slave_masters }}\n"
+    dest: /etc/mesos/masters
+    mode: "0644"
+    force: "{{ mesos_slave_masters_unknown | length == 0 }}"
+  notify: restart mesos-slave
+  when: mesos_tls_dir != ""
+
+- name: in plain text it asks ZooKeeper
+  file:
+    path: /etc/mesos/masters
+    state: absent
+  notify: restart mesos-slave
+  when: mesos_tls_dir == ""
+
 - name: flags
   copy:
     content: "{{ item.value }}\n"

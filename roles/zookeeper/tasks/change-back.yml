@@ -8,25 +8,17 @@
     quiet: true
 
 - name: servers take plain text as well
-  template:
-    src: zoo.cfg.hbs
-    dest: /etc/zookeeper/conf/zoo.cfg
-    mode: "0644"
+  import_tasks: configure.yml
   vars:
     zookeeper_link: both
-  notify: restart zookeeper
 
 - name: all of them take it
   meta: flush_handlers
 
 - name: servers speak plain text to each other
-  template:
-    src: zoo.cfg.hbs
-    dest: /etc/zookeeper/conf/zoo.cfg
-    mode: "0644"
+  import_tasks: configure.yml
   vars:
     zookeeper_link: listening
-  notify: restart zookeeper
 
 - name: no link between them is locked
   meta: flush_handlers

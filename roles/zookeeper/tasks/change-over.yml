@@ -14,25 +14,17 @@
     mode: "0644"
 
 - name: servers take TLS from each other
-  template:
-    src: zoo.cfg.hbs
-    dest: /etc/zookeeper/conf/zoo.cfg
-    mode: "0644"
+  import_tasks: configure.yml
   vars:
     zookeeper_link: listening
-  notify: restart zookeeper
 
 - name: all of them do
   meta: flush_handlers
 
 - name: servers speak TLS to each other
-  template:
-    src: zoo.cfg.hbs
-    dest: /etc/zookeeper/conf/zoo.cfg
-    mode: "0644"
+  import_tasks: configure.yml
   vars:
     zookeeper_link: both
-  notify: restart zookeeper
 
 - name: every link between them is locked
   meta: flush_handlers

@@ -1,20 +1,20 @@
 # The end of a change over, or back: only once every host has been through this run, and speaks as all will.
 - name: which hosts may still speak otherwise
   debug:
-    msg: "{{ 'plain text' if zookeeper_tls else 'TLS' }} is taken until a run has reached {{ zookeeper_awaited | join(', ') }}"
+    msg: >-
+      {{ "TLS is taken" if not zookeeper_tls else "plain text is taken" if zookeeper_takes_plain | bool else "ZooKeeper admits slaves" }}
+      until a run has reached {{ zookeeper_awaited | join(", ") }}
   run_once: true
   when: >-
-    (zookeeper_tls and zookeeper_takes_plain | bool or zookeeper_left_locked | length > 0) and zookeeper_awaited | length > 0
+    (zookeeper_tls and (zookeeper_takes_plain | bool or zookeeper_admitted_slaves | bool) or zookeeper_left_locked | length > 0)
+    and zookeeper_awaited | length > 0
 
-- name: ZooKeeper takes TLS alone
-  template:
-    src: zoo.cfg.hbs
-    dest: /etc/zookeeper/conf/zoo.cfg
-    mode: "0644"
+- name: ZooKeeper takes TLS alone, and of masters
+  import_tasks: configure.yml
   vars:
     zookeeper_link: locked
-  notify: restart zookeeper
-  when: zookeeper_tls and zookeeper_takes_plain | bool and zookeeper_awaited | length == 0
+    zookeeper_awaits_slaves: false
+  when: zookeeper_tls and (zookeeper_takes_plain | bool or zookeeper_admitted_slaves | bool) and zookeeper_awaited | length == 0
 
 - name: nobody is let in by plain text any more
   file:

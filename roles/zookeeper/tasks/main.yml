@@ -89,15 +89,7 @@
   include_tasks: change-back.yml
   when: not zookeeper_tls and zookeeper_speaks_tls | bool and not ansible_check_mode
 
-- name: zoo.cfg names every server
-  template:
-    src: zoo.cfg.hbs
-    dest: /etc/zookeeper/conf/zoo.cfg
-    # Keys of TLS are opened by passwords.
-    group: "{{ 'zookeeper' if zookeeper_is_secret else omit }}"
-    mode: "{{ '0640' if zookeeper_is_secret else '0644' }}"
-  diff: "{{ not zookeeper_is_secret }}"
-  notify: restart zookeeper
+- import_tasks: configure.yml
 
 - name: myid is this server's zoo_id
   copy:

@@ -18,13 +18,9 @@
   when: zookeeper_left_locked | length > 0 and not ansible_check_mode
 
 - name: ZooKeeper speaks plain text alone
-  template:
-    src: zoo.cfg.hbs
-    dest: /etc/zookeeper/conf/zoo.cfg
-    mode: "0644"
+  import_tasks: configure.yml
   vars:
     zookeeper_link: plain
-  notify: restart zookeeper
   when: zookeeper_left_locked | length > 0
 
 - name: so do its programs

@@ -83,14 +83,18 @@ zookeeper_awaited: >-
   {{ awaited.list }}
 
 zookeeper_port_setting: "{{ 'secureClientPort' if zookeeper_link == 'locked' else 'clientPort' }}"
-# Clients are masters and slaves, servers are masters alone. Until the end of a change some masters have no certificate to
-# show, and whichever leads must write what others made: so long access lists do not count.
+# Whom ZooKeeper admits can take over the session of a leader, and end it. So slaves are admitted only until all of them
+# ask the masters instead.
+zookeeper_admitted_slaves: "{{ zookeeper_said | select('search', 'ssl.trustStore.location=.*/ca.pem') | list | length > 0 }}"
+zookeeper_awaits_slaves: "{{ zookeeper_admitted_slaves }}"
+# Until the end of a change some masters have no certificate to show, and whichever leads must write what others made: so
+# long access lists do not count.
 zookeeper_tls_config: >-
   {{ {} if zookeeper_link == "plain" else {
     "serverCnxnFactory": "org.apache.zookeeper.server.NettyServerCnxnFactory",
     "authProvider.x509": "org.apache.zookeeper.server.auth.X509AuthenticationProvider",
     "ssl.keyStore.location": zookeeper_certificate,
-    "ssl.trustStore.location": "/etc/provision/tls/ca.pem",
+    "ssl.trustStore.location": "/etc/provision/tls/" ~ ("masters.pem" if zookeeper_link == "locked" and not zookeeper_awaits_slaves | bool else "ca.pem"),
     "ssl.hostnameVerification": "false",
     "ssl.quorum.keyStore.location": zookeeper_certificate,
     "ssl.quorum.trustStore.location": "/etc/provision/tls/masters.pem",

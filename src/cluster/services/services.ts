@@ -84,6 +84,7 @@ export const services: readonly Service[] = [
     health: { by: "http", port: usualPorts.agent, path: "/health" },
     configuration: [
       "/etc/mesos/zk",
+      "/etc/mesos/masters",
       "/etc/default/mesos",
       "/etc/default/mesos-slave",
       "/etc/mesos-slave/*",

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { requestJson } from "../../../src/scheduler/http/request-json.ts";
+import { askMasters } from "../../../src/scheduler/mesos/agent/ask-masters.ts";
 import {
   zookeeperElectorate,
   zookeeperLeaders,
@@ -22,89 +23,97 @@ afterEach(async () => {
 });
 
 describe.skipIf(because(whyNoZooKeeper))("three masters on a real ZooKeeper", () => {
-  test("the leader goes away, another leads, the tasks go on", async () => {
-    const ensemble = await startZooKeeper();
-    cleanups.push(() => ensemble.stop());
-    const { servers } = parseZooKeeperAddress(`zk://${ensemble.connectString}/mesos`);
-    const open = (): ZooKeeperClient => {
-      const client = ZooKeeperClient.open({ servers });
-      cleanups.push(() => client.close());
-      return client;
-    };
-    const cluster = new StageCluster();
-    const path = "/mesos";
-    const log = (line: string): void => void cluster.lines.push(line);
-    for (let index = 0; index < 3; index++) {
-      const client = open();
-      const electorate = zookeeperElectorate({ client, path, log });
-      const store = new ZooKeeperStore({
-        client,
-        root: "/mesos/registry",
-        guard: () => electorate.ownPath(),
+  test.each(["ZooKeeper", "the masters"])(
+    "the leader goes away, the agent hears of the next from %s, the tasks go on",
+    async (teller) => {
+      const ensemble = await startZooKeeper();
+      cleanups.push(() => ensemble.stop());
+      const { servers } = parseZooKeeperAddress(`zk://${ensemble.connectString}/mesos`);
+      const open = (): ZooKeeperClient => {
+        const client = ZooKeeperClient.open({ servers });
+        cleanups.push(() => client.close());
+        return client;
+      };
+      const cluster = new StageCluster();
+      const path = "/mesos";
+      const log = (line: string): void => void cluster.lines.push(line);
+      for (let index = 0; index < 3; index++) {
+        const client = open();
+        const electorate = zookeeperElectorate({ client, path, log });
+        const store = new ZooKeeperStore({
+          client,
+          root: "/mesos/registry",
+          guard: () => electorate.ownPath(),
+        });
+        await cluster.master({ electorate, store });
+      }
+      cleanups.push(() => cluster.stop());
+      const leading = (): RunningMaster[] => cluster.masters.filter(({ isLeading }) => isLeading);
+      await cluster.until(() => leading().length === 1);
+      const masters = cluster.masters.map(({ port }) => ({ host: "127.0.0.1", port }));
+      const leaders =
+        teller === "ZooKeeper"
+          ? zookeeperLeaders({ client: open(), path, log })
+          : askMasters({ masters, tls: undefined, whereRefused: undefined, log });
+      const agent = await cluster.agent({ leaders });
+      await cluster.until(() => agent.agentId !== undefined);
+      const [first] = leading();
+      if (first === undefined) throw new Error("no leader");
+
+      const other = cluster.masters.find((master) => master !== first);
+      const mastersShown = async () => {
+        const { json } = await requestJson({ url: `${agent.url}/ui/mesos/masters` });
+        return (json as unknown as { masters?: { port: number; leads: boolean }[] }).masters ?? [];
+      };
+      // The others stand, and hear who leads, each in its own time.
+      await cluster.until(
+        async () =>
+          (await mastersShown()).length === 3 &&
+          (await requestJson({ url: `${other?.url}/state` })).status === 307,
+      );
+      expect((await requestJson({ url: `${agent.url}/ui/mesos/zookeeper` })).json).toMatchObject({
+        servers: [{ mode: "standalone", nodes: expect.any(Number) as unknown }],
       });
-      await cluster.master({ electorate, store });
-    }
-    cleanups.push(() => cluster.stop());
-    const leading = (): RunningMaster[] => cluster.masters.filter(({ isLeading }) => isLeading);
-    await cluster.until(() => leading().length === 1);
-    const agent = await cluster.agent({ leaders: zookeeperLeaders({ client: open(), path, log }) });
-    await cluster.until(() => agent.agentId !== undefined);
-    const [first] = leading();
-    if (first === undefined) throw new Error("no leader");
+      const redirected = await requestJson({ url: `${other?.url}/state` });
+      expect([redirected.status, redirected.headers.location]).toEqual([
+        307,
+        `//127.0.0.1:${first.port}/state`,
+      ]);
 
-    const other = cluster.masters.find((master) => master !== first);
-    const mastersShown = async () => {
-      const { json } = await requestJson({ url: `${agent.url}/ui/mesos/masters` });
-      return (json as unknown as { masters?: { port: number; leads: boolean }[] }).masters ?? [];
-    };
-    // The others stand, and hear who leads, each in its own time.
-    await cluster.until(
-      async () =>
-        (await mastersShown()).length === 3 &&
-        (await requestJson({ url: `${other?.url}/state` })).status === 307,
-    );
-    expect((await requestJson({ url: `${agent.url}/ui/mesos/zookeeper` })).json).toMatchObject({
-      servers: [{ mode: "standalone", nodes: expect.any(Number) as unknown }],
-    });
-    const redirected = await requestJson({ url: `${other?.url}/state` });
-    expect([redirected.status, redirected.headers.location]).toEqual([
-      307,
-      `//127.0.0.1:${first.port}/state`,
-    ]);
+      expect((await mastersShown()).filter(({ leads }) => leads)).toMatchObject([{ port: first.port }]);
 
-    expect((await mastersShown()).filter(({ leads }) => leads)).toMatchObject([{ port: first.port }]);
+      for (const { url } of [...cluster.masters, agent]) {
+        const { status, headers } = await requestBytes({ url: `${url}/` });
+        expect([status, headers["content-type"]]).toEqual([200, "text/html; charset=utf-8"]);
+      }
 
-    for (const { url } of [...cluster.masters, agent]) {
-      const { status, headers } = await requestBytes({ url: `${url}/` });
-      expect([status, headers["content-type"]]).toEqual([200, "text/html; charset=utf-8"]);
-    }
+      const framework = new TestFramework(first.url);
+      cleanups.push(() => Promise.resolve(framework.close()));
+      await framework.subscribe();
+      framework.launch({ id: "t1", command: { value: "echo $$ >>starts; sleep 1000" } });
+      await framework.state("t1", "TASK_RUNNING");
+      const agentId = agent.agentId;
 
-    const framework = new TestFramework(first.url);
-    cleanups.push(() => Promise.resolve(framework.close()));
-    await framework.subscribe();
-    framework.launch({ id: "t1", command: { value: "echo $$ >>starts; sleep 1000" } });
-    await framework.state("t1", "TASK_RUNNING");
-    const agentId = agent.agentId;
-
-    await first.stop();
-    const next = async (): Promise<RunningMaster | undefined> => {
-      await cluster.until(() => leading().some((master) => master !== first), 15_000);
-      return leading().find((master) => master !== first);
-    };
-    const second = await next();
-    if (second === undefined) throw new Error("no second leader");
-    await framework.subscribe(second.url);
-    await cluster.until(async () => {
-      const { json } = await requestJson({ url: `${second.url}/slaves` });
-      const { slaves } = json as unknown as { slaves: { id: string; active: boolean }[] };
-      return slaves.some(({ id, active }) => id === agentId && active);
-    });
-    framework.statuses.length = 0;
-    await framework.call({ type: "RECONCILE", reconcile: { tasks: [] } });
-    expect((await framework.state("t1", "TASK_RUNNING")).agent_id?.value).toBe(agentId);
-    const starts = readFileSync(join(await sandboxOf(agent, "t1"), "starts"), "utf8");
-    expect(starts.trim().split("\n")).toHaveLength(1);
-  });
+      await first.stop();
+      const next = async (): Promise<RunningMaster | undefined> => {
+        await cluster.until(() => leading().some((master) => master !== first), 15_000);
+        return leading().find((master) => master !== first);
+      };
+      const second = await next();
+      if (second === undefined) throw new Error("no second leader");
+      await framework.subscribe(second.url);
+      await cluster.until(async () => {
+        const { json } = await requestJson({ url: `${second.url}/slaves` });
+        const { slaves } = json as unknown as { slaves: { id: string; active: boolean }[] };
+        return slaves.some(({ id, active }) => id === agentId && active);
+      });
+      framework.statuses.length = 0;
+      await framework.call({ type: "RECONCILE", reconcile: { tasks: [] } });
+      expect((await framework.state("t1", "TASK_RUNNING")).agent_id?.value).toBe(agentId);
+      const starts = readFileSync(join(await sandboxOf(agent, "t1"), "starts"), "utf8");
+      expect(starts.trim().split("\n")).toHaveLength(1);
+    },
+  );
 });
 
 describe("a master that may lead no longer by its own clock", () => {

@@ -16,6 +16,10 @@ export const agentFlags = {
     kind: "text",
     summary: "where the masters are: zk://host1:2181,host2:2181/mesos, or host:port of one",
   },
+  masters: {
+    kind: "list",
+    summary: "host:port of each master: they are asked who leads, and ZooKeeper is not",
+  },
   zk_session_timeout: { kind: "duration", summary: "session with ZooKeeper", default: "10secs" },
   ...addressFlags,
   port: { kind: "port", summary: "port to listen on", default: String(usualPorts.agent) },
@@ -109,7 +113,7 @@ export const agentSpec: DaemonSpec<typeof agentFlags> = {
   flagFolder: "mesos-slave",
   defaultFiles: ["mesos", "mesos-slave"],
   shortNames: { MASTER: "master", IP: "ip", PORT: "port", LOGS: "log_dir" },
-  lastResorts: { master: "mesos/zk" },
+  lastResorts: { master: "mesos/zk", masters: "mesos/masters" },
   withoutEffect: [
     "agent_subsystems",
     "appc_simple_discovery_uri_prefix",

@@ -5,8 +5,8 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { parseJson } from "../../../base/parse-json.ts";
 import type { FlagValues } from "../../daemon-spec.ts";
-import { HostTls } from "../../host-tls.ts";
-import { type DaemonEnvironment, type DaemonProcess, runDaemon } from "../../run-daemon.ts";
+import { HostTls, type TlsPeers } from "../../host-tls.ts";
+import { type DaemonEnvironment, runDaemon } from "../../run-daemon.ts";
 import { ZooKeeperClient } from "../../zookeeper/zookeeper-client.ts";
 import { readZooKeeperFlag } from "../../zookeeper/zookeeper-flag.ts";
 import { addressesOf, fixedMasterInfo } from "../daemon/addresses.ts";
@@ -14,10 +14,11 @@ import { fixedLeader, type LeaderSource, type Log } from "../daemon/coordination
 import { openLog } from "../daemon/log-file.ts";
 import { zookeeperLeaders } from "../daemon/zookeeper-coordination.ts";
 import { parseAttributes } from "../protocol/attributes.ts";
-import { mesosVersion } from "../protocol/master-info.ts";
+import { masterHostPort, mesosVersion } from "../protocol/master-info.ts";
 import { parseResources } from "../protocol/resources.ts";
 import { WireError } from "../protocol/wire.ts";
 import type { AgentOptions } from "./agent-options.ts";
+import { askMasters } from "./ask-masters.ts";
 import { loginsIn } from "./docker-image.ts";
 import { type agentFlags, agentSpec } from "./flags.ts";
 import { logLimitsOf } from "./logger-module.ts";
@@ -35,31 +36,42 @@ export const agentMain = (argv: readonly string[], env: DaemonEnvironment): Prom
       const options = optionsOf(values);
       const { log, path } = openLog("mesos-slave", values.log_dir);
       const tls = HostTls.in(values.tls_dir);
-      const leaders = leadersOf(values, { tls, log, onEnd });
+      const leaders = leadersOf(values, tls?.masters, log);
       const { stop } = await runAgent({ ...options, flags: texts, logFile: path, leaders, tls, log });
       onEnd(stop);
     },
   });
 
-interface Around extends Pick<DaemonProcess, "onEnd"> {
-  readonly tls: HostTls | undefined;
-  readonly log: Log;
+function leadersOf(flags: Flags, tls: TlsPeers | undefined, log: Log): LeaderSource {
+  const named =
+    flags.master === undefined ? undefined : leadersAt(flags.master, flags.zk_session_timeout, tls, log);
+  const masters = (flags.masters ?? []).map((text) => masterHostPort(fixedMasterInfo(text, "masters")));
+  if (masters.length > 0) return askMasters({ masters, tls, whereRefused: named, log });
+  if (named !== undefined) return named;
+  throw new ProvisionError({
+    code: "bad-flag",
+    action: "start mesos-slave",
+    state: "it is not said where the masters are",
+    fix: "--master=zk://host1:2181,host2:2181/mesos, or the same in /etc/mesos/zk",
+  });
 }
 
-function leadersOf(flags: Flags, { tls, log, onEnd }: Around): LeaderSource {
-  if (flags.master === undefined)
-    throw new ProvisionError({
-      code: "bad-flag",
-      action: "start mesos-slave",
-      state: "it is not said where the masters are",
-      fix: "--master=zk://host1:2181,host2:2181/mesos, or the same in /etc/mesos/zk",
-    });
-  if (!flags.master.includes("/")) return fixedLeader(fixedMasterInfo(flags.master));
-  const { servers, path, auth } = readZooKeeperFlag("master", flags.master);
-  const sessionTimeoutMs = flags.zk_session_timeout;
-  const client = ZooKeeperClient.open({ servers, auth, tls: tls?.masters, sessionTimeoutMs, log });
-  onEnd(() => client.close());
-  return zookeeperLeaders({ client, path, log });
+/** ZooKeeper is dialled only while somebody watches. */
+function leadersAt(
+  master: string,
+  sessionTimeoutMs: number,
+  tls: TlsPeers | undefined,
+  log: Log,
+): LeaderSource {
+  if (!master.includes("/")) return fixedLeader(fixedMasterInfo(master));
+  const { servers, path, auth } = readZooKeeperFlag("master", master);
+  return {
+    watch(onLeader) {
+      const client = ZooKeeperClient.open({ servers, auth, tls, sessionTimeoutMs, log });
+      const unwatch = zookeeperLeaders({ client, path, log }).watch(onLeader);
+      return () => unwatch().then(() => client.close());
+    },
+  };
 }
 
 export function optionsOf(flags: Flags): Omit<AgentOptions, "leaders" | "log" | "tls"> {

@@ -85,14 +85,14 @@ function ownIp(): string {
 }
 
 /** `host:port` of a master that is not found through ZooKeeper. */
-export function fixedMasterInfo(text: string): MasterInfo {
+export function fixedMasterInfo(text: string, flag = "master"): MasterInfo {
   const [, host, port] = /^(?:\w+@)?([^\s:/]+)(?::(\d+))?$/.exec(text.trim()) ?? [];
   if (host === undefined)
     throw new ProvisionError({
       code: "bad-flag",
-      action: 'read flag "master"',
+      action: `read flag "${flag}"`,
       state: `"${text}" is no address of a master`,
-      fix: "write it like --master=zk://host1:2181,host2:2181/mesos or --master=host:5050",
+      fix: `write it like --master=zk://host1:2181,host2:2181/mesos or --${flag}=host:5050`,
     });
   const number = Number(port ?? usualPorts.master);
   return {

@@ -5,6 +5,8 @@ import type { MasterInfo } from "../protocol/master-info.ts";
 export interface Electorate {
   /** Stands until `withdraw`. `watcher` is told of every change, in order; `elected` at most once, then `deposed`. */
   stand(own: MasterInfo, watcher: ElectionWatcher): Candidacy;
+  /** Whether it hears nothing of the election just now. Left out where a master stands alone. */
+  isCutOff?(): boolean;
   /** All that stand, for show. Left out where a master stands alone. */
   contenders?(): Promise<readonly MasterInfo[]>;
   /** The servers that hold the election, for show as well. */

@@ -29,6 +29,7 @@ export function zookeeperElectorate(where: InZooKeeper): ZooKeeperElectorate {
   let standing: LeaderElection | undefined;
   return {
     ownPath: () => standing?.ownPath,
+    isCutOff: () => !where.client.isConnected,
     contenders: () => readContenders(where),
     servers: () => where.client.askServers(),
     stand(own, watcher) {

@@ -6,13 +6,14 @@ import { recordStreamResponse } from "../../http/record-stream.ts";
 import { callerOf } from "../../http/refuse-caller.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { type HttpResponse, textResponse } from "../../http/response.ts";
-import { post } from "../daemon/common-routes.ts";
+import { get, post } from "../daemon/common-routes.ts";
 import { jsonType, readJson } from "../daemon/json-call.ts";
 import {
   agentHelloSchema,
   agentLinkPath,
   agentMessageSchema,
   agentMessagesPath,
+  leaderNewsPath,
   listHeader,
   maxInList,
   streamIdHeader,
@@ -24,7 +25,11 @@ import { toResponse } from "./scheduler-api.ts";
 import { accepted } from "./turn.ts";
 
 /** All that a slave may ask of a master, where certificates say who is one. */
-export const agentLinkRequests = [`POST ${agentLinkPath}`, `POST ${agentMessagesPath}`];
+export const agentLinkRequests = [
+  `POST ${agentLinkPath}`,
+  `POST ${agentMessagesPath}`,
+  `GET ${leaderNewsPath}`,
+];
 
 export const agentLinkRoutes = (daemon: MasterDaemon): Route[] => [
   post(
@@ -35,6 +40,7 @@ export const agentLinkRoutes = (daemon: MasterDaemon): Route[] => [
     agentMessagesPath,
     onLeader(daemon, (request) => hear(daemon, request)),
   ),
+  get(leaderNewsPath, () => daemon.leaderNews.subscribe()),
 ];
 
 async function welcome(daemon: MasterDaemon, request: HttpRequest): Promise<HttpResponse> {

@@ -9,10 +9,12 @@ import { atMost, every, later, type Timer } from "../../../base/timers.ts";
 import type { Store } from "../../store.ts";
 import { BufferedStream } from "../daemon/buffered-stream.ts";
 import type { Candidacy, Electorate, Log } from "../daemon/coordination.ts";
+import { leaderNewsEveryMs } from "../protocol/agent-link.ts";
 import { type MasterInfo, masterInfo } from "../protocol/master-info.ts";
 import { decide, type MasterCore, newMaster } from "./decide.ts";
 import type { MasterSettings } from "./default-settings.ts";
 import { Timings } from "./duration-metrics.ts";
+import { LeaderNews } from "./leader-news.ts";
 import { Registrar } from "./registrar.ts";
 import type { Answer, MasterAction, MasterEvent } from "./turn.ts";
 
@@ -46,6 +48,7 @@ export class MasterDaemon {
   own: MasterInfo;
   readonly options: MasterDaemonOptions;
   readonly timings = new Timings();
+  readonly leaderNews = new LeaderNews(this);
   readonly #streams = new Map<string, BufferedStream>();
   readonly #sessions = new Map<string, BufferedStream>();
   readonly #pending: MasterEvent[] = [];
@@ -75,6 +78,10 @@ export class MasterDaemon {
     return this.#isRecovering;
   }
 
+  get isCutOff(): boolean {
+    return this.options.electorate.isCutOff?.() === true;
+  }
+
   /** While it takes over: resolves when it leads, or will not, and within seconds. Who asks just then need not come again. */
   async tookOver(): Promise<void> {
     const isNext = this.#isRecovering || this.leader?.id === this.own.id;
@@ -87,6 +94,7 @@ export class MasterDaemon {
     this.#stand();
     this.#timers.push(every(tickMs, () => this.tell({ is: "tick" })));
     this.#timers.push(every(this.options.settings.heartbeatIntervalMs, () => this.#heartbeat()));
+    this.#timers.push(every(leaderNewsEveryMs, () => this.leaderNews.tell()));
   }
 
   async stop(): Promise<void> {
@@ -240,6 +248,7 @@ export class MasterDaemon {
       },
       leaderChanged: (leader) => {
         this.leader = leader;
+        this.leaderNews.tell();
       },
     });
   }

@@ -16,6 +16,13 @@ export const agentCapabilities = ["MULTI_ROLE", "RESERVATION_REFINEMENT"] as con
 
 export const agentLinkPath = "/api/v1/agent-link";
 export const agentMessagesPath = "/api/v1/agent-link/messages";
+/**
+ * `GET`, of any master: RecordIO of who leads as far as it knows, at each change and every few seconds. One that does not
+ * reach ZooKeeper ends the stream.
+ */
+export const leaderNewsPath = "/api/v1/agent-link/leader";
+export const leaderNewsEveryMs = 3_000;
+export const leaderNewsSchema = z.object({ leader: masterInfoSchema.optional() });
 export const streamIdHeader = "Mesos-Stream-Id";
 /**
  * A master that opens a stream with this header takes a list of messages or calls in one request, so many at most. A

@@ -1,0 +1,9 @@
+- name: zoo.cfg names every server
+  template:
+    src: zoo.cfg.hbs
+    dest: /etc/zookeeper/conf/zoo.cfg
+    # Keys of TLS are opened by passwords.
+    group: "{{ 'zookeeper' if zookeeper_is_secret else omit }}"
+    mode: "{{ '0640' if zookeeper_is_secret else '0644' }}"
+  diff: "{{ not zookeeper_is_secret }}"
+  notify: restart zookeeper
