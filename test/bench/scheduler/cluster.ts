@@ -58,7 +58,9 @@ export class BenchCluster {
     const folder = authority?.certify({ role: "master" });
     // As the role sets it, unless the session is longer than its servers would grant.
     const tickMs = Math.max(1_000, (sessionSeconds * 1_000) / mostTicks);
-    const zookeeper = await startZooKeeper({ tickMs, javaOptions: ["-Xmx1024m"], tls: folder });
+    // All simulated agents learn who leads by one session, as masters come up on ports that nobody knows before.
+    const admitsSlaves = true;
+    const zookeeper = await startZooKeeper({ tickMs, javaOptions: ["-Xmx1024m"], tls: folder, admitsSlaves });
     return new BenchCluster(zookeeper, authority, folder, sessionSeconds);
   }
 
