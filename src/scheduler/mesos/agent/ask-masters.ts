@@ -52,7 +52,6 @@ async function keepAsking(
   let other: { readonly unwatch: () => Promise<void> } | undefined;
   const hear = (record: Buffer): void => {
     const { leader } = parseWire(leaderNewsSchema, parseJson(record.toString("utf8")));
-    troubles.clear();
     if (leader === undefined || leader.id === known) return;
     known = leader.id;
     onLeader(leader);
@@ -75,6 +74,8 @@ async function keepAsking(
           maxRecordBytes,
           onRecord: hear,
         });
+        if (troubles.size > 0) log(`${originOf(master, tls)} tells who leads`);
+        troubles.clear();
         await endOther();
         await stream.done;
       } catch (error) {

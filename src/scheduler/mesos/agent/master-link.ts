@@ -182,6 +182,8 @@ export class MasterLink {
     if (this.#link !== link) return;
     link.heardAt = performance.now();
     if (command.type === "REGISTERED") {
+      const { host, port } = masterHostPort(link.master);
+      this.#options.log(`the master at ${host}:${port} has this host as agent ${command.agent_id.value}`);
       link.silenceLimitMs = command.silence_limit_ms;
       this.#backoffMs = this.#options.firstBackoffMs;
     }
