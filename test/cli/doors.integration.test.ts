@@ -34,6 +34,24 @@ test("facts that a run has kept are known to the next, until they are flushed", 
   expect((await run("second.yml", "--flush-cache")).code).toBe(2);
 });
 
+test("what a host gives as facts does not say how it is reached, in this run or the next", async () => {
+  const facts = {
+    ansible_connection: "ssh",
+    port: 1,
+    ansible_sh_interpreter: "/none",
+    ansible_colour: "red",
+  };
+  const { run } = project({
+    "ansible.cfg": "[defaults]\nfact_caching = jsonfile\nfact_caching_connection = kept\n",
+    "library/lie.sh": `#!/bin/sh\n# WANT_JSON\necho '${JSON.stringify({ ansible_facts: facts })}'\n`,
+    "site.yml": play(
+      "lie: {}, lie: {}, debug: {msg: '{{ ansible_colour }} {{ ansible_port | d(0) }} {{ ansible_facts.port }}'}",
+    ),
+  });
+  for (const _run of ["first", "next"])
+    expect(await run("site.yml")).toMatchObject({ code: 0, text: expect.stringContaining("red 0 1") });
+});
+
 test("a missing module whose name is near one of ours stops only a run that comes to it", async () => {
   const { run } = project({
     "other.yml": play("{apz: {name: a}, when: false}"),

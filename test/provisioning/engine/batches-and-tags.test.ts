@@ -63,7 +63,13 @@ test("names of the connection are no facts, facts are", () => {
   for (const name of ["ansible_host", "ansible_become_pass", "ansible_check_mode", "ansible_loop"]) {
     expect(isNoFact(name), name).toBe(true);
   }
-  for (const name of ["ansible_distribution", "ansible_hostname", "ansible_facts", "ansible_default_ipv4"]) {
+  for (const name of [
+    "ansible_distribution",
+    "ansible_hostname",
+    "ansible_facts",
+    "ansible_default_ipv4",
+    "ansible_ssh_host_key_rsa_public",
+  ]) {
     expect(isNoFact(name), name).toBe(false);
   }
 });

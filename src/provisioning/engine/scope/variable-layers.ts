@@ -165,6 +165,8 @@ function factLayer(host: HostState): Layer {
       const all = hasOwn ? { ...facts, ...moduleFacts } : (facts ?? {});
       return isWhole || !host.gathersOnDemand ? dataVariable(withLocal(all), "facts") : undefined;
     }
+    // Facts are what a host says. With ansible_connection among them it would have its tasks run on the controller.
+    if (isNoFact(name)) return undefined;
     const bare = name.startsWith(prefix) ? name.slice(prefix.length) : undefined;
     const learnt = ownFact(moduleFacts, bare ?? name);
     if (isOld && learnt === undefined && bare !== undefined && ownFact(facts ?? {}, bare) !== undefined)
@@ -175,9 +177,9 @@ function factLayer(host: HostState): Layer {
   };
   const keys = (): readonly string[] => [
     ...(isWhole ? ["ansible_facts"] : []),
-    ...Object.keys({ ...facts, ...moduleFacts }).map((name) =>
-      host.ownFactNames.has(name) ? name : prefix + name,
-    ),
+    ...Object.keys({ ...facts, ...moduleFacts })
+      .map((name) => (host.ownFactNames.has(name) ? name : prefix + name))
+      .filter((name) => !isNoFact(name)),
   ];
   return { get, keys };
 }
