@@ -1,8 +1,7 @@
 import type { JsonObject } from "../../base/json.ts";
 import { safeReadsSh } from "../host/safe-paths.ts";
 import { defineArgs, path } from "../module-kit/arguments.ts";
-import { askSource, readSource } from "../module-kit/ask-source.ts";
-import { askAfter } from "../module-kit/attributes.ts";
+import { askSourceFile } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
@@ -18,19 +17,13 @@ export default defineModule({
   example: "- name: read the host's id\n  slurp: {src: /etc/machine-id}\n  register: id\n",
   reads: "host",
   readOnly: true,
-  ask: (args, context) => ({
-    file: askAfter(hostPath(args.src, context)),
-    start: askSource(hostPath(args.src, context)),
-  }),
-  read({ file, start }) {
-    const source = readSource(start);
-    return { ...source, stat: file.stat, content: file.stat.exists ? source.content : undefined };
-  },
+  ask: (args, context) => ({ file: askSourceFile(hostPath(args.src, context)) }),
+  read: ({ file }) => file,
   plan(args, current, context) {
     const path = hostPath(args.src, context);
     if (current.content !== undefined) return nothing;
-    if (current.refused !== undefined) return refuse(current.refused);
-    if (current.isLarge)
+    if (current.distrust !== undefined) return refuse(current.distrust);
+    if (current.contentTooLarge)
       return {
         steps: [{ do: "run", why: `read ${path}`, argv: ["sh", "-c", wholeSh, "sh", path], secret: true }],
         diffs: [],

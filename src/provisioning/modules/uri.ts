@@ -4,8 +4,7 @@ import { isJsonObject, type JsonObject, type JsonValue, parseData, pythonJson } 
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
 import { bytesOf, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, raw, text, whole, wholes } from "../module-kit/arguments.ts";
-import { askSource, readSource } from "../module-kit/ask-source.ts";
-import { askAfter, attributeArgs, pathAfter, statOf } from "../module-kit/attributes.ts";
+import { askAfter, askSourceFile, attributeArgs, pathAfter, statOf } from "../module-kit/attributes.ts";
 import { defineFlagged } from "../module-kit/file-flags.ts";
 import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import {
@@ -139,7 +138,7 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
   if (looksFirst(given) && context.round === 0) {
     const { src } = given;
     return {
-      body: given.remote_src && src !== undefined ? askSource(hostPath(src, context)) : undefined,
+      body: given.remote_src && src !== undefined ? askSourceFile(hostPath(src, context)) : undefined,
       guards: askGuards(given, context),
       client: askClient(given, context),
     };
@@ -168,16 +167,15 @@ function read(
   given: UriArgs,
 ): UriState {
   if (guards === undefined) return answers;
-  const source = body && readSource(body);
   const noBody = `"${given.src}" is not a file of the host that this user may read, or too long`;
   return {
     needless: readGuards(guards, given),
     wrong:
-      source !== undefined && source.content === undefined
-        ? (source.refused ?? noBody)
+      body !== undefined && body.content === undefined
+        ? (body.distrust ?? noBody)
         : wrongClient(given, client),
     client,
-    body: source?.content,
+    body: body?.content,
   };
 }
 
