@@ -8,9 +8,15 @@ import { every } from "../base/timers.ts";
 const rounds = 12;
 
 /** Only SIGKILL ends a process whose first thread is in a loop, or waits in the kernel. */
-const watch = `const { missed, roundMs, words } = require("node:worker_threads").workerData;
+const kill = 'process.kill(process.pid, "SIGKILL")';
+
+/** A log that takes nothing may be why it hangs. Then the last words wait too, and a third thread ends it. */
+const killSoon = `Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000); ${kill}`;
+
+const watch = `const { Worker, workerData: { missed, roundMs, words } } = require("node:worker_threads");
 while (Atomics.add(missed, 0, 1) < ${rounds}) Atomics.wait(missed, 1, 0, roundMs);
-try { require("node:fs").writeSync(2, words); } finally { process.kill(process.pid, "SIGKILL"); }`;
+try { new Worker(${JSON.stringify(killSoon)}, { eval: true }); require("node:fs").writeSync(2, words); }
+finally { ${kill}; }`;
 
 export function endIfHung(name: string, patienceMs = 60_000): void {
   const missed = new Int32Array(new SharedArrayBuffer(8));

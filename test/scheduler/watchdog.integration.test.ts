@@ -1,4 +1,6 @@
 import { spawnSync } from "node:child_process";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 
 const watchdog = new URL("../../src/scheduler/watchdog.ts", import.meta.url).href;
@@ -14,6 +16,16 @@ test("a daemon that hangs says so, and ends", () => {
   const { signal, stderr } = run(120, "for (;;);");
   expect(stderr).toContain("error[system-error]: Cannot go on with marathon: it has hung for");
   expect(signal).toBe("SIGKILL");
+});
+
+test("it ends also where its log takes nothing", () => {
+  // A FIFO that nobody reads takes the place of stderr: the lowest free number is the next one given.
+  const work = `const fs = await import("node:fs");
+const fifo = "${join(tmpdir(), "provision-watchdog-")}" + process.pid;
+(await import("node:child_process")).execFileSync("mkfifo", [fifo]);
+fs.closeSync(2); fs.openSync(fifo, "r+"); fs.rmSync(fifo);
+for (;;) fs.writeSync(2, "x".repeat(4096));`;
+  expect(run(600, work)).toMatchObject({ signal: "SIGKILL" });
 });
 
 test("the watch keeps no process that is done", () => {
