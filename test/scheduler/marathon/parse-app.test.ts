@@ -451,6 +451,13 @@ describe("what does not fit is refused in Marathon's words", () => {
       "got 2, expected between 0.0 and 1.0",
     ],
     [{ id: "a", cmd: "" }, 422, "/cmd", "must not be an empty string"],
+    [{ id: "a", cmd: " \n" }, 422, "/cmd", "must not be an empty string"],
+    [
+      { id: "a", cmd: "x", healthChecks: [{ protocol: "COMMAND", command: { value: " " } }] },
+      422,
+      "/healthChecks(0)",
+      "COMMAND health checks need a command",
+    ],
   ])("%j", (json, status, path, error) => {
     const found = refusal(json);
     expect(found.status).toBe(status);

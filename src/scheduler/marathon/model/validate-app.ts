@@ -84,7 +84,7 @@ const isTooLong = (text: string): boolean => Buffer.byteLength(text) > maxArgume
 const tooLong = `longer than the ${maxArgumentBytes} bytes that Linux hands to a program: fetch a file instead`;
 
 function commandViolations({ cmd, args, container }: AppSpec): readonly Violation[] {
-  if (cmd === "") return [violation("/cmd", "must not be an empty string")];
+  if (cmd?.trim() === "") return [violation("/cmd", "must not be an empty string")];
   const found = (args ?? []).flatMap((arg, index) =>
     violations(`/args(${index})`, isTooLong(arg) ? [tooLong] : []),
   );

@@ -38,7 +38,8 @@ function healthViolations(app: AppSpec, check: HealthCheck, path: string): reado
       "Health check port indices must address an element of the ports array or container port mappings.";
     found.push(violation(path, sentence));
   }
-  if (protocol === "COMMAND" && command === undefined)
+  // A shell ends well with nothing to do: such a check would pass for ever.
+  if (protocol === "COMMAND" && (command ?? "").trim() === "")
     found.push(violation(path, "COMMAND health checks need a command"));
   return found;
 }
