@@ -3,14 +3,17 @@ import { type JsonObject, type JsonValue, parseData } from "../../base/json.ts";
 import type { RawFacts } from "./facts-output.ts";
 
 export function localFacts({ sections }: RawFacts): JsonObject {
-  const failed = new Map(sections("factcode").map(([file, code]) => [file, code.trim()]));
+  const failed = new Map([
+    ...sections("factcode").map(
+      ([file, code]) => [file, `Failure executing fact script (${file}), rc: ${code.trim()}`] as const,
+    ),
+    ...sections("factrefused").map(([file, why]) => [file, why.trim()] as const),
+  ]);
   return Object.fromEntries(
-    sections("local").map(([file, text]) => {
-      const code = failed.get(file);
-      const value =
-        code === undefined ? parse(text, file) : `Failure executing fact script (${file}), rc: ${code}`;
-      return [file.replace(/\.fact$/, ""), value];
-    }),
+    sections("local").map(([file, text]) => [
+      file.replace(/\.fact$/, ""),
+      failed.get(file) ?? parse(text, file),
+    ]),
   );
 }
 

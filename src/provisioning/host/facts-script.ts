@@ -14,6 +14,7 @@ import { systemFacts } from "./facts-system.ts";
 import { virtualFacts } from "./facts-virtual.ts";
 import { decodeHostText } from "./host-text.ts";
 import type { HostOutput } from "./read-answers.ts";
+import { directSh, safeReadsSh, vetSh } from "./safe-paths.ts";
 import { badAnswer, nonceOf, type Sections, sectionPrologue, splitSections } from "./sections.ts";
 
 const minimumFiles = [
@@ -129,7 +130,12 @@ const listDisks =
 
 const usualFactPath = "/etc/ansible/facts.d";
 const askLocal = (folder: string): string =>
-  `for f in ${shellQuote(folder)}/*.fact; do [ -f "$f" ] || continue; m "local \${f##*/}"; if [ -x "$f" ]; then "$f" </dev/null 2>/dev/null; c=$?; [ $c = 0 ] || { m "factcode \${f##*/}"; echo $c; }; else cat "$f"; fi; done`;
+  `${directSh}
+vetted() { ${safeReadsSh}
+${vetSh}; vet "$1" use; }
+for f in ${shellQuote(folder)}/*.fact; do [ -f "$f" ] || continue; m "local \${f##*/}"
+direct "$f" || e=$(vetted "$f" 2>&1) || { m "factrefused \${f##*/}"; echo "$e"; continue; }
+if [ -x "$f" ]; then "$f" </dev/null 2>/dev/null; c=$?; [ $c = 0 ] || { m "factcode \${f##*/}"; echo $c; }; else cat "$f"; fi; done`;
 
 const askNetwork = `m ip; if command -v ip >/dev/null 2>&1; then ip -o addr show 2>/dev/null; elif command -v ifconfig >/dev/null 2>&1; then m ifconfig; ifconfig -a 2>/dev/null; fi`;
 

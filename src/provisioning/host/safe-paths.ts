@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { shellQuote } from "../../base/shell-quote.ts";
 import type { StepResult } from "./step.ts";
 
@@ -135,12 +136,25 @@ case $p in /*/*|./*) p=\${p%/*};; *) exit 0;; esac; done; reach "\${p%/}/." "$2"
 export const directSh = `direct() { x=$1; while [ -n "$x" ] && [ "$x" != "$2" ]; do [ ! -L "$x" ] || return 1
 case $x in */*) x=\${x%/*};; *) break;; esac; done; }`;
 
-/** Ends the script unless rsync may have this path. The last name of what it sends is not followed, but sent as a link. */
-export const vetRsyncSh = (...ends: readonly { readonly path: string; readonly sends: boolean }[]): string =>
+interface RsyncEnd {
+  readonly path: string;
+  readonly sends: boolean;
+}
+
+/** The last name of what is sent is not followed, but sent as a link. Who receives also links to files of --link-dest. */
+function placesOf({ path, sends }: RsyncEnd, argv: readonly string[]): readonly string[] {
+  if (sends) return [path.replace(/[^/]*$/, "")];
+  const others = argv.flatMap((word) => /^--(?:link|copy|compare)-dest=(.+)/s.exec(word)?.[1] ?? []);
+  // rsync makes the folder that it starts from, so the way up from it is no way yet.
+  return [path, ...others.map((other) => (other.startsWith("/") ? other : posix.join(path, other)))];
+}
+
+/** Ends the script unless the rsync of `argv` may have these ends. */
+export const vetRsyncSh = (argv: readonly string[], ...ends: readonly RsyncEnd[]): string =>
   [
     safeReadsSh,
     vetSh,
-    ...ends.map(({ path, sends }) => `vet ${shellQuote(sends ? path.replace(/[^/]*$/, "") : path)} || exit`),
+    ...ends.flatMap((end) => placesOf(end, argv)).map((path) => `vet ${shellQuote(path)} || exit`),
   ].join("\n");
 
 /**

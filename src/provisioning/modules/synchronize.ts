@@ -168,7 +168,7 @@ function plan(args: SyncArgs, context: ModuleContext): Plan {
   const ends = argv.slice(-2).map((path, at) => ({ path, sends: at === 0 }));
   const step: Step =
     startsOn === "host"
-      ? { do: "run", why, argv: ["sh", "-c", `${vetRsyncSh(...ends)}\n${withRsyncSh}`, "sh", ...argv] }
+      ? { do: "run", why, argv: ["sh", "-c", `${vetRsyncSh(argv, ...ends)}\n${withRsyncSh}`, "sh", ...argv] }
       : { do: "rsync", why, argv, far: farEnd(args, context), asLogin: args.rsync_path !== undefined };
   // In check mode it looks only.
   return { steps: [step], diffs: [], unchanged: true };

@@ -26,7 +26,13 @@ inNewFolders((folder) => {
   writeFileSync(join(dir, "page"), "hello\n");
 });
 
-type Push = Partial<Record<"src" | "dest" | "planned" | "rsync", string> & { isTrusted: boolean }>;
+type Push = Partial<
+  Record<"src" | "dest" | "planned" | "rsync", string> & {
+    isTrusted: boolean;
+    options: string[];
+    pulls: boolean;
+  }
+>;
 
 async function push({
   src = "page",
@@ -34,6 +40,8 @@ async function push({
   planned = dest,
   rsync = "rsync",
   isTrusted = true,
+  options = [],
+  pulls = false,
 }: Push) {
   const [from, to] = [shellSession(["/bin/sh"]), shellSession(["/bin/sh"])];
   onTestFinished(async () => void (await Promise.all([from.close(), to.close()])));
@@ -41,10 +49,10 @@ async function push({
     "rsync",
     `--rsync-path=${rsync}`,
     "--out-format=%n",
-    join(dir, src),
-    `far:${join(dir, dest)}`,
+    ...options,
+    ...(pulls ? [`far:${join(dir, src)}`, join(dir, dest)] : [join(dir, src), `far:${join(dir, dest)}`]),
   ];
-  const far = { rsync, path: join(dir, planned), sends: false };
+  const far = { rsync, path: join(dir, pulls ? src : planned), sends: pulls };
   const step = { do: "rsync", why: "push", argv, far } as const;
   const result = await relayRsync({ from, to, isTrusted, become: null, step, timeoutMs: 60_000 });
   return { ...result, stdout: textOf(result.stdout), stderr: textOf(result.stderr) };
@@ -62,17 +70,20 @@ describe.skipIf(because(whyNoRsync))("rsync over the run's own connections", () 
     expect(readFileSync(join(dir, "copy"), "utf8")).toBe("hello\n");
   });
 
-  test.each(["open/link", "open/link/", "open/link/new"])(
-    "does not follow a link of others: %s",
-    async (dest) => {
-      for (const folder of ["open", "closed"]) mkdirSync(join(dir, folder));
-      chmodSync(join(dir, "open"), 0o777);
-      symlinkSync("../closed", join(dir, "open/link"));
-      const stderr = expect.stringContaining("by a link that others can put into");
-      expect(await push({ dest })).toMatchObject({ ok: false, stderr });
-      expect(readdirSync(join(dir, "closed"))).toEqual([]);
-    },
-  );
+  test.each<Push>([
+    { dest: "open/link" },
+    { dest: "open/link/" },
+    { dest: "open/link/new" },
+    { dest: "open/link/", pulls: true },
+    { dest: "new/", options: ["--link-dest=../open/link"] },
+  ])("does not follow a link of others: %j", async (how) => {
+    for (const folder of ["open", "closed"]) mkdirSync(join(dir, folder));
+    chmodSync(join(dir, "open"), 0o777);
+    symlinkSync("../closed", join(dir, "open/link"));
+    const stderr = expect.stringContaining("by a link that others can put into");
+    expect(await push(how)).toMatchObject({ ok: false, stderr });
+    expect(readdirSync(join(dir, "closed"))).toEqual([]);
+  });
 
   test("keeps its errors apart", async () => {
     const stderr = expect.stringContaining("No such file");

@@ -7,7 +7,7 @@ function said(text: string, code?: string): unknown {
   const sections = (name: string) =>
     name === "local"
       ? [["site.fact", text] as const]
-      : code === undefined
+      : code === undefined || name !== "factcode"
         ? []
         : [["site.fact", code] as const];
   return localFacts({ sections } as unknown as RawFacts)["site"];

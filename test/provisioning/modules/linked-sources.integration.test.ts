@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { gatherFactsScript, readGatheredFacts } from "../../../src/provisioning/host/facts-script.ts";
 import { readDumpSh, writeDumpSh } from "../../../src/provisioning/modules/parts/dump-file.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
 import { LocalHost, localFacts } from "./local-host.ts";
@@ -83,6 +84,9 @@ ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his;
     ["docker_container", { ...image, image: "web", volumes: [`${home}/etc:/data`] }],
     ["postgresql_db", { name: "shop", state: "dump", target: `${home}/etc/shop.dir` }],
     ["postgresql_db", { name: "shop", state: "restore", target: secret }],
+    ["postgresql_db", { name: "shop", ssl_key: secret }],
+    ["mysql_db", { name: "shop", client_key: secret }],
+    ["docker_volume", { ...image, client_key: secret }],
   ])("%s refuses his link before anything is read or run (%#)", async (module, args) => {
     const { fail, diffs } = await host.run(module, args);
     expect(fail).toContain("by a link that others can put into");
@@ -96,6 +100,16 @@ ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his;
     const { fail } = await withClient.run("mysql_db", { name: "shop", config_file: secret });
     expect(fail).toContain("by a link that others can put into");
     expect(fail).not.toMatch(/^secret$/m);
+  });
+
+  test("facts are neither read nor run through his link", async () => {
+    sh(`mkdir home/facts; echo '"secret"' >closed/a.fact; ln -s ../../closed/a.fact home/facts/his.fact
+chown -hR 4321 home/facts; ln -s ../../closed/a.fact home/facts/roots.fact`);
+    const output = await host.sh(gatherFactsScript(["local"], `${home}/facts`).script);
+    expect(readGatheredFacts(output, 0)["local"]).toEqual({
+      his: expect.stringContaining("by a link that others can put into"),
+      roots: "secret",
+    });
   });
 
   test("a diff does not show what his link leads to", async () => {

@@ -56,7 +56,9 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
   const startedAt = performance.now();
   const mark = newNonce();
   const { step, isTrusted } = request;
-  const script = startSh(step.argv, mark);
+  const pulledTo = { path: step.argv.at(-1) ?? "", sends: false };
+  const vetting = step.far.sends ? `(${vetRsyncSh(step.argv, pulledTo)}) || exit\n` : "";
+  const script = vetting + startSh(step.argv, mark);
   const near = await request.from.program({ script, stderrBytes: limits.rsyncOutputBytes }, null);
   const programs = [near];
   let timedOut = false;
@@ -68,14 +70,16 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
     const far = await connect(near, async (asked) => {
       const command = isTrusted ? asked : farCommand(asked, step);
       if (command === undefined) throw notAsPlanned(asked);
-      const script = `exec sh -c ${shellQuote(`${vetRsyncSh(step.far)}\n${command}`)}`;
+      const script = `exec sh -c ${shellQuote(`${vetRsyncSh(step.argv, step.far)}\n${command}`)}`;
       const program = await request.to.program({ script }, request.become);
       programs.push(program);
       return program;
     });
     const [code, farCode] = [await near.code(), await far?.code()];
     if (code === null || farCode === null) throw connectionLost;
-    const [said = "", errors = ""] = decodeHostText(near.stderr).split(`\n${mark}\n`);
+    const parts = decodeHostText(near.stderr).split(`\n${mark}\n`);
+    // Without the mark rsync has not run, and all that was said tells why.
+    const [said = "", errors = ""] = parts.length === 1 && !timedOut ? ["", ...parts] : parts;
     const farErrors = far === undefined ? "" : decodeHostText(far.stderr);
     return {
       ok: code === 0,

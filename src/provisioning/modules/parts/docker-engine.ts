@@ -9,6 +9,7 @@ import type { Step } from "../../host/step.ts";
 import { bytesOf, textOf } from "../../module-kit/answers.ts";
 import { flag, path, refused, text, whole } from "../../module-kit/arguments.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
+import { vetFirstSh } from "../../module-kit/vet-paths.ts";
 
 export const engineArgs = {
   docker_host: text("Where the Engine listens, if not where docker itself looks for it.", {
@@ -66,7 +67,7 @@ const noDocker = 127;
 
 export const askDocker = (given: EngineArgs, ...words: readonly string[]): ScriptQuestion => ({
   of: "script",
-  sh: `command -v docker >/dev/null || exit ${noDocker}; exec "$@"`,
+  sh: `${vetFirstSh({ files: [given.ca_cert, given.client_cert, given.client_key] })}command -v docker >/dev/null || exit ${noDocker}; exec "$@"`,
   args: dockerWords(given, ...words),
 });
 

@@ -12,6 +12,7 @@ import { flag, path, text, whole } from "../../module-kit/arguments.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
 import { hostPath } from "../../module-kit/host-path.ts";
 import type { ModuleContext } from "../../module-kit/module.ts";
+import { distrustIn, vetFirstSh } from "../../module-kit/vet-paths.ts";
 import { mysqlText } from "./sql-text.ts";
 
 export const mysqlLoginArgs = {
@@ -94,6 +95,9 @@ function loginsOf(login: MysqlLogin, context: ModuleContext): readonly string[] 
   return users.flatMap((user) => ways.map((way) => [...shared, ...way, ...user, ...timeout].join("\n")));
 }
 
+const certificatesOf = (login: MysqlLogin, context: ModuleContext) =>
+  [login.client_cert, login.client_key, login.ca_cert].map((path) => path && hostPath(path, context));
+
 /** What config_file may overrule, and that file. */
 const filesOf = (login: MysqlLogin, context: ModuleContext): readonly string[] => [
   login.config_overrides_defaults === true ? placeOf(login).join("\n") : "",
@@ -149,7 +153,7 @@ export const askMysql = (
   context: ModuleContext,
 ): ScriptQuestion => ({
   of: "script",
-  sh: askSh,
+  sh: vetFirstSh({ files: certificatesOf(login, context) }) + askSh,
   args: [
     ...filesOf(login, context),
     `${plainSql};\n${sql}`,
@@ -178,6 +182,8 @@ export function readMysql(
   login: MysqlLogin,
   context: ModuleContext,
 ): MysqlSession | Refusal {
+  const distrust = distrustIn(answer);
+  if (distrust !== undefined) return { refused: distrust };
   if (answer.code === 7)
     return {
       refused: "there is no client of MySQL or MariaDB on the host",

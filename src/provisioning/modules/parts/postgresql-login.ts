@@ -10,6 +10,7 @@ import type { Step } from "../../host/step.ts";
 import { bytesOf, linesSaid, textOf } from "../../module-kit/answers.ts";
 import { choice, map, path, text, whole } from "../../module-kit/arguments.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
+import { distrustIn, vetFirstSh } from "../../module-kit/vet-paths.ts";
 import { postgresqlName } from "./sql-text.ts";
 
 export const postgresqlLoginArgs = {
@@ -118,15 +119,19 @@ export function askPostgresql(
   database: string | undefined,
 ): ScriptQuestion {
   const { words, password, isLocal } = connectionOf(login, database);
+  const parameters = parametersOf(login, database);
+  const files = ["sslrootcert", "sslcert", "sslkey"].map((name) => parameters.get(name));
   return {
     of: "script",
-    sh: askSh,
+    sh: vetFirstSh({ files }) + askSh,
     args: [password, asRole(login) + sql, ...words],
     ...(isLocal ? {} : { world: true }),
   };
 }
 
 export function readPostgresql({ code, stdout, stderr }: ScriptAnswer): readonly JsonObject[] | Refusal {
+  const distrust = distrustIn({ code, stdout, stderr });
+  if (distrust !== undefined) return { refused: distrust };
   if (code === 7) return { refused: "there is no psql on the host", fix: "install postgresql-client" };
   const said = textOf(stderr).trim();
   if (code === 2)
