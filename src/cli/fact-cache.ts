@@ -1,7 +1,9 @@
 /** fact_caching = jsonfile: a file for each host, which Ansible reads and writes too. */
-import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { constants, fstatSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { ProvisionError } from "../base/errors.ts";
 import { isJsonObject, type JsonObject, pythonJson } from "../base/json.ts";
+import { holdFile, holdFolder, isOurs } from "../base/named-place.ts";
 import type { Warn } from "../base/warn.ts";
 import type { FactCache } from "../provisioning/engine/api/run-request.ts";
 
@@ -17,20 +19,21 @@ export function factCache(
   isFlushed: boolean,
   warn: Warn,
 ): FactCache {
-  const fileOf = (host: string): string => join(folder, `${prefix}${host}`.replaceAll("/", "_"));
+  const nameOf = (host: string): string => `${prefix}${host}`.replaceAll("/", "_");
   return {
-    read: (host) => (isFlushed ? undefined : readFresh(fileOf(host), keptMs)),
+    read: (host) => (isFlushed ? undefined : readFresh(join(folder, nameOf(host)), keptMs)),
     write(host, facts) {
-      const file = fileOf(host);
       try {
+        using held = holdFolder(folder, 0o777);
+        const file = join(held.path, nameOf(host));
         if (facts === undefined) return rmSync(file, { force: true });
-        mkdirSync(folder, { recursive: true });
         // Facts hold the environment of a login, so they are nobody else's to read.
         writeFileSync(`${file}.${process.pid}`, pythonJson(facts), { mode: 0o600, flag: "wx" });
         renameSync(`${file}.${process.pid}`, file);
       } catch (error) {
         if (!(error instanceof Error && "code" in error)) throw error;
-        warn(`the facts of ${host} are not kept in ${folder}: ${String(error.code)}`, undefined);
+        const reason = error instanceof ProvisionError ? error.message : String(error.code);
+        warn(`the facts of ${host} are not kept in ${folder}: ${reason}`, undefined);
       }
     },
   };
@@ -38,8 +41,11 @@ export function factCache(
 
 function readFresh(file: string, keptMs: number): JsonObject | undefined {
   try {
-    const facts: unknown =
-      Date.now() - statSync(file).mtimeMs > keptMs ? undefined : JSON.parse(readFileSync(file, "utf8"));
+    using held = holdFile(file, constants.O_RDONLY);
+    const { uid, mtimeMs } = fstatSync(held.fd);
+    // Caches often lie in /tmp, where anybody may have been first; facts are variables, and so get into commands.
+    if (!isOurs(uid) || Date.now() - mtimeMs > keptMs) return undefined;
+    const facts: unknown = JSON.parse(readFileSync(held.fd, "utf8"));
     return isJsonObject(facts) ? facts : undefined;
   } catch {
     // What is not there, or cannot be read, is gathered anew.

@@ -2,13 +2,12 @@
 
 import { randomBytes } from "node:crypto";
 import {
-  chmodSync,
-  chownSync,
   closeSync,
+  fchmodSync,
+  fchownSync,
   fsyncSync,
   openSync,
   readFileSync,
-  realpathSync,
   renameSync,
   rmSync,
   statSync,
@@ -17,6 +16,7 @@ import {
 import { basename, dirname, join, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { fileFix } from "../base/file-fix.ts";
+import { holdFolder, realPlace } from "../base/named-place.ts";
 import { systemProblem } from "../base/system-error.ts";
 
 export function readFileBytes(name: string, cwd: string): Uint8Array {
@@ -55,22 +55,23 @@ export function replaceFile(
       why: "what is written takes its place as a whole",
       fix: "name a file",
     });
-  const path = known === undefined ? given : realpathSync(given);
-  const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}`);
+  const path = realPlace(given);
   try {
+    using folder = holdFolder(dirname(path));
+    const temporary = join(folder.path, `.${basename(path)}.${randomBytes(6).toString("hex")}`);
     const file = openSync(temporary, "wx", 0o600);
     try {
       // Unlike writeSync it fails where a full disk takes only the first part.
       writeFileSync(file, content);
+      if (known !== undefined && process.getuid?.() === 0) fchownSync(file, known.uid, known.gid);
+      fchmodSync(file, options.mode ?? (known === undefined ? 0o600 : known.mode & 0o7777));
       fsyncSync(file);
+      renameSync(temporary, join(folder.path, basename(path)));
     } finally {
       closeSync(file);
+      rmSync(temporary, { force: true });
     }
-    if (known !== undefined && process.getuid?.() === 0) chownSync(temporary, known.uid, known.gid);
-    chmodSync(temporary, options.mode ?? (known === undefined ? 0o600 : known.mode & 0o7777));
-    renameSync(temporary, path);
   } catch (cause) {
-    rmSync(temporary, { force: true });
     const { code } = cause as NodeJS.ErrnoException;
     throw new ProvisionError({
       code: "missing-file",

@@ -1,6 +1,9 @@
 /** What every Session has in common: a shell a user, downloads on channels of their own, a count of messages. */
-import { chmod, open, rename, rm } from "node:fs/promises";
+import { randomUUID } from "node:crypto";
+import { open, rename, rm } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
+import { holdFolder } from "../../base/named-place.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import type { HttpAnswer, HttpRequest, TcpAnswer, TcpRequest } from "../host/question.ts";
 import { safeReadsSh } from "../host/safe-paths.ts";
@@ -106,8 +109,10 @@ export class BaseSession implements Session {
     { become = null, maxBytes }: DownloadOptions,
   ): Promise<void> {
     const action = `fetch "${remotePath}" from "${this.#parts.plan.name}"`;
-    const temporary = `${localFile}.provision-part`;
-    const file = await open(temporary, "w", 0o600);
+    using folder = holdFolder(dirname(localFile), 0o777);
+    // Nobody can have put anything at this name, and hosts that fetch to one file do not share it.
+    const temporary = join(folder.path, `.provision-${randomUUID()}`);
+    const file = await open(temporary, "wx", 0o600);
     let transfer: ChannelProgram | undefined;
     try {
       const prepare = `${safeReadsLine}; take ${shellQuote(remotePath)}; exec 9<&5 5<&-`;
@@ -119,9 +124,9 @@ export class BaseSession implements Session {
         await file.appendFile(chunk);
       }
       await transfer.finished(action);
+      await file.chmod(0o666 & ~process.umask());
       await file.close();
-      await chmod(temporary, 0o666 & ~process.umask());
-      await rename(temporary, localFile);
+      await rename(temporary, join(folder.path, basename(localFile)));
     } catch (error) {
       await file.close().catch(() => undefined);
       await rm(temporary, { force: true });

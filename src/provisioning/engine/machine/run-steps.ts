@@ -3,11 +3,10 @@
  * are opened anew are the session's work.
  */
 
-import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ProvisionError } from "../../../base/errors.ts";
-import { makeFolder } from "../../../base/make-folder.ts";
 import { shellWords } from "../../../base/shell-quote.ts";
+import { reasonOf } from "../../../base/system-error.ts";
 import type { CompiledStep } from "../../host/compile-step.ts";
 import type { Answers, Question } from "../../host/question.ts";
 import type { Step, StepResult } from "../../host/step.ts";
@@ -187,7 +186,6 @@ async function special(
   if (step.do === "reconnect") return reconnect(request, step, done);
   try {
     if (step.do === "rsync") return await rsync(request, session, step);
-    makeFolder(dirname(step.to));
     const { become } = request.message.actingUser;
     await session.download(step.path, step.to, { become, maxBytes: limits.fetchBytes });
     return done(true);
@@ -195,7 +193,8 @@ async function special(
     if (error instanceof ProvisionError && error.code !== "connection-lost")
       return done(false, error.message);
     // The controller's own disk: full, closed, a file where a folder must be.
-    if (error instanceof Error && "syscall" in error) return done(false, error.message);
+    if (error instanceof Error && "syscall" in error)
+      return done(false, step.do === "fetch" ? `cannot write ${step.to}: ${reasonOf(error)}` : error.message);
     throw error;
   }
 }

@@ -1,9 +1,9 @@
 /** Lookups that read the controller: environment, files, commands. */
 
 import { execFileSync } from "node:child_process";
-import { readFileSync, statSync, writeFileSync } from "node:fs";
-import { dirname, isAbsolute, join, resolve } from "node:path";
-import { makeFolder } from "../../../../base/make-folder.ts";
+import { constants, readFileSync, statSync, writeFileSync } from "node:fs";
+import { isAbsolute, join, resolve } from "node:path";
+import { holdFile } from "../../../../base/named-place.ts";
 import { statPath } from "../../../../base/stat-path.ts";
 import { type PasswordScheme, schemeNames, schemeOf } from "../../../python/password-schemes.ts";
 import { PythonRandom } from "../../../python/random.ts";
@@ -223,7 +223,8 @@ function keptPassword(
   file: string,
 ): { readonly password: string; readonly salt: string | undefined } | undefined {
   if (statPath(file) === undefined) return undefined;
-  const content = readFileSync(file, "utf8").trimEnd();
+  using held = holdFile(file, constants.O_RDONLY);
+  const content = readFileSync(held.fd, "utf8").trimEnd();
   const at = content.lastIndexOf(" salt=");
   return at < 0
     ? { password: content, salt: undefined }
@@ -232,8 +233,8 @@ function keptPassword(
 function keepPassword(file: string, plain: string, salt: string | undefined, call: LookupCall): void {
   if (call.renderer.context.allowCommands === false) return;
   call.renderer.context.onAct?.();
-  makeFolder(dirname(file), 0o700);
-  writeFileSync(file, `${plain}${salt === undefined ? "" : ` salt=${salt}`}\n`, { mode: 0o600 });
+  using held = holdFile(file, constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC);
+  writeFileSync(held.fd, `${plain}${salt === undefined ? "" : ` salt=${salt}`}\n`);
 }
 const randomPassword = (length: number, chars: string, call: LookupCall): string =>
   Array.from({ length }, () => chars[Math.floor(call.renderer.secureRandom() * chars.length)] ?? "").join("");

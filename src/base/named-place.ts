@@ -1,0 +1,90 @@
+/**
+ * Places that an operator names on his own machine, in /tmp or in somebody's home too. Unlike in a `SharedFolder` links
+ * are everyday here, so it is as on hosts: another user's link is followed only to what is that user's as well.
+ */
+import { closeSync, constants, fstatSync, lstatSync, mkdirSync, openSync, readlinkSync } from "node:fs";
+import { basename, dirname, isAbsolute, join } from "node:path";
+import { ProvisionError } from "./errors.ts";
+import { O_PATH } from "./shared-folder.ts";
+import { hasCode } from "./system-error.ts";
+
+const { O_CREAT, O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK } = constants;
+const mostLinks = 40;
+
+export const isOurs = (uid: number): boolean => uid === 0 || uid === process.geteuid?.();
+
+const look = (path: string) => lstatSync(path, { throwIfNoEntry: false });
+/** What is not there yet would be in the hands of who has the folder above it. */
+const ownerOf = (path: string): number => look(path)?.uid ?? ownerOf(dirname(path));
+
+const refused = (path: string, state: string): ProvisionError =>
+  new ProvisionError({
+    code: "bad-argument",
+    action: `use "${path}"`,
+    state,
+    fix: "name the place itself, in a folder where nobody else writes",
+  });
+
+/** Where `path` leads, without a link in it. It need not exist. */
+export function realPlace(path: string): string {
+  let links = 0;
+  const follow = (way: string): string => {
+    if (dirname(way) === way) return way;
+    const here = join(follow(dirname(way)), basename(way));
+    const link = look(here);
+    if (link?.isSymbolicLink() !== true) return here;
+    if (++links > mostLinks) throw refused(path, "its links lead in a circle");
+    const target = readlinkSync(here);
+    const aim = follow(isAbsolute(target) ? target : `${dirname(here)}/${target}`);
+    if (isOurs(link.uid) || ownerOf(aim) === link.uid) return aim;
+    throw refused(path, `${here} is another user's link to ${aim}, which is not his`);
+  };
+  return follow(isAbsolute(path) ? path : `${process.cwd()}/${path}`);
+}
+
+export interface HeldFolder extends Disposable {
+  /** Names this very folder while it is held, whoever swaps its own name for a link. */
+  readonly path: string;
+}
+
+/** With `mode`, folders that are missing are made. */
+export const holdFolder = (path: string, mode?: number): HeldFolder => hold(realPlace(path), mode);
+
+function hold(real: string, mode: number | undefined): HeldFolder {
+  const isTop = dirname(real) === real;
+  using above = isTop ? undefined : hold(dirname(real), mode);
+  const path = join(above?.path ?? real, basename(real));
+  try {
+    if (mode !== undefined && look(path) === undefined) mkdirSync(path, { mode });
+  } catch (error) {
+    if (!hasCode(error, "EEXIST")) throw named(error, real);
+  }
+  // Other systems cannot name what is open: there the look at the links is all.
+  if (process.platform !== "linux") return { path, [Symbol.dispose]: () => undefined };
+  const fd = open(path, real, O_PATH | O_DIRECTORY);
+  return { path: `/proc/self/fd/${fd}`, [Symbol.dispose]: () => closeSync(fd) };
+}
+
+/** A regular file, and no waiting on a FIFO. `flags` as for open(2); what O_CREAT makes is this user's alone. */
+export function holdFile(path: string, flags: number): { readonly fd: number } & Disposable {
+  const real = realPlace(path);
+  using folder = hold(dirname(real), flags & O_CREAT ? 0o700 : undefined);
+  const fd = open(join(folder.path, basename(real)), real, flags | O_NONBLOCK);
+  if (fstatSync(fd).isFile()) return { fd, [Symbol.dispose]: () => closeSync(fd) };
+  closeSync(fd);
+  throw refused(path, "it is no regular file");
+}
+
+function open(path: string, real: string, flags: number): number {
+  try {
+    return openSync(path, flags | O_NOFOLLOW, 0o600);
+  } catch (error) {
+    throw named(error, real);
+  }
+}
+
+/** The system tells the way by /proc, which says nothing to a reader. */
+const named = (error: unknown, path: string): unknown =>
+  error instanceof Error
+    ? Object.assign(error, { path, message: error.message.replace(/'.*'$/s, () => `'${path}'`) })
+    : error;

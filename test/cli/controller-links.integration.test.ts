@@ -1,0 +1,71 @@
+/** Another user of the controller was first in a folder that a playbook or a command names. */
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { holdFolder } from "../../src/base/named-place.ts";
+import { factCache } from "../../src/cli/fact-cache.ts";
+import { replaceFile } from "../../src/cli/vault-files.ts";
+import { because, whyNotRoot } from "../support/because.ts";
+import { runHere } from "../support/run-here.ts";
+import { inNewFolders } from "../support/run-playbook.ts";
+
+describe.skipIf(because(whyNotRoot))("another user's links and FIFOs on the controller", () => {
+  let dir = "";
+  const sh = (script: string): string => execFileSync("sh", ["-ec", script], { cwd: dir }).toString();
+  inNewFolders((folder) => {
+    dir = folder;
+    sh(`mkdir closed his his/own; echo secret >closed/file; echo new >page; ln -s closed ours
+cd his; ln -s ../closed localhost; ln -s ../closed/file file; ln -s ../closed/file got.provision-part
+ln -s ../closed/new new; ln -s own to-own; ln -s circle circle; mkfifo fifo; echo '{"a": 1}' >facts; chown -hR 4321 .`);
+  });
+  const run = (task: string) => {
+    writeFileSync(join(dir, "site.yml"), `- {hosts: localhost, gather_facts: false, tasks: [${task}]}\n`);
+    return runHere(dir, ["site.yml"], { PATH: process.env["PATH"], XDG_STATE_HOME: dir });
+  };
+  const closed = () => sh("ls -A closed; cat closed/file");
+  const untouched = "file\nsecret\n";
+  const password = (name: string) => `debug: {msg: "{{ lookup('password', 'his/${name}') }}"}`;
+
+  test.each([
+    ["fetch: {src: page, dest: his}", "another user's link"],
+    ["fetch: {src: page, dest: his/localhost/file, flat: true}", "another user's link"],
+    [password("file"), "another user's link"],
+    [password("new"), "another user's link"],
+    [password("fifo"), "no regular file"],
+    [password("circle"), "in a circle"],
+    ["copy: {src: his/fifo, dest: copied}", "is a FIFO"],
+    ["copy: {src: his/, dest: copied}", "is a FIFO"],
+  ])("%s is refused", async (task, why) => {
+    expect(await run(task)).toMatchObject({ code: 2, text: expect.stringContaining(why) });
+    expect(closed()).toBe(untouched);
+  });
+
+  test("fetch has no name to be guessed, and follows our links, and his to what is his", async () => {
+    const places = ["his/got", "his/to-own/a/got", "his/to-own/a/again", "ours/got"];
+    const { code } = await run(`{fetch: {src: page, dest: "{{ item }}", flat: true}, loop: [${places}]}`);
+    expect(code).toBe(0);
+    for (const place of places) expect(readFileSync(join(dir, place), "utf8")).toBe("new\n");
+    expect(closed()).toBe("file\ngot\nsecret\n");
+  });
+
+  test("a folder that is held stays the same when a link takes its name", () => {
+    using held = holdFolder(join(dir, "his/own"));
+    sh("mv his/own his/aside; ln -s ../closed his/own");
+    writeFileSync(join(held.path, "a"), "");
+    expect(readdirSync(join(dir, "his/aside"))).toEqual(["a"]);
+  });
+
+  test("a backup or a vault is not written through his link", () => {
+    expect(() => replaceFile("his/file", "new", { cwd: dir })).toThrow("another user's link");
+    expect(closed()).toBe(untouched);
+  });
+
+  test("cached facts are none of his", () => {
+    const cacheAt = (name: string) =>
+      factCache({ folder: join(dir, name), prefix: "", keptMs: 3_600_000 }, false, () => undefined);
+    for (const host of ["facts", "fifo"]) expect(cacheAt("his").read(host)).toBeUndefined();
+    for (const facts of [{}, undefined]) cacheAt("his/localhost").write("file", facts);
+    expect(closed()).toBe(untouched);
+  });
+});
