@@ -21,10 +21,10 @@ import { cancelDeployment, isActionDone, isServing } from "./deployments.ts";
 import { Draft } from "./draft.ts";
 import { isReady, limitsOf } from "./readiness.ts";
 import { isFresh } from "./reconcile-app.ts";
-import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
+import { definitionOf, instancesOf, type MarathonState, type TaskFailure } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 import { releaseStarted, unstartedOf } from "./unstarted.ts";
-import { lasting, waitsFor } from "./waits-for.ts";
+import { isFailureTold, lasting, waitsFor } from "./waits-for.ts";
 
 /**
  * A node of ZooKeeper holds 1 MB, and no request may make one of more than 900 KB. What a deployment of thousands of apps gets
@@ -105,13 +105,22 @@ function lateness(draft: Draft, deployment: Deployment): DeploymentFailure | und
   const { state, monotonic } = draft;
   const app = overdueApp(state, deployment, monotonic);
   if (app === undefined) return undefined;
-  const waiting = waitsFor(state, app, draft);
   const took = `${app} is not done after ${lasting(monotonic - deployment.since)}`;
-  return { app, reason: [took, ...waiting].join("; "), instance: suspectOf(draft, deployment, app) };
+  const failure = failureIn(draft, deployment, app);
+  // Between two tries the reasons say only that agents are asked.
+  const untold =
+    failure === undefined || isFailureTold(state, app, draft)
+      ? []
+      : [`the last failure${failure.host && `, on ${failure.host}`}: ${failure.message || failure.state}`];
+  const failed = failure?.taskId
+    ? { id: failure.taskId, agentId: failure.slaveId, host: failure.host }
+    : undefined;
+  const reason = [took, ...waitsFor(state, app, draft), ...untold].join("; ");
+  return { app, reason, instance: illOf(draft, deployment, app) ?? failed };
 }
 
-/** The instance whose own words may tell why: one that runs and does not serve, or else the last that failed. */
-function suspectOf(
+/** An instance that runs and does not serve: its own words may tell why. */
+function illOf(
   { state, monotonic }: Draft,
   deployment: Deployment,
   app: AppId,
@@ -124,12 +133,17 @@ function suspectOf(
       isFresh(one, definition) &&
       !isReady(state, one, monotonic),
   );
-  if (ill !== undefined) return { id: ill.id, agentId: ill.agentId, host: ill.host };
+  return ill && { id: ill.id, agentId: ill.agentId, host: ill.host };
+}
+
+/** The app's last failure, if it held this deployment up: one of last week, or of a release that was taken back, did not. */
+function failureIn(draft: Draft, deployment: Deployment, app: AppId): TaskFailure | undefined {
+  const { state } = draft;
   const failure = state.failures.get(app);
-  const isOfNow = failure !== undefined && failure.version >= (definition?.lastConfigChangeAt ?? "");
-  return isOfNow && failure.taskId !== ""
-    ? { id: failure.taskId, agentId: failure.slaveId, host: failure.host }
-    : undefined;
+  if (failure === undefined || isFailureTold(state, app, draft)) return failure;
+  const [wanted, failed] = [wantedIn(state, deployment, app), definitionOf(state, app, failure.version)];
+  const isSince = failure.timestamp >= Date.parse(deployment.version);
+  return isSince && failed?.lastConfigChangeAt === wanted?.lastConfigChangeAt ? failure : undefined;
 }
 
 /** Ends a deployment that cannot go on, and begins another where the app asks for that. */

@@ -43,8 +43,9 @@ export function handleTick(draft: Draft): void {
 
 function lookAtDeployment(draft: Draft, deployment: Deployment): void {
   const { state, monotonic } = draft;
+  const mayNeedRoom = (app: string): boolean => deployment.reverts !== undefined && state.queue.has(app);
   for (const { app } of deployment.steps[deployment.currentStep] ?? [])
-    if (hasToProveItself(state, state.apps.get(app))) draft.dirty.add(app);
+    if (hasToProveItself(state, state.apps.get(app)) || mayNeedRoom(app)) draft.dirty.add(app);
   const late = overdueApp(state, deployment, monotonic);
   if (late !== undefined) draft.dirty.add(late);
   else if (isToldOf(monotonic - deployment.since))

@@ -4,13 +4,14 @@
  */
 import type { AppDefinition, AppId } from "../model/app.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
+import { launchableAt } from "./backoff.ts";
 import { isPastItsEnd } from "./deaf-agents.ts";
 import type { Draft } from "./draft.ts";
 import { chooseVictims, retireInstance, stopInstance } from "./kill.ts";
 import { isHealthy, isReady, isUnjudged } from "./readiness.ts";
 import { rollingMove } from "./rolling-counts.ts";
 import { instancesOf, isLeftAlone, type MarathonState } from "./state.ts";
-import { type Target, targetOf } from "./target.ts";
+import { deploymentOf, type Target, targetOf } from "./target.ts";
 
 interface There {
   readonly living: readonly Instance[];
@@ -71,6 +72,8 @@ function replace(draft: Draft, target: Target, there: There): number {
   const fresh = living.filter((instance) => isStaying(instance, target));
   const old = living.filter((instance) => !isStaying(instance, target));
   if (definition === undefined || old.length === 0) return keep(draft, target, there);
+  const freshReady = fresh.filter((instance) => isReady(draft.state, instance, draft.monotonic)).length;
+  const needsRoom = freshReady === fresh.length && findsNoRoom(draft, definition);
   const move = rollingMove(
     {
       wanted: target.instances,
@@ -78,13 +81,24 @@ function replace(draft: Draft, target: Target, there: There): number {
       oldHealthy: old.filter((instance) => isHealthy(draft.state, instance)).length,
       oldUnjudged: old.filter((instance) => isUnjudged(draft.state, instance)).length,
       fresh: fresh.length,
-      freshReady: fresh.filter((instance) => isReady(draft.state, instance, draft.monotonic)).length,
+      freshReady,
       leaving,
+      isGoingBack: deploymentOf(draft.state, definition.id)?.reverts !== undefined && !needsRoom,
     },
     definition.upgradeStrategy,
   );
   for (const victim of chooseVictims(draft.state, definition, old, move.kill)) retireInstance(draft, victim);
   return move.start;
+}
+
+/** Agents with room have offered it by then. */
+const roomMs = 5_000;
+
+/** Instances could have been launched for a while, and were not: those that they are to replace may have their room. */
+function findsNoRoom({ state, monotonic }: Draft, definition: AppDefinition): boolean {
+  const entry = state.queue.get(definition.id);
+  if (entry?.version !== definition.version || !state.link.connected) return false;
+  return monotonic - Math.max(entry.raisedAt, launchableAt(state, definition)) >= roomMs;
 }
 
 /** Whether it counts for what the app is to come to, or only serves until others do. */

@@ -14,6 +14,8 @@ export interface RollingCounts {
   readonly freshReady: number;
   /** What is to end and still runs. */
   readonly leaving: number;
+  /** The new ones are what a rollback goes back to, and have found room so far. */
+  readonly isGoingBack?: boolean;
 }
 
 export interface RollingMove {
@@ -26,16 +28,19 @@ export interface RollingMove {
  * beyond minHealthy may go at once; one more than maxCapacity is allowed where otherwise nothing could move. An instance
  * takes its place until it has ended, or is given up (`reconcile-app.ts`): an app that allows one at a time (a database) has
  * no second one before that.
+ *
+ * What a rollback goes back to may not work any more: it fills the empty places first, and ends nothing that serves until then.
  */
 export function rollingMove(counts: RollingCounts, strategy: UpgradeStrategy): RollingMove {
-  const { wanted, old, oldHealthy, oldUnjudged, fresh, freshReady, leaving } = counts;
+  const { wanted, old, oldHealthy, oldUnjudged, fresh, freshReady, leaving, isGoingBack } = counts;
   const minHealthy = ceil(wanted * strategy.minimumHealthCapacity);
   const healthy = oldHealthy + freshReady;
   const spare = Math.max(0, healthy - minHealthy);
   const idle = old - oldHealthy - (freshReady < wanted ? oldUnjudged : 0);
   const isStuck = spare === 0 && fresh === freshReady && idle > 0;
   // An old instance that does not serve gives way when nothing else can move.
-  const kill = Math.min(old, isStuck ? idle : spare);
+  const mayGo = isGoingBack === true && healthy < wanted ? idle : old;
+  const kill = Math.min(mayGo, isStuck ? idle : spare);
   const base = floor(wanted * (1 + strategy.maximumOverCapacity));
   const maxCapacity = minHealthy === base && base <= healthy ? base + 1 : base;
   const room = Math.max(0, maxCapacity - old - fresh - leaving);
