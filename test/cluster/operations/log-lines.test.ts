@@ -18,6 +18,9 @@ test("a line has its day, its host and its service; one without a time has none"
   const told = { host: "m1", source: "zookeeper", text: "a\u001b[2Jb" };
   expect(lineText({ ...told, at }, palette(false))).toBe("01-02 03:04:05.006 m1 zookeeper | ab\n");
   expect(lineText({ ...told, at: undefined }, palette(false))).toBe("m1 zookeeper | ab\n");
+  expect(lineText({ ...told, at: undefined, text: "a\rm2 zookeeper | b\r" }, palette(false))).toBe(
+    "m1 zookeeper | a\nm1 zookeeper | m2 zookeeper | b\n",
+  );
 });
 
 const journal = { __REALTIME_TIMESTAMP: "1700000000123456", _SYSTEMD_UNIT: "marathon.service" };

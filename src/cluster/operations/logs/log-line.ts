@@ -26,7 +26,10 @@ export function inTime(logs: readonly (readonly LogLine[])[]): readonly LogLine[
 /** "03:04:05.678 master1 zookeeper | text", with the day where `since` may reach further back. */
 export function lineText({ at, host, source, text }: LogLine, colours: Palette): string {
   const time = at === undefined ? "" : `${timeOf(at)} `;
-  return `${colours.grey(time)}${colours.cyan(host)} ${colours.blue(source)} | ${stripControls(text)}\n`;
+  const whose = `${colours.grey(time)}${colours.cyan(host)} ${colours.blue(source)} | `;
+  // A carriage return begins a line too, which could else pass for another host's.
+  const lines = stripControls(text).replace(/\n$/, "").split("\n");
+  return lines.map((line) => `${whose}${line}\n`).join("");
 }
 
 function timeOf(at: number): string {
