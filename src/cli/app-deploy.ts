@@ -10,6 +10,7 @@ import {
   appsIn,
   idsIn,
   readAppFile,
+  refuseOverlap,
   refuseTwice,
   type Said,
   withInstances,
@@ -25,6 +26,7 @@ import {
 } from "../cluster/operations/apps/marathon.ts";
 import { planLines } from "../cluster/operations/apps/plan.ts";
 import { throwViolations, warningAt } from "../cluster/operations/apps/refusal.ts";
+import { formatAnyError } from "../provisioning/reporting/format-error.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
 import { readableText } from "../provisioning/source/readable-text.ts";
@@ -38,6 +40,7 @@ export async function deployFiles(call: AppCall): Promise<number> {
   const { options, words, io } = call;
   const said = (await Promise.all(words.map((file) => readOne(file, io)))).flat();
   refuseTwice(said);
+  refuseOverlap(said);
   const ids = said.flatMap(idsIn);
   const now = await appsNow(call, ids);
   const counts = await countsBeforeFailure(
@@ -49,15 +52,27 @@ export async function deployFiles(call: AppCall): Promise<number> {
   const groups = all.filter(({ kind }) => kind === "group");
   const changes = [...(apps.length === 0 ? [] : [appsChange(apps, now)]), ...groups.map(groupChange)];
   if (options.has("dry-run")) return await showPlan(call, changes);
+  // A mistake in the last file is found before the first has changed anything. Its warnings come when it is sent.
+  for (const change of changes.slice(1))
+    await planOf({ ...call, io: { ...io, stderr: () => undefined } }, change);
   for (const [index, change] of changes.entries()) {
-    const started = await send(call, change);
-    const code = await followToEnd(call, { started, ids: change.ids });
+    const code = await carryOut(call, change, index > 0);
     if (code === exitCodes.fine) continue;
     const rest = changes.slice(index + 1).map(({ group }) => group);
     if (rest.length > 0) io.stderr(`${stripControls(`Not deployed after that: ${rest.join(", ")}`)}\n`);
     return code;
   }
   return exitCodes.fine;
+}
+
+/** Once something has changed, an error must not end us with the code that says that nothing has. */
+async function carryOut(call: AppCall, change: Change, hasChanged: boolean): Promise<number> {
+  const { io } = call;
+  const started = await send(call, change).catch((error: unknown) => {
+    if (!hasChanged || io.signal.aborted) throw error;
+    io.stderr(`${formatAnyError(error, io)}\nWhat came before that is deployed.\n`);
+  });
+  return started === undefined ? exitCodes.hostFailed : await followToEnd(call, { started, ids: change.ids });
 }
 
 async function readOne(file: string, io: CliIo): Promise<readonly Said[]> {
@@ -176,14 +191,19 @@ async function put<T>(
   }
 }
 
+/** Undefined: this Marathon does not tell. */
+async function planOf(call: AppCall, change: Change): Promise<readonly PlannedApp[] | undefined> {
+  try {
+    return (await put(call, change, { path: change.planPath, schema: schemas.plan, verb: "plan" })).changes;
+  } catch (error) {
+    if (error instanceof MarathonRefused && error.status === 404) return undefined;
+    throw error;
+  }
+}
+
 async function showPlan(call: AppCall, changes: readonly Change[]): Promise<number> {
   for (const change of changes) {
-    const asked = { path: change.planPath, schema: schemas.plan, verb: "plan" };
-    const { changes: planned } = await put(call, change, asked).catch((error: unknown) => {
-      if (error instanceof MarathonRefused && error.status === 404) return { changes: undefined };
-      throw error;
-    });
-    const shown = planned ?? (await planHere(call, change));
+    const shown = (await planOf(call, change)) ?? (await planHere(call, change));
     call.io.stdout(`${stripControls(planLines(shown).join("\n") || `${change.group}: no app changes`)}\n`);
   }
   return exitCodes.fine;

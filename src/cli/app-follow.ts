@@ -1,7 +1,13 @@
 /** Waits for a deployment that a command started, and says how it ended: by its exit code too. */
 
 import { exitCodes } from "../base/exit-codes.ts";
-import { type Followed, follow, isOverInTime, type Unfinished } from "../cluster/operations/apps/follow.ts";
+import {
+  type Followed,
+  failedAs,
+  follow,
+  isOverInTime,
+  type Unfinished,
+} from "../cluster/operations/apps/follow.ts";
 import { lastWords } from "../cluster/operations/apps/instance-logs.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { AppCall } from "./app-call.ts";
@@ -30,8 +36,12 @@ export async function followToEnd(call: AppCall, what: Followed): Promise<number
   io.stderr(`${stripControls(lines.join("\n"))}\n`);
   // Until then the app is locked, and the next job of a CI would be refused.
   const rest = { timeoutMs: until - performance.now(), signal: io.signal };
-  if (outcome.remedy !== undefined && !(await isOverInTime(marathon, outcome.remedy, rest)))
+  if (outcome.remedy === undefined) return exitCodes.hostFailed;
+  if (!(await isOverInTime(marathon, outcome.remedy, rest)))
     io.stderr("That is still under way: provision app list shows how far it is.\n");
+  // The exit code is that of the failure, whoever can still be asked for more.
+  const again = await failedAs(marathon, outcome.remedy).catch(() => undefined);
+  if (again !== undefined) io.stderr(`${stripControls(`That failed too: ${again.reason}`)}\n`);
   return exitCodes.hostFailed;
 }
 

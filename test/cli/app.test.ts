@@ -211,6 +211,26 @@ test("groups that are not sent after a failure are named", async () => {
   expect(errors).toContain("Not deployed after that: /second");
 });
 
+test("of several deployments, exit code 1 says that none has changed anything", async () => {
+  file("early.yml", `id: early\n${idle}`);
+  file("late.yml", "{id: /late, apps: [{id: a, cmd: x, cpus: -1}]}");
+  expect((await app("deploy", "early.yml", "late.yml")).code).toBe(1);
+  file("late.yml", "{id: /, apps: []}");
+  expect((await app("deploy", "early.yml", "late.yml")).errors).toContain("/early is part of /");
+  expect((await app("show", "early")).errors).toContain("there is no app /early");
+  file("late.yml", "{id: /late, apps: [{id: a, cmd: x}]}");
+  await fetch(`${marathon.url}/v2/apps/late/a`, { method: "PUT", body: '{"cmd": "y"}' });
+  expect(await app("deploy", "early.yml", "late.yml")).toMatchObject({
+    code: 2,
+    errors: expect.stringMatching(/has it in hand[\s\S]*What came before that is deployed/),
+  });
+});
+
+test("the console's address names its Marathon", async () => {
+  for (const rest of ["/ui/", "/ui/#/app/www", "/v2", "/"])
+    expect((await app("list", "--url", `${marathon.url}${rest}`)).code).toBe(0);
+});
+
 describe("a mistake is told with what to type:", () => {
   test.each([
     [["delete", "odd"], "fix: provision app destroy odd"],

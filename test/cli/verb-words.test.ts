@@ -13,7 +13,7 @@ import { gatherCluster } from "../../src/cli/gather-cluster.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { holdsPlays } from "../../src/cli/run.ts";
-import { follow, isOverInTime, type Outcome } from "../../src/cluster/operations/apps/follow.ts";
+import { failedAs, follow, isOverInTime, type Outcome } from "../../src/cluster/operations/apps/follow.ts";
 import { readLogs } from "../../src/cluster/operations/logs/read-logs.ts";
 import type { RunRequest } from "../../src/provisioning/engine/api/run-request.ts";
 import { toPlain } from "../../src/provisioning/source/to-plain.ts";
@@ -32,7 +32,11 @@ vi.mock("../../src/cluster/operations/logs/read-logs.ts", () => ({ readLogs: vi.
 vi.mock("../../src/cluster/operations/apps/instance-logs.ts", () => ({
   lastWords: async (_: unknown, { id }: { id: string }) => [`words of ${id}`],
 }));
-vi.mock("../../src/cluster/operations/apps/follow.ts", () => ({ follow: vi.fn(), isOverInTime: vi.fn() }));
+vi.mock("../../src/cluster/operations/apps/follow.ts", () => ({
+  failedAs: vi.fn(),
+  follow: vi.fn(),
+  isOverInTime: vi.fn(),
+}));
 
 const dir = mkdtempSync(join(tmpdir(), "provision-words-"));
 writeFileSync(join(dir, "c.ini"), "[mesos_masters]\nm1\n[mesos_slaves]\ns1\n");
@@ -168,7 +172,8 @@ describe("the end of a deployment", () => {
       /^Failed: w\nIt wrote to stderr:\n {2}a\n {2}b\n$/,
     ],
     [{ kind: "failed", why: "w", apps, stderr: "\n" }, 2, /^Failed: w\n$/],
-    [{ kind: "failed", why: "w", apps: [], remedy: "d" }, 2, /^Failed: w\nThat is still under way/],
+    [{ kind: "failed", why: "w", apps: [], remedy: "d" }, 2, /^Failed: w\nThat is still under way.*\n$/],
+    [{ kind: "failed", why: "w", apps: [], remedy: "vain" }, 2, /\nThat failed too: r\n$/],
     [
       { kind: "gaveUp", why: "w", apps },
       2,
@@ -178,6 +183,9 @@ describe("the end of a deployment", () => {
   ])("%j", async (outcome, code, said) => {
     vi.mocked(follow).mockResolvedValue(part<Outcome>(outcome));
     vi.mocked(isOverInTime).mockResolvedValue(false);
+    vi.mocked(failedAs).mockImplementation(async (_, id) =>
+      id === "vain" ? { id, version: "", appId: "/a", reason: "r", onFailure: "hold" } : undefined,
+    );
     const { io, call } = callWith({});
     expect(await followToEnd(call, part({ ids: ["/first"] }))).toBe(code);
     expect(io.output() + io.errors()).toMatch(said);

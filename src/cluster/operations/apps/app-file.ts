@@ -5,7 +5,7 @@ import { nearest } from "../../../base/nearest.ts";
 import type { Warn } from "../../../base/warn.ts";
 import type { SourceNode } from "../../../provisioning/source/node.ts";
 import { toPlain } from "../../../provisioning/source/to-plain.ts";
-import { absoluteId } from "../../../scheduler/marathon/model/path-id.ts";
+import { absoluteId, isWithin, parentOf } from "../../../scheduler/marathon/model/path-id.ts";
 import { type Environment, readFilledIn } from "./fill-in.ts";
 
 /** An app or a group as its file says it. */
@@ -25,7 +25,9 @@ export function readAppFile(
 ): readonly Said[] {
   const documents = documentsIn(file.endsWith(".json") ? withoutComments(text) : text);
   const nodes = documents.map((document) => readFilledIn(document, file, environment, warn));
-  return nodes.flatMap((node) => (node.kind === "list" ? node.items : [node])).map(readOne);
+  // An empty list is no app either, as when a filter before us has found nothing.
+  const itemsOf = (node: SourceNode) => (node.kind === "list" && node.items.length > 0 ? node.items : [node]);
+  return nodes.flatMap(itemsOf).map(readOne);
 }
 
 /** What else stands there stays at its place. A text in quotes may look like a comment. */
@@ -106,6 +108,31 @@ export function refuseTwice(all: readonly Said[]): void {
     const { file, line } = first.node.span;
     throw badApp(node.span, `${id} is defined twice`, `it stands in ${file}:${line} too`);
   }
+}
+
+/** A group's lists are all that it has: it would end, or overwrite, what another file has just deployed there. */
+export function refuseOverlap(all: readonly Said[]): void {
+  for (const group of all.filter(({ kind }) => kind === "group")) {
+    const inner = all.find((one) => one !== group && isListedBy(group, one));
+    if (inner === undefined) continue;
+    const { file, line } = group.node.span;
+    const why = `${file}:${line} says all that ${group.id} has, and what else is there is destroyed`;
+    throw badApp(inner.node.span, `${inner.id} is part of ${group.id}`, why, `write it in ${file} alone`);
+  }
+}
+
+/** Whether a list of the group decides on it. Lists that a group does not name stay as they are. */
+function isListedBy({ id, json }: Omit<Named, "kind">, inner: Named): boolean {
+  if (!isWithin(inner.id, id)) return false;
+  if (inner.kind === "app" && parentOf(inner.id) === id) return Array.isArray(json["apps"]);
+  const groups = json["groups"];
+  if (!Array.isArray(groups)) return false;
+  const below = groups
+    .filter(isJsonObject)
+    .map((one) => ({ id: absoluteId(String(one["id"] ?? ""), id), json: one }))
+    .find((one) => isWithin(inner.id, one.id));
+  if (below === undefined) return true;
+  return below.id === inner.id ? "apps" in below.json || "groups" in below.json : isListedBy(below, inner);
 }
 
 export const badApp = (span: Span, state: string, why?: string, fix?: string): ProvisionError =>

@@ -3,8 +3,15 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { pause } from "../../../base/timers.ts";
 import type { App } from "../../../console/ui/marathon.ts";
 import { commonStart } from "../../../scheduler/marathon/model/path-id.ts";
-import { type FailedDeployment, type Marathon, MarathonRefused, type Started, schemas } from "./marathon.ts";
-import { plainLine, shortfall, type WaitingLine, waitingLines } from "./waiting-words.ts";
+import {
+  type Deployment,
+  type FailedDeployment,
+  type Marathon,
+  MarathonRefused,
+  type Started,
+  schemas,
+} from "./marathon.ts";
+import { leftUndone, plainLine, shortfall, type WaitingLine, waitingLines } from "./waiting-words.ts";
 
 export interface Followed {
   readonly started: Started;
@@ -45,6 +52,7 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
   const until = performance.now() + how.timeoutMs;
   let said = "";
   let isSettled = isRemoval;
+  let last: Deployment | undefined;
   // An app that fails again and again goes round the same few states.
   const told = new Set<string>();
   let quietUntil = 0;
@@ -61,12 +69,13 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
   for (;;) {
     const look = await lookAt(marathon, what).catch((error: unknown) => troubleIn(error, how.signal));
     if (how.signal.aborted) return { kind: "interrupted" };
+    last = look.deployment ?? last;
     if (look.lines !== undefined) tell(look.lines);
     if (look.lines === undefined) {
       const { failed, remedy } = look;
       if (failed !== undefined)
         return { kind: "failed", why: failureText(failed), apps: look.apps, stderr: failed.stderr, remedy };
-      const why = shortfall(started, { ids, apps: look.apps, isRemoval });
+      const why = shortfall(started, { ids, apps: look.apps, isRemoval }) ?? leftUndone(last, look.apps);
       if (why !== undefined) return { kind: "failed", why, apps: look.apps };
       // Without health checks an instance counts as soon as it runs: one that fails at once is seen by a second look.
       if (isSettled || look.apps.every(({ healthChecks }) => healthChecks.length > 0)) return done(look.apps);
@@ -89,6 +98,7 @@ interface Look {
   readonly apps: readonly App[];
   /** Undefined: the deployment is over. */
   readonly lines: readonly WaitingLine[] | undefined;
+  readonly deployment?: Deployment;
   readonly failed?: FailedDeployment | undefined;
   readonly remedy?: string | undefined;
 }
@@ -106,12 +116,12 @@ async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<L
   const found = await marathon.ask(`/v2/apps?${query}`, schemas.apps, { action });
   const apps = found.apps.filter(({ id }) => wanted.has(id));
   if (deployment === undefined) {
-    const failed = (await failedDeployments(marathon)).find(({ id }) => id === started.deploymentId);
+    const failed = await failedAs(marathon, started.deploymentId);
     const next = deployments.find(({ affectedApps }) => affectedApps.includes(failed?.appId ?? ""));
     return { apps, lines: undefined, failed, remedy: failed?.onFailure === "hold" ? undefined : next?.id };
   }
   const { queue } = await marathon.ask("/v2/queue", schemas.queue, { action });
-  return { apps, lines: waitingLines(deployment, apps, queue) };
+  return { apps, deployment, lines: waitingLines(deployment, apps, queue) };
 }
 
 /** Whether a deployment is over in time, however it ends. */
@@ -143,6 +153,10 @@ export async function failedDeployments(marathon: Marathon): Promise<readonly Fa
     throw error;
   }
 }
+
+/** Undefined: it did not fail, as far as Marathon tells. */
+export const failedAs = async (marathon: Marathon, id: string): Promise<FailedDeployment | undefined> =>
+  (await failedDeployments(marathon)).find((one) => one.id === id);
 
 const remedies: Readonly<Record<string, string>> = {
   rollback: "it goes back to what it was",

@@ -39,6 +39,7 @@ const taskSchema = z.object({
     .array(
       z.object({
         alive: z.boolean(),
+        lastSuccess: text.nullish(),
         lastFailure: text.nullable().default(null),
         lastFailureCause: text.nullable().default(null),
       }),
@@ -189,7 +190,8 @@ export class Marathon {
   #hasAnswered = false;
 
   constructor(url: string, signal: AbortSignal) {
-    this.url = url.replace(/\/+$/, "");
+    // People copy the console's address from the browser, or from what provision open has printed.
+    this.url = url.replace(/(?<=[^/])(?:\/ui|\/v2)?\/*(?:#.*)?$/, "");
     this.#signal = signal;
   }
 

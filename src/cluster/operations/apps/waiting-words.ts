@@ -1,6 +1,6 @@
 /** What a deployment waits for, and how it ended, in words. Pure. */
 import { failureOfNow, isOfNow, waitsFor } from "../../../console/ui/app-state.ts";
-import type { App, WaitingApp } from "../../../console/ui/marathon.ts";
+import type { App, Task, WaitingApp } from "../../../console/ui/marathon.ts";
 import { plural } from "../../../console/ui/text.ts";
 import type { Deployment, Queued, Started } from "./marathon.ts";
 
@@ -105,3 +105,26 @@ export function shortfall(
   }
   return undefined;
 }
+
+/**
+ * Whoever stops a deployment leaves no word of it: it is gone, as one that succeeded is. So the apps tell whether what it was
+ * last seen to work on has come true. Undefined: it has.
+ */
+export function leftUndone(last: Deployment | undefined, apps: readonly App[]): string | undefined {
+  const stopped = "the deployment was stopped before its end";
+  for (const app of apps) {
+    const action = last?.currentActions.find((one) => one.app === app.id)?.action;
+    if (action === undefined || action === "StopApplication") continue;
+    const running = (app.tasks ?? []).filter(({ state }) => state === "TASK_RUNNING");
+    if (action === "RestartApplication" && !running.every((task) => isOfNow(app, task)))
+      return `${stopped}; ${app.id}: ${howFar(app, true)}`;
+    const passed = running.filter(hasPassed).length;
+    if (app.healthChecks.length > 0 && passed < app.instances)
+      return `${stopped}; ${app.id}: the checks have passed for ${passed} of ${plural(app.instances, "instance")}`;
+  }
+  return undefined;
+}
+
+/** A check that came in place is alive before it has ever passed. */
+const hasPassed = ({ healthCheckResults: results = [] }: Task): boolean =>
+  results.length > 0 && results.every(({ alive, lastSuccess }) => alive && lastSuccess !== null);

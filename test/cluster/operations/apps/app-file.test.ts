@@ -1,7 +1,12 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the files of apps hold them
 import { describe, expect, test } from "vitest";
 import type { ProvisionError } from "../../../../src/base/errors.ts";
-import { idsIn, readAppFile, refuseTwice } from "../../../../src/cluster/operations/apps/app-file.ts";
+import {
+  idsIn,
+  readAppFile,
+  refuseOverlap,
+  refuseTwice,
+} from "../../../../src/cluster/operations/apps/app-file.ts";
 import { throwViolations, warningAt } from "../../../../src/cluster/operations/apps/refusal.ts";
 
 const read = (text: string, env: Record<string, string> = {}) => readAppFile(text, "www.yml", env);
@@ -97,6 +102,22 @@ describe("what a file says", () => {
   test("an app without an id, or named twice, is refused before anything is sent", () => {
     expect(errorsOf(() => read("cmd: x\n"))).toEqual(['1:1 it has no "id"']);
     expect(errorsOf(() => refuseTwice(read("- id: a\n- id: /a\n")))).toEqual(["2:3 /a is defined twice"]);
+    expect(errorsOf(() => read("[]"))).toEqual(["1:1 here stands no app"]);
+  });
+
+  test.each([
+    ["{id: /g, apps: []}", "{id: /g/a}", true],
+    ["{id: /, groups: []}", "{id: /g/a}", true],
+    ["{id: /g, groups: [{id: h, apps: []}]}", "{id: /g/h/a}", true],
+    ["{id: /g, groups: [{id: h, apps: []}]}", "{id: /g/h, apps: []}", true],
+    ["{id: /g, groups: []}", "{id: /g/h, apps: []}", true],
+    ["{id: /g, groups: []}", "{id: /g/a}", false],
+    ["{id: /g, apps: []}", "{id: /g/h, apps: []}", false],
+    ["{id: /g, groups: [{id: h}]}", "{id: /g/h, apps: []}", false],
+    ["{id: /g, apps: [], groups: []}", "{id: /gh/a}", false],
+  ])("%s would undo %s: %s", (group, inner, isRefused) => {
+    const refuse = expect(() => refuseOverlap(read(`- ${inner}\n- ${group}\n`)));
+    (isRefused ? refuse : refuse.not).toThrow();
   });
 });
 

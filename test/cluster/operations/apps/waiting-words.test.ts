@@ -1,5 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { shortfall, waitingLines } from "../../../../src/cluster/operations/apps/waiting-words.ts";
+import {
+  leftUndone,
+  shortfall,
+  waitingLines,
+} from "../../../../src/cluster/operations/apps/waiting-words.ts";
+import type { Task } from "../../../../src/console/ui/marathon.ts";
 import { warningsIn } from "../../../../src/console/ui/warnings.ts";
 import { commonStart } from "../../../../src/scheduler/marathon/model/path-id.ts";
 import { appOf, versions } from "./app-fixture.ts";
@@ -117,6 +122,20 @@ describe("how a deployment ended", () => {
   });
   test("badly, when another took over", () => {
     expect(ended(appOf({ version: versions.later }))).toContain("changed again meanwhile");
+  });
+  test("badly, when it was stopped with instances of before, or such as have not passed their check", () => {
+    const [fresh, old] = [taskOf(versions.now, true), taskOf("2000-01-01T00:00:00.000Z", true)];
+    const undone = (action: string, ...tasks: readonly Task[]) =>
+      leftUndone(deploymentOf(action), [appOf({ healthChecks: [{}], tasks })]);
+    expect(undone("RestartApplication", fresh, fresh)).toBeUndefined();
+    expect(undone("RestartApplication", fresh, old)).toContain("1 of before still there");
+    expect(undone("RestartApplication", fresh, fresh, { ...old, state: "TASK_UNREACHABLE" })).toBeUndefined();
+    expect(undone("ScaleApplication", fresh, old)).toBeUndefined();
+    expect(undone("ScaleApplication", fresh, taskOf(versions.now))).toContain("passed for 1 of 2");
+    const unproven = { alive: true, lastSuccess: null, lastFailure: null, lastFailureCause: null };
+    expect(undone("ScaleApplication", fresh, { ...fresh, healthCheckResults: [unproven] })).toContain(
+      "stopped",
+    );
   });
   test("an end is one when the app is gone", () => {
     expect(ended(appOf({}), true)).toContain("still there");
