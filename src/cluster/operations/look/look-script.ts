@@ -52,7 +52,7 @@ const unitProperties = [
 export function lookScript({ services, names, slaveNames = [], depth, busyMs }: LookRequest): string {
   const parts = [
     `PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"\n${sectionPrologue(newNonce())}${clockScript}`,
-    unitsScript(services),
+    unitsScript(services, depth),
     `m address\n${addressScript}\nm identity\n${identityScript}`,
   ];
   if (depth !== "services") parts.push(hostScript);
@@ -82,7 +82,7 @@ end() { m then; date +%s.%N; m end; exit 0; }`;
  * Of each process: its id, its state and those of its children (T: somebody stopped it), when the newest of them began,
  * its open files and how many it may have. Of units that are not well: their last words, and who listens on which port.
  */
-const unitsScript = (services: readonly Service[]): string => `
+const unitsScript = (services: readonly Service[], depth: Depth): string => `
 u=$(TZ=UTC timeout 4 systemctl show --property=${unitProperties} ${shellWords(services.flatMap(({ unit, needs = [] }) => [unit].concat(needs)))})
 # What it had said when its time was over is not all of them.
 [ $? != 124 ] || u=
@@ -123,9 +123,8 @@ for p in $pids; do
   printf 'pid=%s\\tstates=%s\\tnewest=%s\\tused=%s\\tlimit=%s\\n' $p "$states" $newest $# "$limit"
 done
 m programs; set --; for p in $pids; do set -- "$@" /proc/$p/exe; done; [ $# = 0 ] || stat -c %N "$@" 2>/dev/null
-# HAProxy runs on without a port that another program has: its bridge knows.
-read -r line 2>/dev/null </run/haproxy-bridge.json; case $line in *'"port":'*) unbound=yes ;; *) unbound= ;; esac
-[ -z "$ill$unbound" ] || { m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
+# A doctor asks in any case: HAProxy runs on without a port that another program has.
+[ -z "$ill${depth === "doctor" ? "always" : ""}" ] || { m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
   pid=\${users#*pid=}; pid=\${pid%%,*}
   # Under cgroup v1 each controller has a line, and not all of them name the unit.
   group=; while read -r line; do case $line in *:name=systemd:* | 0::*) group=\${group:-$line} ;; esac; done 2>/dev/null </proc/$pid/cgroup

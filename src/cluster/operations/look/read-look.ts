@@ -1,7 +1,7 @@
 /** What the script of `look-script.ts` printed → what it says of the host. Nothing in it is trusted to be there. */
 
 import { X509Certificate } from "node:crypto";
-import { owedFolder } from "../../../provisioning/engine/api/owed-notes-folder.ts";
+import { owedFolder, parseNote } from "../../../provisioning/engine/api/owed-notes-folder.ts";
 import { nonceOf, splitSections } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";
 import type { HostDetails, ServiceReport } from "../cluster-report.ts";
@@ -77,7 +77,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
         }),
       failedBackup: sections.get("backup-failed") && failedBackupIn(text("backup-failed"), toHere),
       owedSince: owedAt === 0 ? undefined : toHere(owedAt),
-      owedTo: [...text("owed").matchAll(/"playbook":"([^"]{1,200})"/g)].map(([, playbook = ""]) => playbook),
+      owedTo: linesOf(text("owed")).flatMap((line) => parseNote(line)?.playbook ?? []),
       names: sections.startingWith("name").map(([name, body]) => lookedUp(name, body.toString("utf8"))),
       slaveNames: sections
         .startingWith("slave-name")

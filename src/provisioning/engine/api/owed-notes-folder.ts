@@ -5,3 +5,22 @@ export const owedFolder = "/var/lib/provision/owed";
 
 /** By which a note names its playbook: only a run of that one pays it. */
 export const playbookKey = (file: string): string => `${basename(dirname(file))}/${basename(file)}`;
+
+/** What a note on a host's disk says: one line of JSON. */
+export interface OwedNote {
+  readonly playbook: string;
+  readonly role: string;
+  readonly handler: string;
+}
+
+/** A host's text is not to be trusted: only what reads as a note is one. */
+export function parseNote(text: string): OwedNote | undefined {
+  try {
+    const { playbook, role, handler } = JSON.parse(text) as Record<string, unknown>;
+    if (typeof playbook !== "string" || typeof role !== "string" || typeof handler !== "string")
+      return undefined;
+    return { playbook, role, handler };
+  } catch {
+    return undefined;
+  }
+}

@@ -6,12 +6,12 @@
 import { createHash } from "node:crypto";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { Frame } from "../../transport/session.ts";
-import { owedFolder, playbookKey } from "../api/owed-notes-folder.ts";
+import { type OwedNote, owedFolder, parseNote, playbookKey } from "../api/owed-notes-folder.ts";
 import { limits } from "../api/run-limits.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { writtenName } from "../scope/task-titles.ts";
-import type { FoundNote, Handler, OwedNote, WrittenNote } from "../state/handler-types.ts";
+import type { FoundNote, Handler, WrittenNote } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -119,17 +119,4 @@ export function readOwed(stdout: Uint8Array): readonly FoundNote[] {
     const note = parseNote(line.slice(start + 1));
     return note === undefined ? [] : [{ ...note, byRoot: line.startsWith(`${owedFolder} `) }];
   });
-}
-
-/** A host's text is not to be trusted: only what reads as a note is one. */
-function parseNote(text: string): OwedNote | undefined {
-  try {
-    // The text begins with a brace, so it parses to an object or not at all.
-    const { playbook, role, handler } = JSON.parse(text) as Record<string, unknown>;
-    if (typeof playbook !== "string" || typeof role !== "string" || typeof handler !== "string")
-      return undefined;
-    return { playbook, role, handler };
-  } catch {
-    return undefined;
-  }
 }

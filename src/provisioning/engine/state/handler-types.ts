@@ -1,4 +1,5 @@
 /** Handlers of a play, and the notes on a host's disk of those that it owes. */
+import type { OwedNote } from "../api/owed-notes-folder.ts";
 import type { Statement } from "../../playbook/model.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -10,13 +11,6 @@ export type Handler = Exclude<Statement, { kind: "include-role" }>;
 export interface HandlerEntry {
   readonly handler: Handler;
   readonly around: StatementContext;
-}
-
-/** What a note on a host's disk says: one line of JSON. */
-export interface OwedNote {
-  readonly playbook: string;
-  readonly role: string;
-  readonly handler: string;
 }
 
 /** A note that an earlier run left. */
