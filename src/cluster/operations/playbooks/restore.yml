@@ -26,7 +26,11 @@
             umask 077
             folder={{ scheduler_runtime_dir | default('/opt/provision') | quote }}
             {{ find_backup_program }}
-            "$program" >/var/backups/provision-before-restore.backup
+            # Who picked the wrong file tries another one: what was there before the first try must outlast the second.
+            part=/var/backups/provision-before-restore.part
+            "$program" >$part
+            sync $part
+            mv $part /var/backups/provision-before-restore-$(date +%Y-%m-%d-%H%M%S).backup
             exec "$program" --restore={{ backup_copy }}
           run_once: true
       always:
