@@ -49,16 +49,19 @@ const changing = (verb: string, about: string, ...more: readonly OptionSpec[]): 
   },
 });
 
+const now: OptionSpec = { long: "now", help: "of slaves: do not wait until their tasks run elsewhere" };
+
 const verbs: Readonly<Record<string, Verb>> = {
   restart: changing(
     "restart",
-    "Host by host, each until it answers; who leads comes last. Refused where too few would go on serving.",
+    "Host by host, each until it answers; who leads comes last. Refused where too few would go on serving. Tasks run elsewhere before their docker restarts.",
+    now,
   ),
   start: changing("start", "On all of its hosts, or on those of -l."),
   stop: changing(
     "stop",
-    "On all of its hosts, or on those of -l. Tasks of a mesos-slave run elsewhere before it ends.",
-    { long: "now", help: "of slaves: do not wait until their tasks run elsewhere" },
+    "On all of its hosts, or on those of -l. Tasks run elsewhere before their mesos-slave or docker ends.",
+    now,
   ),
   status: {
     usage: "status [SERVICE…]",

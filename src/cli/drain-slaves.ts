@@ -91,7 +91,7 @@ interface ChosenSlaves {
   readonly hosts: readonly string[];
 }
 
-function slavesOf({ inventory, request }: Prepared): ChosenSlaves {
+export function slavesOf({ inventory, request }: Prepared): ChosenSlaves {
   const slaves = inventory.groups.has("mesos_slaves") ? matchPattern("mesos_slaves", inventory) : [];
   const limited = request.limit === undefined ? slaves : matchPattern(request.limit, inventory);
   return { slaves, hosts: slaves.filter((slave) => limited.includes(slave)) };

@@ -3,7 +3,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { planInterruption } from "../cluster/operations/restart-order.ts";
 import type { Service } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
-import { offerStarted, withDrainedSlaves } from "./drain-slaves.ts";
+import { offerStarted, slavesOf, withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, groupsThere, withoutPlace, withVars } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
@@ -46,7 +46,10 @@ async function act(run: VerbRun, prepared: Prepared): Promise<number> {
       service_restart_tasks: service.restartTasks ?? "restart",
     });
     const play = (): Promise<number> => reportRun({ ...prepared, request }, options, io);
-    if (service.name !== "mesos-slave" || request.check) return await play();
+    if (request.check) return await play();
+    if (service.name === "docker" && verb !== "start" && !options.has("now"))
+      return await spareContainers({ ...prepared, request }, run);
+    if (service.name !== "mesos-slave") return await play();
     if (verb === "stop" && !options.has("now"))
       return await withDrainedSlaves(prepared, io, { stop: play, comeBack: true });
     const code = await play();
@@ -56,6 +59,26 @@ async function act(run: VerbRun, prepared: Prepared): Promise<number> {
     const why = `${service.name} runs on the hosts of the group ${service.hosts}`;
     throw withoutPlace(error, `${verb} ${service.name}`, why);
   }
+}
+
+/** Containers end with their engine. For a restart one slave after another is drained, and takes tasks again after it. */
+async function spareContainers(prepared: Prepared, { verb, options, io }: VerbRun): Promise<number> {
+  const { slaves, hosts } = slavesOf(prepared);
+  const turns = verb === "restart" ? hosts.map((host) => [host]) : [hosts];
+  if (hosts.length === 0) return await reportRun(prepared, options, io);
+  if (turns[0]?.length === slaves.length) {
+    io.stderr("no slave is left to take over: containers end with Docker, and start anew when it is back\n");
+    return await reportRun(prepared, options, io);
+  }
+  for (const limit of turns) {
+    const turn = { ...prepared, request: { ...prepared.request, limit } };
+    const code = await withDrainedSlaves(turn, io, {
+      stop: () => reportRun(turn, options, io),
+      comeBack: true,
+    });
+    if (code !== exitCodes.fine) return code;
+  }
+  return exitCodes.fine;
 }
 
 interface InOrder {

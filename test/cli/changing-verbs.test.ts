@@ -107,12 +107,25 @@ async function provision(words: string, ...typed: string[]) {
 
 describe("slaves", () => {
   const drained = "drain s2 at http://mesos";
+  const dockerOf = (host: string) => [
+    `drain ${host} at http://mesos`,
+    "run restart.yml",
+    "offer again",
+    "close",
+  ];
   test.each([
     ["stop mesos-slave -l s2", 0, [drained, "run stop.yml", "offer again", "close"]],
     ["stop mesos-slave -l s2 --now", 0, ["run stop.yml"]],
     ["stop mesos-slave", 0, ["run stop.yml"]],
     ["stop haproxy -l m1", 0, ["run stop.yml"]],
     ["restart mesos-slave -l s2", 0, ["run restart.yml"]],
+    ["restart docker", 0, [...dockerOf("s1"), ...dockerOf("s2")]],
+    ["restart docker", 2, dockerOf("s1")],
+    ["restart docker -l s2", 0, dockerOf("s2")],
+    ["restart docker --now", 0, ["run restart.yml"]],
+    ["stop docker -l s2", 0, [drained, "run stop.yml", "offer again", "close"]],
+    ["stop docker", 0, ["run stop.yml"]],
+    ["start docker -l s2", 0, ["run start.yml"]],
     ["start mesos-slave -l s2", 0, ["run start.yml", "offer s2", "close"]],
     ["start mesos-slave -l s2", 2, ["run start.yml"]],
     ["decommission s2", 0, [drained, "run decommission.yml", "mark gone", "close"]],

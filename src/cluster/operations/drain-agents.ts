@@ -153,7 +153,7 @@ async function waitingOf(
 const stuck = ({ hosts }: Drain, apps: readonly string[], why: string): ProvisionError =>
   new ProvisionError({
     code: "still-needed",
-    action: `stop mesos-slave on ${hosts.join(", ")}`,
+    action: `drain ${hosts.join(", ")}`,
     state: `tasks of ${apps.join(", ")} cannot be replaced elsewhere`,
     why: why || "what is to replace them is not healthy",
     fix: "make room on other slaves, or --now to stop them all the same",

@@ -553,7 +553,7 @@ describe("services", () => {
       const service = { state: "activating", restarts: 5, startedAt: ago(3), badFile: file, advice: "x" };
       const host = name === "docker" ? "s1" : "m2";
       expect(diagnosed({ hosts: { [host]: { services: { [name]: service } } } })[0]?.fix).toBe(
-        `provision exec ${host} -b -- sh -c 'cp -b ${file} /root/ && rm ${file}' && provision run -l ${host} && provision restart ${name} -l ${host}  # it says: x`,
+        `provision exec ${host} -b -- sh -c 'cp -b ${file} /root/ && rm ${file}' && provision run -l ${host} && provision restart ${name} -l ${host}${name === "docker" ? " --now" : ""}  # it says: x`,
       );
     },
   );

@@ -77,7 +77,8 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
   const { service: name, state, said, advice, since, waitsFor, isHalted } = service;
   const common = { host, subject: name, why: lossOf(name, report) };
   const words = said === undefined ? "" : `: ${said}`;
-  const restart = type(`restart ${name} -l ${there}`);
+  // A Docker that does not serve could not hand its containers over.
+  const restart = type(`restart ${name} -l ${there}${name === "docker" ? " --now" : ""}`);
   const culprit = culpritOf(service);
   // Somebody may have written it by hand, and want it back.
   const aside = `-b -- sh -c 'cp -b ${culprit} /root/ && rm ${culprit}'`;
