@@ -135,6 +135,7 @@ export interface HostDetails {
   readonly shutPorts: readonly ShutPort[];
   readonly ensemble?: EnsembleFiles | undefined;
   readonly haproxy?: HaproxyDetails | undefined;
+  readonly containers?: ContainerDetails;
   readonly certificates: readonly {
     readonly path: string;
     readonly startsAt: number;
@@ -214,4 +215,17 @@ export interface HaproxyDetails {
   /** It runs with what stood in the file before. */
   readonly isStale: boolean;
   readonly backends: readonly { readonly name: string; readonly isUp: boolean; readonly since: number }[];
+  /** Instances whose port neither takes a connection nor refuses it. */
+  readonly silentServers?: readonly {
+    readonly instance: string;
+    readonly port: number;
+    readonly since: number;
+  }[];
+}
+
+export interface ContainerDetails {
+  /** What Docker set up for the network of its containers, and is no more. */
+  readonly lacks: readonly ("forwarding" | "bridge" | "rules")[];
+  /** Of tasks, by `docker pause`. */
+  readonly paused: readonly { readonly container: string; readonly task: string }[];
 }

@@ -5,6 +5,7 @@ import { appFindings } from "./findings/apps.ts";
 import type { Around } from "./findings/around.ts";
 import { backupFindings } from "./findings/backups.ts";
 import { certificateFindings } from "./findings/certificates.ts";
+import { containerFindings } from "./findings/containers.ts";
 import { type Comparison, driftFindings } from "./findings/drift.ts";
 import { firewallFindings } from "./findings/firewall.ts";
 import { haproxyFindings } from "./findings/haproxy.ts";
@@ -41,6 +42,7 @@ export function diagnose(
     ...mesosFindings(around),
     ...certificateFindings(around),
     ...haproxyFindings(around),
+    ...containerFindings(around),
     ...appFindings(around),
     ...routingFindings(around),
     ...backupFindings(around),

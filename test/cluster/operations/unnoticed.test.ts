@@ -221,3 +221,8 @@ test("ZooKeeper's data that its owner may not write is told", () => {
     { kind: "data-foreign", fix: expect.stringContaining("chmod -R u+rwX /var/lib/zookeeper ") },
   ]);
 });
+
+test("an owed note is read as JSON, and what is none is passed over", () => {
+  const note = JSON.stringify({ playbook: 'a "b"/site.yml', role: "", handler: "h" });
+  expect(look({ owed: `${note}\nnull\n{"playbook":"torn"` }).details.owedTo).toEqual(['a "b"/site.yml']);
+});

@@ -2,7 +2,7 @@
 import type { Finding } from "../finding.ts";
 import { lengthText, listed } from "../finding.ts";
 import type { AppView } from "../look/marathon-view.ts";
-import { type Around, lostSlaves } from "./around.ts";
+import { type Around, cutOff, lostSlaves } from "./around.ts";
 
 /** An app is given so long to start before it counts as waiting. */
 const startMs = 30_000;
@@ -59,6 +59,7 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
           host: lastFailure?.host,
           subject: "docker",
         })),
+        ...(lastFailure === undefined ? [] : cutOff(lastFailure.host)),
       ],
       kind: "app-failing",
       weight: "failure",
@@ -70,6 +71,12 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
   if (unhealthy > 0)
     return {
       ...common,
+      after: [
+        ...common.after,
+        ...app.instances
+          .filter((each) => each.complaint !== undefined)
+          .flatMap(({ host }) => [...cutOff(host), { kind: "task-paused", host }]),
+      ],
       kind: "app-unhealthy",
       weight: "failure",
       what: `app ${id} fails its health check${complaint === undefined ? "" : `: ${complaint}`}`,

@@ -1,7 +1,15 @@
 /** What stands between users and apps that run. */
 
 import { type Finding, listed, there } from "../finding.ts";
-import { type Around, ailmentsOf, type DetailedHost, detailed, isYoung, lostSlaves } from "./around.ts";
+import {
+  type Around,
+  ailmentsOf,
+  cutOff,
+  type DetailedHost,
+  detailed,
+  isYoung,
+  lostSlaves,
+} from "./around.ts";
 
 export const haproxyFindings = (around: Around): readonly Finding[] => [
   ...detailed(around).flatMap((host) => [...fileFindings(host, around), ...unservedHere(host, around)]),
@@ -67,7 +75,7 @@ function fileFindings(
   return [];
 }
 
-const downMs = 15_000;
+export const downMs = 15_000;
 
 /** "app:www" by its host name, "www-10000" by a service port. */
 function isBackendOf(id: string, backend: string): boolean {
@@ -114,6 +122,7 @@ function unservedHere({ host, details }: DetailedHost, around: Around): readonly
           (kind) => ({ kind }),
         ),
         ...lostSlaves(around),
+        ...report.slaves.flatMap(cutOff),
         ...apps.flatMap((subject) => ["app-failing", "app-unhealthy"].map((kind) => ({ kind, subject }))),
       ],
     },
@@ -138,8 +147,11 @@ function unservedApps(around: Around): readonly Finding[] {
         what: `no HAProxy reaches app ${app.id}, which runs ${app.running === 1 ? "once" : `${app.running} times`}`,
         since,
         why: "whoever asks for it gets 503",
-        fix: `${type(`logs ${app.id}`)}  # says whether it listens on the port that it was given ($PORT0)`,
-        after: ["app-failing", "app-unhealthy"].map((kind) => ({ kind, subject: app.id })),
+        fix: `${type(`logs ${app.id}`)}  # says whether it listens on the port that it was given ($PORT0); an app that serves nothing says portDefinitions: []`,
+        after: [
+          ...app.instances.flatMap(({ host }) => cutOff(host)),
+          ...["app-failing", "app-unhealthy"].map((kind) => ({ kind, subject: app.id })),
+        ],
       },
     ];
   });

@@ -19,6 +19,7 @@ import {
   zooKeeperCertificate,
 } from "../host-identity.ts";
 import { addressScript } from "./addresses.ts";
+import { containersScript } from "./containers.ts";
 import { haproxyScript } from "./haproxy-script.ts";
 
 /** How much is wanted: services, for restarts; what stands around them, too; or all that a doctor looks at. */
@@ -68,6 +69,7 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
       killsScript,
       backupScript,
       haproxyScript,
+      containersScript,
       namesScript(names, slaveNames),
     );
   const untilLate = `read -r s t </proc/uptime; [ $((\${s%.*} - began)) -ge ${Math.ceil(busyMs / 1000)} ] && { m late; end; }`;

@@ -13,6 +13,13 @@ export function readHaproxy(reading: Reading, writtenAt: number): HaproxyDetails
   const { mark = "", hash = "" } = namedFields(text("haproxy-mark"));
   const pid = /^MainPID=(\d+)$/m.exec(blockOf(text("units"), "haproxy.service"))?.[1] ?? "";
   const newestAt = processesOf(reading).get(pid)?.newestAt;
+  const rows = text("haproxy-backends")
+    .split("\n")
+    .map((line) => {
+      const [name = "", server = "", status = "", seconds = ""] = line.split(",");
+      return { name, server, status, since: now - Number(seconds) * 1000 };
+    })
+    .filter(({ status }) => status !== "");
   return {
     // 124: it took too long to say.
     refusal:
@@ -23,12 +30,13 @@ export function readHaproxy(reading: Reading, writtenAt: number): HaproxyDetails
     isForeign: !/^\w{16}$/.test(mark),
     isStale:
       newestAt !== undefined && newestAt * 1000 + 1000 < writtenAt && toHere(writtenAt) + reloadMs < now,
-    backends: text("haproxy-backends")
-      .split("\n")
-      .flatMap((line) => {
-        const [name = "", , status = "", seconds = ""] = line.split(",");
-        return status === "" ? [] : [{ name, isUp: status !== "DOWN", since: now - Number(seconds) * 1000 }];
-      }),
+    backends: rows
+      .filter(({ server }) => server === "BACKEND")
+      .map(({ name, status, since }) => ({ name, isUp: status !== "DOWN", since })),
+    silentServers: rows.flatMap(({ server, since }) => {
+      const [, instance, port] = /^(.+):(\d+)$/.exec(server) ?? [];
+      return instance === undefined ? [] : [{ instance, port: Number(port), since }];
+    }),
   };
 }
 

@@ -15,6 +15,7 @@ import {
 } from "../host-identity.ts";
 import { readRoutingProblems } from "../routing-problems.ts";
 import { type Addresses, settingsIn } from "./addresses.ts";
+import { readContainers } from "./containers.ts";
 import { readFileSystems } from "./read-file-systems.ts";
 import { readHaproxy } from "./read-haproxy.ts";
 import { lastWords, readServices, rivalIn, ticks, writtenIn } from "./read-services.ts";
@@ -92,6 +93,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       ),
       ensemble: zooCfg.size === 0 ? undefined : ensembleIn(zooCfg, text),
       haproxy: sections.get("haproxy-check") && readHaproxy(reading, written("/etc/haproxy/haproxy.cfg")),
+      containers: readContainers(text),
       certificates: [
         ...sections.startingWith("certificate"),
         [hostCertificate, identity?.cert] as const,

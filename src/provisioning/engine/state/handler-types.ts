@@ -1,6 +1,7 @@
 /** Handlers of a play, and the notes on a host's disk of those that it owes. */
-import type { OwedNote } from "../api/owed-notes-folder.ts";
+
 import type { Statement } from "../../playbook/model.ts";
+import type { OwedNote } from "../api/owed-notes-folder.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { StatementContext } from "./statement-context.ts";

@@ -1,0 +1,42 @@
+/** What Docker does not miss by itself: the network that it set up at its start, and tasks that somebody paused. */
+import { namedFields } from "../../../base/named-fields.ts";
+import { ownerLabel } from "../../../scheduler/mesos/agent/docker-command.ts";
+import type { ContainerDetails } from "../cluster-report.ts";
+
+/**
+ * Only a Docker that runs is asked: its socket would start one that is stopped. Nothing is expected of the network where
+ * its configuration has a word about that.
+ */
+export const containersScript = `
+p=; read -r p 2>/dev/null </run/docker.pid
+if [ -n "$p" ] && [ -d "/proc/$p" ]; then
+  if read -r flags 2>/dev/null </sys/class/net/docker0/flags &&
+    ! grep -qsE 'iptables|ip-forward|bridge|firewall-backend' /etc/docker/daemon.json "/proc/$p/cmdline"; then
+    read -r value </proc/sys/net/ipv4/ip_forward
+    m docker-network; printf 'forwards=%s\\tflags=%s\\n' "$value" "$flags"
+    m docker-rules; timeout 2 sh -c 'iptables -S FORWARD; iptables -t nat -S PREROUTING' 2>/dev/null && echo whole
+  fi
+  m paused; timeout 2 docker ps --no-trunc --filter status=paused --filter label=${ownerLabel} --format '{{.Names}} {{.Mounts}}' 2>/dev/null
+fi`;
+
+/** Of a network card's flags. */
+const isUpFlag = 1;
+
+export function readContainers(text: (section: string) => string): ContainerDetails {
+  const { forwards, flags } = namedFields(text("docker-network"));
+  const rules = text("docker-rules").split("\n");
+  const leadsToDocker = (chain: string): boolean =>
+    rules.some((rule) => rule.startsWith(`-A ${chain} `) && rule.includes(" -j DOCKER"));
+  const hasLostRules = rules.at(-1) === "whole" && !["FORWARD", "PREROUTING"].every(leadsToDocker);
+  return {
+    lacks: [
+      ...(forwards === "0" ? (["forwarding"] as const) : []),
+      ...(flags !== undefined && (Number(flags) & isUpFlag) === 0 ? (["bridge"] as const) : []),
+      ...(hasLostRules ? (["rules"] as const) : []),
+    ],
+    // Its sandbox is mounted into it, and is named after the task.
+    paused: [...text("paused").matchAll(/^(mesos-[\w-]+) .*\/executors\/([^/\s]+)\/runs\//gm)].map(
+      ([, container = "", task = ""]) => ({ container, task }),
+    ),
+  };
+}

@@ -1,0 +1,84 @@
+/** Tasks that run and are not reached: from what a slave and the proxies print to what is told. */
+import { expect, test } from "vitest";
+import { ago, app, type Changes, diagnosed } from "./support/cluster.ts";
+import { look } from "./support/printed-look.ts";
+
+const forward = "-P FORWARD DROP\n-A FORWARD -o docker0 -j DOCKER";
+const translate = "-P PREROUTING ACCEPT\n-A PREROUTING -m addrtype --dst-type LOCAL -j DOCKER";
+const well = {
+  "docker-network": "forwards=1\tflags=0x1003",
+  "docker-rules": `${forward}\n${translate}\nwhole`,
+};
+const slave = (sections: Readonly<Record<string, string>>): Changes => ({
+  details: { containers: look({ ...well, ...sections }).details.containers ?? { lacks: [], paused: [] } },
+});
+const unforwarded = { "docker-network": "forwards=0\tflags=0x1003" };
+
+test.each([
+  ["forwards no packets", unforwarded, "sysctl -w net.ipv4.ip_forward=1"],
+  ["has its bridge down", { "docker-network": "forwards=1\tflags=0x1002" }, "ip link set docker0 up"],
+  [
+    "had its filter flushed",
+    { "docker-rules": `-P FORWARD DROP\n${translate}\nwhole` },
+    "restart docker -l s1",
+  ],
+  ["had all its rules flushed", { "docker-rules": "whole" }, "restart docker -l s1"],
+])("a slave that %s is told, though no app suffers yet", (_, sections, command) => {
+  expect(diagnosed({ hosts: { s1: slave(sections) } })).toMatchObject([
+    { kind: "containers-cut", hosts: ["s1"], fix: expect.stringContaining(command) },
+  ]);
+});
+
+test.each<[string, Changes]>([
+  ["is well", slave({})],
+  ["was too busy to list its rules", slave({ "docker-rules": forward })],
+  ["has a network of its own making", slave({ "docker-network": "", "docker-rules": "" })],
+  ["has just started its Docker", { ...slave(unforwarded), services: { docker: { startedAt: ago(5) } } }],
+])("nothing is said of a slave that %s", (_, s1) => {
+  expect(diagnosed({ hosts: { s1 } })).toEqual([]);
+});
+
+const instance = (id: string, host: string) => ({ id, host, state: "TASK_RUNNING", stagedAt: ago(900) });
+
+test("a paused task is named, and the check that it fails follows from it", () => {
+  const s1 = slave({
+    paused: "mesos-ab-1 /data,/var/lib/mesos/slaves/S0/frameworks/F/executors/www.1/runs/ab-1",
+  });
+  const instances = [{ ...instance("www.1", "s1"), complaint: "no answer" }];
+  expect(diagnosed({ hosts: { s1 }, apps: [app("/www", { unhealthy: 1, instances })] })).toMatchObject([
+    {
+      what: "www.1 on s1 is paused (docker pause)",
+      fix: "provision exec s1 -b -- docker unpause mesos-ab-1",
+      follows: [{ kind: "app-unhealthy" }],
+    },
+  ]);
+});
+
+const apps = [app("/www", { instances: [instance("www.1", "s1"), instance("www.2", "s2")] })];
+function proxy(silentSeconds?: number): Changes {
+  const silent = silentSeconds === undefined ? "" : `app:www,www.1:31005,DOWN,${silentSeconds},* L4TOUT\n`;
+  const { haproxy } = look({
+    "haproxy-check": "code=0",
+    "haproxy-mark": "mark=0123456789abcdef\thash=0123456789abcdef",
+    "haproxy-backends": `${silent}app:www,BACKEND,UP,900,`,
+  }).details;
+  return { details: { haproxy } };
+}
+
+test.each([
+  ["no other host for a minute", { m1: proxy(60), m2: proxy(60), s1: proxy() }, ["tasks-unreached"]],
+  ["no other host for some seconds", { m1: proxy(5), m2: proxy(5) }, []],
+  ["one host of two", { m1: proxy(60), m2: proxy() }, []],
+])("an instance that is reached by %s, while another one serves", (_, hosts, kinds) => {
+  expect(diagnosed({ apps, hosts }).map(({ kind }) => kind)).toEqual(kinds);
+});
+
+test("instances that are not reached follow from their slave's network, or name the rule in their way", () => {
+  expect(diagnosed({ apps, hosts: { m1: proxy(60), s1: slave(unforwarded) } })).toMatchObject([
+    { kind: "containers-cut", follows: [{ kind: "tasks-unreached", hosts: ["s1"] }] },
+  ]);
+  const s1 = { details: { refusingRules: ["-A INPUT -p tcp --dport 31000:32000 -j DROP"] } };
+  expect(diagnosed({ apps, hosts: { m1: proxy(60), s1 } })).toMatchObject([
+    { fix: "provision exec s1 -b -- iptables -D INPUT -p tcp --dport 31000:32000 -j DROP" },
+  ]);
+});
