@@ -54,6 +54,17 @@ describe("between hosts", () => {
     expect(told({ hosts: { s1: { details } } })).toEqual([said]);
   });
 
+  test("the way to ZooKeeper is missed by masters, and by slaves only in plain text", () => {
+    const shutPorts = [shut("m2", { service: "zookeeper", port: 2181 })];
+    const certificates = [
+      { path: "/etc/provision/tls/host.pem", startsAt: 0, endsAt: Number.MAX_SAFE_INTEGER },
+    ];
+    const missed = [expect.stringMatching(/^port-shut m2/)];
+    expect(told({ hosts: { s1: { details: { shutPorts } } } })).toEqual(missed);
+    expect(told({ hosts: { m1: { details: { shutPorts, certificates } } } })).toEqual(missed);
+    expect(told({ hosts: { s1: { details: { shutPorts, certificates } } } })).toEqual([]);
+  });
+
   test("a range of addresses, with a Marathon that is cut off by it", () => {
     const refusingRules = ["nft delete rule inet f in handle 4 # ip saddr 10.0.0.1-10.0.0.3 drop # handle 4"];
     const ports = ["zookeeper", "mesos-master", "marathon"].map((service) => shut("m2", { service }));

@@ -1,6 +1,7 @@
 /** Masters that run, and that other hosts cannot connect to. */
 import type { ShutPort } from "../cluster-report.ts";
 import { type Cause, type Finding, listed } from "../finding.ts";
+import { hostCertificate } from "../host-identity.ts";
 import { type Around, detailed, isYoung } from "./around.ts";
 import { addressOf, mendRule, type Rule, ruleBetween, ruleOf } from "./rules.ts";
 
@@ -30,7 +31,10 @@ export function portFindings(around: Around): readonly Finding[] {
   };
   const byHost = Map.groupBy(pairs.filter(isCut).flat(), ({ host }) => host);
   const byPort = Map.groupBy(
-    pairs.filter((ports) => !isCut(ports)).flat(),
+    pairs
+      .filter((ports) => !isCut(ports))
+      .flat()
+      .filter((port) => isNeeded(port, around)),
     ({ host, port }) => `${host}:${port}`,
   );
   const barred = [
@@ -45,6 +49,14 @@ export function portFindings(around: Around): readonly Finding[] {
     ),
   ];
 }
+
+/** A slave that speaks TLS asks the masters who leads: ZooKeeper would not admit it. */
+const isNeeded = ({ service, from }: Shut, around: Around): boolean =>
+  service !== "zookeeper" ||
+  around.report.ensemble.includes(from) ||
+  !detailed(around).some(
+    ({ host, details }) => host === from && details.certificates.some(({ path }) => path === hostCertificate),
+  );
 
 /** The same rule; where none is known, the one host that does not get through, or else the one that is not reached. */
 const commonOf = ({ finding, from, rule }: Barred, around: Around): string =>
