@@ -309,6 +309,35 @@ describe("what the roles lay down", () => {
     expect(evaluateCondition(`certificates_signer == "master${signs}"`, every.span, context)).toBe(true);
   });
 
+  test.each([
+    { what: "all say where they are", said: ["a:1", "b:1", "c:2"], before: "x:1", asks: "a:1,b:1,c:2" },
+    {
+      what: "one is not set up yet",
+      said: ["a:1", "", "0.0.0.0:1"],
+      before: "",
+      asks: "a:1,master2:5050,master3:5050",
+    },
+    { what: "one is silent", said: ["a:1", null, "c:1"], before: "a:1,b:1,c:1", asks: "a:1,b:1,c:1" },
+    {
+      what: "one is silent, one new",
+      said: ["a:1", null, "d:1"],
+      before: "a:1,b:1",
+      asks: "a:1,b:1,d:1,master2:5050",
+    },
+    { what: "one is silent, the file damaged", said: [null, "b:1"], before: "? ?", asks: "b:1,master1:5050" },
+    { what: "all are silent", said: [null], before: "a:1", asks: "a:1" },
+  ])("whom a slave asks who leads: $what", ({ said, before, asks }) => {
+    const results = said.map((stdout, n) => ({ item: `master${n + 1}`, ...(stdout !== null && { stdout }) }));
+    const vars = {
+      ...builtin,
+      cluster_tls: true,
+      mesos_slave_masters_said: { results },
+      mesos_slave_masters_before: { content: Buffer.from(`${before}\n`).toString("base64") },
+    };
+    const cluster: Cluster = { masters: said.length, slaves: 1, vars, serviceManager: "systemd" };
+    expect(filesOf(slaves, cluster, "slave1")).toContain(`==> /etc/mesos/masters\n${asks}\n`);
+  });
+
   test("a lost authority is made anew only where no master's ZooKeeper runs with its certificates", () => {
     const hostvars = {
       master1: { certificates_orphaned: { rc: 3 } },

@@ -53,23 +53,34 @@
     mode: "0644"
   notify: restart mesos-slave
 
-- name: the addresses of masters that this run leaves out
-  setup:
-    gather_subset: ["!all", network]
+# Their own flags say it: variables of another play are not seen here, nor facts of hosts that the run leaves out.
+- name: where the masters are dialled
+  shell: |
+    exec 2>/dev/null
+    cd /etc/mesos-master || exit 0
+    echo "$(cat advertise_ip || cat ip):$(cat advertise_port || cat port || sed -n 's/^PORT=//p' /etc/default/mesos-master)"
   delegate_to: "{{ item }}"
-  delegate_facts: true
-  loop: "{{ mesos_slave_masters_unknown }}"
+  loop: "{{ mesos_slave_masters_to_ask }}"
+  register: mesos_slave_masters_said
   run_once: true
   ignore_unreachable: true
-  when: mesos_tls_dir != "" and ansible_limit is defined
+  failed_when: false
+  changed_when: false
+  check_mode: false
+  when: mesos_tls_dir != ""
 
-# While a master is silent, its address stays what it was.
+- name: whom it asked before
+  slurp:
+    src: /etc/mesos/masters
+  register: mesos_slave_masters_before
+  failed_when: false
+  when: mesos_tls_dir != "" and mesos_slave_masters_heard | length < groups["mesos_masters"] | length
+
 - name: whom it asks who leads, as ZooKeeper admits no slave
   copy:
-    content: "{{ mesos_slave_masters }}\n"
+    content: "{{ mesos_slave_masters | join(',') }}\n"
     dest: /etc/mesos/masters
     mode: "0644"
-    force: "{{ mesos_slave_masters_unknown | length == 0 }}"
   notify: restart mesos-slave
   when: mesos_tls_dir != ""
 

@@ -8,16 +8,31 @@ mesos_slave_neighbours: >-
   } if inventory_hostname in groups["mesos_masters"] else {}) }}
 mesos_slave_front_ports: "{{ haproxy_front_ports | default([]) }}"
 
-# "10.0.0.1:5050,10.0.0.2:5050": a master listens on one address, which its name need not mean.
+# One that this run has tried in vain is not waited for again.
+mesos_slave_masters_to_ask: >-
+  {%- set reached = namespace(list=[]) -%}
+  {%- for host in groups["mesos_masters"] if hostvars[host].ansible_distribution is defined -%}
+  {%- set reached.list = reached.list + [host] -%}
+  {%- endfor -%}
+  {{ reached.list if reached.list and ansible_limit is not defined else groups["mesos_masters"] }}
+mesos_slave_masters_heard: "{{ (mesos_slave_masters_said | default({})).results | default([]) | selectattr('stdout', 'defined') | list }}"
+mesos_slave_address_form: "(?!0[.]0[.]0[.]0:)[A-Za-z0-9_.-]+:[0-9]+$"
+# ["10.0.0.1:5050", …]: a master listens on one address, which its name need not mean. While one is silent, nobody knows
+# which of the last addresses is its own: all stay, and those of the others are added where they lack.
 mesos_slave_masters: >-
+  {%- set all = namespace(heard=[], guessed=[]) -%}
   {%- for host in groups["mesos_masters"] -%}
   {%- set own = hostvars[host] -%}
-  {{ own.mesos_ip | default(own.ansible_default_ipv4.address) | default(host) }}:
-  {{- own.mesos_master_port | default(mesos_master_port) | default(5050) }}{{ "" if loop.last else "," }}
+  {%- set said = mesos_slave_masters_heard | selectattr("item", "equalto", host) | map(attribute="stdout") | list -%}
+  {%- set guess = own.mesos_ip | default(own.ansible_default_ipv4.address) | default(host) ~ ":"
+    ~ own.mesos_master_port | default(mesos_master_port) | default(5050) -%}
+  {%- if said -%}
+  {%- set all.heard = all.heard + [said[0] if said[0] is match(mesos_slave_address_form) else guess] -%}
+  {%- else -%}
+  {%- set all.guessed = all.guessed + [guess] -%}
+  {%- endif -%}
   {%- endfor -%}
-mesos_slave_masters_unknown: >-
-  {%- set unknown = namespace(list=[]) -%}
-  {%- for host in groups["mesos_masters"] if hostvars[host].ansible_default_ipv4 is not defined -%}
-  {%- set unknown.list = unknown.list + [host] -%}
-  {%- endfor -%}
-  {{ unknown.list }}
+  {%- set before = ((mesos_slave_masters_before | default({})).content | default("") | b64decode | trim).split(",")
+    | select("match", mesos_slave_address_form) | list -%}
+  {%- set lacking = all.heard | reject("in", before) | list -%}
+  {{ all.heard if not all.guessed else before if before and not lacking else (before + lacking + all.guessed) | unique | list }}
