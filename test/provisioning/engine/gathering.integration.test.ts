@@ -67,6 +67,16 @@ test("facts that an included file touches come over the connection of the play",
   expect(shown(ran)).toEqual(["unreachable.invalid: true"]);
 });
 
+test("facts of a host that was not reached are undefined for the others, who go on", async () => {
+  const looks = `  tasks: [{debug: {msg: "{{ hostvars['down'].ansible_os_family | default('unknown') }}"}}]\n`;
+  const ran = await runText({
+    inventory:
+      "up ansible_connection=local\ndown ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=1\n",
+    playbook: `- hosts: all\n${looks}- hosts: up\n${looks}`,
+  });
+  expect(shown(ran)).toEqual(["up: unknown", "up: unknown"]);
+});
+
 test("facts that do not come within the play's gather_timeout are an error", async () => {
   const { events } = await runText({
     playbook: `- hosts: all

@@ -192,9 +192,10 @@ const needsNoHost: ReadonlySet<string> = new Set(["add_host", "assert", "debug",
 /** The host takes no part in the play. If its settings cannot be read it has failed, otherwise it was not reached. */
 function refuse(play: PlayState, host: HostState, { unreachable, result }: TaskOutcome): void {
   const { run, around } = play;
+  // Its facts stay unknown: others that look for them in `hostvars` must not be lost with it.
+  host.gathersOnDemand = false;
   if (flagOf(play.play.ignoreUnreachable, { play, host, around })) {
-    // Facts of the host stay unknown, and each task tries to connect anew.
-    host.gathersOnDemand = false;
+    // Each task tries to connect anew.
     host.count("ignored");
     return;
   }
