@@ -677,6 +677,23 @@ describe("what the roles lay down", () => {
     });
   });
 
+  test.each([
+    { host: "slave1", runs: "mesos-slave", port: 8080, isClosed: false },
+    { host: "slave1", runs: "marathon", port: 8080, isClosed: true },
+    { host: "master1", runs: "marathon", port: 5051, isClosed: false },
+    { host: "master1", runs: "mesos-slave", port: 5051, isClosed: true },
+  ])("$host, on which $runs starts, closes port $port: $isClosed", ({ host, runs, port, isClosed }) => {
+    const vars = { firewall_enabled: { files: [{ path: `/wants/${runs}.service` }] } };
+    const context = contextOf(
+      { masters: 1, slaves: 1, vars, serviceManager: "systemd" },
+      host,
+      rolesOf(every),
+    );
+    expect(evaluateCondition(`${port} in firewall_own_ports | map("int")`, every.span, context)).toBe(
+      isClosed,
+    );
+  });
+
   test("on every host first, a firewall", () => {
     const vars = {
       ...builtin,

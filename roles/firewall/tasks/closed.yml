@@ -45,6 +45,13 @@
     quiet: true
   when: firewall_left_out | length > 0
 
+- name: which daemons start with the host
+  find:
+    paths: /etc/systemd/system/multi-user.target.wants
+    patterns: [mesos-master.service, marathon.service, mesos-slave.service]
+    file_type: any
+  register: firewall_enabled
+
 - name: nftables is installed
   apt:
     name: nftables

@@ -4,10 +4,12 @@ firewall_unit: /etc/systemd/system/provision-firewall.service
 firewall_masters: "{{ groups['mesos_masters'] | default([]) }}"
 firewall_slaves: "{{ groups['mesos_slaves'] | default([]) }}"
 firewall_hosts: "{{ firewall_masters | union(firewall_slaves) }}"
+# A host that was moved to the other group goes on running the daemons of its former one.
+firewall_daemons: "{{ (firewall_enabled | default({})).files | default([]) | map(attribute='path') | map('basename') | list }}"
 # What this host closes, and what containers cannot reach on any.
 firewall_own_ports: >-
-  {{ (firewall_master_ports if inventory_hostname in firewall_masters else [])
-  | union(firewall_slave_ports if inventory_hostname in firewall_slaves else []) }}
+  {{ (firewall_master_ports if inventory_hostname in firewall_masters or firewall_daemons | difference(["mesos-slave.service"]) else [])
+  | union(firewall_slave_ports if inventory_hostname in firewall_slaves or "mesos-slave.service" in firewall_daemons else []) }}
 firewall_ports: "{{ firewall_master_ports | union(firewall_slave_ports) }}"
 firewall_allowed: "{{ [cluster_allow] | flatten | ipv4 }}"
 firewall_allowed6: "{{ [cluster_allow] | flatten | ipv6 }}"
