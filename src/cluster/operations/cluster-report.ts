@@ -126,6 +126,8 @@ export interface HostDetails {
   readonly zone?: { readonly offset: string; readonly name: string } | undefined;
   /** By which it reaches others. */
   readonly address?: string | undefined;
+  /** The one on which its mesos-master listens. */
+  readonly masterAddress?: string | undefined;
   /** The card by which it reaches others, and the size of its packets in bytes. */
   readonly card?: { readonly name: string; readonly mtu: number } | undefined;
   /** That Linux follows, as its firewall wants. */

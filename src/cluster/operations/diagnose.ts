@@ -8,6 +8,7 @@ import { certificateFindings } from "./findings/certificates.ts";
 import { containerFindings } from "./findings/containers.ts";
 import { type Comparison, driftFindings } from "./findings/drift.ts";
 import { firewallFindings } from "./findings/firewall.ts";
+import { formerMasterFindings, withoutFormerMasters } from "./findings/former-masters.ts";
 import { haproxyFindings } from "./findings/haproxy.ts";
 import { hostFindings } from "./findings/hosts.ts";
 import { hasLeft, leftFindings } from "./findings/left.ts";
@@ -24,10 +25,11 @@ import { quorumOf } from "./quorum.ts";
 
 /** Empty: all was looked at, and nothing is wrong. */
 export function diagnose(
-  report: ClusterReport,
+  seen: ClusterReport,
   type: HowToType,
   { drifts, gap, playbook }: Comparison = { drifts: [] },
 ): readonly Diagnosis[] {
+  const report = withoutFormerMasters(seen);
   const around: Around = { report, quorum: quorumOf(report), type };
   const left = report.hosts.filter(hasLeft).map(({ host }) => host);
   const found = [
@@ -39,6 +41,7 @@ export function diagnose(
     ...versionFindings(around),
     ...zooKeeperFindings(around),
     ...serviceFindings(around),
+    ...formerMasterFindings(seen, type),
     ...mesosFindings(around),
     ...certificateFindings(around),
     ...haproxyFindings(around),

@@ -622,6 +622,26 @@ describe("services", () => {
     ]);
   });
 
+  test("a master that was made a slave is told to end its daemons, and no other slave misses them", () => {
+    const { hosts, ...rest } = reportOf({});
+    const ofMaster = hosts[0]?.services.slice(0, 3) ?? [];
+    const mixed = hosts.map((each) =>
+      each.host === "s1" ? { ...each, services: [...ofMaster, ...each.services] } : each,
+    );
+    expect(diagnose({ ...rest, hosts: mixed }, (command, after) => `${command} ${after}`)).toMatchObject([
+      { kind: "master-former", fix: "exec s1 -b -- systemctl disable --now zookeeper mesos-master marathon" },
+    ]);
+  });
+
+  test("a master that is a slave too has the others miss nothing", () => {
+    const { hosts, ...rest } = reportOf({ mesos: { agents: ["s1", "s2", "m2"].map((name) => agent(name)) } });
+    const ofSlave = hosts.at(-1)?.services.slice(0, 2) ?? [];
+    const mixed = hosts.map((each) =>
+      each.host === "m2" ? { ...each, services: [...ofSlave, ...each.services] } : each,
+    );
+    expect(diagnose({ ...rest, slaves: [...rest.slaves, "m2"], hosts: mixed }, String)).toEqual([]);
+  });
+
   test("a new host is provisioned with all others, which have to let it in", () => {
     const { hosts, ...rest } = reportOf({});
     const bare = hosts.map((host) => (host.host === "s2" ? { ...host, services: [] } : host));

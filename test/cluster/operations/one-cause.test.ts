@@ -65,6 +65,22 @@ describe("between hosts", () => {
     expect(told({ hosts: { s1: { details: { shutPorts, certificates } } } })).toEqual([]);
   });
 
+  test.each([
+    ["10.0.0.2", 1],
+    ["0.0.0.0", 1],
+    ["192.168.0.2", 0],
+  ])(
+    "a master that listens on %s, and is refused at the 10.0.0.2 of its name: %d findings",
+    (masterAddress, count) => {
+      const names = [{ name: "m2", addresses: ["10.0.0.2"], isSlow: false }];
+      const hosts = {
+        s1: { details: { shutPorts: [shut("m2")], names } },
+        m2: { details: { masterAddress } },
+      };
+      expect(told({ hosts })).toHaveLength(count);
+    },
+  );
+
   test("a range of addresses, with a Marathon that is cut off by it", () => {
     const refusingRules = ["nft delete rule inet f in handle 4 # ip saddr 10.0.0.1-10.0.0.3 drop # handle 4"];
     const ports = ["zookeeper", "mesos-master", "marathon"].map((service) => shut("m2", { service }));

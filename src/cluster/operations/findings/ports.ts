@@ -34,7 +34,7 @@ export function portFindings(around: Around): readonly Finding[] {
     pairs
       .filter((ports) => !isCut(ports))
       .flat()
-      .filter((port) => isNeeded(port, around)),
+      .filter((port) => isNeeded(port, around) && !listensElsewhere(port, around)),
     ({ host, port }) => `${host}:${port}`,
   );
   const barred = [
@@ -57,6 +57,16 @@ const isNeeded = ({ service, from }: Shut, around: Around): boolean =>
   !detailed(around).some(
     ({ host, details }) => host === from && details.certificates.some(({ path }) => path === hostCertificate),
   );
+
+/** Masters are tried by their names. Slaves dial the address that a master listens on, which may be another. */
+function listensElsewhere({ service, host, from }: Shut, around: Around): boolean {
+  const detailsOf = (name: string) => detailed(around).find((each) => each.host === name)?.details;
+  const listening = detailsOf(host)?.masterAddress ?? "0.0.0.0";
+  const tried = detailsOf(from)?.names.find(({ name }) => name === host)?.addresses ?? [];
+  return (
+    service === "mesos-master" && listening !== "0.0.0.0" && tried.length > 0 && !tried.includes(listening)
+  );
+}
 
 /** The same rule; where none is known, the one host that does not get through, or else the one that is not reached. */
 const commonOf = ({ finding, from, rule }: Barred, around: Around): string =>

@@ -233,6 +233,12 @@ const purposeOf = (host: string, { ensemble, slaves }: ClusterReport): readonly 
   ...(slaves.includes(host) ? ["mesos-slave"] : []),
 ];
 
+/** A peer may have more than its kind has: a master that is a slave too. */
+const belongsOn = (host: string, name: string, { ensemble, slaves }: ClusterReport): boolean =>
+  (services.find((each) => each.name === name)?.hosts.split(":") ?? []).some((group) =>
+    (group === "mesos_masters" ? ensemble : slaves).includes(host),
+  );
+
 /** What the host is there for, and what others of its kind have. */
 function missingServices(detailedHost: DetailedHost, around: Around): readonly Finding[] {
   const { host, services } = detailedHost;
@@ -247,7 +253,7 @@ function missingServices(detailedHost: DetailedHost, around: Around): readonly F
     (name) =>
       name !== "firewall" &&
       !has({ services }, name) &&
-      (purpose.includes(name) || peers.some((peer) => has(peer, name))),
+      (purpose.includes(name) || (belongsOn(host, name, report) && peers.some((peer) => has(peer, name)))),
   );
   const isBare = services.length === 0;
   if (isBare && !detailedHost.details.isWhole) return [];

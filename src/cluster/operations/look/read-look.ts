@@ -86,6 +86,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
         .filter(({ isSlow }) => !isSlow),
       toldMasters: [...text("told").matchAll(/([\w.-]+):\d+/g)].map(([, name = ""]) => name),
       address: settingsIn(text("address")).get("ip"),
+      masterAddress: settingsIn(text("address")).get("mesos-master-ip"),
       ...networkIn(settingsIn(text("network"))),
       zone: zoneIn(settingsIn(text("zone"))),
       resolver: linesOf(text("resolver")).filter((line) =>
