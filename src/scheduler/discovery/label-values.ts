@@ -35,14 +35,22 @@ const maxFileBytes = 1024 * 1024;
 /** The host's own key, and that of the cluster's authority: an app that showed them would pass for a master. */
 const hostSecret = /^\/etc\/provision\/(?!front\/)/;
 
+/** What HAProxy adds to a certificate's name, for the other files that it opens with it. */
+const endings = ["", ".rsa", ".ecdsa", ".dsa"].flatMap((kind) =>
+  ["", ".key", ".ocsp", ".issuer", ".sctl"].map((part) => kind + part),
+);
+
 /** HAProxy reads it to its end, which a pipe or a device may never have. One that is missing here is HAProxy's to refuse. */
+function isSound(file: string): boolean {
+  const found = statSync(file, { throwIfNoEntry: false });
+  if (found === undefined) return true;
+  return found.isFile() && found.size <= maxFileBytes && !hostSecret.test(realpathSync(file));
+}
+
 export function readFile(value: string): string | undefined {
   if (!filePath.test(value) || hostSecret.test(value)) return undefined;
   try {
-    const found = statSync(value, { throwIfNoEntry: false });
-    if (found === undefined) return value;
-    const isSound = found.isFile() && found.size <= maxFileBytes && !hostSecret.test(realpathSync(value));
-    return isSound ? value : undefined;
+    return endings.every((ending) => isSound(value + ending)) ? value : undefined;
   } catch {
     // Links in a circle, or a path that is too long: no file, and no reason to serve nobody.
     return undefined;

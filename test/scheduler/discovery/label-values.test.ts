@@ -1,4 +1,7 @@
-import { expect, test } from "vitest";
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
 import { appPorts } from "../../../src/scheduler/discovery/app-ports.ts";
 import { readAuth, readFile } from "../../../src/scheduler/discovery/label-values.ts";
 import type { Problem } from "../../../src/scheduler/discovery/problem.ts";
@@ -23,6 +26,16 @@ test("a certificate is a file that ends, or one that is not here", () => {
     undefined,
   ]);
 });
+
+test.each([".key", ".ocsp", ".rsa", ".ecdsa.issuer"])(
+  "so is the %s that HAProxy opens beside it",
+  (ending) => {
+    const folder = mkdtempSync(join(tmpdir(), "provision-beside-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    symlinkSync("/dev/zero", join(folder, `a.pem${ending}`));
+    expect(readFile(join(folder, "a.pem"))).toBeUndefined();
+  },
+);
 
 test("an app cannot show the certificates by which the cluster's hosts know each other", () => {
   const paths = ["tls/host.pem", "authority.pem", "front/shop.pem"].map((path) => `/etc/provision/${path}`);
