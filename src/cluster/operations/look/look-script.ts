@@ -192,7 +192,8 @@ const daemonsPlaces =
 /** What no command of ours may name to make room: programs, and what daemons keep. */
 const neededPlaces =
   "/usr /boot /etc /opt /var/lib/dpkg /var/lib/docker/[!c]* /var/lib/containerd /var/lib/mesos/meta /var/lib/mysql /var/lib/postgresql /var/lib/mongodb /var/lib/redis /var/lib/elasticsearch /var/lib/prometheus /var/lib/influxdb /var/lib/etcd /var/lib/libvirt */version-2 */swap*";
-const needed = `\\( ${neededPlaces
+/** Nor a name with a newline or a tab: whoever chose it would write a line of his own, with a path of his choice. */
+const needed = `\\( -name '*[[:cntrl:]]*' -o ${neededPlaces
   .split(" ")
   .map((place) => `-path '${place}'`)
   .join(" -o ")} \\) -prune`;
