@@ -26,10 +26,14 @@ export const unknownSubsets = (subset: readonly string[]): readonly string[] =>
 
 /**
  * Ansible's rule: all where nothing is said; else the minimum and what is named. So "!hardware" alone leaves only the
- * minimum, whatever its documentation says. What is named stays, also beside its "!name".
+ * minimum, whatever its documentation says. What is named stays, also beside its "!name". A host's own facts are
+ * part of the minimum, and the one part that "!min" leaves out here: they may be programs.
  */
 export function kindsWanted(subset: readonly string[]): ReadonlySet<FactKind> {
   const named = new Set(subset.map((name) => kindOf.get(name)));
   const all = (subset.length === 0 || subset.includes("all")) && !subset.includes("!all");
-  return new Set(factKinds.filter((kind) => named.has(kind) || (all && !subset.includes(`!${kind}`))));
+  const comesUnnamed = (kind: FactKind) => all || (kind === "local" && !subset.includes("!min"));
+  return new Set(
+    factKinds.filter((kind) => named.has(kind) || (comesUnnamed(kind) && !subset.includes(`!${kind}`))),
+  );
 }

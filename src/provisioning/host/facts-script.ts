@@ -184,7 +184,9 @@ export function readGatheredFacts(output: HostOutput, _nowMs: number): JsonObjec
     ...(wanted.has("network") ? networkFacts(raw) : {}),
     ...(wanted.has("local") ? { local: localFacts(raw) } : {}),
     gather_subset:
-      [...wanted].length === factKinds.length ? ["all"] : ["min", ...wanted].filter((name) => name !== ""),
+      [...wanted].length === factKinds.length
+        ? ["all"]
+        : ["min", ...wanted].filter((name) => name !== "" && name !== "local"),
     module_setup: true,
   };
 }

@@ -144,12 +144,10 @@ describe("facts", () => {
     expect(readGatheredFacts(run, 0).env).toEqual({ PATH: "/usr/bin:/bin", ODD: "a\nb=c" });
   });
 
-  test("the smallest subset leaves out network, hardware and the host's own facts", () => {
+  test("the smallest subset leaves out network and hardware", () => {
     const facts = gather(["dash"], ["!all"]);
     expect(facts).toMatchObject({ distribution: ours.distribution ?? "" });
-    expect(
-      ["mounts", "default_ipv4", "local", "virtualization_type"].filter((name) => name in facts),
-    ).toEqual([]);
+    expect(["mounts", "default_ipv4", "virtualization_type"].filter((name) => name in facts)).toEqual([]);
   });
 
   test.skipIf(hasNoOracle).each(shells)(
