@@ -1,5 +1,6 @@
 /** The text forms of what a host says. */
 import type { JsonObject } from "../../base/json.ts";
+import { decodeHostText } from "../host/host-text.ts";
 import type { ScriptAnswer } from "../host/question.ts";
 import { splitLines } from "../python/split-lines.ts";
 import type { Outcome } from "./module.ts";
@@ -18,6 +19,16 @@ export const linesOf = (text: string): readonly string[] =>
 export const linesSaid = ({ stdout }: ScriptAnswer): readonly string[] => linesOf(textOf(stdout));
 
 /**
+ * The lines of a script that prints names of files. Whoever makes a file chooses its name, newlines included, and would
+ * so write lines of his own: what stands between two NULs, which no name holds, is one line.
+ */
+export const recordsSaid = ({ stdout }: Pick<ScriptAnswer, "stdout">): readonly string[] =>
+  decodeHostText(stdout)
+    .split("\0")
+    .flatMap((piece, index) => (index % 2 === 0 ? piece.split("\n") : piece.replace(/\n$/, "")))
+    .filter((record) => record !== "");
+
+/**
  * A script that tells several things prints "NAME VALUE" on a line for each, so that a line more or less moves nothing.
  * A name may stand alone, or come several times.
  */
@@ -28,9 +39,9 @@ export interface NamedLines {
   all(name: string): readonly string[];
 }
 
-export function namedLines({ stdout }: Pick<ScriptAnswer, "stdout">): NamedLines {
+export function namedLines(answer: Pick<ScriptAnswer, "stdout">): NamedLines {
   // Not linesOf: a carriage return belongs to the value.
-  const lines = textOf(stdout).split("\n");
+  const lines = recordsSaid(answer);
   const all = (name: string) =>
     lines
       .filter((line) => line === name || line.startsWith(`${name} `))

@@ -1,21 +1,25 @@
-/** Several small files in one answer: a line with a file's name and one with its size, then its bytes. */
+/** Several small files in one answer: a file's name up to a NUL, a line with its size, then its bytes. */
+import { decodeHostText } from "../host/host-text.ts";
+import { badAnswer } from "../host/sections.ts";
 import type { Fragment } from "./module.ts";
 
 /** For a shell in which `f` is the file's name. */
-export const printNamedFileSh = `printf '%s\\n%s\\n' "$f" "$(wc -c <"$f")"; cat -- "$f"`;
+export const printNamedFileSh = `printf '%s\\0%s\\n' "$f" "$(wc -c <"$f")"; cat -- "$f"`;
 
 export function readNamedFiles(bytes: Uint8Array): readonly Fragment[] {
   const files: Fragment[] = [];
   let at = 0;
-  const line = (): string => {
-    const end = bytes.indexOf(10, at);
-    const text = new TextDecoder().decode(bytes.subarray(at, end));
+  const upTo = (byte: number): string => {
+    const end = bytes.indexOf(byte, at);
+    if (end === -1) throw badAnswer("a list of files was cut off");
+    const text = decodeHostText(bytes.subarray(at, end));
     at = end + 1;
     return text;
   };
   while (at < bytes.length) {
-    const name = line();
-    const size = Number(line());
+    const name = upTo(0);
+    const size = Number(upTo(10));
+    if (!Number.isInteger(size) || size < 0) throw badAnswer("a file came without its size");
     files.push({ name, bytes: bytes.subarray(at, at + size) });
     at += size;
   }

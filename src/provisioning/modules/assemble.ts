@@ -40,7 +40,7 @@ interface AssembleState {
 const fragmentsSh = `${safeReadsSh}
 (cd -- "$1") 2>/dev/null || exit 7
 for file in "$1"/.[!.]* "$1"/*; do [ -f "$file" ] && [ -r "$file" ] || continue
-take "$file"; printf '%s\\n%s\\n' "\${file##*/}" "$(wc -c </proc/self/fd/5)"; cat <&5; done; exit 0`;
+take "$file"; printf '%s\\0%s\\n' "\${file##*/}" "$(wc -c </proc/self/fd/5)"; cat <&5; done; exit 0`;
 
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t" };
 

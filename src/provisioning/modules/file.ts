@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import type { z } from "zod";
 import type { Step } from "../host/step.ts";
-import { linesSaid } from "../module-kit/answers.ts";
+import { linesSaid, recordsSaid } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import {
   askAfter,
@@ -110,7 +110,7 @@ function read(answers: Answered<ReturnType<typeof ask>>, args: FileArgs, context
     ...answers,
     path: pathOf(args, context),
     ...(inside && { path: pathInside(args, context), own: inside, followed: inside }),
-    content: answers.content && isFolder ? contentOf(linesSaid(answers.content)) : undefined,
+    content: answers.content && isFolder ? contentOf(recordsSaid(answers.content)) : undefined,
     above: answers.above.map(({ stat }, index) => ({ path: folders[index] ?? "", exists: stat.exists })),
     below: {
       owner: lines.includes("owner"),

@@ -6,7 +6,7 @@ import { shellQuote } from "../../base/shell-quote.ts";
 import { parseStat, statFormat } from "../host/path-stat.ts";
 import type { PathStat, ScriptAnswer } from "../host/question.ts";
 import { directSh, safeReadsSh, vetSh } from "../host/safe-paths.ts";
-import { textOf } from "../module-kit/answers.ts";
+import { recordsSaid } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, mode, refused, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { resolveMode } from "../module-kit/file-mode.ts";
@@ -64,20 +64,24 @@ if [ "$l" = -P ] && [ -n "$from" ]; then find -P "$top" -mindepth 1 \${n:+-maxde
 else find $l "$top" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec sh -c ${shellQuote(pickSh)} sh "$from" {} + | xargs -0 -r "$@"; fi; } 2>/dev/null
 `;
 
+/** $0 a command that prints a line for each file, then the files: where a name holds a newline, each line is set apart. */
+const apartSh = shellQuote(`case $* in *'
+'*) for file do printf '\\0'; eval "$0 \\"\\$file\\""; printf '\\0'; done;; *) eval "$0 \\"\\$@\\"";; esac`);
+
 /**
  * $1 depth ("" without limit), $2 a depth whose names are counted ("" for none), $3 -L or -P, $4 and $5 the pattern of
  * contains for grep -P and -E, $6 -z for whole files, $7 the program for checksums, if any, then the folders. The files are UTF-8, whatever
  * the login's language.
  */
-const findSh = `n=$1 b=$2 l=$3 c=$4 e=$5 z=$6 h=$7; shift 7
+const findSh = `n=$1 b=$2 l=$3 c=$4 e=$5 z=$6 h=$7; shift 7; apart=${apartSh}
 one() {
-  find $l "$1" -mindepth 1 \${n:+-maxdepth "$n"} -exec stat -c '${statFormat}' -- {} + 2>/dev/null
+  find $l "$1" -mindepth 1 \${n:+-maxdepth "$n"} -exec sh -c "$apart" "stat -c '${statFormat}' --" {} + 2>/dev/null
   [ -z "$b" ] || printf 'below %s\\n' "$(find $l "$1" -mindepth "$b" -maxdepth "$b" -print0 2>/dev/null | tr -dc '\\0' | wc -c)"
 }
 for p do [ -d "$p" ] || { printf 'missing %s\\n' "$p"; continue; }; one "$p"; done
 [ -z "$c" ] || { echo contains; g=-P; export LC_ALL=C.UTF-8; echo 1 | grep -qP '\\d' 2>/dev/null || { g=-E; c=$e; }
-for p do each "$p" grep -l $g $z -e "$c" --; done; }
-[ -z "$h" ] || { echo sums; for p do each "$p" "$h" --; done; }
+export c; for p do each "$p" sh -c "$apart" "grep -l $g $z -e \\"\\$c\\" --"; done; }
+[ -z "$h" ] || { echo sums; for p do each "$p" sh -c "$apart" "$h --"; done; }
 exit 0`;
 
 function readFound(line: string): Found | undefined {
@@ -97,8 +101,15 @@ interface FindState extends Seen {
   readonly chosen: { readonly made: readonly Found[] } | Refusal;
 }
 
-function readHost({ stdout }: ScriptAnswer, given: FindArgs): Seen {
-  const lines = textOf(stdout).split("\n");
+/** A name and its sum. GNU's programs put a backslash before a line in whose name they have escaped something. */
+function readSum(line: string): [string, string] {
+  const [, escaped, sum = "", name = ""] = /^(\\?)(\S*) .(.*)$/s.exec(line) ?? [];
+  const plain = (_: string, letter: string) => ({ n: "\n", r: "\r" })[letter] ?? letter;
+  return [escaped ? name.replace(/\\(.)/g, plain) : name, sum];
+}
+
+function readHost(answer: ScriptAnswer, given: FindArgs): Seen {
+  const lines = recordsSaid(answer);
   const at = (mark: string) => (lines.indexOf(mark) === -1 ? lines.length : lines.indexOf(mark));
   const sums = at("sums");
   const contains = Math.min(at("contains"), sums);
@@ -109,11 +120,7 @@ function readHost({ stdout }: ScriptAnswer, given: FindArgs): Seen {
       .slice(0, contains)
       .reduce((sum, line) => sum + Number(/^below (\d+)$/.exec(line)?.[1] ?? 0), 0),
     containing: given.contains === undefined ? undefined : new Set(lines.slice(contains + 1, sums)),
-    sums: new Map(
-      lines
-        .slice(sums + 1)
-        .map((line) => [line.slice(line.indexOf(" ") + 2), line.slice(0, line.indexOf(" "))]),
-    ),
+    sums: new Map(lines.slice(sums + 1).map(readSum)),
   };
 }
 

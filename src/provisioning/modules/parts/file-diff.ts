@@ -7,8 +7,8 @@ import type { Current } from "./file-steps.ts";
 
 /** What goes with a folder: folders with "d" before them, all else with "f". */
 export const contentSh = `[ -d "$1" ] && [ ! -L "$1" ] || exit 0
-find "$1" -mindepth 1 -type d -exec printf 'd%s\\n' {} +
-find "$1" ! -type d -exec printf 'f%s\\n' {} +`;
+find "$1" -mindepth 1 -type d -exec printf '\\0d%s\\n\\0' {} +
+find "$1" ! -type d -exec printf '\\0f%s\\n\\0' {} +`;
 export const contentOf = (lines: readonly string[]): JsonObject => {
   const listed = (kind: string) => lines.filter((line) => line.startsWith(kind)).map((line) => line.slice(1));
   return { directories: listed("d"), files: listed("f") };

@@ -51,6 +51,13 @@ export const modeWord = (mode: Mode | undefined): string =>
 export const extraWords = (words: readonly string[]): string => shellWords(words);
 const isGnuSh = "tar --version 2>/dev/null | grep -q GNU";
 
+/**
+ * `member` reads the next name of a listing into n. GNU tar, for which `escapes` is set, writes all but printable ASCII as
+ * printf reads it; asked for names as they are, it would let one with a newline pass for two.
+ */
+const memberSh = `member() { IFS= read -r n || return; case $escapes:$n in 1:*\\\\*)
+n=$(printf "$(printf '/%s/' "$n" | sed 's/%/%%/g')"); n=\${n#/}; n=\${n%/};; esac; }`;
+
 /** Of names on stdin: the first folder of each, which gets the attributes too, as an archive may not name it. */
 const topFoldersSh = `sed -n 's|^\\([^./][^/]*\\)/.*|\\1|p' | sort -u`;
 
@@ -61,7 +68,8 @@ const topFoldersSh = `sed -n 's|^\\([^./][^/]*\\)/.*|\\1|p' | sort -u`;
  * that the task sets, or that only root can set, does not count. Other tars (busybox) are asked for the members, which
  * are unpacked to a pipe and compared one by one, as zip's are.
  */
-export const compareSh = `f=$1 d=$2 o=$3 g=$4 m=$5 x=$6 z=$7; shift 7; w=; [ "$1" != --list ] || { w=1; shift; }
+export const compareSh = `${memberSh}
+f=$1 d=$2 o=$3 g=$4 m=$5 x=$6 z=$7; shift 7; w=; [ "$1" != --list ] || { w=1; shift; }
 [ -f "$f" ] || { echo verdict missing; exit 0; }
 k=tar; case $(head -c 2 -- "$f") in PK) k=zip;; esac; echo "kind $k"
 echo "packed $(head -c 4 -- "$f" | od -An -tx1 | tr -d ' \\n')"
@@ -73,8 +81,9 @@ else
   [ -z "$x" ] || { ${isGnuSh} && l=$(eval "tar --show-transformed-names $x -tf "$f" "$@"" 2>/dev/null); } || x=
   [ -n "$x" ] || l=$(tar -tf "$f" "$@") || { echo verdict unreadable; exit 0; }
 fi
-[ -z "$w" ] || printf '%s\\n' "$l" | sed 's/^/member /'
-if [ $k = tar ] && ${isGnuSh}; then
+escapes=; [ $k = tar ] && ${isGnuSh} && escapes=1
+[ -z "$w" ] || printf '%s\\n' "$l" | while member; do printf '\\0member %s\\n\\0' "$n"; done
+if [ -n "$escapes" ]; then
   s='Mod time differs'
   # A folder of which nothing is left of its name.
   [ -z "$x" ] || s="$s|^tar: : "
@@ -85,7 +94,10 @@ if [ $k = tar ] && ${isGnuSh}; then
 else
   printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
     */) [ -d "$d/$n" ] || exit 1;;
-    *) if [ -L "$d/$n" ]; then :; elif [ ! -f "$d/$n" ]; then exit 1; elif [ $k = zip ]; then unzip -p "$f" "$n" | cmp -s - "$d/$n" || exit 1
+    *) if [ -L "$d/$n" ]; then :; elif [ ! -f "$d/$n" ]; then exit 1; elif [ $k = zip ]; then
+         # To unzip a name is a pattern: pages/[id].js.
+         case $n in *[][*?\\\\]*) p=$(printf '%s\\n' "$n" | sed 's/[][*?\\\\]/\\\\&/g');; *) p=$n;; esac
+         unzip -p "$f" "$p" | cmp -s - "$d/$n" || exit 1
        else tar -xOf "$f" "$n" | cmp -s - "$d/$n" || exit 1; fi;;
   esac; done; } || { echo verdict differs; exit 0; }
   # Modes that unzip sets: those of a zip from Unix, but for the bits that it takes off.
@@ -94,7 +106,7 @@ else
     unx-*|unxd*) [ "$(ls -ld -- "$d/$n" | cut -c1-10)" = "$p" ] || exit 1;;
   esac; done; } || { echo verdict differs; exit 0; }
 fi
-{ printf '%s\\n' "$l"; printf '%s\\n' "$l" | ${topFoldersSh}; } | { while IFS= read -r n; do
+{ printf '%s\\n' "$l"; printf '%s\\n' "$l" | ${topFoldersSh}; } | { while member; do
   [ -z "$o" ] || [ "$(stat -c %U -- "$d/$n")" = "$o" ] || [ "$(stat -c %u -- "$d/$n")" = "$o" ] || exit 1
   [ -z "$g" ] || [ "$(stat -c %G -- "$d/$n")" = "$g" ] || [ "$(stat -c %g -- "$d/$n")" = "$g" ] || exit 1
   case $m in [0-7]*) [ -L "$d/$n" ] || [ "$(printf '%04d' "$(stat -c %a -- "$d/$n")")" = "$m" ] || exit 1;;
@@ -108,6 +120,7 @@ done; } && echo verdict same || echo verdict differs`;
  */
 const unpackSh = `${safeTreesSh}
 ${takeSh}
+${memberSh}
 archive=$1 to=$2 owner=$3 group=$4 mode=$5 own=$6 place=$7 extra=$8 which=$9; shift 9
 drop() { [ -z "$own" ] || rm -f -- "$archive"; }
 ${cleanUpSh("drop")}
@@ -127,13 +140,14 @@ for word do shift; case $word in "$archive") word=$file;; "$to") word=.;; esac; 
 names() {
   [ -n "$extra" ] && ${isGnuSh} && eval "tar --show-transformed-names $extra -tf \\"\\$file\\" $which" 2>/dev/null || eval "$list \\"\\$file\\" $which"
 }
-[ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | while IFS= read -r name; do
-  case $name in /|"") continue;; esac
-  [ -e "./$name" ] || [ -L "./$name" ] || continue
-  [ -z "$owner" ] || chown -h -- "$owner" "./$name" || exit 1
-  [ -z "$group" ] || chgrp -h -- "$group" "./$name" || exit 1
-  [ -z "$mode" ] || [ -L "./$name" ] || chmod "$mode" -- "./$name" || exit 1
-done || exit 1
+[ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | { escapes=; [ "$1" = tar ] && ${isGnuSh} && escapes=1
+while member; do
+  case $n in /|"") continue;; esac
+  [ -e "./$n" ] || [ -L "./$n" ] || continue
+  [ -z "$owner" ] || chown -h -- "$owner" "./$n" || exit 1
+  [ -z "$group" ] || chgrp -h -- "$group" "./$n" || exit 1
+  [ -z "$mode" ] || [ -L "./$n" ] || chmod "$mode" -- "./$n" || exit 1
+done; } || exit 1
 settle "$like" replace || exit
 # The archive names its own top, if only by a name of which --strip-components leaves nothing.
 [ -z "$owner$group$mode" ] || ! names | grep -qx '/*' || {

@@ -1,0 +1,83 @@
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { readNamedFiles } from "../../../src/provisioning/module-kit/named-files.ts";
+import { LocalHost, localFacts } from "./local-host.ts";
+
+const root = mkdtempSync(join(tmpdir(), "provision-names-"));
+const host = new LocalHost({ shell: ["sh"], facts: localFacts(root) });
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+/** A new folder whose files each hold "x". */
+function folderWith(names: readonly string[]): string {
+  const folder = mkdtempSync(join(root, "in-"));
+  for (const name of names) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), "x\n");
+  }
+  return folder;
+}
+
+const odd = ["\n", "..\n", "a\n-9", "a\nsums", "b\\n", "c\r", "50%d é", "中/文", "plain"];
+
+describe("find tells files by their whole names, whoever has chosen them", () => {
+  const forged = "x\n81a4 0 0 1 1 1 1 5 6 1/root/root/etc/passwd";
+  const checksum = createHash("sha1").update("x\n").digest("hex");
+
+  test.each([
+    [{}, {}],
+    [{ contains: "x", get_checksum: true }, { checksum }],
+    [{ contains: "x", get_checksum: true, follow: true }, { checksum }],
+  ])("%j", async (more, told) => {
+    const paths = folderWith([...odd, forged]);
+    const { result } = await host.run("find", { paths, recurse: true, hidden: true, ...more });
+    const files = [...odd, forged].map((name) =>
+      expect.objectContaining({ path: `${paths}/${name}`, ...told }),
+    );
+    expect(result).toMatchObject({ matched: files.length, files: expect.arrayContaining(files) });
+  });
+
+  test("one that is no UTF-8 keeps its bytes", async () => {
+    const paths = folderWith([]);
+    const file = Buffer.from(`${paths}/caf\xe9`, "latin1");
+    writeFileSync(file, "");
+    const path = `${paths}/caf\udce9`;
+    expect((await host.run("find", { paths })).result).toMatchObject({ files: [{ path }] });
+  });
+});
+
+test("where a link leads is no checksum of stat", async () => {
+  const path = join(folderWith([]), "link");
+  symlinkSync("x\nchecksum 123", path);
+  const { stat } = (await host.run("stat", { path })).result;
+  expect(stat).toMatchObject({ lnk_source: `${dirname(path)}/x\nchecksum 123` });
+  expect(stat).not.toHaveProperty("checksum");
+});
+
+test("assemble takes every fragment", async () => {
+  const dest = join(root, "assembled");
+  await host.run("assemble", { src: folderWith(["a\n-9", "b\n", "c"]), dest });
+  expect(readFileSync(dest, "utf8")).toBe("x\nx\nx\n");
+});
+
+test.each(["00", "a\0-5\n", "a\0x\n"])("a list of files that is none is refused: %j", (said) => {
+  expect(() => readNamedFiles(Buffer.from(said))).toThrow("file");
+});
+
+test.each([
+  ["tar", ["tar", "--no-unquote", "-cf"], odd],
+  ["zip", ["python3", "-m", "zipfile", "-c"], ["[id].js", "a*", "ab", "b\\c", "é"]],
+])(
+  "unarchive gives all members of a %s their mode, and knows them again",
+  async (kind, [program = "", ...words], names) => {
+    const [src, dest] = [join(root, `odd.${kind}`), folderWith([])];
+    execFileSync(program, [...words, src, ...names], { cwd: folderWith(names) });
+    const args = { src, dest, remote_src: true, mode: "0750", list_files: true };
+    expect(await host.run("unarchive", args)).toMatchObject({ changed: true, result: { files: names } });
+    expect(names.filter((name) => (statSync(join(dest, name)).mode & 0o777) !== 0o750)).toEqual([]);
+    expect(await host.run("unarchive", args)).toMatchObject({ changed: false, fail: undefined });
+  },
+);
