@@ -34,7 +34,7 @@ const world: World = {
 
 function answerOf(question: Question, { release, sources, hasKey, pages }: World): Answer {
   if (question.of === "script") {
-    const list = sources === undefined ? "" : `/etc/apt/sources.list\n${sources.length}\n${sources}`;
+    const list = sources === undefined ? "" : `/etc/apt/sources.list\0${sources.length}\n${sources}`;
     const stdout = bytes(question.sh.includes("os-release") ? `${release}\n` : list);
     return { of: "script", value: { code: 0, stdout, stderr: bytes("") } };
   }
