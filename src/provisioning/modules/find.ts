@@ -14,6 +14,7 @@ import { baseName, hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { statResult } from "../module-kit/stat-result.ts";
+import { fnmatch } from "../python/fnmatch.ts";
 import { pythonRegExp } from "../python/regexp.ts";
 
 const args = defineArgs({
@@ -146,18 +147,8 @@ function measure(given: string, units: Readonly<Record<string, number>>): number
   return (match[1] === "-" ? -1 : 1) * Number(match[2]) * unit;
 }
 
-/** Like the shell's *, ? and [a-z] over a whole name. */
-function globRegExp(pattern: string): RegExp {
-  const source = pattern.replace(/\[!?[^\]]*\]|[*?]|[\\^$.+()|{}]/g, (part) => {
-    if (part === "*") return ".*";
-    if (part === "?") return ".";
-    return part.startsWith("[") ? part.replace("[!", "[^") : `\\${part}`;
-  });
-  return new RegExp(`^${source}$`, "s");
-}
-
 const namePattern = (pattern: string, given: FindArgs): RegExp => {
-  if (!given.use_regex) return globRegExp(pattern);
+  if (!given.use_regex) return fnmatch(pattern);
   // Flags such as (?i) stay in front.
   const compiled = pythonRegExp(pattern.replace(/^((?:\(\?[a-zA-Z]+\))*)(.*)$/s, "$1\\A(?:$2)"));
   return "regexp" in compiled ? compiled.regexp : /(?!)/;
