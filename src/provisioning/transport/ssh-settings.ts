@@ -9,6 +9,7 @@ import type { ConnectionPlan } from "./session.ts";
 import { type OptionLines, readSshConfig, type SshOptions } from "./ssh-config.ts";
 import { badLine } from "./ssh-config-lines.ts";
 import { expandPath, expandTokens, type TokenValues } from "./ssh-tokens.ts";
+import { wildcard } from "./ssh-wildcard.ts";
 
 export interface SshSettings {
   /** As the inventory calls it. */
@@ -189,11 +190,9 @@ function loginsOf(options: SshOptions): readonly string[] {
 
 /** SetEnv, and SendEnv but for the locale: what programs on hosts say is read. */
 function environmentOf(options: SshOptions): Readonly<Record<string, string>> {
-  const patterns = options.all("sendenv").filter((name) => !/^(-|LANG$|LC_)/.test(name));
-  const sent = Object.entries(process.env).filter(([name]) =>
-    patterns.some((pattern) =>
-      new RegExp(`^${pattern.replaceAll("*", ".*").replaceAll("?", ".")}$`).test(name),
-    ),
+  const patterns = options.all("sendenv").map((pattern) => wildcard(pattern));
+  const sent = Object.entries(process.env).filter(
+    ([name]) => !/^(LANG$|LC_)/.test(name) && patterns.some((pattern) => pattern.test(name)),
   );
   const set = options.all("setenv").map((pair) => [pair.split("=")[0], pair.replace(/^[^=]*=?/, "")]);
   return Object.fromEntries([...sent, ...set]) as Record<string, string>;

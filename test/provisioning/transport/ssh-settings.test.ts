@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
 import { type SshSettings, sshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
 import { options } from "./sessions.ts";
@@ -150,4 +150,15 @@ describe("ssh settings", () => {
     await settingsOf(config, { warn: (message) => heard.push(message) });
     expect(heard).toEqual(said.map((text) => expect.stringContaining(text)));
   });
+});
+
+test.each([
+  ["SendEnv LANG LC_* LX_?", { LX_A: "a" }],
+  ["SendEnv LAN? LC* LX_A", { LX_A: "a" }],
+  ["SendEnv LX.A LX_(", {}],
+  ["SendEnv LX_A\nSetEnv LX_A=b=c LANG=C", { LX_A: "b=c", LANG: "C" }],
+])("%j sends %j: the controller's locale never goes along", async (config, environment) => {
+  for (const [name, value] of Object.entries({ LANG: "de_DE", LC_ALL: "de_DE", LX_A: "a" })) vi.stubEnv(name, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await settingsOf(config)).environment).toEqual(environment);
 });
