@@ -47,15 +47,15 @@ export function masterMetrics(daemon: MasterDaemon): Record<string, number> {
   const state: Counted = core?.state ?? standingBy();
   const agents = [...state.agents.values()];
   const connected = agents.filter(({ session }) => session !== undefined).length;
+  const offering = agents.filter(({ session, deactivated }) => session !== undefined && !deactivated).length;
   const frameworks = [...state.frameworks.values()];
   const active = frameworks.filter(({ stream }) => stream !== undefined).length;
   const counts = countStates(frameworks.flatMap(({ tasks }) => [...tasks.values()]));
   return {
     "master/elected": core === undefined ? 0 : 1,
     "master/uptime_secs": uptime,
-    "master/slaves_active": agents.filter(({ session, deactivated }) => session !== undefined && !deactivated)
-      .length,
-    "master/slaves_inactive": agents.length - connected,
+    "master/slaves_active": offering,
+    "master/slaves_inactive": agents.length - offering,
     "master/slaves_connected": connected,
     "master/slaves_disconnected": agents.length - connected,
     "master/slaves_unreachable": state.unreachable.size,

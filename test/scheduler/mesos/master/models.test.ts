@@ -209,3 +209,26 @@ test.each(["FINISHED", "FAILED", "KILLED"] as const)(
     expect(stage.core.state.tally).toMatchObject({ ...none, [end.toLowerCase()]: 1 });
   },
 );
+
+test("an agent that is drained counts as inactive, as one that is away does; what is offered counts beside what is used", () => {
+  const stage = cluster();
+  stage.happen({ is: "operator", request: { want: "deactivate-agent", agentId: "M-S1" } });
+  const daemon = {
+    core: stage.core,
+    options: { clock: { now: () => 5000 } },
+    startedAt: 2000,
+    timings: new Timings(),
+  };
+  const metrics = masterMetrics(daemon as unknown as MasterDaemon);
+  expect(metrics).toMatchObject({
+    "master/uptime_secs": 3,
+    "master/slaves_active": 1,
+    "master/slaves_inactive": 2,
+    "master/slaves_connected": 2,
+    "master/slaves_disconnected": 1,
+    "master/frameworks_disconnected": 0,
+    "master/tasks_running": 2,
+    "master/cpus_used": 2,
+    "allocator/mesos/resources/cpus/offered_or_allocated": 4,
+  });
+});
