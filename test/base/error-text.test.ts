@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { errorText } from "../../src/base/error-text.ts";
-import { ProvisionError } from "../../src/base/errors.ts";
+import { errorText, lastErrorIn } from "../../src/base/error-text.ts";
+import { type Obstacle, ProvisionError } from "../../src/base/errors.ts";
 
 test("a daemon's log has the place, the sentence and what to do; a stack for a defect alone", () => {
   const flag = { code: "bad-flag", action: "read --zk", state: "it names no server" } as const;
@@ -13,4 +13,14 @@ test("a daemon's log has the place, the sentence and what to do; a stack for a d
   expect(errorText(new ProvisionError(flag))).toBe("error[bad-flag]: Cannot read --zk: it names no server");
   expect(errorText(new TypeError("x is not a function"))).toMatch(/^TypeError: x is not a function\n +at /);
   expect(errorText("gone")).toBe("gone");
+});
+
+test("the last error of a log is read back with its fix and with what stood in the way", () => {
+  const error = { code: "bad-flag", action: "listen", state: "it is taken", fix: "free it" } as const;
+  const log = (...obstacles: Obstacle[]) =>
+    obstacles.map((obstacle) => `${errorText(new ProvisionError({ ...error, obstacle }))}\nbye\n`).join("");
+  const read = { code: "bad-flag", message: "Cannot listen: it is taken", fix: "free it" };
+  expect(lastErrorIn(log({ file: "/a" }, { file: "/b" }, { port: 5050 }))).toEqual({ ...read, port: 5050 });
+  expect(lastErrorIn(log({ port: 5050 }, { file: "/a" }))).toEqual({ ...read, file: "/a" });
+  expect(lastErrorIn("all is well\n")).toBeUndefined();
 });

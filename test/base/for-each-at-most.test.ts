@@ -11,3 +11,17 @@ test("a failure is thrown when the others have ended", async () => {
   await expect(forEachAtMost(2, [1, 5, 3], work)).rejects.toThrow("first");
   expect(ended.sort()).toEqual([3, 5]);
 });
+
+test.each([
+  [0, 1],
+  [1, 1],
+  [3, 3],
+])("with a limit of %i, %i work at once", async (limit, expected) => {
+  let [now, most] = [0, 0];
+  await forEachAtMost(limit, [1, 2, 3, 4], async () => {
+    most = Math.max(most, ++now);
+    await new Promise(setImmediate);
+    now--;
+  });
+  expect(most).toBe(expected);
+});

@@ -36,3 +36,11 @@ describe("JSON from elsewhere", () => {
     expect(() => parseJson(text)).toThrow(SyntaxError);
   });
 });
+
+test("the limits count what is open, and nothing in strings", () => {
+  expect(parseJson(`[${`${nested(99)},{},`.repeat(3)}0]`)).toHaveLength(7);
+  for (const text of ['""', '"]"', '"\\\\"', '"\\"]"'])
+    expect(() => parseJson(`[${text},${nested(100)}]`), text).toThrow("inside each other");
+  expect(parseJson(`{${'"":0,'.repeat(99_999)}"":1}`)).toEqual({ "": 1 });
+  expect(() => parseJson(`{${'"":0,'.repeat(100_000)}"":1}`)).toThrow("fields in one object");
+});

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { atMost, every, later, pause } from "../../src/base/timers.ts";
+import { atMost, every, isLateHere, later, pause } from "../../src/base/timers.ts";
 
 const dayMs = 86_400_000;
 
@@ -61,4 +61,31 @@ describe("timers", () => {
     await expect(atMost(dayMs, Promise.reject(new Error("no")))).rejects.toThrow("no");
     expect(vi.getTimerCount()).toBe(0);
   });
+});
+
+test.each([
+  [100, 350, false],
+  [100, 351, true],
+  [4000, 5000, false],
+  [4000, 5001, true],
+  [-1000, 250, false],
+])(
+  "what was due after %i ms and comes after %i is late by this process's fault: %s",
+  (ms, passed, isLate) => {
+    vi.advanceTimersByTime(dayMs);
+    const since = performance.now();
+    vi.advanceTimersByTime(passed);
+    expect(isLateHere(since, ms)).toBe(isLate);
+  },
+);
+
+test("a timer holds the process until it is told not to, in each part of a long time", () => {
+  const asked = vi.spyOn(globalThis, "setTimeout");
+  const holds = () => asked.mock.results.at(-1)?.value.hasRef();
+  const timer = later(60 * dayMs, () => undefined);
+  expect(holds()).toBe(true);
+  timer.unref();
+  expect(holds()).toBe(false);
+  vi.advanceTimersByTime(30 * dayMs);
+  expect(holds()).toBe(false);
 });

@@ -1,7 +1,9 @@
-import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { crc32 } from "node:zlib";
 import { afterEach, describe, expect, test } from "vitest";
+import { decodeJournal, encodeRecord } from "../../src/scheduler/journal-format.ts";
 import { JournalStore, type JournalStoreOptions } from "../../src/scheduler/journal-store.ts";
 import { testStoreContract } from "../support/store-contract.ts";
 
@@ -75,7 +77,7 @@ describe("a journal store", () => {
       await reopen(store, { folder });
       const path = join(folder, "journal");
       await writeFile(path, Buffer.concat([await readFile(path), rubbish]));
-      store = await reopen(opened.pop() as JournalStore, { folder, log: (line) => lines.push(line) });
+      store = await reopen(opened.at(-1) as JournalStore, { folder, log: (line) => lines.push(line) });
       expect(lines.join()).toContain(`cutting off ${rubbish.length} bytes`);
       await store.commit([put("/b", "2")]);
       expect(await (await reopen(store, { folder })).list("/")).toEqual(["a", "b"]);
@@ -114,5 +116,78 @@ describe("a journal store", () => {
     const other = await newFolder();
     await writeFile(join(other, "lock"), `${process.pid} 1`);
     await open({ folder: other });
+  });
+});
+
+describe("a journal on its disk", () => {
+  const large = "x".repeat(1000);
+  const sizeIn = async (folder: string) => (await stat(join(folder, "journal"))).size;
+  /** Its size in thousands after each commit, once that has been tidied up after. */
+  async function sizesAfter(keys: string, options: JournalStoreOptions, store: JournalStore) {
+    const sizes: number[] = [];
+    for (const key of keys) {
+      await store.commit([put(`/${key}`, large)]);
+      await store.commit([put("/_", "")]);
+      sizes.push(Math.floor((await sizeIn(options.folder)) / 1000));
+    }
+    return sizes.join("");
+  }
+
+  test.each([
+    ["aaaaa", 1, "12312", "at four times of what it says"],
+    ["abcde", 1, "12345", "never while all of it counts"],
+    ["aaaaaaa", 6000, "1234512", "not before it is large"],
+  ])("after %s, from %i bytes, has the sizes %s: written anew %s", async (keys, compactFromBytes, sizes) => {
+    const options = { folder: await newFolder(), compactFromBytes };
+    expect(await sizesAfter(keys, options, await open(options))).toBe(sizes);
+  });
+
+  test("that cannot be written anew goes on, says so, and tries again at twice the size", async () => {
+    const lines: string[] = [];
+    const options = {
+      folder: await newFolder(),
+      compactFromBytes: 1,
+      log: (line: string) => lines.push(line),
+    };
+    const store = await open(options);
+    await symlink("/nowhere/at/all", join(options.folder, "journal.new"));
+    expect(await sizesAfter("aaaaaaaaa", options, store)).toBe("123456712");
+    expect(lines).toEqual([expect.stringContaining("stays as large as it is")]);
+  });
+
+  test("is its owner's alone, also when written anew: apps hold secrets", async () => {
+    const options = { folder: join(await newFolder(), "state"), compactFromBytes: 1 };
+    const store = await open(options);
+    const modes = () =>
+      Promise.all(
+        [".", "journal", "lock"].map(async (name) => (await stat(join(options.folder, name))).mode & 0o777),
+      );
+    expect(await modes()).toEqual([0o700, 0o600, 0o600]);
+    await sizesAfter("aaaaa", options, store);
+    expect(await modes()).toEqual([0o700, 0o600, 0o600]);
+  });
+
+  test("keeps its format: what an earlier version wrote is read by this one", () => {
+    const entries = [
+      { op: "put", key: "/a", version: 3, value: Buffer.from("v") },
+      { op: "delete", key: "/b" },
+    ] as const;
+    const body = Buffer.from(
+      "01 00000002 00000003 00000001 2f61 76 02 00000002 00000000 00000000 2f62".replaceAll(" ", ""),
+      "hex",
+    );
+    const record = encodeRecord(entries);
+    expect([record.readUInt32BE(0), record.readUInt32BE(4), record.subarray(8)]).toEqual([
+      31,
+      crc32(body),
+      body,
+    ]);
+    expect(decodeJournal(Buffer.concat([Buffer.from("PRVJRNL1"), record]), "j").entries).toEqual(entries);
+  });
+
+  test("that is closed takes no commit, and surely has not", async () => {
+    const store = await JournalStore.open({ folder: await newFolder() });
+    await store.close();
+    await expect(store.commit([put("/a", "1")])).rejects.toMatchObject({ mayHaveHappened: false });
   });
 });

@@ -1,4 +1,12 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
@@ -25,4 +33,19 @@ test("a log that cannot be written is complained of once", () => {
   const { log } = openLog("shut", folder);
   for (const line of ["one", "two"]) log(line);
   expect(write.mock.calls.filter(([text]) => String(text).includes("cannot be written"))).toHaveLength(1);
+});
+
+test("a log is begun where there is none, and a failure after it was well again is news", () => {
+  const write = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
+  const { log, path = "" } = openLog("new", join(folder, "made"));
+  for (let turn = 0; turn < 2; turn++) {
+    log("one");
+    expect(readFileSync(path, "utf8")).toMatch(/one\n$/);
+    rmSync(path);
+    mkdirSync(path);
+    log("two");
+    rmSync(path, { recursive: true });
+  }
+  expect(write.mock.calls.filter(([text]) => String(text).includes("cannot be written"))).toHaveLength(2);
+  expect(openLog("none", undefined).path).toBeUndefined();
 });

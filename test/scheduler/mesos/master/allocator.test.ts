@@ -1,5 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { Shares } from "../../../../src/scheduler/mesos/master/shares.ts";
 import { mostRunningTasks } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 import { offersIn, Stage, statusesIn, taskOn } from "./stage.ts";
 
@@ -192,4 +194,26 @@ describe("offers", () => {
     expect(offer?.resources[0]).toMatchObject({ allocation_info: { role: "x" } });
     expect(offer?.resources[0]).not.toHaveProperty("role");
   });
+});
+
+test.each([
+  ["cpus:0.01;mem:1", 1],
+  ["cpus:0.009;mem:32", 1],
+  ["cpus:0.009;mem:31.999", 0],
+  ["cpus:4;gpus:0.001", 0],
+])("an agent with %s makes %i offers to a framework that knows no GPUs", (resources, count) => {
+  const stage = new Stage();
+  stage.agent("a1", { resources });
+  stage.framework("f1");
+  stage.tick();
+  expect(offersIn(stage.tape, "f1")).toHaveLength(count);
+});
+
+test("of holders with the same share the one served less often is first, and then the first by name", () => {
+  const shares = new Shares();
+  const one = parseResources("cpus:1");
+  shares.grow(parseResources("cpus:4"));
+  shares.charge("a", one);
+  shares.release("a", one);
+  expect(shares.sorted(["a", "c", "b", "d"], String, () => 1)).toEqual(["b", "c", "d", "a"]);
 });

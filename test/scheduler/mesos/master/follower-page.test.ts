@@ -54,3 +54,18 @@ test("the console of a master that does not lead shows what the leader knows, by
     json: { message: "No Marathon is connected to Mesos" },
   });
 });
+
+const nobody: Electorate = { stand: () => ({ mayLead: () => false, withdraw: () => Promise.resolve() }) };
+
+test.each([
+  ["/master/state?limit=1", behind(5050), 307, "//no-browser-knows-it:5050/master/state?limit=1"],
+  ["/redirect", behind(5050), 307, "//no-browser-knows-it:5050"],
+  ["/master/state", nobody, 503, null],
+  ["/redirect", nobody, 503, null],
+])(
+  "a master that does not lead sends %s on to the leader, if there is one (%#)",
+  async (path, electorate, status, to) => {
+    const answer = await fetch((await start("ours", electorate)).url + path, { redirect: "manual" });
+    expect([answer.status, answer.headers.get("location")]).toEqual([status, to]);
+  },
+);

@@ -157,3 +157,59 @@ test("GET_STATE is what the calls for its parts say", async () => {
     expect(await ask("POST", "/api/v1", { type })).toEqual([200, { type, [name]: part }]);
   }
 });
+
+test.each([
+  "/version",
+  "/flags",
+  "/health",
+  "/metrics/snapshot",
+  "/metrics",
+  "/system/stats.json",
+  "/ui/mesos/zookeeper",
+])("%s is there for whoever watches", async (path) => {
+  expect((await ask("GET", path))[0]).toBe(200);
+});
+
+test("a leader names itself to the console, and to who asks for the way", async () => {
+  expect(await ask("GET", "/ui/mesos/masters")).toMatchObject([
+    200,
+    { masters: [{ hostname: "m1", leads: true }] },
+  ]);
+  const answer = await fetch(`${master.url}/master/redirect`, { redirect: "manual" });
+  expect([answer.status, answer.headers.get("location")]).toEqual([307, `//m1:${master.port}`]);
+});
+
+const json = { "Content-Type": "application/json" };
+const subscribe = (more: object = {}) => ({
+  type: "SUBSCRIBE",
+  subscribe: { framework_info: { user: "root", name: "f", ...more } },
+});
+
+test.each<[Record<string, string>, number, string]>([
+  [{}, 400, "'Content-Type' to be present"],
+  [{ "Content-Type": "application/x-protobuf" }, 415, "'Content-Type' of application/json"],
+  [{ ...json, Accept: "application/x-protobuf" }, 406, "'Accept' to allow"],
+  [{ ...json, "Mesos-Stream-Id": "s" }, 400, "should not include"],
+])("a framework that subscribes with the headers %j hears %i", async (headers, status, words) => {
+  const body = Buffer.from(JSON.stringify(subscribe()));
+  const answer = await fetch(`${master.url}/api/v1/scheduler`, { method: "POST", headers, body });
+  expect([answer.status, await answer.text()]).toEqual([status, expect.stringContaining(words)]);
+});
+
+test("a framework subscribes, sends a list of calls, and is torn down by an operator's form", async () => {
+  const post = (path: string, body: string, headers = {}) =>
+    fetch(master.url + path, { method: "POST", headers, body });
+  const stream = await post("/api/v1/scheduler", JSON.stringify(subscribe()), json);
+  const [, frameworks] = await ask("GET", "/frameworks");
+  const frameworkId = (frameworks as { frameworks: { id: string }[] }).frameworks.at(-1)?.id;
+  const own = { ...json, "Mesos-Stream-Id": stream.headers.get("Mesos-Stream-Id") };
+  const list = (...calls: object[]) => post("/api/v1/scheduler", JSON.stringify(calls), own);
+  const suppress = { type: "SUPPRESS", framework_id: { value: frameworkId } };
+  expect((await list(suppress, suppress)).status).toBe(202);
+  expect(await (await list(suppress, subscribe())).json()).toMatchObject([{ status: 202 }, { status: 400 }]);
+  const statuses = [];
+  for (const form of ["", `frameworkId=${frameworkId}`])
+    statuses.push((await post("/teardown", form)).status);
+  expect(statuses).toEqual([400, 200]);
+  expect(await stream.text()).toContain('"SUBSCRIBED"');
+});

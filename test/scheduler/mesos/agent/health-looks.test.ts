@@ -1,0 +1,229 @@
+/** Where, when and how often a health check looks, and what it makes of the answers. The network and the clock are played. */
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { type Probe, probe } from "../../../../src/scheduler/http/probe.ts";
+import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
+import {
+  type Checking,
+  checkHealth,
+  type Verdict,
+} from "../../../../src/scheduler/mesos/agent/health-check.ts";
+import { listensInside, probeInside } from "../../../../src/scheduler/mesos/agent/probe-inside.ts";
+import type { HealthCheck } from "../../../../src/scheduler/mesos/protocol/task.ts";
+
+vi.mock("../../../../src/scheduler/http/probe.ts", async (real) => ({
+  ...(await real<object>()),
+  probe: vi.fn(),
+}));
+vi.mock("../../../../src/scheduler/mesos/agent/probe-inside.ts", () => ({
+  loopback: "127.0.0.1",
+  listensInside: vi.fn(),
+  probeInside: vi.fn(),
+}));
+beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
+afterEach(() => void vi.useRealTimers());
+
+type Outcome = Awaited<ReturnType<Probe>> & { readonly takesMs?: number };
+const refused = { failure: "refused", isRefused: true } as const;
+
+interface Scene {
+  /** Answers in turn; the last one stays. */
+  readonly outside?: readonly Outcome[];
+  /** Given: something listens in the container's own network. */
+  readonly inside?: readonly Outcome[];
+  readonly kind?: "docker" | "command";
+  readonly network?: string;
+  readonly healthy?: boolean;
+  readonly seconds?: number;
+  readonly run?: Checking["run"];
+}
+
+/** A look each second from the start, without grace, unless the check says otherwise. */
+async function watch(check: HealthCheck, scene: Scene) {
+  const { outside = [], inside, kind = "command", network, healthy, seconds = 0.5 } = scene;
+  const seen = { looks: [] as string[], limits: [] as number[], verdicts: [] as Verdict[], faults: 0 };
+  const answering = (from: string, outcomes: readonly Outcome[]): Probe => {
+    const left = [...outcomes];
+    return async ({ protocol, host, port, path, timeoutMs }) => {
+      seen.looks.push(`${from}${protocol} ${host} ${port}${path}`);
+      seen.limits.push(timeoutMs);
+      const outcome = (left.length > 1 ? left.shift() : left[0]) ?? {};
+      if (outcome.takesMs !== undefined) await new Promise((done) => setTimeout(done, outcome.takesMs));
+      return outcome;
+    };
+  };
+  vi.mocked(probe).mockImplementation(answering("", outside));
+  vi.mocked(probeInside).mockReturnValue(answering("inside ", inside ?? []));
+  vi.mocked(listensInside).mockImplementation((pid) => pid === 77 && inside !== undefined);
+  // An agent has been up for a while when a task comes.
+  await vi.advanceTimersByTimeAsync(3_600_000);
+  const stop = new AbortController();
+  const checking = checkHealth({
+    task: { kind, healthy, info: { container: { docker: { network } } } } as AgentTask,
+    check: { delay_seconds: 0, interval_seconds: 1, grace_period_seconds: 0, ...check },
+    containerStatus: { executor_pid: 77, network_infos: [{ ip_addresses: [{ ip_address: "172.17.0.2" }] }] },
+    signal: stop.signal,
+    onVerdict: (verdict) => seen.verdicts.push(verdict),
+    leastPauseMs: () => 0,
+    run: scene.run ?? (async () => 0),
+    onFault: () => seen.faults++,
+  });
+  await vi.advanceTimersByTimeAsync(seconds * 1000);
+  stop.abort();
+  await vi.runAllTimersAsync();
+  await checking;
+  return { ...seen, told: seen.verdicts.map(({ healthy, cause }) => cause ?? healthy) };
+}
+
+const http = { http: { port: 8080 } };
+const tcp = { tcp: { port: 5432 } };
+const bridged = { kind: "docker", network: "BRIDGE" } as const;
+
+describe("a check by HTTP", () => {
+  test.each<[Outcome, unknown[]]>([
+    [{ status: 199 }, ["answered 199"]],
+    [{ status: 200 }, [true]],
+    [{ status: 201, location: "/made" }, [true]],
+    [{ status: 399 }, [true]],
+    [{ status: 400 }, ["answered 400"]],
+    [refused, ["refused"]],
+    [{ failure: "no answer in 19998 ms", isTimedOut: true }, ["no answer in time"]],
+    [{ failure: "too many open files", isMissed: true }, []],
+  ])("that gets %j tells %j", async (outcome, told) => {
+    expect(await watch(http, { outside: [outcome] })).toMatchObject({
+      told,
+      looks: ["HTTP 127.0.0.1 8080/"],
+    });
+  });
+
+  test("takes the statuses that it names, and no others", async () => {
+    const scene = { outside: [{ status: 401 }, { status: 200 }], seconds: 1.5 };
+    expect((await watch({ http: { port: 1, statuses: [401] } }, scene)).told).toEqual([true, "answered 200"]);
+  });
+
+  test.each([
+    ["/in?to=1", "HTTP 127.0.0.1 8080/in?to=1"],
+    ["https://example.test/in", "HTTPS example.test 443/in"],
+    ["http://[::1]/", "HTTP ::1 80/"],
+  ])("follows a redirect to %s in the time that is left", async (location, look) => {
+    const outside = [{ status: 300, location, takesMs: 300 }, { status: 503 }];
+    expect(await watch({ http: { port: 8080, path: "up" }, timeout_seconds: 2 }, { outside })).toMatchObject({
+      looks: ["HTTP 127.0.0.1 8080/up", look],
+      limits: [2000, 1700],
+      told: ["answered 503"],
+    });
+  });
+
+  test("follows ten redirects and no more", async () => {
+    const { looks, told } = await watch(http, { outside: [{ status: 302, location: "/again" }] });
+    expect([looks.length, told]).toEqual([11, ["its redirects lead nowhere"]]);
+  });
+});
+
+describe("a container", () => {
+  test.each<[Scene, string]>([
+    [bridged, "172.17.0.2"],
+    [{ kind: "docker", network: "HOST" }, "127.0.0.1"],
+    [{ kind: "docker" }, "127.0.0.1"],
+    [{ kind: "command", network: "BRIDGE" }, "127.0.0.1"],
+  ])("%j is asked at %s", async (scene, host) => {
+    expect((await watch(tcp, scene)).looks).toEqual([`TCP ${host} 5432`]);
+  });
+
+  const [outer, inner] = ["HTTP 172.17.0.2 8080/", "inside HTTP 127.0.0.1 8080/"];
+  test.each<[string, Scene, string[], unknown[]]>([
+    ["answers outside", { outside: [{ status: 200 }], inside: [] }, [outer, outer], [true, true]],
+    [
+      "listens on its loopback alone",
+      { outside: [refused], inside: [{ status: 200 }] },
+      [outer, inner, inner],
+      [true, true],
+    ],
+    [
+      "fails on both sides",
+      { outside: [refused], inside: [{ status: 500 }] },
+      [outer, inner, outer, inner],
+      ["answered 500", false],
+    ],
+    ["listens nowhere", { outside: [refused] }, [outer, outer], ["refused", false]],
+    ["takes all the time", { outside: [{ ...refused, takesMs: 1000 }], inside: [] }, [outer], ["refused"]],
+  ])("that %s", async (_, scene, looks, told) => {
+    const seen = await watch({ ...http, timeout_seconds: 1 }, { ...bridged, ...scene, seconds: 1.5 });
+    expect(seen).toMatchObject({ looks, told });
+  });
+
+  test.each<[Scene, unknown[]]>([
+    [{ outside: [{}] }, [true]],
+    [{ outside: [refused] }, ["refused"]],
+    [{ outside: [refused], inside: [] }, [true]],
+    [{ outside: [refused], inside: [], kind: "command" }, ["refused"]],
+    [{ outside: [{ failure: "its queue is full" }], inside: [] }, ["its queue is full"]],
+    [{ outside: [{ failure: "no ports left", isMissed: true }] }, []],
+  ])("checked by TCP with %j tells %j", async (scene, told) => {
+    expect((await watch(tcp, { ...bridged, ...scene })).told).toEqual(told);
+  });
+});
+
+describe("the course of a check", () => {
+  test("a cause is told once, and again after the task was well", async () => {
+    const { told } = await watch(tcp, { outside: [refused, refused, {}, refused], seconds: 3.5 });
+    expect(told).toEqual(["refused", false, true, "refused"]);
+  });
+
+  test.each([
+    [1, [true, true, true]],
+    [3, [false, false, true]],
+    [0, [false, false, false]],
+  ])("with consecutive_failures %i three failures kill: %j", async (consecutive_failures, kills) => {
+    const { verdicts } = await watch({ ...tcp, consecutive_failures }, { outside: [refused], seconds: 2.5 });
+    expect(verdicts.map(({ killAsUnhealthy }) => killAsUnhealthy)).toEqual(kills);
+  });
+
+  test("in its grace period a task is told why it fails after five seconds, and is not judged", async () => {
+    const patient = { ...tcp, grace_period_seconds: 60 };
+    expect((await watch(patient, { outside: [refused], seconds: 4.9 })).verdicts).toEqual([]);
+    expect((await watch(patient, { outside: [refused], seconds: 30 })).verdicts).toEqual([
+      { healthy: undefined, killAsUnhealthy: false, cause: "refused" },
+    ]);
+  });
+
+  test("one that was healthy before the agent's restart has no grace again", async () => {
+    const { verdicts } = await watch(
+      { ...tcp, grace_period_seconds: 60 },
+      { outside: [refused], healthy: true },
+    );
+    expect(verdicts).toMatchObject([{ healthy: false }]);
+  });
+
+  test.each([
+    [{ delay_seconds: 5 }, 6.5, 2],
+    [{ interval_seconds: 0 }, 0.95, 10],
+  ])("%j looks in %d s %i times", async (times, seconds, looks) => {
+    expect((await watch({ ...tcp, ...times }, { seconds })).looks).toHaveLength(looks);
+  });
+
+  test.each([
+    [0, Number.POSITIVE_INFINITY],
+    [1, 1000],
+    [undefined, 20_000],
+  ])("timeout_seconds %s gives a look %d ms", async (timeout_seconds, ms) => {
+    expect((await watch({ ...tcp, timeout_seconds }, {})).limits).toEqual([ms]);
+  });
+});
+
+describe("a check by command", () => {
+  const command = { command: { value: "x" } };
+
+  test("that is killed on an agent which has time is not run twice", async () => {
+    const run = vi.fn(async () => undefined);
+    expect((await watch(command, { run })).told).toEqual(["took too long, or was killed"]);
+    expect(run).toHaveBeenCalledTimes(1);
+  });
+
+  test.each([
+    ["EMFILE", 0, []],
+    ["EACCES", 1, [expect.stringContaining("could not be run")]],
+  ])("that cannot be started (%s) is logged %i times", async (code, faults, told) => {
+    const run = () => Promise.reject(Object.assign(new Error(code), { code }));
+    expect(await watch(command, { run })).toMatchObject({ faults, told });
+  });
+});

@@ -1,0 +1,198 @@
+/** How tasks are stopped, explained and measured. The host's processes and docker are played: no signal is sent. */
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
+import type { Cgroups } from "../../../../src/scheduler/mesos/agent/cgroups.ts";
+import {
+  type ContainerSurroundings,
+  commandWays,
+} from "../../../../src/scheduler/mesos/agent/command-container.ts";
+import { dockerWays, stopContainer } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
+import { usageBySession, usageOfProcess } from "../../../../src/scheduler/mesos/agent/usage.ts";
+
+const fresh = () => ({
+  alive: new Set([7]),
+  hasStarted: true,
+  orphan: undefined as { pid: number } | undefined,
+  files: {} as Record<string, string>,
+  stats: {} as Record<string, string>,
+  docker: { exitCode: 0, stdout: "", stderr: "" },
+  done: [] as string[],
+});
+let host = fresh();
+beforeEach(() => {
+  host = fresh();
+  vi.useFakeTimers();
+});
+afterEach(() => {
+  vi.useRealTimers();
+  vi.unstubAllEnvs();
+});
+
+vi.mock("../../../../src/scheduler/mesos/agent/process-table.ts", () => ({
+  isAlive: ({ pid }: { pid: number }) => host.alive.has(pid),
+  hasStartedOne: () => host.hasStarted,
+  findOrphan: () => (host.alive.has(host.orphan?.pid ?? 0) ? host.orphan : undefined),
+  signalGroup: (pid: number, signal: string) => host.done.push(`${signal} ${pid}`),
+  killOrphans: ({ pid }: { pid: number }) => host.done.push(`orphans of ${pid}`),
+  readProc: (path: string) => host.files[path],
+  allPids: () => Object.keys(host.stats),
+  statFields: (pid: number) => host.stats[pid]?.split(" "),
+}));
+vi.mock("../../../../src/scheduler/mesos/agent/run-tool.ts", async (real) => ({
+  ...(await real<object>()),
+  askTool: async () => host.docker,
+  runTool: async (_: string, words: string[], { timeoutMs }: { timeoutMs: number }) => {
+    host.done.push(`${words.join(" ")} within ${timeoutMs}`);
+    return host.docker;
+  },
+}));
+
+const around = {
+  log: (line: string) => host.done.push(line),
+  runFolder: () => "/nowhere",
+} as unknown as ContainerSurroundings;
+const taskWith = (more: object = {}) =>
+  ({ containerId: "c", process: { pid: 7 }, info: { task_id: { value: "t" } }, ...more }) as AgentTask;
+const { signal } = new AbortController();
+
+describe("a command task", () => {
+  const ways = (isOutOfMemory = false) =>
+    commandWays(around, {
+      wasOutOfMemory: () => isOutOfMemory,
+      leave: (id: string) => host.done.push(`leave ${id}`),
+    } as unknown as Cgroups);
+
+  test.each([
+    [false, [7], ["SIGTERM 7"]],
+    [true, [7], ["SIGKILL 7"]],
+    [false, [], []],
+    [true, [], []],
+  ])("stopped (hard: %s) while %j live gets %j", (hard, alive, signals) => {
+    host.alive = new Set(alive);
+    ways().stop(taskWith(), hard, 0);
+    ways().stop(taskWith({ process: undefined }), hard, 0);
+    expect(host.done).toEqual(signals);
+  });
+
+  test("gets its signal only once its command runs, which would miss it before", () => {
+    host.hasStarted = false;
+    ways().stop(taskWith(), false, 0);
+    vi.advanceTimersByTime(1000);
+    expect(host.done).toEqual([]);
+    host.hasStarted = true;
+    vi.advanceTimersByTime(1000);
+    expect(host.done).toEqual(["SIGTERM 7"]);
+  });
+
+  test.each([
+    [{ hard: false }, 0],
+    [{ hard: true }, 1],
+    [undefined, 1],
+  ])("whose shell has ended (kill: %j) is over %i times while its program lives", async (kill, times) => {
+    host.orphan = { pid: 8 };
+    host.alive = new Set([8]);
+    const ended = vi.fn();
+    const ending = ways().explain(taskWith({ kill }), { signal: "Terminated" }, signal).then(ended);
+    await vi.advanceTimersByTimeAsync(1000);
+    expect(ended).toHaveBeenCalledTimes(times);
+    host.alive.clear();
+    await vi.advanceTimersByTimeAsync(1000);
+    await ending;
+    expect(ended).toHaveBeenCalledWith({ signal: "Terminated" });
+  });
+
+  test.each([
+    [1, true, "REASON_CONTAINER_LIMITATION_MEMORY"],
+    [0, true, undefined],
+    [1, false, undefined],
+  ])("that ends with %i (out of memory: %s) has the reason %s", async (exitCode, isOutOfMemory, reason) => {
+    expect((await ways(isOutOfMemory).explain(taskWith(), { exitCode }, signal)).reason).toBe(reason);
+  });
+
+  test("leaves neither processes nor its cgroup behind", () => {
+    ways().tidy(taskWith());
+    expect(host.done).toEqual(["orphans of 7", "leave c"]);
+  });
+});
+
+describe("a Docker task", () => {
+  const ways = dockerWays(around, {
+    docker: "d",
+    owner: "o",
+    cfsQuota: false,
+    pullTimeoutMs: 1,
+    removeDelayMs: 1,
+  });
+
+  test.each([
+    [3000, "stop -t 3 mesos-c within 18000"],
+    [3001, "stop -t 4 mesos-c within 18001"],
+    [1e15, "stop -t 2147483647 mesos-c within 1000000000015000"],
+  ])("with %d ms of grace: %s", async (graceMs, command) => {
+    ways.stop(taskWith(), false, graceMs);
+    await vi.runAllTimersAsync();
+    expect(host.done).toEqual([command]);
+  });
+
+  test.each([
+    [true, [7], ["SIGKILL 7"]],
+    [true, [], []],
+    [false, [7], []],
+  ])("that Docker cannot stop (hard: %s, alive: %j) has its client sent %j", async (hard, alive, signals) => {
+    host.alive = new Set(alive);
+    host.docker = { exitCode: 1, stdout: "", stderr: "warning\nNo such container\n" };
+    expect(await stopContainer(taskWith(), { docker: "d", hard, graceMs: 0 })).toBe("No such container");
+    expect(host.done.slice(1)).toEqual(signals);
+  });
+
+  const gone = { exitCode: 1, stdout: "", stderr: "No such container" };
+  const left = (facts: string) => ({ exitCode: 0, stdout: `running=false ${facts}`, stderr: "" });
+  test.each([
+    [0, left("started=2026 code=9"), { exitCode: 0 }],
+    [1, left("started=2026 code=9"), { exitCode: 9 }],
+    [1, gone, { exitCode: 1 }],
+    [125, gone, expect.objectContaining({ reason: "REASON_CONTAINER_LAUNCH_FAILED" })],
+    [
+      127,
+      left("started=0001-01-01T00:00:00Z code=127\nno such file"),
+      expect.objectContaining({ problem: "docker run failed: no such file" }),
+    ],
+  ])("whose client ends with %i, of which the engine says %j", async (exitCode, docker, ending) => {
+    host.docker = docker;
+    expect(await ways.explain(taskWith(), { exitCode }, signal)).toEqual(ending);
+  });
+
+  test("cannot steer the client that runs its checks", () => {
+    vi.stubEnv("DOCKER_HOST", "unix:///ours");
+    vi.stubEnv("DOCKER_CONFIG", undefined);
+    const variables = ["A", "DOCKER_HOST", "DOCKER_CONFIG", "LD_PRELOAD"].map((name) => ({
+      name,
+      value: "x",
+    }));
+    const { env } = ways.beside(taskWith(), { name: "", user: "" }, { environment: { variables } });
+    expect(env).toMatchObject({ A: "x", DOCKER_HOST: "unix:///ours" });
+    expect(["DOCKER_CONFIG", "LD_PRELOAD"].filter((name) => name in env)).toEqual([]);
+  });
+});
+
+describe("what a task uses", () => {
+  test("without cgroups is the sum over its session, with the children that have ended", () => {
+    // As proc(5) counts after the name: the session is the fourth field, the four times begin at the twelfth.
+    const stat = (session: number, times: string) => `S 1 2 ${session} 0 0 0 9 9 9 9 ${times} 20 0`;
+    host.stats = { 7: stat(7, "100 20 300 40"), 8: stat(7, "50 10 0 0"), 9: stat(9, "1 1 1 1") };
+    host.files = { "/proc/7/status": "VmRSS:\t 9 kB\nRssAnon:\t    2 kB\n" };
+    expect([...usageBySession(new Set([7]))]).toEqual([
+      [7, { mem_rss_bytes: 2048, cpus_user_time_secs: 4.5, cpus_system_time_secs: 0.7 }],
+    ]);
+  });
+
+  test("is read in the cgroups that its process is in", () => {
+    host.files = {
+      "/proc/7/cgroup": "5:cpuset:/no\n4:cpu,cpuacct:/docker/c\n3:memory:/docker/m\n0::/\n",
+      "/h/memory/docker/m/memory.stat": "rss 100\n",
+      "/h/cpu/docker/c/cpuacct.stat": "user 300\n",
+    };
+    expect(usageOfProcess(7, "/h")).toMatchObject({ mem_rss_bytes: 100, cpus_user_time_secs: 3 });
+    expect(usageOfProcess(8, "/h")).toBeUndefined();
+  });
+});

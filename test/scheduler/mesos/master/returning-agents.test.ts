@@ -1,0 +1,120 @@
+/** What becomes of the tasks that an agent brings along when it says hello again. */
+import { describe, expect, test } from "vitest";
+import { hasRoomFor } from "../../../../src/scheduler/mesos/master/agents-of-address.ts";
+import type { Turn } from "../../../../src/scheduler/mesos/master/turn.ts";
+import type { TaskReport } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import type { TaskState } from "../../../../src/scheduler/mesos/protocol/task.ts";
+import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
+import { agentOf, commandsTo, launched, partitionAware, Stage, statusesIn, taskOn } from "./stage.ts";
+
+const framework = { id: id("M-0000"), user: "root", name: "f1" };
+const report = (taskId: string, ...states: TaskState[]): TaskReport => ({
+  framework_id: framework.id,
+  info: { ...taskOn(undefined, taskId), agent_id: id("M-S0") },
+  state: states.at(-1) ?? "TASK_RUNNING",
+  statuses: states.map((state) => ({ task_id: id(taskId), state, source: "SOURCE_EXECUTOR" })),
+});
+const comesBack = (stage: Stage, tasks: TaskReport[], more = {}) =>
+  stage.agent("a1", { id: "M-S0", tasks, frameworks: [framework], ...more });
+const ordersTo = (stage: Stage) => commandsTo(stage.tape, "a1").map(({ type }) => type);
+const tasksOf = (stage: Stage) => [...agentOf(stage).tasks.values()];
+
+test.each<[TaskState[], TaskState[]]>([
+  [["TASK_RUNNING"], ["TASK_RUNNING"]],
+  [
+    ["TASK_STARTING", "TASK_RUNNING", "TASK_KILLING"],
+    ["TASK_RUNNING", "TASK_KILLING"],
+  ],
+])("a running task that is reported with %j has the statuses %j", (said, kept) => {
+  const stage = launched();
+  comesBack(stage, [report("t1", ...said)]);
+  expect(tasksOf(stage).map(({ state, statuses }) => [state, statuses.map((one) => one.state)])).toEqual([
+    [kept.at(-1), kept],
+  ]);
+});
+
+test("a task that the master did not know goes on, where its agent was never given up", () => {
+  const stage = launched();
+  comesBack(stage, [report("t1", "TASK_RUNNING"), report("t2", "TASK_RUNNING")]);
+  expect([ordersTo(stage), tasksOf(stage).length]).toEqual([["REGISTERED"], 2]);
+});
+
+test.each([
+  ["admitted", {}, ["REGISTERED"]],
+  ["unreachable", partitionAware, ["REGISTERED"]],
+  ["unreachable", {}, ["REGISTERED", "KILL"]],
+] as const)(
+  "a new leader that knows an agent as %s, of a framework with %j, tells it %j",
+  (standing, info, orders) => {
+    const since = new Stage().date;
+    const stage = new Stage({
+      records: [{ id: "M-S0", hostname: "a1", ip: "a1", port: 5051, standing, since }],
+    });
+    comesBack(stage, [report("t1", "TASK_RUNNING")], { frameworks: [{ ...framework, ...info }] });
+    expect(ordersTo(stage).map((type) => type.replace("_TASK", ""))).toEqual(orders);
+  },
+);
+
+test("a task that was over is not told to be dropped when its agent has forgotten it", () => {
+  const stage = launched();
+  stage.update("a1", "M-0000", { taskId: "t1", state: "TASK_FINISHED" });
+  stage.take();
+  comesBack(stage, []);
+  expect([statusesIn(stage.tape, "f1"), tasksOf(stage)]).toEqual([[], []]);
+});
+
+test("a framework that was torn down while its agent was away is ended there", () => {
+  const stage = launched();
+  stage.happen({ is: "agent-closed", session: "a1" });
+  stage.happen({ is: "operator", request: { want: "teardown", frameworkId: "M-0000" } });
+  comesBack(stage, [report("t1", "TASK_RUNNING")]);
+  expect(ordersTo(stage)).toContain("SHUTDOWN_FRAMEWORK");
+});
+
+test.each([
+  [undefined, "web"],
+  ["db", "db"],
+])("a reported task whose resources are of the role %s is charged to %s", (role, charged) => {
+  const stage = launched({ role: "web" });
+  const task = report("t2", "TASK_RUNNING");
+  const resources = task.info.resources.map((one) => ({
+    ...one,
+    allocation_info: role === undefined ? undefined : { role },
+  }));
+  comesBack(stage, [{ ...task, info: { ...task.info, resources } }]);
+  expect(tasksOf(stage).map((one) => one.role)).toEqual([charged]);
+});
+
+test.each([
+  ["a1", []],
+  ["10.0.0.9", ["10.0.0.9"]],
+])("an agent that is back at %s has %j written into the registry", (ip, written) => {
+  const stage = launched();
+  stage.happen({ is: "agent-closed", session: "a1" });
+  comesBack(stage, [], { ip });
+  expect(stage.tape.flatMap((action) => (action.do === "persist" ? [action.record.ip] : []))).toEqual(
+    written,
+  );
+});
+
+describe("agents of one address", () => {
+  const roomAmong = (agents: readonly object[], chars: number): boolean => {
+    const all = agents.map((more) => ({
+      from: "here",
+      session: "s",
+      tasks: new Map(),
+      infoChars: 9_998_000,
+      ...more,
+    }));
+    return hasRoomFor({ state: { agents: new Map(all.entries()) } } as unknown as Turn, "here", chars);
+  };
+  test.each([
+    [[{}], 9_998_000, true],
+    [[{}], 9_998_001, false],
+    [[], 19_998_000, true],
+    [[], 19_998_001, false],
+    [[{}, { from: "there" }, { writing: true }], 9_998_000, true],
+  ])("%j and one that says %i characters have room: %s", (agents, chars, hasRoom) => {
+    expect(roomAmong(agents, chars)).toBe(hasRoom);
+  });
+});

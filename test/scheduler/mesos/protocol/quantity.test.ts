@@ -1,0 +1,72 @@
+import { expect, test } from "vitest";
+import {
+  formatQuantity,
+  includes,
+  isNothing,
+  minus,
+  parseQuantity,
+  plus,
+  type Quantity,
+} from "../../../../src/scheduler/mesos/protocol/quantity.ts";
+import { parseResources, Resources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
+import { nanosecondsToMs, WireError } from "../../../../src/scheduler/mesos/protocol/wire.ts";
+
+const of = (text: string) => parseQuantity(text) as Quantity;
+
+test.each([
+  ["{a,b}", "{b,c}", "{a,b,c}", "{a}", false],
+  ["{a,b}", "{b}", "{a,b}", "{a}", true],
+  ["{a}", "{a}", "{a}", "{}", true],
+  ["[1-5,8-9]", "[4-8]", "[1-9]", "[1-3,9-9]", false],
+  ["0.1", "0.2", "0.3", "0", false],
+])("%s and %s are %s together, and %s is left", (left, right, sum, rest, isPart) => {
+  const [a, b] = [of(left), of(right)];
+  expect([formatQuantity(plus(a, b)), formatQuantity(minus(a, b)), includes(a, b)]).toEqual([
+    sum,
+    rest,
+    isPart,
+  ]);
+  expect(isNothing(minus(a, b))).toBe(["{}", "0"].includes(rest));
+});
+
+const kinds = ["1", "[1-2]", "{a}"];
+test.each(kinds.flatMap((left) => kinds.filter((right) => right !== left).map((right) => [left, right])))(
+  "%s and %s are never mixed",
+  (left, right) => {
+    for (const combine of [plus, minus])
+      expect(() => combine(of(left), of(right))).toThrow("cannot be combined");
+    expect(includes(of(left), of(right))).toBe(false);
+  },
+);
+
+test("resources are equal only where each has all of the other", () => {
+  const [one, two] = [parseResources("cpus:1"), parseResources("cpus:2")];
+  expect([one.equals(two), two.equals(one), one.plus(one).equals(two)]).toEqual([false, false, true]);
+});
+
+test.each([
+  ["ports:[1-65535]", true],
+  ["ports:[1-65536]", false],
+  ["ids:[1-65536]", true],
+  ["cpus:many", false],
+])("%s is taken: %s", (text, isTaken) => {
+  if (isTaken) expect(parseResources(text).isEmpty).toBe(false);
+  else expect(() => parseResources(text)).toThrow(WireError);
+});
+
+test.each([
+  [{ type: "SCALAR", scalar: { value: 0 } }, true],
+  [{ type: "SCALAR", scalar: { value: 1e10 } }, true],
+  [{ type: "SCALAR", scalar: { value: 1e10 + 1 } }, false],
+  [{ type: "SCALAR", set: { item: ["a"] } }, false],
+  [{ type: "SET", scalar: { value: 1 } }, false],
+])("%j is taken from the wire: %s", (resource, isTaken) => {
+  const read = () =>
+    Resources.fromWire([{ name: "r", ...resource }] as Parameters<typeof Resources.fromWire>[0]);
+  if (isTaken) expect(read).not.toThrow();
+  else expect(read).toThrow(WireError);
+});
+
+test("Mesos counts time in nanoseconds", () => {
+  expect(nanosecondsToMs(3_000_000_000)).toBe(3000);
+});
