@@ -39,7 +39,7 @@ export function checkMasters({ masters, variable, placeOf }: MastersToCheck): Pr
 }
 
 const isAllowed = (value: JsonValue | undefined): boolean =>
-  value === true || ["true", "yes", "on", "1"].includes(String(value).toLowerCase());
+  ["true", "yes", "on", "1"].includes(String(value).toLowerCase());
 
 function zooIdFault(
   host: string,

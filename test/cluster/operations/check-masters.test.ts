@@ -49,3 +49,8 @@ describe("masters before any host is touched", () => {
     expect(statesOf({ a: { zoo_id: 1, allow_even_masters: true }, b: { zoo_id: 2 } })).toEqual([]);
   });
 });
+
+test("255 is the last zoo_id, and the first free one is offered", () => {
+  expect(statesOf({ a: { zoo_id: 255 } })).toEqual([]);
+  expect(errorsOf({ a: {} })[0]?.fix).toMatch(/zoo_id\W+1\b/);
+});

@@ -1,4 +1,6 @@
-import { expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
+import { pause } from "../../../src/base/timers.ts";
 import { type LogRequest, readLogs } from "../../../src/cluster/operations/logs/read-logs.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 import type { ReachableHost } from "../../../src/provisioning/engine/hosts-for-commands.ts";
@@ -35,4 +37,51 @@ test("who follows it ends it all the same", async () => {
   const { done } = readLogs([silent], { ...request, follow: true, signal: user.signal });
   user.abort();
   expect(await done).toEqual([]);
+});
+
+describe("over time", () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  const cut = new ProvisionError({ code: "connection-failed", action: "read", state: "cut" });
+  const entry = Buffer.from(`${JSON.stringify({ MESSAGE: "m", __REALTIME_TIMESTAMP: "1000" })}\n`);
+
+  /** One text for each connection. "-": there is none. "l": a line, a second later. "x": it is cut. "!": a fault. */
+  async function read(connections: readonly string[], follow: boolean) {
+    const left = [...connections];
+    const connect = async (): Promise<Session> => {
+      const course = left.shift() ?? "";
+      if (course === "-") throw cut;
+      const output = async function* () {
+        for (const next of course) {
+          if (next !== "l") throw next === "x" ? cut : new Error("fault");
+          await pause(1000);
+          yield entry;
+        }
+      };
+      const program = { ready: Promise.resolve(), output, code: async () => 0, end() {}, close() {} };
+      return { program: async () => program, close: async () => undefined } as unknown as Session;
+    };
+    const onGone = vi.fn();
+    const { done, sources } = readLogs([{ ...silent, connect }], {
+      ...request,
+      follow,
+      silentMs: 1500,
+      onGone,
+    });
+    await vi.runAllTimersAsync();
+    const lost = (await done).map(({ why, isUnreachable }) => (isUnreachable ? "unreachable" : why));
+    return [sources.flat().length, onGone.mock.calls.length, ...lost];
+  }
+
+  test.each<[string, string[], boolean, (number | string)[]]>([
+    ["a slow host is read to its end as long as it says something", ["lllll"], false, [5, 0]],
+    ["one that is cut off is lost", ["lx", "l"], false, [1, 0, "cut"]],
+    ["but is followed on when it is back, and missed once", ["lx", "-", "-", "l"], true, [2, 1]],
+    ["and again after it was heard", ["x", "lx", "l"], true, [2, 2]],
+    ["one that was never there is not waited for", ["-", "l"], true, [0, 0, "unreachable"]],
+    ["nor one whose journal fails", ["l!", "l"], true, [1, 0, "fault"]],
+  ])("%s", async (_, connections, follow, linesAndMisses) => {
+    expect(await read(connections, follow)).toEqual(linesAndMisses);
+  });
 });

@@ -109,3 +109,61 @@ test("a master that was decommissioned is to be replaced before the next one goe
     expect.objectContaining({ fix: expect.stringContaining("another host in the place of m3") }),
   );
 });
+
+const serviceOf = (name: string) => services.find((each) => each.name === name) as Interruption["service"];
+
+test.each([
+  ["mesos-master", ["m2", "m3", "m1"]],
+  ["marathon", ["m1", "m3", "m2"]],
+  ["haproxy", ["m1", "m2", "m3"]],
+])("of %s its own leader comes last, not another service's", (name, healthy) => {
+  const leading = [{ mesos: { led: {} } }, { marathon: { led: {} } }, {}] as Partial<HostReport>[];
+  const hosts = leading.map((more, n) => ({
+    ...reportOf(`m${n + 1}`, name, "serves"),
+    zooKeeper: undefined,
+    ...more,
+  }));
+  const chosen = ["m1", "m2", "m3"];
+  expect(
+    planInterruption({ verb: "restart", service: serviceOf(name), report: { hosts }, chosen }).healthy,
+  ).toEqual(healthy);
+});
+
+test.each<[Interruption["verb"], State[], string, object]>([
+  [
+    "restart",
+    ["serves", "serves", "off"],
+    "m1 m2",
+    { action: "restart zookeeper on m1", why: "m3: cannot be reached" },
+  ],
+  [
+    "stop",
+    ["serves", "down", "off"],
+    "m1",
+    { why: "m2: it does not serve; m3: cannot be reached", state: expect.stringContaining("none would") },
+  ],
+  [
+    "stop",
+    ["serves", "serves", "serves"],
+    "m1 m2",
+    {
+      action: "stop zookeeper on m1, m2",
+      state: expect.stringContaining("only m3 would"),
+      why: expect.stringContaining("would do so no more"),
+      fix: expect.stringContaining("name fewer hosts"),
+    },
+  ],
+])("a refused %s with %j on %s says who is missing and why", (verb, states, chosen, fields) => {
+  const hosts = states.map((state, n) => reportOf(`m${n + 1}`, "zookeeper", state));
+  const interruption = {
+    verb,
+    service: serviceOf("zookeeper"),
+    report: { hosts },
+    chosen: chosen.split(" "),
+  };
+  expect(() => planInterruption(interruption)).toThrow(expect.objectContaining(fields));
+});
+
+test("what serves nowhere can be stopped anywhere", () => {
+  expect(plan("stop", "zookeeper", ["down", "down", "down"], "m1")).toBe("m1 |  |");
+});

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { listText, showText } from "../../../../src/cluster/operations/apps/app-text.ts";
-import { appOf } from "./app-fixture.ts";
+import type { App } from "../../../../src/cluster/operations/apps/marathon.ts";
+import { appOf, versions } from "./app-fixture.ts";
 
 test("what an app says when it fails looks like no other app's row", () => {
   const app = appOf({ id: "/a", tasksRunning: 0 });
@@ -23,4 +24,44 @@ test("an app that is shown says what it waits for, also where all its instances 
   const app = appOf({ waitsFor: ["s1: the check / fails since 5 s: answered 404"] });
   const lines = showText(app, { queue: [], colour: false, now: 0 }).split("\n");
   expect(lines).toContain("waits: s1: the check / fails since 5 s: answered 404");
+});
+
+const view = { queue: [], colour: false, now: Date.parse("2026-01-02T00:00:30Z") };
+const cellsOf = (text: string) =>
+  text
+    .trimEnd()
+    .split("\n")
+    .map((line) => line.split(/ {2,}/));
+
+test("apps are listed by their ids, with what all their instances take", () => {
+  const apps = ["/b", "/c", "/a"].map((id) =>
+    appOf({ id, cpus: 0.5, mem: 100, instances: 3, tasksRunning: 3 }),
+  );
+  expect(cellsOf(listText(apps, view)).slice(1)).toEqual(
+    ["/a", "/b", "/c"].map((id) => [id, "running", "3/3", "1.5", "300 MB"]),
+  );
+});
+
+test.each([
+  ["TASK_STAGING", [true], "staging"],
+  ["TASK_RUNNING", [], "running"],
+  ["TASK_RUNNING", [true], "healthy"],
+  ["TASK_RUNNING", [true, false], "unhealthy"],
+])("an instance in %s whose checks say %j is shown as %s", (state, results, word) => {
+  const healthCheckResults = results.map((alive) => ({ alive }));
+  const tasks = [
+    { id: "i", host: "s1", ports: [80], state, stagedAt: "2026-01-02T00:00:00Z", healthCheckResults },
+  ];
+  expect(cellsOf(showText(appOf({ tasks } as Partial<App>), view)).slice(2)).toEqual([
+    [""],
+    ["instance", "state", "at", "for"],
+    ["i", word, "s1:80", "30 s"],
+  ]);
+});
+
+test("an app without instances has no table, and its last failure is told", () => {
+  const lastTaskFailure = { message: "exit 1", host: "s1", version: versions.now, timestamp: versions.now };
+  expect(cellsOf(showText(appOf({ lastTaskFailure } as Partial<App>), view)).slice(2)).toEqual([
+    ["last failure: exit 1 (on s1)"],
+  ]);
 });

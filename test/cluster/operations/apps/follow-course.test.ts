@@ -1,0 +1,123 @@
+/** How a deployment is followed over time. Marathon's answers and the clock are played. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { ProvisionError } from "../../../../src/base/errors.ts";
+import { failedDeployments, follow, isOverInTime } from "../../../../src/cluster/operations/apps/follow.ts";
+import {
+  type App,
+  type Marathon,
+  MarathonRefused,
+} from "../../../../src/cluster/operations/apps/marathon.ts";
+import { appOf, versions } from "./app-fixture.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+interface Moment {
+  readonly deployments?: readonly object[];
+  readonly apps?: readonly App[];
+  readonly failed?: readonly object[];
+  readonly throws?: Error;
+}
+
+/** Each look meets the next moment; the last one stays. */
+function marathonOf(moments: readonly Moment[]) {
+  const seen = { looks: 0 };
+  const ask = async (path: string) => {
+    const isLook = /^\/v2\/deployments(\?|$)/.test(path);
+    if (isLook) seen.looks++;
+    const {
+      deployments = [],
+      apps = [appOf({})],
+      failed = [],
+      throws,
+    } = moments[seen.looks - 1] ?? moments.at(-1) ?? {};
+    if (throws !== undefined) throw throws;
+    return isLook ? deployments : path.endsWith("/failed") ? failed : { apps, queue: [] };
+  };
+  return { marathon: { ask } as unknown as Marathon, seen };
+}
+
+const { signal } = new AbortController();
+async function followed(
+  moments: readonly Moment[],
+  { timeoutMs = 60_000, ids = ["/www"], isRemoval = false } = {},
+) {
+  const { marathon, seen } = marathonOf(moments);
+  const said: string[] = [];
+  const started = { deploymentId: "d", version: versions.now };
+  const [outcome] = await Promise.all([
+    follow(marathon, { started, ids, isRemoval }, { timeoutMs, signal, say: (line) => said.push(line) }),
+    vi.runAllTimersAsync(),
+  ]);
+  return { outcome, said, ...seen };
+}
+const waitsFor = (reason: string, ids = ["/www"]): Moment => ({
+  deployments: [
+    {
+      id: "d",
+      affectedApps: ids,
+      currentActions: ids.map((app) => ({ app, action: "ScaleApplication" })),
+      waitsFor: ids.map((app) => ({ app, reasons: [reason] })),
+    },
+  ],
+});
+const checked = appOf({ healthChecks: [{}] as App["healthChecks"] });
+const refusal = (status: number) => new MarathonRefused("ask", status, "");
+
+test.each<[string, Moment[], boolean, number, string]>([
+  ["an app with a health check is done at once", [{ apps: [checked] }], false, 1, "done"],
+  ["one without is looked at again", [{}], false, 2, "done"],
+  ["and so is seen to fail", [{}, { apps: [appOf({ tasksRunning: 1 })] }], false, 2, "failed"],
+  ["one that is gone needs no second look", [{ apps: [] }], true, 1, "done"],
+])("%s", async (_, moments, isRemoval, looks, kind) => {
+  expect(await followed(moments, { isRemoval })).toMatchObject({ looks, outcome: { kind } });
+});
+
+test("no app is called idle that has instances", async () => {
+  expect((await followed([{}])).outcome).toEqual({ kind: "done" });
+});
+
+test("a reason is told once, and none that passes within three seconds of the last", async () => {
+  const reasons = [..."abbbbbcddddddaaaaaaaa"].map((reason) => waitsFor(reason));
+  const { said } = await followed([...reasons, {}]);
+  expect(said.map((line) => line.at(-1))).toEqual(["a", "c", "d"]);
+});
+
+test("when the time is over, the reason is that of the app which lacks instances", async () => {
+  const apps = [appOf({ id: "/a" }), appOf({ id: "/b", tasksRunning: 1 })];
+  const moment = { ...waitsFor("room", ["/a", "/b"]), apps };
+  expect(await followed([moment], { timeoutMs: 2000, ids: ["/a", "/b"] })).toMatchObject({
+    looks: 5,
+    outcome: { kind: "gaveUp", why: expect.stringMatching(/^\/b: .*room$/) },
+  });
+});
+
+test.each([
+  ["rollback", "it goes back to what it was", "back"],
+  ["hold", "it stays as it is", undefined],
+])("a failure with %s says that %s", async (onFailure, words, remedy) => {
+  const failed = ["other", "d"].map((id) => ({ id, appId: "/www", reason: `${id} failed`, onFailure }));
+  const { outcome } = await followed([{ failed, deployments: [{ id: "back", affectedApps: ["/www"] }] }]);
+  expect(outcome).toMatchObject({ kind: "failed", why: `d failed. What is done now: ${words}`, remedy });
+});
+
+test.each([
+  [refusal(500), true],
+  [new ProvisionError({ code: "connection-failed", action: "ask", state: "cut" }), true],
+  [refusal(499), false],
+  [new ProvisionError({ code: "bad-usage", action: "ask", state: "odd" }), false],
+])("%s is waited out: %s", async (throws, passes) => {
+  const moments = [{ throws }, {}];
+  const ending = (work: Promise<unknown>) => work.catch((error: unknown) => error);
+  expect(await ending(followed(moments).then(({ outcome }) => outcome.kind))).toBe(passes ? "done" : throws);
+  const { marathon, seen } = marathonOf(moments);
+  const isOver = ending(isOverInTime(marathon, "d", { timeoutMs: 9000, signal }));
+  await vi.runAllTimersAsync();
+  expect([await isOver, seen.looks]).toEqual(passes ? [true, 2] : [throws, 1]);
+});
+
+test("a Marathon that is in trouble is not taken for one without failures", async () => {
+  await expect(failedDeployments(marathonOf([{ throws: refusal(500) }]).marathon)).rejects.toThrow(
+    "HTTP 500",
+  );
+});
