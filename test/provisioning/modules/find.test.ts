@@ -10,7 +10,9 @@ const file = (name: string, { mode = 0o644, size = 0, ageSecs = 0 } = {}): strin
 const resultOf = async (args: JsonObject, ...lines: string[]) =>
   (await tried("find", { paths: "/x", ...args }, says(...lines))).result;
 const found = async (args: JsonObject, ...lines: string[]): Promise<string[]> =>
-  ((await resultOf(args, ...lines))?.files as { path: string }[]).map(({ path }) => path.slice("/x/".length));
+  (((await resultOf(args, ...lines))?.files ?? []) as { path: string }[]).map(({ path }) =>
+    path.slice("/x/".length),
+  );
 
 test.each([
   ["*.log", ["a.log", "b.log"]],
@@ -21,7 +23,9 @@ test.each([
   ["[^a].log", ["a.log"]],
   ["[z-a]", []],
 ])("the pattern %s is read as Python's fnmatch reads it", async (patterns, names) => {
-  expect(await found({ patterns }, ...["a.log", "b.log", "a[", "]"].map((name) => file(name)))).toEqual(names);
+  expect(await found({ patterns }, ...["a.log", "b.log", "a[", "]"].map((name) => file(name)))).toEqual(
+    names,
+  );
 });
 
 test.each<[JsonObject, string]>([

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { withKey } from "../../../src/provisioning/modules/parts/openpgp-key.ts";
+import { keyFingerprint, withKey } from "../../../src/provisioning/modules/parts/openpgp-key.ts";
 
 /** A packet of a public key, as short as one can be, and something behind it. */
 const key = (name: string, more = "") =>
@@ -28,4 +28,29 @@ test("a key that is there is not added again, also when it was signed anew", () 
 
 test("what holds no key is none", () => {
   expect(withKey(both, Buffer.from("-----BEGIN PGP PUBLIC KEY BLOCK-----\n"))).toBeUndefined();
+});
+
+// RFC 4880, 4.2.3, has the lengths 100, 1723 and 100000 as examples.
+test.each([
+  ["c264", 100],
+  ["c2bf", 191],
+  ["c2c000", 192],
+  ["c2c5fb", 1723],
+  ["c2dfff", 8383],
+  ["c2ff000186a0", 100_000],
+  ["890100", 256],
+  ["8a00000100", 256],
+])("a key is found behind a signature that begins with %s and has %i bytes", (head, length) => {
+  const keyring = Buffer.concat([Buffer.from(head, "hex"), Buffer.alloc(length), key("ann")]);
+  expect(keyFingerprint(keyring)).toBe(keyFingerprint(key("ann")));
+});
+
+test("a key is the same in the new format, and one that comes in parts is none", () => {
+  const [whole, inParts] = ["c60404616e6e", `c6e004${"00".repeat(9000)}`].map((hex) =>
+    Buffer.from(hex, "hex"),
+  );
+  expect([whole, inParts].map((bytes) => bytes && keyFingerprint(bytes))).toEqual([
+    keyFingerprint(key("ann")),
+    undefined,
+  ]);
 });

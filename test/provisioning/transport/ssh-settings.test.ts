@@ -158,7 +158,8 @@ test.each([
   ["SendEnv LX.A LX_(", {}],
   ["SendEnv LX_A\nSetEnv LX_A=b=c LANG=C", { LX_A: "b=c", LANG: "C" }],
 ])("%j sends %j: the controller's locale never goes along", async (config, environment) => {
-  for (const [name, value] of Object.entries({ LANG: "de_DE", LC_ALL: "de_DE", LX_A: "a" })) vi.stubEnv(name, value);
+  for (const [name, value] of Object.entries({ LANG: "de_DE", LC_ALL: "de_DE", LX_A: "a" }))
+    vi.stubEnv(name, value);
   onTestFinished(() => void vi.unstubAllEnvs());
   expect((await settingsOf(config)).environment).toEqual(environment);
 });

@@ -1,0 +1,55 @@
+import { expect, test } from "vitest";
+import {
+  bitsOf,
+  doubtOfMode,
+  readMode,
+  resolveMode,
+} from "../../../src/provisioning/module-kit/file-mode.ts";
+
+test.each([
+  ["u+s", 0o755, 0o4755],
+  ["g+s", 0o755, 0o2755],
+  ["o+s", 0o755, 0o755],
+  ["u=rw", 0o7777, 0o3677],
+  ["g=r", 0o7777, 0o5747],
+  ["o=", 0o7777, 0o6770],
+  ["u=rw", 0o701, 0o601],
+  ["a+X", 0o602, 0o602],
+  ["a+X", 0o601, 0o711],
+])("chmod %s", (clauses, before, after) => {
+  expect(resolveMode({ kind: "symbolic", clauses }, { bits: before, isDirectory: false })).toBe(after);
+});
+
+test.each([
+  ["-rw-r--r--", 0o644],
+  ["-rwsr-x---", 0o4750],
+  ["drwxr-Sr--", 0o2744],
+  ["drwxrwxrwt", 0o1777],
+  ["-rwSrwSrwT+", 0o7666],
+])("ls writes %s", (letters, bits) => {
+  expect(bitsOf(letters)).toBe(bits);
+});
+
+test.each([
+  [0, true],
+  [0o7777, true],
+  [0o10000, false],
+  [-1, false],
+  [1.5, false],
+])("the number %d is a mode: %s", (value, isMode) => {
+  expect("mode" in readMode(value)).toBe(isMode);
+});
+
+test("of a mode in letters the clause is named that is wrong", () => {
+  expect(readMode("u=rw,g=q")).toMatchObject({
+    refused: { details: "bad symbolic permission for mode: g=q" },
+  });
+});
+
+test("a number is doubted where its decimal digits are a mode that people mean, and no mode that YAML read as octal", () => {
+  const numbers = [
+    644, 755, 400, 2775, 0o644, 0o755, 0o600, 0o700, 0o777, 0o664, 0o640, 0o444, 467, 746, 300, 64,
+  ];
+  expect(numbers.filter(doubtOfMode)).toEqual([644, 755, 400, 2775]);
+  expect(doubtOfMode(644)).toContain('mode 01204: write "0644"');
+});
