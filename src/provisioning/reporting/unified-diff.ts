@@ -123,10 +123,10 @@ function hunksOf(edits: readonly Edit[]): string[] {
 
 const start = (line: number, count: number): string => `${count === 0 ? line - 1 : line},${count}`;
 
-/** Changes nearer than two contexts share a hunk. */
+/** Changes whose contexts touch share a hunk. */
 function endOfHunk(edits: readonly Edit[], change: number): number {
   let last = change;
-  for (let at = change; at < edits.length && at - last <= context * 2; at++) {
+  for (let at = change; at < edits.length && at - last <= context * 2 + 1; at++) {
     if (edits[at]?.kind !== " ") last = at;
   }
   return Math.min(edits.length, last + context + 1);

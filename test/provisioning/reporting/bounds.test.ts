@@ -1,0 +1,255 @@
+/** Where reporters begin to count, cut or say more. */
+import { structuredPatch } from "diff";
+import { describe, expect, test } from "vitest";
+import { ProvisionError, type Span } from "../../../src/base/errors.ts";
+import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
+import { palette } from "../../../src/provisioning/reporting/colour.ts";
+import { createReporter } from "../../../src/provisioning/reporting/create-reporter.ts";
+import { formatError, formatPlace } from "../../../src/provisioning/reporting/format-error.ts";
+import { maskSecrets } from "../../../src/provisioning/reporting/mask-secrets.ts";
+import type { ReporterOptions } from "../../../src/provisioning/reporting/reporter.ts";
+import { unifiedDiff } from "../../../src/provisioning/reporting/unified-diff.ts";
+
+async function shown(
+  kind: ReporterOptions["kind"],
+  events: readonly object[],
+  verbosity = 0,
+): Promise<string> {
+  let text = "";
+  const write = (more: string): void => {
+    text += more;
+  };
+  const reporter = await createReporter({
+    kind,
+    write,
+    colour: false,
+    columns: 100,
+    verbosity,
+    profile: false,
+    cwd: "/",
+    mask: String,
+  });
+  for (const event of events) reporter.report({ atMs: 0, id: 1, elapsedMs: 1, ...event } as EngineEvent);
+  await reporter.close();
+  return text;
+}
+const heard = (host: string, status: string, more = {}) => ({
+  type: "task-host",
+  host,
+  status,
+  steps: [],
+  diffs: [],
+  result: {},
+  ...more,
+});
+const task = (hosts: string, during: readonly object[], { module = "file", elapsedMs = 1 } = {}) => [
+  { type: "task-start", task: "T", module, handler: false, hosts: [...hosts], place: "p:1" },
+  ...during,
+  { type: "task-end", elapsedMs },
+];
+
+describe.each(["plain", "terminal"] as const)("the reporter %s", (kind) => {
+  test.each([
+    ["abcdefgh", "a, b, c, d, e, f, g, h"],
+    ["abcdefghi", "9 hosts"],
+  ])("calls a play's hosts %s: %s", async (hosts, words) => {
+    expect(await shown(kind, [{ type: "play-start", play: "P", hosts: [...hosts] }])).toContain(
+      `P: ${words}\n`,
+    );
+  });
+
+  test.each([
+    [0, []],
+    [1, ["said", "- did"]],
+    [2, ["said", "- did", '  "rc": 0']],
+    [3, ["said", "- did", '  "rc": 0', "network 7 ms"]],
+  ])("tells with -v times %i of a host that is ok: %j", async (verbosity, parts) => {
+    const more = {
+      message: "said",
+      steps: ["did"],
+      result: { rc: 0 },
+      timing: { networkMs: 7, hostMs: 0, controllerMs: 0 },
+    };
+    const text = await shown(kind, task("a", [heard("a", "ok", more)]), verbosity);
+    expect(["said", "- did", '  "rc": 0', "network 7 ms"].filter((part) => text.includes(part))).toEqual(
+      parts,
+    );
+  });
+
+  test.each([
+    ["debug", "ok", false],
+    ["debug", "failed", true],
+    ["assert", "ok", true],
+  ])("tells the message of %s that is %s: %s, as debug has shown its own", async (module, status, isTold) => {
+    const text = await shown(kind, task("a", [heard("a", status, { message: "said" })], { module }), 1);
+    expect(text.includes("said")).toBe(isTold);
+  });
+
+  test("does not repeat for a host what its items have told, and tells of another host all the same", async () => {
+    const events = [
+      heard("a", "changed", { item: "i", steps: ["one"] }),
+      heard("a", "changed", { steps: ["sum"] }),
+      heard("b", "changed", { steps: ["own"] }),
+    ];
+    expect((await shown(kind, task("ab", events))).match(/one|sum|own/g)).toEqual(["one", "own"]);
+  });
+});
+
+describe("a log", () => {
+  test.each([
+    [0, null],
+    [1, ["connected", "halfway"]],
+  ])("tells of connections and progress with -v times %i: %j", async (verbosity, words) => {
+    const events = [
+      { type: "connect", host: "a", state: "connecting" },
+      { type: "connect", host: "a", state: "connected" },
+      { type: "task-progress", host: "a", what: "halfway" },
+    ];
+    expect((await shown("plain", events, verbosity)).match(/connected|halfway/g)).toEqual(words);
+  });
+
+  test("counts the hosts that were ok without a line, and no items", async () => {
+    const diffs = [{ path: "/f", before: "", after: "x\n" }];
+    const events = [
+      heard("a", "ok", { item: "i" }),
+      heard("a", "ok"),
+      heard("b", "ok"),
+      heard("c", "ok", { steps: ["s"], diffs }),
+    ];
+    expect(await shown("plain", task("abc", events))).toMatch(/ok +2 hosts +T\n$/);
+    expect(await shown("plain", task("abc", events), 1)).not.toContain("hosts");
+  });
+});
+
+describe("a terminal", () => {
+  test.each([
+    ["dcba", "changed a, b, c, d"],
+    ["edcba", "changed 5"],
+  ])("names the hosts %s that changed as: %s", async (hosts, words) => {
+    const events = [...hosts].map((host) => heard(host, "changed"));
+    expect(await shown("terminal", task("abcde", events))).toContain(`  ${words}\n`);
+  });
+
+  test.each([
+    [999, "failed b  ok 1\n"],
+    [1000, "failed b  ok 1  1.0 s\n"],
+  ])("tells the worst first, and of %i ms: %j", async (elapsedMs, end) => {
+    expect(
+      await shown("terminal", task("ab", [heard("a", "ok"), heard("b", "failed")], { elapsedMs })),
+    ).toContain(end);
+  });
+
+  test.each([
+    [10, 0, {}, 10, false],
+    [11, 0, {}, 10, true],
+    [11, 1, {}, 11, false],
+    [11, 0, { message: "why" }, 11, false],
+  ])("tells of %i items, with -v times %i and %j, %i", async (length, verbosity, more, count, isCut) => {
+    const items = Array.from({ length }, (_, item) =>
+      heard("a", "changed", { item: `i${item}`, steps: ["s"], ...more }),
+    );
+    const text = await shown("terminal", task("a", [...items, heard("a", "changed")]), verbosity);
+    expect([text.match(/\[i\d+\]/g)?.length, text.match(/and .* more items/)?.[0]]).toEqual([
+      count,
+      isCut ? "and 1 more items" : undefined,
+    ]);
+  });
+});
+
+test("colours are those of ANSI, and nothing is painted that is empty", () => {
+  const { red, green, yellow, blue, cyan, grey, bold } = palette(true);
+  const codes = [red, green, yellow, blue, cyan, grey, bold].map((paint) =>
+    paint("x").replaceAll("\u001b", ""),
+  );
+  expect(codes).toEqual([
+    "[31mx[39m",
+    "[32mx[39m",
+    "[33mx[39m",
+    "[34mx[39m",
+    "[36mx[39m",
+    "[90mx[39m",
+    "[1mx[22m",
+  ]);
+  expect(red("")).toBe("");
+});
+
+test.each([
+  ["abc", "abc", "abc"],
+  ["abcd", "<abcd>", "<********>"],
+  ['a"bc', '"a\\"bc"', '"********"'],
+  ["12345678\n1234567", "12345678 1234567", "******** 1234567"],
+])("with the secret %j, %j is shown as %j", (secret, text, masked) => {
+  expect(maskSecrets([secret])(text)).toBe(masked);
+});
+
+describe("an error", () => {
+  const error = (more: object) => new ProvisionError({ code: "bad-usage", action: "a", state: "s", ...more });
+
+  test.each([
+    [0, 0, 6],
+    [300, 300, 160],
+    [300, 5, 91],
+    [154, 0, 160],
+  ])("at a word with %i characters before it and %i behind has its caret there", (before, behind, length) => {
+    const sourceLine = `${".".repeat(before)}faulty${".".repeat(behind)}`;
+    const span: Span = { file: "f", line: 1, column: before + 1, length: 6, sourceLine };
+    const [line = "", caret = ""] = formatError(error({ span }))
+      .split("\n")
+      .slice(-2)
+      .map((text) => text.slice("  1 | ".length));
+    expect([caret.indexOf("^"), caret.trim(), line.length]).toEqual([
+      line.indexOf("faulty"),
+      "^^^^^^",
+      length,
+    ]);
+  });
+
+  test("quotes its line from the file, where it has not brought it along", () => {
+    const text = formatError(error({ span: { file: import.meta.filename, line: 1, column: 5 } }));
+    expect(text).toMatch(/1 \| \/\*\* Where reporters.*\n {4}\| {5}\^$/);
+  });
+
+  test("lets further lines of its fix hang below the first, and tells five causes", () => {
+    const cause = [..."gfedcba"].reduce<Error | undefined>(
+      (below, name) => new Error(`#${name}`, { cause: below }),
+      undefined,
+    );
+    const text = formatError(error({ fix: "one\ntwo", cause }));
+    expect(text).toContain("  fix: one\n       two\n");
+    expect(text.match(/#\w/g)).toEqual(["#a", "#b", "#c", "#d", "#e"]);
+  });
+
+  test.each([
+    ["/a/b/c/f", "f"],
+    ["/a/b/f", "../f"],
+    ["/a/f", "/a/f"],
+    ["f", "f"],
+  ])("in %s is placed, from /a/b/c, at %s", (file, near) => {
+    expect(formatPlace({ file, line: 1, column: 2 }, "/a/b/c")).toBe(`${near}:1:2`);
+  });
+});
+
+test.each([[[0]], [[19]], [[9]], [[2, 8]], [[2, 9]], [[2, 10]], [[5, 14, 15]]])(
+  "changes of the lines %j have the hunks of diff -u",
+  (changed) => {
+    const lines = Array.from({ length: 20 }, (_, index) => `${index}\n`);
+    const [before, after] = [
+      lines.join(""),
+      lines.map((line, index) => (changed.includes(index) ? `x${line}y${line}` : line)).join(""),
+    ];
+    const { hunks } = structuredPatch("f", "f", before, after, "", "", { context: 3 });
+    expect(unifiedDiff("f", before, after).slice(2)).toEqual(
+      hunks.flatMap((hunk) => [
+        `@@ -${hunk.oldStart},${hunk.oldLines} +${hunk.newStart},${hunk.newLines} @@`,
+        ...hunk.lines,
+      ]),
+    );
+  },
+);
+
+test.each([
+  ["a\0", "b"],
+  ["a", "b\0"],
+])("%j against %j is binary", (before, after) => {
+  expect(unifiedDiff("f", before, after).at(-1)).toBe("  (binary)");
+});
