@@ -66,3 +66,12 @@ describe("provision docs", () => {
     });
   });
 });
+
+test("a module's page fills the window and no more, and says where it takes any argument", async () => {
+  const [command, setFact] = [reader(50), reader(50)];
+  await Promise.all([docsCommand(["command"], command.io), docsCommand(["set_fact"], setFact.io)]);
+  const [described = ""] = command.text().split("EXAMPLE");
+  expect(Math.max(...described.split("\n").map(({ length }) => length))).toBe(49);
+  expect(described).not.toMatch(/_raw_params|Any name goes|None\./);
+  expect(setFact.text()).toContain("Any name goes.");
+});

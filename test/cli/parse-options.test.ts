@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { ProvisionError } from "../../src/base/errors.ts";
 import { readExtraVars } from "../../src/cli/extra-vars.ts";
-import { describeOptions, parseOptions } from "../../src/cli/parse-options.ts";
+import { describeOptions, type OptionSpec, parseOptions } from "../../src/cli/parse-options.ts";
 import { allRunOptions } from "../../src/cli/run-options.ts";
 import { toPlain } from "../../src/provisioning/source/to-plain.ts";
 
@@ -108,5 +108,59 @@ describe("extra vars", () => {
     expect(() => readExtraVars(["x"], "/")).toThrow(expect.objectContaining({ fix: "-e 'x=…'" }));
     expect(() => readExtraVars(["a=[1, 2]"], "/")).toThrow(/"2\]" is no name=value/);
     expect(() => readExtraVars(["a='x"], "/")).toThrow(/a quote that does not end/);
+  });
+});
+
+describe("a table of options", () => {
+  const specs: readonly OptionSpec[] = [
+    { long: "count", short: "n", takes: "N", help: "aaaaaaaaa bbbbbbbbbb ccccccccc d" },
+    { long: "check", help: "x" },
+    { long: "a-name-that-fills-the-left", help: "y" },
+    { long: "secret", help: "z", hidden: true },
+  ];
+  const read = (...argv: string[]) => parseOptions(specs, argv);
+
+  test.each([
+    ["-check", { state: '"-check" has one dash', fix: "write --check" }],
+    ["-xhekc", { state: 'there is no option "-xhekc"' }],
+    ["-xy", { state: 'there is no option "-x"' }],
+    ["-secret", { state: 'there is no option "-secret"', fix: "add --help to see the options" }],
+    ["--c", { fix: "write --count" }],
+    ["--check=", { state: "--check was given a value" }],
+  ])("refuses %s", (word, fields) => {
+    expect(() => read(word)).toThrow(expect.objectContaining(fields));
+  });
+
+  test("takes numbers up to their bounds, and names these", () => {
+    expect(read("-n9").number("count", 0, 9)).toBe(9);
+    expect(() => read("-n10").number("count", 0, 9)).toThrow(
+      expect.objectContaining({
+        why: expect.stringMatching(/from 0 to 9$/),
+        fix: "--count 1, or leave it out",
+      }),
+    );
+    expect(() => read("-n1").number("count", 2)).toThrow(
+      expect.objectContaining({ why: expect.stringMatching(/from 2 up$/) }),
+    );
+  });
+
+  test("can be read without one of them", () => {
+    const rest = read("-n1", "--check").without("check");
+    expect([rest.count("count"), rest.count("check")]).toEqual([1, 0]);
+  });
+
+  test("has its help in a column, or below the names where the window is narrow", () => {
+    const column = " ".repeat(34);
+    expect(describeOptions(specs, 64).split("\n")).toEqual([
+      `${"  -n, --count N".padEnd(34)}aaaaaaaaa bbbbbbbbbb ccccccccc`,
+      `${column}d`,
+      `${"      --check".padEnd(34)}x`,
+      "      --a-name-that-fills-the-left",
+      `${column}y`,
+    ]);
+    expect(describeOptions(specs.slice(0, 1), 63)).toBe(
+      "  -n, --count N\n      aaaaaaaaa bbbbbbbbbb ccccccccc d",
+    );
+    expect(describeOptions(specs.slice(0, 1), 37)).toMatch(/ccccccccc\n {6}d$/);
   });
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import {
   dockerCommands,
   type Fault,
@@ -81,4 +81,17 @@ test.each([
   const like = (pattern: RegExp) => expect.stringMatching(pattern);
   expect(commands.hit.map((argv) => argv.join(" "))).toEqual(hit.map(like));
   expect(commands.mend.map((argv) => argv.join(" "))).toEqual(mend.map(like));
+});
+
+test("a report counts the steps that failed, and their seconds", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const steps = new StepLog();
+  for (const ms of [1500, 250]) await steps.run("s", async () => vi.advanceTimersByTime(ms));
+  expect(steps.junit("r").match(/(?:failures|time)="[^"]*"/g)).toEqual([
+    'failures="0"',
+    'time="1.750"',
+    'time="1.500"',
+    'time="0.250"',
+  ]);
 });
