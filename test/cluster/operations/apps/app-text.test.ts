@@ -50,7 +50,17 @@ test.each([
 ])("an instance in %s whose checks say %j is shown as %s", (state, results, word) => {
   const healthCheckResults = results.map((alive) => ({ alive }));
   const tasks = [
-    { id: "i", host: "s1", ports: [80], state, stagedAt: "2026-01-02T00:00:00Z", healthCheckResults },
+    {
+      id: "i",
+      appId: "/www",
+      slaveId: "s",
+      version: "",
+      host: "s1",
+      ports: [80],
+      state,
+      stagedAt: "2026-01-02T00:00:00Z",
+      healthCheckResults,
+    },
   ];
   expect(cellsOf(showText(appOf({ tasks } as Partial<App>), view)).slice(2)).toEqual([
     [""],
