@@ -24,3 +24,13 @@ test("what tasks take is what their counters say between two looks", () => {
   expect([...usages.values()].map(usageText)).toEqual(["0.5 CPUs, 3 MB", "3 MB"]);
   expect(sumOfUsages(usages.values())).toEqual({ cpus: 0.5, mem: 6 });
 });
+
+test.each([
+  [10.5, 2, 2],
+  [10, 2, undefined],
+  [11, 0, 0],
+])("a look at %d s that finds %d s of work, after 1 at 10 s, tells of %s CPUs", (timestamp, user, cpus) => {
+  expect(usageBetween([measured("a", 10, 1, 0)], [measured("a", timestamp, user, 0)]).get("a")?.cpus).toBe(
+    cpus,
+  );
+});

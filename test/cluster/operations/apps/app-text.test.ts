@@ -48,7 +48,7 @@ test.each([
   ["TASK_RUNNING", [true], "healthy"],
   ["TASK_RUNNING", [true, false], "unhealthy"],
 ])("an instance in %s whose checks say %j is shown as %s", (state, results, word) => {
-  const healthCheckResults = results.map((alive) => ({ alive }));
+  const healthCheckResults = results.map((alive) => ({ alive, lastFailure: null, lastFailureCause: null }));
   const tasks = [
     {
       id: "i",
@@ -62,7 +62,7 @@ test.each([
       healthCheckResults,
     },
   ];
-  expect(cellsOf(showText(appOf({ tasks } as Partial<App>), view)).slice(2)).toEqual([
+  expect(cellsOf(showText(appOf({ tasks } as unknown as Partial<App>), view)).slice(2)).toEqual([
     [""],
     ["instance", "state", "at", "for"],
     ["i", word, "s1:80", "30 s"],

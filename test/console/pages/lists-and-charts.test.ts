@@ -1,0 +1,111 @@
+// @vitest-environment happy-dom
+/** Long lists, charts and the keys that work everywhere. */
+import { type ComponentChild, h, render } from "preact";
+import { act } from "preact/test-utils";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { Chart } from "../../../src/console/ui/chart.tsx";
+import { Keys } from "../../../src/console/ui/keys.tsx";
+import { VirtualRows } from "../../../src/console/ui/virtual-rows.tsx";
+import { press } from "./visit.ts";
+
+const show = (what: ComponentChild) => act(() => render(what, document.body));
+const all = (selector: string) => [...document.querySelectorAll<HTMLElement>(selector)];
+const attribute = (selector: string, name: string) => document.querySelector(selector)?.getAttribute(name);
+afterEach(async () => {
+  await show(null);
+  vi.restoreAllMocks();
+  vi.unstubAllGlobals();
+});
+
+const list = (length: number) =>
+  h(VirtualRows<string>, {
+    label: "l",
+    columns: [["name", ""]],
+    rows: Array.from({ length }, (_, index) => String(index)),
+    keyOf: String,
+    children: (row: string) => h("td", null, h("a", { href: `#${row}` }, row)),
+  });
+
+describe("a long list", () => {
+  test.each([
+    [0, 0, 41],
+    [100, 84, 125],
+    [990, 972, 999],
+  ])(
+    "scrolled by %i rows of 1,000, of which ten are in view, has the rows %i to %i",
+    async (by, first, last) => {
+      vi.stubGlobal("innerHeight", 400);
+      await show(list(1000));
+      vi.spyOn(Element.prototype, "getBoundingClientRect").mockReturnValue({ top: -40 * by } as DOMRect);
+      await act(() => void dispatchEvent(new Event("scroll")));
+      const rows = all(".row");
+      expect([rows[0]?.textContent, rows.at(-1)?.textContent]).toEqual([`${first}`, `${last}`]);
+      // A screen reader counts from 1, with the head as a row.
+      expect([attribute("table", "aria-rowcount"), attribute(".row", "aria-rowindex")]).toEqual([
+        "1001",
+        `${first + 2}`,
+      ]);
+      const missing = [first, 999 - last].filter((count) => count > 0);
+      expect(all(".gap").map(({ style }) => style.height)).toEqual(missing.map((count) => `${count * 40}px`));
+    },
+  );
+
+  test("is entered and walked by the arrows, and leaves other keys alone", async () => {
+    await show([h(Keys, null), list(3)]);
+    const keys = ["ArrowUp", "ArrowDown", "ArrowDown", "x", "ArrowUp", "ArrowUp"];
+    const places = keys.map((key) => [press(key), document.activeElement?.getAttribute("href")]);
+    expect(places).toEqual([
+      [true, null],
+      [false, "#0"],
+      [false, "#1"],
+      [true, "#1"],
+      [false, "#0"],
+      [true, "#0"],
+    ]);
+  });
+});
+
+test.each<[string, KeyboardEventInit, string]>([
+  ["/", {}, "search"],
+  ["/", { ctrlKey: true }, "nothing"],
+  ["/", { metaKey: true }, "nothing"],
+  ["/", { altKey: true }, "nothing"],
+  ["?", {}, "list"],
+  ["x", {}, "nothing"],
+])("the key %s with %j opens: %s", async (key, more, opened) => {
+  await show([h(Keys, null), h("input", { id: "search" })]);
+  press(key, more);
+  const isListed = document.querySelector("dialog")?.open === true;
+  expect(isListed ? "list" : document.activeElement?.id || "nothing").toBe(opened);
+});
+
+test("who types may type a slash and a question mark", async () => {
+  await show([h(Keys, null), h("textarea", null)]);
+  all("textarea")[0]?.focus();
+  expect([press("/"), press("?"), document.querySelector("dialog")?.open]).toEqual([true, true, false]);
+});
+
+describe("a chart", () => {
+  const chart = (minutes: number, values: readonly number[], more = {}) => {
+    const points = values.map((value, index) => ({ at: 5_000_000 + index * minutes * 60_000, value }));
+    return show(h(Chart, { name: "CPUs", points, text: String, ...more }));
+  };
+
+  test.each([
+    [10, [0.25, 0.5, 0], {}, "M0 100L0 50.0L600000 0.0L1200000 100.0L1200000 100Z"],
+    [1, [1, 2], { all: 4 }, "M540000 100L540000 75.0L600000 50.0L600000 100Z"],
+    [10, [0, 0], {}, "M0 100L0 100.0L600000 100.0L600000 100Z"],
+    [10, [1], {}, undefined],
+  ])(
+    "with a point every %i minutes, %j of %j, has its newest at the right and all at the top",
+    async (minutes, values, more, path) => {
+      await chart(minutes, values, more);
+      expect(attribute("path", "d")).toBe(path);
+    },
+  );
+
+  test("says in words what it shows", async () => {
+    await chart(10, [1, 3, 2]);
+    expect(attribute("svg", "aria-label")).toBe("CPUs in the last 20 min: from 1 to 2, at most 3");
+  });
+});
