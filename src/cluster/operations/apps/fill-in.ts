@@ -1,4 +1,4 @@
-/** `${NAME}` in the values of an app's file: taken from the environment of whoever deploys it. */
+/** `${NAME}` and `${NAME:-default}` in the values of an app's file: taken from the environment of whoever deploys it. */
 import { ErrorCollector, ProvisionError, type Span } from "../../../base/errors.ts";
 import { nearest } from "../../../base/nearest.ts";
 import type { Warn } from "../../../base/warn.ts";
@@ -10,7 +10,8 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Stand for the braces while YAML is read, to which `{` begins a map. They are as long: all places stay right. */
 const [open, close] = ["\ue000", "\ue001"];
-const disguise = (text: string): string => text.replaceAll(/\$\{(\w+)\}/g, `$$${open}$1${close}`);
+const disguise = (text: string): string =>
+  text.replaceAll(/\$\{(\w+(?::?-[^\s,[\]{}]*)?)\}/g, `$$${open}$1${close}`);
 const reveal = (text: string): string => text.replaceAll(open, "{").replaceAll(close, "}");
 
 /** Only values are filled in, after the text was read: whatever a variable holds, it cannot change the file's form. */
@@ -72,9 +73,13 @@ function fillNode(node: SourceNode, filling: Filling): SourceNode {
  */
 function refuseNameless(id: SourceNode | undefined, { environment, errors }: Filling): void {
   if (id?.kind !== "scalar" || typeof id.value !== "string") return;
-  for (const [part] of reveal(id.value).matchAll(/(?<=\/)(?:\$\{\w+\})+(?=\/|$)/g)) {
-    const names = [...new Set(part.match(/\w+/g))];
-    if (names.some((name) => environment[name] !== "")) continue;
+  for (const [part] of reveal(id.value).matchAll(/(?<=\/)(?:\$\{[^}]*\})+(?=\/|$)/g)) {
+    const asked = part
+      .slice(2, -1)
+      .split(/\}\$\{/)
+      .map((inner) => lookUp(inner, environment));
+    if (asked.some((one) => one?.value !== "")) continue;
+    const names = [...new Set(asked.map((one) => one?.name))];
     const empty = `${names.join(" and ")} ${names.length === 1 ? "is" : "are"} empty`;
     const state = `${empty}, so the id would lack a part, and name another app or group`;
     errors.add(unfilled(placeOf(part, revealed(id.span)), state, `give ${names[0]} a value`));
@@ -86,16 +91,16 @@ function fillScalar(node: ScalarNode, filling: Filling): ScalarNode {
     filling.errors.add(unfilled(node.span, "a vault value stands here", `a variable brings it: \${NAME}`));
   if (typeof node.value !== "string") return node;
   const text = reveal(node.value);
-  const filled = text.replaceAll(/\$\$|\$\{([^}]*)\}/g, (found, name: string | undefined) =>
-    name === undefined ? "$" : (variable(name, node.span, filling) ?? found),
+  const filled = text.replaceAll(/\$\$|\$\{([^}]*)\}/g, (found, inner: string | undefined) =>
+    inner === undefined ? "$" : (variable(inner, node.span, filling) ?? found),
   );
   // `instances: ${COUNT}` is a number, as if it had been written there; what stands in quotes is text.
-  const isPlain = /^\$\{\w+\}$/.test(text) && node.span.sourceLine?.[node.span.column - 1] === "$";
+  const isPlain = /^\$\{[^}]*\}$/.test(text) && node.span.sourceLine?.[node.span.column - 1] === "$";
   if (!isPlain) return { ...node, value: filled };
   if (filled.trim() !== "") return { ...node, value: plainValue(filled).value };
   // YAML would take nothing for "not said", and the field would have its default in silence.
   if (!filling.mayBeEmpty) {
-    const name = text.slice(2, -1);
+    const name = lookUp(text.slice(2, -1), filling.environment)?.name;
     const fix = `give ${name} a value, or write "${text}" for an empty text`;
     filling.errors.add(unfilled(placeOf(text, node.span), `${name} is empty`, fix));
   }
@@ -105,16 +110,31 @@ function fillScalar(node: ScalarNode, filling: Filling): ScalarNode {
 /** Marathon gives them to every task. */
 const ofTasks = /^(?:HOST|PORTS?|PORT_?\w+|MESOS_\w+|MARATHON_\w+)$/;
 
+interface Asked {
+  readonly name: string;
+  readonly value: string | undefined;
+}
+
+/** What stands between the braces, as a shell reads it: `:-` is also for a variable that is empty, `-` is not. */
+function lookUp(inner: string, environment: Environment): Asked | undefined {
+  const [, name, sign, otherwise] = /^(\w+)(?:(:?-)([^${]*))?$/.exec(inner) ?? [];
+  if (name === undefined) return undefined;
+  const value = Object.hasOwn(environment, name) ? environment[name] : undefined;
+  return { name, value: sign === ":-" ? value || otherwise : (value ?? otherwise) };
+}
+
 /** Undefined: it stays as it is written. */
-function variable(name: string, span: Span, filling: Filling): string | undefined {
+function variable(inner: string, span: Span, filling: Filling): string | undefined {
   const { environment, errors, own, isShell } = filling;
-  const value = /^\w+$/.test(name) ? environment[name] : undefined;
-  if (value !== undefined) return value;
-  if (isShell && (own.has(name) || ofTasks.test(name))) return undefined;
-  const written = `\${${name}}`;
+  const asked = lookUp(inner, environment);
+  const name = asked?.name ?? inner;
+  // A default is then the shell's too: it must not win over what the task gets.
+  if (isShell && environment[name] === undefined && (own.has(name) || ofTasks.test(name))) return undefined;
+  if (asked?.value !== undefined) return asked.value;
+  const written = `\${${inner}}`;
   const near = nearest(name, Object.keys(environment));
   const fix = `$${written} leaves it to the app's own shell${near === undefined ? "" : `; or write \${${near}}`}`;
-  const state = /^\w+$/.test(name) ? `the environment has no ${name}` : `"${written}" names no variable`;
+  const state = asked === undefined ? `"${written}" names no variable` : `the environment has no ${name}`;
   errors.add(unfilled(placeOf(written, span), state, fix));
   return undefined;
 }
@@ -130,6 +150,6 @@ const unfilled = (span: Span, state: string, fix: string): ProvisionError =>
     action: `read "${span.file}"`,
     state,
     span,
-    why: `\${NAME} is filled in from the environment`,
+    why: `\${NAME} or \${NAME:-default} is filled in from the environment`,
     fix,
   });

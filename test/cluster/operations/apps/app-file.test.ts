@@ -53,6 +53,20 @@ describe("what a file says", () => {
     ]);
   });
 
+  test("a default stands in for a variable that is not there, and after :- for an empty one", () => {
+    const text = 'id: a\ninstances: ${N:-2}\nenv: {A: ${A:-x:1}, B: "${B-b, c}", C: "${C:-}"}\n';
+    expect(jsonOf(text)).toEqual([{ id: "a", instances: 2, env: { A: "x:1", B: "b, c", C: "" } }]);
+    expect(jsonOf(text, { N: "", A: "a", B: "" })).toMatchObject([{ instances: 2, env: { A: "a", B: "" } }]);
+    expect(jsonOf('id: a\nenv: {V: v}\ncmd: "run ${PORT0:-80} ${V:-w} ${W:-w}"')).toMatchObject([
+      { cmd: "run ${PORT0:-80} ${V:-w} w" },
+    ]);
+    expect(jsonOf("id: /shop/${B:-main}", { B: "" })).toEqual([{ id: "/shop/main" }]);
+    expect(errorsOf(() => read("id: /shop/${B:-}\nmem: ${M:-}"))).toEqual([
+      expect.stringContaining("1:11 B is empty, so the id"),
+      "2:6 M is empty",
+    ]);
+  });
+
   test("whatever a variable holds, it is a value and no more of the file", () => {
     const evil = 'x"\ninstances: 9\n#';
     expect(jsonOf('id: a\ncmd: "echo ${TEXT}"\n', { TEXT: evil })).toEqual([
@@ -61,11 +75,11 @@ describe("what a file says", () => {
   });
 
   test("all that is undefined is told at once, each with its place", () => {
-    const text = 'id: a\ninstances: ${COUNT}\ncmd: "run ${X} ${Y:-1}"\n';
+    const text = 'id: a\ninstances: ${COUNT}\ncmd: "run ${X} ${Y:-${Z}}"\n';
     expect(errorsOf(() => read(text))).toEqual([
       "2:12 the environment has no COUNT",
       "3:11 the environment has no X",
-      '3:16 "${Y:-1}" names no variable',
+      '3:16 "${Y:-${Z}" names no variable',
     ]);
   });
 
