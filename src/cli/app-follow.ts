@@ -51,10 +51,9 @@ async function reasonOf(
   { marathon, io }: AppCall,
 ): Promise<readonly string[]> {
   const lacking = apps.find(({ tasksRunning, instances }) => tasksRunning < instances) ?? apps[0];
-  // The reason is told, whoever can still be asked for more.
   const words =
     told?.trimEnd().split("\n") ??
-    (lacking === undefined ? [] : await lastWords(marathon, lacking, io.signal).catch(() => []));
+    (lacking === undefined ? [] : await lastWords(marathon, lacking, io.signal));
   const head = kind === "failed" ? `Failed: ${why}` : `Given up after ${seconds} s: ${why}`;
   const stderr = words.every((line) => line === "")
     ? []

@@ -4,7 +4,7 @@ import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { nearest } from "../base/nearest.ts";
 import { listText, showText } from "../cluster/operations/apps/app-text.ts";
-import { readInstanceLogs } from "../cluster/operations/apps/instance-logs.ts";
+import { lastWords, readInstanceLogs } from "../cluster/operations/apps/instance-logs.ts";
 import { type App, type Marathon, MarathonRefused, schemas } from "../cluster/operations/apps/marathon.ts";
 import { lineText } from "../cluster/operations/logs/log-line.ts";
 import { palette } from "../provisioning/reporting/colour.ts";
@@ -27,6 +27,9 @@ export async function listApps({ marathon, options, io }: AppCall): Promise<numb
   return exitCodes.fine;
 }
 
+/** An instance often fails because its host is dead, and nobody waits for that to be shown the app. */
+const lastWordsMs = 3_000;
+
 export async function showApp({ marathon, options, words, io }: AppCall): Promise<number> {
   const app = await existingApp(marathon, words[0]);
   if (options.has("json")) io.stdout(jsonLine(app));
@@ -34,7 +37,8 @@ export async function showApp({ marathon, options, words, io }: AppCall): Promis
     const { queue } = await marathon.ask("/v2/queue?embed=waitsFor", schemas.queue, {
       action: `show ${app.id}`,
     });
-    io.stdout(showText(app, { queue, colour: io.colour, now: Date.now() }));
+    const stderr = await lastWords(marathon.within(lastWordsMs), app, io.signal);
+    io.stdout(showText(app, { queue, colour: io.colour, now: Date.now() }, stderr));
   }
   return exitCodes.fine;
 }

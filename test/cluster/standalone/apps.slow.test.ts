@@ -111,6 +111,7 @@ test("what fails is told with its reason and its last words, and by the exit cod
   expect(code).toBe(2);
   expect(errors).toContain("Command exited with status 3");
   expect(errors).toContain("  no key\n");
+  expect((await app(["show", "bad"])).out).toContain("it wrote to stderr:\n  no key\n");
 });
 
 test("a change that fails too often is taken back, and the command says so with its last words", async () => {

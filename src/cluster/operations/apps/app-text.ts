@@ -41,7 +41,8 @@ function rowOf(app: App, { queue }: AppsView, paint: Palette): readonly string[]
   return [stripControls(app.id), paint[paints[mood]](word), running, ...size, stripControls(why)];
 }
 
-export function showText(app: App, view: AppsView): string {
+/** `stderr`: the last lines of the instance that failed last. */
+export function showText(app: App, view: AppsView, stderr: readonly string[] = []): string {
   const paint = palette(view.colour);
   const { tasks = [] } = app;
   const failure = failureOf(app);
@@ -65,6 +66,7 @@ export function showText(app: App, view: AppsView): string {
     `version ${app.version}`,
     ...(waits ? [`waits: ${waits}`] : []),
     ...(failure === undefined ? [] : [`last failure: ${failure}`]),
+    ...(stderr.length === 0 ? [] : [["it wrote to stderr:", ...stderr].join("\n")]),
     ...(rows.length === 0 ? [] : ["", ...aligned([["instance", "state", "at", "for"], ...rows])]),
   ];
   return `${[head, ...lines.map((line) => stripControls(line).replaceAll("\n", "\n  "))].join("\n")}\n`;

@@ -53,7 +53,7 @@ function passedOver(error: unknown): undefined {
 async function readAgent(
   marathon: Marathon,
   { agent, host, app }: { readonly agent: string; readonly host: string; readonly app: () => App },
-  { id, lines, follow, signal, print, away }: InstanceLogs,
+  { id, lines, follow, signal, print, away }: Omit<InstanceLogs, "lost">,
 ): Promise<void> {
   const ask = async (path: string): Promise<HttpAnswer> => {
     for (let tries = 1; ; tries++) {
@@ -101,7 +101,7 @@ function agentsOf({ tasks = [], lastTaskFailure }: App): ReadonlyMap<string, str
   return new Map(all.filter(({ slaveId }) => slaveId !== "").map(({ slaveId, host }) => [slaveId, host]));
 }
 
-/** The last that an app's last failure wrote to stderr. */
+/** The last that an app's last failure wrote to stderr. Nothing where its agent or its sandbox is gone. */
 export async function lastWords(
   marathon: Marathon,
   app: App,
@@ -110,14 +110,16 @@ export async function lastWords(
   const failure = app.lastTaskFailure;
   if (failure === undefined || failureOf(app) === undefined) return [];
   const found: string[] = [];
-  await readInstanceLogs(marathon, {
+  const wanted: Omit<InstanceLogs, "lost"> = {
     id: app.id,
     lines: 5,
     follow: false,
     signal,
     print: ({ source, text }) => source === `${failure.taskId} stderr` && found.push(text),
-    // Its sandbox may be gone: the reason is told all the same.
-    lost: () => undefined,
-  });
+  };
+  // No other agent is asked: there may be hundreds, and one that hangs.
+  await readAgent(marathon, { agent: failure.slaveId, host: failure.host, app: () => app }, wanted).catch(
+    () => undefined,
+  );
   return found;
 }

@@ -123,7 +123,7 @@ export const schemas = {
   apps: z.object({ apps: z.array(appSchema) }),
   definition: appSchema,
   tasks: z.object({ tasks: z.array(taskSchema) }),
-  versions: z.object({ versions: z.array(text) }),
+  versions: z.object({ versions: z.array(text), givenUp: z.array(text).default([]) }),
   queue: z.object({ queue: z.array(queueEntrySchema) }),
   deployments: z.array(deploymentSchema),
   failedDeployments: z.array(failedDeploymentSchema),
@@ -203,6 +203,11 @@ export class Marathon {
     const { success, data } = schema.safeParse(jsonOf(body));
     if (success) return data;
     throw noMarathon(ask.action, "what answers there is no Marathon");
+  }
+
+  /** The same one, for questions that are not worth more time than that, all together. */
+  within(ms: number): Marathon {
+    return new Marathon(this.url, AbortSignal.any([this.#signal, AbortSignal.timeout(ms)]));
   }
 
   /** As it comes, whatever the status. */
