@@ -76,7 +76,7 @@ export async function addressOfAgent(
   throw new HttpError({
     status: 404,
     message: `The agent ${id} is not there`,
-    details: "What it holds can be read again once it is back",
+    details: "What it holds can be read again once it is back, unless it was marked gone",
   });
 }
 

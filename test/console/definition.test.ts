@@ -45,3 +45,8 @@ describe("a JSON text", () => {
     expect(parseDefinition(broken)).toMatchObject({ at: { line }, why: expect.stringMatching(/\w/) });
   });
 });
+
+test("a variable may have any name", () => {
+  const text = '{"env":{"__proto__":"x"}}';
+  expect(JSON.stringify(parseDefinition(text).definition)).toBe(text);
+});

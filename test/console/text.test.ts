@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { linkTo } from "../../src/console/ui/hosts.ts";
 import { moodOf, sumOf, wordOf } from "../../src/console/ui/mesos.ts";
-import { bytes, compareNames, duration, megabytes, plural } from "../../src/console/ui/text.ts";
+import { bytes, compareNames, duration, megabytes, number, plural } from "../../src/console/ui/text.ts";
 
 test("sizes are short, and large ones in larger units", () => {
   expect([12.4, 1023, 1536, 1024 ** 2, 1536 * 1024].map(megabytes)).toEqual([
@@ -12,6 +12,10 @@ test("sizes are short, and large ones in larger units", () => {
     "1.5 TB",
   ]);
   expect([1023, 1024, 1024 ** 2, 1024 ** 3].map(bytes)).toEqual(["1023 B", "1 kB", "1 MB", "1 GB"]);
+});
+
+test("a thousandth of a CPU is shown", () => {
+  expect([0.001, 0.125, 0.1 + 0.2, 1234.567].map(number)).toEqual(["0.001", "0.125", "0.3", "1,234.57"]);
 });
 
 test("times are told in one unit; those of a clock that was set back are none", () => {

@@ -1,5 +1,5 @@
 /** Where in a JSON text something stands. */
-import { findNodeAtLocation, type ParseError, parse, parseTree, printParseErrorCode } from "jsonc-parser";
+import { findNodeAtLocation, type ParseError, parseTree, printParseErrorCode } from "jsonc-parser";
 import type { Json, JsonObject } from "./definition.ts";
 
 export interface Spot {
@@ -19,7 +19,7 @@ export type Parsed =
 
 export function parseDefinition(text: string): Parsed {
   const errors: ParseError[] = [];
-  const value = parse(text, errors, { disallowComments: true }) as Json | undefined;
+  parseTree(text, errors, { disallowComments: true });
   const [first] = errors;
   if (first !== undefined) {
     // `CommaExpected` → `comma expected`
@@ -28,6 +28,8 @@ export function parseDefinition(text: string): Parsed {
       .toLowerCase();
     return { at: spotAt(text, first.offset), why };
   }
+  // The library's own values lack a field that is called __proto__.
+  const value = JSON.parse(text) as Json;
   if (typeof value !== "object" || value === null || Array.isArray(value))
     return { at: spotAt(text, 0), why: "an app is an object: { … }" };
   return { definition: value as JsonObject };

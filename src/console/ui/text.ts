@@ -1,6 +1,8 @@
 /** Numbers, sizes and times as people read them. */
 
-export const number = (value: number): string => value.toLocaleString("en", { maximumFractionDigits: 2 });
+/** Mesos counts in thousandths: the least that an app can ask for is not shown as nothing. */
+export const number = (value: number): string =>
+  value.toLocaleString("en", { maximumFractionDigits: value < 1 ? 3 : 2 });
 
 /** `1536` → `1.5 GB` */
 export function megabytes(value: number): string {
