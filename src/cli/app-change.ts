@@ -55,7 +55,8 @@ export async function rollBackApp(call: AppCall): Promise<number> {
   const { marathon, words, io } = call;
   const app = await existingApp(marathon, words[0]);
   const action = `roll ${app.id} back`;
-  const { versions } = await marathon.ask(`${pathOf(app)}/versions`, schemas.versions, { action });
+  const known = await marathon.ask(`${pathOf(app)}/versions?embed=givenUp`, schemas.versions, { action });
+  const { versions } = known;
   const version = words[1];
   if (version !== undefined && !versions.includes(version))
     throw notThere(
@@ -64,7 +65,7 @@ export async function rollBackApp(call: AppCall): Promise<number> {
       `its versions, the newest first: ${versions.join(", ")}`,
     );
   const then =
-    version === undefined ? await versionBefore(call, app, versions) : await readVersion(call, app, version);
+    version === undefined ? await versionBefore(call, app, known) : await readVersion(call, app, version);
   const suspended = await countsBeforeFailure(call, app.instances === 0 ? [app] : []);
   const counted = { ...app, instances: suspended.get(app.id) ?? app.instances };
   const started = await marathon.ask(`${pathOf(app)}?partialUpdate=false&${forced(call)}`, schemas.started, {
@@ -83,8 +84,12 @@ const readVersion = ({ marathon }: AppCall, app: App, version: string): Promise<
   });
 
 /** The newest way back that did not fail: scaling makes versions too. */
-async function versionBefore(call: AppCall, app: App, versions: readonly string[]): Promise<App> {
-  const failed = failedVersions(app, await failedDeployments(call.marathon));
+async function versionBefore(
+  call: AppCall,
+  app: App,
+  { versions, givenUp }: Readonly<Record<"versions" | "givenUp", readonly string[]>>,
+): Promise<App> {
+  const failed = new Set([...failedVersions(app, await failedDeployments(call.marathon)), ...givenUp]);
   for (const version of versions) {
     if (version >= app.version || failed.has(version)) continue;
     const then = await readVersion(call, app, version);

@@ -38,11 +38,14 @@ const idleDone = "Nothing runs of /www: provision app scale /www 1 starts it.\nD
 const shown = async (id: string): Promise<object> => JSON.parse((await app("show", id, "--json")).out);
 
 /** Without Mesos no deployment fails: one is told of in front of Marathon. */
-async function afterFailure(told: object, ...argv: readonly string[]): Promise<Said> {
+const afterFailure = (told: object, ...argv: readonly string[]): Promise<Said> =>
+  whereTold("/v2/deployments/failed", [told], argv);
+
+async function whereTold(path: string, told: object, argv: readonly string[]): Promise<Said> {
   const target = { host: "127.0.0.1", port: marathon.port, viaHeader: "X-Via", self: "past" };
   const withFailure = createServer({
     routes: [
-      { method: "GET", path: "/v2/deployments/failed", handle: () => jsonResponse(200, [told]) },
+      { method: "GET", path, handle: () => jsonResponse(200, told) },
       {
         method: "*",
         path: "/*path",
@@ -92,15 +95,19 @@ describe("an app", () => {
     );
   });
 
-  test("does not go back to what failed", async () => {
+  test.each(["failed", "was given up"])("does not go back to what %s", async (how) => {
     for (const team of ["a", "b", "c"]) {
       file("past.yml", `id: past\nlabels: {team: ${team}}\n${idle}`);
       await app("deploy", "past.yml");
     }
-    const answer = await fetch(`${marathon.url}/v2/apps/past/versions`);
-    const [, failed = ""] = ((await answer.json()) as { readonly versions: readonly string[] }).versions;
+    const answer = await fetch(`${marathon.url}/v2/apps/past/versions?embed=givenUp`);
+    const { versions, ...more } = (await answer.json()) as { readonly versions: readonly string[] };
+    expect(more).toEqual({ givenUp: [] });
+    const [, failed = ""] = versions;
     const told = { id: "d", appId: "/past", version: failed, reason: "x", onFailure: "rollback" };
-    const { code } = await afterFailure(told, "rollback", "past");
+    const { code } = await (how === "failed"
+      ? afterFailure(told, "rollback", "past")
+      : whereTold("/v2/apps/past/versions", { versions, givenUp: [failed] }, ["rollback", "past"]));
     expect(code).toBe(0);
     expect(await shown("past")).toMatchObject({ labels: { team: "a" } });
     await app("destroy", "past");

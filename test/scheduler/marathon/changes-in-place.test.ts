@@ -96,6 +96,22 @@ describe("a health check that is changed", () => {
     expect([world.deployments(), world.killed()]).toEqual([1, []]);
   });
 
+  test.each(["taken back", "stopped", "overtaken"])("that never passed is noted as given up: %s", (how) => {
+    const world = running(http("/"));
+    world.update("/www", http("/helth"));
+    const wrong = world.state.apps.get("/www")?.version;
+    for (const one of world.living("/www")) look(world, one, false);
+    const [id = ""] = world.state.deployments.keys();
+    if (how !== "overtaken") world.run({ kind: "revertDeployment", id, cancelOnly: how === "stopped" });
+    if (how !== "taken back") world.update("/www", http("/"), { force: true });
+    for (const one of world.living("/www")) look(world, one, true);
+    // The note is no part of the definition: the same again is no change, and another does not inherit it.
+    world.update("/www", http("/"));
+    world.update("/www", { labels: { team: "a" } });
+    const noted = world.state.versions.get("/www")?.map(({ givenUp }) => givenUp);
+    expect(noted).toEqual([undefined, undefined, wrong, undefined]);
+  });
+
   test("ends nothing under the next leader either, who knows of no results", () => {
     const world = running(http("/"));
     world.wait(1_000);

@@ -5,6 +5,7 @@ import type { Instance } from "../../../src/scheduler/marathon/model/instance.ts
 import { FencedStore, NothingStored } from "../../../src/scheduler/marathon/storage/fenced-store.ts";
 import { loadState, operationsOf } from "../../../src/scheduler/marathon/storage/state-store.ts";
 import { StoreRoom } from "../../../src/scheduler/marathon/storage/store-room.ts";
+import { definitionShape } from "../../../src/scheduler/marathon/storage/stored-definition.ts";
 import { checkStoreOperations, type Store, StoreClosed } from "../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import fc from "../../support/property.ts";
@@ -55,6 +56,14 @@ function perform(world: World, step: typeof act extends fc.Arbitrary<infer T> ? 
 }
 
 describe("storage", () => {
+  test("the next leader has variables and labels of any name", () => {
+    const world = new World();
+    world.create(JSON.parse('{"id": "a", "cmd": "x", "env": {"__proto__": "v"}}'));
+    const stored = JSON.parse(JSON.stringify(world.state.apps.get("/a")));
+    expect(JSON.stringify(definitionShape.parse(stored).env)).toBe('{"__proto__":"v"}');
+    expect(definitionShape.safeParse({ ...stored, env: { A: 1 } }).success).toBe(false);
+  });
+
   test("whatever happened, what was stored gives the same apps, versions, instances and deployments", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(act, { maxLength: 60 }), async (steps) => {

@@ -244,8 +244,10 @@ async function restartApp(context: ApiContext, request: HttpRequest): Promise<Ht
 
 function listVersions({ state }: ApiContext, request: HttpRequest): HttpResponse {
   const id = existing(state(), idOf(request)).id;
-  const versions = (state().versions.get(id) ?? []).map(({ version }) => version);
-  return jsonResponse(200, { versions: versions.toReversed() });
+  const all = (state().versions.get(id) ?? []).toReversed();
+  const versions = all.map(({ version }) => version);
+  if (!request.query.all("embed").includes("givenUp")) return jsonResponse(200, { versions });
+  return jsonResponse(200, { versions, givenUp: all.flatMap(({ givenUp }) => givenUp ?? []) });
 }
 
 function showVersion({ state }: ApiContext, request: HttpRequest): HttpResponse {

@@ -203,7 +203,8 @@ function changeOf(
     (from === undefined || wanted.restart !== undefined
       ? undefined
       : stillRunning(draft.state, spec, from, living));
-  const to = stamped(spec, from, { ...wanted, configVersion }, version);
+  const givenUp = unfinished?.hasFailedCheck === true ? from?.version : undefined;
+  const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp };
   if (from === undefined) return [{ id, from, to, hasLeftovers: living.length > 0 }];
   if (!isUnchanged(from, to)) return [{ id, from, to, unfinished }];
   // A deployment that was given up left some of before: whoever asks for the same again wants it finished.
@@ -228,8 +229,8 @@ function stillRunning(
   })?.configVersion;
 }
 
-const isUnchanged = (from: AppDefinition, to: AppDefinition): boolean =>
-  isSame(from, to, (key) => key === "version");
+export const isUnchanged = (from: AppDefinition, to: AppDefinition): boolean =>
+  isSame(from, to, (key) => key === "version" || key === "givenUp");
 
 function stamped(
   spec: AppSpec,

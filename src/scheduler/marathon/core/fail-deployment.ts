@@ -3,7 +3,7 @@
  * failed. What is done then the app itself says.
  */
 import { ApiError } from "../model/api-error.ts";
-import { type AppDefinition, type AppId, isSame, type Remedy } from "../model/app.ts";
+import { type AppDefinition, type AppId, isSame, type Remedy, stamps } from "../model/app.ts";
 import {
   courseOf,
   type Deployment,
@@ -14,7 +14,7 @@ import {
 } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { groupsBefore } from "./change-groups.ts";
-import { changeRoot, type RootChange, type WantedApp } from "./change-root.ts";
+import { changeRoot, isUnchanged, type RootChange, type WantedApp } from "./change-root.ts";
 import { isPastItsEnd } from "./deaf-agents.ts";
 import { failureFieldsOf } from "./deployment-json.ts";
 import { cancelDeployment, isActionDone, isServing } from "./deployments.ts";
@@ -217,10 +217,8 @@ export const formerOf = (
 /** The same once more, and nothing else is known to have worked. */
 function isRetry(state: MarathonState, change: DeploymentChange): boolean {
   const [before, after] = [formerOf(state, change), definitionOf(state, change.app, change.to)];
-  return before !== undefined && after !== undefined && isSame(before, after, (key) => key === "version");
+  return before !== undefined && after !== undefined && isUnchanged(before, after);
 }
-
-const stamps: readonly string[] = ["version", "lastConfigChangeAt", "lastScalingAt"];
 
 /** New instances of the very same definition serve: going back would end them, for others that are no different. */
 function isRestartedInPart(state: MarathonState, change: DeploymentChange, now: number): boolean {

@@ -1,6 +1,6 @@
 /** What a change would do to each app, and why, for people. */
 import type { JsonObject } from "../../../base/json.ts";
-import { type AppDefinition, type AppId, isSame, restartCauses } from "../model/app.ts";
+import { type AppDefinition, type AppId, isSame, restartCauses, stamps } from "../model/app.ts";
 import { specJson } from "../model/app-json.ts";
 import { applyUpdate } from "../model/app-update.ts";
 import { changedValues, type ValueChange } from "./changed-values.ts";
@@ -63,12 +63,7 @@ function effectOf(change: AppChange | undefined): string {
   return [...scaled, ...(names.length === 0 ? [] : [`nothing restarts for ${names.join(", ")}`])].join(", ");
 }
 
-const shownElsewhere: ReadonlySet<string> = new Set([
-  "instances",
-  "version",
-  "lastScalingAt",
-  "lastConfigChangeAt",
-]);
+const shownElsewhere: ReadonlySet<string> = new Set(["instances", ...stamps]);
 
 const changedFields = (from: AppDefinition, to: AppDefinition): readonly string[] =>
   [...new Set([...Object.keys(from), ...Object.keys(to)])].filter(

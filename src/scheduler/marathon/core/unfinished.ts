@@ -14,6 +14,8 @@ import { keptOffBy } from "./unstarted.ts";
 export interface Unfinished {
   /** Absent: nothing is known to have worked better. */
   readonly worked: Version | undefined;
+  /** A check that came in place fails, and has passed for no instance. */
+  readonly hasFailedCheck: boolean;
 }
 
 export function unfinishedOf(
@@ -37,7 +39,11 @@ export function unfinishedOf(
     if (!isOpen && living.every((one) => isFresh(one, app))) continue;
     const isDone =
       living.length === app.instances && living.every((one) => isFresh(one, app) && isReady(state, one, now));
-    if (!isDone) found.set(id, { worked: workedBefore(state, app, now) });
+    if (isDone) continue;
+    const hasFailedCheck =
+      living.some((one) => isFresh(one, app) && failsNewCheck(state, one)) &&
+      !living.some((one) => isReady(state, one, now));
+    found.set(id, { worked: workedBefore(state, app, now), hasFailedCheck });
   }
   return found;
 }

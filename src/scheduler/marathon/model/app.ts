@@ -165,6 +165,8 @@ export interface AppDefinition extends AppSpec {
   readonly lastScalingAt: Version;
   /** Instances that were launched under the same value need no restart. */
   readonly lastConfigChangeAt: Version;
+  /** The version before, if it brought a check in place that never passed: its instances do not tell that afterwards. */
+  readonly givenUp?: Version;
 }
 
 export const usesHostNetwork = ({ networks }: Pick<AppSpec, "networks">): boolean =>
@@ -206,12 +208,13 @@ const mappedPort = (mapping: PortMapping): AppPort => ({
   containerPort: mapping.containerPort,
 });
 
+/** What Marathon notes of a definition, and its owner does not say. */
+export const stamps: readonly string[] = ["version", "lastScalingAt", "lastConfigChangeAt", "givenUp"];
+
 /** Fields that running instances never hear of. */
 const scalingFields: ReadonlySet<string> = new Set([
   "instances",
-  "version",
-  "lastScalingAt",
-  "lastConfigChangeAt",
+  ...stamps,
   "backoffSeconds",
   "backoffFactor",
   "maxLaunchDelaySeconds",

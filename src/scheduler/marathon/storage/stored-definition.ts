@@ -4,13 +4,18 @@
  * that runs is not given up because a rule came later. A field that came later needs a default.
  */
 import { z } from "zod";
+import { isJsonObject } from "../../../base/json.ts";
 import { type AppDefinition, remedies } from "../model/app.ts";
 import { applyUpdate } from "../model/app-update.ts";
 
 const text = z.string();
 const texts = z.array(text);
 const number = z.number();
-const labels = z.record(text, text);
+/** Taken as it is: the copy that z.record makes would lack one that is called __proto__. */
+const labels = z.custom<Record<string, string>>(
+  (value) => isJsonObject(value) && Object.values(value).every((one) => typeof one === "string"),
+  "expected names with texts",
+);
 
 /** ISO, to the millisecond: versions are compared, and the next is made from the newest. */
 export const versionShape = z.iso.datetime({ precision: 3 });
@@ -72,6 +77,7 @@ const wholeShape = z.looseObject({
   version: versionShape,
   lastScalingAt: versionShape,
   lastConfigChangeAt: versionShape,
+  givenUp: versionShape.optional(),
   cmd: text.optional(),
   args: texts.optional(),
   user: text.optional(),
