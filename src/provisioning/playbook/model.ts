@@ -181,6 +181,10 @@ export interface Task extends Inherited, MayFail {
   readonly baseDir: string;
 }
 
+/** The action of a `meta` task, as it is written. */
+export const metaOf = ({ module, args: { freeForm } }: Task): string | undefined =>
+  module === "meta" && freeForm?.kind === "scalar" ? String(freeForm.value).trim() : undefined;
+
 export const modulesOfTask = ({ module, standIn }: Task): readonly string[] =>
   standIn === undefined ? [module] : [module, standIn];
 

@@ -201,7 +201,7 @@ test.each([
 /** What hosts a, b and c come to before and behind a task, host by host. */
 describe("hosts", () => {
   const fails = "fail: {msg: broken}, when: inventory_hostname == 'b'";
-  const endsIn = (action: string) => `{meta: ${action}, when: inventory_hostname == 'b'}`;
+  const endsIn = (action: string, host = "b") => `{meta: ${action}, when: inventory_hostname == '${host}'}`;
   const rescue = "rescue: [{debug: {msg: rescued}}]";
   test.each([
     ["that fail are out, the others go on", "", `{${fails}}`, "a1 b1 c1 a2 c2"],
@@ -216,8 +216,9 @@ describe("hosts", () => {
     ["end together behind max_fail_percentage", "max_fail_percentage: 33", `{${fails}}`, "a1 b1 c1"],
     ["go on where the error is ignored", "", `{${fails}, ignore_errors: true}`, "a1 b1 c1 a2 b2 c2"],
     ["leave by end_host", "", endsIn("end_host"), "a1 b1 c1 a2 c2"],
-    ["leave together by end_play", "serial: 2", endsIn("end_play"), "a1 b1"],
-    ["leave by end_batch with their batch", "serial: 2", endsIn("end_batch"), "a1 b1 c1 c2"],
+    ["leave together by end_play", "serial: 2", endsIn("end_play", "a"), "a1 b1"],
+    ["go on if the first does not come to end_play", "", endsIn("end_play"), "a1 b1 c1 a2 b2 c2"],
+    ["leave by end_batch with their batch", "serial: 2", endsIn("end_batch", "a"), "a1 b1 c1 c2"],
     ["go in batches", "serial: [1, 2]", "{meta: noop}", "a1 a2 b1 c1 b2 c2"],
     ["behind a batch that failed are not touched", "serial: 1", "{fail: {msg: broken}}", "a1"],
     ["go in the order that is asked for", "order: reverse_sorted", "{meta: noop}", "c1 b1 a1 c2 b2 a2"],

@@ -3,7 +3,7 @@
  * touched.
  */
 import { ErrorCollector } from "../../../base/errors.ts";
-import type { Loop, Play, Task } from "../../playbook/model.ts";
+import { type Loop, metaOf, type Play, type Task } from "../../playbook/model.ts";
 import type { RunRequest } from "../api/run-request.ts";
 import { isChosen, type TagChoice } from "../api/tag-choice.ts";
 import { aroundPlay, conditionsOf, enterRole, tagsOf } from "../state/statement-context.ts";
@@ -67,11 +67,8 @@ export function reachedIn(sections: readonly Section[], choice: TagChoice): read
   return found;
 }
 
-function mayEndPlay(statement: SingleStatement): boolean {
-  if (statement.kind !== "task" || statement.module !== "meta") return false;
-  const { freeForm } = statement.args;
-  return freeForm?.kind === "scalar" && String(freeForm.value).trim().startsWith("end_");
-}
+const mayEndPlay = (statement: SingleStatement): boolean =>
+  statement.kind === "task" && metaOf(statement)?.startsWith("end_") === true;
 
 function isSure({ statement, around }: UpcomingStatement, choice: TagChoice): boolean {
   const tags = tagsOf(around, statement);

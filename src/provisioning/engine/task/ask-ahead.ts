@@ -6,7 +6,7 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import type { AnyModule, Module } from "../../module-kit/module.ts";
-import type { Task } from "../../playbook/model.ts";
+import { metaOf, type Task } from "../../playbook/model.ts";
 import type { Variable } from "../../vars/variable.ts";
 import { limits } from "../api/run-limits.ts";
 import { type Machine, NotContacted } from "../machine/machine.ts";
@@ -222,8 +222,7 @@ class Search {
   }
 
   #meta(point: TaskPoint): Verdict {
-    const action = point.task.args.freeForm;
-    const name = action?.kind === "scalar" ? String(action.value).trim() : "";
+    const name = metaOf(point.task) ?? "";
     if (name === "noop") return "go on";
     if (name === "flush_handlers" && point.host.notified.size === 0) return "go on";
     return this.#barrier(point, `what follows waits for "meta: ${name}"`);

@@ -8,7 +8,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import type { MetaAction } from "../../module-kit/meta-actions.ts";
-import { modulesOfTask, type Task } from "../../playbook/model.ts";
+import { metaOf, modulesOfTask, type Task } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
 import type { TaskStatus } from "../api/events.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
@@ -34,6 +34,16 @@ export interface MetaRequest {
 
 /** These modules run once for all hosts, and only the first host gets their result. */
 const onFirstHost: ReadonlySet<string> = new Set(["add_host", "pause"]);
+
+/** These concern the whole play, and the `when` of the first host decides for all. */
+const metasOfPlay: ReadonlySet<string | undefined> = new Set([
+  "end_play",
+  "end_batch",
+  "clear_host_errors",
+  "refresh_inventory",
+]);
+
+const isForFirstHost = (task: Task): boolean => onFirstHost.has(task.module) || metasOfPlay.has(metaOf(task));
 
 /** Gives the meta actions that hosts came to. */
 export async function runTask(play: PlayState, task: Task, point: Point): Promise<readonly MetaRequest[]> {
@@ -75,7 +85,7 @@ class TaskRun {
     const { hosts, around } = this.#point;
     const startedAt = run.clock.monotonic();
     const once = await this.#asked("runOnce", first);
-    const group = once || onFirstHost.has(this.#task.module) ? [first] : hosts;
+    const group = once || isForFirstHost(this.#task) ? [first] : hosts;
     if (!this.#isQuiet) this.#emitStart(group);
     const throttle = keyword(around, this.#task, "throttle");
     const most =
