@@ -1,5 +1,5 @@
 /** Processors, memory, mounts, block devices and what the firmware says of the machine. */
-import type { JsonObject } from "../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../base/json.ts";
 import { namedFields } from "../../base/named-fields.ts";
 import { type DiskLinks, diskFacts, diskLinks } from "./facts-disks.ts";
 import type { RawFacts } from "./facts-output.ts";
@@ -12,6 +12,7 @@ export function hardwareFacts(raw: RawFacts): JsonObject {
     ...firmwareFacts(raw),
     mounts: mountFacts(raw, links),
     ...diskFacts(raw, links),
+    lvm: volumeFacts(raw.section("lvm")),
     uptime_seconds: Math.floor(Number(raw.file("/proc/uptime").split(" ")[0] || "0")),
   };
 }
@@ -94,10 +95,36 @@ const firmware: Readonly<Record<string, string>> = {
   system_vendor: "sys_vendor",
 };
 
+/** The kinds of chassis by their numbers in SMBIOS. */
+const formFactors =
+  "Unknown,Other,Unknown,Desktop,Low Profile Desktop,Pizza Box,Mini Tower,Tower,Portable,Laptop,Notebook,Hand Held,Docking Station,All In One,Sub Notebook,Space-saving,Lunch Box,Main Server Chassis,Expansion Chassis,Sub Chassis,Bus Expansion Chassis,Peripheral Chassis,RAID Chassis,Rack Mount Chassis,Sealed-case PC,Multi-system,CompactPCI,AdvancedTCA,Blade,Blade Enclosure,Tablet,Convertible,Detachable,IoT Gateway,Embedded PC,Mini PC,Stick PC";
+
 function firmwareFacts({ file }: RawFacts): JsonObject {
-  return Object.fromEntries(
-    Object.entries(firmware).map(([fact, name]) => [fact, file(`/sys/class/dmi/id/${name}`).trim() || "NA"]),
-  );
+  const said = (name: string): string => file(`/sys/class/dmi/id/${name}`).trim() || "NA";
+  return {
+    ...Object.fromEntries(Object.entries(firmware).map(([fact, name]) => [fact, said(name)])),
+    form_factor: formFactors.split(",")[Number(said("chassis_type"))] ?? "NA",
+  };
+}
+
+/** "N/A" where the host has no LVM, or the user is not root. */
+function volumeFacts(said: string): JsonValue {
+  if (said === "") return "N/A";
+  const rows = said.split("\n").map((line) => line.split(","));
+  const of = (kind: string, columns: readonly string[]): JsonObject =>
+    Object.fromEntries(
+      rows
+        .filter(([first]) => first === kind)
+        .map(([, name, ...values]) => [
+          name,
+          Object.fromEntries(columns.map((column, at) => [column, values[at] ?? ""])),
+        ]),
+    );
+  return {
+    lvs: of("lvs", ["size_g", "vg"]),
+    vgs: of("vgs", ["size_g", "free_g", "num_lvs", "num_pvs"]),
+    pvs: of("pvs", ["size_g", "free_g", "vg"]),
+  };
 }
 
 /** Of devices and network shares; sizes for those that were safe to ask. */

@@ -128,6 +128,10 @@ case $d in /*|*:/*) case $p in *[!A-Za-z0-9_./:@,+=-]*) ;; *) l="$l $p";; esac;;
 const listDisks =
   "m disks; [ -d /dev/disk ] && LC_ALL=C ls -l /dev/disk/by-id /dev/disk/by-uuid /dev/disk/by-label 2>/dev/null";
 
+/** Lines of KIND,NAME,… in gibibytes. LVM waits for ever for a disk that does not answer. */
+const listVolumes = `lv() { LC_ALL=C timeout 5 "$1" --noheadings --nosuffix --units g --separator , -o "$2" 2>/dev/null | sed "s/^ */$1,/"; }
+[ "$u" = 0 ] && command -v vgs >/dev/null 2>&1 && { m lvm; echo lvm; lv vgs vg_name,vg_size,vg_free,lv_count,pv_count; lv lvs lv_name,lv_size,vg_name; lv pvs pv_name,pv_size,pv_free,vg_name; }`;
+
 const usualFactPath = "/etc/ansible/facts.d";
 const askLocal = (folder: string): string =>
   `${directSh}
@@ -157,13 +161,13 @@ export function gatherFactsScript(subset: readonly string[] = [], factPath = usu
     readFiles,
     `rf ${files.join(" ")}`,
     'm uname; uname -m; m id; id; m user; u=$(id -u); if command -v getent >/dev/null 2>&1; then getent passwd "$u"; else grep "^[^:]*:[^:]*:$u:" /etc/passwd; fi',
-    "m date; LC_ALL=C date '+year=%Y%nmonth=%m%nday=%d%nhour=%H%nminute=%M%nsecond=%S%nepoch=%s%ntz=%Z%noffset=%z%nweekday=%A%nweekdayNumber=%w%nweek=%W'; m pkg; pk; m svc; sv; fq",
+    "m date; LC_ALL=C date '+year=%Y%nmonth=%m%nday=%d%nhour=%H%nminute=%M%nsecond=%S%nnanoseconds=%N%nepoch=%s%ntz=%Z%noffset=%z%nweekday=%A%nweekdayNumber=%w%nweek=%W'; m pkg; pk; m svc; sv; fq",
     "m container; [ -e /.dockerenv ] && echo docker; [ -e /run/.containerenv ] && echo podman; [ -d /proc/vz ] && [ ! -d /proc/bc ] && echo openvz; [ -d /proc/xen ] && echo xen; [ -c /dev/kvm ] && echo kvmhost",
     'm python; for p in /usr/bin/python3 "$(command -v python3)"; do [ -x "$p" ] && { printf \'executable=%s\\nversion=\' "$p"; "$p" --version 2>&1; break; }; done',
     "m caps; command -v capsh >/dev/null 2>&1 && capsh --print 2>/dev/null | grep ^Current:",
     "m chroot; [ -r /proc/1/root/. ] && ! [ / -ef /proc/1/root/. ] && echo yes",
     ...(wanted.has("network") ? [askNetwork] : []),
-    ...(wanted.has("hardware") ? [statMounts, listDisks] : []),
+    ...(wanted.has("hardware") ? [statMounts, listDisks, listVolumes] : []),
     ...(wanted.has("local") ? [askLocal(factPath)] : []),
     "m end",
     "exit 0",

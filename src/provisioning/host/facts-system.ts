@@ -201,6 +201,8 @@ function dateFacts(said: NamedValues): JsonObject {
   // The year 9999 is the last that ISO 8601 writes with four digits.
   if (!/^\d{1,12}$/.test(epoch) || Number(epoch) > 253_402_300_799) throw badAnswer("its date is no date");
   const utc = new Date(Number(epoch) * 1000).toISOString();
+  // Not every date knows %N.
+  const micro = /^\d{6}/.exec(said["nanoseconds"] ?? "")?.[0] ?? "000000";
   const compact = `${year}${month}${day}T${hour}${minute}${second}`;
   return {
     date_time: {
@@ -221,8 +223,8 @@ function dateFacts(said: NamedValues): JsonObject {
       date: `${year}-${month}-${day}`,
       time: `${hour}:${minute}:${second}`,
       iso8601: `${utc.slice(0, 19)}Z`,
-      iso8601_micro: `${utc.slice(0, 19)}.000000Z`,
-      iso8601_basic: `${compact}000000`,
+      iso8601_micro: `${utc.slice(0, 19)}.${micro}Z`,
+      iso8601_basic: `${compact}${micro}`,
       iso8601_basic_short: compact,
     },
   };

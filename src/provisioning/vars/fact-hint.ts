@@ -7,7 +7,7 @@ export const knownFacts: readonly string[] = (
   "board_vendor cmdline date_time default_ipv4 default_ipv6 device_links devices distribution " +
   "distribution_file_path distribution_file_variety distribution_major_version distribution_minor_version " +
   "distribution_release distribution_version dns domain effective_group_id effective_user_id env fips fqdn hostname " +
-  "interfaces kernel kernel_version loadavg local lsb machine machine_id memfree_mb memory_mb memtotal_mb mounts " +
+  "form_factor interfaces kernel kernel_version loadavg local lsb lvm machine machine_id memfree_mb memory_mb memtotal_mb mounts " +
   "nodename os_family pkg_mgr proc_cmdline processor processor_cores processor_count processor_nproc " +
   "processor_threads_per_core processor_vcpus product_name product_serial product_uuid product_version " +
   "real_group_id real_user_id selinux service_mgr swapfree_mb swaptotal_mb system system_vendor uptime_seconds " +

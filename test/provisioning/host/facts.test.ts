@@ -129,10 +129,12 @@ const server: Read = {
     }),
     ...below("/sys/class/net/wg0", { mtu: "1420\n", flags: "0x91\n", type: "65534\n" }),
     ...below("/sys/class/net/tun6", { mtu: "1480\n", type: "776\n" }),
+    "/sys/class/dmi/id/chassis_type": "10\n",
     ...below("/sys/class/net/ib0", { mtu: "2044\n", type: "32\n" }),
   },
   said: {
-    date,
+    date: `${date}nanoseconds=123456789\n`,
+    lvm: "lvm\nvgs,data,100.00,20.00,1,1\nlvs,home,80.00,data\npvs,/dev/sdb1,100.00,20.00,data\n",
     uname: "x86_64\n",
     id: "uid=1000(ann) gid=1001(ann) groups=1001(ann)\n",
     user: "ann:x:1000:1001:Ann,,,:/home/ann:/bin/bash\n",
