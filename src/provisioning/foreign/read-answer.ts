@@ -77,7 +77,7 @@ function withoutAnswer({ code, stdout, stderr }: Output): JsonObject {
   return {
     changed: false,
     failed: true,
-    msg: `the module gave no answer${last === "" ? "" : `: ${last}`}`,
+    msg: `MODULE FAILURE: the module gave no answer${last === "" ? "" : `: ${last}`}`,
     module_stdout: stdout,
     module_stderr: stderr,
     rc: code,

@@ -34,7 +34,7 @@ import {
 const args = defineArgs(
   {
     name: list(
-      "Packages: name, name=version, name/release, patterns with *; `*` with latest: all that are there.",
+      "Packages: name, name=version, name>=version, name/release, patterns with *; `*` with latest: all that are there.",
       {
         aliases: ["package", "pkg"],
       },

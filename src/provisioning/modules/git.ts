@@ -187,13 +187,24 @@ function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
         ? "there is no git on the host: install the package git"
         : `there is no program "${given.executable}" on the host`,
     );
-  if (state.isOccupied) return refuse(`"${dest}" holds something, but no checkout`);
+  if (state.isOccupied)
+    return refuse(
+      told(
+        `"${dest}" holds something, but no checkout`,
+        `fatal: destination path '${dest}' already exists and is not an empty directory.`,
+      ),
+    );
   if (state.isThere && !given.update) return nothing;
   if (!state.isThere && !given.clone) return nothing;
   if (state.refs === undefined) return refuse(noAnswer(state, repoOf(given).address));
   const target = targetOf(given, state.refs);
   if (target === undefined)
-    return refuse(`"${repoOf(given).address}" has no branch, tag or commit "${given.version}"`);
+    return refuse(
+      told(
+        `"${repoOf(given).address}" has no branch, tag or commit "${given.version}"`,
+        `Failed to checkout ${given.version}`,
+      ),
+    );
   const isRight =
     state.isThere && state.head.startsWith(target.commit) && state.url === repoOf(given).address;
   if (state.isDirty && !given.force) {

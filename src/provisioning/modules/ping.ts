@@ -3,6 +3,8 @@ import { defineArgs, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 
+const boom = "Exception: boom\n";
+
 export default defineModule({
   kind: "host",
   name: "ping",
@@ -15,5 +17,5 @@ export default defineModule({
   read: (answer) => answer,
   plan: (args) => (args.data === "crash" ? refuse("boom") : nothing),
   result: (_current, { failed }, args): JsonObject =>
-    failed ? { module_stdout: "", module_stderr: "Exception: boom\n" } : { ping: args.data },
+    failed ? { module_stdout: "", module_stderr: boom, exception: boom } : { ping: args.data },
 });

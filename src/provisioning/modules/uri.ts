@@ -28,6 +28,7 @@ import type { Answered, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { fileQuestion, planFile } from "../module-kit/plan-file.ts";
 import { askGuards, guardArgs, type Needless, readGuards } from "../module-kit/run-guards.ts";
+import { reprData } from "../python/repr.ts";
 import { multipart } from "./parts/multipart.ts";
 
 const args = defineArgs(
@@ -109,15 +110,20 @@ function bodyOf(given: UriArgs, context: ModuleContext, known: UriState | undefi
   return { bytes: bytesOf(typeof body === "string" ? body : pythonJson(body)), type: formType };
 }
 
-const formPairs = (body: JsonValue): [string, string][] => {
-  if (Array.isArray(body))
-    return body.map((pair: JsonValue) =>
-      Array.isArray(pair) ? [String(pair[0]), String(pair[1] ?? "")] : [String(pair), ""],
-    );
-  return Object.entries(isJsonObject(body) ? body : {}).flatMap(([name, value]) =>
-    Array.isArray(value) ? value.map((item: JsonValue) => [name, String(item)]) : [[name, String(value)]],
+/** As Python writes them: True, and nothing at all for None. */
+function formPairs(body: JsonValue): [string, string][] {
+  const pairs: readonly (readonly JsonValue[])[] = Array.isArray(body)
+    ? body.map((pair: JsonValue) => (Array.isArray(pair) ? pair : [pair, ""]))
+    : Object.entries(isJsonObject(body) ? body : {});
+  return pairs.flatMap(([name, value = ""]) =>
+    (Array.isArray(value) ? value : [value])
+      .filter((item: JsonValue) => item !== null)
+      .map((item: JsonValue): [string, string] => [
+        String(name),
+        typeof item === "string" ? item : reprData(item),
+      ]),
   );
-};
+}
 
 const sends = (given: UriArgs, context: ModuleContext): boolean => !context.check || isSafe(given.method);
 

@@ -42,7 +42,7 @@ describe("the answer of a module", () => {
       failed: true,
       rc: 1,
       exception: said,
-      msg: "the module gave no answer: ValueError: no",
+      msg: "MODULE FAILURE: the module gave no answer: ValueError: no",
     });
   });
 });

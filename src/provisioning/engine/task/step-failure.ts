@@ -51,7 +51,7 @@ export function failureWords(failure: ShownFailure, { rc }: JsonObject, last: Ta
   if (rc !== undefined) return wordsOfProgram(failure) ?? { msg: "non-zero return code" };
   if (last?.result.obstacle === "not valid")
     return { msg: "failed to validate", exit_status: last.result.code };
-  const words = (last && wordsOfObstacle(last)) ?? wordsOfTool(stderr);
+  const words = (last && wordsOfObstacle(last)) ?? wordsOfTool(stderr, failure.argv);
   return { msg: words ?? (stderr === "" ? message : `${message}: ${stderr}`) };
 }
 
@@ -81,7 +81,9 @@ function wordsOfProgram({ argv, code, stderr = "" }: ShownFailure): JsonObject |
 }
 
 /** Ansible's words for errors of apt-get, chown and chgrp. */
-function wordsOfTool(stderr: string): string | undefined {
+function wordsOfTool(stderr: string, argv: readonly string[] = []): string | undefined {
+  if (/^E: Packages were downgraded/m.test(stderr) && argv.at(-1)?.endsWith(".deb"))
+    return "A later version is already installed";
   const unknown = /^E: Unable to locate package (\S+)$/m.exec(stderr)?.[1];
   if (unknown !== undefined) return `No package matching '${unknown}' is available`;
   const [, kind, name] = /invalid (user|group): [‘']([^’']*)[’']/.exec(stderr) ?? [];

@@ -21,9 +21,11 @@ type Goal = "present" | "absent" | "latest" | "build-dep" | "fixed";
 export const goalOf = ({ state }: AptRequest): Goal =>
   state === "installed" ? "present" : state === "removed" ? "absent" : state;
 
-/** To apt-get, `*` would be every package that there is. */
-export const namesOf = ({ name = [] }: Named): readonly string[] =>
-  name.map((each) => each.trim()).filter((each) => each !== "" && each !== "*");
+/** To apt-get, `*` would be every package that there is. A least version says nothing of what is to be newest, or gone. */
+export const namesOf = ({ name = [], state }: Named): readonly string[] =>
+  name
+    .map((each) => (state === "present" || state === "installed" ? each : each.replace(/>=.*/, "")).trim())
+    .filter((each) => each !== "" && each !== "*");
 export const upgradesAll = ({ name = [], state }: Named): boolean => state === "latest" && name.includes("*");
 export const upgradeOf = (args: AptRequest): AptRequest["upgrade"] =>
   upgradesAll(args) ? "yes" : args.upgrade;
@@ -55,6 +57,13 @@ export function mainCommand(args: AptRequest): readonly string[] | undefined {
   if (goal === "fixed") return aptGet(["install", "--fix-broken"], names, args);
   if (names.length === 0)
     return args.autoremove ? aptGet(["autoremove"], [], { ...args, autoremove: false }) : undefined;
+  // "install" knows no least version. "satisfy" reads names as they stand in Depends.
+  if (names.some((name) => name.includes(">=")))
+    return aptGet(
+      ["satisfy"],
+      names.map((name) => name.replace(/\s*(>?=)\s*(.*)/, " ($1 $2)")),
+      args,
+    );
   // apt-get upgrades what is installed and named. "present" leaves it as it is.
   const keeps = goal === "present" && needsSimulation(args) && !names.some((name) => name.includes("="));
   const verbs = {
