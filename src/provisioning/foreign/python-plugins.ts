@@ -3,7 +3,7 @@
  * when an expression uses one, and does nothing but call them: names, variables and everything else are ours.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { type JsonObject, pythonJson } from "../../base/json.ts";
 import type { PluginAnswer, PluginCall, PluginKind, Plugins, VariablesWanted } from "../vars/plugins.ts";
@@ -58,7 +58,11 @@ interface Process {
 
 export class PythonPlugins implements Plugins {
   readonly #places: ForeignPlaces;
-  readonly #ownFilters = new Map<string, ReadonlySet<string>>();
+  readonly #own: Record<PluginKind, Map<string, ReadonlySet<string>>> = {
+    filter: new Map(),
+    test: new Map(),
+    lookup: new Map(),
+  };
   #process: Process | undefined;
 
   constructor(places: ForeignPlaces) {
@@ -82,11 +86,11 @@ export class PythonPlugins implements Plugins {
     return isAnsibles || [...beside, ...this.#places.plugins[kind]].some(hasPython);
   }
 
-  hasOwnFilter(name: string, near: readonly string[]): boolean {
+  hasOwn(kind: PluginKind, name: string, near: readonly string[]): boolean {
     if (this.#places.ansible === undefined) return false;
     return near.some((folder) => {
-      const names = this.#ownFilters.get(folder) ?? filtersIn(join(folder, "filter_plugins"));
-      this.#ownFilters.set(folder, names);
+      const names = this.#own[kind].get(folder) ?? namesIn(join(folder, `${kind}_plugins`), kind);
+      this.#own[kind].set(folder, names);
       return names.has(name);
     });
   }
@@ -179,11 +183,13 @@ function exchange({ port, signal }: Process, line: JsonObject): Said {
   return JSON.parse(receiveMessageOnPort(port)?.message as string) as Said;
 }
 
-/** By the look of the files, as nothing is started to find out: the names in what `def filters` returns. */
-function filtersIn(folder: string): ReadonlySet<string> {
+/** By the look of the files, as nothing is started to find out: the names in what `def filters` or `def tests` returns. */
+function namesIn(folder: string, kind: PluginKind): ReadonlySet<string> {
   const files = hasPython(folder) ? readdirSync(folder).filter((name) => name.endsWith(".py")) : [];
+  if (kind === "lookup") return new Set(files.map((name) => basename(name, ".py")));
   const tables = files.map(
-    (name) => /def filters\([^{]*\{([^}]*)/.exec(readFileSync(join(folder, name), "utf8"))?.[1] ?? "",
+    (name) =>
+      /def (?:filters|tests)\([^{]*\{([^}]*)/.exec(readFileSync(join(folder, name), "utf8"))?.[1] ?? "",
   );
   return new Set(tables.flatMap((table) => table.match(/(?<=['"])\w+(?=['"]\s*:)/g) ?? []));
 }

@@ -17,8 +17,8 @@ export interface InventoryHost {
   readonly vars: ReadonlyMap<string, Variable>;
   /** Direct groups, in order. */
   readonly groups: readonly string[];
-  /** The source that named it first: `inventory_file`. */
-  readonly file?: string;
+  /** The source that named it first: `inventory_file`. null: add_host did. */
+  readonly file?: string | null;
   /** Where it was named first; unknown of what a program printed. */
   readonly span?: Span | undefined;
 }

@@ -185,18 +185,11 @@ class Matcher {
   }
 
   #split(term: string): { readonly name: string; readonly subscript?: Subscript } {
-    const found = /^(.+)\[(?:(-?\d+)|(\d+)([:-])(\d*))\]$/.exec(term);
-    const [, name, index, first, separator, last] = found ?? [];
+    const found = /^(.+)\[(?:(-?\d+)|(\d+)[:-](\d*))\]$/.exec(term);
+    const [, name, index, first, last] = found ?? [];
     if (name === undefined) return { name: term };
     if (index !== undefined)
       return { name, subscript: { first: Number(index), last: undefined, isSlice: false } };
-    if (separator === "-") {
-      throw this.#error(
-        `"[${first}-${last}]" is no slice`,
-        "a slice is [first:last], both included",
-        `write "${name}[${first}:${last}]"`,
-      );
-    }
     const end = last === "" || last === undefined ? undefined : Number(last);
     return { name, subscript: { first: Number(first), last: end, isSlice: true } };
   }

@@ -50,10 +50,13 @@ function unknownWords(module: string, schema: z.ZodType, unknown: readonly strin
 export function invocationOf(schema: z.ZodType, given: JsonObject): JsonObject {
   const known = argumentsOf(schema);
   if (known === undefined) return { module_args: given };
-  const args = [...known].map(([name, info]): [string, JsonValue] => {
+  const args = [...known].flatMap(([name, info]) => {
     const spelling = [name, ...info.aliases].find((each) => given[each] !== undefined);
-    if (spelling === undefined) return [name, info.default ?? null];
-    return [name, info.secret === true ? "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" : (given[spelling] ?? null)];
+    const hidden = info.secret === true ? "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" : undefined;
+    const value = (spelling === undefined ? info.default : (hidden ?? given[spelling])) ?? null;
+    // Ansible tells an argument under the name that it was given by as well, and a command as _raw_params.
+    const names = [name, spelling ?? name, ...info.aliases.filter((alias) => alias === "_raw_params")];
+    return names.map((each): [string, JsonValue] => [each, value]);
   });
   return { module_args: Object.fromEntries(args) };
 }

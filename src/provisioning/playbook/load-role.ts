@@ -197,11 +197,12 @@ function partMap(
   });
 }
 
-/** `vars/main/` may be a folder: all its files, by name. */
+/** `vars/main/` may be a folder: all its files, by name, but for hidden ones and an editor's backups. */
 const filesBelow = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((name) => !/(?:^|\/)\.|~$/.test(name))
     .map((name) => join(folder, name))
-    .filter((file) => [".yml", ".yaml", ".json"].includes(extname(file)) && isFile(file))
+    .filter((file) => ["", ".yml", ".yaml", ".json"].includes(extname(file)) && isFile(file))
     .sort();
 
 /** `tasks_from` and where it is written. */

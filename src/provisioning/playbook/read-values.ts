@@ -199,12 +199,14 @@ const partOfTags = /(?:\{\{.*?\}\}|\{%.*?%\}|[^,])+/gs;
 
 /** As readNames; a comma within a template belongs to it. */
 export function readTags(node: SourceNode): Tag[] {
-  return readSeveral(node).flatMap((item) =>
-    (readText("tags", item).match(partOfTags) ?? [])
+  return readSeveral(node).flatMap((item) => {
+    // An alias of YAML puts one list of tags into another.
+    if (item.kind === "list") return readTags(item);
+    return (readText("tags", item).match(partOfTags) ?? [])
       .map((tag) => tag.trim())
       .filter((tag) => tag !== "")
-      .map((tag) => (/\{[{%]/.test(tag) ? textNode(tag, partSpan(item.span, tag)) : tag)),
-  );
+      .map((tag) => (/\{[{%]/.test(tag) ? textNode(tag, partSpan(item.span, tag)) : tag));
+  });
 }
 
 export function readConditions(what: string, node: SourceNode): Condition[] {

@@ -47,8 +47,8 @@ export interface VariablesWanted {
 export interface Plugins {
   /** Whether there may be such a plugin. Nothing is started to find out. */
   mayHave(kind: PluginKind, name: string, near: readonly string[]): boolean;
-  /** Whether a project has a filter of its own with this name: it counts before what is built in. */
-  hasOwnFilter(name: string, near: readonly string[]): boolean;
+  /** Whether a project has a plugin of its own with this name: it counts before what is built in. */
+  hasOwn(kind: PluginKind, name: string, near: readonly string[]): boolean;
   call(call: PluginCall): PluginAnswer;
   /** An object in JSON. Undefined if no plugin finds variables. */
   variables(wanted: VariablesWanted): PluginAnswer | undefined;

@@ -83,7 +83,7 @@ export interface TemplateFileRequest {
   readonly file: string;
   readonly language: "hbs" | "j2";
   /** Names that only this template sees (`ansible_managed`, `template_path`, …). */
-  readonly variables?: JsonObject;
+  readonly variables?: Readonly<Record<string, Value>>;
   /** How a .j2 is read, where the task departs from the usual. */
   readonly syntax?: TemplateOptions;
 }

@@ -2,10 +2,9 @@
 
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
-import type { JsonValue } from "../../base/json.ts";
 import { ownName } from "../../base/own-name.ts";
-import { pythonTime } from "../python/python-time.ts";
 import { makeDateTime } from "./expressions/date-time.ts";
+import type { Value } from "./expressions/value.ts";
 import type { TemplateSettings } from "./render-context.ts";
 
 export interface TemplatePlace {
@@ -18,7 +17,7 @@ export interface TemplatePlace {
 export function templateVariables(
   { given, path, dest }: TemplatePlace,
   settings: TemplateSettings | undefined,
-): Readonly<Record<string, JsonValue>> {
+): Readonly<Record<string, Value>> {
   const { mtimeMs } = statSync(path);
   const named = { file: given, host: hostname(), uid: ownName() };
   const managed = (settings?.managed ?? "Ansible managed").replace(
@@ -29,8 +28,8 @@ export function templateVariables(
     ansible_managed: makeDateTime(mtimeMs, false).format(managed),
     template_path: given,
     template_fullpath: path,
-    template_mtime: pythonTime(mtimeMs),
-    template_run_date: pythonTime(Date.now()),
+    template_mtime: makeDateTime(mtimeMs, false),
+    template_run_date: makeDateTime(Date.now(), false),
     template_host: named.host,
     template_uid: named.uid,
     template_destpath: dest ?? null,

@@ -60,7 +60,7 @@ const isOfWrittenList = ({ origin, madeOf }: Extract<Variable, { kind: "data" }>
   madeOf?.kind === "list" &&
   scalarsIn(madeOf).every(({ value, tag }) => tag === undefined && !isTemplate(String(value)));
 
-const scalarsIn = (node: SourceNode): readonly ScalarNode[] =>
+export const scalarsIn = (node: SourceNode): readonly ScalarNode[] =>
   node.kind === "scalar"
     ? [node]
     : (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).flatMap(scalarsIn);

@@ -33,6 +33,7 @@ const chosen: readonly (readonly [string, string])[] = [
   ["web[0]", "w1"],
   ["web[-1]", "w3"],
   ["web[1:2]", "w2 w3"],
+  ["web[0-1]", "w1 w2"],
   ["web[1:]", "w2 w3"],
   ["web[0:99]", "w1 w2 w3"],
   ["empty", ""],
@@ -55,7 +56,6 @@ const refused: readonly (readonly [string, string])[] = [
   ["W1", 'no host and no group "W1"'],
   ["x*", '"x*" matches no host'],
   ["w[1:3]x", '"w[1:3]x" matches no host'],
-  ["web[3-]", "is no slice"],
   ["web[9]", "beyond the end: there are 3 hosts"],
   ["~(", "is no regular expression"],
   ["@nowhere", "cannot be read (ENOENT)"],
@@ -82,7 +82,6 @@ describe("a pattern", () => {
   test.each([
     ["w[1:3]", 'write "w*"'],
     ["wbe[0]", 'write "web" or "wbe*"'],
-    ["web[1-2]", 'write "web[1:2]"'],
   ])("%j is answered with what to write", (pattern, fix) => {
     expect(() => matchPattern(pattern, inventory)).toThrow(expect.objectContaining({ fix }));
   });

@@ -200,7 +200,7 @@ describe("a role's specification", () => {
     ["bool", [true, 0, "Off", "1.0"], [2, "maybe"]],
     ["list", [[], "a,b", 1], [{}]],
     ["dict", [{}, "a=1", " {"], ["a", [], 1]],
-    ["path", ["/a"], [1]],
+    ["path", ["/a", 1], []],
     ["bytes", [1, "1.5 GB", "2k"], ["GB", "1x"]],
     ["bits", ["10Mb"], ["-1"]],
     ["raw", [{}, 1], []],

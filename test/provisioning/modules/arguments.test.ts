@@ -162,7 +162,7 @@ describe("the `msg` that conditions look for in a refused task", () => {
       key: text("x", { secret: true }),
     });
     expect(invocationOf(withSecret, { pkg: "a", key: "sesame" })).toEqual({
-      module_args: { name: "a", key: "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" },
+      module_args: { name: "a", pkg: "a", key: "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" },
     });
     expect(invocationOf(schema, { name: "a" })).toMatchObject({ module_args: { on: false, count: null } });
   });

@@ -155,11 +155,12 @@ function made<R>(makers: Readonly<Record<string, Make<R>>>, request: R, name: st
   return value === undefined ? undefined : dataVariable(value, "magic");
 }
 
-function sourceOf(run: RunState, host: HostState): string | undefined {
-  return (
-    run.inventory.hosts.get(host.name)?.file ?? run.inventory.sources.find((source) => !source.includes(","))
-  );
+/** None for a host of add_host; undefined for a localhost that no inventory names. */
+function sourceOf({ inventory }: RunState, host: HostState): string | null | undefined {
+  const listed = inventory.hosts.get(host.name);
+  if (listed === undefined) return undefined;
+  if (listed.file !== undefined) return listed.file;
+  return inventory.sources.find((source) => !source.includes(","));
 }
 
-const directoryOf = (file: string | undefined): string | undefined =>
-  file === undefined ? undefined : dirname(file);
+const directoryOf = (file: string | null | undefined) => (typeof file === "string" ? dirname(file) : file);

@@ -42,7 +42,7 @@ const grownHost = (
   joins: readonly string[],
   vars: ReadonlyMap<string, Variable>,
 ): InventoryHost => ({
-  ...old,
+  ...(old ?? { file: null }),
   name,
   vars: new Map([...(old?.vars ?? []), ...vars]),
   groups: [

@@ -1,11 +1,13 @@
 /** Effects of tasks on the run itself: variables, hosts, groups, facts, a pause, a line that is shown. */
 
 import { isDeepStrictEqual } from "node:util";
+import { ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { pythonTime } from "../../python/python-time.ts";
-import type { MapNode } from "../../source/node.ts";
+import type { MapNode, SourceNode } from "../../source/node.ts";
 import { toPlain } from "../../source/to-plain.ts";
+import { withInnerBraces } from "../../vars/inner-braces.ts";
 import { keepingTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
@@ -45,9 +47,12 @@ async function applyEffect(
   const { play, host } = work;
   const targets = targetsOf(work, outcome);
   switch (effect.effect) {
-    case "set-facts":
-      for (const target of targets) setFacts(target, effect, work.task.args.map);
+    case "set-facts": {
+      const written = work.task.args.map;
+      const facts = withInnerBraces(effect.facts, written, (node) => textIfAny(node, variables));
+      for (const target of targets) setFacts(target, { ...effect, facts }, written);
       return outcome;
+    }
     case "add-facts":
       for (const target of targets) {
         target.moduleFacts = { ...target.moduleFacts, ...bareNames(effect.facts) };
@@ -81,6 +86,15 @@ async function applyEffect(
       return belowVerbosity;
     case "meta":
       return outcome;
+  }
+}
+
+function textIfAny(node: SourceNode, variables: TaskVariables): string | undefined {
+  try {
+    return variables.text(node);
+  } catch (error) {
+    if (error instanceof ProvisionError) return undefined;
+    throw error;
   }
 }
 

@@ -21,6 +21,8 @@ import { emptyOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 export interface TaskJob {
   readonly jobId: string;
+  /** Where jobs leave their results, as it is written. */
+  readonly folder: string;
   readonly seconds: number;
   /** poll: 0. Nobody waits for it. */
   readonly isForgotten: boolean;
@@ -44,6 +46,7 @@ export function jobOf({ task, play }: TaskPoint, variables: TaskVariables): Task
   const isDetached = isForgotten && (isForeign || programs.has(module.name));
   return {
     jobId,
+    folder,
     seconds,
     isForgotten,
     isDetached,
@@ -117,9 +120,14 @@ export const asJob = (module: Module<unknown, unknown>): Module<unknown, unknown
 });
 
 /** The result that Ansible registers for a job that was waited for. */
-export function withJob(outcome: ModuleOutcome, { jobId, isForgotten }: TaskJob): ModuleOutcome {
+export function withJob(outcome: ModuleOutcome, { jobId, folder, isForgotten }: TaskJob): ModuleOutcome {
   if (isForgotten || !outcome.acted) return outcome;
-  const job = { ansible_job_id: jobId, started: 1, finished: outcome.timedOut ? 0 : 1 };
+  const job = {
+    ansible_job_id: jobId,
+    started: 1,
+    finished: outcome.timedOut ? 0 : 1,
+    results_file: `${folder}/${jobId}`,
+  };
   return { ...outcome, result: { ...outcome.result, ...job } };
 }
 

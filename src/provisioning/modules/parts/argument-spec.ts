@@ -88,7 +88,6 @@ const wants: Readonly<Record<string, string>> = {
   bool: "true or false",
   list: "a list",
   dict: "a mapping",
-  path: "a path",
   bytes: "a size such as 10M",
   bits: "a size such as 10Mb",
 };
@@ -112,7 +111,9 @@ const readers: Readonly<Record<string, Reader>> = {
       ? value
       : undefined,
   float: matching(/^\s*[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?\s*$/i),
-  bool: matching(/^\s*(y|yes|on|1|true|t|1\.0|n|no|off|0|false|f|0\.0)\s*$/i),
+  bool: (value) =>
+    /^\s*(y|yes|on|1|true|t|1\.0)\s*$/i.test(String(value)) ||
+    (/^\s*(n|no|off|0|false|f|0\.0)\s*$/i.test(String(value)) ? false : undefined),
   list: (value) =>
     Array.isArray(value)
       ? value
@@ -122,7 +123,6 @@ const readers: Readonly<Record<string, Reader>> = {
           ? undefined
           : [value],
   dict: (value) => (isJsonObject(value) || (isText(value) && /^\s*\{|=/.test(value)) ? value : undefined),
-  path: (value) => (isText(value) ? value : undefined),
   bytes: matching(/^\s*\d+(\.\d+)?\s*([kmgtpezy]b?|b)?\s*$/i),
   bits: matching(/^\s*\d+(\.\d+)?\s*([kmgtpezy]b?|b)?\s*$/i),
 };

@@ -16,7 +16,7 @@ import { setFilters } from "./filters/sets.ts";
 import { textFilters } from "./filters/text.ts";
 import { timeFilters } from "./filters/time.ts";
 import { valueFilters } from "./filters/values.ts";
-import { callForeign } from "./foreign.ts";
+import { callForeign, isProjectsOwn } from "./foreign.ts";
 import { limitText } from "./limit-size.ts";
 import type { Filter, Invocation, Test } from "./runtime.ts";
 import { hostTests } from "./tests/results.ts";
@@ -73,8 +73,7 @@ const withInput = (input: Value, { args, kwargs }: CallArgs): CallArgs => ({
 
 export function callFilter(input: Value, call: Invocation): Value {
   const name = shortName(call.name);
-  const { plugins, searchPath } = call.runtime.context;
-  const filter = plugins?.hasOwnFilter(call.name, searchPath) === true ? undefined : ownEntry(filters, name);
+  const filter = isProjectsOwn("filter", call.name, call.runtime) ? undefined : ownEntry(filters, name);
   if (filter === undefined && isOldTest(name)) return callTest(input, call);
   if (filter === undefined) {
     const made = callForeign("filter", call.name, withInput(input, call), call.runtime);
@@ -89,7 +88,7 @@ export function callFilter(input: Value, call: Invocation): Value {
 
 export function callTest(input: Value, call: Invocation): boolean {
   const name = shortName(call.name);
-  const test = ownEntry(tests, name);
+  const test = isProjectsOwn("test", call.name, call.runtime) ? undefined : ownEntry(tests, name);
   if (test === undefined) {
     const said = callForeign("test", call.name, withInput(input, call), call.runtime);
     if (said === undefined) throw unknownName("test", name, Object.keys(tests));

@@ -110,7 +110,7 @@ class DateTime extends PyObject {
       case "strptime":
         return parseDateTime(String(first), String(second));
       case "date":
-        return this.format("%Y-%m-%d");
+        return writtenTime(this.format("%Y-%m-%d"));
       case "time":
         return this.format("%H:%M:%S");
       default:

@@ -8,6 +8,9 @@ import { parsePythonJson } from "./parse-json.ts";
 import type { Runtime } from "./runtime.ts";
 import { type CallArgs, Fault, toData, Undefined, type Value } from "./value.ts";
 
+export const isProjectsOwn = (kind: PluginKind, name: string, { context }: Runtime): boolean =>
+  context.plugins?.hasOwn(kind, name, context.searchPath) === true;
+
 /** Undefined if nobody has one of that name. */
 export function callForeign(
   kind: PluginKind,
@@ -31,7 +34,12 @@ export function callForeign(
   if ("unknown" in answer) return undefined;
   if ("problem" in answer && missing !== undefined && answer.raised?.includes("Undefined"))
     throw missing.fault();
-  if ("problem" in answer) throw new Fault(`the ${kind} "${name}" failed: ${answer.problem}`);
+  if ("problem" in answer) {
+    const { problem, raised = "" } = answer;
+    // What a plugin raises on purpose is registered in its own words.
+    const says = raised.startsWith("Ansible") ? problem.slice(`${raised}: `.length) : undefined;
+    throw new Fault(`the ${kind} "${name}" failed: ${problem}`, undefined, { says });
+  }
   if (!("json" in answer)) throw new Error("a plugin wants what it was given");
   return parsePythonJson(answer.json);
 }

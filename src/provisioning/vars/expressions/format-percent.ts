@@ -77,7 +77,9 @@ function formatOne(kind: string, value: Value, flags: string, precision: number 
     case "x":
     case "X":
     case "o":
-      return sign(based(kind, wholeNumber(value, kind), flags, precision));
+      return sign(
+        based(kind, typeof value === "bigint" ? value : wholeNumber(value, kind), flags, precision),
+      );
     case "c":
       return typeof value === "string" ? value : String.fromCodePoint(wholeNumber(value, kind));
     case "e":
@@ -93,8 +95,8 @@ function formatOne(kind: string, value: Value, flags: string, precision: number 
   }
 }
 
-function based(kind: string, value: number, flags: string, precision: number | undefined): string {
-  const digits = zeroPad(Math.abs(value).toString(kind === "o" ? 8 : 16), precision);
+function based(kind: string, value: number | bigint, flags: string, precision: number | undefined): string {
+  const digits = zeroPad((value < 0 ? -value : value).toString(kind === "o" ? 8 : 16), precision);
   const prefix = flags.includes("#") ? `0${kind.toLowerCase()}` : "";
   const text = `${value < 0 ? "-" : ""}${prefix}${digits}`;
   return kind === "X" ? text.toUpperCase() : text;

@@ -98,7 +98,10 @@ function formatNumber(value: Value, type: string | undefined, precision: number 
   const number = isNumeric(value) ? toNumber(value) : 0;
   const bases: Readonly<Record<string, number>> = { b: 2, o: 8, x: 16, X: 16 };
   const base = type === undefined ? undefined : bases[type];
-  if (base !== undefined) return type === "X" ? number.toString(base).toUpperCase() : number.toString(base);
+  if (base !== undefined) {
+    const digits = (typeof value === "bigint" ? value : number).toString(base);
+    return type === "X" ? digits.toUpperCase() : digits;
+  }
   if (type === undefined && precision === undefined) return isFloat(value) ? reprFloat(number) : str(value);
   if (type === "d") return isFloat(value) ? bad(type, value) : str(value);
   if (type === "c") return String.fromCodePoint(number);

@@ -2,7 +2,7 @@
 
 import { ownEntry } from "../../../base/own-entry.ts";
 import { unknownName } from "./fault.ts";
-import { callForeign } from "./foreign.ts";
+import { callForeign, isProjectsOwn } from "./foreign.ts";
 import type { Lookup, LookupCall } from "./lookup-types.ts";
 import { controllerLookups } from "./lookups/controller.ts";
 import { filetree } from "./lookups/filetree.ts";
@@ -27,7 +27,7 @@ export const shortLookup = (name: string): string =>
 
 export function runLookup(name: string, call: LookupCall): readonly Value[] {
   const short = shortLookup(name);
-  const lookup = ownEntry(lookups, short);
+  const lookup = isProjectsOwn("lookup", name, call.renderer) ? undefined : ownEntry(lookups, short);
   if (lookup === undefined) return foreignLookup(name, call);
   if (!pure.has(short)) call.renderer.markImpure(`lookup("${short}")`);
   return lookup(call);

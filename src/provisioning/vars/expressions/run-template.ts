@@ -110,6 +110,9 @@ class Runner {
   }
 
   template(template: Template): void {
+    const own = new Map<string, Value>();
+    for (const name of this.#blocks.bodies.keys()) own.set(name, this.#blockAsMacro(name, 0));
+    if (own.size > 0) this.#evaluation.locals.set("self", new TemplateModule(own));
     const extending = template.body.find((statement) => statement.type === "extends");
     if (extending === undefined) {
       this.run(template.body);
@@ -322,15 +325,18 @@ class Runner {
     if (found === undefined) return;
     const locals = found.evaluation.locals.inner();
     for (const [key, value] of this.#evaluation.locals.own()) locals.set(key, value);
-    locals.set(
-      "super",
-      new Macro("super", () => {
+    locals.set("super", this.#blockAsMacro(name, level + 1));
+    new Runner({ ...found.evaluation, locals }, this.#host, this.#output, this.#blocks).run(found.body);
+  }
+
+  #blockAsMacro(name: string, level: number): Macro {
+    return new Macro(name, () =>
+      this.#deeper("block", () => {
         const output = new Output();
-        this.#into(output).#block(name, level + 1);
+        this.#into(output).#block(name, level);
         return output.text();
       }),
     );
-    new Runner({ ...found.evaluation, locals }, this.#host, this.#output, this.#blocks).run(found.body);
   }
 
   #otherFile(

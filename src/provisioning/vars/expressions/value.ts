@@ -133,7 +133,10 @@ export class Undefined {
   readonly cause: Fault | undefined;
   /** Of an inline `if` without `else`: counts as nothing where others are an error. */
   readonly isBlank: boolean;
+  /** See Fault. */
+  readonly says: string | undefined;
   constructor(fields: {
+    says?: string;
     blank?: boolean;
     of: Missing["of"];
     name: string;
@@ -143,6 +146,7 @@ export class Undefined {
     at: number;
     cause?: Fault | undefined;
   }) {
+    this.says = fields.says;
     this.cause = fields.cause;
     this.isBlank = fields.blank ?? false;
     this.of = fields.of;
@@ -155,7 +159,7 @@ export class Undefined {
   fault(): Fault {
     if (this.cause !== undefined) return this.cause;
     const { of, name, owner } = this;
-    return new Fault(this.message, this.at, { fix: this.fix, missing: { of, name, owner } });
+    return new Fault(this.message, this.at, { fix: this.fix, missing: { of, name, owner }, says: this.says });
   }
 }
 

@@ -106,7 +106,11 @@ const items2dict: Filter = (input, call) => {
         isMapping(item) || (isList(item) && isInt(field)) ? itemOf(item, field, 0) : undefined,
       );
       if (key === undefined || value === undefined || key instanceof Undefined || value instanceof Undefined)
-        throw new Fault(`items2dict wants items with ${repr(fields[0])} and ${repr(fields[1])}`);
+        throw new Fault(
+          isMapping(item)
+            ? `items2dict requires each dictionary in the list to contain the keys ${repr(fields[0])} and ${repr(fields[1])}`
+            : `items2dict requires a list of dictionaries, and ${aTypeName(item)} is in it`,
+        );
       return [key, value];
     }),
   );

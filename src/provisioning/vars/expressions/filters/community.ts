@@ -4,7 +4,7 @@ import { parseCsv } from "../csv.ts";
 import { iterate } from "../members.ts";
 import { asText, type Filter, flagOf, parameters, textOf } from "../runtime.ts";
 import { compareLoose } from "../tests/version.ts";
-import { str } from "../text.ts";
+import { repr, str } from "../text.ts";
 import { aTypeName, Dict, Fault, isList, isMapping, mappingGet, type Value } from "../value.ts";
 import { collectionFilters } from "./collections.ts";
 
@@ -47,9 +47,12 @@ export const communityFilters: Readonly<Record<string, Filter>> = {
   groupby_as_dict: (input, call) => {
     const key = textOf(parameters(call, ["attribute"], 1)[0], "");
     const made = new Dict();
-    for (const item of iterate(input)) {
-      const name = memberOf(item, key, call.name);
-      if (made.has(name)) throw new Fault(`two items have the ${key} "${str(name)}"`);
+    if (!isList(input)) throw new Fault("Input is not a sequence");
+    for (const [at, item] of input.entries()) {
+      if (!isMapping(item)) throw new Fault(`Sequence element #${at} is not a mapping`);
+      const name = mappingGet(item, key);
+      if (name === undefined) throw new Fault(`Attribute not contained in element #${at} of sequence`);
+      if (made.has(name)) throw new Fault(`Multiple sequence entries have attribute value ${repr(name)}`);
       made.set(name, item);
     }
     return made;
@@ -58,6 +61,10 @@ export const communityFilters: Readonly<Record<string, Filter>> = {
   counter: (input) => {
     if (typeof input !== "string" && !isList(input))
       throw new Fault(`Argument for community.general.counter must be a sequence, not ${aTypeName(input)}`);
+    if (iterate(input).some(isMapping))
+      throw new Fault(
+        "community.general.counter needs a sequence with hashable elements, and a dict is none",
+      );
     const made = new Dict();
     for (const item of iterate(input)) made.set(item, Number(made.get(item) ?? 0) + 1);
     return made;

@@ -49,7 +49,7 @@ const urlsplit: Filter = (input, call) => {
   ]);
   if (query === undefined || query === "") return parts;
   const found = parts.get(query);
-  if (found === undefined) throw new Fault(`urlsplit knows no part ${str(query)}`);
+  if (found === undefined) throw new Fault(`urlsplit: unknown URL component: ${str(query)}`);
   return found;
 };
 

@@ -1,5 +1,5 @@
 /** Filters about a value as such: default, types, conversion. */
-import { negate } from "../arithmetic.ts";
+import { fromBigInt, negate } from "../arithmetic.ts";
 import { equals, truth } from "../compare.ts";
 import { numberValue } from "../lexer.ts";
 import { expressionLimits } from "../limits.ts";
@@ -67,12 +67,16 @@ function parseWhole(input: string, base: number): Value | undefined {
   const digits = named === radix ? written.slice(2) : written;
   if (digits.length > expressionLimits.integerDigits) return undefined;
   if (digits !== "" && [...digits].every((digit) => Number.parseInt(digit, radix) >= 0)) {
-    const value = radix === 10 ? numberValue(digits) : Number.parseInt(digits, radix);
+    const value = radix === 10 ? numberValue(digits) : fromBigInt(wholeIn(digits, radix));
     return sign === "-" ? negate(value) : value;
   }
   const fraction = parseFloatText(text);
   return fraction === undefined || !Number.isFinite(fraction) ? undefined : Math.trunc(fraction) + 0;
 }
+/** Exactly: `host | hash('md5') | int(base=16) % 60` is how playbooks spread their jobs over the hour. */
+const wholeIn = (digits: string, radix: number): bigint =>
+  [...digits].reduce((sum, digit) => sum * BigInt(radix) + BigInt(Number.parseInt(digit, radix)), 0n);
+
 function parseFloatText(input: string): number | undefined {
   const text = input.trim().replaceAll("_", "").toLowerCase();
   const special = /^([-+]?)(inf|infinity|nan)$/.exec(text);

@@ -1,5 +1,6 @@
 /** Tests of values: types, comparisons, numbers, text, lists. */
 import { isVaultText } from "../../../source/readable-text.ts";
+import { binary } from "../arithmetic.ts";
 import { compare, contains, equals, truth } from "../compare.ts";
 import { exec, regexOf } from "../filters/regex.ts";
 import { iterate } from "../members.ts";
@@ -32,11 +33,10 @@ const ge = ordering(">=", (order) => order >= 0);
 const eq: Test = (input, call) => equals(input, other(call));
 const ne: Test = (input, call) => !equals(input, other(call));
 
-function whole(input: Value, name: string): number {
+function leaves(input: Value, name: string, by: Value, rest: number): boolean {
   if (!isNumeric(input)) throw new Fault(`${name} wants a number, and ${aTypeName(input)} was given`);
-  return toNumber(input);
+  return equals(binary("%", input, by), rest);
 }
-const modulo = (value: number, by: number): number => ((value % by) + by) % by;
 
 const isIterable = (input: Value): boolean =>
   typeof input === "string" ||
@@ -107,12 +107,12 @@ export const valueTests: Readonly<Record<string, Test>> = {
   callable: (input) => input instanceof PyObject && input.keys() === undefined,
   sameas: (input, call) => input === other(call),
   escaped: () => false,
-  odd: (input) => modulo(whole(input, "odd"), 2) === 1,
-  even: (input) => modulo(whole(input, "even"), 2) === 0,
+  odd: (input) => leaves(input, "odd", 2, 1),
+  even: (input) => leaves(input, "even", 2, 0),
   divisibleby: (input, call) => {
     const [by] = parameters(call, ["num"], 1);
     if (numberOf(by, 0) === 0) throw new Fault("a division by zero");
-    return modulo(whole(input, "divisibleby"), numberOf(by, 1)) === 0;
+    return leaves(input, "divisibleby", numberOf(by, 1), 0);
   },
   eq,
   equalto: eq,

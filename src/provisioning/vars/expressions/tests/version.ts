@@ -15,7 +15,7 @@ export const versionTest: Test = (input, call) => {
   const compareBy = ownEntry(comparers, kind);
   if (compareBy === undefined)
     throw new Fault(`version knows the types ${Object.keys(comparers).join(", ")}, not "${kind}"`);
-  if (asText(input) === "") throw new Fault("an empty text is no version");
+  if (asText(input) === "" || asText(wanted ?? "") === "") throw new Fault("an empty text is no version");
   const order = compareBy(asText(input), asText(wanted ?? ""));
   const holds = Object.hasOwn(operators, textOf(operator, "eq"))
     ? operators[textOf(operator, "eq")]
@@ -91,6 +91,25 @@ function compareNumbers(a: readonly number[], b: readonly number[]): number {
   return 0;
 }
 
+const pep440 =
+  /^v?(?:(?<epoch>\d+)!)?(?<release>\d+(?:\.\d+)*)(?:[-_.]?(?<stage>a|alpha|b|beta|c|rc|pre|preview)[-_.]?(?<pre>\d*))?(?:-(?<bare>\d+)|[-_.]?(?:post|rev|r)[-_.]?(?<post>\d*))?(?:[-_.]?dev[-_.]?(?<dev>\d*))?(?:\+[\w.-]+)?$/;
+const last = Number.MAX_SAFE_INTEGER;
+
+/** Its epoch and release, and what follows them, as numbers in Python's order: dev, a, b, rc, the release, post. */
+function pythonVersion(version: string): readonly [number[], number[]] {
+  const found = pep440.exec(version.trim().toLowerCase())?.groups;
+  if (found === undefined) throw new Fault(`"${version}" is no version of that kind`);
+  const { epoch = 0, release = "", stage, pre = 0, bare, post = bare, dev } = found;
+  const withoutStage = dev !== undefined && post === undefined ? -1 : last;
+  const rank = stage === undefined ? withoutStage : /^a/.test(stage) ? 0 : /^b/.test(stage) ? 1 : 2;
+  return [[epoch, ...release.split(".")].map(Number), [rank, pre, post ?? -1, dev ?? last].map(Number)];
+}
+
+function comparePython(a: string, b: string): number {
+  const [[left, leftEnd], [right, rightEnd]] = [pythonVersion(a), pythonVersion(b)];
+  return compareNumbers(left, right) || compareNumbers(leftEnd, rightEnd);
+}
+
 const comparers: Readonly<Record<string, (a: string, b: string) => number>> = {
   loose: compareLoose,
   strict: (a, b) => {
@@ -100,5 +119,5 @@ const comparers: Readonly<Record<string, (a: string, b: string) => number>> = {
   },
   semver: compareSemantic,
   semantic: compareSemantic,
-  pep440: compareSemantic,
+  pep440: comparePython,
 };

@@ -1,0 +1,41 @@
+/**
+ * `set_fact: {dir: "{{ given | default('{{ base }}/logs') }}"}`. Braces do not nest, but Ansible renders what set_fact
+ * has set once more, and playbooks rely on it. Here only those braces are rendered that the task itself has within
+ * others: what a host said stays data.
+ */
+import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import type { ScalarNode, SourceNode } from "../source/node.ts";
+import { scalarsIn } from "./written-text.ts";
+
+/** `render` gives undefined for braces that are no template of ours, like Docker's `{{.Id}}`: they stay. */
+export function withInnerBraces(
+  facts: JsonObject,
+  written: SourceNode,
+  render: (node: ScalarNode) => string | undefined,
+): JsonObject {
+  const inner = new Map(scalarsIn(written).flatMap(innerBraces));
+  if (inner.size === 0) return facts;
+  const members = (map: JsonObject): JsonObject =>
+    Object.fromEntries(Object.entries(map).map(([name, member]) => [name, fill(member)]));
+  const fill = (each: JsonValue): JsonValue => {
+    if (Array.isArray(each)) return each.map(fill);
+    if (isJsonObject(each)) return members(each);
+    if (typeof each !== "string") return each;
+    return each.replace(/\{\{[^{}]*\}\}/g, (braces) => {
+      const node = inner.get(braces);
+      return (node && render(node)) ?? braces;
+    });
+  };
+  return members(facts);
+}
+
+function innerBraces(node: ScalarNode): [string, ScalarNode][] {
+  if (typeof node.value !== "string" || node.tag !== undefined) return [];
+  const found: [string, ScalarNode][] = [];
+  let isWithin = false;
+  for (const [part] of node.value.matchAll(/\{\{[^{}]*\}\}|\{\{|\}\}/g)) {
+    if (part.length === 2) isWithin = part === "{{";
+    else if (isWithin) found.push([part, { ...node, value: part }]);
+  }
+  return found;
+}
