@@ -1,6 +1,7 @@
 /** Findings between two answers: which host is blamed, and which command is given. */
 import { describe, expect, test } from "vitest";
 import type { FileSystem, HostDetails, HostReport } from "../../../src/cluster/operations/cluster-report.ts";
+import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import { listed } from "../../../src/cluster/operations/finding.ts";
 import { isInLoop } from "../../../src/cluster/operations/findings/crash-loop.ts";
 import { hasLeft } from "../../../src/cluster/operations/findings/left.ts";
@@ -334,4 +335,15 @@ test.each<[readonly (readonly [string, boolean])[], boolean]>([
 
 test("four names are listed, and more are counted", () => {
   expect([listed([..."abcd"]), listed([..."abcde"])]).toEqual(["a, b, c, d", "a, b, c, d and 1 more"]);
+});
+
+test.each([
+  [["m1"], 0],
+  [["m1", "m2"], 1],
+])("where %j are all hosts and all are off, the way to them is doubted %i times", (asked, times) => {
+  const report = reportOf({ hosts: { m1: "off", m2: "off" } });
+  const hosts = report.hosts.filter(({ host }) => asked.includes(host));
+  expect(
+    diagnose({ ...report, hosts }, String).filter(({ kind }) => kind === "all-unreachable"),
+  ).toHaveLength(times);
 });

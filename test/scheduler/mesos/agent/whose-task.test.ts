@@ -1,0 +1,61 @@
+/** As whom and with which words a command task runs. The host's accounts and the sandbox are played. */
+import { afterEach, expect, test, vi } from "vitest";
+import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
+import {
+  type ContainerSurroundings,
+  commandWays,
+} from "../../../../src/scheduler/mesos/agent/command-container.ts";
+import type { Preparation } from "../../../../src/scheduler/mesos/agent/run-container.ts";
+import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
+import type { CommandInfo } from "../../../../src/scheduler/mesos/protocol/task.ts";
+
+vi.mock("../../../../src/scheduler/mesos/agent/sandbox.ts", () => ({ makeSandbox: () => undefined }));
+vi.mock("../../../../src/scheduler/mesos/agent/fetcher.ts", () => ({ fetchAll: async () => undefined }));
+vi.mock("../../../../src/scheduler/mesos/daemon/account-names.ts", () => ({
+  findAccount: (name: string) =>
+    name === "stranger" ? undefined : { name, uid: 7, gid: 7, home: `/home/${name}` },
+}));
+afterEach(() => void vi.restoreAllMocks());
+
+async function prepared(command: CommandInfo, { user = "", switchUser = true, uid = 0 } = {}) {
+  vi.spyOn(process as { getuid(): number }, "getuid").mockReturnValue(uid);
+  const takeBackPorts = vi.fn();
+  const around = {
+    switchUser,
+    takeBackPorts,
+    runFolder: String,
+    environment: () => ({ endpoint: "h:5051" }),
+  } as unknown as ContainerSurroundings;
+  const resources = parseResources("ports:[5-7,9-9]").toWire();
+  const task = { directory: "/s", info: { task_id: { value: "t" }, command, resources } } as AgentTask;
+  const preparation = { task, framework: { name: "f", user } } as Preparation;
+  return {
+    ...(await commandWays(around, undefined).prepare(preparation)),
+    freed: takeBackPorts.mock.lastCall?.[0],
+  };
+}
+
+test.each<[string | undefined, object, string | undefined]>([
+  ["ann", { user: "bob" }, "ann"],
+  [undefined, { user: "bob" }, "bob"],
+  [undefined, {}, undefined],
+  ["root", { user: "bob" }, undefined],
+  ["ann", { switchUser: false }, undefined],
+  ["ann", { uid: 1000 }, undefined],
+])("a task that asks for %s, of a framework and agent with %j, runs as %s", async (user, others, name) => {
+  const { account, env } = await prepared({ value: "x", user }, others);
+  expect([account?.uid, env.USER]).toEqual([name && 7, name]);
+});
+
+test("one that asks for a stranger never runs as the agent", async () => {
+  await expect(prepared({ value: "x", user: "stranger" })).rejects.toThrow(
+    "Failed to get user information for 'stranger'",
+  );
+});
+
+test.each<[CommandInfo, string[]]>([
+  [{ value: "a | b", arguments: ["c"] }, ["/bin/sh", "-c", "a | b"]],
+  [{ value: "/bin/a", shell: false, arguments: ["a", "-v"] }, ["/bin/a", "-v"]],
+])("%j runs as %j, once each of its ports is free", async (command, argv) => {
+  expect(await prepared(command)).toMatchObject({ argv, freed: [5, 6, 7, 9] });
+});
