@@ -81,3 +81,25 @@ test.each([
     expect(await host.run("unarchive", args)).toMatchObject({ changed: false, fail: undefined });
   },
 );
+
+test.each([
+  ["tar", ["tar", "-cf"], []],
+  ["tar", ["tar", "-cf"], ["--no-same-owner"]],
+  ["zip", ["python3", "-m", "zipfile", "-c"], []],
+])(
+  "the names of a %s and of its folder are neither commands nor patterns (%j %j)",
+  async (kind, [program = "", ...words], extra_opts) => {
+    const folder = folderWith(["own", "other"]);
+    const pack = (name: string, member: string) =>
+      execFileSync(program, [...words, join(folder, `${name}.${kind}`), member], { cwd: folder });
+    pack("x", "other");
+    for (const name of ["[x]", "a b\\n", "$(echo x)"]) {
+      const [src, dest] = [join(folder, `${name}.${kind}`), join(folder, name)];
+      pack(name, "own");
+      mkdirSync(dest);
+      const args = { src, dest, remote_src: true, list_files: true, extra_opts };
+      expect(await host.run("unarchive", args)).toMatchObject({ changed: true, result: { files: ["own"] } });
+      expect(await host.run("unarchive", args)).toMatchObject({ changed: false, fail: undefined });
+    }
+  },
+);

@@ -71,6 +71,9 @@ const topFoldersSh = `sed -n 's|^\\([^./][^/]*\\)/.*|\\1|p' | sort -u`;
 export const compareSh = `${memberSh}
 f=$1 d=$2 o=$3 g=$4 m=$5 x=$6 z=$7; shift 7; w=; [ "$1" != --list ] || { w=1; shift; }
 [ -f "$f" ] || { echo verdict missing; exit 0; }
+[ -r "$f" ] || { echo verdict unreadable; exit 0; }
+# To unzip the archive's name is a pattern, and to tar one with a colon is of another host.
+exec 5<"$f"; f=/proc/self/fd/5
 k=tar; case $(head -c 2 -- "$f") in PK) k=zip;; esac; echo "kind $k"
 echo "packed $(head -c 4 -- "$f" | od -An -tx1 | tr -d ' \\n')"
 if [ $k = zip ]; then
@@ -78,7 +81,7 @@ if [ $k = zip ]; then
   l=$(eval "unzip -Z1 \\"\\$f\\" $z") || { echo verdict unreadable; exit 0; }
 else
   command -v tar >/dev/null || { echo verdict no-tar; exit 0; }
-  [ -z "$x" ] || { ${isGnuSh} && l=$(eval "tar --show-transformed-names $x -tf "$f" "$@"" 2>/dev/null); } || x=
+  [ -z "$x" ] || { ${isGnuSh} && l=$(eval "tar --show-transformed-names $x"' -tf "$f" "$@"' 2>/dev/null); } || x=
   [ -n "$x" ] || l=$(tar -tf "$f" "$@") || { echo verdict unreadable; exit 0; }
 fi
 escapes=; [ $k = tar ] && ${isGnuSh} && escapes=1
@@ -90,7 +93,7 @@ if [ -n "$escapes" ]; then
   { [ -z "$o" ] && [ "$(id -u)" = 0 ]; } || s="$s|Uid differs"
   { [ -z "$g" ] && [ "$(id -u)" = 0 ]; } || s="$s|Gid differs"
   { [ -z "$m" ] && [ "$(id -u)" = 0 ]; } || s="$s|Mode differs"
-  eval "LC_ALL=C tar $x -df "$f" -C "$d" "$@"" 2>&1 | grep -Ev "$s" | grep -q . && { echo verdict differs; exit 0; }
+  (cd -- "$d" && eval "LC_ALL=C tar $x"' -df "$f" "$@"') 2>&1 | grep -Ev "$s" | grep -q . && { echo verdict differs; exit 0; }
 else
   printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
     */) [ -d "$d/$n" ] || exit 1;;

@@ -8,7 +8,9 @@ const unpackTimeoutMs = 600_000;
 function unpackerOf(file: string): ((folder: string) => readonly string[]) | undefined {
   if (/\.(tar(\.(gz|bz2|xz))?|tgz|tbz2|txz)$/.test(file))
     return (folder) => ["tar", "-xf", file, "-C", folder];
-  return file.endsWith(".zip") ? (folder) => ["unzip", "-o", "-q", file, "-d", folder] : undefined;
+  // To unzip the name is a pattern: [x].zip would be x.zip.
+  const exactly = file.replace(/[[*?]/g, "[$&]");
+  return file.endsWith(".zip") ? (folder) => ["unzip", "-o", "-q", exactly, "-d", folder] : undefined;
 }
 
 /** `tool` says where the sandbox is, and who writes there. `isFirst`: nothing was fetched into it before. */

@@ -44,6 +44,7 @@ describe("unpacking", () => {
       `tar -xf ./a.${end} -C .`,
     ]),
     ["zip", "unzip -o -q ./a.zip -d ."],
+    ["[x]*.zip", "unzip -o -q ./a.[[]x][*].zip -d ."],
     ["gz", "gzip -dkf ./a.gz"],
     ["tar.txt", ""],
   ])("a .%s", async (end, command) => {
