@@ -1,5 +1,5 @@
 /** How the values of marathon-lb's labels are read. Each gives undefined for what could not stand in a haproxy.cfg. */
-import { realpathSync, statSync } from "node:fs";
+import { realpathSync, statfsSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
 
@@ -34,6 +34,8 @@ const filePath = /^(\/(?!\.\.?(\/|$))[\w.-]{1,255})+$/;
 const maxFileBytes = 1024 * 1024;
 /** The host's own key, and that of the cluster's authority: an app that showed them would pass for a master. */
 const hostSecret = /^\/etc\/provision\/(?!front\/)/;
+/** What is there for HAProxy is not what the bridge sees: /proc/self is each process's own. */
+const ofProcesses = /^\/(proc|dev\/fd)\//;
 
 /** What HAProxy adds to a certificate's name, for the other files that it opens with it. */
 const endings = ["", ".rsa", ".ecdsa", ".dsa"].flatMap((kind) =>
@@ -44,11 +46,13 @@ const endings = ["", ".rsa", ".ecdsa", ".dsa"].flatMap((kind) =>
 function isSound(file: string): boolean {
   const found = statSync(file, { throwIfNoEntry: false });
   if (found === undefined) return true;
+  // The kernel's own files pass for empty ones: /proc/kmsg is waited for, and a pagemap has terabytes.
+  if (found.size === 0 && statfsSync(file).blocks === 0) return false;
   return found.isFile() && found.size <= maxFileBytes && !hostSecret.test(realpathSync(file));
 }
 
 export function readFile(value: string): string | undefined {
-  if (!filePath.test(value) || hostSecret.test(value)) return undefined;
+  if (!filePath.test(value) || hostSecret.test(value) || ofProcesses.test(value)) return undefined;
   try {
     return endings.every((ending) => isSound(value + ending)) ? value : undefined;
   } catch {

@@ -37,6 +37,14 @@ test.each([".key", ".ocsp", ".rsa", ".ecdsa.issuer"])(
   },
 );
 
+test("nor is it one of the kernel's, which pass for empty files and have no end", () => {
+  const folder = mkdtempSync(join(tmpdir(), "provision-kernel-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  symlinkSync("/proc/self/pagemap", join(folder, "a.pem"));
+  const paths = [join(folder, "a.pem"), "/proc/kmsg", "/proc/self/fd/999", "/dev/fd/999"];
+  expect(paths.filter(readFile)).toEqual([]);
+});
+
 test("an app cannot show the certificates by which the cluster's hosts know each other", () => {
   const paths = ["tls/host.pem", "authority.pem", "front/shop.pem"].map((path) => `/etc/provision/${path}`);
   expect(paths.map(readFile)).toEqual([undefined, undefined, "/etc/provision/front/shop.pem"]);
