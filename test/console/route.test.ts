@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { linkTo, linkToApp, placeOf } from "../../src/console/ui/route.ts";
+import { idInPath, linkTo, linkToApp, placeOf } from "../../src/console/ui/route.ts";
 
 test.each([
   ["", [], {}],
@@ -16,4 +16,8 @@ test("links lead to places, without what is not set", () => {
   expect(linkTo(["apps"], { search: "", state: "" })).toBe("#/apps");
   expect(linkTo(["app", "a/b"], { search: "", tab: "x y" })).toBe("#/app/a%2Fb?tab=x+y");
   expect(placeOf(linkToApp("/shop/web")).parts).toEqual(["app", "shop", "web"]);
+});
+
+test("an id from the address stays in the path of a request", () => {
+  expect(idInPath("/shop/web?force=true#")).toBe("/shop/web%3Fforce%3Dtrue%23");
 });

@@ -10,7 +10,7 @@ import { Instances } from "./instances.tsx";
 import { Id, Lost, State } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { App, Deployment, FailedDeployment, Info, Queue } from "./marathon.ts";
-import { linkTo, linkToApp, type Place } from "./route.ts";
+import { idInPath, linkTo, linkToApp, type Place } from "./route.ts";
 import { useShell } from "./shell.tsx";
 import { megabytes, plural } from "./text.ts";
 import { replacePlace } from "./use-place.ts";
@@ -21,7 +21,7 @@ const tabs = ["instances", "logs", "history", "configuration", "versions"] as co
 
 export function AppPage({ place, marathon }: { place: Place; marathon: string }) {
   const id = `/${place.parts.slice(1).join("/").replace(/^\/+/, "")}`;
-  const path = `${marathon}/v2/apps${id}`;
+  const path = `${marathon}/v2/apps${idInPath(id)}`;
   const live = useLive<{ readonly app: App }>(`${path}?embed=app.waitsFor`);
   const queue = useLive<Queue>(`${marathon}/v2/queue?embed=lastUnusedOffers`);
   const deployments = useLive<readonly Deployment[]>(`${marathon}/v2/deployments`);
@@ -29,7 +29,7 @@ export function AppPage({ place, marathon }: { place: Place; marathon: string })
   const info = useLive<Info>(`${marathon}/v2/info`, 10_000);
   const isGone = live.error instanceof RequestRefused && live.error.status === 404;
   const group = useLive<{ readonly id?: string }>(
-    isGone ? `${marathon}/v2/groups${id}?embed=group.groups` : undefined,
+    isGone ? `${marathon}/v2/groups${idInPath(id)}?embed=group.groups` : undefined,
     10_000,
   );
   const isGroup = isGone && group.value?.id === id;

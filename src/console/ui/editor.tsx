@@ -9,7 +9,7 @@ import { JsonView } from "./json-view.tsx";
 import { Ago, Lost } from "./kit.tsx";
 import { readAgain, useLive } from "./live.ts";
 import type { App } from "./marathon.ts";
-import { linkTo, linkToApp, type Place } from "./route.ts";
+import { idInPath, linkTo, linkToApp, type Place } from "./route.ts";
 import { useShell } from "./shell.tsx";
 
 export function NewAppPage({ marathon }: { marathon: string }) {
@@ -23,7 +23,7 @@ export function NewAppPage({ marathon }: { marathon: string }) {
 
 export function EditAppPage({ place, marathon }: { place: Place; marathon: string }) {
   const id = `/${place.parts.slice(1).join("/")}`;
-  const live = useLive<{ readonly app: App }>(`${marathon}/v2/apps${id}`, 5_000);
+  const live = useLive<{ readonly app: App }>(`${marathon}/v2/apps${idInPath(id)}`, 5_000);
   const first = useRef<App | undefined>(undefined);
   // What was read before this page was opened may be old.
   const openedAt = useRef(Date.now());
@@ -91,14 +91,16 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
     try {
       if (id !== undefined && !isOvertaken) {
         // What the page knows is seconds old, and nobody's change is undone without the warning.
-        const now = await call<{ readonly app: App }>(`${marathon}/v2/apps${id}`).catch(() => undefined);
+        const now = await call<{ readonly app: App }>(`${marathon}/v2/apps${idInPath(id)}`).catch(
+          () => undefined,
+        );
         if (isOther(now?.app)) return setLastRead(now?.app);
       }
       const said = String(parsed.definition.id ?? "");
       const [path, method] =
         id === undefined
           ? [force ? "?force=true" : "", "POST"]
-          : [`${id}?partialUpdate=false&force=${force}`, "PUT"];
+          : [`${idInPath(id)}?partialUpdate=false&force=${force}`, "PUT"];
       await call(`${marathon}/v2/apps${path}`, method, parsed.definition, (warnings) =>
         tell("It is saved, but not all of it:", warnings),
       );

@@ -1,7 +1,9 @@
 /** What happened to an app and to each of its instances, the newest first. */
+
 import { Ago, Empty, Id, Table } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { Happening } from "./marathon.ts";
+import { idInPath } from "./route.ts";
 
 const columns = [
   { name: "Ago" },
@@ -11,7 +13,9 @@ const columns = [
 ];
 
 export function History({ id, marathon }: { id: string; marathon: string }) {
-  const { value, error } = useLive<{ readonly history: readonly Happening[] }>(`${marathon}/v2/history${id}`);
+  const { value, error } = useLive<{ readonly history: readonly Happening[] }>(
+    `${marathon}/v2/history${idInPath(id)}`,
+  );
   if (value === undefined) return <Empty>{error?.message ?? "…"}</Empty>;
   if (value.history.length === 0) return <Empty>Nothing has happened since this Marathon leads.</Empty>;
   const rows = value.history.map(({ timestamp, text, taskId, host }, index) => ({

@@ -33,3 +33,6 @@ export function linkTo(parts: readonly string[], query: Readonly<Record<string, 
 
 export const linkToApp = (id: string, query: Readonly<Record<string, string>> = {}): string =>
   linkTo(["app", ...id.split("/").filter(Boolean)], query);
+
+/** An id as the end of a request's path. One from the address is anybody's: a `?` or `#` in it would name another app. */
+export const idInPath = (id: string): string => id.split("/").map(encodeURIComponent).join("/");
