@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -24,9 +24,9 @@ function archive(): Buffer {
   return readFileSync(join(folder, "serve.tar.gz"));
 }
 
-const start = (): Promise<RunningStandalone> =>
+const start = (workDir = join(folder, "work")): Promise<RunningStandalone> =>
   runStandalone({
-    workDir: join(folder, "work"),
+    workDir,
     ports: { master: 0, agent: 0, marathon: 0 },
     resources: "cpus:4;mem:1024;disk:1024;ports:[21000-21100]",
     log: () => undefined,
@@ -133,4 +133,14 @@ describe("a standalone cluster", () => {
     });
     await expect(other).rejects.toMatchObject({ code: "port-in-use" });
   });
+});
+
+test("state is not taken from a folder that others write to", async () => {
+  const theirs = mkdtempSync(join(folder, "theirs-"));
+  chmodSync(theirs, 0o1777);
+  await expect(start(theirs)).rejects.toMatchObject({ code: "bad-flag" });
+  if (process.getuid?.() !== 0) return;
+  chmodSync(theirs, 0o700);
+  chownSync(theirs, 65534, 65534);
+  await expect(start(theirs)).rejects.toMatchObject({ code: "bad-flag" });
 });
