@@ -39,12 +39,19 @@ export function systemProblem(error: unknown): ProvisionError | undefined {
   if (!(error instanceof Error) || !("syscall" in error) || !("code" in error)) return undefined;
   const { code = "", syscall = "", path } = error as NodeJS.ErrnoException;
   const what = syscall.startsWith("spawn") ? "start" : (actions[syscall] ?? syscall);
+  const missing = code === "ENOENT" ? whyMissing(syscall, path ?? "") : undefined;
   return new ProvisionError({
     code: "system-error",
     action: path === undefined ? what : `${what} "${path}"`,
-    state: syscall.startsWith("spawn") && code === "ENOENT" ? "it is not installed" : reasonOf(error),
+    state: missing ?? reasonOf(error),
     fix: fixes[code],
   });
+}
+
+function whyMissing(syscall: string, path: string): string | undefined {
+  if (syscall.startsWith("spawn")) return "it is not installed";
+  // Node lists such a name with this character in it, and then finds no file by that.
+  return path.includes("\ufffd") ? "its name is no UTF-8, and has to be changed" : undefined;
 }
 
 const actions: Readonly<Record<string, string>> = {

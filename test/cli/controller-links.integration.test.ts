@@ -41,6 +41,20 @@ ln -s ../closed/new new; ln -s own to-own; ln -s circle circle; mkfifo fifo; ech
     expect(closed()).toBe(untouched);
   });
 
+  test.each([
+    ["ln -s /dev/zero own/a", "socket or device"],
+    [`touch "own/$(printf '\\377')"`, "no UTF-8"],
+  ])("what `%s` leaves in a folder fails the task that copies it, and no other", async (script, why) => {
+    sh(`cd his; ${script}`);
+    const tasks = "{copy: {src: his/own/, dest: copied}, ignore_errors: true}, {ping: {}}";
+    expect(await run(tasks)).toMatchObject({ code: 0, text: expect.stringContaining(why) });
+  });
+
+  test("a FIFO in a folder of variables is passed over", async () => {
+    sh("mkdir -p group_vars/all; mkfifo group_vars/all/a.yml");
+    expect(await run("{include_vars: {dir: group_vars/all}}")).toMatchObject({ code: 0 });
+  });
+
   test("fetch has no name to be guessed, and follows our links, and his to what is his", async () => {
     const places = ["his/got", "his/to-own/a/got", "his/to-own/a/again", "ours/got"];
     const { code } = await run(`{fetch: {src: page, dest: "{{ item }}", flat: true}, loop: [${places}]}`);

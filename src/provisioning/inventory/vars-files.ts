@@ -76,8 +76,9 @@ function filesBelow(folder: string, depth: number): readonly string[] {
   return names.sort(byCode).flatMap((name) => {
     const path = join(folder, name);
     const ending = extname(name);
-    if (statSync(path).isDirectory()) return ending === "" ? filesBelow(path, depth + 1) : [];
-    return endings.some((each) => each === ending) ? [path] : [];
+    const stat = statSync(path);
+    if (stat.isDirectory()) return ending === "" ? filesBelow(path, depth + 1) : [];
+    return stat.isFile() && endings.some((each) => each === ending) ? [path] : [];
   });
 }
 

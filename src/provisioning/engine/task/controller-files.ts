@@ -206,19 +206,19 @@ function readFile(path: string, search: FileSearch): SourceAnswer {
 
 /** A vault is read whole, however large: what is sent is its opened text. */
 function readAnew(path: string, stat: Stats, opening: Opening): SourceAnswer {
-  refuseFifo(path, stat);
+  refuseEndless(path, stat);
   if (stat.size > limits.inlineBytes && !isOpenedVault(path, opening)) return readLarge(path, stat);
   const bytes = opened(path, opening);
   return { kind: "file", bytes, sha256: sha256(bytes), mode: stat.mode & 0o7777 };
 }
 
-/** To open one is to wait, deaf to Ctrl-C. */
-function refuseFifo(path: string, stat: Stats): void {
-  if (stat.isFIFO())
+/** To open a FIFO is to wait, and a device may have no end: both deaf to Ctrl-C. /dev/null stands for an empty file. */
+function refuseEndless(path: string, stat: Stats): void {
+  if (stat.isFIFO() || (!stat.isFile() && realpathSync(path) !== "/dev/null"))
     throw new ProvisionError({
       code: "bad-argument",
       action: `read "${path}"`,
-      state: "it is a FIFO on the controller, and a file is wanted",
+      state: `it is a ${stat.isFIFO() ? "FIFO" : "socket or device"} on the controller, and a file is wanted`,
     });
 }
 
@@ -282,7 +282,7 @@ function readTree(root: string, keepLinks: boolean, opening: Opening): TreeEntry
         entries.push({ path, mode, entry: { type: "directory" } });
         visit(full, `${path}/`, above);
       } else {
-        refuseFifo(full, stat);
+        refuseEndless(full, stat);
         entries.push({ path, mode, entry: treeFile(full, stat.size, opening) });
       }
     }

@@ -122,7 +122,7 @@ function filesBelow(dir: string, depth: number, seen = new Set<string>()): reado
   const isFolder = (path: string) => statSync(path).isDirectory();
   const inner = depth === 1 ? [] : paths.filter(isFolder);
   return [
-    ...paths.filter((path) => !isFolder(path)),
+    ...paths.filter((path) => statSync(path).isFile()),
     ...inner.flatMap((path) => filesBelow(path, depth - 1, seen)),
   ];
 }

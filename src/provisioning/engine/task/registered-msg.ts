@@ -1,6 +1,7 @@
 /** The `msg` that a failure registers, in the words that conditions of playbooks look for: they are Ansible's. */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
+import { systemProblem } from "../../../base/system-error.ts";
 import { Fault, type Missing } from "../../vars/expressions/fault.ts";
 
 /** An error of which Ansible says something else. */
@@ -25,7 +26,9 @@ export class BadSource extends ToldError {}
 export function readingSource<T>(read: () => T, registers?: (words: string) => JsonObject): T {
   try {
     return read();
-  } catch (error) {
+  } catch (thrown) {
+    // A file that cannot be read fails its task, not the run.
+    const error = systemProblem(thrown) ?? thrown;
     if (!(error instanceof ProvisionError)) throw error;
     const msg = wordsOf(error);
     throw new BadSource(error, msg, registers?.(msg ?? error.message));
