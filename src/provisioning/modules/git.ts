@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import type { Refusal } from "../../base/refusal.ts";
+import { shellQuote } from "../../base/shell-quote.ts";
 import type { ScriptAnswer } from "../host/question.ts";
 import { safeTreesSh } from "../host/safe-trees.ts";
 import type { Env, Step } from "../host/step.ts";
@@ -160,7 +161,7 @@ function sshCommand(given: GitArgs, context: ModuleContext): string {
   const options = [
     ...(given.key_file === undefined
       ? []
-      : ["-i", `'${hostPath(given.key_file, context)}'`, "-o", "IdentitiesOnly=yes"]),
+      : ["-i", shellQuote(hostPath(given.key_file, context)), "-o", "IdentitiesOnly=yes"]),
     ...(given.accept_hostkey ? ["-o", "StrictHostKeyChecking=no"] : []),
     ...(given.accept_newhostkey ? ["-o", "StrictHostKeyChecking=accept-new"] : []),
     ...(given.ssh_opts === undefined ? [] : [given.ssh_opts]),
