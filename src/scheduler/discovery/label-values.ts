@@ -1,7 +1,9 @@
 /** How the values of marathon-lb's labels are read. Each gives undefined for what could not stand in a haproxy.cfg. */
-import { realpathSync, statfsSync, statSync } from "node:fs";
+import { lstatSync, realpathSync, statfsSync, statSync } from "node:fs";
 import { isIP } from "node:net";
+import { dirname } from "node:path";
 import { domainToASCII } from "node:url";
+import { isOurs } from "../../base/named-place.ts";
 
 export interface Paths {
   readonly ignoresCase: boolean;
@@ -30,7 +32,7 @@ const matching =
 export const readPath = matching(path);
 export const readBalance = matching(balance);
 
-const filePath = /^(\/(?!\.\.?(\/|$))[\w.-]{1,255})+$/;
+const filePath = /^(\/(?!\.\.?(\/|$))[\w.-]{1,255}){1,16}$/;
 const maxFileBytes = 1024 * 1024;
 /** The host's own key, and that of the cluster's authority: an app that showed them would pass for a master. */
 const hostSecret = /^\/etc\/provision\/(?!front\/)/;
@@ -42,19 +44,33 @@ const endings = ["", ".rsa", ".ecdsa", ".dsa"].flatMap((kind) =>
   ["", ".key", ".ocsp", ".issuer", ".sctl"].map((part) => kind + part),
 );
 
+const [writableByAll, sticky] = [0o002, 0o1000];
+
+/**
+ * Whether no other user, as a task is, can put something else there between our look and HAProxy's. In a folder like /tmp
+ * he cannot replace what is ours: `holdsOurs` says so of the next one on the way.
+ */
+function isClosed(folder: string, holdsOurs = false): boolean {
+  const { uid = 0, mode = 0 } = statSync(folder, { throwIfNoEntry: false }) ?? {};
+  if (!isOurs(uid) || (mode & writableByAll && !(mode & sticky && holdsOurs))) return false;
+  const entry = lstatSync(folder, { throwIfNoEntry: false });
+  return dirname(folder) === folder || isClosed(dirname(folder), entry !== undefined && isOurs(entry.uid));
+}
+
 /** HAProxy reads it to its end, which a pipe or a device may never have. One that is missing here is HAProxy's to refuse. */
 function isSound(file: string): boolean {
   const found = statSync(file, { throwIfNoEntry: false });
   if (found === undefined) return true;
   // The kernel's own files pass for empty ones: /proc/kmsg is waited for, and a pagemap has terabytes.
   if (found.size === 0 && statfsSync(file).blocks === 0) return false;
-  return found.isFile() && found.size <= maxFileBytes && !hostSecret.test(realpathSync(file));
+  const real = realpathSync(file);
+  return found.isFile() && found.size <= maxFileBytes && !hostSecret.test(real) && isClosed(dirname(real));
 }
 
 export function readFile(value: string): string | undefined {
   if (!filePath.test(value) || hostSecret.test(value) || ofProcesses.test(value)) return undefined;
   try {
-    return endings.every((ending) => isSound(value + ending)) ? value : undefined;
+    return isClosed(dirname(value)) && endings.every((ending) => isSound(value + ending)) ? value : undefined;
   } catch {
     // Links in a circle, or a path that is too long: no file, and no reason to serve nobody.
     return undefined;

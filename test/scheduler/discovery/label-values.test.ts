@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -43,6 +43,28 @@ test("nor is it one of the kernel's, which pass for empty files and have no end"
   symlinkSync("/proc/self/pagemap", join(folder, "a.pem"));
   const paths = [join(folder, "a.pem"), "/proc/kmsg", "/proc/self/fd/999", "/dev/fd/999"];
   expect(paths.filter(readFile)).toEqual([]);
+});
+
+test("nor one that a task could swap for such a file after it was looked at", () => {
+  const folder = mkdtempSync(join(tmpdir(), "provision-swap-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const name of ["closed", "open", "open/below", "his"]) {
+    mkdirSync(join(folder, name));
+    writeFileSync(join(folder, name, "a.pem"), "x");
+  }
+  chmodSync(join(folder, "open"), 0o777);
+  symlinkSync("../open/a.pem", join(folder, "closed/link.pem"));
+  const isRoot = process.getuid?.() === 0;
+  if (isRoot) chownSync(join(folder, "his"), 65_534, 65_534);
+  const within = [
+    "closed/a.pem",
+    "closed/link.pem",
+    "open/a.pem",
+    "open/below/a.pem",
+    ...(isRoot ? ["his/a.pem"] : []),
+  ];
+  const paths = [...within.map((path) => join(folder, path)), "/tmp/a.pem", "/tmp/not-there-yet/a.pem"];
+  expect(paths.filter(readFile)).toEqual([join(folder, "closed/a.pem")]);
 });
 
 test("an app cannot show the certificates by which the cluster's hosts know each other", () => {
