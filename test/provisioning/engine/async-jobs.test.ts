@@ -11,7 +11,7 @@ import {
 type Outcome = Parameters<typeof withJob>[0] & Parameters<typeof forgotten>[1];
 const outcome = (more: object = {}) =>
   ({ acted: true, changed: true, failed: false, result: { rc: 0 }, ...more }) as unknown as Outcome;
-const job = (isForgotten: boolean) => ({ jobId: "j", isForgotten }) as TaskJob;
+const job = (isForgotten: boolean) => ({ jobId: "j", folder: "/jobs", isForgotten }) as TaskJob;
 const newPlay = () => ({ run: { endedJobs: new Map() } }) as Parameters<typeof forgotten>[0];
 const status = (play: ReturnType<typeof newPlay>, mode = "status") =>
   endedJobOf(play, { module: { name: "async_status" }, args: { jid: "j", mode } } as Parameters<
@@ -19,8 +19,8 @@ const status = (play: ReturnType<typeof newPlay>, mode = "status") =>
   >[1]);
 
 test.each([
-  [{}, false, { ansible_job_id: "j", started: 1, finished: 1 }],
-  [{ timedOut: true }, false, { ansible_job_id: "j", started: 1, finished: 0 }],
+  [{}, false, { ansible_job_id: "j", results_file: "/jobs/j", started: 1, finished: 1 }],
+  [{ timedOut: true }, false, { ansible_job_id: "j", results_file: "/jobs/j", started: 1, finished: 0 }],
   [{ acted: false }, false, {}],
   [{}, true, {}],
 ])("a job that ended with %j (forgotten: %s) adds %j to its result", (more, isForgotten, added) => {
