@@ -53,6 +53,16 @@ async function linesOf(more: Partial<AppLogRequest> = {}): Promise<readonly stri
   return found;
 }
 
+test.each([
+  ["/mall", ["mall_db.a", "mall_www.b", "mall_www.v2.c"]],
+  ["/mall/", ["mall_db.a", "mall_www.b", "mall_www.v2.c"]],
+  ["/mall/www", ["mall_www.b"]],
+])("%s means an app, or all apps of a group, and none whose name begins alike", async (app, meant) => {
+  const ids = ["mall_db.a", "mall_www.b", "mall_www.v2.c", "mallet.d"];
+  state = { frameworks: [{ executors: ids.map((id) => instance(id, "x\n")) }] };
+  expect(await linesOf({ apps: [app] })).toEqual(meant.map((id) => `s1 ${id} stdout: x`));
+});
+
 test("living instances are read, and the last that ended; of each the last lines", async () => {
   const ended = [1, 2, 3, 4].map((n) => instance(`shop_www.old${n}`, `end ${n}\n`));
   state = {

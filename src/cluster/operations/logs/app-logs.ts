@@ -5,6 +5,7 @@
 import { z } from "zod";
 import { pause } from "../../../base/timers.ts";
 import type { HttpAnswer } from "../../../provisioning/host/question.ts";
+import { appOfInstance } from "../../../scheduler/marathon/model/instance.ts";
 import { readJsonAnswer } from "../look/read-json-answer.ts";
 import type { LogLine } from "./log-line.ts";
 
@@ -12,7 +13,7 @@ export interface AppLogRequest {
   readonly host: string;
   /** Asks the host's agent. */
   readonly ask: (path: string) => Promise<HttpAnswer>;
-  /** "/shop/www" */
+  /** "/shop/www", or a group: "/shop". */
   readonly apps: readonly string[];
   /** Of each file, its last ones; undefined for as much as is read at once. */
   readonly lines: number | undefined;
@@ -42,7 +43,7 @@ const pollMs = 1_000;
 const partBytes = 65_536;
 /** On average: output without line ends is not read back to its beginning. */
 const mostBytesOfLine = 16_384;
-/** Ended instances, the newest: an app that flaps leaves hundreds. */
+/** Ended instances of each app, the newest: an app that flaps leaves hundreds. */
 const keptEnded = 3;
 
 export interface FileState {
@@ -71,12 +72,14 @@ async function sandboxesOf({ ask, apps, knownSandboxes }: AppLogRequest): Promis
   const state = readJsonAnswer(stateSchema, answer);
   if (state === undefined)
     throw new Error(`mesos-slave does not answer: ${answer.failure ?? `HTTP ${answer.status}`}`);
-  const prefixes = apps.map((app) => `${app.slice(1).replaceAll("/", "_")}.`);
-  const isMeant = ({ id }: { readonly id: string }): boolean =>
-    prefixes.some((prefix) => id.startsWith(prefix));
+  const isMeant = ({ id }: Sandbox): boolean =>
+    apps.some((app) => `${appOfInstance(id)}/`.startsWith(app.replace(/\/?$/, "/")));
   const frameworks = [...state.completed_frameworks, ...state.frameworks];
   const ended = frameworks.flatMap((framework) => framework.completed_executors).filter(isMeant);
-  return [...ended.slice(-keptEnded), ...frameworks.flatMap(({ executors }) => executors).filter(isMeant)];
+  const lastEnded = [...Map.groupBy(ended, ({ id }) => appOfInstance(id)).values()].flatMap((ofApp) =>
+    ofApp.slice(-keptEnded),
+  );
+  return [...lastEnded, ...frameworks.flatMap(({ executors }) => executors).filter(isMeant)];
 }
 
 interface Reading {
