@@ -155,11 +155,11 @@ const addressOf = (hosts: RehearsalHosts, name: string | undefined): string => {
 };
 
 /** Gets `provision/hello` onto every slave. */
-async function loadHelloImage(request: RehearsalRequest, hosts: RehearsalHosts): Promise<void> {
+async function loadHelloImage(request: RehearsalRequest, sources: readonly string[]): Promise<void> {
   const archive = join(stateFolder(request.id), "hello-image.tar");
   await runProgram("docker", ["save", "--output", archive, `${helloImage}:latest`]);
   const loaded = await request.runPlaybook({
-    inventories: inventories(request, hosts),
+    inventories: sources,
     playbooks: [join(packageRoot, "src", "cluster", "rehearsal", "playbooks", "load-hello.yml")],
     extraVars: { hello_archive: archive },
   });
@@ -171,7 +171,7 @@ async function deploy(
   hosts: RehearsalHosts,
   { marathon }: OpenCluster,
 ): Promise<void> {
-  await loadHelloImage(request, hosts);
+  await loadHelloImage(request, inventories(request, hosts));
   const master = addressOf(hosts, request.masters[0]);
   request.say(`posting the app "www" to Marathon, through ssh`);
   const started = performance.now();
@@ -246,15 +246,14 @@ async function addSlave(
   const added = join(stateFolder(request.id), "added.ini");
   await writeFile(added, `[mesos_slaves]\n${name}\n`);
   const before = await resourcesOf(mesos);
-  const result = await request.runPlaybook({
-    inventories: [request.inventory, added, hosts.inventoryFile],
-    playbooks: [request.playbook],
-  });
+  const grown = [request.inventory, added, hosts.inventoryFile];
+  const result = await request.runPlaybook({ inventories: grown, playbooks: [request.playbook] });
   succeeded("provision the added host", result);
   refuseChanges(
     "leave the other hosts as they are",
     result.changes.filter(({ host, role }) => host !== name && role !== "firewall"),
   );
+  await loadHelloImage(request, grown);
   // It may call itself otherwise (mesos_hostname).
   const signs = [`"${name}"`, `@${addressOf(hosts, name)}:`];
   await fetchUntil(
