@@ -11,6 +11,7 @@ import { firewallFindings } from "./findings/firewall.ts";
 import { formerMasterFindings, withoutFormerMasters } from "./findings/former-masters.ts";
 import { haproxyFindings } from "./findings/haproxy.ts";
 import { hostFindings } from "./findings/hosts.ts";
+import { journalFindings } from "./findings/journal.ts";
 import { hasLeft, leftFindings } from "./findings/left.ts";
 import { mesosFindings } from "./findings/mesos.ts";
 import { networkFindings } from "./findings/network.ts";
@@ -49,6 +50,7 @@ export function diagnose(
     ...appFindings(around),
     ...routingFindings(around),
     ...backupFindings(around),
+    ...journalFindings(around),
     ...owedFindings(around, playbook),
   ].filter(({ host }) => host === undefined || !left.includes(host));
   const all = [...leftFindings(around), ...found];

@@ -21,6 +21,24 @@ test("a backup that failed is told with the words of its last try", () => {
   expect(look({}).details.failedBackup).toBeUndefined();
 });
 
+test("a master that is a slave too makes nothing missing on the other masters", () => {
+  const { hosts, slaves, ...rest } = reportOf({});
+  const ofSlave = hosts.find(({ host }) => host === "s1")?.services ?? [];
+  const mixed = hosts.map((each) =>
+    each.host === "m3" ? { ...each, services: [...each.services, ...ofSlave] } : each,
+  );
+  const found = diagnose({ ...rest, hosts: mixed, slaves: [...slaves, "m3"] }, (command) => command);
+  expect(found.map(({ kind }) => kind)).not.toContain("service-missing");
+});
+
+test.each(["stopped", "frozen"])("a journald that is %s is told", (state) => {
+  const { journald } = look({ journald: state }).details;
+  expect(diagnosed({ hosts: { m1: { details: { journald } } } })).toMatchObject([
+    { kind: "logs-lost", what: `journald on m1 is ${state}` },
+  ]);
+  expect(look({ journald: "" }).details.journald).toBeUndefined();
+});
+
 test.each([
   [60, [{ kind: "app-unserved", hosts: ["m1"], since: ago(60) }]],
   [5, []],

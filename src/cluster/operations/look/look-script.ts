@@ -68,6 +68,7 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
       networkScript,
       killsScript,
       backupScript,
+      journaldScript,
       haproxyScript,
       containersScript,
       namesScript(names, slaveNames),
@@ -243,6 +244,12 @@ grep -aE ' Out of memory: Killed| killed by the OOM killer'`;
 const backupScript = `
 if [ -e /etc/systemd/system/timers.target.wants/provision-backup.timer ] && timeout 2 systemctl -q is-failed provision-backup.service; then
   m backup-failed; timeout 2 journalctl -q --no-pager -n 20 -o short-unix -u provision-backup.service 2>/dev/null
+fi`;
+
+const journaldScript = `
+m journald; p=$(timeout 2 systemctl show --value --property=MainPID systemd-journald.service 2>/dev/null)
+if [ "$p" = 0 ]; then echo stopped
+elif read -r s 2>/dev/null <"/proc/$p/stat"; then case \${s##*) } in T*) echo frozen ;; esac
 fi`;
 
 /** Where one takes too long, it is the last that is told of. */
