@@ -71,7 +71,7 @@ async function takeOut(
   await refuseIfNeeded(prepared, hosts, { options, io });
   const stop = (): Promise<number> => reportRun(prepared, options, io);
   if (prepared.request.check) return await stop();
-  const code = await withDrainedSlaves(prepared, io, { stop, comeBack: false });
+  const code = await withDrainedSlaves(prepared, io, { stop, afterwards: "gone" });
   if (code === exitCodes.fine) io.stderr(`${nextStep(prepared, hosts)}\n`);
   return code;
 }

@@ -17,19 +17,22 @@ const patienceMs = 120_000;
 /** From a slave's start until Mesos has it. */
 const returnMs = 30_000;
 
+/** What slaves are to Mesos once `stop` has ended well. */
+type Afterwards = "offered" | "drained" | "gone";
+
 /**
- * Lets `stop` go on when nothing runs on the slaves any more, and tells Mesos afterwards whether they come back. Who
+ * Lets `stop` go on when nothing runs on the slaves any more, and tells Mesos afterwards what becomes of them. Who
  * stops all slaves means it: there is no elsewhere then.
  */
 export async function withDrainedSlaves(
   prepared: Prepared,
   io: CliIo,
-  { stop, comeBack }: { readonly stop: () => Promise<number>; readonly comeBack: boolean },
+  { stop, afterwards }: { readonly stop: () => Promise<number>; readonly afterwards: Afterwards },
 ): Promise<number> {
   const { slaves, hosts } = slavesOf(prepared);
   if (hosts.length === 0) return await stop();
   if (hosts.length === slaves.length) {
-    io.stderr(`no slave is left to take over: ${tasksStay(comeBack)}\n`);
+    io.stderr(`no slave is left to take over: ${tasksStay(afterwards !== "gone")}\n`);
     return await stop();
   }
   const cluster = await openFrom(prepared, io);
@@ -47,8 +50,8 @@ export async function withDrainedSlaves(
       code = await stop();
       return code;
     } finally {
-      if (comeBack || code !== exitCodes.fine) await drained.offerAgain();
-      else await drained.markGone();
+      if (afterwards === "offered" || code !== exitCodes.fine) await drained.offerAgain();
+      else if (afterwards === "gone") await drained.markGone();
     }
   } finally {
     await cluster.close();
@@ -61,7 +64,7 @@ const tasksStay = (comeBack: boolean): string =>
     comeBack ? "provision start mesos-slave takes them up again" : "They end with their host"
   }`;
 
-/** After `start` a slave gets tasks, also where a `stop` that was killed left it drained. */
+/** After `start` a slave gets tasks, also where `stop docker`, or a `stop` that was killed, left it drained. */
 export async function offerStarted(prepared: Prepared, io: CliIo): Promise<void> {
   const { hosts } = slavesOf(prepared);
   const say = (line: string): void => io.stderr(`${stripControls(line)}\n`);

@@ -6,6 +6,7 @@ import { findBackupProgram } from "./backup.ts";
 import { clusterPlaybook, withVars } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, parseOptions } from "./parse-options.ts";
+import { patienceOf } from "./patience.ts";
 import { prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
 import {
@@ -16,6 +17,7 @@ import {
   variableOptions,
 } from "./run-options.ts";
 import { showHelp } from "./show-help.ts";
+import { sparingLeft } from "./spare-left.ts";
 import { readFileBytes } from "./vault-files.ts";
 import { whileLocked } from "./while-locked.ts";
 
@@ -50,11 +52,22 @@ export async function restoreCommand(argv: readonly string[], io: CliIo): Promis
     playbooks: (load) => [load(clusterPlaybook(io, "restore"))],
   });
   io.stderr(`${file}: ${describeBackup(backup)}\n`);
-  const request = withVars(prepared.request, {
-    backup_file: resolve(io.cwd, file),
-    find_backup_program: findBackupProgram,
+  const action = `restore ${file}`;
+  return await whileLocked(prepared, { what: action, options, io }, async ({ taken, io }) => {
+    await taken;
+    const patience = patienceOf(options);
+    const staying = await sparingLeft(prepared, { action, hosts: "mesos_masters", patience, io });
+    const request = withVars(staying.request, {
+      backup_file: resolve(io.cwd, file),
+      find_backup_program: findBackupProgram,
+    });
+    const code = await reportRun({ ...staying, request }, options, io);
+    if (io.signal.aborted && !request.check) io.stderr(brokenOff);
+    return code;
   });
-  return await whileLocked(prepared, { what: `restore ${file}`, options, io }, (locked) =>
-    reportRun({ ...prepared, request: { ...request, admission: locked.taken } }, options, locked.io),
-  );
 }
+
+const brokenOff = `The restore was broken off. Apps run on, but Marathon and the Mesos masters may be stopped.
+  fix: type the same again; or, to go on with what ZooKeeper has now (the backup, if its turn had come):
+       provision start mesos-master && provision start marathon
+`;

@@ -1,7 +1,7 @@
 /** `provision restart | start | stop SERVICE`: the playbook of the verb, on hosts in an order that keeps the service up. */
 import { exitCodes } from "../base/exit-codes.ts";
 import { planInterruption } from "../cluster/operations/restart-order.ts";
-import type { Service } from "../cluster/services/services.ts";
+import { type Service, services, staysOnLeaving } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { offerStarted, slavesOf, withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, groupsThere, withoutPlace, withVars } from "./gather-cluster.ts";
@@ -10,6 +10,7 @@ import type { ParsedOptions } from "./parse-options.ts";
 import { patienceOf } from "./patience.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
+import { sparingLeft } from "./spare-left.ts";
 import { whileLocked } from "./while-locked.ts";
 
 export interface VerbRun {
@@ -33,13 +34,19 @@ export async function runVerb(run: VerbRun): Promise<number> {
   });
 }
 
-async function act(run: VerbRun, prepared: Prepared): Promise<number> {
+async function act(run: VerbRun, asTyped: Prepared): Promise<number> {
   const { verb, service, options, io } = run;
+  const action = `${verb} ${service.name}`;
   try {
+    const prepared =
+      verb === "stop" || staysOnLeaving.has(service.name)
+        ? asTyped
+        : await sparingLeft(asTyped, { action, hosts: service.hosts, patience: patienceOf(options), io });
     const { hosts, batches } = await hostsInOrder(run, prepared);
     const request = withVars(prepared.request, {
       service_name: service.name,
       service_unit: service.unit,
+      service_has_socket: service.socket !== undefined,
       service_hosts: hosts,
       service_batches: batches,
       service_role: service.role,
@@ -49,15 +56,15 @@ async function act(run: VerbRun, prepared: Prepared): Promise<number> {
     if (request.check) return await play();
     if (service.name === "docker" && verb !== "start" && !options.has("now"))
       return await spareContainers({ ...prepared, request }, run);
-    if (service.name !== "mesos-slave") return await play();
-    if (verb === "stop" && !options.has("now"))
-      return await withDrainedSlaves(prepared, io, { stop: play, comeBack: true });
+    if (service.name === "mesos-slave" && verb === "stop" && !options.has("now"))
+      return await withDrainedSlaves(prepared, io, { stop: play, afterwards: "offered" });
     const code = await play();
-    if (verb === "start" && code === exitCodes.fine) await offerStarted(prepared, io);
+    const runsTasks = service.name === "mesos-slave" || service.name === "docker";
+    if (runsTasks && verb === "start" && code === exitCodes.fine) await offerStarted(prepared, io);
     return code;
   } catch (error) {
     const why = `${service.name} runs on the hosts of the group ${service.hosts}`;
-    throw withoutPlace(error, `${verb} ${service.name}`, why);
+    throw withoutPlace(error, action, why);
   }
 }
 
@@ -74,7 +81,8 @@ async function spareContainers(prepared: Prepared, { verb, options, io }: VerbRu
     const turn = { ...prepared, request: { ...prepared.request, limit } };
     const code = await withDrainedSlaves(turn, io, {
       stop: () => reportRun(turn, options, io),
-      comeBack: true,
+      // The slave itself runs on: it would take containers that it cannot start.
+      afterwards: verb === "stop" ? "drained" : "offered",
     });
     if (code !== exitCodes.fine) return code;
   }
@@ -95,7 +103,8 @@ async function hostsInOrder({ verb, service, options, io }: VerbRun, prepared: P
   const everywhere = { ...prepared, request: { ...request, limit: undefined } };
   const report = await gatherCluster(everywhere, {
     hosts: service.hosts,
-    services: [service],
+    // By all of them it is seen whether a host has left.
+    services,
     depth: "status",
     patience: patienceOf(options),
     io,

@@ -11,6 +11,7 @@ import type { Prepared } from "../../src/cli/prepare-run.ts";
 import { inventoryOptions } from "../../src/cli/run-options.ts";
 import { showAdminPassword } from "../../src/cli/user.ts";
 import type { UserFile } from "../../src/scheduler/http/users.ts";
+import { encodeBackup } from "../../src/scheduler/marathon/backup/backup-file.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
 
@@ -24,6 +25,8 @@ const fresh = () => ({
   zooKeepers: { m1: "leader", m2: "follower", m3: "follower" } as Record<string, string>,
   users: {} as UserFile,
   away: [] as string[],
+  /** Decommissioned, and still in the inventory. */
+  left: [] as string[],
 });
 let world = fresh();
 beforeEach(() => {
@@ -68,8 +71,14 @@ vi.mock("../../src/cluster/operations/drain-agents.ts", () => ({
   offerDrained: ({ hosts }: { hosts: string[] }) => note(`offer ${hosts}`),
 }));
 vi.mock("../../src/cluster/operations/look/look-at-hosts.ts", () => ({
-  lookAtHosts: async ({ hosts }: { hosts: { name: string }[] }) =>
-    hosts.map(({ name }) => ({ host: name, zooKeeper: world.zooKeepers[name], services: [] })),
+  lookAtHosts: async ({ hosts, services }: { hosts: { name: string }[]; services: { name: string }[] }) => {
+    const ended = services.map(({ name }) => ({ service: name, state: "inactive", enabled: false }));
+    return hosts.map(({ name }) =>
+      world.left.includes(name)
+        ? { host: name, services: ended }
+        : { host: name, zooKeeper: world.zooKeepers[name], services: [] },
+    );
+  },
 }));
 vi.mock("../../src/cluster/operations/user-file.ts", () => ({
   changeUsers: async (
@@ -89,6 +98,10 @@ vi.mock("../../src/provisioning/transport/open-session.ts", () => ({
 const dir = mkdtempSync(join(tmpdir(), "provision-changing-"));
 writeFileSync(join(dir, "hosts.ini"), "[mesos_masters]\nm1\nm2\nm3\n[mesos_slaves]\ns1\ns2\n");
 writeFileSync(join(dir, "small.ini"), "[mesos_masters]\nm1\n");
+writeFileSync(
+  join(dir, "empty.backup"),
+  encodeBackup({ at: new Date(), mesos: new Map(), marathon: new Map() }),
+);
 afterAll(() => rmSync(dir, { recursive: true }));
 
 async function provision(words: string, ...typed: string[]) {
@@ -123,9 +136,10 @@ describe("slaves", () => {
     ["restart docker", 2, dockerOf("s1")],
     ["restart docker -l s2", 0, dockerOf("s2")],
     ["restart docker --now", 0, ["run restart.yml"]],
-    ["stop docker -l s2", 0, [drained, "run stop.yml", "offer again", "close"]],
+    ["stop docker -l s2", 0, [drained, "run stop.yml", "close"]],
+    ["stop docker -l s2", 2, [drained, "run stop.yml", "offer again", "close"]],
     ["stop docker", 0, ["run stop.yml"]],
-    ["start docker -l s2", 0, ["run start.yml"]],
+    ["start docker -l s2", 0, ["run start.yml", "offer s2", "close"]],
     ["start mesos-slave -l s2", 0, ["run start.yml", "offer s2", "close"]],
     ["start mesos-slave -l s2", 2, ["run start.yml"]],
     ["decommission s2", 0, [drained, "run decommission.yml", "mark gone", "close"]],
@@ -191,7 +205,32 @@ describe("masters", () => {
   });
 });
 
+describe("a host that was decommissioned", () => {
+  test.each(["start zookeeper", "restart haproxy", "restore empty.backup"])(
+    "is left out by %s",
+    async (words) => {
+      world.left = ["m3"];
+      expect((await provision(words)).errors).toContain("m3 left the cluster");
+      expect(world.told).toMatchObject({ limit: ["!m3"] });
+    },
+  );
+
+  test.each([
+    ["restart zookeeper", "m3", "another host in the place of m3"],
+    ["start mesos-slave -l s2", "s2", "error[host-left]"],
+  ])("keeps %s from doing anything", async (words, host, said) => {
+    world.left = [host];
+    expect((await provision(words)).errors).toContain(said);
+    expect(world.done.slice(1)).toEqual(["release"]);
+  });
+});
+
 describe("the lock", () => {
+  test("a restore that loses it says how masters and Marathon come back", async () => {
+    world.duringRun = () => world.lock.abort(lockedError());
+    expect((await provision("restore empty.backup")).errors).toContain("provision start mesos-master");
+  });
+
   test.each(["renew", "restart zookeeper", "decommission s2", "user remove ann"])(
     "of somebody else keeps %s from doing anything",
     async (words) => {

@@ -172,6 +172,7 @@ function drainedFindings({ agents }: LedMesos, { report, type }: Around): readon
       after: [
         { kind: "host-unreachable", host },
         { kind: "service-down", host, subject: "mesos-slave" },
+        { kind: "service-down", host, subject: "docker" },
       ],
     }));
 }
