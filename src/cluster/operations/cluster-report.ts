@@ -112,8 +112,7 @@ export interface HostDetails {
   readonly immutable?: readonly string[];
   /** The last backup that its timer was to make, if that failed. */
   readonly failedBackup?: { readonly at: number | undefined; readonly said: string | undefined } | undefined;
-  /** Undefined: it keeps what the daemons say. */
-  readonly journald?: "stopped" | "frozen" | undefined;
+  readonly hasNoJournald?: boolean;
   /** Handlers that an interrupted run left behind: when the last one was noted. */
   readonly owedSince?: number | undefined;
   /** The playbooks whose handlers they are, as their notes name them. */

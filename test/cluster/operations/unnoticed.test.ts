@@ -31,12 +31,13 @@ test("a master that is a slave too makes nothing missing on the other masters", 
   expect(found.map(({ kind }) => kind)).not.toContain("service-missing");
 });
 
-test.each(["stopped", "frozen"])("a journald that is %s is told", (state) => {
-  const { journald } = look({ journald: state }).details;
-  expect(diagnosed({ hosts: { m1: { details: { journald } } } })).toMatchObject([
-    { kind: "logs-lost", what: `journald on m1 is ${state}` },
-  ]);
-  expect(look({ journald: "" }).details.journald).toBeUndefined();
+test.each([
+  ["0", [{ kind: "logs-lost", hosts: ["m1"] }]],
+  ["412", []],
+  ["", []],
+])("a journald whose process is said to be %j", (said, found) => {
+  const { hasNoJournald = false } = look({ journald: said }).details;
+  expect(diagnosed({ hosts: { m1: { details: { hasNoJournald } } } })).toMatchObject(found);
 });
 
 test.each([

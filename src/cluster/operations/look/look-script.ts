@@ -247,10 +247,7 @@ if [ -e /etc/systemd/system/timers.target.wants/provision-backup.timer ] && time
 fi`;
 
 const journaldScript = `
-m journald; p=$(timeout 2 systemctl show --value --property=MainPID systemd-journald.service 2>/dev/null)
-if [ "$p" = 0 ]; then echo stopped
-elif read -r s 2>/dev/null <"/proc/$p/stat"; then case \${s##*) } in T*) echo frozen ;; esac
-fi`;
+m journald; timeout 2 systemctl show --value --property=MainPID systemd-journald.service 2>/dev/null`;
 
 /** Where one takes too long, it is the last that is told of. */
 const namesScript = (names: readonly string[], slaveNames: readonly string[]): string => `

@@ -77,7 +77,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
           return what === "" ? [] : [{ at: toHere(Number(seconds) * 1000), what }];
         }),
       failedBackup: sections.get("backup-failed") && failedBackupIn(text("backup-failed"), toHere),
-      journald: (["stopped", "frozen"] as const).find((state) => state === text("journald")),
+      hasNoJournald: text("journald") === "0",
       owedSince: owedAt === 0 ? undefined : toHere(owedAt),
       owedTo: linesOf(text("owed")).flatMap((line) => parseNote(line)?.playbook ?? []),
       names: sections.startingWith("name").map(([name, body]) => lookedUp(name, body.toString("utf8"))),
