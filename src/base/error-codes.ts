@@ -29,6 +29,7 @@ export const errorCodes = [
   "host-key-changed",
   "host-key-revoked",
   "host-key-unknown",
+  "host-left",
   "host-timeout",
   "incompatible-agent",
   "marathon-refused",
