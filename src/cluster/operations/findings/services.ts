@@ -243,12 +243,11 @@ const belongsOn = (host: string, name: string, { ensemble, slaves }: ClusterRepo
 function missingServices(detailedHost: DetailedHost, around: Around): readonly Finding[] {
   const { host, services } = detailedHost;
   const { report, type } = around;
+  const isMaster = report.ensemble.includes(host);
   const purpose = isBeingProvisioned(detailedHost, around) ? [] : purposeOf(host, report);
   const has = (each: { readonly services: readonly ServiceReport[] }, name: string): boolean =>
     each.services.some(({ service }) => service === name);
-  // A host that is master and slave has all that either has, and neither has all of it.
-  const own = purposeOf(host, report);
-  const peers = report.hosts.filter((each) => purposeOf(each.host, report).every((one) => own.includes(one)));
+  const peers = report.hosts.filter((each) => report.ensemble.includes(each.host) === isMaster);
   // Where the firewall is missing, that has a finding of its own.
   const missing = Object.keys(losses).filter(
     (name) =>
