@@ -43,7 +43,7 @@ interface Filling {
   /** What stands here is for their shell. */
   readonly isShell: boolean;
   /** What stands here is a variable or a label. */
-  readonly mayBeEmpty?: boolean;
+  readonly isText?: boolean;
   readonly errors: ErrorCollector;
 }
 
@@ -61,7 +61,7 @@ function fillNode(node: SourceNode, filling: Filling): SourceNode {
     value: fillNode(value, {
       ...within,
       isShell: filling.isShell || key.value === "cmd" || key.value === "command",
-      mayBeEmpty: filling.mayBeEmpty === true || key.value === "env" || key.value === "labels",
+      isText: filling.isText === true || key.value === "env" || key.value === "labels",
     }),
   }));
   return { ...node, span, entries } satisfies MapNode;
@@ -95,15 +95,14 @@ function fillScalar(node: ScalarNode, filling: Filling): ScalarNode {
     inner === undefined ? "$" : (variable(inner, node.span, filling) ?? found),
   );
   // `instances: ${COUNT}` is a number, as if it had been written there; what stands in quotes is text.
+  // So is a variable or a label: one commit in thirty has a short name of digits alone.
   const isPlain = /^\$\{[^}]*\}$/.test(text) && node.span.sourceLine?.[node.span.column - 1] === "$";
-  if (!isPlain) return { ...node, value: filled };
+  if (!isPlain || filling.isText) return { ...node, value: filled };
   if (filled.trim() !== "") return { ...node, value: plainValue(filled).value };
   // YAML would take nothing for "not said", and the field would have its default in silence.
-  if (!filling.mayBeEmpty) {
-    const name = lookUp(text.slice(2, -1), filling.environment)?.name;
-    const fix = `give ${name} a value, or write "${text}" for an empty text`;
-    filling.errors.add(unfilled(placeOf(text, node.span), `${name} is empty`, fix));
-  }
+  const name = lookUp(text.slice(2, -1), filling.environment)?.name;
+  const fix = `give ${name} a value, or write "${text}" for an empty text`;
+  filling.errors.add(unfilled(placeOf(text, node.span), `${name} is empty`, fix));
   return { ...node, value: filled };
 }
 

@@ -35,6 +35,13 @@ describe("what a file says", () => {
     expect(jsonOf(json, env)).toEqual([{ id: "www", instances: 3 }]);
   });
 
+  test("a variable or a label is a text, also where it stands bare and looks like something else", () => {
+    const yaml = "id: a\nenv:\n  TAG: ${TAG}\n  ON: ${ON}\nlabels:\n  commit: ${SHA}\n";
+    expect(jsonOf(yaml, { TAG: "1.10", ON: "null", SHA: "0123456" })).toEqual([
+      { id: "a", env: { TAG: "1.10", ON: "null" }, labels: { commit: "0123456" } },
+    ]);
+  });
+
   test("$$ is a $, and $PORT is the app's own shell's", () => {
     expect(jsonOf('id: a\ncmd: "serve $PORT $${HOST} $$"\n')).toEqual([
       { id: "a", cmd: "serve $PORT ${HOST} $" },
