@@ -74,7 +74,13 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
     if (look.lines === undefined) {
       const { failed, remedy } = look;
       if (failed !== undefined)
-        return { kind: "failed", why: failureText(failed), apps: look.apps, stderr: failed.stderr, remedy };
+        return {
+          kind: "failed",
+          why: failureText(failed),
+          apps: look.apps.filter(({ id }) => id === failed.appId),
+          stderr: await stderrOf(marathon, failed, how.signal),
+          remedy,
+        };
       const why = shortfall(started, { ids, apps: look.apps, isRemoval }) ?? leftUndone(last, look.apps);
       if (why !== undefined) return { kind: "failed", why, apps: look.apps };
       // Without health checks an instance counts as soon as it runs: one that fails at once is seen by a second look.
@@ -87,6 +93,23 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
     }
     await pause(pollMs, how.signal);
   }
+}
+
+/** So often it is asked for again: an instance that never began has none. */
+const mostAskedAgain = 3;
+
+/** Marathon tells that a deployment has failed before it has the instance's last lines from the agent. */
+async function stderrOf(
+  marathon: Marathon,
+  { id, taskId, stderr }: FailedDeployment,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  let found = stderr;
+  for (let asked = 0; found === undefined && taskId !== undefined && asked < mostAskedAgain; asked++) {
+    await pause(pollMs, signal);
+    found = (await failedAs(marathon, id).catch(() => undefined))?.stderr;
+  }
+  return found;
 }
 
 function done(apps: readonly App[]): Done {

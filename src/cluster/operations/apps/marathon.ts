@@ -103,6 +103,7 @@ const failedDeploymentSchema = z.object({
   appId: text,
   reason: text,
   onFailure: text,
+  taskId: text.optional(),
   stderr: text.optional(),
 });
 const jsonSchema = z.custom<JsonValue>().optional();

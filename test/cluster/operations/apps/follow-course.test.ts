@@ -121,3 +121,14 @@ test("a Marathon that is in trouble is not taken for one without failures", asyn
     "HTTP 500",
   );
 });
+
+test("last lines that come a moment after the failure are waited for, and no other app is asked for its own", async () => {
+  const failure = { id: "d", appId: "/www", reason: "it failed", onFailure: "hold", taskId: "www.1" };
+  const failed = [failure];
+  setTimeout(() => Object.assign(failure, { stderr: "boom" }), 700);
+  const apps = [appOf({ id: "/db", tasksRunning: 0 }), appOf({})];
+  expect((await followed([{ apps, failed }], { ids: ["/db", "/www"] })).outcome).toMatchObject({
+    stderr: "boom",
+    apps: [{ id: "/www" }],
+  });
+});
