@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { changedValues } from "../../../src/scheduler/marathon/core/changed-values.ts";
 import { planJson } from "../../../src/scheduler/marathon/core/plan-words.ts";
 import { healthOf } from "../../../src/scheduler/marathon/core/readiness.ts";
 import { parseGroupUpdate } from "../../../src/scheduler/marathon/model/group.ts";
@@ -213,6 +214,12 @@ test("a dry run of a group says in words what starts, stops and restarts, and wh
     ]),
   });
   expect(world.state.apps).toEqual(state.apps);
+});
+
+test("of a list that grows or shrinks, a plan tells the items that differ", () => {
+  const [one, two] = [{ checks: [{ path: "/" }] }, { checks: [{ path: "/" }, { path: "/x" }] }];
+  expect(changedValues(one, two)).toEqual([{ field: "checks[1].path", after: "/x" }]);
+  expect(changedValues(two, one)).toEqual([{ field: "checks[1].path", before: "/x" }]);
 });
 
 test("a backoff that is lowered ends the wait that the former one gave", () => {

@@ -20,9 +20,10 @@ export function changedValues(
     return [...new Set([...Object.keys(old), ...Object.keys(fresh)])].flatMap((key) =>
       changedValues(old[key], fresh[key], field === "" ? key : `${field}.${key}`),
     );
-  if (Array.isArray(before) && Array.isArray(after) && before.length === after.length)
-    return before.flatMap((item: JsonValue, index) =>
-      changedValues(item, after[index], `${field}[${index}]`),
+  // Told whole, a list that grows at its end would be cut off before what differs.
+  if (Array.isArray(before) && Array.isArray(after) && before.length > 0 && after.length > 0)
+    return (before.length > after.length ? before : after).flatMap((_, index) =>
+      changedValues(before[index], after[index], `${field}[${index}]`),
     );
   return [{ field, before, after }];
 }
