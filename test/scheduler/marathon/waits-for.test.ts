@@ -23,6 +23,17 @@ test("agents are told with what they lack, the most hopeful first, and many are 
   ]);
 });
 
+test("many agents with one reason are told together, so that other reasons have room", () => {
+  const world = new World();
+  world.create({ ...app, cpus: 2, constraints: [["rack", "LIKE", "r1"]] });
+  const [small, other] = [{ cpus: 1, attributes: { rack: "r1" } }, { attributes: { rack: "r2" } }];
+  world.offer({ s1: small, s2: other, s3: small, s4: small, s5: other, s6: small });
+  expect(words(world)).toEqual([
+    "s1.local and 3 more: 1 CPUs short",
+    "s2.local and 1 more: excluded by rack LIKE r1",
+  ]);
+});
+
 test("a limit that is reached is told from an attribute that is missing, and before it", () => {
   const world = new World();
   world.create({ ...app, instances: 2, constraints: [["rack", "MAX_PER", "1"]] });
@@ -180,7 +191,7 @@ test("the agent where a fixed port is taken comes before those that may never of
   world.offer({ s1: { cpus: 0.5 }, s2: {}, s3: {} });
   expect(words(world).slice(0, 2)).toEqual([
     "s9.local: port 80 is taken by /first",
-    expect.stringContaining("s1.local: port 80 is taken, or not among"),
+    expect.stringContaining("s1.local and 2 more: port 80 is taken, or not among"),
   ]);
 });
 

@@ -48,7 +48,7 @@ function reasonsOf(state: MarathonState, appId: AppId, telling: Telling): readon
   const instances = [...instancesOf(state, appId).values()];
   const ending = instances.filter((instance) => !isToLive(instance)).length;
   return [
-    ...atMost(unreadyInWords(state, instances, telling)),
+    ...unreadyInWords(state, instances, telling),
     ...launches(state, appId, telling),
     ...(ending === 0 ? [] : [`${ending} ${ending === 1 ? "instance is" : "instances are"} to end`]),
     ...turn(state, appId),
@@ -121,7 +121,27 @@ export const isFailureTold = (state: MarathonState, appId: AppId, { monotonic }:
 const atMost = (all: readonly string[]): readonly string[] =>
   all.length > mostTold ? [...all.slice(0, mostTold), `and ${all.length - mostTold} more`] : all;
 
+interface Reason {
+  readonly host: string;
+  /** The same for reasons that differ only in how long they have held. */
+  readonly kind: string;
+  readonly words: () => string;
+}
+
+/** Where there are too many to tell each, hosts with the same reason are told together, in the words of the first. */
+function summedUp(all: readonly Reason[]): readonly string[] {
+  if (all.length <= mostTold) return all.map(({ host, words }) => `${host}: ${words()}`);
+  const told = [...Map.groupBy(all, ({ kind }) => kind).values()].slice(0, mostTold);
+  const untold = all.length - told.reduce((sum, same) => sum + same.length, 0);
+  const lines = told.flatMap((same) => {
+    const others = same.length === 1 ? "" : ` and ${same.length - 1} more`;
+    return same.slice(0, 1).map(({ host, words }) => `${host}${others}: ${words()}`);
+  });
+  return untold === 0 ? lines : [...lines, `and ${untold} more`];
+}
+
 interface Unready {
+  readonly host: string;
   readonly since: number;
   readonly words: (since: string) => string;
 }
@@ -136,18 +156,21 @@ function unreadyInWords(
   for (const instance of instances) {
     if (!isToLive(instance) || isReady(state, instance, now)) continue;
     const found = unreadiness(state, instance, now);
-    const kind = found.words("");
+    const kind = `${found.host} ${found.words("")}`;
     if (found.since < (longest.get(kind)?.since ?? Number.POSITIVE_INFINITY)) longest.set(kind, found);
   }
-  return [...longest.values()].map(({ since, words }) => words(`since ${lasting(now - since)}`));
+  return summedUp(
+    [...longest.values()].map(({ host, since, words }) => ({
+      host,
+      kind: words(""),
+      words: () => words(`since ${lasting(now - since)}`),
+    })),
+  );
 }
 
 function unreadiness(state: MarathonState, instance: Instance, now: number): Unready {
   const { host, condition } = instance;
-  const told = (words: Unready["words"], since = instance.since): Unready => ({
-    since,
-    words: (time) => `${host}: ${words(time)}`,
-  });
+  const told = (words: Unready["words"], since = instance.since): Unready => ({ host, since, words });
   if (condition === "unreachable") return told((since) => `cannot be reached ${since}`);
   if (isLyingThere(instance, now))
     return told((since) => `an instance waits ${since} for the agent, which is busy or silent`);
@@ -187,7 +210,7 @@ function launches(state: MarathonState, appId: AppId, telling: Telling): readonl
   const agents = knownAgents(state, now);
   if (agents.length === 0) return ["no agent has offered anything yet"];
   try {
-    return atMost(agentsInWords(state, definition, agents, telling, entry.raisedAt));
+    return agentsInWords(state, definition, agents, telling, entry.raisedAt);
   } catch (error) {
     // A constraint that was stored before such patterns were refused.
     return [`no agent can be chosen: ${error instanceof Error ? error.message : String(error)}`];
@@ -219,6 +242,8 @@ function failureText(failure: TaskFailure | undefined): string {
 
 interface Obstacle {
   readonly words: () => string;
+  /** Where the words tell a time. */
+  readonly kind?: string;
   /** 0: none. What is short counts by its share of what is wanted, below 1; what no agent's end of work changes, more. */
   readonly weight: number;
 }
@@ -244,7 +269,7 @@ function agentsInWords(
         silence(now - Math.max(askedAt, agent.seenAt), lasting, left.has(agent.host))),
     }))
     .sort((a, b) => a.weight - b.weight || (a.host < b.host ? -1 : 1));
-  return inOrder.map(({ host, words }, index) => (index < mostTold ? `${host}: ${words()}` : host));
+  return summedUp(inOrder.map(({ host, words, kind = words() }) => ({ host, kind, words })));
 }
 
 interface Around {
@@ -289,7 +314,8 @@ function silence(ms: number, lasting: Telling["lasting"], isLeft: boolean): Obst
     return isLeft
       ? { words: () => "an instance is to move from it: it may be drained", weight: 1.5 }
       : { words: () => "had room in its last offer, and is asked again", weight: 0 };
-  return { words: () => `offers nothing since ${lasting(ms)}: it may be drained, away or full`, weight: 1.5 };
+  const words = (): string => `offers nothing since ${lasting(ms)}: it may be drained, away or full`;
+  return { words, kind: "silent", weight: 1.5 };
 }
 
 const fixedPortsOf = (definition: AppDefinition): readonly number[] =>
