@@ -1,5 +1,6 @@
 /** The usual fields of an app. What it has no field for stays as the JSON says. */
-import { type JsonObject, newApp, valueAt, withValue } from "./definition.ts";
+import { useRef } from "preact/hooks";
+import { type Json, type JsonObject, newApp, valueAt, withValue } from "./definition.ts";
 import {
   ChoiceField,
   CommandField,
@@ -84,13 +85,16 @@ export function AppForm({ draft, isNew }: AppFormProps) {
 function ContainerFields({ draft }: { draft: Draft }) {
   const hasContainer = valueAt(draft.definition, "/container") !== undefined;
   const typed: Draft = { ...draft, change: (next) => draft.change(withType(next)) };
+  // Arrow keys pass by the host's network on their way to another, and it has no place for these.
+  const mapped = useRef<Json | undefined>(undefined);
+  if (!isOnHost(draft.definition)) mapped.current = valueAt(draft.definition, "/container/portMappings");
   return (
     <>
       <fieldset>
         <legend>Container</legend>
         <TextField draft={typed} path="/container/docker/image" label="Docker image" hint="empty: none" />
         <ChoiceField
-          draft={{ ...draft, change: (next) => draft.change(asItsNetworkHas(next)) }}
+          draft={{ ...draft, change: (next) => draft.change(asItsNetworkHas(next, mapped.current)) }}
           path="/networks/0/mode"
           label="Network"
           choices={[
@@ -151,18 +155,21 @@ const asDefined = ({
   servicePort = 0,
   ...rest
 }: JsonObject): JsonObject => ({ port: servicePort, ...rest });
-const asMapped = ({ port = 0, ...rest }: JsonObject): JsonObject => ({
-  containerPort: 0,
-  hostPort: 0,
-  servicePort: port,
-  ...rest,
-});
+
+/** `before`: the mappings that the app had last. A port that was one of them gets its two ends back. */
+function asMapped({ port = 0, ...rest }: JsonObject, at: number, before: Json | undefined): JsonObject {
+  const was: JsonObject | undefined = Array.isArray(before) ? before[at] : undefined;
+  const isSame = was !== undefined && (was.servicePort ?? 0) === port && was.name === rest.name;
+  const { containerPort = 0, hostPort } = isSame ? was : { hostPort: 0 };
+  return { containerPort, ...(hostPort !== undefined && { hostPort }), servicePort: port, ...rest };
+}
 
 /** The host's network has definitions of ports, others map them: the one excludes the other. Only one kind has a name. */
-function asItsNetworkHas(definition: JsonObject): JsonObject {
+function asItsNetworkHas(definition: JsonObject, mapped: Json | undefined): JsonObject {
+  const asBefore = (port: JsonObject, at: number): JsonObject => asMapped(port, at, mapped);
   const [own, others, convert] = isOnHost(definition)
     ? (["/portDefinitions", "/container/portMappings", asDefined] as const)
-    : (["/container/portMappings", "/portDefinitions", asMapped] as const);
+    : (["/container/portMappings", "/portDefinitions", asBefore] as const);
   const ports = valueAt(definition, others);
   const without = withValue(definition, others, undefined);
   const found =

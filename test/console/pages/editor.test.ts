@@ -95,6 +95,18 @@ describe("a new app", () => {
     expect(await json()).not.toHaveProperty("networks.0.name");
   });
 
+  test("keeps both ends of a mapped port on the way over the host's network", async () => {
+    await visit({ at: "#/new", answers });
+    await fill("Network", "container/bridge");
+    await addTo("Ports");
+    await fill("On the host", "81");
+    await fill("Network", "host");
+    await fill("Network", "container/bridge");
+    expect(await json()).toMatchObject({
+      container: { portMappings: [{ containerPort: 80, hostPort: 81 }] },
+    });
+  });
+
   test("has names and values, and checks with the fields of their protocol", async () => {
     await visit({ at: "#/new", answers });
     await addTo("Environment");
