@@ -3,12 +3,15 @@
  * one line; what plugins print goes elsewhere. A plugin that needs something of us (variables of another host, a command
  * on the host) answers with a question and waits for the line that names its number. Other calls may come in between.
  *
+ * Ansible forks for each task, and plugins count on it: they change their globals, the folder, the environment. So they
+ * are loaded here and called in a copy of the process, which lasts until it hears a line that is not of its task.
+ *
  * Before 2.19 Ansible renders every text that is not marked as data; since then only what is marked as a template.
  */
 export const pluginProgram = String.raw`
-import base64, itertools, json, os, queue, sys, threading
+import base64, contextlib, itertools, json, os, queue, sys, threading
 from collections.abc import Mapping
-answers = os.fdopen(os.dup(1), 'w')
+answers = os.dup(1)
 os.dup2(2, 1)
 sys.path[:] = [p for p in sys.path if p not in ('', '.')]
 from ansible.plugins import loader
@@ -40,8 +43,9 @@ def written(value):
     return {k: written(v) for k, v in value.items()}
 
 def say(said):
-    answers.write(json.dumps(said) + '\n')
-    answers.flush()
+    # Without a buffer, whose lock another thread may hold at a fork.
+    rest = (json.dumps(said) + '\n').encode()
+    while rest: rest = rest[os.write(answers, rest):]
 
 class GivenUp(BaseException): pass
 
@@ -49,7 +53,7 @@ def ask(**question):
     number, replies = next(numbers), queue.Queue()
     waiting[number] = replies
     say(dict(question, number=number))
-    while threading.current_thread() is threading.main_thread() and replies.empty(): hear()
+    while threading.current_thread() is threading.main_thread() and replies.empty(): take(hear())
     reply = replies.get()
     if reply is None: raise GivenUp()
     return reply
@@ -119,7 +123,7 @@ def evaluate(expression, variables, **own):
     templar = Templar(loader=files, variables=dict(variables or {}, **own))
     return {'json': json.dumps(plain(templar.evaluate_expression(as_template(expression))))}
 
-def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping=False, templates=()):
+def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping=False, templates=(), task=None):
     if variables:
         variables = {k: written(v) if k in templates else as_data(v) for k, v in variables.items()}
         variables['hostvars'] = HostVars()
@@ -156,14 +160,47 @@ def serve(call):
 def hear():
     line = sys.stdin.readline()
     if not line: os._exit(0)
-    call = json.loads(line)
-    if 'reply' in call: return waiting.pop(call['number']).put(call['reply'])
-    for folder in call.pop('near'):
+    return json.loads(line)
+
+def look_near(call):
+    for folder in call.pop('near', ()):
         if folder not in near: loader.add_all_plugin_dirs(folder)
         near.add(folder)
+
+def take(call):
+    if 'reply' in call: return waiting.pop(call['number']).put(call['reply'])
+    look_near(call)
     # Actions of many hosts wait at once, and go on in any order.
     if call['kind'] == 'action': threading.Thread(target=serve, args=(call,), daemon=True).start()
     else: serve(call)
 
-while True: hear()
+def load(kind, name):
+    if kind == 'lookup': return loader.lookup_loader.get(name, class_only=True)
+    return (environment.filters if kind == 'filter' else environment.tests)[name]
+
+loaded = set()
+def in_copy(call):
+    look_near(call)
+    task, plugin = call['task'], (call['kind'], call['name'])
+    # What is wrong with a plugin is told when it is called.
+    with contextlib.suppress(Exception):
+        if plugin not in loaded and load(*plugin): loaded.add(plugin)
+    back, into = os.pipe()
+    copy = os.fork()
+    if copy == 0:
+        try:
+            while call.get('task') == task:
+                take(call)
+                call = hear()
+            with os.fdopen(into, 'w') as pipe: print(json.dumps(call), file=pipe)
+        finally: os._exit(0)
+    os.close(into)
+    with os.fdopen(back) as pipe: left = pipe.readline()
+    os.waitpid(copy, 0)
+    return json.loads(left) if left else os._exit(0)
+
+while True:
+    call = hear()
+    while 'task' in call: call = in_copy(call)
+    take(call)
 `.trim();

@@ -8,6 +8,8 @@ export interface PluginCall {
   readonly name: string;
   /** Plugins are looked for in folders beside these. */
   readonly near: readonly string[];
+  /** Calls with the same number share what a plugin keeps in memory. Actions have none. */
+  readonly task?: number;
   /** The arguments. For a filter or a test, the first is what it is applied to. */
   readonly args: readonly JsonValue[];
   readonly options: JsonObject;

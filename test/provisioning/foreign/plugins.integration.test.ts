@@ -17,8 +17,12 @@ def shout(value, mark='!', times=1):
     return value.upper() + mark * times
 @pass_context
 def seen(context, value): return value + context['x']
+kept = []
+def keep(value):
+    kept.append(value)
+    return ''.join(kept)
 class FilterModule(object):
-    def filters(self): return {'shout': shout, 'seen': seen, 'once': lambda v: sorted(set(v)), 'half': lambda v: v / 2}
+    def filters(self): return {'keep': keep, 'shout': shout, 'seen': seen, 'once': lambda v: sorted(set(v)), 'half': lambda v: v / 2}
 `;
 const tests = `from jinja2.runtime import Undefined
 def given(value, wanted): return not isinstance(value, Undefined) and value == wanted
@@ -66,6 +70,11 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
       'a: {"k": {"a": 1}}',
       "a: 17",
     ]);
+  });
+
+  test("what a plugin keeps in memory lasts for one task", async () => {
+    const ran = await run([say("['a', 'b'] | map('keep') | join(' ')"), say("'c' | keep"), say("'d' | keep")]);
+    expect(shown(ran)).toEqual(["a: a ab", "a: c", "a: d"]);
   });
 
   test("a test decides what an undefined value comes to; a filter that takes none tells its name", async () => {

@@ -11,6 +11,14 @@ import { type CallArgs, Fault, toData, Undefined, type Value } from "./value.ts"
 export const isProjectsOwn = (kind: PluginKind, name: string, { context }: Runtime): boolean =>
   context.plugins?.hasOwn(kind, name, context.searchPath) === true;
 
+/** A task on a host has a scope of its own. */
+const tasks = new WeakMap<object, number>();
+let taskCount = 0;
+function taskOf({ context: { scope } }: Runtime): number {
+  if (!tasks.has(scope)) tasks.set(scope, ++taskCount);
+  return tasks.get(scope) ?? 0;
+}
+
 /** Undefined if nobody has one of that name. */
 export function callForeign(
   kind: PluginKind,
@@ -25,7 +33,8 @@ export function callForeign(
   const [input] = args;
   const missing = kind !== "lookup" && input instanceof Undefined ? input : undefined;
   const given = (missing === undefined ? args : [null, ...args.slice(1)]).map(toData);
-  const call = { kind, name, near, args: given, options, lacksInput: missing !== undefined, isBareMapping };
+  const lacksInput = missing !== undefined;
+  const call = { kind, name, near, task: taskOf(runtime), args: given, options, lacksInput, isBareMapping };
   const first = plugins.call({
     ...call,
     ...(kind === "lookup" ? variablesFor(runtime) : { variables: null }),
