@@ -1,6 +1,6 @@
 /** A role's folder → Role: defaults, vars, tasks, handlers, and the roles that it depends on. */
 import { readdirSync } from "node:fs";
-import { basename, extname, join } from "node:path";
+import { basename, extname, isAbsolute, join } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { fileFix } from "../../base/file-fix.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
@@ -41,11 +41,13 @@ const maxRoleDepth = 30;
 
 export function loadRole(request: RoleRequest, outer: LoadContext): Role {
   const { dir, name } = findRole(request.name, request.span, outer);
-  const key = JSON.stringify([dir, request.from, request.validates]);
+  // Ansible takes a role that is named by its whole path for one of the collections that the play names.
+  const collections = isAbsolute(request.name) ? outer.collections : [];
+  const key = JSON.stringify([dir, request.from, request.validates, collections]);
   const known = outer.roles.get(key);
   const use = { happened: false };
   const names = { ...outer.names, use };
-  const role = known ?? readRole({ ...request, name }, dir, { ...outer, names });
+  const role = known ?? readRole({ ...request, name }, dir, { ...outer, names, collections });
   // With other variables it may import something else.
   if (use.happened) outer.names.use.happened = true;
   else outer.roles.set(key, role);
@@ -72,7 +74,11 @@ function readRole(
   const meta = readPart(dir, "meta", "main", outer);
   // What a playbook of a collection runs knows that collection, wherever it lies.
   const around = collectionAround(outer.playbookDir);
-  const collections = [...collectionsOf(dir, meta), ...(around === undefined ? [] : [around.name])];
+  const collections = [
+    ...collectionsOf(dir, meta),
+    ...outer.collections,
+    ...(around === undefined ? [] : [around.name]),
+  ];
   const role: Role = {
     name,
     dir,

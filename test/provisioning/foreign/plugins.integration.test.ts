@@ -73,7 +73,11 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
   });
 
   test("what a plugin keeps in memory lasts for one task", async () => {
-    const ran = await run([say("['a', 'b'] | map('keep') | join(' ')"), say("'c' | keep"), say("'d' | keep")]);
+    const ran = await run([
+      say("['a', 'b'] | map('keep') | join(' ')"),
+      say("'c' | keep"),
+      say("'d' | keep"),
+    ]);
     expect(shown(ran)).toEqual(["a: a ab", "a: c", "a: d"]);
   });
 
@@ -90,6 +94,18 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
     const [first] = failures(await run([say("'bad' | shout")]));
     expect(first).toContain('the filter "shout" failed: ValueError: not this');
     expect(failures(await run([say("'a' | shoud")]))[0]).toContain('there is no filter "shoud"');
+  });
+
+  test("a role that is named by its whole path knows the collections of the play", async () => {
+    const ran = await runText({
+      playbook:
+        '- {hosts: all, gather_facts: false, collections: [n.c], roles: ["{{ playbook_dir }}/roles/r"]}\n',
+      files: {
+        "roles/r/tasks/main.yml": "- m:\n",
+        "collections/ansible_collections/n/c/plugins/modules/m.py": "#!/bin/sh\necho {}\n",
+      },
+    });
+    expect(failures(ran)).toEqual([]);
   });
 
   test("an inventory plugin finds hosts, also by those that were read before it", async () => {
