@@ -197,6 +197,8 @@ export interface TaskCall {
   isLocal(): boolean;
   /** Of the user who logs in, whoever acts. */
   loginHome(): string;
+  /** Of the user who runs us. */
+  controllerHome(): string;
   variable(name: string): JsonValue | undefined;
 }
 

@@ -17,7 +17,7 @@ import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
 const args = defineArgs(
   {
     repo: text("The repository.", { required: true, aliases: ["name"] }),
-    dest: path("Where the checkout lies.", { required: true }),
+    dest: path("Where the checkout lies. Needed unless clone is false."),
     version: text("A branch, a tag, a commit, or HEAD.", { default: "HEAD" }),
     remote: text("What the repository is called in the checkout.", { default: "origin" }),
     refspec: text("What else to fetch."),
@@ -48,10 +48,16 @@ const args = defineArgs(
     check: (args) =>
       args.accept_hostkey && args.accept_newhostkey
         ? "only one of accept_hostkey, accept_newhostkey may be given"
-        : undefined,
+        : args.dest === undefined && args.clone
+          ? "dest must be given, unless clone is false"
+          : undefined,
   },
 );
 type GitArgs = z.infer<typeof args>;
+
+/** Empty where only the repository is asked. */
+const destOf = ({ dest }: GitArgs, context: ModuleContext): string =>
+  dest === undefined ? "" : hostPath(dest, context);
 
 /**
  * An http address with a password in it would stand in git's argv and in the checkout's configuration. So git gets the
@@ -74,7 +80,7 @@ const lookSh = `g=$1 d=$2 r=$3 o=$4 b=$5; export GIT_TERMINAL_PROMPT=0
 [ -z "$7" ] || export GIT_CONFIG_PARAMETERS="$7"
 command -v "$g" >/dev/null || exit 7
 if [ -n "$b" ]; then i=$d; else i=$d/.git; fi
-if [ -e "$i" ]; then echo exists
+if [ -n "$d" ] && [ -e "$i" ]; then echo exists
   echo "head $("$g" -C "$d" rev-parse -q --verify HEAD 2>/dev/null)"
   echo "url $("$g" -C "$d" config --get "remote.$o.url")"
   echo "branch $("$g" -C "$d" symbolic-ref -q --short HEAD)"
@@ -175,12 +181,12 @@ function vettingSh({ dest, repo, reference, key_file }: GitArgs, context: Module
   return vetFirstSh({
     files: [whole(key_file)],
     read: [local, whole(reference)],
-    used: [`${whole(dest)}/.git`],
+    used: [dest && `${whole(dest)}/.git`],
   });
 }
 
 function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
-  const dest = hostPath(given.dest, context);
+  const dest = destOf(given, context);
   if (state.distrust !== undefined) return refuse(state.distrust);
   if (!state.hasGit)
     return refuse(
@@ -188,6 +194,8 @@ function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
         ? "there is no git on the host: install the package git"
         : `there is no program "${given.executable}" on the host`,
     );
+  if (!state.isThere && !given.clone)
+    return state.refs === undefined ? refuse(noAnswer(state, repoOf(given).address)) : nothing;
   if (state.isOccupied)
     return refuse(
       told(
@@ -196,7 +204,6 @@ function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
       ),
     );
   if (state.isThere && !given.update) return nothing;
-  if (!state.isThere && !given.clone) return nothing;
   if (state.refs === undefined) return refuse(noAnswer(state, repoOf(given).address));
   const target = targetOf(given, state.refs);
   if (target === undefined)
@@ -259,7 +266,7 @@ mv -- "$new/it" t && cd -P t && k=3 && settle :`;
 
 function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): readonly Step[] {
   const run = runner(given, context);
-  const dest = hostPath(given.dest, context);
+  const dest = destOf(given, context);
   const byCommit = target.commit === given.version || target.ref !== undefined;
   const more = given.refspec ?? target.ref;
   const named = byCommit || given.version === "HEAD" ? [] : ["--branch", target.branch ?? plainName(given)];
@@ -296,7 +303,7 @@ function updateSteps(
   context: ModuleContext,
 ): readonly Step[] {
   const run = runner(given, context);
-  const dest = hostPath(given.dest, context);
+  const dest = destOf(given, context);
   const readdress =
     state.url === repoOf(given).address
       ? []
@@ -334,7 +341,7 @@ function updateSteps(
 function afterSteps(given: GitArgs, context: ModuleContext): readonly Step[] {
   if (given.bare) return [];
   const run = runner(given, context);
-  const dest = hostPath(given.dest, context);
+  const dest = destOf(given, context);
   const track = given.track_submodules ? ["--remote"] : [];
   return [
     ...(given.recursive
@@ -357,7 +364,7 @@ export default defineModule({
     sh: vettingSh(given, context) + lookSh,
     args: [
       given.executable,
-      hostPath(given.dest, context),
+      destOf(given, context),
       repoOf(given).address,
       given.remote,
       given.bare ? "bare" : "",
@@ -367,8 +374,11 @@ export default defineModule({
   }),
   read,
   plan,
-  result(state, _outcome, given) {
+  result(state, { failed }, given) {
     const target = state.refs && targetOf(given, state.refs);
+    // To Ansible a checkout that is missing is a change, also where it is not to be made.
+    if (!failed && !state.isThere && !given.clone)
+      return { changed: true, before: null, after: target?.commit ?? given.version };
     return {
       before: state.head === "" ? null : state.head,
       after: given.update || !state.isThere ? (target?.commit ?? null) : state.head,

@@ -73,13 +73,21 @@ const given = (condition: boolean | undefined, ...words: readonly string[]) =>
   condition === true ? words : [];
 const parts = ["recursive", "links", "perms", "times", "owner", "group"] as const;
 
-function optionsOf(args: SyncArgs, check: boolean): readonly string[] {
+/** rsync knows no ~ in an option. It is the home of who receives. */
+const linkedFolders = ({ link_dest = [], mode }: SyncArgs, context: ModuleContext): readonly string[] =>
+  link_dest.map((folder) => {
+    const call = callOf(context);
+    const isHere = mode === "pull" && call.startsOn() === "controller";
+    return folder.replace(/^~(?=\/|$)/, isHere ? call.controllerHome : call.loginHome);
+  });
+
+function optionsOf(args: SyncArgs, context: ModuleContext): readonly string[] {
   const split = splitWords((args.rsync_opts ?? []).join(" "));
   return [
     ...given(args.delay_updates, "--delay-updates", "-F"),
     ...given(args.compress, "--compress"),
     ...given(args.rsync_timeout > 0, `--timeout=${args.rsync_timeout}`),
-    ...given(check, "--dry-run"),
+    ...given(context.check, "--dry-run"),
     ...given(args.delete, "--delete-after"),
     ...given(args.existing_only, "--existing"),
     ...given(args.checksum, "--checksum"),
@@ -94,7 +102,7 @@ function optionsOf(args: SyncArgs, check: boolean): readonly string[] {
     ...given(args.partial, "--partial"),
     // Without -vv a link is no change to rsync.
     ...given(args.link_dest !== undefined, "-H", "-vv"),
-    ...(args.link_dest ?? []).map((folder) => `--link-dest=${folder}`),
+    ...linkedFolders(args, context).map((folder) => `--link-dest=${folder}`),
     `--out-format=${mark}%i %n%L`,
   ];
 }
@@ -148,7 +156,7 @@ function argvOf(args: SyncArgs, context: ModuleContext): readonly string[] {
   const from = isOneMachine || !isPull ? src : onHost(args.src, args, context);
   const to = isOneMachine || isPull ? dest : onHost(args.dest, args, context);
   const namesOther = isOneMachine && [from, to].some((place) => /^[^/]*:/.test(place) && !isAddress(place));
-  return [rsync, ...optionsOf(args, context.check), ...given(namesOther, `--rsh=${sshOf(args)}`), from, to];
+  return [rsync, ...optionsOf(args, context), ...given(namesOther, `--rsh=${sshOf(args)}`), from, to];
 }
 
 function farEnd(args: SyncArgs, context: ModuleContext) {

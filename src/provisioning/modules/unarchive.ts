@@ -11,7 +11,8 @@ import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import { bodySource, download } from "../module-kit/http-request.ts";
 import type { ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
-import { type ArchiveEntry, kindOfArchive, listArchive } from "./parts/archive-listing.ts";
+import { fnmatch } from "../python/fnmatch.ts";
+import { type ArchiveEntry, kindOfArchive, listArchive, listZip } from "./parts/archive-listing.ts";
 import {
   bringStep,
   compareSh,
@@ -82,8 +83,19 @@ function bytesFor(given: UnarchiveArgs, context: ModuleContext): Uint8Array | un
 /** Members that can be asked for one by one; undefined when only the host can tell. */
 function membersOf(given: UnarchiveArgs, context: ModuleContext): readonly ArchiveEntry[] | undefined {
   const bytes = bytesFor(given, context);
+  // Check mode brings nothing to the host, where a zip is compared otherwise.
+  if (context.check && bytes !== undefined && kindOfArchive(bytes) === "zip") return zipMembers(given, bytes);
   const chooses = given.exclude.length > 0 || given.include.length > 0 || given.extra_opts.length > 0;
   return bytes === undefined || chooses || given.keep_newer ? undefined : listArchive(bytes);
+}
+
+function zipMembers(given: UnarchiveArgs, bytes: Uint8Array): readonly ArchiveEntry[] | undefined {
+  if (given.extra_opts.length > 0 || given.keep_newer) return undefined;
+  const [taken, left] = [given.include.map(fnmatch), given.exclude.map(fnmatch)];
+  return listZip(bytes)?.filter((member) => {
+    const names = (pattern: RegExp) => pattern.test(listedAs(member));
+    return (taken.length === 0 || taken.some(names)) && !left.some(names);
+  });
 }
 
 /** Where the archive lies on the host while it is compared and unpacked. */
@@ -182,7 +194,7 @@ function isThere(
   if (stat?.type !== member.type) return false;
   if (member.type === "link") return answer?.linkTarget === member.target;
   // Only root's tar keeps modes as they are; others have their umask taken off.
-  if (isRoot && given.mode === undefined && stat.mode !== member.mode) return false;
+  if (isRoot && given.mode === undefined && stat.mode !== (member.mode ?? stat.mode)) return false;
   return member.type === "directory" || answer?.sha256 === member.sha256;
 }
 

@@ -78,6 +78,7 @@ export function contextOf(one: Case): ModuleContext {
       startsOn: () => one.startsOn ?? "controller",
       isLocal: () => one.values?.["ansible_connection"] === "local",
       loginHome: () => "/home/me",
+      controllerHome: () => "/home/here",
       variable: (name) => one.values?.[name],
     },
     now,

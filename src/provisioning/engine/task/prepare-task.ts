@@ -2,6 +2,7 @@
  * What a task comes to on one host: its module, checked arguments, user and files. It is worked out anew at every use
  * (rule: same question), also for asking ahead, so nothing here touches a host.
  */
+import { homedir } from "node:os";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Env } from "../../host/step.ts";
@@ -259,6 +260,7 @@ export function moduleContext(
       startsOn: () => whereItStarts(point, prepared, variables),
       isLocal: () => connectionOf(point, variables, prepared.target).connection === "local",
       loginHome: () => machine.base.home,
+      controllerHome: () => homedir(),
       variable: (name) => {
         const ofTarget = variablesOfTarget(point, variables, prepared.target);
         return ofTarget.context.scope.lookup(name) === usualPython ? undefined : ofTarget.get(name);

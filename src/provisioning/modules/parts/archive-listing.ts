@@ -1,12 +1,13 @@
 /** What is in an archive that the controller has at hand: so that the host can be asked before anything is sent. */
-import { gunzipSync } from "node:zlib";
+import { gunzipSync, inflateRawSync } from "node:zlib";
 import { digestOf } from "../../module-kit/digest.ts";
 
 export interface ArchiveEntry {
   /** Relative to the folder that it is unpacked into. */
   readonly path: string;
   readonly type: "file" | "directory" | "link";
-  readonly mode: number;
+  /** A zip that is not from Unix has none. */
+  readonly mode: number | undefined;
   /** Of a file. */
   readonly sha256?: string;
   readonly target?: string;
@@ -36,6 +37,36 @@ export function listArchive(bytes: Uint8Array): readonly ArchiveEntry[] | undefi
   if (kind !== "gzip") return undefined;
   try {
     return listTar(gunzipSync(bytes, { maxOutputLength: unpackedLimitBytes }));
+  } catch {
+    return undefined;
+  }
+}
+
+/** By the directory at its end. Undefined for what is not plain: zip64, encrypted, packed otherwise, very long. */
+export function listZip(bytes: Uint8Array): readonly ArchiveEntry[] | undefined {
+  const zip = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const entries: ArchiveEntry[] = [];
+  let room = unpackedLimitBytes;
+  try {
+    const end = zip.lastIndexOf("PK\x05\x06");
+    if (end === -1 || zip.readUInt16LE(end + 10) === 0xffff) return undefined;
+    for (let at = zip.readUInt32LE(end + 16); entries.length < zip.readUInt16LE(end + 10); ) {
+      const short = (offset: number) => zip.readUInt16LE(at + offset);
+      const [method, head] = [short(10), zip.readUInt32LE(at + 42)];
+      if (zip.readUInt32LE(at) !== 0x02014b50 || short(8) & 1 || ![0, 8].includes(method)) return undefined;
+      const start = head + 30 + zip.readUInt16LE(head + 26) + zip.readUInt16LE(head + 28);
+      const packed = zip.subarray(start, start + zip.readUInt32LE(at + 20));
+      const body = method === 0 ? packed : inflateRawSync(packed, { maxOutputLength: room });
+      room -= body.length;
+      if (room <= 0) return undefined;
+      const name = zip.toString("utf8", at + 46, at + 46 + short(28));
+      const unix = zip[at + 5] === 3 ? short(40) : 0;
+      const type = name.endsWith("/") ? "directory" : unix >> 12 === 0o12 ? "link" : "file";
+      const mode = unix === 0 ? undefined : unix & 0o777;
+      entries.push(entryOf(name, type, { mode }, type === "link" ? body.toString() : "", body));
+      at += 46 + short(28) + short(30) + short(32);
+    }
+    return entries;
   } catch {
     return undefined;
   }
@@ -126,7 +157,7 @@ function listTar(bytes: Uint8Array): readonly ArchiveEntry[] | undefined {
 function entryOf(
   name: string,
   type: ArchiveEntry["type"],
-  own: TarHeader,
+  own: Pick<ArchiveEntry, "mode">,
   link: string,
   body: Uint8Array,
 ): ArchiveEntry {

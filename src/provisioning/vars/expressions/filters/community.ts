@@ -1,5 +1,6 @@
 /** Filters of the collection community.general that roles use. */
 import { crc32 } from "node:zlib";
+import { compare } from "../compare.ts";
 import { parseCsv } from "../csv.ts";
 import { iterate } from "../members.ts";
 import { asText, type Filter, flagOf, parameters, textOf } from "../runtime.ts";
@@ -8,33 +9,29 @@ import { repr, str } from "../text.ts";
 import { aTypeName, Dict, Fault, isList, isMapping, mappingGet, type Value } from "../value.ts";
 import { collectionFilters } from "./collections.ts";
 
-function memberOf(item: Value, key: string, filter: string): Value {
-  const found = isMapping(item) ? mappingGet(item, key) : undefined;
-  if (found === undefined) throw new Fault(`${filter} wants items with "${key}"`);
-  return found;
-}
-
 /** Lists of mappings by what they have as `index`; of equal ones the later members win. */
 const listsMergeby: Filter = (input, call) => {
   const named = new Map(call.kwargs);
   const index = textOf(named.get("index") ?? call.args.at(-1), "");
   const merges = new Map([...named].filter(([name]) => name !== "index"));
   const others = named.has("index") ? call.args : call.args.slice(0, -1);
-  const lists = [input, ...others].flatMap((list): readonly Value[] =>
-    isList(list) && list.every((one) => isList(one)) ? list : [list],
-  );
-  const made = new Map<string, Value>();
+  const lists = [input, ...others].flatMap((list): readonly Value[] => {
+    if (!isList(list)) throw new Fault(`${call.name} wants lists, and ${aTypeName(list)} was given`);
+    return list.every((one) => isList(one)) ? list : [list];
+  });
+  // One list alone is neither merged nor sorted.
+  if (lists.length < 2) return lists[0] ?? [];
+  const made = new Dict();
+  const keys: Value[] = [];
   for (const item of lists.flatMap(iterate)) {
-    const key = str(memberOf(item, index, call.name));
-    const known = made.get(key);
-    const combined = collectionFilters.combine?.(known ?? new Dict(), {
-      ...call,
-      args: [item],
-      kwargs: merges,
-    });
-    made.set(key, combined ?? item);
+    if (!isMapping(item)) throw new Fault(`${call.name} wants mappings, and ${aTypeName(item)} was given`);
+    const key = mappingGet(item, index);
+    if (key === undefined) continue;
+    if (!made.has(key)) keys.push(key);
+    const known = made.get(key) ?? new Dict();
+    made.set(key, collectionFilters.combine?.(known, { ...call, args: [item], kwargs: merges }) ?? item);
   }
-  return [...made].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, item]) => item);
+  return keys.sort((a, b) => compare(a, b, "<")).map((key) => made.get(key) ?? null);
 };
 
 export const communityFilters: Readonly<Record<string, Filter>> = {

@@ -269,6 +269,8 @@ const nthUsable =
 
 function usableRange(input: Value, call: Invocation): Value {
   const net = wanted(input, call);
+  if (net.text !== net.network.text)
+    throw new Fault(`${call.name} wants a network, and ${net.text} has host bits set`);
   limitItems(Number(net.size));
   const ips = Array.from({ length: Number(net.size) }, (_, index) => net.textOf(net.first + BigInt(index)));
   return Dict.of([
