@@ -1,9 +1,11 @@
 /** Shell scripts of roles that only whole hosts would run, on this one. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
+import { createServer as createTlsServer } from "node:tls";
+import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
 import { runProgram } from "../src/base/run-program.ts";
@@ -109,6 +111,25 @@ test("a server of ZooKeeper is asked for its part where zoo.cfg says that it lis
   config(`clientPortAddress=127.0.0.1\nclientPort=1\nserver.1=m1:2888:3888\nserver.2=m2:2888:3888\n`);
   const output = expect.stringContaining("must run and reach each other: m1:2888:3888 m2:2888:3888");
   await expect(ask()).rejects.toMatchObject({ output });
+});
+
+test("a ZooKeeper restarts without its turn only where it shows an expired certificate", async () => {
+  const authority = new TestAuthority();
+  onTestFinished(() => authority.remove());
+  const [{ block }] = parse(readFileSync(join(roles, "zookeeper/handlers/main.yml"), "utf8"));
+  const [asks, restarts] = block;
+  const [, sign = ""] = /is search\("(.+)"\)/.exec(restarts.when) ?? [];
+  const isExpired = async (days: number | undefined): Promise<boolean> => {
+    const pem = days && readFileSync(join(authority.certify({ role: "master", days }), "host.pem"));
+    const server = pem
+      ? createTlsServer({ key: pem, cert: pem, requestCert: true })
+      : createServer((socket) => socket.destroy());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void server.close());
+    const script = String(asks.shell).replace(/\{\{.*\}\}/, String((server.address() as AddressInfo).port));
+    return (await promisify(execFile)("sh", ["-c", `${script}; true`])).stdout.includes(sign);
+  };
+  expect([await isExpired(-1), await isExpired(1), await isExpired(undefined)]).toEqual([true, false, false]);
 });
 
 test("a daemon that was started again, or is not there, does not count as one that stays", () => {

@@ -4,6 +4,22 @@
 - name: restart zookeeper
   when: zookeeper_service | default({}) is not changed and not zookeeper_late
   block:
+    # No server joins one that shows an expired certificate, and those of a cluster end on the same day: the first to
+    # restart would wait in vain for the others.
+    - name: whether the server's certificate has expired
+      shell: >-
+        timeout 10 openssl s_client -connect 127.0.0.1:{{ zookeeper_client_port }} </dev/null | openssl x509 -noout -checkend 0
+      register: zookeeper_shown
+      changed_when: false
+      failed_when: false
+      check_mode: false
+      when: zookeeper_tls
+
+    - name: servers with an expired certificate restart together
+      when: zookeeper_shown.stdout | default("") is search("will expire")
+      block:
+        - import_tasks: restart-now.yml
+
     - name: who leads
       command:
         argv: "{{ zookeeper_status_command }}"
@@ -14,12 +30,16 @@
 
     - name: followers restart
       rolling: 1
-      when: zookeeper_rank.stdout | default("") is not search("leader")
+      when:
+        - zookeeper_rank.stdout | default("") is not search("leader")
+        - zookeeper_shown.stdout | default("") is not search("will expire")
       block:
         - import_tasks: restart.yml
 
     - name: the leader restarts
       rolling: 1
-      when: zookeeper_rank.stdout | default("") is search("leader")
+      when:
+        - zookeeper_rank.stdout | default("") is search("leader")
+        - zookeeper_shown.stdout | default("") is not search("will expire")
       block:
         - import_tasks: restart.yml

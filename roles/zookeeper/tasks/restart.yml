@@ -42,17 +42,4 @@
       {{ zookeeper_asked.results | selectattr("rc", "defined") | selectattr("rc", "equalto", 0) | map(attribute="item") | list }}
   when: zookeeper_settled | length > 2 and not ansible_check_mode
 
-- name: restart zookeeper
-  service:
-    name: zookeeper
-    state: restarted
-
-- name: zookeeper is back in the quorum
-  command:
-    argv: "{{ zookeeper_status_command }}"
-  register: zookeeper_back
-  changed_when: false
-  until: zookeeper_back.rc == 0
-  retries: "{{ zookeeper_quorum_retries }}"
-  delay: "{{ zookeeper_quorum_delay_s }}"
-  when: not ansible_check_mode
+- import_tasks: restart-now.yml

@@ -1,0 +1,16 @@
+# Whether or not the others carry the quorum: restart.yml asks them first.
+
+- name: restart zookeeper
+  service:
+    name: zookeeper
+    state: restarted
+
+- name: zookeeper is back in the quorum
+  command:
+    argv: "{{ zookeeper_status_command }}"
+  register: zookeeper_back
+  changed_when: false
+  until: zookeeper_back.rc == 0
+  retries: "{{ zookeeper_quorum_retries }}"
+  delay: "{{ zookeeper_quorum_delay_s }}"
+  when: not ansible_check_mode
