@@ -39,7 +39,7 @@ import { askHaproxy, isHaproxyThere, lostSections } from "./running-haproxy.ts";
 import type { ServedApp } from "./served-app.ts";
 import { findServerAddresses } from "./server-addresses.ts";
 import { sift } from "./sift.ts";
-import { findUnbindable } from "./unbindable.ts";
+import { findUnbindable, movedBinds, untilBindable } from "./unbindable.ts";
 
 export interface BridgeOptions extends ProblemReportOptions {
   readonly marathons: readonly string[];
@@ -233,8 +233,15 @@ export class Bridge {
     const past = this.#refused;
     if (past?.text === text && ground.isAlive && performance.now() - past.atMs < tryAgainMs)
       return { outcome: past.outcome, problems, hosts };
-    const outcome = await this.#load(marked(text), ground);
+    // A new worker that finds its port held by the one before has that one close all ports, those of other apps too.
+    // So a port that changes its address is given up by one reload, and taken by the next.
+    const moved = movedBinds(bindsIn(text), ground.own);
+    const outcome = await this.#load(marked(withoutBinds(text, moved)), ground);
     this.#refused = undefined;
+    if (outcome.outcome !== "refused" && moved.size > 0) {
+      await untilBindable(moved);
+      return await this.#serve(apps, { ...(await this.#look()), before: ground.before }, isAgain);
+    }
     if (outcome.outcome !== "refused") return { outcome, problems, hosts };
     // A port that was free a moment ago: all else is served without it.
     if (outcome.by !== "check" && !isAgain && (await unbindableIn(text, ground.own)).size > 0)

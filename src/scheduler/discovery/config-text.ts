@@ -22,7 +22,7 @@ export function bindsBeside(config: string, names: ReadonlySet<string>): readonl
 }
 
 /** Without the sections that listen in one of these places. */
-export function withoutBinds(config: string, binds: ReadonlyMap<string, unknown>): string {
+export function withoutBinds(config: string, binds: Pick<ReadonlySet<string>, "has">): string {
   const sections = config.split(/^(?=\S)/m);
   return sections.filter((section) => !bindsIn(section).some((bind) => binds.has(bind))).join("");
 }

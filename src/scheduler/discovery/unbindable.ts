@@ -1,5 +1,6 @@
 import { createServer, isIP } from "node:net";
 import { hasCode, reasonOf } from "../../base/system-error.ts";
+import { pause } from "../../base/timers.ts";
 
 /**
  * Where HAProxy could not listen, and why: the kernel is asked by listening there. `own` is where HAProxy listens already,
@@ -19,6 +20,22 @@ export async function findUnbindable(
   }
   return found;
 }
+
+/** Those that HAProxy is to take on a port which it gives up at another address. */
+export function movedBinds(binds: readonly string[], own: ReadonlySet<string> = new Set()): Set<string> {
+  const wanted = new Set(binds);
+  const givenUp = new Set([...own].filter((bind) => !wanted.has(bind)).map(portOf));
+  return new Set(binds.filter((bind) => !own.has(bind) && givenUp.has(portOf(bind))));
+}
+
+/** A worker that was replaced closes its ports a moment later. Who still has one after that is another program. */
+export async function untilBindable(binds: ReadonlySet<string>): Promise<void> {
+  const startMs = performance.now();
+  while ((await findUnbindable(binds, new Set())).size > 0 && performance.now() - startMs < letGoMs)
+    await pause(50);
+}
+
+const letGoMs = 2_000;
 
 const portOf = (bind: string): number => Number(/:(\d+)$/.exec(bind)?.[1]);
 

@@ -135,6 +135,22 @@ listen {{this.name}}
     expect(lines).toContainEqual(expect.stringMatching('^app "/loser": .*another program on this node'));
   });
 
+  test("a port that moves to one address of the node, and back to all, closes no other port meanwhile", async () => {
+    const bridge = new Bridge(options);
+    serve(app("/mover", other));
+    await bridge.sync();
+    for (const address of ["127.0.0.1", undefined]) {
+      serve(app("/mover", other, address === undefined ? {} : { labels: { HAPROXY_0_BIND_ADDR: address } }));
+      let isOver = false;
+      const round = bridge.sync().finally(() => (isOver = true));
+      const answers = new Set<string | undefined>();
+      while (!isOver) answers.add((await Promise.all([ask(port), pause(20)]))[0]);
+      expect(await round).toEqual({ outcome: "replaced" });
+      expect([...answers, await ask(other)]).toEqual(["neighbour", "neighbour"]);
+    }
+    expect(lines.filter((line) => line.includes("another program"))).toEqual([]);
+  });
+
   test("who listens as HAProxy once did, beside others, gets none of its connections", async () => {
     const listenBeside = async (wanted: number): Promise<unknown> => {
       const thief = createServer((socket) => socket.destroy());
