@@ -83,15 +83,20 @@ async function fetchEach(fetching: Fetching): Promise<void> {
         fetchOne(uri, { ...fetching, signal }, at === 0),
       );
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const said = cause instanceof Error ? cause.message : String(cause);
+      const why = said.replace(`${hideUrlPasswords(uri.value)}: `, "");
       // A message is cut at its end, where the reason stands.
-      const shown = hideUrlPasswords(uri.value).replace(/^(.{500}).+/su, "$1…");
-      throw new FetchFailed(`Failed to fetch all URIs for container: '${shown}': ${hideUrlPasswords(why)}`, {
+      const shown = withoutSecrets(uri.value).replace(/^(.{500}).+/su, "$1…");
+      throw new FetchFailed(`Failed to fetch all URIs for container: '${shown}': ${withoutSecrets(why)}`, {
         cause,
       });
     }
   }
 }
+
+/** The query of a download is mostly its key: a token, the signature of S3. The message goes into events and logs. */
+const withoutSecrets = (text: string): string =>
+  hideUrlPasswords(text.replace(/(?<!\S)(https?:\/\/[^\s/]*\/[^\s?]*\?)\S*?(:?)(?!\S)/gi, "$1…$2"));
 
 /** Numbers that Debian and systemd leave to nobody. Each fetch has its own, so that none can reach into another. */
 const [firstStranger, strangers] = [60_578, 600];

@@ -142,17 +142,20 @@ test("a download that breaks off fails, and so does one that is not there", asyn
     /^Failed to fetch all URIs for container: 'http:\/\/…@127/,
   );
   await expect(fetchInto([{ value: `${url}/none` }])).rejects.toThrow("the server answered 404");
-  await expect(fetchInto([{ value: `${url}/none?${"a".repeat(12_000)}` }])).rejects.toThrow(
+  await expect(fetchInto([{ value: `${url}/none/${"a".repeat(12_000)}` }])).rejects.toThrow(
     /^.{1,600}answered 404/,
   );
   server.close();
 });
 
-test("what a failure says has no password in it, whoever says it", async () => {
-  const why = await fetchInto([{ value: "http://user:s3@cret@127.0.0.1:1/x" }]).catch(String);
-  expect(why).toContain("ECONNREFUSED");
-  expect(why).not.toContain("cret");
-});
+test.each(["http://user:s3@cret@127.0.0.1:1/x", "http://127.0.0.1:1/x?user=a@b&private_token=s3cret"])(
+  "what a failure says has no password in it, whoever says it: %s",
+  async (value) => {
+    const why = await fetchInto([{ value }]).catch(String);
+    expect(why).toMatch(/127\.0\.0\.1:1\/x.*ECONNREFUSED/);
+    expect(why).not.toContain("cret");
+  },
+);
 
 test("a device or a pipe is not fetched", async () => {
   for (const value of ["file:///dev/null", made("pipe", "mkfifo pipe")])
