@@ -192,11 +192,17 @@ export async function saidBy(session: Session, become: Become | null, script: st
 /** `{"leader": "m1:8080"}`, or `Location: //m1:5050`. */
 export function leaderIn({ status, headers, body, failure }: HttpAnswer): Address {
   if (failure !== undefined) throw new Error(`it does not answer (${failure})`);
-  const text =
-    headers["location"]?.replace(/^(\w+:)?\/\//, "") ?? leaderField(new TextDecoder().decode(body));
+  const json = new TextDecoder().decode(body);
+  if (status === 401 || status === 403) {
+    const said = [fieldOf(json, "message"), fieldOf(json, "details")].filter((text) => text !== "");
+    throw new Error([`it refuses (HTTP ${status})`, ...said].join(": "));
+  }
+  const text = headers["location"]?.replace(/^(\w+:)?\/\//, "") ?? fieldOf(json, "leader");
   const [, host = "", port = ""] = /^\[?([\w.:-]+?)\]?:(\d{1,5})(?:\/|$)/.exec(text) ?? [];
   if (host === "" || Number(port) > 65_535) throw new Error(`nobody leads (HTTP ${status})`);
   return { host, port: Number(port) };
 }
 
-const leaderField = (json: string): string => /"leader"\s*:\s*"([^"]*)"/.exec(json)?.[1] ?? "";
+/** Printable characters alone: it is a host's text, and goes to a terminal. */
+const fieldOf = (json: string, name: string): string =>
+  new RegExp(`"${name}"\\s*:\\s*"([ !#-~]*)"`).exec(json)?.[1] ?? "";

@@ -18,6 +18,11 @@ test.each([
     { ...saying('{"message": "There is no leader"}'), status: 404 },
     "nobody leads (HTTP 404)",
   ],
+  [
+    "why a master refuses its own host",
+    { ...saying('{"message":"It has expired","details":"A run renews it"}'), status: 403 },
+    "it refuses (HTTP 403): It has expired: A run renews it",
+  ],
   ["a port that is none", leadingTo("//m1:99999"), "nobody leads (HTTP 307)"],
   ["no answer", { ...answer, status: -1, failure: "ECONNREFUSED" }, "it does not answer (ECONNREFUSED)"],
 ])("%s is said", (_, said, why) => expect(() => leaderIn(said)).toThrow(why));
