@@ -38,6 +38,8 @@ export interface TlsPeers {
   };
   /** While a cluster goes back to plain text, HTTP goes out as that: whoever answers may have gone back already. */
   readonly isPlainText: boolean;
+  /** As whom this host comes to them. */
+  ownRole(): Holder["role"];
 }
 
 interface Loaded {
@@ -100,6 +102,7 @@ export class HostTls {
     let made: { readonly context: SecureContext; readonly agent: Agent } | undefined;
     return {
       options,
+      ownRole: () => this.holder.role,
       get isPlainText() {
         return existsSync(plainTextFile);
       },

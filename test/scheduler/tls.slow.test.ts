@@ -466,7 +466,7 @@ test.skipIf(because(whyNoZooKeeper))(
     onTestFinished(() => zookeeper.stop());
     const told = Promise.withResolvers<string>();
     const client = ZooKeeperClient.open({ servers: zookeeper.servers, tls: of(slave), log: told.resolve });
-    expect(await told.promise).toContain("refuses this host's certificate");
+    expect(await told.promise).toMatch(/refuses this host's certificate.*--tags certificates,mesos-slave$/);
     await client.close();
   },
 );
@@ -515,6 +515,7 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster that goes back to plain text
 /** No certificate of his own. */
 const person: TlsPeers = {
   isPlainText: false,
+  ownRole: () => "",
   agent: () => new Agent({ ca }),
   options: () => ({ secureContext: createSecureContext({ ca }), checkServerIdentity }),
 };

@@ -47,7 +47,7 @@ export function openConnection(options: FrameConnectionOptions): Promise<FrameCo
   };
   const closed = new Promise<Error>((resolve) => {
     socket.on("error", (error) => {
-      why ??= tls === undefined ? error : inWords(error);
+      why ??= tls === undefined ? error : inWords(error, tls);
     });
     socket.once("close", () => resolve(why ?? new Error(`${formatServer(server)} closed the connection`)));
   });
@@ -88,12 +88,16 @@ export function openConnection(options: FrameConnectionOptions): Promise<FrameCo
 }
 
 /** OpenSSL tells where in its sources it gave up. */
-function inWords(error: Error): Error {
+function inWords(error: Error, tls: TlsPeers): Error {
   const [, alert] = /ssl\/tls alert ([\w ]+)/.exec(error.message) ?? [];
-  if (alert !== undefined)
-    return new Error(
-      `it refuses this host's certificate (${alert}): provision INVENTORY --tags certificates,zookeeper`,
-    );
+  if (alert !== undefined) {
+    // No certificate brings a slave in: it is here for want of the masters' addresses, or because they refuse it, too.
+    const fix =
+      tls.ownRole() === "slave"
+        ? "slaves ask the masters of /etc/mesos/masters instead: provision INVENTORY --tags certificates,mesos-slave"
+        : "provision INVENTORY --tags certificates,zookeeper";
+    return new Error(`it refuses this host's certificate (${alert}): ${fix}`);
+  }
   return hasCode(error, "ERR_SSL_WRONG_VERSION_NUMBER")
     ? new Error("it speaks plain text, and no TLS")
     : error;
