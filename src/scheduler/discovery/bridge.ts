@@ -5,6 +5,7 @@ import type { HostTls } from "../host-tls.ts";
 import { AcmeCertificates, type AcmeOptions, type Obtained } from "./acme-certificates.ts";
 import { withCertificateState } from "./certificate-files.ts";
 import type { AppHost } from "./certificate-orders.ts";
+import { holdRoom } from "./config-room.ts";
 import {
   bindsBeside,
   bindsIn,
@@ -148,6 +149,8 @@ export class Bridge {
       // Nothing can be written to a full disk, but HAProxy reads what is there.
       if (await isHaproxyDead(this.#current)) await startIfDead(this.#current, this.#options);
       return { outcome: "away", why };
+    } finally {
+      holdRoom(this.#options.config);
     }
   }
 

@@ -9,6 +9,7 @@ import { dirname } from "node:path";
 import { hasCode } from "../../base/system-error.ts";
 import { pause } from "../../base/timers.ts";
 import { syncFolder } from "../sync-folder.ts";
+import { withRoom } from "./config-room.ts";
 import { markOf } from "./config-text.ts";
 import { layTables } from "./route-tables.ts";
 import { failureText, runCommand } from "./run-command.ts";
@@ -103,12 +104,11 @@ export async function checkConfig(
 ): Promise<string | undefined> {
   const temporary = `${config}.new`;
   try {
-    await layTables(config, [
-      text,
-      (await readText(config)) ?? "",
-      (await readText(formerPath(config))) ?? "",
-    ]);
-    await writeLike(temporary, text, config);
+    const texts = [text, (await readText(config)) ?? "", (await readText(formerPath(config))) ?? ""];
+    await withRoom(config, async () => {
+      await layTables(config, texts);
+      await writeLike(temporary, text, config);
+    });
     const checked = await runCommand([...check, temporary], checkTimeoutMs);
     if (!checked.isSuccess) return alertsIn(checked.output) || failureText(checked);
     await onceSound?.(temporary);

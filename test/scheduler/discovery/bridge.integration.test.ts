@@ -38,7 +38,7 @@ describe.skipIf(because(whyNoHaproxy))("the bridge", () => {
     expect(await bridge.sync()).toEqual({ outcome: "replaced" });
     expect(await bridge.sync()).toEqual({ outcome: "unchanged" });
     expect(await ask(port)).toBe("neighbour");
-    expect(await readdir(folder)).toEqual(["admin.sock", "haproxy.cfg", "haproxy.pid"]);
+    expect(await readdir(folder)).toEqual(["admin.sock", "haproxy.cfg", "haproxy.cfg.room", "haproxy.pid"]);
   });
 
   test("owner and mode stay, but others never read the password; somebody's own file is kept", async () => {
@@ -208,7 +208,7 @@ describe.skipIf(because(whyNoHaproxy))("the bridge", () => {
     await writeFile(config, "global\n    no such word\n");
     marathon.status = 503;
     await new Bridge(options).sync();
-    expect(await readdir(folder)).toEqual(["admin.sock", "haproxy.cfg", "haproxy.pid"]);
+    expect(await readdir(folder)).toEqual(["admin.sock", "haproxy.cfg", "haproxy.cfg.room", "haproxy.pid"]);
     await expectNeighbourServedNowAndLater();
   });
 

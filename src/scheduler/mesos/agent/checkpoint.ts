@@ -24,6 +24,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { makeFolder } from "../../../base/make-folder.ts";
 import { parseJson } from "../../../base/parse-json.ts";
 import { hasCode } from "../../../base/system-error.ts";
+import { HeldRoom, lacksRoom } from "../../held-room.ts";
 import { checkStoredFormat, storedFormat } from "../../stored-format.ts";
 import type { Log } from "../daemon/coordination.ts";
 import { type FrameworkInfo, frameworkInfoSchema } from "../protocol/framework.ts";
@@ -31,7 +32,6 @@ import { attributeSchema, resourceSchema } from "../protocol/resource.ts";
 import { taskInfoSchema, taskStates, taskStatusSchema } from "../protocol/task.ts";
 import { parseWire, usableIdSchema } from "../protocol/wire.ts";
 import type { AgentTask } from "./agent-state.ts";
-import { HeldRoom } from "./disk-space.ts";
 import { killStraySupervisors } from "./process-table.ts";
 
 const identitySchema = z.object({
@@ -185,7 +185,7 @@ export class Checkpoint {
         writeWhole(path, value, isPrecious);
         return;
       } catch (error) {
-        if (!hasCode(error, "ENOSPC", "EDQUOT") || !this.#room.giveUp()) throw error;
+        if (!lacksRoom(error) || !this.#room.giveUp()) throw error;
       }
     }
   }

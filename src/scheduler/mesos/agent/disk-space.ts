@@ -1,5 +1,4 @@
 /** Room on the disk of the work folder, which tasks share with the agent: what keeps them from taking the last of it. */
-import { statSync, truncateSync, writeFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { every } from "../../../base/timers.ts";
 
@@ -23,35 +22,6 @@ export async function freeBytes(path: string): Promise<number> {
 /** What a program is told that it has no room at all; a little is always left over. */
 const noRoomBytes = 4 * mb;
 export const isFull = async (path: string): Promise<boolean> => (await freeBytes(path)) < noRoomBytes;
-
-const heldBytes = 4 * mb;
-const leastHeldBytes = 4096;
-
-/** Room that the agent takes while there is some, and gives up bit by bit to write what must be written. */
-export class HeldRoom {
-  readonly #path: string;
-
-  constructor(path: string) {
-    this.#path = path;
-  }
-
-  /** Throws when there is not so much room. */
-  take(): void {
-    if (this.#size() < heldBytes) writeFileSync(this.#path, Buffer.alloc(heldBytes));
-  }
-
-  /** False: nothing is left. */
-  giveUp(): boolean {
-    const size = this.#size();
-    if (size <= leastHeldBytes) return false;
-    truncateSync(this.#path, Math.floor(size / 2));
-    return true;
-  }
-
-  #size(): number {
-    return statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0;
-  }
-}
 
 /** Ends the work, by the signal that it gets, as soon as less than the reserve is free. */
 export async function keepingReserve<T>(

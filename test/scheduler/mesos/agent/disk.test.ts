@@ -2,13 +2,9 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { HeldRoom } from "../../../../src/scheduler/held-room.ts";
 import type { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
-import {
-  freeBytes,
-  HeldRoom,
-  isFull,
-  keepingReserve,
-} from "../../../../src/scheduler/mesos/agent/disk-space.ts";
+import { freeBytes, isFull, keepingReserve } from "../../../../src/scheduler/mesos/agent/disk-space.ts";
 import { watchDisk } from "../../../../src/scheduler/mesos/agent/disk-watch.ts";
 import { inNewFolders } from "../../../support/run-playbook.ts";
 

@@ -1,0 +1,34 @@
+import { appendFileSync, statSync, truncateSync } from "node:fs";
+import { hasCode } from "../base/system-error.ts";
+
+const heldBytes = 4 * 1024 * 1024;
+const leastHeldBytes = 4096;
+
+export const lacksRoom = (error: unknown): boolean => hasCode(error, "ENOSPC", "EDQUOT");
+
+/** Room on a disk that tasks can fill: a daemon takes it while there is some, and gives it up bit by bit to write what must be written. */
+export class HeldRoom {
+  readonly #path: string;
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  /** Throws when there is not so much room; what there was is kept. */
+  take(): void {
+    const missingBytes = heldBytes - this.#size();
+    if (missingBytes > 0) appendFileSync(this.#path, Buffer.alloc(missingBytes));
+  }
+
+  /** False: nothing is left. */
+  giveUp(): boolean {
+    const size = this.#size();
+    if (size <= leastHeldBytes) return false;
+    truncateSync(this.#path, Math.floor(size / 2));
+    return true;
+  }
+
+  #size(): number {
+    return statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0;
+  }
+}
