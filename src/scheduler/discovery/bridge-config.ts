@@ -5,6 +5,7 @@ import { parseJson } from "../../base/parse-json.ts";
 import { HostTls } from "../host-tls.ts";
 import type { RunningOptions } from "./daemon.ts";
 import { readHost } from "./label-values.ts";
+import { ownPorts } from "./plan-haproxy.ts";
 
 const port = z.int().min(1).max(65_535);
 const certificate = z.string().regex(/^[\w./-]+$/);
@@ -54,6 +55,7 @@ export function readBridgeConfig(path: string): Omit<RunningOptions, "log"> {
   const parsed = configSchema.safeParse(readJson(path));
   if (!parsed.success) throw badConfig(path, z.prettifyError(parsed.error).replaceAll("\n", "; "));
   const { data } = parsed;
+  checkOwnPorts(path, data);
   const read = (file: string | null | undefined): string | undefined =>
     file === null || file === undefined ? undefined : readRequired(file);
   return {
@@ -83,6 +85,31 @@ export function readBridgeConfig(path: string): Omit<RunningOptions, "log"> {
       connectTimeoutMs: data.connectTimeoutMs ?? undefined,
     },
   };
+}
+
+/** HAProxy takes one port for two purposes without a word, and gives each a share of the requests. */
+function checkOwnPorts(path: string, data: z.infer<typeof configSchema>): void {
+  const speaksHttps = (data.certificates ?? []).length > 0 || Boolean(data.acme);
+  const own = ownPorts({
+    frontPort: data.frontPort ?? undefined,
+    appIdPort: data.appIdPort,
+    statsPort: data.statsPort ?? undefined,
+    certificates: speaksHttps ? "" : undefined,
+  });
+  const purposes = [
+    ["the front", own.front],
+    ["HTTPS", own.https],
+    ["X-Marathon-App-Id", own.appIds],
+    ["the statistics page", data.statsPasswordFile ? own.stats : undefined],
+  ] as const;
+  for (const [port, same] of Map.groupBy(purposes, ([, number]) => number))
+    if (port !== undefined && same.length > 1)
+      throw new ProvisionError({
+        code: "bad-argument",
+        action: `read "${path}"`,
+        state: `port ${port} is for ${same.map(([purpose]) => purpose).join(" and for ")}`,
+        fix: `set another haproxy_front_port or haproxy_stats_port, then ${fix}`,
+      });
 }
 
 function readJson(path: string): unknown {

@@ -82,7 +82,7 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
   return { view, hosts: frontPlan?.hosts ?? [], problems };
 }
 
-function ownPorts({ frontPort, appIdPort, certificates, statsPort = 9090 }: HaproxyOptions) {
+export function ownPorts({ frontPort, appIdPort, certificates, statsPort = 9090 }: HaproxyOptions) {
   const hasFront = frontPort !== undefined;
   return {
     front: frontPort,

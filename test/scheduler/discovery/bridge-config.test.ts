@@ -51,6 +51,9 @@ describe("bridge.json", () => {
     ["no Marathon", { ...least, marathons: [] }],
     ["an address that is none", { ...least, marathons: ["m1:8080"] }],
     ["a port that is none", { ...least, frontPort: 70_000 }],
+    ["a front on the port of apps' ids", { ...least, frontPort: 9091 }],
+    ["a front on the port of HTTPS", { ...least, frontPort: 443, certificates: "/a.pem" }],
+    ["a front on the port of statistics", { ...least, frontPort: 9090, statsPasswordFile: "/dev/null" }],
     ["a file that is missing", { ...least, statsPasswordFile: "/nonexistent" }],
   ])("%s is an error that names the file", async (_, content) => {
     const path = await write(content);
