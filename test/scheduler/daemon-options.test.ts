@@ -8,6 +8,13 @@ import { optionsOf as agentOptions } from "../../src/scheduler/mesos/agent/main.
 import { addressesOf, fixedMasterInfo } from "../../src/scheduler/mesos/daemon/addresses.ts";
 import { masterSpec } from "../../src/scheduler/mesos/master/flags.ts";
 import { settingsOf } from "../../src/scheduler/mesos/master/main.ts";
+import {
+  decodeMasterInfo,
+  encodeMasterInfo,
+  masterHostPort,
+  masterInfo,
+} from "../../src/scheduler/mesos/protocol/master-info.ts";
+import { parseZooKeeperAddress } from "../../src/scheduler/zookeeper/connect-string.ts";
 
 const read = <Flags extends FlagSet>(spec: DaemonSpec<Flags>, argv: readonly string[]) =>
   readDaemonConfiguration(spec, { argv, env: {}, etc: "/nonexistent" });
@@ -121,4 +128,35 @@ test.each(["hostname", "advertise_ip"])(
 
 test.each(["--agent_ping_timeout=0secs", "--max_agent_ping_timeouts=0"])("a master refuses %s", (flag) => {
   expect(() => settingsOf(read(masterSpec, [flag]).values)).toThrow("no agent could ever answer in time");
+});
+
+test.each([
+  [["--ip=localhost"], "localhost"],
+  [["--advertise_ip=m1.example.com"], "m1.example.com"],
+  [["--ip=fd00::5"], "fd00::5"],
+  [["--ip=::"], expect.stringMatching(/^[1-9][\d.]+$/)],
+  [["--ip="], expect.stringMatching(/^[1-9][\d.]+$/)],
+])("others can read where a master with %j is", (argv, host) => {
+  const info = masterInfo({ ...addressesOf(read(masterSpec, argv).values), id: "M", port: 5050 });
+  expect(masterHostPort(decodeMasterInfo(encodeMasterInfo(info)))).toEqual({ host, port: 5050 });
+});
+
+test.each([
+  "--advertise_port=0",
+  "--advertise_ip=0.0.0.0",
+  "--advertise_ip=10.0.0.1:5050",
+  "--hostname=m1:5050",
+])("a master that nobody could dial does not start: %s", (flag) => {
+  expect(() => addressesOf(read(masterSpec, [flag]).values)).toThrow("Cannot start with --");
+});
+
+test.each(["m 1", "http://m1/", "m1:8080"])("nor does a Marathon named %s", (name) => {
+  const { values, shown } = read(marathonSpec, [`--hostname=${name}`]);
+  expect(() => marathonOptions(values, shown)).toThrow("Cannot start with --hostname");
+});
+
+test("addresses that never lead anywhere are refused, and not waited for", () => {
+  expect(() => fixedMasterInfo("h:99999")).toThrow("is no address of a master");
+  expect(() => parseZooKeeperAddress("zk://h/😀")).toThrow("is no path of a node");
+  expect(parseZooKeeperAddress("zk://h/größe").path).toBe("/größe");
 });

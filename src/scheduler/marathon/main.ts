@@ -8,6 +8,7 @@ import { reasonOf } from "../../base/system-error.ts";
 import type { FlagValues } from "../daemon-spec.ts";
 import { HostTls } from "../host-tls.ts";
 import { isRole } from "../mesos/protocol/framework.ts";
+import { checkHostFlag } from "../mesos/protocol/host-name.ts";
 import { type DaemonEnvironment, type DaemonProcess, logToStderr, runDaemon } from "../run-daemon.ts";
 import type { Store } from "../store.ts";
 import { usualPorts } from "../usual-ports.ts";
@@ -91,6 +92,7 @@ function storeOf(zookeeper: () => ZooKeeperLeadership): Store {
 type FlagOptions = Omit<MarathonOptions, "detector" | "leadership" | "store" | "log">;
 
 export function optionsOf(flags: Flags, shown: JsonObject): FlagOptions {
+  checkHostFlag("hostname", flags.hostname);
   const hostname = flags.hostname ?? osHostname();
   const principal = flags.mesos_authentication_principal;
   const { local_port_min: min, local_port_max: max, mesos_role: role } = flags;

@@ -50,8 +50,12 @@ function parseServer(server: string, text: string): ZooKeeperServer {
   return { host, port };
 }
 
+/** ZooKeeper takes no control characters, and none that need two units of UTF-16, or are for private use. */
+const refusedInPaths = /[^\x20-\x7e\xa0-\ud7ff\uf900-\uffef]/;
+
 function checkPath(path: string, text: string): void {
   if (
+    refusedInPaths.test(path) ||
     path
       .split("/")
       .slice(1)

@@ -4,7 +4,7 @@ import { networkInterfaces, hostname as osHostname } from "node:os";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { FlagSet, FlagValues } from "../../daemon-spec.ts";
 import { usualPorts } from "../../usual-ports.ts";
-import { hostNameSchema } from "../protocol/agent-link.ts";
+import { checkHostFlag } from "../protocol/host-name.ts";
 import type { MasterInfo } from "../protocol/master-info.ts";
 
 export const addressFlags = {
@@ -60,17 +60,17 @@ export interface Addresses {
 
 /** Where to listen and what to call ourselves. Throws ProvisionError for a name that no master would take. */
 export function addressesOf(flags: FlagValues<typeof addressFlags>): Addresses {
-  for (const flag of ["hostname", "advertise_ip"] as const)
-    if (flags[flag] !== undefined && !hostNameSchema.safeParse(flags[flag]).success)
-      throw new ProvisionError({
-        code: "bad-flag",
-        action: `start with --${flag}`,
-        state: `${JSON.stringify(flags[flag])} is no name or address of a host`,
-        why: "others dial it, and it stands in their logs and links",
-        fix: `--${flag}=${flag === "hostname" ? "slave1.example.com" : "10.0.0.5"}`,
-      });
-  const bindIp = flags.ip ?? "0.0.0.0";
-  const ip = flags.advertise_ip ?? (bindIp === "0.0.0.0" ? ownIp() : bindIp);
+  checkHostFlag("hostname", flags.hostname);
+  checkHostFlag("advertise_ip", flags.advertise_ip);
+  if (flags.advertise_port === 0 || isEverywhere(flags.advertise_ip))
+    throw new ProvisionError({
+      code: "bad-flag",
+      action: `start with --${flags.advertise_port === 0 ? "advertise_port" : "advertise_ip"}`,
+      state: "nobody can dial that",
+      fix: "leave it out, or say where others reach this daemon",
+    });
+  const bindIp = flags.ip || "0.0.0.0";
+  const ip = flags.advertise_ip ?? (isEverywhere(bindIp) ? ownIp() : bindIp);
   return {
     bindIp,
     ip,
@@ -78,6 +78,8 @@ export function addressesOf(flags: FlagValues<typeof addressFlags>): Addresses {
     allowedHosts: flags.allowed_hosts ?? [],
   };
 }
+
+const isEverywhere = (ip: string | undefined): boolean => ip === "0.0.0.0" || ip === "::";
 
 function ownIp(): string {
   const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
@@ -87,14 +89,14 @@ function ownIp(): string {
 /** `host:port` of a master that is not found through ZooKeeper. */
 export function fixedMasterInfo(text: string, flag = "master"): MasterInfo {
   const [, host, port] = /^(?:\w+@)?([^\s:/]+)(?::(\d+))?$/.exec(text.trim()) ?? [];
-  if (host === undefined)
+  const number = Number(port ?? usualPorts.master);
+  if (host === undefined || number < 1 || number > 65_535)
     throw new ProvisionError({
       code: "bad-flag",
       action: `read flag "${flag}"`,
       state: `"${text}" is no address of a master`,
       fix: `write it like --master=zk://host1:2181,host2:2181/mesos or --${flag}=host:5050`,
     });
-  const number = Number(port ?? usualPorts.master);
   return {
     id: text,
     ip: 0,

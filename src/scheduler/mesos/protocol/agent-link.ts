@@ -6,6 +6,7 @@
  */
 import { z } from "zod";
 import { frameworkInfoSchema } from "./framework.ts";
+import { hostNameSchema } from "./host-name.ts";
 import { masterInfoSchema } from "./master-info.ts";
 import { attributeSchema, resourceSchema } from "./resource.ts";
 import { killPolicySchema, taskInfoSchema, taskStates, taskStatusSchema } from "./task.ts";
@@ -32,12 +33,6 @@ export const listHeader = "Provision-List";
 export const maxInList = 500;
 
 const unusable = { error: "it has an id that is not usable" };
-
-/** As a name in DNS may be, or an address: it stands in logs, pages and links, and the registrar writes it down. */
-export const hostNameSchema = z
-  .string()
-  .max(253)
-  .regex(/^[\w.:%-]+$/, "no name or address of a host");
 
 const agentInfoSchema = z.object({
   hostname: hostNameSchema,

@@ -1,5 +1,6 @@
 /** The leading master's address and id: the content of `/mesos/json.info_NNNNNNNNNN`, part of SUBSCRIBED and of `/state`. */
 
+import { isIPv4 } from "node:net";
 import { z } from "zod";
 import { parseJson } from "../../../base/parse-json.ts";
 import { usualPorts } from "../../usual-ports.ts";
@@ -25,8 +26,9 @@ export type MasterInfo = z.infer<typeof masterInfoSchema>;
 /** The Mesos whose interface the built-in daemons speak. */
 export const mesosVersion = "1.11.0";
 
+/** A name or an IPv6 address has no such number: a master is dialled by its `address`. */
 export const encodeIp = (ip: string): number =>
-  ip.split(".").reduce((sum, byte, index) => sum + Number(byte) * 256 ** index, 0);
+  isIPv4(ip) ? ip.split(".").reduce((sum, byte, index) => sum + Number(byte) * 256 ** index, 0) : 0;
 
 export const decodeIp = (ip: number): string =>
   [0, 1, 2, 3].map((index) => Math.floor(ip / 256 ** index) % 256).join(".");
