@@ -44,7 +44,7 @@ export function keepVersion(draft: Draft, id: AppId, newest: AppDefinition): voi
 
 /** How many of the oldest are too many; never the newest. */
 function surplusOf(all: readonly AppDefinition[], maxVersions: number, maxBytes: number): number {
-  let surplus = Math.max(0, all.length - maxVersions);
+  let surplus = Math.max(0, all.length - Math.max(1, maxVersions));
   let bytes = bytesOfAll(all.slice(surplus));
   for (; bytes > maxBytes && surplus < all.length - 1; surplus += 1)
     bytes -= bytesOf(all[surplus] as AppDefinition);

@@ -201,7 +201,7 @@ export class MasterLink {
     if (this.#isStopped) return;
     this.#retry?.stop();
     this.#retry = later(this.#backoffMs * (0.5 + Math.random() / 2), () => this.relink());
-    this.#backoffMs = Math.min(this.#backoffMs * 2, longestBackoffMs);
+    this.#backoffMs = Math.min(Math.max(1, this.#backoffMs) * 2, longestBackoffMs);
   }
 
   #checkSilence(): void {
