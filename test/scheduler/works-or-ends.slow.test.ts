@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -58,6 +58,8 @@ beforeAll(async () => {
   const bridge = { marathons: ["http://127.0.0.1:1"], config: join(folder, "haproxy.cfg"), reload: ["true"] };
   writeFileSync(join(folder, "bridge.json"), JSON.stringify(bridge));
   writeFileSync(join(folder, "file"), "");
+  mkdirSync(join(folder, "open"));
+  chmodSync(join(folder, "open"), 0o1777);
 });
 afterAll(() => {
   busy.close();
@@ -116,12 +118,14 @@ test.each(servers)("%s ends with 1 where its port is taken", async (name) => {
 test.each([
   ["mesos-master", "--work_dir=FOLDER/file", "unusable-folder"],
   ["mesos-master", "--work_dir=/proc/none/x", "unusable-folder"],
+  ["mesos-master", "--work_dir=FOLDER/open", "bad-flag"],
   ["mesos-master", "--log_dir=FOLDER/file/logs", "unusable-folder"],
   ["mesos-master", "--log_dir=FOLDER/file", "unusable-folder"],
   ["mesos-master", "--ip=192.0.2.1", "bad-flag"],
   ["mesos-master", "--weights=a=b", "bad-flag"],
   ["mesos-slave", "--work_dir=FOLDER/file", "unusable-folder"],
   ["mesos-slave", "--work_dir=/proc/none/x", "unusable-folder"],
+  ["mesos-slave", "--work_dir=FOLDER/open", "bad-flag"],
   ["mesos-slave", "--resources=cpus:abc", "bad-flag"],
   ["mesos-slave", "--attributes=rack", "bad-flag"],
   ["mesos-slave", "--master=http://x/y", "bad-flag"],

@@ -1,11 +1,8 @@
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { statSync } from "node:fs";
 import { join } from "node:path";
 import { compact } from "../../base/compact.ts";
 import { ProvisionError } from "../../base/errors.ts";
-import { makeFolder } from "../../base/make-folder.ts";
-import { isOurs, realPlace } from "../../base/named-place.ts";
 import { ownName } from "../../base/own-name.ts";
 import { hostError } from "../../scheduler/host-error.ts";
 import { JournalStore } from "../../scheduler/journal-store.ts";
@@ -18,6 +15,7 @@ import { type RunningMaster, runMaster } from "../../scheduler/mesos/master/run-
 import { masterInfo } from "../../scheduler/mesos/protocol/master-info.ts";
 import { parseResources } from "../../scheduler/mesos/protocol/resources.ts";
 import { WireError } from "../../scheduler/mesos/protocol/wire.ts";
+import { makeOwnFolder } from "../../scheduler/own-folder.ts";
 import { usualPorts } from "../../scheduler/usual-ports.ts";
 
 export interface StandaloneOptions {
@@ -49,7 +47,7 @@ const failoverTimeoutS = 604_800;
 export async function runStandalone(options: StandaloneOptions): Promise<RunningStandalone> {
   const { workDir, log } = options;
   checkResources(options.resources ?? "");
-  makeOwnFolder(workDir);
+  makeOwnFolder(workDir, { flag: "--work-dir", mode: 0o700 });
   const hasDocker = await dockerAnswers();
   const started: (() => Promise<void>)[] = [];
   const undo = async (): Promise<void> => {
@@ -71,21 +69,6 @@ export async function runStandalone(options: StandaloneOptions): Promise<Running
     await undo();
     throw error;
   }
-}
-
-/** Who writes there says which commands are run at the next start, and where logs are written. */
-function makeOwnFolder(workDir: string): void {
-  const place = realPlace(workDir);
-  makeFolder(place, 0o700);
-  const { uid, mode } = statSync(place);
-  if (isOurs(uid) && (mode & 0o002) === 0) return;
-  throw new ProvisionError({
-    code: "bad-flag",
-    action: `keep the state in ${workDir}`,
-    state: isOurs(uid) ? "everybody may write there" : `it belongs to the user ${uid}`,
-    why: "apps that are noted there are run as you",
-    fix: "--work-dir with a folder of your own, or one that is not there yet",
-  });
 }
 
 function checkResources(text: string): void {

@@ -6,6 +6,7 @@ import type { JsonObject } from "../../../base/json.ts";
 import { parseJson } from "../../../base/parse-json.ts";
 import type { FlagValues } from "../../daemon-spec.ts";
 import { HostTls, type TlsPeers } from "../../host-tls.ts";
+import { makeOwnFolder } from "../../own-folder.ts";
 import { type DaemonEnvironment, runDaemon } from "../../run-daemon.ts";
 import { ZooKeeperClient } from "../../zookeeper/zookeeper-client.ts";
 import { readZooKeeperFlag } from "../../zookeeper/zookeeper-flag.ts";
@@ -37,6 +38,7 @@ export const agentMain = (argv: readonly string[], env: DaemonEnvironment): Prom
       const { log, path } = openLog("mesos-slave", values.log_dir);
       const tls = HostTls.in(values.tls_dir);
       const leaders = leadersOf(values, tls?.masters, log);
+      makeOwnFolder(values.work_dir, { flag: "--work_dir", mode: 0o755 });
       const { stop } = await runAgent({ ...options, flags: texts, logFile: path, leaders, tls, log });
       onEnd(stop);
     },

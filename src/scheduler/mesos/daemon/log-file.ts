@@ -1,6 +1,7 @@
-import { appendFileSync, renameSync, statSync } from "node:fs";
+import { appendFileSync, constants, fchmodSync, fstatSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { makeFolder } from "../../../base/make-folder.ts";
+import { holdFile } from "../../../base/named-place.ts";
 import { logLine, logToStderr } from "../../run-daemon.ts";
 import type { Log } from "./coordination.ts";
 
@@ -22,7 +23,7 @@ export function openLog(name: string, logDir: string | undefined): LogFile {
     try {
       const sizeBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
       if (sizeBytes > maxLogBytes) renameSync(path, `${path}.1`);
-      appendFileSync(path, logLine(line));
+      append(path, logLine(line));
       isFailing = false;
     } catch (error) {
       if (!isFailing) logToStderr(`the log file cannot be written: ${String(error)}`);
@@ -30,4 +31,11 @@ export function openLog(name: string, logDir: string | undefined): LogFile {
     }
   };
   return { log, path };
+}
+
+/** The folder may be one that others write to, as /tmp is. */
+function append(path: string, text: string): void {
+  using file = holdFile(path, constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT);
+  if (fstatSync(file.fd).size === 0) fchmodSync(file.fd, 0o644);
+  appendFileSync(file.fd, text);
 }

@@ -5,6 +5,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { FlagValues } from "../../daemon-spec.ts";
 import { HostTls } from "../../host-tls.ts";
 import { JournalStore } from "../../journal-store.ts";
+import { makeOwnFolder } from "../../own-folder.ts";
 import { type DaemonEnvironment, type DaemonProcess, runDaemon } from "../../run-daemon.ts";
 import { ZooKeeperClient } from "../../zookeeper/zookeeper-client.ts";
 import { readZooKeeperFlag } from "../../zookeeper/zookeeper-flag.ts";
@@ -60,6 +61,7 @@ interface Around extends Pick<DaemonProcess, "onEnd"> {
 async function coordinationOf(flags: Flags, { tls, log, onEnd }: Around): Promise<Coordination> {
   if (flags.zk === undefined) {
     log("no --zk: this master leads alone");
+    makeOwnFolder(flags.work_dir, { flag: "--work_dir", mode: 0o755 });
     const store = await JournalStore.open({ folder: join(flags.work_dir, "registry") });
     onEnd(() => store.close());
     return { store, electorate: soleMaster };

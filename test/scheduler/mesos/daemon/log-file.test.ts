@@ -1,9 +1,12 @@
+import { execFileSync } from "node:child_process";
 import {
   existsSync,
+  lchownSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
@@ -48,4 +51,15 @@ test("a log is begun where there is none, and a failure after it was well again 
   }
   expect(write.mock.calls.filter(([text]) => String(text).includes("cannot be written"))).toHaveLength(2);
   expect(openLog("none", undefined).path).toBeUndefined();
+});
+
+test("a FIFO in the place of the log is not waited for, and another user's link is not written through", () => {
+  vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  execFileSync("mkfifo", [join(folder, "fifo.INFO")]);
+  openLog("fifo", folder).log("a line");
+  if (process.getuid?.() !== 0) return;
+  symlinkSync(join(folder, "roots"), join(folder, "link.INFO"));
+  lchownSync(join(folder, "link.INFO"), 65534, 65534);
+  openLog("link", folder).log("a line");
+  expect(existsSync(join(folder, "roots"))).toBe(false);
 });

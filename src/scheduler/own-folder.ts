@@ -1,0 +1,22 @@
+import { statSync } from "node:fs";
+import { ProvisionError } from "../base/errors.ts";
+import { makeFolder } from "../base/make-folder.ts";
+import { isOurs, realPlace } from "../base/named-place.ts";
+
+/** For a daemon's state: who writes there says which commands are run at the next start, and where files are written. */
+export function makeOwnFolder(
+  path: string,
+  { flag, mode }: { readonly flag: string; readonly mode: number },
+): void {
+  const place = realPlace(path);
+  makeFolder(place, mode);
+  const found = statSync(place);
+  if (isOurs(found.uid) && (found.mode & 0o002) === 0) return;
+  throw new ProvisionError({
+    code: "bad-flag",
+    action: `keep the state in ${path}`,
+    state: isOurs(found.uid) ? "everybody may write there" : `it belongs to the user ${found.uid}`,
+    why: "what is noted there is believed, and carried out with this program's rights",
+    fix: `${flag} with a folder of your own, or one that is not there yet`,
+  });
+}
