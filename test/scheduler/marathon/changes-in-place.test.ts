@@ -166,12 +166,6 @@ describe("a health check that is changed", () => {
     world.update("/www", http("/", { intervalSeconds: 5 }));
     expect(world.deployments()).toBe(0);
   });
-
-  test("restarts the instances where the agent runs it", () => {
-    const world = running();
-    world.update("/www", { healthChecks: [{ protocol: "COMMAND", command: { value: "true" } }] });
-    expect(world.state.queue.get("/www")?.count).toBe(2);
-  });
 });
 
 test("a dry run of a group says in words what starts, stops and restarts, and why", () => {

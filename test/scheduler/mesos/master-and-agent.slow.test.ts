@@ -20,6 +20,7 @@ import { runAgent } from "../../../src/scheduler/mesos/agent/run-agent.ts";
 import { fixedMasterInfo } from "../../../src/scheduler/mesos/daemon/addresses.ts";
 import { fixedLeader, soleMaster } from "../../../src/scheduler/mesos/daemon/coordination.ts";
 import { type RunningMaster, runMaster } from "../../../src/scheduler/mesos/master/run-master.ts";
+import { encodeCheckChange, markIn } from "../../../src/scheduler/mesos/protocol/check-change.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import { TestFramework } from "./test-framework.ts";
 
@@ -215,6 +216,43 @@ test("a health check tells when its verdict changes, and kills what stays unheal
   writeFileSync(join(await directoryOf("t1"), "ill"), "");
   const killed = await framework.state("t1", "TASK_KILLED");
   expect(killed.healthy).toBe(false);
+});
+
+test("a task gets another check by a message: one that it is trusted for counts from its first success", async () => {
+  const checkBy = (value: string) =>
+    ({
+      type: "COMMAND",
+      command: { value },
+      interval_seconds: 0.1,
+      grace_period_seconds: 0,
+      consecutive_failures: 2,
+    }) as const;
+  framework.launch({
+    id: "t1",
+    command: { value: "sleep 1000" },
+    health_check: { ...checkBy("test ! -e ill"), delay_seconds: 0 },
+  });
+  await framework.until(() => framework.statuses.some(({ healthy }) => healthy === true));
+  const { agent_id } = await framework.state("t1", "TASK_RUNNING");
+  const data = encodeCheckChange({
+    mark: "m",
+    check: checkBy("echo >>looks; test -e well"),
+    isTrusted: true,
+  });
+  await framework.call({ type: "MESSAGE", message: { agent_id, executor_id: { value: "t1" }, data } });
+  const marked = () => framework.statuses.filter((status) => markIn(status) === "m");
+  await framework.until(() => marked().length > 0);
+  const sandbox = await directoryOf("t1");
+  // The former check would end it now, and so would the new one if its failures counted.
+  writeFileSync(join(sandbox, "ill"), "");
+  await expect.poll(() => readFileSync(join(sandbox, "looks")).length).toBeGreaterThan(5);
+  expect(marked().filter(({ state, healthy }) => state !== "TASK_RUNNING" || healthy !== undefined)).toEqual(
+    [],
+  );
+  writeFileSync(join(sandbox, "well"), "");
+  await framework.until(() => marked().some(({ healthy }) => healthy === true));
+  rmSync(join(sandbox, "well"));
+  expect((await framework.state("t1", "TASK_KILLED")).healthy).toBe(false);
 });
 
 describe("the fetcher", () => {

@@ -2,10 +2,10 @@
  * Health checks that change while instances run. An instance that served under the former ones serves on: a new check
  * counts for it from its first success on, so that a mistake in a path does not end all that works.
  */
-import type { AppDefinition, HealthCheck } from "../model/app.ts";
+import { type AppDefinition, type HealthCheck, isRunByAgent } from "../model/app.ts";
 import type { Instance } from "../model/instance.ts";
 import type { Draft } from "./draft.ts";
-import { checksOf, healthOf } from "./readiness.ts";
+import { checksOf, healthOf, rulesFor } from "./readiness.ts";
 import { type CheckResult, definitionOf, instancesOf, type MarathonState } from "./state.ts";
 
 /** How often and how patiently it looks does not matter. */
@@ -17,16 +17,25 @@ const looksAlike = (a: HealthCheck, b: HealthCheck): boolean =>
   a.command === b.command;
 
 /** Of a check that an instance has not passed yet, and needs not to. */
-export const trusted: CheckResult = { alive: true, consecutiveFailures: 0 };
+const trusted: CheckResult = { alive: true, consecutiveFailures: 0 };
 
 /** Whether the app got the check when the instance was running already. */
-export function cameLater(state: MarathonState, instance: Instance, check: HealthCheck): boolean {
+function cameLater(state: MarathonState, instance: Instance, check: HealthCheck): boolean {
   const { startedAt = Number.POSITIVE_INFINITY, appId, version } = instance;
   const then = definitionOf(state, appId, version);
   return (
     startedAt < Date.parse(state.apps.get(appId)?.version ?? "") &&
     then !== undefined &&
     !then.healthChecks.some((one) => looksAlike(one, check))
+  );
+}
+
+/** Of the check at that place. Results are not stored, so a new leader has to trust anew. */
+export function resultOf(state: MarathonState, instance: Instance, index: number): CheckResult | undefined {
+  const check = rulesFor(state, instance)?.healthChecks[index];
+  if (check === undefined) return undefined;
+  return (
+    checksOf(state, instance)?.health[index] ?? (cameLater(state, instance, check) ? trusted : undefined)
   );
 }
 
@@ -41,6 +50,11 @@ export function moveResults(draft: Draft, to: AppDefinition): void {
     from.healthChecks.length === to.healthChecks.length &&
     from.healthChecks.every((check, index) => looksAlike(check, to.healthChecks[index] as HealthCheck));
   if (isSame) return;
+  // Also where the agent has it still, from before a change that never reached it: it tells only of verdicts that change.
+  const isNewToAgent = to.healthChecks.some(
+    (check) => isRunByAgent(check) && !from.healthChecks.some((one) => looksAlike(one, check)),
+  );
+  const telling = isNewToAgent ? { telling: { attempts: 0, nextAt: draft.monotonic } } : {};
   for (const instance of instancesOf(draft.state, to.id).values()) {
     if (instance.configVersion !== to.lastConfigChangeAt || instance.condition !== "running") continue;
     const checks = checksOf(draft.state, instance);
@@ -49,6 +63,6 @@ export function moveResults(draft: Draft, to: AppDefinition): void {
       const before = from.healthChecks.findIndex((one) => looksAlike(one, check));
       return before === -1 ? { ...trusted, alive: isServing } : checks?.health[before];
     });
-    draft.putChecks(instance, { ...checks, health, complaint: undefined });
+    draft.putChecks(instance, { ...checks, ...telling, health, complaint: undefined });
   }
 }

@@ -1,10 +1,12 @@
 /** Results of health and readiness checks → health, and the end of instances that stay ill. */
+import { markIn } from "../../mesos/protocol/check-change.ts";
 import type { TaskStatus } from "../../mesos/protocol/task.ts";
 import { type HealthCheck, isRunByAgent, type Version } from "../model/app.ts";
 import { healthCheckJson } from "../model/app-json.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
+import { hasRightCheck } from "./agent-checks.ts";
 import { noteIllness } from "./backoff.ts";
-import { cameLater, trusted } from "./changed-checks.ts";
+import { resultOf } from "./changed-checks.ts";
 import type { Draft } from "./draft.ts";
 import { countFailure } from "./fail-deployment.ts";
 import { stopInstance } from "./kill.ts";
@@ -40,8 +42,7 @@ export function handleHealth(draft: Draft, result: HealthResult): void {
   const check = rules?.healthChecks[result.check];
   if (check === undefined || (result.version ?? rules?.version) !== rules?.version) return;
   const checks = checksOf(draft.state, instance) ?? { health: [] };
-  const before =
-    checks.health[result.check] ?? (cameLater(draft.state, instance, check) ? trusted : undefined);
+  const before = resultOf(draft.state, instance, result.check);
   const complaint = complaintOf(checks.complaint, result, draft.monotonic);
   const counts = result.alive || !isInGrace(check, instance, before, draft.monotonic);
   if (!counts && complaint === checks.complaint) return;
@@ -121,7 +122,10 @@ export function agentHealth(draft: Draft, instance: Instance, status: TaskStatus
   const { healthy: alive, reason, message } = status;
   const said =
     reason === "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED" ? message?.slice(0, maxCauseChars) : undefined;
-  if (alive === undefined && !said) return;
+  if (alive === undefined && !said && instance.checkMark === undefined) return;
+  if (!hasRightCheck(draft.state, instance)) return;
+  const { telling, ...rest } = checksOf(draft.state, instance) ?? { health: [] };
+  if (telling !== undefined && markIn(status) !== undefined) draft.putChecks(instance, rest);
   const checks = rulesFor(draft.state, instance)?.healthChecks ?? [];
   const index = checks.findIndex(isRunByAgent);
   if (index === -1) return;
@@ -136,9 +140,11 @@ export function agentHealth(draft: Draft, instance: Instance, status: TaskStatus
     cause,
   };
   // Within the grace period it says why the check fails, and gives no verdict.
-  if (alive !== undefined) health[index] = nextResult(known.health[index], result, draft.date);
+  const before = resultOf(draft.state, instance, index);
+  health[index] = alive === undefined ? before : nextResult(before, result, draft.date);
   const wasHealthy = healthOf(draft.state, instance);
-  const complaint = complaintOf(known.complaint, result, draft.monotonic);
+  const isNews = alive !== undefined || Boolean(said);
+  const complaint = isNews ? complaintOf(known.complaint, result, draft.monotonic) : known.complaint;
   draft.putChecks(instance, { ...known, complaint, health: Array.from(health) });
   tellHealth(draft, instance, wasHealthy);
 }

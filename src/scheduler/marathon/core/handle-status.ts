@@ -1,5 +1,6 @@
 /** What Mesos says of a task → what becomes of its instance. Every update is acknowledged once its effect is stored. */
 import type { JsonObject } from "../../../base/json.ts";
+import { markIn } from "../../mesos/protocol/check-change.ts";
 import type { TaskStatus } from "../../mesos/protocol/task.ts";
 import { agentRestarted, isTerminal } from "../../mesos/protocol/task.ts";
 import { appOfInstance, type Condition, type Instance, isToLive } from "../model/instance.ts";
@@ -74,6 +75,7 @@ function handleUnknown(draft: Draft, status: TaskStatus): void {
 function handleLiving(draft: Draft, before: Instance, condition: Condition, status: TaskStatus): void {
   const { unreachableSince: _back, ...rest } = before;
   const ips = addressesOf(status);
+  const checkMark = markIn(status);
   const next = laterOf(before.condition, condition);
   // That it is staging is what the master says while its agent says nothing.
   const isStillWaiting =
@@ -86,6 +88,7 @@ function handleLiving(draft: Draft, before: Instance, condition: Condition, stat
       ? { startedAt: timeOf(draft, status) }
       : {}),
     ...(ips.length === 0 ? {} : { ipAddresses: ips }),
+    ...(checkMark === undefined ? {} : { checkMark }),
   };
   if (after.condition !== before.condition || JSON.stringify(after) !== JSON.stringify(before)) {
     draft.putInstance(after);

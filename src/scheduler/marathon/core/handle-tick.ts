@@ -2,6 +2,7 @@
 import type { Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { root } from "../model/path-id.ts";
+import { tellChangedChecks } from "./agent-checks.ts";
 import { noteIllness } from "./backoff.ts";
 import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
 import type { Draft } from "./draft.ts";
@@ -31,6 +32,7 @@ export function handleTick(draft: Draft): void {
   for (const [appId, instances] of draft.state.instances) {
     forApp(draft, appId, () => {
       for (const instance of instances.values()) lookAt(draft, instance, silent);
+      if (draft.state.link.connected) tellChangedChecks(draft, appId);
     });
   }
   if (!draft.state.link.connected) return;

@@ -138,7 +138,7 @@ function discoveryOf(app: AppDefinition, instance: Instance): DiscoveryInfo {
   return { visibility: "FRAMEWORK", name: nameOf(app), ports: { ports } };
 }
 
-function healthCheckOf(app: AppDefinition, instance: Instance): HealthCheck | undefined {
+export function healthCheckOf(app: AppDefinition, instance: Instance): HealthCheck | undefined {
   const check = app.healthChecks.find(isRunByAgent);
   if (check === undefined) return undefined;
   const times = {

@@ -237,13 +237,10 @@ const fieldsInPlace: ReadonlySet<string> = new Set([
 /** What makes running instances of `before` unfit under `after`, by the names of the fields. */
 export function restartCauses(before: AppSpec, after: AppSpec): readonly string[] {
   const stays = (name: string): boolean => scalingFields.has(name) || fieldsInPlace.has(name);
-  // An agent holds the checks that it runs, as the task came with them.
-  const [old, fresh] = [before, after].map(({ healthChecks }) => healthChecks.filter(isRunByAgent));
-  const checks = JSON.stringify(old) === JSON.stringify(fresh) ? [] : ["healthChecks"];
-  if (isSame(before, after, stays)) return checks;
+  if (isSame(before, after, stays)) return [];
   const names = new Set([...Object.keys(before), ...Object.keys(after)]);
   const differs = (name: string): boolean => !isSame(before, after, (key) => key !== name);
-  return [...[...names].filter((name) => !stays(name) && differs(name)), ...checks];
+  return [...names].filter((name) => !stays(name) && differs(name));
 }
 
 /** `asOriginal`: also for changes that could be made in place. */

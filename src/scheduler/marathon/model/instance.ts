@@ -27,6 +27,8 @@ export interface Instance {
   readonly goal: "running" | "stopped";
   /** It is to end as soon as another one serves in its place. */
   readonly isToBeReplaced?: boolean;
+  /** Of the health check that its agent runs, once that is another than it was launched with. */
+  readonly checkMark?: string;
   /** When it came into its condition, by the leader's monotonic clock. Not stored: the next leader reckons it anew. */
   readonly since: number;
   /** Dates, for people and for the next leader. */

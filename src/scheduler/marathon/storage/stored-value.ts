@@ -38,6 +38,7 @@ export const instanceShape = z
     condition: z.enum(["launching", "staging", "starting", "running", "killing", "unreachable"]),
     goal: z.enum(["running", "stopped"]),
     isToBeReplaced: z.boolean().optional(),
+    checkMark: z.string().optional(),
     stagedAt: date,
     startedAt: date.optional(),
     unreachableSince: date.optional(),

@@ -16,7 +16,7 @@ import type { AgentIdentity, Checkpoint, Recovered } from "./checkpoint.ts";
 import { chores } from "./chores.ts";
 import { type Containerizer, type ContainerObserver, missingContainerizer } from "./containerizer.ts";
 import { decide } from "./decide.ts";
-import { checkHealth } from "./health-check.ts";
+import { checkHealth, checkOf } from "./health-check.ts";
 import { helloOf } from "./hello.ts";
 import { MasterLink } from "./master-link.ts";
 import { OwedWrites } from "./owed-writes.ts";
@@ -164,6 +164,10 @@ export class AgentDaemon {
       case "start":
         this.#start(action.task, action.framework);
         return;
+      case "check-anew":
+        this.#endCheck(action.task);
+        this.#check(action.task, action.task.statuses.at(-1)?.container_status);
+        return;
       case "stop":
         this.#stop(action);
         return;
@@ -232,8 +236,7 @@ export class AgentDaemon {
         this.#check(task, containerStatus);
       },
       ended: (ending) => {
-        this.#checks.get(task.containerId)?.abort();
-        this.#checks.delete(task.containerId);
+        this.#endCheck(task);
         this.tell({ is: "ended", ...about, ending });
       },
     };
@@ -243,8 +246,13 @@ export class AgentDaemon {
     return [...this.state.tasks.values()].filter(({ info }) => info.name === name).length;
   }
 
+  #endCheck({ containerId }: AgentTask): void {
+    this.#checks.get(containerId)?.abort();
+    this.#checks.delete(containerId);
+  }
+
   #check(task: AgentTask, containerStatus: TaskStatus["container_status"]): void {
-    const check = task.info.health_check;
+    const check = checkOf(task);
     const framework = this.state.frameworks.get(task.frameworkId);
     if (check === undefined || framework === undefined || this.#checks.has(task.containerId)) return;
     const checking = new AbortController();

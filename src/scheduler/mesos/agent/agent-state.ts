@@ -3,6 +3,7 @@
  * acknowledged. Everything that must outlive the process is checkpointed by the actions of `decide`.
  */
 
+import type { CheckChange } from "../protocol/check-change.ts";
 import type { FrameworkInfo } from "../protocol/framework.ts";
 import type { TaskInfo, TaskState, TaskStatus } from "../protocol/task.ts";
 import { taskKey } from "../protocol/task.ts";
@@ -52,6 +53,8 @@ export interface AgentTask {
   /** The deadline is by the clock of one process: the next one has none until it has set its own. */
   kill: { deadline: number | undefined; hard: boolean } | undefined;
   healthy: boolean | undefined;
+  /** What has taken the place of the health check in `info`. */
+  checkChange?: CheckChange | undefined;
 }
 
 /** What remains of a task that is over and acknowledged, for show and to refuse its id. */

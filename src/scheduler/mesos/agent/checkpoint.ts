@@ -27,6 +27,7 @@ import { hasCode } from "../../../base/system-error.ts";
 import { HeldRoom, lacksRoom } from "../../held-room.ts";
 import { checkStoredFormat, storedFormat } from "../../stored-format.ts";
 import type { Log } from "../daemon/coordination.ts";
+import { checkChangeSchema } from "../protocol/check-change.ts";
 import { type FrameworkInfo, frameworkInfoSchema } from "../protocol/framework.ts";
 import { attributeSchema, resourceSchema } from "../protocol/resource.ts";
 import { taskInfoSchema, taskStates, taskStatusSchema } from "../protocol/task.ts";
@@ -55,6 +56,7 @@ const taskSchema = z.object({
   process: z.object({ pid: z.number(), startTicks: z.string(), bootId: z.string() }).optional(),
   wasKilled: z.boolean(),
   healthy: z.boolean().optional(),
+  checkChange: checkChangeSchema.optional(),
 });
 
 export interface Recovered {

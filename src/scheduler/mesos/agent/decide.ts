@@ -7,6 +7,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { AgentCommand } from "../protocol/agent-link.ts";
+import { decodeCheckChange } from "../protocol/check-change.ts";
 import { forEngine } from "../protocol/engine-container.ts";
 import { hasCapability } from "../protocol/framework.ts";
 import { isTerminal, type KillPolicy, shownOf, taskKey } from "../protocol/task.ts";
@@ -79,14 +80,35 @@ function beHealthy(
   const before = task.healthy;
   task.healthy = healthy;
   if (task.state === "TASK_RUNNING" && (before !== healthy || cause !== undefined))
-    report(turn, task, {
-      state: "TASK_RUNNING",
-      reason: "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED",
-      ...(cause !== undefined && { message: cause }),
-      container_status: task.statuses.at(-1)?.container_status,
-      source: "SOURCE_EXECUTOR",
-    });
+    reportHealth(turn, task, cause);
   if (killAsUnhealthy) stop(turn, task, undefined);
+}
+
+const reportHealth = (turn: AgentTurn, task: AgentTask, cause?: string): void =>
+  report(turn, task, {
+    state: "TASK_RUNNING",
+    reason: "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED",
+    ...(cause !== undefined && { message: cause }),
+    container_status: task.statuses.at(-1)?.container_status,
+    source: "SOURCE_EXECUTOR",
+  });
+
+/** What the former check found says nothing of this one. */
+function changeCheck(turn: AgentTurn, command: Extract<AgentCommand, { type: "MESSAGE" }>): void {
+  const task = turn.state.tasks.get(taskKey(command.framework_id.value, command.task_id.value));
+  if (task?.state !== "TASK_RUNNING" || task.kill !== undefined) return;
+  const change = decodeCheckChange(command.data);
+  if (change === undefined) {
+    turn.act({
+      do: "log",
+      text: `MESSAGE to ${command.task_id.value} dropped: no custom executors run here`,
+    });
+    return;
+  }
+  task.checkChange = change;
+  task.healthy = undefined;
+  reportHealth(turn, task);
+  turn.act({ do: "check-anew", task });
 }
 
 function end(turn: AgentTurn, task: AgentTask, ending: Ending): void {
@@ -142,6 +164,9 @@ function obey(turn: AgentTurn, command: AgentCommand): void {
       if (task !== undefined) stop(turn, task, command.kill_policy);
       return;
     }
+    case "MESSAGE":
+      changeCheck(turn, command);
+      return;
     case "ACKNOWLEDGE":
       acknowledge(turn, command);
       return;

@@ -25,6 +25,14 @@ export const timesOf = (check: HealthCheck): CheckTimes => ({
   mostFailures: check.consecutive_failures ?? 3,
 });
 
+/** One that came in place begins at once, and a trusted task is in its grace until there is a verdict, which is a success. */
+export function checkOf({ info, checkChange, healthy }: AgentTask): HealthCheck | undefined {
+  if (checkChange?.check === undefined) return checkChange === undefined ? info.health_check : undefined;
+  const { check, isTrusted } = checkChange;
+  const grace = isTrusted && healthy === undefined ? Number.POSITIVE_INFINITY : check.grace_period_seconds;
+  return { ...check, delay_seconds: 0, grace_period_seconds: grace };
+}
+
 export interface Verdict {
   /** Undefined: the failure does not count yet. */
   readonly healthy: boolean | undefined;

@@ -11,6 +11,7 @@ export function helloOf(state: AgentState, info: AgentInfo, boot: string, attemp
     boot,
     attempt,
     info,
+    takes_messages: true,
     tasks: [...state.tasks.values()].map(reportOf),
     frameworks: [...state.frameworks.values()],
   };

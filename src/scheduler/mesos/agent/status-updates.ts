@@ -1,4 +1,5 @@
 /** Status updates of a task: kept, then sent one at a time, and sent again at growing intervals until acknowledged. */
+import { labelsOfMark } from "../protocol/check-change.ts";
 import type { TaskStatus } from "../protocol/task.ts";
 import { id } from "../protocol/wire.ts";
 import type { AgentTask } from "./agent-state.ts";
@@ -19,6 +20,7 @@ export function report(turn: AgentTurn, task: AgentTask, update: Update): void {
     timestamp: date / 1000,
     uuid: uuidBytes(turn.newUuid()),
     healthy: task.healthy,
+    labels: task.checkChange && labelsOfMark(task.checkChange.mark),
   };
   task.state = update.state;
   state.tally.updates++;

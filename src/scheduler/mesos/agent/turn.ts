@@ -63,6 +63,8 @@ export type AgentAction =
   /** Apps take turns to begin: each writes to the disk, and thousands may be launched at once. */
   | { readonly do: "line-up"; readonly task: AgentTask }
   | { readonly do: "start"; readonly task: AgentTask; readonly framework: FrameworkInfo }
+  /** By its new health check. */
+  | { readonly do: "check-anew"; readonly task: AgentTask }
   | { readonly do: "stop"; readonly task: AgentTask; readonly hard: boolean; readonly graceMs: number }
   | {
       readonly do: "send";

@@ -186,6 +186,7 @@ function attach(turn: Turn, agent: Agent, session: string, hello: AgentHello): v
     session,
     from: state.openSessions.get(session) ?? "",
     infoChars: infoCharsOf(hello),
+    takesMessages: hello.takes_messages === true,
     boot: hello.boot,
     attempt: hello.attempt,
     lastPingAt: monotonic,

@@ -52,6 +52,7 @@ function carryOut(turn: Turn, framework: Framework, call: OtherCall): Answer {
       return updateFramework(turn, framework, framework_info, suppressed_roles ?? []);
     }
     case "MESSAGE":
+      return passOn(turn, framework, call);
     case "SHUTDOWN":
       turn.act({
         do: "log",
@@ -99,6 +100,28 @@ function kill(turn: Turn, framework: Framework, { kill }: Call<"KILL">): Answer 
   }
   task.kill = { policy: kill.kill_policy };
   repeatKill(turn, task);
+  return accepted;
+}
+
+/** As in Mesos nobody is told when it does not arrive. The executor of a task bears the task's id. */
+function passOn(turn: Turn, framework: Framework, { message }: Call<"MESSAGE">): Answer {
+  const { agent_id, executor_id: task_id, data } = message;
+  const agent = turn.state.agents.get(agent_id.value);
+  if (
+    agent?.session !== undefined &&
+    agent.takesMessages &&
+    agent.tasks.has(taskKey(framework.id, task_id.value))
+  )
+    turn.act({
+      do: "send-command",
+      session: agent.session,
+      command: { type: "MESSAGE", framework_id: id(framework.id), task_id, data },
+    });
+  else
+    turn.act({
+      do: "log",
+      text: `MESSAGE from ${framework.id} dropped: no executor ${task_id.value} takes it`,
+    });
   return accepted;
 }
 

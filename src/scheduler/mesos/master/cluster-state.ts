@@ -71,6 +71,7 @@ export interface Agent {
   from: string;
   /** Length of what it says of itself, as JSON. */
   infoChars: number;
+  takesMessages: boolean;
   boot: string;
   attempt: number;
   registeredAt: number;
@@ -215,6 +216,7 @@ export const newAgent = (id: string, { monotonic, date }: Moment): Agent => ({
   session: undefined,
   from: "",
   infoChars: 0,
+  takesMessages: false,
   boot: "",
   attempt: 0,
   registeredAt: date,

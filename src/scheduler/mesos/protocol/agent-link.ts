@@ -70,6 +70,8 @@ export const agentHelloSchema = z.object({
   boot: z.string(),
   attempt: integerSchema,
   info: agentInfoSchema,
+  /** An older agent would end its stream at the command MESSAGE. */
+  takes_messages: z.boolean().optional(),
   tasks: listOf(taskReportSchema, maxTasks),
   frameworks: listOf(frameworkSchema, maxFrameworks),
 });
@@ -97,6 +99,8 @@ export const agentCommandSchema = z.discriminatedUnion("type", [
     task_id: idSchema,
     uuid: z.string(),
   }),
+  /** To the executor of a task, which is the agent: see check-change.ts. */
+  z.object({ type: z.literal("MESSAGE"), framework_id: idSchema, task_id: idSchema, data: z.string() }),
   z.object({ type: z.literal("SHUTDOWN_FRAMEWORK"), framework_id: idSchema }),
   /** The agent's tasks were given up for good: kill them and start anew under another id. */
   z.object({ type: z.literal("SHUTDOWN"), message: z.string() }),

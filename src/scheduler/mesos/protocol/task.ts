@@ -88,7 +88,7 @@ export const killPolicySchema = z.object({ grace_period: durationSchema.optional
 export type KillPolicy = z.infer<typeof killPolicySchema>;
 
 /** A health check that the agent runs: COMMAND in the sandbox, HTTP and TCP against the task's ports. */
-const healthCheckSchema = z.object({
+export const healthCheckSchema = z.object({
   type: z.enum(["UNKNOWN", "COMMAND", "HTTP", "TCP"]).optional(),
   command: commandSchema.optional(),
   http: z

@@ -263,6 +263,7 @@ test("an agent that was given up kills everything and starts anew as a stranger"
     boot: "b",
     attempt: 1,
     info,
+    takes_messages: true,
     tasks: [],
     frameworks: [],
   });

@@ -1,0 +1,74 @@
+/**
+ * The check that an agent runs came with the task. When its app gets another one in place, the agent is told until it says
+ * that it has it (`check-change.ts`). An instance whose agent never says so, as an original or an older one, is replaced.
+ */
+import { hash } from "node:crypto";
+import { encodeCheckChange } from "../../mesos/protocol/check-change.ts";
+import { type AppDefinition, isRunByAgent } from "../model/app.ts";
+import { healthCheckJson } from "../model/app-json.ts";
+import { type Instance, isToLive } from "../model/instance.ts";
+import { resultOf } from "./changed-checks.ts";
+import type { Draft } from "./draft.ts";
+import { replaceInstance } from "./kill.ts";
+import { checksOf, rulesFor } from "./readiness.ts";
+import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
+import { healthCheckOf } from "./task-info.ts";
+
+const againMs = 5_000;
+const mostAttempts = 6;
+
+const marks = new WeakMap<AppDefinition, string>();
+
+function markOf(app: AppDefinition): string {
+  const known = marks.get(app);
+  if (known !== undefined) return known;
+  const check = app.healthChecks.find(isRunByAgent);
+  const mark =
+    check === undefined ? "none" : hash("sha256", JSON.stringify(healthCheckJson(check))).slice(0, 16);
+  marks.set(app, mark);
+  return mark;
+}
+
+/** Whether what the agent says of an instance's health is about the check that holds for it. */
+export function hasRightCheck(state: MarathonState, instance: Instance): boolean {
+  const rules = rulesFor(state, instance);
+  if (rules === undefined) return true;
+  const launched = definitionOf(state, instance.appId, instance.version) ?? rules;
+  return (instance.checkMark ?? markOf(launched)) === markOf(rules);
+}
+
+export function tellChangedChecks(draft: Draft, appId: string): void {
+  const { state } = draft;
+  const versions = state.versions.get(appId) ?? [];
+  // Of most apps no instance needs a look.
+  const hasChanged = new Set(versions.map(markOf)).size > 1;
+  for (const instance of instancesOf(state, appId).values()) {
+    if (!hasChanged && instance.checkMark === undefined) continue;
+    if (instance.condition !== "running" || !isToLive(instance)) continue;
+    if (checksOf(state, instance)?.telling !== undefined || !hasRightCheck(state, instance))
+      tell(draft, instance);
+  }
+}
+
+function tell(draft: Draft, instance: Instance): void {
+  const { state, monotonic } = draft;
+  const rules = rulesFor(state, instance);
+  const checks = checksOf(state, instance) ?? { health: [] };
+  const { attempts, nextAt } = checks.telling ?? { attempts: 0, nextAt: monotonic };
+  if (rules === undefined || monotonic < nextAt) return;
+  if (attempts >= mostAttempts) {
+    replaceInstance(draft, instance);
+    return;
+  }
+  const result = resultOf(state, instance, rules.healthChecks.findIndex(isRunByAgent));
+  const data = encodeCheckChange({
+    mark: markOf(rules),
+    check: healthCheckOf(rules, instance),
+    isTrusted: result?.alive === true && result.firstSuccess === undefined,
+  });
+  draft.call({
+    type: "MESSAGE",
+    message: { agent_id: { value: instance.agentId }, executor_id: { value: instance.id }, data },
+  });
+  draft.putChecks(instance, { ...checks, telling: { attempts: attempts + 1, nextAt: monotonic + againMs } });
+}
