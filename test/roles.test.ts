@@ -513,6 +513,15 @@ describe("what the roles lay down", () => {
     expect(keys.filter((key) => removed.includes(key))).toEqual(taken);
   });
 
+  test.each([
+    ["src/cluster/operations/playbooks/start.yml", "state: started"],
+    ["src/cluster/operations/playbooks/restart.yml", "include_role:"],
+    ["roles/docker/tasks/main.yml", "state: started"],
+  ])("%s lifts systemd's limit on starts before it starts", (file, start) => {
+    const text = readFileSync(join(root, file), "utf8");
+    expect(text.slice(0, text.indexOf(start))).toContain("systemctl reset-failed");
+  });
+
   const ofRuntime = (name: string, vars: JsonObject): unknown => {
     const roles = rolesOf(masters);
     const context = contextOf({ masters: 1, slaves: 1, vars, serviceManager: "systemd" }, "master1", roles);

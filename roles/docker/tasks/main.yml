@@ -38,6 +38,11 @@
     name: docker
     enabled: true
 
+# After a crash loop systemd refuses every start for a minute, also when the cause is gone.
+- name: systemd forgets that Docker failed
+  shell: "! systemctl --quiet is-failed docker || systemctl reset-failed docker"
+  changed_when: false
+
 - name: Docker runs, or says why not
   block:
     - name: Docker runs

@@ -6,6 +6,13 @@
   serial: "{{ service_batches }}"
   any_errors_fatal: true
   tasks:
+    # It allows Docker three starts in a minute, and would leave it stopped at the fourth.
+    - name: "systemd forgets how often {{ service_name }} was started"
+      command: "systemctl reset-failed {{ service_unit }}"
+      changed_when: false
+      # A unit that is not loaded has no count.
+      failed_when: false
+
     - include_role:
         name: "{{ service_role }}"
         tasks_from: "{{ service_restart_tasks }}"
