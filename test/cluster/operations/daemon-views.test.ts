@@ -161,4 +161,33 @@ describe("a Marathon", () => {
       { id: "/well", wanted: 1, running: 0, unhealthy: 0, hasEarlier: false, instances: [] },
     ]);
   });
+
+  const later = "1970-01-01T01:00:00.000Z";
+  test.each([
+    ["has passed no check yet", {}, 1],
+    ["has passed one", { healthCheckResults: [{ alive: true }] }, 0],
+    ["began long after it", { stagedAt: later }, 0],
+    ["is of a newer configuration", { lastConfigChangeAt: later }, 0],
+  ])(
+    "counts the successor of an instance that its check killed, and which %s",
+    async (_, more, unhealthy) => {
+      const { lastConfigChangeAt, ...task } = {
+        lastConfigChangeAt: time,
+        id: "www.2",
+        stagedAt: time,
+        ...more,
+      };
+      const lastTaskFailure = { timestamp: time, state: "TASK_KILLED", message: "killed" };
+      const www = {
+        id: "/www",
+        instances: 1,
+        versionInfo: { lastConfigChangeAt },
+        lastTaskFailure,
+        tasks: [task],
+      };
+      expect((await ask({ "/v2/apps": { apps: [www] } }))?.led?.apps).toMatchObject([
+        { unhealthy, instances: [{ complaint: unhealthy === 0 ? undefined : "killed" }] },
+      ]);
+    },
+  );
 });

@@ -154,10 +154,7 @@ export async function askMarathon(
 const maxAsked = 20;
 
 /** Whether apps that are not well had another configuration before, by their ids. */
-async function earlierThan(
-  apps: z.infer<typeof appsSchema>["apps"],
-  ask: Ask,
-): Promise<ReadonlyMap<string, boolean>> {
+async function earlierThan(apps: readonly App[], ask: Ask): Promise<ReadonlyMap<string, boolean>> {
   const ill = apps.filter(
     (app) => app.lastTaskFailure != null || app.tasksUnhealthy > 0 || app.tasksRunning < app.instances,
   );
@@ -169,26 +166,48 @@ async function earlierThan(
   return new Map(await Promise.all(asked));
 }
 
+type App = z.infer<typeof appsSchema>["apps"][number];
+
+const successionMs = 10 * 60_000;
+
+/**
+ * Those that run in the place of instances which their check had killed, and have passed none yet. Marathon calls them
+ * nothing during their grace period, which is most of the life of an app that is killed again and again.
+ */
+function unproven({ tasks, lastTaskFailure: failure, versionInfo }: App): App["tasks"] {
+  // No other kill is kept as a failure.
+  if (failure?.state !== "TASK_KILLED" || failure.timestamp < (versionInfo?.lastConfigChangeAt ?? 0))
+    return [];
+  return tasks.filter(
+    ({ state, stagedAt = 0, healthCheckResults }) =>
+      state === "TASK_RUNNING" &&
+      healthCheckResults.length === 0 &&
+      Math.abs(stagedAt - failure.timestamp) < successionMs,
+  );
+}
+
 function viewOf(
-  app: z.infer<typeof appsSchema>["apps"][number],
+  app: App,
   queue: z.infer<typeof queueSchema>["queue"],
   { changes, toHere }: { readonly changes: z.infer<typeof deploymentsSchema>; readonly toHere: ToHere },
 ): AppView {
   const entry = queue.find((each) => each.app?.id === app.id && each.count > 0);
   const summary = entry?.processedOffersSummary;
   const deployments = changes.filter(({ affectedApps }) => affectedApps.includes(app.id));
+  const successors = unproven(app);
   return {
     id: app.id,
     wanted: app.instances,
     running: app.tasksRunning,
-    unhealthy: app.tasksUnhealthy,
+    unhealthy: app.tasksUnhealthy + successors.length,
     instances: app.tasks.map((task) => ({
       id: task.id,
       host: task.host ?? "",
       state: task.state,
       stagedAt: task.stagedAt && toHere(task.stagedAt),
-      complaint:
-        task.healthCheckResults.find((check) => check?.alive === false)?.lastFailureCause ?? undefined,
+      complaint: successors.includes(task)
+        ? app.lastTaskFailure?.message
+        : (task.healthCheckResults.find((check) => check?.alive === false)?.lastFailureCause ?? undefined),
     })),
     lastFailure:
       app.lastTaskFailure == null
