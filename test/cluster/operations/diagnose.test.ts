@@ -553,7 +553,7 @@ describe("services", () => {
       const service = { state: "activating", restarts: 5, startedAt: ago(3), badFile: file, advice: "x" };
       const host = name === "docker" ? "s1" : "m2";
       expect(diagnosed({ hosts: { [host]: { services: { [name]: service } } } })[0]?.fix).toBe(
-        `provision exec ${host} -b -- sh -c 'cp -b ${file} /root/ && rm ${file}' && provision run -l ${host} && provision restart ${name} -l ${host}${name === "docker" ? " --now" : ""}  # it says: x`,
+        `provision exec ${host} -b -- sh -c 'cp -b ${file} /root/ && rm ${file} || test ! -e ${file}' && provision run -l ${host} && provision restart ${name} -l ${host}${name === "docker" ? " --now" : ""}  # it says: x`,
       );
     },
   );
@@ -581,6 +581,13 @@ describe("services", () => {
     expect(found[1]?.fix).toMatch(
       /-- sh -c 'rm -rf .*' && provision run -l s1 && provision restart mesos-slave -l s1 && provision restart haproxy-bridge/,
     );
+  });
+
+  test("daemons that still run are restarted with the one whose runtime is brought anew", () => {
+    const said = "exec: /opt/provision/current/bin/node: Permission denied";
+    const services = { marathon: { state: "activating", restarts: 5, startedAt: ago(3), said } };
+    const [found] = diagnosed({ hosts: { m2: { services } } });
+    expect(found?.fix.match(/(?<=restart )\S+/g)).toEqual(["mesos-master", "marathon", "haproxy-bridge"]);
   });
 
   test("a runtime that was mended is left alone, whatever the journal still tells", () => {

@@ -80,8 +80,8 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
   // A Docker that does not serve could not hand its containers over.
   const restart = type(`restart ${name} -l ${there}${name === "docker" ? " --now" : ""}`);
   const culprit = culpritOf(service);
-  // Somebody may have written it by hand, and want it back.
-  const aside = `-b -- sh -c 'cp -b ${culprit} /root/ && rm ${culprit}'`;
+  // Somebody may have written it by hand, and want it back; or has taken it away already.
+  const aside = `-b -- sh -c 'cp -b ${culprit} /root/ && rm ${culprit} || test ! -e ${culprit}'`;
   const clear = culprit === undefined ? "" : `${type(`exec ${there}`, aside)} && `;
   if (isInLoop(service, report.at))
     return [
@@ -343,6 +343,10 @@ function lostPrograms({ host, services }: DetailedHost, around: Around): readonl
     (service) => service === broken || /^\/opt\/provision\/.* \(deleted\)$/.test(service.program ?? ""),
   );
   if (lost.length === 0) return [];
+  // The command takes the program from under those that run, too.
+  const restarted = services.filter(
+    (each) => lost.includes(each) || (ofRuntime.has(each.service) && each.state === "active"),
+  );
   const names = lost.map(({ service }) => service).join(", ");
   return [
     {
@@ -358,7 +362,7 @@ function lostPrograms({ host, services }: DetailedHost, around: Around): readonl
       fix: [
         type(`exec ${there}`, `-b -- sh -c 'rm -rf "$(readlink -f /opt/provision/current)"'`),
         type("run", `-l ${there}`),
-        ...lost.map(({ service }) => type(`restart ${service} -l ${there}`)),
+        ...restarted.map(({ service }) => type(`restart ${service} -l ${there}`)),
       ].join(" && "),
     },
   ];
