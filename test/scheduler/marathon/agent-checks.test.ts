@@ -63,14 +63,14 @@ test.each([checked("old"), {}])(
 
 test("a check that goes, or looks more often, is told too, and nobody waits for it", () => {
   const app = serving();
-  app.change(checked("old", { intervalSeconds: 5, timeoutSeconds: 1 }));
+  app.change(checked("old", { intervalSeconds: 30 }));
   app.says();
   expect(app.standing()).toEqual(done);
   app.change({ healthChecks: [] });
   app.says();
   app.world.wait(60_000);
   expect(app.told().map((one) => [one?.check?.interval_seconds, one?.isTrusted])).toEqual([
-    [5, false],
+    [30, false],
     [undefined, false],
   ]);
   expect(app.standing()).toEqual(done);
@@ -103,13 +103,44 @@ test("an agent that never has the check is told six times, and then its instance
   ]);
 });
 
-test("back to the check that the agent has still, it is asked for a verdict all the same", () => {
+test("back to the check that the agent has still, Mesos is asked for its verdict", () => {
   const app = serving();
   app.world.update("/www", checked("new"));
   app.change(checked("old"));
-  expect(app.told()).toMatchObject([{ check: { command: { value: "old" } } }]);
-  app.says(true);
+  expect(app.world.calls.at(-1)).toMatchObject({ type: "RECONCILE", reconcile: { tasks: [{}] } });
+  app.saysOfLaunch(true);
   expect(app.standing()).toEqual(done);
+});
+
+test.each([
+  [checked("old"), 2],
+  [checked("old"), 8],
+  [{ healthChecks: [] }, 2],
+  [{ healthChecks: [] }, 8],
+])("back to %j after %i attempts, the instance of an agent that takes no check stays", (before, attempts) => {
+  const app = serving(before);
+  app.change(checked("wrong"));
+  for (let at = 0; at < attempts; at++) app.world.wait(5_000);
+  app.change(before);
+  app.saysOfLaunch(true);
+  for (const _ of "12345678") app.world.wait(5_000);
+  expect([app.standing(), app.world.killed()]).toEqual([done, []]);
+});
+
+test("under the next leader too, such an instance gives way where only one may run", () => {
+  const upgradeStrategy = { minimumHealthCapacity: 0, maximumOverCapacity: 0 };
+  const app = serving({ ...checked("old"), upgradeStrategy });
+  app.change(checked("new"));
+  app.world.state = { ...app.world.state, checks: new Map(), loadedAt: Number.POSITIVE_INFINITY };
+  for (const _ of "12345678") app.world.wait(5_000);
+  expect(app.world.killed()).not.toEqual([]);
+});
+
+test("less time for the answer is a new check: it may be too little for all instances", () => {
+  const app = serving();
+  app.change(checked("old", { timeoutSeconds: 1 }));
+  app.says();
+  expect([app.told()[0]?.isTrusted, app.standing()]).toEqual([true, waiting]);
 });
 
 test.each([true, false])("the next leader goes on trusting; the agent had the check: %s", (hadIt) => {

@@ -7,10 +7,10 @@ import { encodeCheckChange } from "../../mesos/protocol/check-change.ts";
 import { type AppDefinition, isRunByAgent } from "../model/app.ts";
 import { healthCheckJson } from "../model/app-json.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
-import { resultOf } from "./changed-checks.ts";
+import { resultOf, trusted } from "./changed-checks.ts";
 import type { Draft } from "./draft.ts";
-import { replaceInstance } from "./kill.ts";
-import { checksOf, rulesFor } from "./readiness.ts";
+import { keepInstance, replaceInstance } from "./kill.ts";
+import { checksOf, isUnjudged, rulesFor } from "./readiness.ts";
 import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
 import { healthCheckOf } from "./task-info.ts";
 
@@ -37,30 +37,45 @@ export function hasRightCheck(state: MarathonState, instance: Instance): boolean
   return (instance.checkMark ?? markOf(launched)) === markOf(rules);
 }
 
-export function tellChangedChecks(draft: Draft, appId: string): void {
+/** Returns those whose agents have the right check by now. What they said meanwhile was not heard: Mesos is to repeat it. */
+export function tellChangedChecks(draft: Draft, appId: string): readonly Instance[] {
   const { state } = draft;
   const versions = state.versions.get(appId) ?? [];
   // Of most apps no instance needs a look.
   const hasChanged = new Set(versions.map(markOf)).size > 1;
+  const settled: Instance[] = [];
   for (const instance of instancesOf(state, appId).values()) {
     if (!hasChanged && instance.checkMark === undefined) continue;
     if (instance.condition !== "running" || !isToLive(instance)) continue;
-    if (checksOf(state, instance)?.telling !== undefined || !hasRightCheck(state, instance))
-      tell(draft, instance);
+    const { telling, ...checks } = checksOf(state, instance) ?? { health: [] };
+    if (!hasRightCheck(state, instance)) tell(draft, instance);
+    else if (telling !== undefined) {
+      draft.putChecks(instance, checks);
+      if (telling.hasGivenUp === true) keepInstance(draft, instance);
+      settled.push(instance);
+    }
   }
+  return settled;
 }
 
 function tell(draft: Draft, instance: Instance): void {
   const { state, monotonic } = draft;
   const rules = rulesFor(state, instance);
   const checks = checksOf(state, instance) ?? { health: [] };
-  const { attempts, nextAt } = checks.telling ?? { attempts: 0, nextAt: monotonic };
-  if (rules === undefined || monotonic < nextAt) return;
-  if (attempts >= mostAttempts) {
+  const telling = checks.telling ?? { attempts: 0, nextAt: monotonic };
+  if (rules === undefined || monotonic < telling.nextAt) return;
+  const index = rules.healthChecks.findIndex(isRunByAgent);
+  if (telling.attempts >= mostAttempts) {
+    if (instance.isToBeReplaced === true && !isUnjudged(state, instance)) return;
+    // No verdict will come, and an upgrade waits for ever for one that a new leader knows nothing of.
+    const health = [...checks.health];
+    if (index !== -1 && isUnjudged(state, instance)) health[index] ??= trusted;
+    const hasGivenUp = telling.hasGivenUp === true || instance.isToBeReplaced !== true;
+    draft.putChecks(instance, { ...checks, health: Array.from(health), telling: { ...telling, hasGivenUp } });
     replaceInstance(draft, instance);
     return;
   }
-  const result = resultOf(state, instance, rules.healthChecks.findIndex(isRunByAgent));
+  const result = resultOf(state, instance, index);
   const data = encodeCheckChange({
     mark: markOf(rules),
     check: healthCheckOf(rules, instance),
@@ -70,5 +85,8 @@ function tell(draft: Draft, instance: Instance): void {
     type: "MESSAGE",
     message: { agent_id: { value: instance.agentId }, executor_id: { value: instance.id }, data },
   });
-  draft.putChecks(instance, { ...checks, telling: { attempts: attempts + 1, nextAt: monotonic + againMs } });
+  draft.putChecks(instance, {
+    ...checks,
+    telling: { ...telling, attempts: telling.attempts + 1, nextAt: monotonic + againMs },
+  });
 }

@@ -8,16 +8,17 @@ import type { Draft } from "./draft.ts";
 import { checksOf, healthOf, rulesFor } from "./readiness.ts";
 import { type CheckResult, definitionOf, instancesOf, type MarathonState } from "./state.ts";
 
-/** How often and how patiently it looks does not matter. */
+/** Whether what passed `a` will pass `b`. How often it looks does not matter; less time for the answer does. */
 const looksAlike = (a: HealthCheck, b: HealthCheck): boolean =>
   a.protocol === b.protocol &&
   a.path === b.path &&
   a.port === b.port &&
   a.portIndex === b.portIndex &&
-  a.command === b.command;
+  a.command === b.command &&
+  a.timeoutSeconds <= b.timeoutSeconds;
 
 /** Of a check that an instance has not passed yet, and needs not to. */
-const trusted: CheckResult = { alive: true, consecutiveFailures: 0 };
+export const trusted: CheckResult = { alive: true, consecutiveFailures: 0 };
 
 /** Whether the app got the check when the instance was running already. */
 function cameLater(state: MarathonState, instance: Instance, check: HealthCheck): boolean {
@@ -54,7 +55,6 @@ export function moveResults(draft: Draft, to: AppDefinition): void {
   const isNewToAgent = to.healthChecks.some(
     (check) => isRunByAgent(check) && !from.healthChecks.some((one) => looksAlike(one, check)),
   );
-  const telling = isNewToAgent ? { telling: { attempts: 0, nextAt: draft.monotonic } } : {};
   for (const instance of instancesOf(draft.state, to.id).values()) {
     if (instance.configVersion !== to.lastConfigChangeAt || instance.condition !== "running") continue;
     const checks = checksOf(draft.state, instance);
@@ -63,6 +63,7 @@ export function moveResults(draft: Draft, to: AppDefinition): void {
       const before = from.healthChecks.findIndex((one) => looksAlike(one, check));
       return before === -1 ? { ...trusted, alive: isServing } : checks?.health[before];
     });
+    const telling = isNewToAgent && { telling: { ...checks?.telling, attempts: 0, nextAt: draft.monotonic } };
     draft.putChecks(instance, { ...checks, ...telling, health, complaint: undefined });
   }
 }

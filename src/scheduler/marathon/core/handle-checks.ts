@@ -1,5 +1,4 @@
 /** Results of health and readiness checks → health, and the end of instances that stay ill. */
-import { markIn } from "../../mesos/protocol/check-change.ts";
 import type { TaskStatus } from "../../mesos/protocol/task.ts";
 import { type HealthCheck, isRunByAgent, type Version } from "../model/app.ts";
 import { healthCheckJson } from "../model/app-json.ts";
@@ -124,8 +123,6 @@ export function agentHealth(draft: Draft, instance: Instance, status: TaskStatus
     reason === "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED" ? message?.slice(0, maxCauseChars) : undefined;
   if (alive === undefined && !said && instance.checkMark === undefined) return;
   if (!hasRightCheck(draft.state, instance)) return;
-  const { telling, ...rest } = checksOf(draft.state, instance) ?? { health: [] };
-  if (telling !== undefined && markIn(status) !== undefined) draft.putChecks(instance, rest);
   const checks = rulesFor(draft.state, instance)?.healthChecks ?? [];
   const index = checks.findIndex(isRunByAgent);
   if (index === -1) return;

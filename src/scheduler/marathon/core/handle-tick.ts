@@ -32,7 +32,7 @@ export function handleTick(draft: Draft): void {
   for (const [appId, instances] of draft.state.instances) {
     forApp(draft, appId, () => {
       for (const instance of instances.values()) lookAt(draft, instance, silent);
-      if (draft.state.link.connected) tellChangedChecks(draft, appId);
+      if (draft.state.link.connected) for (const one of tellChangedChecks(draft, appId)) silent.push(one);
     });
   }
   if (!draft.state.link.connected) return;

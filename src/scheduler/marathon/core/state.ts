@@ -76,8 +76,8 @@ export interface InstanceChecks {
   readonly readiness?: Readiness;
   /** What one of the checks has to complain of, whether that counts already or not. */
   readonly complaint?: Complaint;
-  /** While its agent has not said that it has the new check. */
-  readonly telling?: { readonly attempts: number; readonly nextAt: number };
+  /** While its agent has not said that it has the new check. `hasGivenUp`: that is why the instance is to be replaced. */
+  readonly telling?: { readonly attempts: number; readonly nextAt: number; readonly hasGivenUp?: boolean };
 }
 
 export interface Complaint {

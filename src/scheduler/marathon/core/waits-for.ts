@@ -2,6 +2,7 @@
  * What an app waits for, in words and numbers, for whoever reads it: in answers, in events, and when a deployment fails.
  * First what could end the waiting soonest.
  */
+
 import type { Moment } from "../../../base/clock.ts";
 import {
   type AppDefinition,
@@ -13,6 +14,7 @@ import {
 } from "../model/app.ts";
 import { courseOf, type Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
+import { hasRightCheck } from "./agent-checks.ts";
 import { launchableAt } from "./backoff.ts";
 import { fieldOf, type Place, Placement } from "./constraints.ts";
 import { isLyingThere } from "./deaf-agents.ts";
@@ -184,7 +186,15 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
   }
   // A check that came later counts as passed before it ever was.
   const open = healthChecks.find((_, at) => !health[at]?.alive || health[at].firstSuccess === undefined);
-  if (open !== undefined && isRunByAgent(open) && now - instance.since < open.delaySeconds * 1000)
+  if (open !== undefined && isRunByAgent(open) && !hasRightCheck(state, instance))
+    return told(() => `the agent has not taken the new check ${checkName(open)} yet`);
+  const isAsLaunched = instance.checkMark === undefined;
+  if (
+    open !== undefined &&
+    isRunByAgent(open) &&
+    isAsLaunched &&
+    now - instance.since < open.delaySeconds * 1000
+  )
     return told(
       () => `the check ${checkName(open)} begins ${open.delaySeconds} s after the start (delaySeconds)`,
     );
