@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { parseJson } from "../../base/parse-json.ts";
 
 /**
@@ -72,26 +73,23 @@ function* listPieces(list: JsonList<unknown>): Generator<string> {
   yield before === "[" ? "[]" : "]";
 }
 
+/** Stands in a text where a list is to come. It never leaves the process, so no field of somebody's can say the same. */
+const hole = randomUUID();
+
 /** Of one that holds a list. */
 function* objectPieces(object: object, depth: number): Generator<string> {
-  // Without a prototype, as a field may be called __proto__.
-  let plain: Record<string, unknown> = Object.create(null);
-  const takePlain = (): string => {
-    const text = JSON.stringify(plain).slice(1, -1);
-    plain = Object.create(null);
-    return text;
-  };
-  let before = "{";
-  for (const [key, field] of Object.entries(object)) {
-    if (field instanceof JsonText || holdsList(field, depth - 1)) {
-      const fields = takePlain();
-      yield `${before}${fields}${fields === "" ? "" : ","}${JSON.stringify(key)}:`;
-      yield* jsonPieces(field, depth - 1);
-      before = ",";
-    } else plain[key] = field;
+  const plain: Record<string, unknown> = { ...object };
+  const later: unknown[] = [];
+  for (const key in plain) {
+    const field = plain[key];
+    if (!(field instanceof JsonText || holdsList(field, depth - 1))) continue;
+    later.push(field);
+    plain[key] = hole;
   }
-  const last = takePlain();
-  yield last === "" ? "}" : `,${last}}`;
+  for (const [at, text] of JSON.stringify(plain).split(`"${hole}"`).entries()) {
+    yield text;
+    if (at < later.length) yield* jsonPieces(later[at], depth - 1);
+  }
 }
 
 const turnMs = 10;
@@ -138,7 +136,8 @@ export async function gatherText(
     onBytes(chunk.length);
     text = "";
   };
-  let end = performance.now() + turnMs;
+  // Most are whole within the first turn, and each rest costs them a whole round of a busy daemon.
+  let end = performance.now() + longestTurnMs;
   // Without inTurns: to await each of tens of thousands of pieces takes longer than to make it.
   for (const piece of pieces) {
     text += piece;

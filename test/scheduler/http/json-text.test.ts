@@ -46,7 +46,7 @@ test("while a long list is made and written, all else has its turn", async () =>
       size += more;
     },
   });
-  expect(madeAtRests.slice(0, 3)).toEqual([2, 4, 6]);
+  expect(madeAtRests.slice(0, 3)).toEqual([10, 12, 14]);
   const bytes = Buffer.concat(chunks);
   expect(bytes.toString()).toBe(JSON.stringify({ list }));
   expect(size).toBe(bytes.length);
@@ -66,7 +66,7 @@ test("where all else takes long, a turn of the list is as long, within bounds", 
     now += others.shift() ?? 0;
   };
   await gatherText(jsonPieces(list), { rest, onBytes: () => undefined });
-  expect(madeAtRests.slice(0, 4)).toEqual([2, 8, 18, 20]);
+  expect(madeAtRests.slice(0, 4)).toEqual([10, 16, 26, 28]);
 });
 
 test("an answer that nobody waits for any more is not made to its end", async () => {
@@ -79,5 +79,5 @@ test("an answer that nobody waits for any more is not made to its end", async ()
   });
   const rest = (): Promise<void> => Promise.reject(new Error("gone"));
   await expect(gatherText(jsonPieces(list), { rest, onBytes: () => undefined })).rejects.toThrow("gone");
-  expect(made).toBe(1);
+  expect(made).toBe(3);
 });
