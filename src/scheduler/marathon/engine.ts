@@ -76,6 +76,11 @@ const maxBatchedEvents = 500;
 const gatherMs = 20;
 const gatherPerWork = 4;
 const maxGatherMs = 1_000;
+/**
+ * Launches bring several times their own work after them, here, at the master and in ZooKeeper. At full speed nothing of a
+ * small machine is left for those who ask meanwhile: on two cores answers took over 300 ms, and take half of that with this rest.
+ */
+const restPerLaunching = 2;
 /** Beyond this the engine refuses commands: 503 is better than answers after minutes. */
 const maxWaitingEvents = 50_000;
 
@@ -87,6 +92,7 @@ export class Engine {
   #state: MarathonState;
   #isRunning = false;
   #gatherUntil = Number.NEGATIVE_INFINITY;
+  #restUntil = Number.NEGATIVE_INFINITY;
   /** Ends a wait for more events. */
   #hurry: (() => void) | undefined;
   #hasEnded = false;
@@ -170,13 +176,20 @@ export class Engine {
     return offers === -1 ? maxBatchedEvents : Math.min(offers + 1, maxBatchedEvents);
   }
 
-  /** Not where more waits than one decision takes: events could come faster than they are decided on. */
+  /**
+   * Nobody who waits for an answer waits for this. Where more waits than one decision takes, there is only the rest after
+   * launches: events could come faster than they are decided on.
+   */
   async #gather(): Promise<void> {
-    const restMs = this.#gatherUntil - this.#options.clock.monotonic();
+    if (this.#waiting.some(({ event }) => event.type === "command")) return;
     const isBehind =
       this.#waiting.length >= maxBatchedEvents ||
+      this.#waiting.some(({ event }) => event.type === "offers" && event.isFurther === true) ||
       this.#waiting.slice(this.#batchSize()).some(({ event }) => event.type === "offers");
-    if (restMs <= 0 || isBehind || this.#waiting.some(({ event }) => isUrgent(event))) return;
+    const restMs =
+      Math.max(this.#restUntil, isBehind ? Number.NEGATIVE_INFINITY : this.#gatherUntil) -
+      this.#options.clock.monotonic();
+    if (restMs <= 0) return;
     await new Promise<void>((resolve) => {
       const timer = later(restMs, resolve);
       this.#hurry = () => {
@@ -208,6 +221,10 @@ export class Engine {
     for (const fault of decisions.flatMap(({ faults }) => faults)) this.#options.log(fault);
     const calls = decisions.flatMap((decision) => decision.calls);
     if (calls.length > 0) this.#options.onCalls(calls);
+    if (calls.some(({ type }) => type === "ACCEPT")) {
+      const launchedAt = clock.monotonic();
+      this.#restUntil = launchedAt + Math.min(maxGatherMs, restPerLaunching * (launchedAt - began));
+    }
     const events = decisions.flatMap((decision) => decision.events);
     if (events.length > 0) this.#options.onEvents(events);
     // Without a commit to wait for, one decision would follow the other and nobody be answered between them.
@@ -229,9 +246,6 @@ export class Engine {
     return decideTogether(this.#state, quiet, context);
   }
 }
-
-const isUrgent = (event: CoreEvent): boolean =>
-  event.type === "command" || (event.type === "offers" && event.isFurther === true);
 
 /** Commands one by one, as each may be refused; what lies between them together. */
 function runsOf(batch: readonly Waiting[]): readonly (readonly Waiting[])[] {

@@ -2,7 +2,9 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
 import { defaultSettings } from "../../../src/scheduler/marathon/core/state.ts";
 import { Engine, loadAhead } from "../../../src/scheduler/marathon/engine.ts";
+import { parseAppUpdate } from "../../../src/scheduler/marathon/model/parse-app.ts";
 import { FencedStore } from "../../../src/scheduler/marathon/storage/fenced-store.ts";
+import { parseResources } from "../../../src/scheduler/mesos/protocol/resources.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -32,17 +34,19 @@ async function slowEngine() {
     onEvents: () => undefined,
     onEnd: (cause) => expect.fail(String(cause)),
   });
-  const offer = (name: string): void => {
+  const offer = (name: string, resources = ""): void => {
     const id = { value: name };
     engine.post({
       type: "offers",
-      offers: [{ id, framework_id: id, agent_id: id, hostname: name, resources: [] }],
+      offers: [
+        { id, framework_id: id, agent_id: id, hostname: name, resources: parseResources(resources).toWire() },
+      ],
     });
   };
   offer("first");
   await vi.advanceTimersByTimeAsync(0);
   expect(declined).toEqual(["first"]);
-  return { offer, declined };
+  return { engine, offer, declined };
 }
 
 test("however long a decision took, the next one is a second away at most", async () => {
@@ -60,6 +64,27 @@ test("offers that come faster than one in each wait are caught up with, and all 
   await vi.advanceTimersByTimeAsync(10);
   expect(declined).toEqual(["first", "a", "b", "c"]);
 });
+
+test.each([false, true])(
+  "after launches it rests though more offers wait; somebody waits for an answer: %s",
+  async (isAsked) => {
+    const { engine, offer, declined } = await slowEngine();
+    const create = (id: string) =>
+      engine.run({ kind: "createApp", update: parseAppUpdate({ id, cmd: "serve" }, []), force: false });
+    engine.post({ type: "subscribed", frameworkId: "fw", master: "m:5050" });
+    const created = create("www");
+    await vi.advanceTimersByTimeAsync(0);
+    await created;
+    offer("roomy", "cpus:1;mem:1024;ports:[1-9]");
+    for (const name of ["a", "b", "c"]) offer(name);
+    await vi.advanceTimersByTimeAsync(1_500);
+    expect([engine.state.instances.size, declined]).toEqual([1, ["first"]]);
+    const asked = isAsked ? create("db") : undefined;
+    await vi.advanceTimersByTimeAsync(10);
+    await asked;
+    expect(declined.includes("a")).toBe(isAsked);
+  },
+);
 
 test.each([
   ["is not read again, and what is wrong there is told", false],
