@@ -167,11 +167,13 @@ describe("a Marathon", () => {
     ["has passed no check yet", {}, 1],
     ["has passed one", { healthCheckResults: [{ alive: true }] }, 0],
     ["began long after it", { stagedAt: later }, 0],
+    ["has no check any more", { healthChecks: [] }, 0],
     ["is of a newer configuration", { lastConfigChangeAt: later }, 0],
   ])(
     "counts the successor of an instance that its check killed, and which %s",
     async (_, more, unhealthy) => {
-      const { lastConfigChangeAt, ...task } = {
+      const { lastConfigChangeAt, healthChecks, ...task } = {
+        healthChecks: [{}],
         lastConfigChangeAt: time,
         id: "www.2",
         stagedAt: time,
@@ -181,6 +183,7 @@ describe("a Marathon", () => {
       const www = {
         id: "/www",
         instances: 1,
+        healthChecks,
         versionInfo: { lastConfigChangeAt },
         lastTaskFailure,
         tasks: [task],

@@ -72,6 +72,7 @@ const appsSchema = z.object({
       instances: z.number(),
       tasksRunning: z.number().default(0),
       tasksUnhealthy: z.number().default(0),
+      healthChecks: z.array(z.unknown()).default([]),
       versionInfo: z.object({ lastConfigChangeAt: time }).optional(),
       tasks: z
         .array(
@@ -174,7 +175,9 @@ const successionMs = 10 * 60_000;
  * Those that run in the place of instances which their check had killed, and have passed none yet. Marathon calls them
  * nothing during their grace period, which is most of the life of an app that is killed again and again.
  */
-function unproven({ tasks, lastTaskFailure: failure, versionInfo }: App): App["tasks"] {
+function unproven({ tasks, healthChecks, lastTaskFailure: failure, versionInfo }: App): App["tasks"] {
+  // The check may have been taken away in place.
+  if (healthChecks.length === 0) return [];
   // No other kill is kept as a failure.
   if (failure?.state !== "TASK_KILLED" || failure.timestamp < (versionInfo?.lastConfigChangeAt ?? 0))
     return [];
