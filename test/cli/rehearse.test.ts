@@ -122,6 +122,7 @@ test("hosts are provisioned twice, serve an app through a fault, restart ZooKeep
     asks("m2"),
     "restart zookeeper",
     "run site.yml hosts.ini added.ini containers.ini",
+    "run load-hello.yml hosts.ini added.ini containers.ini",
     "close",
     "remove",
   ]);
@@ -156,7 +157,9 @@ test.each([changed("s2", "haproxy"), changed("m1", "firewall")])(
 );
 
 test("--keep leaves the hosts, and says how to remove them", async () => {
-  expect((await rehearse("--keep")).out).toContain("provision rehearse --remove --name t\n");
+  const { out } = await rehearse("--keep");
+  expect(out).toMatch(/provision run -i \S*hosts.ini -i \S*added.ini -i \S*containers.ini\n/);
+  expect(out).toContain("provision rehearse --remove --name t\n");
   expect(world.done).not.toContain("remove");
 });
 

@@ -116,9 +116,12 @@ async function startRehearsalHosts(request: RehearsalRequest, image: string): Pr
   });
 }
 
-/** The user's inventory first, then where the containers are. */
+const addedFile = ({ id }: RehearsalRequest): string => join(stateFolder(id), "added.ini");
+
+/** The user's inventory first, then the slave that was added, then where the containers are. */
 const inventories = (request: RehearsalRequest, hosts: RehearsalHosts): string[] => [
   request.inventory,
+  ...(hosts.addresses.size > request.hosts.length ? [addedFile(request)] : []),
   hosts.inventoryFile,
 ];
 
@@ -241,12 +244,11 @@ async function addSlave(
 ): Promise<void> {
   const name = nextName(request.slaves, [...hosts.addresses.keys()]);
   request.say(`adding capacity: one more line under [mesos_slaves], "${name}"`);
-  await hosts.add([name]);
   const { writeFile } = await import("node:fs/promises");
-  const added = join(stateFolder(request.id), "added.ini");
-  await writeFile(added, `[mesos_slaves]\n${name}\n`);
+  await writeFile(addedFile(request), `[mesos_slaves]\n${name}\n`);
+  await hosts.add([name]);
   const before = await resourcesOf(mesos);
-  const grown = [request.inventory, added, hosts.inventoryFile];
+  const grown = inventories(request, hosts);
   const result = await request.runPlaybook({ inventories: grown, playbooks: [request.playbook] });
   succeeded("provision the added host", result);
   refuseChanges(
@@ -288,15 +290,17 @@ async function resourcesOf(mesos: string): Promise<string> {
 
 const seconds = (sinceMs: number): string => `${((performance.now() - sinceMs) / 1000).toFixed(1)} s`;
 
-function showHowToReach({ say, id, inventory, masters }: RehearsalRequest, hosts: RehearsalHosts): void {
+function showHowToReach(request: RehearsalRequest, hosts: RehearsalHosts): void {
+  const { say, id, masters } = request;
+  const sources = `-i ${inventories(request, hosts).join(" -i ")}`;
   const [name, address] = [...hosts.addresses][0] ?? ["", ""];
   const folder = stateFolder(id);
   say("the hosts stay:");
   say(
     `  ssh -i ${hosts.privateKeyFile} -o UserKnownHostsFile=${folder}/known_hosts ubuntu@${address}   (${name})`,
   );
-  say(`  provision open -i ${inventory} -i ${hosts.inventoryFile}   (Marathon and Mesos, through ssh)`);
+  say(`  provision open ${sources}   (Marathon and Mesos, through ssh)`);
   say(`  curl -H 'Host: www.example.com' http://${addressOf(hosts, masters[0])}/`);
-  say(`  provision run -i ${inventory} -i ${hosts.inventoryFile}`);
+  say(`  provision run ${sources}`);
   say(`  provision rehearse --remove --name ${id}`);
 }
