@@ -229,6 +229,12 @@ const told: Partial<Record<ErrorCode, Omit<ErrorFields, "code">>> = {
     state: "hosts of that name were kept (--keep, by /home/me/clone)",
     fix: "provision rehearse --remove --name site",
   },
+  "host-left": {
+    action: "start zookeeper",
+    state: "m3 left the cluster (decommission)",
+    why: "its services were ended for good, and one of them alone would not bring it back",
+    fix: "a run brings it back: provision INVENTORY",
+  },
   "still-needed": {
     action: "restart zookeeper on m1",
     state: "of its 3 hosts only m2 would go on serving, and 2 must",

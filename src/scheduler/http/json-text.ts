@@ -1,4 +1,4 @@
-import { randomUUID } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { parseJson } from "../../base/parse-json.ts";
 
 /**
@@ -74,7 +74,7 @@ function* listPieces(list: JsonList<unknown>): Generator<string> {
 }
 
 /** Stands in a text where a list is to come. It never leaves the process, so no field of somebody's can say the same. */
-const hole = randomUUID();
+const hole = randomBytes(16).toString("hex");
 
 /** Of one that holds a list. */
 function* objectPieces(object: object, depth: number): Generator<string> {

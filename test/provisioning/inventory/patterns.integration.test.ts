@@ -16,7 +16,8 @@ from ansible.inventory.manager import InventoryManager
 manager = InventoryManager(loader=DataLoader(), sources=[data["source"]])
 unknown = []
 import ansible.inventory.manager as m
-m.display.warning = lambda text, *rest: unknown.append(text)
+# Of [x-y] it only warns, and takes it.
+m.display.warning = lambda text, *rest: "[x-y]" in text or unknown.append(text)
 result = []
 for pattern in data["patterns"]:
     unknown.clear()
