@@ -113,6 +113,19 @@ describe("a health check that is changed", () => {
     expect(noted).toEqual([undefined, undefined, wrong, undefined]);
   });
 
+  test("that never passed, and was left as it is, is not what a later change goes back to", () => {
+    const world = running(http("/"));
+    const before = ids(world);
+    for (const path of ["/helth", "/healt", "/heath"]) {
+      world.update("/www", http(path));
+      for (const one of world.living("/www")) look(world, one, false);
+      const [id = ""] = world.state.deployments.keys();
+      world.run({ kind: "revertDeployment", id, cancelOnly: path !== "/heath" });
+    }
+    expect(world.state.apps.get("/www")?.healthChecks).toMatchObject([{ path: "/" }]);
+    expect([ids(world), world.killed()]).toEqual([before, []]);
+  });
+
   test("ends nothing under the next leader either, who knows of no results", () => {
     const world = running(http("/"));
     world.wait(1_000);

@@ -43,7 +43,7 @@ export function unfinishedOf(
     const hasFailedCheck =
       living.some((one) => isFresh(one, app) && failsNewCheck(state, one)) &&
       !living.some((one) => isReady(state, one, now));
-    found.set(id, { worked: workedBefore(state, app, now), hasFailedCheck });
+    found.set(id, { worked: workedBefore(state, app, hasFailedCheck, now), hasFailedCheck });
   }
   return found;
 }
@@ -58,14 +58,30 @@ function failsNewCheck(state: MarathonState, instance: Instance): boolean {
   );
 }
 
-function workedBefore(state: MarathonState, app: AppDefinition, now: number): Version | undefined {
+function workedBefore(
+  state: MarathonState,
+  app: AppDefinition,
+  hasFailedCheck: boolean,
+  now: number,
+): Version | undefined {
   const deployment = deploymentOf(state, app.id);
   // What a rollback is on its way to is what worked.
   if (deployment?.reverts !== undefined) return undefined;
   const change = deployment && courseOf(deployment, app.id)?.change;
   if (change !== undefined) return change.worked ?? change.from;
+  if (hasFailedCheck) return beforeFailedCheck(state, app);
   const serving = livingOf(state, app.id, app, now).filter((one) => isReady(state, one, now));
   const newest = serving.at(-1);
   if (newest === undefined || serving.some((one) => isFresh(one, app))) return undefined;
   return rulesFor(state, newest)?.version;
+}
+
+/** The instances do not tell, as they stayed for the check: it is the last version that they ran by and that was not given up. */
+function beforeFailedCheck(state: MarathonState, app: AppDefinition): Version | undefined {
+  const all = state.versions.get(app.id) ?? [];
+  const failed = new Set([app.version, ...all.map(({ givenUp }) => givenUp)]);
+  return all.findLast(
+    ({ version, lastConfigChangeAt }) =>
+      lastConfigChangeAt === app.lastConfigChangeAt && !failed.has(version),
+  )?.version;
 }
