@@ -64,6 +64,22 @@ test.each([{ healthChecks: [] }, http("/other")])(
   },
 );
 
+test.each([{ labels: { team: "a" } }, http("/well")])(
+  "%j over a release that is not done finishes it",
+  (change) => {
+    const world = running(http("/"));
+    const before = ids(world);
+    world.update("/www", { cmd: "serve anew", ...http("/wel") });
+    world.offer({ a2: {}, a3: {} });
+    world.runAll("/www");
+    expect(ids(world)).toHaveLength(4);
+    world.update("/www", change, { force: true });
+    expect([world.deployments(), world.killed()]).toEqual([1, []]);
+    for (const one of world.living("/www")) look(world, one, true);
+    expect(world.killed().toSorted()).toEqual(before.toSorted());
+  },
+);
+
 test("restart=true does as the original: labels restart, scaling does not", () => {
   const world = running();
   world.update("/www", { instances: 1 }, { restart: true });

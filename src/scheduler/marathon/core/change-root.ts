@@ -206,9 +206,11 @@ function changeOf(
   const givenUp = unfinished?.hasFailedCheck === true ? from?.version : undefined;
   const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp };
   if (from === undefined) return [{ id, from, to, hasLeftovers: living.length > 0 }];
-  if (!isUnchanged(from, to)) return [{ id, from, to, unfinished }];
-  // A deployment that was given up left some of before: whoever asks for the same again wants it finished.
+  // A deployment that was given up left some of before: whoever asks for the same again wants it finished, and so does who
+  // changes it in place. Not who only scales it.
   const hasLeftovers = living.some((one) => one.configVersion !== to.lastConfigChangeAt);
+  if (!isUnchanged(from, to))
+    return [{ id, from, to, hasLeftovers: hasLeftovers && needsRestart(from, to, true), unfinished }];
   if (hasLeftovers) return [{ id, from, to, hasLeftovers, unfinished }];
   // Or it never came true: it is waited for once more, as the version that it is.
   return unfinished === undefined ? [] : [{ id, from, to: from, unfinished }];
