@@ -37,7 +37,7 @@ export class ToLeader {
   /** The answer of another that leads. Undefined: this one does. */
   async answer(request: HttpRequest, until = this.#until(request)): Promise<HttpResponse | undefined> {
     const leaders = this.#leaders;
-    let failure: Error = message(502, "Could not determine the current leader");
+    let failure: NotDelivered | undefined;
     // Who has hung up takes his change for failed: it is not made behind his back.
     while (!request.socket.destroyed) {
       if (leaders.isServing()) return undefined;
@@ -54,7 +54,7 @@ export class ToLeader {
       if (leaders.clock.monotonic() >= until) break;
       await pause(leaderWait.lookAgainMs);
     }
-    throw failure;
+    throw failure ?? message(502, "Could not determine the current leader");
   }
 
   /** The route, for requests during which this one ceases to lead. Each route runs one command at most. */
