@@ -1,5 +1,5 @@
 /** `/metrics/snapshot`: the names that Mesos's own master uses. */
-import type { Resources } from "../protocol/resources.ts";
+import { Resources } from "../protocol/resources.ts";
 import { type ClusterState, newTally } from "./cluster-state.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
 import { countStates } from "./models.ts";
@@ -50,7 +50,7 @@ export function masterMetrics(daemon: MasterDaemon): Record<string, number> {
   const offering = agents.filter(({ session, deactivated }) => session !== undefined && !deactivated).length;
   const frameworks = [...state.frameworks.values()];
   const active = frameworks.filter(({ stream }) => stream !== undefined).length;
-  const counts = countStates(frameworks.flatMap(({ tasks }) => [...tasks.values()]));
+  const counts = countStates(frameworks.values().flatMap(({ tasks }) => tasks.values()));
   return {
     "master/elected": core === undefined ? 0 : 1,
     "master/uptime_secs": uptime,
@@ -125,13 +125,14 @@ function resourceMetrics(
   agents: readonly { readonly total: Resources; readonly used: Resources; readonly offered: Resources }[],
 ): Record<string, number> {
   const metrics: Record<string, number> = {};
+  const sums = (["total", "used", "offered"] as const).map((which) =>
+    Resources.scalarsOf(agents.map((agent) => agent[which])),
+  );
   for (const name of ["cpus", "mem", "disk", "gpus"]) {
-    const total = agents.reduce((sum, agent) => sum + agent.total.milli(name), 0) / 1000;
-    const used = agents.reduce((sum, agent) => sum + agent.used.milli(name), 0) / 1000;
+    const [total = 0, used = 0, offered = 0] = sums.map((sum) => sum.get(name));
     metrics[`master/${name}_total`] = total;
     metrics[`master/${name}_used`] = used;
     metrics[`master/${name}_percent`] = total === 0 ? 0 : used / total;
-    const offered = agents.reduce((sum, agent) => sum + agent.offered.milli(name), 0) / 1000;
     metrics[`allocator/mesos/resources/${name}/total`] = total;
     metrics[`allocator/mesos/resources/${name}/offered_or_allocated`] = used + offered;
     // Nothing is offered that could be taken back.

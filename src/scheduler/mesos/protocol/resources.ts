@@ -75,6 +75,15 @@ export class Resources {
     );
   }
 
+  /** The sum of each scalar, over all of them and all roles. Much less work than `sum` where there are ports. */
+  static scalarsOf(all: readonly Resources[]): ReadonlyMap<string, number> {
+    const milli = new Map<string, number>();
+    for (const one of all)
+      for (const { name, quantity } of one.#entries.values())
+        if (quantity.kind === "scalar") milli.set(name, (milli.get(name) ?? 0) + quantity.milli);
+    return new Map([...milli].map(([name, sum]) => [name, sum / 1000]));
+  }
+
   get isEmpty(): boolean {
     return this.#entries.size === 0;
   }
