@@ -1,7 +1,6 @@
 /** The process: argv in, exit code out. */
-import { enableCompileCache } from "node:module";
+import "./compile-cache.mjs";
 
-enableCompileCache();
 const { runCommandLine } = await import("./cli/main.ts");
 const code = await runCommandLine(process.argv.slice(2));
 const { lostOutput } = await import("./cli/process-io.ts");
