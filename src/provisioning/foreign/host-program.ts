@@ -21,7 +21,6 @@ export const pythonProgram = String.raw`
 import os, pkgutil, select, sys
 folder, digest, name, live, shell = sys.argv[1:6]
 sys.argv[1:] = []
-sys.path[:] = [p for p in sys.path if p not in ('', '.')]
 
 def archive(digest):
     own = '%s/%s-%s.zip' % (folder, digest, sys.implementation.cache_tag)
@@ -203,7 +202,9 @@ run(own, name, sys.stdin.buffer.read())
 `.trim();
 
 /** An archive brings the program along, so that no message has to. */
-const beginSh = `_begin="import json, sys, zlib
+const beginSh = `_begin="import sys
+sys.path[:] = [p for p in sys.path if p not in ('', '.')]
+import json, zlib
 with open('/'.join(sys.argv[1:3]), 'rb') as f: packed = f.read()
 exec(json.loads(zlib.decompress(packed).decode('utf-8'))['program'])"`;
 

@@ -6,14 +6,17 @@
  * Ansible forks for each task, and plugins count on it: they change their globals, the folder, the environment. So they
  * are loaded here and called in a copy of the process, which lasts until it hears a line that is not of its task.
  *
+ * Python looks for what is imported in the current folder first, which may be anybody's: that ends before the first import.
+ *
  * Before 2.19 Ansible renders every text that is not marked as data; since then only what is marked as a template.
  */
 export const pluginProgram = String.raw`
-import base64, contextlib, itertools, json, os, queue, sys, threading
+import sys
+sys.path[:] = [p for p in sys.path if p not in ('', '.')]
+import base64, contextlib, itertools, json, os, queue, threading
 from collections.abc import Mapping
 answers = os.dup(1)
 os.dup2(2, 1)
-sys.path[:] = [p for p in sys.path if p not in ('', '.')]
 from ansible.plugins import loader
 if hasattr(loader, 'init_plugin_loader'): loader.init_plugin_loader()
 from ansible import template
