@@ -2,13 +2,22 @@
  * Places that an operator names on his own machine, in /tmp or in somebody's home too. Unlike in a `SharedFolder` links
  * are everyday here, so it is as on hosts: another user's link is followed only to what is that user's as well.
  */
-import { closeSync, constants, fstatSync, lstatSync, mkdirSync, openSync, readlinkSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, isAbsolute, join } from "node:path";
 import { ProvisionError } from "./errors.ts";
 import { O_PATH } from "./shared-folder.ts";
 import { hasCode } from "./system-error.ts";
 
-const { O_CREAT, O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK } = constants;
+const { O_CREAT, O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_TRUNC, O_WRONLY } = constants;
 const mostLinks = 40;
 
 export const isOurs = (uid: number): boolean => uid === 0 || uid === process.geteuid?.();
@@ -75,9 +84,25 @@ export function holdFile(path: string, flags: number): { readonly fd: number } &
   throw refused(path, "it is no regular file");
 }
 
-function open(path: string, real: string, flags: number): number {
+/** As `>` of a shell writes it, to this process's own streams too, but without waiting on a FIFO. */
+export function writeNamedFile(path: string, text: string): void {
+  if (/^\/dev\/(stdout|stderr|fd\/\d+)$/.test(path)) {
+    writeFileSync(path, text);
+    return;
+  }
+  const real = realPlace(path);
+  using folder = hold(dirname(real), undefined);
+  const fd = open(join(folder.path, basename(real)), real, O_WRONLY | O_CREAT | O_TRUNC | O_NONBLOCK, 0o666);
   try {
-    return openSync(path, flags | O_NOFOLLOW, 0o600);
+    writeFileSync(fd, text);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+function open(path: string, real: string, flags: number, mode = 0o600): number {
+  try {
+    return openSync(path, flags | O_NOFOLLOW, mode);
   } catch (error) {
     throw named(error, real);
   }

@@ -1,4 +1,5 @@
 /** `provision galaxy install`: roles and collections of others, where playbooks find them. */
+
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
@@ -18,6 +19,7 @@ import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { readAnsibleConfig } from "./ansible-config.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type OptionSpec, parseOptions } from "./parse-options.ts";
+import { refusePlanted } from "./refuse-planted.ts";
 import { showHelp } from "./show-help.ts";
 
 const specs: readonly OptionSpec[] = [
@@ -101,6 +103,7 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
 }
 
 function usualFiles(io: CliIo): string[] {
+  refusePlanted(io.cwd);
   const usual = ["requirements.yml", "roles/requirements.yml", "collections/requirements.yml"];
   const files = usual.map((file) => join(io.cwd, file)).filter(existsSync);
   if (files.length === 0)

@@ -1,8 +1,9 @@
 /** `provision inventory`: what `ansible-inventory` prints, and where a variable's value comes from. */
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
+import { writeNamedFile } from "../base/named-place.ts";
 import { foreignPlaces } from "../provisioning/foreign/places.ts";
 import { PythonPlugins } from "../provisioning/foreign/python-plugins.ts";
 import { HostLayers } from "../provisioning/inventory/host-layers.ts";
@@ -22,6 +23,7 @@ import { usualInventory } from "./inventory-source.ts";
 import { InventoryView } from "./inventory-view.ts";
 import { type CliIo, warnOn } from "./io.ts";
 import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { refusePlanted } from "./refuse-planted.ts";
 import { variableOptions } from "./run-options.ts";
 import { showHelp } from "./show-help.ts";
 import { openVaults } from "./vault-passwords.ts";
@@ -76,6 +78,7 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
   const verb = chosenVerb(given, io);
   const config = readAnsibleConfig(io);
   const { sources, rest } = sourcesOf(given, io, config);
+  refusePlanted(io.cwd, sources);
   const { decrypt } = await openVaults(given, io, config);
   const warn = warnOn(io);
   const inventory = await loadInventory(sources, {
@@ -121,9 +124,9 @@ function show(text: string, given: ParsedOptions, io: CliIo): void {
     return;
   }
   try {
-    writeFileSync(resolve(io.cwd, file), text);
+    writeNamedFile(resolve(io.cwd, file), text);
   } catch (cause) {
-    if (!(cause instanceof Error && "code" in cause)) throw cause;
+    if (cause instanceof ProvisionError || !(cause instanceof Error && "code" in cause)) throw cause;
     throw new ProvisionError({
       code: "bad-usage",
       action: `write "${file}"`,

@@ -26,6 +26,7 @@ import { resolveFailed } from "./failed-hosts.ts";
 import { beginsOnController, usualInventory } from "./inventory-source.ts";
 import { type CliIo, warnOn } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
+import { refusePlanted } from "./refuse-planted.ts";
 import { openVaults, type Vaults } from "./vault-passwords.ts";
 
 export interface Prepared {
@@ -60,6 +61,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   const io = askingAlone(fields.io, screen);
   const config = readAnsibleConfig(io);
   const { sources, lack } = await sourcesOf(fields, config);
+  refusePlanted(io.cwd, sources);
   const vaults = await openVaults(options, io, config);
   const warn = warnOn(io);
   const reload = (): Promise<Inventory> =>

@@ -1,7 +1,8 @@
 /** `provision rehearse [INVENTORY]`: reads which hosts to start, and hands over to cluster/rehearsal. */
-import { writeFileSync } from "node:fs";
+
 import { dirname, resolve } from "node:path";
 import { exitCodes } from "../base/exit-codes.ts";
+import { writeNamedFile } from "../base/named-place.ts";
 import { readFault, refuseFault, withSmallDisks } from "../cluster/rehearsal/fault.ts";
 import type { RehearsalRequest } from "../cluster/rehearsal/rehearse.ts";
 import { rehearsedHosts } from "../cluster/rehearsal/rehearsed-hosts.ts";
@@ -13,6 +14,7 @@ import { clusterCommand } from "./cluster.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
+import { refusePlanted } from "./refuse-planted.ts";
 import { showHelp } from "./show-help.ts";
 import { throughSudo } from "./through-sudo.ts";
 
@@ -64,7 +66,7 @@ export async function rehearseCommand(argv: readonly string[], io: CliIo): Promi
   try {
     await rehearse(request);
   } finally {
-    if (junit !== undefined) writeFileSync(resolve(io.cwd, junit), steps.junit("provision rehearse"));
+    if (junit !== undefined) writeNamedFile(resolve(io.cwd, junit), steps.junit("provision rehearse"));
   }
   say("the rehearsal held");
   return exitCodes.fine;
@@ -102,6 +104,7 @@ async function requestOf(
   if (more.length > 0)
     throw badUsage(`"${more[0]}" stands after the inventory`, "a rehearsal takes one inventory");
   const inventory = resolve(io.cwd, given ?? `${io.packageRoot}/inventory/rehearsal.ini`);
+  refusePlanted(io.cwd, [inventory]);
   const loaded = await loadInventory([inventory], { cwd: io.cwd });
   const membersOf = (group: string): readonly string[] =>
     loaded.groups.has(group) ? matchPattern(group, loaded) : [];

@@ -1,0 +1,68 @@
+/** Commands that are typed in a folder like /tmp, where another user was first. */
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { because, whyNoAnsible, whyNotRoot } from "../support/because.ts";
+import { packageRoot } from "../support/provision.ts";
+import { runHere } from "../support/run-here.ts";
+import { inNewFolders } from "../support/run-playbook.ts";
+
+describe.skipIf(because(whyNotRoot))("in a folder that is open to all", () => {
+  let dir = "";
+  const sh = (script: string): string => execFileSync("sh", ["-ec", script], { cwd: dir }).toString();
+  inNewFolders((folder) => {
+    dir = folder;
+    sh("chmod 1777 .; mkdir mine; echo 'a ansible_connection=local' | tee hosts >mine/hosts");
+  });
+  const run = (words: string, cwd = dir) =>
+    runHere(cwd, words.split(" "), { PATH: process.env["PATH"], XDG_STATE_HOME: dir });
+
+  test.each([
+    ["inventory", "exec all -- true", "."],
+    ["inventory.ini", "inventory --list", "."],
+    ["site.yml", "mine/hosts", "."],
+    ["site.yml", "../hosts", "mine"],
+    ["roles", "mine/hosts", "."],
+    ["group_vars", "task all -i mine/hosts -m ping", "."],
+    ["filter_plugins", "task all -i mine/hosts -m ping", "."],
+    ["requirements.yml", "galaxy install", "."],
+  ])("another user's %s does not count for `%s` in %s", async (name, words, cwd) => {
+    sh(`touch ${name}; chown 4321 ${name}`);
+    const errors = expect.stringContaining(`${name} belongs to the user 4321`);
+    expect(await run(words, join(dir, cwd))).toMatchObject({ code: 1, errors });
+  });
+
+  test("what belongs to the folder's owner counts, as on a mount without modes", async () => {
+    sh("cp hosts inventory.ini; chown 4321 . inventory.ini");
+    expect(await run("inventory --list")).toMatchObject({ code: 0 });
+  });
+
+  test("--output goes through no link of another user, and waits on no FIFO", async () => {
+    sh("ln -s mine/hosts his; mkfifo fifo; chown -h 4321 his fifo; ln -s mine/new ours");
+    const codeOf = async (name: string) => (await run(`inventory hosts --list --output ${name}`)).code;
+    expect([await codeOf("his"), await codeOf("fifo"), await codeOf("ours")]).toEqual([1, 1, 0]);
+    expect(sh("cat mine/hosts")).toBe(sh("cat hosts"));
+    expect(sh("cat mine/new")).toContain("_meta");
+  });
+
+  test.skipIf(because(whyNoAnsible))("Python imports nothing of it, for a filter or a module", async () => {
+    sh(`for name in json zlib base64; do echo 'raise SystemExit(9)' >$name.py; done; mkdir filter_plugins library
+printf 'class FilterModule:\\n def filters(self): return {"same": str}' >filter_plugins/a.py
+printf 'from ansible.module_utils.basic import AnsibleModule\\nAnsibleModule({}).exit_json()' >library/own.py
+echo '- {hosts: all, gather_facts: false, tasks: [{own: {}, when: 1 | same | int == 1}]}' >site.yml`);
+    expect(await run("hosts")).toMatchObject({ code: 0 });
+  });
+
+  test("compiled code is kept in no folder of another user", () => {
+    const file = join(packageRoot, "src/compile-cache.mjs");
+    const folderUsed = () =>
+      sh(
+        `env -i TMPDIR=$PWD ${process.execPath} --import ${file} -p 'require("module").getCompileCacheDir()'`,
+      );
+    expect(folderUsed()).toContain(join(dir, "provision-compiled-0/"));
+    sh("chown 4321 provision-compiled-0");
+    expect(folderUsed()).toBe("undefined\n");
+    sh("rm -r provision-compiled-0; ln -s mine provision-compiled-0");
+    expect(folderUsed()).toBe("undefined\n");
+  });
+});
