@@ -3,6 +3,7 @@
  * job leaves its output and, last of all, its exit code. The engine starts them; async_status looks at them.
  */
 import type { JsonValue } from "../../base/json.ts";
+import { safeReadsSh, vetSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
 
 /** Where the folders of jobs lie; ~ is the home of the user who acts. */
@@ -10,30 +11,36 @@ export const jobsFolder = (variable: (name: string) => JsonValue | undefined): s
   String(variable("ansible_async_dir") ?? "~/.ansible_async");
 
 /** $1: the folder of jobs. sudo may leave root with the home of somebody else, who could put links there. */
-const jobsSh = `h=$HOME; [ -O "$h" ] || h=$(getent passwd "$(id -u)" | cut -d: -f6)
-case $1 in '~' | '~/'*) d=$h\${1#'~'} ;; *) d=$1 ;; esac`;
-/** $2: the job. */
-const folderSh = `${jobsSh}; d=$d/$2`;
+const jobsSh = `home=$HOME; [ -O "$home" ] || home=$(getent passwd "$(id -u)" | cut -d: -f6)
+case $1 in '~' | '~/'*) jobs=$home\${1#'~'} ;; *) jobs=$1 ;; esac`;
+const makeJobsSh = `${safeReadsSh}\n${vetSh}\n${jobsSh}; vet "$jobs" use && mkdir -p -- "$jobs" || exit 1`;
+
+/**
+ * From the folder of jobs into that of the job $2. Others may write to the first, and put what they like at its name at
+ * any time: so it is entered once, must be this user's, and its files are named from within.
+ */
+const enterSh = `{ own=\${PWD%/}/$2; cd -P "./$2" 2>/dev/null && [ "$PWD" = "$own" ] && [ -O . ]; }`;
 
 /**
  * $3 seconds, $4 the script, which reads what the step is given. The folder is only the user's: output may hold secrets.
  * Its name is what is printed.
  */
-const startSh = `mask=$(umask); ${folderSh}; mkdir -p -- "\${d%/*}" && umask 077 && mkdir -- "$d" || exit 1
-printf %s "$d"
+const startSh = `mask=$(umask) from=$PWD; ${makeJobsSh}
+reach "$jobs/." use; umask 077; mkdir "./$2" || exit 1; ${enterSh} || fail "$jobs/$2 was changed meanwhile"
+printf %s "$jobs/$2"
 exec 3<&0
 (
-  trap '' HUP; exec </dev/null >"$d/stdout" 2>"$d/stderr"
-  now() { date '+%Y-%m-%d %H:%M:%S.%N' >"$d/$1"; }; now start
+  trap '' HUP; exec </dev/null >stdout 2>stderr
+  now() { date '+%Y-%m-%d %H:%M:%S.%N' >"$1"; }; now start
   # A group of its own, so that its time limit ends all that it has started.
   alone=; command -v setsid >/dev/null && alone=setsid
-  $alone sh -c "umask $mask; $4" <&3 3<&- & p=$!; exec 3<&-
+  (cd -- "$from" 2>/dev/null || cd /; exec $alone sh -c "umask $mask; $4") <&3 3<&- & p=$!; exec 3<&-
   # Who ends its time limit ends the sleep, too.
   ( trap 'kill "$s"; exit' TERM; sleep "$3" & s=$!; wait "$s"; { kill -- "-$p" || kill "$p"; } && echo "ended after $3 s, which is its time limit" >&2 ) 2>/dev/null & w=$!
-  wait "$p"; c=$?; now end; kill "$w" 2>/dev/null; echo "$c" >"$d/rc.new" && mv -f -- "$d/rc.new" "$d/rc"
+  wait "$p"; c=$?; now end; kill "$w" 2>/dev/null; echo "$c" >rc.new && mv -f -- rc.new rc
 ) >/dev/null 2>&1 </dev/null &
 # Who waits for the job is there from now on until its exit code is.
-echo "$!" >"$d/pid"
+echo "$!" >pid
 exit 0`;
 
 export interface AsyncJob {
@@ -58,21 +65,22 @@ export const startJob = ({ folder, jobId, script, timeoutSeconds, stdin }: Async
 export const makeJobsFolder = (folder: string): Step => ({
   do: "run",
   why: "make the folder of jobs",
-  argv: ["sh", "-c", `${jobsSh}; mkdir -p -- "$d"`, "sh", folder],
+  argv: ["sh", "-c", makeJobsSh, "sh", folder],
 });
 
 /**
  * Code 7: there is no such job. Prints named lines (folder; code, runs or lost; start, end, stdout-bytes), an empty one,
  * and then both outputs.
  */
-export const jobStatusSh = `${folderSh}; printf 'folder %s\\n' "$d"; [ -d "$d" ] || exit 7
+export const jobStatusSh = `${jobsSh}; printf 'folder %s\\n' "$jobs/$2"
+cd -P -- "$jobs" 2>/dev/null && ${enterSh} || exit 7
 look() {
-  if [ -f "$d/rc" ]; then printf 'code '; cat -- "$d/rc"
-  else [ -f "$d/pid" ] && kill -0 "$(cat -- "$d/pid")" 2>/dev/null && echo runs; fi
+  if [ -f rc ]; then printf 'code '; cat -- rc
+  else [ -f pid ] && kill -0 "$(cat -- pid)" 2>/dev/null && echo runs; fi
 }
 # It may just be starting, or ending.
 look || { sleep 1; look || echo lost; }
-for t in start end; do printf '%s ' $t; cat -- "$d/$t" 2>/dev/null || echo; done
-printf 'stdout-bytes %s\\n\\n' "$(wc -c <"$d/stdout")"; cat -- "$d/stdout" "$d/stderr"`;
+for t in start end; do printf '%s ' $t; cat -- $t 2>/dev/null || echo; done
+printf 'stdout-bytes %s\\n\\n' "$(wc -c <stdout)"; cat -- stdout stderr`;
 
-export const removeJobSh = `${folderSh}; rm -rf -- "$d"`;
+export const removeJobSh = `${jobsSh}; cd -P -- "$jobs" && rm -rf "./$2"`;

@@ -1,8 +1,9 @@
 import { spawnSync } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { jobStatusSh } from "../../../src/provisioning/module-kit/async-job.ts";
+import { jobStatusSh, startJob } from "../../../src/provisioning/module-kit/async-job.ts";
+import { because, whyNotRoot } from "../../support/because.ts";
 import { inNewFolders, outcomes, type PlaybookText, runText, shown } from "../../support/run-playbook.ts";
 
 let dir = "";
@@ -17,6 +18,31 @@ const run = (tasks: string, rest: Partial<PlaybookText> = {}) =>
     extraVars: [`d=${dir}`],
     ...rest,
   });
+
+describe.skipIf(because(whyNotRoot))("jobs in a folder of another user", () => {
+  const sh = (script: string, ...words: string[]) =>
+    spawnSync("sh", ["-c", script, "sh", ...words], { cwd: dir, encoding: "utf8" });
+  const start = (folder: string, script: string) => {
+    const step = startJob({ folder, jobId: "j1", script, timeoutSeconds: 60, stdin: undefined });
+    return step.do === "run" ? sh('"$@"', ...step.argv).status : undefined;
+  };
+
+  test("none is started behind his link", () => {
+    sh("mkdir his closed; ln -s ../closed his/jobs; chown -hR 4321 his");
+    expect(start("his/jobs", "true")).toBe(1);
+    expect(readdirSync(join(dir, "closed"))).toEqual([]);
+  });
+
+  test("one whose folder he swaps neither writes nor reads through his links", async () => {
+    sh("mkdir his; chown 4321 his; echo secret >closed");
+    const swap = `mv his/j1 his/aside; mkdir his/j1; chown 4321 his/j1
+for name in end rc.new stdout stderr; do ln -s ../../closed his/j1/$name; done`;
+    expect(start("his", swap)).toBe(0);
+    await expect.poll(() => sh("cat his/aside/rc").stdout).toBe("0\n");
+    expect(readFileSync(join(dir, "closed"), "utf8")).toBe("secret\n");
+    expect(sh(jobStatusSh, "his", "j1")).toMatchObject({ status: 7, stdout: "folder his/j1\n" });
+  });
+});
 
 describe("jobs", () => {
   test("async with poll 0 goes on, async_status finds it done", async () => {
