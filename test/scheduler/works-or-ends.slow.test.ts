@@ -147,6 +147,18 @@ test.each([
   expect(daemon.output).not.toMatch(/^ +at /m);
 });
 
+test.each([
+  ["gone/haproxy.cfg", "true", "there is no folder"],
+  ["haproxy.cfg", "no-such-program", 'there is no program "no-such-program" to reload it'],
+])("the bridge ends with 1 for %s and the reload command %s", async (config, reload, why) => {
+  const bridge = { marathons: ["http://127.0.0.1:1"], config: join(folder, config), reload: [reload] };
+  writeFileSync(join(folder, "lacking.json"), JSON.stringify(bridge));
+  const daemon = new DaemonUnderTest("haproxy-bridge", [`--config=${folder}/lacking.json`]);
+  expect(await daemon.ended).toEqual({ code: 1, signal: null });
+  expect(daemon.output).toContain(why);
+  expect(daemon.output).not.toMatch(/^ +at /m);
+});
+
 const small = join(folder, "small");
 mkdirSync(small);
 const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", small]).status === 0;

@@ -33,6 +33,7 @@ import { mostConnectionsOfApp } from "./most-connections.ts";
 import { type Problem, withDetails } from "./problem.ts";
 import { ProblemReport, type ProblemReportOptions } from "./problem-report.ts";
 import { type RenderedHaproxy, renderHaproxy } from "./render-haproxy.ts";
+import { requireMeans } from "./require-means.ts";
 import { RestlessApps } from "./restless-apps.ts";
 import { withTables } from "./route-tables.ts";
 import { runCommand } from "./run-command.ts";
@@ -137,6 +138,11 @@ export class Bridge {
   async obtainCertificate(): Promise<Obtained> {
     const hosts = this.#hostsServed?.filter(({ host }) => !this.#certificates.isGivenFor(host));
     return hosts === undefined || this.#acme === undefined ? "idle" : await this.#acme.obtain(hosts);
+  }
+
+  /** Throws where its folder or one of its programs is missing. */
+  requireMeans(): void {
+    requireMeans(this.#install);
   }
 
   /** One round. Never rejects. */

@@ -50,6 +50,8 @@ export function runBridge(options: RunningOptions): RunningBridge {
   const watching = watch(bridge, bell, stop.signal);
   const syncing = (async () => {
     while (!stop.signal.aborted) {
+      // Nobody catches it: the process ends with it.
+      bridge.requireMeans();
       const beganAt = performance.now();
       const outcome = await bridge.sync();
       const tookMs = performance.now() - beganAt;

@@ -1,4 +1,6 @@
 import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 
 export interface CommandResult {
   readonly isSuccess: boolean;
@@ -12,6 +14,9 @@ export interface CommandResult {
 const maxOutputChars = 8_000;
 /** Where haproxy and systemctl are; cron's own PATH lacks the first. */
 const path = `${process.env["PATH"] ?? "/usr/bin:/bin"}:/usr/local/sbin:/usr/sbin:/sbin`;
+
+export const hasProgram = (name: string): boolean =>
+  name.includes("/") ? existsSync(name) : path.split(":").some((folder) => existsSync(join(folder, name)));
 
 /** Runs a command to its end, for at most `timeoutMs`. Never rejects. */
 export function runCommand(argv: readonly string[], timeoutMs: number): Promise<CommandResult> {

@@ -32,6 +32,7 @@ vi.mock("../../../src/scheduler/discovery/bridge.ts", () => ({
         return { done: promise };
       },
     };
+    requireMeans = () => undefined;
     sync = async () => ({ outcome: "unchanged" });
     isHaproxyAlive = async () => world.isAlive;
     obtainCertificate = async () => world.orders.shift() ?? "idle";
