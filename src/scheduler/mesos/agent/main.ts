@@ -192,7 +192,11 @@ const environmentOf = (text: string | undefined): Record<string, string> | undef
     : jsonOf("executor_environment_variables", text, environmentSchema, '{"LANG":"C.UTF-8"}');
 
 const loginsSchema = z.record(z.string(), z.json());
-const environmentSchema = z.record(z.string(), z.coerce.string());
+/** With a NUL, or a name that is none, no task could be started. */
+const environmentSchema = z.record(
+  z.string().refine((name) => name !== "" && !name.includes("=") && !name.includes("\0")),
+  z.coerce.string().refine((value) => !value.includes("\0")),
+);
 
 function jsonOf<T>(flag: string, text: string, schema: z.ZodType<T>, example: string): T {
   try {
