@@ -9,7 +9,7 @@ import type { CommandInfo } from "../protocol/task.ts";
 import type { AgentTask, RunningProcess } from "./agent-state.ts";
 import type { Cgroups } from "./cgroups.ts";
 import { fetchAll } from "./fetcher.ts";
-import { findOrphan, hasStartedOne, isAlive, killOrphans, signalGroup } from "./process-table.ts";
+import { findOrphan, hasStartedOne, isAlive, killMarked, killOrphans, signalGroup } from "./process-table.ts";
 import type { ContainerWays, Preparation } from "./run-container.ts";
 import { makeSandbox } from "./sandbox.ts";
 import type { Exit } from "./supervisor.ts";
@@ -123,6 +123,16 @@ export function commandWays(around: ContainerSurroundings, cgroups: Cgroups | un
       instances: around.instancesBeside(task),
     });
   };
+  const marks = new Set<string>();
+  // All processes of the host are read for it: once for the tasks that end together.
+  const killRunaways = ({ containerId }: AgentTask): void => {
+    if (marks.size === 0)
+      setImmediate(() => {
+        killMarked(marks);
+        marks.clear();
+      });
+    marks.add(`MESOS_CONTAINER_NAME=mesos-${containerId}`);
+  };
   return {
     async prepare(preparation) {
       const { task, framework } = preparation;
@@ -159,7 +169,8 @@ export function commandWays(around: ContainerSurroundings, cgroups: Cgroups | un
     },
     tidy(task) {
       if (task.process !== undefined) killOrphans(task.process);
-      cgroups?.leave(task.containerId);
+      if (cgroups === undefined) killRunaways(task);
+      else cgroups.leave(task.containerId);
     },
     runFolder: around.runFolder,
     remark: around.remark,

@@ -116,8 +116,20 @@ export function killOrphans(leader: RunningProcess): void {
   if (leader.bootId === thisBoot()) killLeftBy(leader.pid);
 }
 
+/** Kills those whose environment began with one of these `NAME=value`: it goes along into a session of their own. */
+export function killMarked(marks: ReadonlySet<string>): void {
+  for (const pid of allPids()) {
+    const variables = readProc(`/proc/${pid}/environ`)?.split("\0") ?? [];
+    try {
+      if (variables.some((variable) => marks.has(variable))) process.kill(Number(pid), "SIGKILL");
+    } catch {
+      // It has ended meanwhile, or become another user's.
+    }
+  }
+}
+
 /**
- * The same for a leader that has just ended. A group's number is not given away while it has members; a leader of that
+ * As `killOrphans`, for a leader that has just ended. A group's number is not given away while it has members; a leader of that
  * number that lives is another one.
  */
 export function killLeftBy(leader: number): void {

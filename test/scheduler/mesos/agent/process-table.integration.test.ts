@@ -4,7 +4,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
+import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
+import {
+  type ContainerSurroundings,
+  commandWays,
+} from "../../../../src/scheduler/mesos/agent/command-container.ts";
 import { stopContainer } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
 import {
   findOrphan,
@@ -27,6 +32,18 @@ test("a shell that waits for a word has not started its command, and then it has
   } finally {
     process.kill(-pid, "SIGKILL");
   }
+});
+
+test("without cgroups a task's end is that of what it started in a session of its own, and of no other's", async () => {
+  const containerId = `of-${process.pid}`;
+  const [own, other] = [containerId, `${containerId}0`].map((id) =>
+    spawn("/bin/sleep", ["100"], { detached: true, env: { MESOS_CONTAINER_NAME: `mesos-${id}` } }),
+  );
+  if (own === undefined || other === undefined) throw new Error("no processes");
+  commandWays({} as ContainerSurroundings, undefined).tidy({ containerId } as AgentTask);
+  expect(await once(own, "exit")).toEqual([null, "SIGKILL"]);
+  other.kill("SIGTERM");
+  expect(await once(other, "exit")).toEqual([null, "SIGTERM"]);
 });
 
 test("who has ended and is not buried is no orphan to wait for", async () => {
