@@ -38,6 +38,7 @@ interface Problem {
 
 interface Asked extends Question {
   readonly answer: (yes: boolean) => void;
+  readonly page: string;
 }
 
 const pageNow = (): string => location.hash.replace(/\?.*/, "");
@@ -61,7 +62,7 @@ export function ShellAround({ children }: { children: ComponentChildren }) {
     };
     return {
       act: (work) => act(work),
-      ask: (question) => new Promise((answer) => setAsked({ ...question, answer })),
+      ask: (question) => new Promise((answer) => setAsked({ ...question, answer, page: pageNow() })),
       tell: (title, lines) => setProblem({ title, lines }),
     };
   }, []);
@@ -136,6 +137,14 @@ function AskDialog({ asked, close }: { asked: Asked; close: () => void }) {
     asked.answer(yes);
     close();
   };
+  // The browser's Back leaves the page under an open dialog: a yes would seem to be about the one that is shown then.
+  useEffect(() => {
+    const leave = (): void => {
+      if (pageNow() !== asked.page) end(false);
+    };
+    addEventListener("hashchange", leave);
+    return () => removeEventListener("hashchange", leave);
+  }, []);
   return (
     <dialog ref={dialog} onClose={() => end(false)} aria-labelledby="question">
       <h2 id="question">{asked.title}</h2>

@@ -165,6 +165,15 @@ describe("what is done to an app", () => {
     expect(changes).toEqual(["DELETE /v2/apps/shop/web"]);
   });
 
+  test("a question ends with the page on which it was asked", async () => {
+    const { changes } = await visit({ at, answers: answersFor(web()) });
+    await click("Destroy");
+    await once(() => expect(document.querySelector("dialog[open]")).not.toBeNull());
+    location.hash = "#/app/other";
+    await misses("Its 2 instances will end");
+    expect(changes).toEqual([]);
+  });
+
   test("what a deployment keeps from being changed is changed once that is to end", async () => {
     const locked = new Refusal(409, { message: "App is locked", deployments: [{ id: "d" }] });
     const { changes } = await visit({
