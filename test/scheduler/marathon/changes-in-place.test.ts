@@ -243,6 +243,7 @@ test("of a list that grows or shrinks, a plan tells the items that differ", () =
   const [one, two] = [{ checks: [{ path: "/" }] }, { checks: [{ path: "/" }, { path: "/x" }] }];
   expect(changedValues(one, two)).toEqual([{ field: "checks[1].path", after: "/x" }]);
   expect(changedValues(two, one)).toEqual([{ field: "checks[1].path", before: "/x" }]);
+  expect(changedValues({ checks: [] }, one)).toEqual([{ field: "checks[0].path", after: "/" }]);
 });
 
 test("a backoff that is lowered ends the wait that the former one gave", () => {

@@ -54,9 +54,7 @@ function howFar(app: App, complains: boolean): string {
   const kind = fresh.length < tasks.length ? "new instance" : "instance";
   const parts = [`${count} of ${plural(app.instances, kind)} ${runs(count)}`];
   if (app.healthChecks.length > 0 && running.length > 0) {
-    const healthy = running.filter(
-      ({ healthCheckResults: results = [] }) => results.length > 0 && results.every(({ alive }) => alive),
-    );
+    const healthy = running.filter(hasPassed);
     parts.push(`${Math.min(healthy.length, count)} healthy${complains ? complaint(running) : ""}`);
   }
   if (old > 0) parts.push(`${old} of before still there`);

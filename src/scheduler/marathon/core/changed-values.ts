@@ -21,11 +21,15 @@ export function changedValues(
       changedValues(old[key], fresh[key], field === "" ? key : `${field}.${key}`),
     );
   // Told whole, a list that grows at its end would be cut off before what differs.
-  if (Array.isArray(before) && Array.isArray(after) && before.length > 0 && after.length > 0)
+  if (Array.isArray(before) && Array.isArray(after) && isToldByItem(before, after))
     return (before.length > after.length ? before : after).flatMap((_, index) =>
       changedValues(before[index], after[index], `${field}[${index}]`),
     );
   return [{ field, before, after }];
 }
+
+/** A first check is a mapping of a dozen fields. */
+const isToldByItem = (before: readonly JsonValue[], after: readonly JsonValue[]): boolean =>
+  (before.length > 0 && after.length > 0) || [...before, ...after].some(isJsonObject);
 
 const isEmpty = (value: JsonObject): boolean => Object.keys(value).length === 0;

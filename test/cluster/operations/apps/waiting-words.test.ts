@@ -100,6 +100,16 @@ describe("what a deployment waits for", () => {
     ]);
   });
 
+  test("a check that came in place and has never passed makes nothing healthy", () => {
+    const healthCheckResults = [
+      { alive: true, lastSuccess: null, lastFailure: null, lastFailureCause: null },
+    ];
+    const tasks = [{ ...taskOf(versions.now), healthCheckResults }];
+    expect(textsOf(deploymentOf(), [appOf({ tasks, healthChecks: [{}] })], [])).toEqual([
+      "/www: 1 of 2 instances runs, 0 healthy",
+    ]);
+  });
+
   test("an end; and of many apps the first five", () => {
     expect(textsOf(deploymentOf("StopApplication"), [appOf({})], [])).toEqual([
       "/www: its instances are ending",
