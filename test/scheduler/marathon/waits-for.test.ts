@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { gistOf, waitingApps, waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
+import { withoutDocker } from "../../../src/scheduler/mesos/protocol/attributes.ts";
 import { World } from "./support/world.ts";
 
 const app = { id: "www", cmd: "serve", cpus: 1, mem: 64 };
@@ -21,6 +22,17 @@ test("agents are told with what they lack, the most hopeful first, and many are 
     "s1.local: excluded by rack LIKE r1",
     "and 1 more",
   ]);
+});
+
+test("an image goes to no agent without Docker, which is told; a command does", () => {
+  const world = new World();
+  const bare = { s1: { attributes: { [withoutDocker.name]: "none" } } };
+  world.create({ ...app, container: { docker: { image: "nginx" } } });
+  world.create({ ...app, id: "plain" });
+  world.offer(bare);
+  expect(words(world)).toEqual(["s1.local: runs no Docker images (it lacks docker in --containerizers)"]);
+  world.offer({ ...bare, s2: {} });
+  expect(world.launches().map(({ agent_id }) => agent_id.value)).toEqual(["s1", "s2"]);
 });
 
 test("many agents with one reason are told together, so that other reasons have room", () => {

@@ -1,6 +1,7 @@
 /** Whether one more instance of an app may go to an agent, as its constraints see it. */
+import { withoutDocker } from "../../mesos/protocol/attributes.ts";
 import type { Attribute } from "../../mesos/protocol/resource.ts";
-import type { Constraint } from "../model/app.ts";
+import type { AppSpec, Constraint } from "../model/app.ts";
 import { likePattern } from "../model/like-pattern.ts";
 
 export interface Place {
@@ -8,7 +9,7 @@ export interface Place {
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-export interface PlacementOptions {
+export interface PlacementOptions extends Partial<Pick<AppSpec, "container">> {
   readonly constraints: readonly Constraint[];
   /** Those of the app's instances that stay. */
   readonly placed: readonly Place[];
@@ -24,12 +25,16 @@ export type ConstraintRefusal = "UnfulfilledConstraint" | "SpreadingOut";
 /** An instance costs its host something, also where it asks for nothing: one app must leave room for the others. */
 const mostOnHost: Constraint = { field: "hostname", operator: "MAX_PER", value: "1000" };
 
+/** Of every app with an image. */
+export const needsDocker: Constraint = { field: withoutDocker.name, operator: "UNLIKE", value: ".*" };
+
 /** Counts are kept as instances are placed, so that one look does not go through all of them. */
 export class Placement {
   readonly #rules: readonly Rule[];
 
-  constructor({ constraints, placed, agents, instances }: PlacementOptions) {
-    this.#rules = [...constraints, mostOnHost].map((constraint) => new Rule(constraint, agents, instances));
+  constructor({ constraints, placed, agents, instances, container }: PlacementOptions) {
+    const unsaid = container?.docker === undefined ? [mostOnHost] : [mostOnHost, needsDocker];
+    this.#rules = [...constraints, ...unsaid].map((constraint) => new Rule(constraint, agents, instances));
     for (const place of placed) this.add(place);
   }
 

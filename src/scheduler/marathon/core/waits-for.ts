@@ -16,7 +16,7 @@ import { courseOf, type Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { hasRightCheck } from "./agent-checks.ts";
 import { launchableAt } from "./backoff.ts";
-import { fieldOf, type Place, Placement } from "./constraints.ts";
+import { fieldOf, needsDocker, type Place, Placement } from "./constraints.ts";
 import { isLyingThere } from "./deaf-agents.ts";
 import { isActionDone } from "./deployments.ts";
 import type { Lack } from "./free-resources.ts";
@@ -294,6 +294,8 @@ function obstacleOn(
   { roles, placement, holders }: Around,
 ): Obstacle | undefined {
   const against = placement.against(place);
+  if (against.includes(needsDocker))
+    return { words: () => "runs no Docker images (it lacks docker in --containerizers)", weight: 3.5 };
   if (against.length > 0) {
     const words = (): string =>
       `excluded by ${against.map((one) => exclusionText(one, place)).join(" and ")}`;

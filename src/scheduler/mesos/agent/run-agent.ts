@@ -7,7 +7,7 @@ import { createServer } from "../../http/http-server.ts";
 import { originOf } from "../../http/origin.ts";
 import { clusterPages } from "../daemon/cluster-pages.ts";
 import type { RunningDaemon } from "../daemon/coordination.ts";
-import { parseAttributes } from "../protocol/attributes.ts";
+import { parseAttributes, withoutDocker } from "../protocol/attributes.ts";
 import { mesosVersion } from "../protocol/master-info.ts";
 import type { Attribute } from "../protocol/resource.ts";
 import { Resources } from "../protocol/resources.ts";
@@ -107,7 +107,7 @@ export async function runAgent(options: AgentOptions): Promise<RunningAgent> {
       ip: options.ip,
       port: advertised,
       resources: resources.toWire(),
-      attributes,
+      attributes: options.containerizers?.includes("docker") ? attributes : [...attributes, withoutDocker],
       version: mesosVersion,
     },
     workDir,

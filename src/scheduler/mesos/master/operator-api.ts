@@ -1,10 +1,12 @@
 /** `POST /api/v1`: the calls of Mesos's operator API that concern what this master has. */
+
 import { z } from "zod";
 import type { Route } from "../../http/http-server.ts";
 import { JsonList } from "../../http/json-text.ts";
 import { emptyResponse, type HttpResponse, textResponse } from "../../http/response.ts";
 import { readJson, refuseRequest } from "../daemon/json-call.ts";
 import { answerTo, commonAnswer } from "../daemon/operator-calls.ts";
+import { givenAttributes } from "../protocol/attributes.ts";
 import { id, idSchema, parseWire } from "../protocol/wire.ts";
 import type { Agent, ClusterState, Framework, MesosTask } from "./cluster-state.ts";
 import type { MasterCore } from "./decide.ts";
@@ -126,7 +128,7 @@ const agentsOf = (state: ClusterState): Model => ({
       hostname: agent.hostname,
       port: agent.port,
       resources: agent.total.toWire(),
-      attributes: agent.attributes,
+      attributes: givenAttributes(agent.attributes),
     },
     active: agent.session !== undefined,
     deactivated: agent.deactivated,

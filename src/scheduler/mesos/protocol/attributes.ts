@@ -30,10 +30,20 @@ function attributeText(attribute: Attribute): string {
   return formatQuantity(ranges(attribute.ranges?.range ?? []));
 }
 
+/**
+ * Mesos tells no framework which containerizers an agent has. So one of ours that has none for Docker adds this to the attributes
+ * of its offers: only the lack is said, as an original or older agent says nothing.
+ */
+export const withoutDocker: Attribute = { name: "provision.docker", type: "TEXT", text: { value: "none" } };
+
+/** Those that the agent's operator gave it. */
+export const givenAttributes = (attributes: readonly Attribute[]): readonly Attribute[] =>
+  attributes.filter(({ name }) => name !== withoutDocker.name);
+
 /** The model of `/state`: numbers stay numbers, the rest is text. */
 export const attributesModel = (attributes: readonly Attribute[]): Record<string, number | string> =>
   Object.fromEntries(
-    attributes.map((attribute) => [
+    givenAttributes(attributes).map((attribute) => [
       attribute.name,
       attribute.type === "SCALAR" ? (attribute.scalar?.value ?? 0) : attributeText(attribute),
     ]),
