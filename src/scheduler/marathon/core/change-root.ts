@@ -7,9 +7,16 @@ import {
   isSame,
   needsRestart,
   portsOf,
+  stamps,
   type Version,
 } from "../model/app.ts";
-import type { Deployment } from "../model/deployment.ts";
+import {
+  courseOf,
+  type Deployment,
+  type DeploymentChange,
+  hasHadTurn,
+  versionBeforeTurn,
+} from "../model/deployment.ts";
 import { type Instance, type InstanceId, isToLive } from "../model/instance.ts";
 import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
 import { violation } from "../model/violation.ts";
@@ -35,7 +42,8 @@ export interface RootChange {
   readonly groups?: WantedGroups;
   readonly force: boolean;
   readonly toKill?: readonly InstanceId[];
-  readonly reverts?: string;
+  /** The deployment that this takes back. It may have ended already. */
+  readonly reverts?: Deployment;
 }
 
 export interface WantedApp {
@@ -44,6 +52,8 @@ export interface WantedApp {
   readonly restart?: "always" | "ifChanged" | undefined;
   /** A former definition comes back: instances from then need no restart. */
   readonly configVersion?: Version | undefined;
+  /** The request says what the app is to be, and not only how many. */
+  readonly isDescribed?: boolean;
 }
 
 export interface DeploymentRef {
@@ -53,6 +63,7 @@ export interface DeploymentRef {
 
 export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
   const unfinished = unfinishedOf(draft.state, change.apps.keys(), draft.monotonic);
+  const waiting = stillWaiting(draft.state, change);
   unlock(draft, change);
   if (draft.state.deployments.size >= draft.state.settings.maxRunningDeployments) {
     throw tooManyDeployments(draft.state.settings.maxRunningDeployments);
@@ -82,7 +93,7 @@ export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
   }
   const isAlone = change.apps.size === 1 && change.reverts === undefined;
   const toDo = changes.filter((one) => !(isAlone && staysOff(draft.state, one, draft.monotonic)));
-  const deployment = { ...newDeployment(draft, change, toDo, version), ...removed };
+  const deployment = { ...newDeployment(draft, change, toDo, { version, waiting }), ...removed };
   draft.tell("deployment_info", {
     ...deploymentInfoJson(draft.state, deployment),
     currentStep: stepJson(deployment.steps[0] ?? []),
@@ -157,7 +168,7 @@ function newDeployment(
   draft: Draft,
   change: RootChange,
   changes: readonly AppChange[],
-  version: Version,
+  { version, waiting }: { readonly version: Version; readonly waiting: Waiting },
 ): Deployment {
   return {
     id: draft.uuid(),
@@ -167,13 +178,27 @@ function newDeployment(
       from: from?.version,
       to: to?.version,
       ...(unfinished?.worked !== undefined && { worked: unfinished.worked }),
+      ...(waiting.has(id) && { runsAs: waiting.get(id) }),
     })),
     steps: planSteps(changes, draft.state.groups),
     currentStep: 0,
     ...stepClock(draft),
     toKill: change.toKill,
-    reverts: change.reverts,
+    reverts: change.reverts?.id,
   };
+}
+
+type Waiting = ReadonlyMap<AppId, DeploymentChange["runsAs"]>;
+
+/** Apps whose turn has not come in the deployment that ends here: what that had in store for them must not come true by its end. */
+function stillWaiting(state: MarathonState, { apps, reverts }: RootChange): Waiting {
+  const found = new Map<AppId, DeploymentChange["runsAs"]>();
+  for (const id of apps.keys()) {
+    const ending = reverts ?? deploymentOf(state, id);
+    const change = ending && !hasHadTurn(ending, id) ? courseOf(ending, id)?.change : undefined;
+    if (change !== undefined) found.set(id, { version: versionBeforeTurn(change) });
+  }
+  return found;
 }
 
 /** An app that a deployment has in hand is locked; force ends that deployment. */
@@ -192,7 +217,9 @@ function changeOf(
   { version, ports, unfinished: open }: Given,
 ): readonly AppChange[] {
   const from = draft.state.apps.get(id);
-  const unfinished = open.get(id);
+  // What is off and stays off has nothing to finish.
+  const isOff = from?.instances === 0 && instancesOf(draft.state, id).size === 0;
+  const unfinished = isOff && wanted?.spec.instances === 0 ? undefined : open.get(id);
   if (wanted === undefined) return from === undefined ? [] : [{ id, from, to: undefined, unfinished }];
   const spec = ports.assign(wanted.spec, from);
   if (portsOf(spec).some(({ servicePort }) => servicePort === 0))
@@ -209,8 +236,11 @@ function changeOf(
   // A deployment that was given up left some of before: whoever asks for the same again wants it finished, and so does who
   // changes it in place. Not who only scales it.
   const hasLeftovers = living.some((one) => one.configVersion !== to.lastConfigChangeAt);
-  if (!isUnchanged(from, to))
-    return [{ id, from, to, hasLeftovers: hasLeftovers && needsRestart(from, to, true), unfinished }];
+  if (!isUnchanged(from, to)) {
+    const isOnlyScaled =
+      wanted.isDescribed !== true && isSame(from, to, (key) => key === "instances" || stamps.includes(key));
+    return [{ id, from, to, hasLeftovers: hasLeftovers && !isOnlyScaled, unfinished }];
+  }
   if (hasLeftovers) return [{ id, from, to, hasLeftovers, unfinished }];
   // Or it never came true: it is waited for once more, as the version that it is.
   return unfinished === undefined ? [] : [{ id, from, to: from, unfinished }];

@@ -5,7 +5,7 @@
 import { type AppDefinition, type HealthCheck, isRunByAgent } from "../model/app.ts";
 import type { Instance } from "../model/instance.ts";
 import type { Draft } from "./draft.ts";
-import { checksOf, healthOf, rulesFor } from "./readiness.ts";
+import { checksOf, healthOf, isUnjudged, rulesFor } from "./readiness.ts";
 import { type CheckResult, definitionOf, instancesOf, type MarathonState } from "./state.ts";
 
 /** Whether what passed `a` will pass `b`. How often it looks does not matter; less time for the answer does. */
@@ -58,7 +58,8 @@ export function moveResults(draft: Draft, to: AppDefinition): void {
   for (const instance of instancesOf(draft.state, to.id).values()) {
     if (instance.configVersion !== to.lastConfigChangeAt || instance.condition !== "running") continue;
     const checks = checksOf(draft.state, instance);
-    const isServing = healthOf(draft.state, instance) === true;
+    // A request that waited for this leader comes before the first results.
+    const isServing = healthOf(draft.state, instance) === true || isUnjudged(draft.state, instance);
     const health = to.healthChecks.map((check) => {
       const before = from.healthChecks.findIndex((one) => looksAlike(one, check));
       return before === -1 ? { ...trusted, alive: isServing } : checks?.health[before];

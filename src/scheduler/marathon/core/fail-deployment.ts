@@ -11,6 +11,8 @@ import {
   type DeploymentChange,
   type DeploymentFailure,
   type FailedDeployment,
+  hasHadTurn,
+  versionBeforeTurn,
 } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { groupsBefore } from "./change-groups.ts";
@@ -151,13 +153,17 @@ export function failIfDue(draft: Draft, id: string): void {
   const deployment = draft.state.deployments.get(id);
   const failure = deployment && (deployment.failure ?? lateness(draft, deployment));
   if (deployment === undefined || failure === undefined) return;
-  const { remedy: asked, apps } = remedyFor(draft, deployment, failure.app);
+  const { remedy: asked, apps: remedied } = remedyFor(draft, deployment, failure.app);
+  const apps = new Map([...sparedApps(draft.state, deployment), ...remedied]);
+  const change = courseOf(deployment, failure.app)?.change;
+  const worked = deployment.reverts === undefined ? (change?.worked ?? change?.from) : undefined;
   const unstarted = unstartedOf(draft.state, deployment);
   releaseStarted(draft, deployment);
   draft.removeDeployment(deployment);
   const groups = asked === "rollback" ? groupsBefore(draft.state, deployment) : undefined;
   const next = new Draft(draft.state, draft);
-  const refused = apps.size === 0 ? undefined : refusalOf(next, { apps, groups, force: false, reverts: id });
+  const refused =
+    apps.size === 0 ? undefined : refusalOf(next, { apps, groups, force: false, reverts: deployment });
   const remedy = refused === undefined ? asked : "hold";
   const why = refused === undefined ? "" : `; ${asked} is not possible: ${refused}`;
   const told = { ...failure, reason: `${failure.reason.slice(0, maxReasonChars)}${why}`, remedy };
@@ -169,6 +175,7 @@ export function failIfDue(draft: Draft, id: string): void {
     version: deployment.version,
     at: draft.date,
     ...(unstarted.length > 0 && { unstarted }),
+    ...(worked !== undefined && { worked }),
   });
 }
 
@@ -207,6 +214,25 @@ function remedyFor(draft: Draft, deployment: Deployment, app: AppId): Wanted {
   const isNew = deployment.changes.every((change) => change.from === undefined || isRetry(state, change));
   const isHalfRestarted = deployment.changes.every((change) => isRestartedInPart(state, change, monotonic));
   return isNew || isHalfRestarted ? held : { remedy, apps: formerApps(state, deployment, monotonic) };
+}
+
+/** Apps that run and whose turn never came keep their number: the one that failed may have been meant to take over from them. */
+function sparedApps(state: MarathonState, deployment: Deployment): Wanted["apps"] {
+  const found = new Map<AppId, WantedApp>();
+  if (deployment.reverts !== undefined) return found;
+  for (const change of deployment.changes) {
+    const { app } = change;
+    const instances = definitionOf(state, app, versionBeforeTurn(change))?.instances ?? 0;
+    const wanted = wantedIn(state, deployment, app);
+    if (
+      wanted !== undefined &&
+      instances > 0 &&
+      wanted.instances !== instances &&
+      !hasHadTurn(deployment, app)
+    )
+      found.set(app, { spec: { ...wanted, instances } });
+  }
+  return found;
 }
 
 export const formerOf = (

@@ -92,9 +92,12 @@ function updated(draft: Draft, base: AppDefinition, said: AppsUpdate, partial: b
     const old = definitionOf(draft.state, base.id, update.version);
     if (old === undefined) throw unknownApp(base.id, update.version);
     validateApp(old, path);
-    return { spec: old, configVersion: old.lastConfigChangeAt };
+    return { spec: old, configVersion: old.lastConfigChangeAt, isDescribed: true };
   }
-  return { spec: specOf(draft, { ...said, base: partial ? base : undefined }) };
+  const isDescribed = Object.entries(update).some(
+    ([field, value]) => value !== undefined && field !== "id" && field !== "instances",
+  );
+  return { spec: specOf(draft, { ...said, base: partial ? base : undefined }), isDescribed };
 }
 
 const namedIn = (draft: Draft, { ids }: CommandOf<"killTasks" | "keepTasks">): readonly Instance[] =>
@@ -156,5 +159,5 @@ function revertDeployment(draft: Draft, { id, cancelOnly }: CommandOf<"revertDep
     );
   }
   const groups = groupsBefore(draft.state, deployment);
-  return changeRoot(draft, { apps, groups, force: true, reverts: id });
+  return changeRoot(draft, { apps, groups, force: true, reverts: deployment });
 }

@@ -82,7 +82,8 @@ function rollBack(state: MarathonState, id: AppId, version: string, { apps, grou
       refuseForgotten(state, appId);
       apps.set(appId, undefined);
     }
-    if (then !== undefined) apps.set(appId, { spec: then, configVersion: then.lastConfigChangeAt });
+    if (then !== undefined)
+      apps.set(appId, { spec: then, configVersion: then.lastConfigChangeAt, isDescribed: true });
   }
   if (!found) throw unknownGroup(id, version);
   for (const [group, then] of groupsAt(state, version)) if (isWithin(group, id)) groups.set(group, then);
@@ -127,7 +128,7 @@ function changeApps(draft: Draft, group: Place, apps: readonly AppUpdate[], want
     // Whoever scales an app need not write the number into the file that describes its group.
     const instances = update.instances ?? before?.instances;
     const spec = specOf(draft, { id, update: { ...update, instances }, group: group.id, path });
-    wanted.apps.set(id, { spec });
+    wanted.apps.set(id, { spec, isDescribed: true });
   });
 }
 

@@ -56,7 +56,8 @@ function versionsInUse(state: MarathonState, id: AppId): ReadonlySet<Version | u
   for (const { version } of instancesOf(state, id).values()) needed.add(version);
   const deployment = deploymentOf(state, id);
   const change = deployment && courseOf(deployment, id)?.change;
-  if (change !== undefined) needed.add(change.from).add(change.to).add(change.worked);
+  if (change !== undefined)
+    needed.add(change.from).add(change.to).add(change.worked).add(change.runsAs?.version);
   return needed;
 }
 

@@ -1,6 +1,6 @@
 /** What an app's instances should come to right now, given the deployment that has it in hand. */
 import type { AppDefinition, AppId } from "../model/app.ts";
-import { type ActionName, courseOf, type Deployment } from "../model/deployment.ts";
+import { type ActionName, courseOf, type Deployment, versionBeforeTurn } from "../model/deployment.ts";
 import { definitionOf, type MarathonState } from "./state.ts";
 import { keptOffBy } from "./unstarted.ts";
 
@@ -22,7 +22,7 @@ export function targetOf(state: MarathonState, appId: AppId): Target {
   const course = deployment && courseOf(deployment, appId);
   if (deployment === undefined || course === undefined) return resting(state, state.apps.get(appId));
   const last = course.actions.findLast(({ step }) => step <= deployment.currentStep);
-  if (last === undefined) return resting(state, definitionOf(state, appId, course.change.from));
+  if (last === undefined) return resting(state, definitionOf(state, appId, versionBeforeTurn(course.change)));
   const definition = definitionOf(state, appId, course.change.to);
   return afterAction(last.action, definition, last.step === deployment.currentStep);
 }

@@ -1,11 +1,12 @@
 /**
- * Apps whose definition never came true: its deployment is under way, was held or stopped. Who sends that definition again wants it
+ * Apps whose definition never came true: its deployment is under way, was held or stopped, or suspended it. Who sends that definition again wants it
  * finished, and a change on top of it that fails does not go back to it, but to what worked.
  */
+import { isDeepStrictEqual } from "node:util";
 import type { AppDefinition, AppId, Version } from "../model/app.ts";
-import { courseOf } from "../model/deployment.ts";
+import { courseOf, type FailedDeployment } from "../model/deployment.ts";
 import type { Instance } from "../model/instance.ts";
-import { checksOf, isHealthy, isReady, rulesFor } from "./readiness.ts";
+import { checksOf, isHealthy, isReady, isUnjudged, rulesFor } from "./readiness.ts";
 import { isFresh, livingOf } from "./reconcile-app.ts";
 import type { MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
@@ -28,6 +29,11 @@ export function unfinishedOf(
   for (const id of ids) {
     const app = state.apps.get(id);
     if (app === undefined) continue;
+    const suspension = suspensionOf(state, app);
+    if (suspension !== undefined) {
+      found.set(id, { worked: suspension.worked, hasFailedCheck: false });
+      continue;
+    }
     const living = livingOf(state, id, app, now);
     const isOpen =
       state.deploying.has(id) ||
@@ -47,6 +53,18 @@ export function unfinishedOf(
   }
   return found;
 }
+
+/** The failure for which an app is off, unless somebody has scaled it since. */
+function suspensionOf(state: MarathonState, app: AppDefinition): FailedDeployment | undefined {
+  if (app.instances > 0) return undefined;
+  const failed = lastFailureOf(state, app.id);
+  if (failed?.remedy !== "suspend") return undefined;
+  const next = state.versions.get(app.id)?.find(({ version }) => version > failed.version);
+  return next?.version === app.lastScalingAt ? failed : undefined;
+}
+
+const lastFailureOf = (state: MarathonState, id: AppId): FailedDeployment | undefined =>
+  [...state.failedDeployments.values()].findLast(({ app }) => app === id);
 
 /** A check that came in place counts as passed until it first does: all that tells of a deployment that was stopped over it. */
 function failsNewCheck(state: MarathonState, instance: Instance): boolean {
@@ -70,10 +88,18 @@ function workedBefore(
   const change = deployment && courseOf(deployment, app.id)?.change;
   if (change !== undefined) return change.worked ?? change.from;
   if (hasFailedCheck) return beforeFailedCheck(state, app);
-  const serving = livingOf(state, app.id, app, now).filter((one) => isReady(state, one, now));
+  const serving = livingOf(state, app.id, app, now).filter(
+    (one) => isReady(state, one, now) || isUnjudged(state, one) || failsNewCheck(state, one),
+  );
+  const failed = lastFailureOf(state, app.id);
+  const isHeld = failed?.remedy === "hold" && failed.version >= app.version;
+  // A new leader has heard nothing yet, and the instances that the hold was about may all be gone.
+  if (isHeld && serving.every((one) => !isReady(state, one, now))) return failed.worked;
+  if (serving.some((one) => isFresh(one, app))) return undefined;
   const newest = serving.at(-1);
-  if (newest === undefined || serving.some((one) => isFresh(one, app))) return undefined;
-  return rulesFor(state, newest)?.version;
+  const rules = newest && rulesFor(state, newest);
+  if (newest === undefined || rules === undefined) return undefined;
+  return failsNewCheck(state, newest) ? beforeFailedCheck(state, rules) : rules.version;
 }
 
 /** The instances do not tell, as they stayed for the check: it is the last version that they ran by and that was not given up. */
@@ -81,7 +107,9 @@ function beforeFailedCheck(state: MarathonState, app: AppDefinition): Version | 
   const all = state.versions.get(app.id) ?? [];
   const failed = new Set([app.version, ...all.map(({ givenUp }) => givenUp)]);
   return all.findLast(
-    ({ version, lastConfigChangeAt }) =>
-      lastConfigChangeAt === app.lastConfigChangeAt && !failed.has(version),
+    ({ version, lastConfigChangeAt, healthChecks }) =>
+      lastConfigChangeAt === app.lastConfigChangeAt &&
+      !failed.has(version) &&
+      !isDeepStrictEqual(healthChecks, app.healthChecks),
   )?.version;
 }

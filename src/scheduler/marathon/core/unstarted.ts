@@ -3,7 +3,12 @@
  * failure of what they depend on would start them.
  */
 import { type AppDefinition, type AppId, isSame } from "../model/app.ts";
-import { courseOf, type Deployment, type FailedDeployment } from "../model/deployment.ts";
+import {
+  type Deployment,
+  type FailedDeployment,
+  hasHadTurn,
+  versionBeforeTurn,
+} from "../model/deployment.ts";
 import type { Draft } from "./draft.ts";
 import { isReady } from "./readiness.ts";
 import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
@@ -33,14 +38,10 @@ export function staysOff(
   return ![...instancesOf(state, failed.app).values()].some((one) => isReady(state, one, now));
 }
 
-function hasHadTurn(deployment: Deployment, app: AppId): boolean {
-  const first = courseOf(deployment, app)?.actions[0];
-  return first !== undefined && first.step <= deployment.currentStep;
-}
-
 export const unstartedOf = (state: MarathonState, deployment: Deployment): readonly AppId[] =>
-  deployment.changes.flatMap(({ app, from }) => {
-    const before = definitionOf(state, app, from);
+  deployment.changes.flatMap((change) => {
+    const { app } = change;
+    const before = definitionOf(state, app, versionBeforeTurn(change));
     const isOff = (before?.instances ?? 0) === 0 || keptOffBy(state, before) !== undefined;
     return isOff && !hasHadTurn(deployment, app) ? [app] : [];
   });

@@ -17,7 +17,13 @@ export interface DeploymentChange {
   readonly to?: Version;
   /** Where `from` never came true: the version that did, to which a failure goes back. */
   readonly worked?: Version;
+  /** Where the turn of `from` never came: what the app still runs as. No version: it was never started. */
+  readonly runsAs?: { readonly version?: Version };
 }
+
+/** What holds for an app until its turn comes. */
+export const versionBeforeTurn = ({ from, runsAs }: DeploymentChange): Version | undefined =>
+  runsAs === undefined ? from : runsAs.version;
 
 export interface Deployment {
   readonly id: string;
@@ -67,6 +73,8 @@ export interface FailedDeployment extends DeploymentFailure {
   readonly stderr?: string;
   /** Apps that did not run, and whose turn never came. */
   readonly unstarted?: readonly AppId[];
+  /** The version of `app` that a rollback would have gone to. */
+  readonly worked?: Version;
 }
 
 export const affectedApps = (deployment: Deployment): readonly AppId[] =>
@@ -77,6 +85,11 @@ export interface Course {
   readonly change: DeploymentChange;
   /** In the order of the steps that they stand in. */
   readonly actions: readonly { readonly step: number; readonly action: ActionName }[];
+}
+
+export function hasHadTurn(deployment: Deployment, app: AppId): boolean {
+  const first = courseOf(deployment, app)?.actions[0];
+  return first !== undefined && first.step <= deployment.currentStep;
 }
 
 /** By a deployment's changes, which stay the same while it goes from step to step. */

@@ -54,7 +54,13 @@ export const deploymentShape = z.looseObject({
   id: text,
   version: text,
   changes: z.array(
-    z.looseObject({ app: text, from: text.optional(), to: text.optional(), worked: text.optional() }),
+    z.looseObject({
+      app: text,
+      from: text.optional(),
+      to: text.optional(),
+      worked: text.optional(),
+      runsAs: z.looseObject({ version: text.optional() }).optional(),
+    }),
   ),
   steps: z.array(z.array(z.looseObject({ action: text, app: text }))),
   currentStep: z.int().min(0),
@@ -74,6 +80,7 @@ export const failedShape = z.looseObject({
   remedy: z.enum(remedies),
   stderr: text.optional(),
   unstarted: z.array(text).optional(),
+  worked: text.optional(),
 });
 
 /** Throws with the key's name. */
