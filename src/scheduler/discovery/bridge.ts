@@ -290,13 +290,15 @@ export class Bridge {
     const { known = [], others = [] } = Object.groupBy(apps, (app) =>
       isServed(app, ground) ? "known" : "others",
     );
-    const textOf = async (part: readonly ServedApp[]): Promise<string> =>
-      marked((await this.#render(part, ground)).text);
+    const textOf = async (part: readonly ServedApp[], on = ground): Promise<string> =>
+      marked((await this.#render(part, on)).text);
     const checked = async (part: readonly ServedApp[]): Promise<string | undefined> =>
       await checkConfig(await textOf(part), this.#install);
     // What is loaded is served: those that were served before are always in it.
     const loaded = async (part: readonly ServedApp[]): Promise<string | undefined> => {
-      const done = await installConfig(await textOf([...known, ...part]), this.#install);
+      // The ports of the try before are HAProxy's own by now.
+      const now = { ...(await this.#look()), before: ground.before };
+      const done = await installConfig(await textOf([...known, ...part], now), this.#install);
       return done.outcome === "refused" ? done.output : undefined;
     };
     if (by === "check" && (await checked([])) === undefined)
