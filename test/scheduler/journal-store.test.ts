@@ -1,10 +1,15 @@
-import { mkdtemp, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { chmod, mkdtemp, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { afterEach, describe, expect, test } from "vitest";
+import { FairQueue } from "../../src/scheduler/fair-queue.ts";
+import { HeldRoom } from "../../src/scheduler/held-room.ts";
 import { decodeJournal, encodeRecord } from "../../src/scheduler/journal-format.ts";
 import { JournalStore, type JournalStoreOptions } from "../../src/scheduler/journal-store.ts";
+import { KeyIndex } from "../../src/scheduler/key-index.ts";
+import { lastAtMost } from "../../src/scheduler/last-at-most.ts";
+import { makeOwnFolder } from "../../src/scheduler/own-folder.ts";
 import { testStoreContract } from "../support/store-contract.ts";
 
 const opened: JournalStore[] = [];
@@ -189,5 +194,60 @@ describe("a journal on its disk", () => {
     const store = await JournalStore.open({ folder: await newFolder() });
     await store.close();
     await expect(store.commit([put("/a", "1")])).rejects.toMatchObject({ mayHaveHappened: false });
+  });
+});
+
+describe("what the daemons' stores and queues are made of", () => {
+  test("what waits goes in turns by owner and by name, and in order within them", () => {
+    const queue = new FairQueue<string>();
+    for (const item of ["ax1", "ax2", "ax3", "ay1", "bx1", "bx2"])
+      queue.push(item.charAt(0), item.charAt(1), item);
+    const sizes = [queue.size];
+    const order = Array.from({ length: 7 }, () => queue.shift());
+    expect([order, ...sizes, queue.size]).toEqual([
+      ["ax1", "bx1", "ay1", "bx2", "ax2", "ax3", undefined],
+      6,
+      0,
+    ]);
+  });
+
+  test("a name stands below a path as long as any key leads through it", () => {
+    const index = new KeyIndex();
+    for (const key of ["/b/y", "/b/x", "/a"]) index.add(key);
+    expect([index.list("/"), index.list("/b")]).toEqual([
+      ["a", "b"],
+      ["x", "y"],
+    ]);
+    const listsAfter = (key: string) => index.remove(key) ?? `${index.list("/")} ${index.list("/b")}`;
+    expect(["/b/x", "/b/y", "/a"].map(listsAfter)).toEqual(["a,b y", "a ", " "]);
+  });
+
+  test("the last that is not above a limit", () => {
+    const found = [0, 1, 2, 3, 5, 6].map((limit) => lastAtMost([1, 3, 3, 5], limit, Number));
+    expect(found).toEqual([-1, 0, 0, 2, 3, 3]);
+  });
+
+  test("room is held up to 4 MiB, and given up by halves down to a page", async () => {
+    const path = join(await newFolder(), "room");
+    const room = new HeldRoom(path);
+    const sizeAfter = async (_done: unknown) => (await stat(path)).size / 1024;
+    expect(room.giveUp()).toBe(false);
+    expect([
+      await sizeAfter(room.take()),
+      await sizeAfter(room.giveUp()),
+      await sizeAfter(room.take()),
+    ]).toEqual([4096, 2048, 4096]);
+    expect(Array.from({ length: 12 }, () => room.giveUp()).lastIndexOf(true)).toBe(9);
+  });
+
+  test("state is kept where the group may write, but not where everybody may", async () => {
+    const path = join(await newFolder(), "state");
+    const make = () => makeOwnFolder(path, { flag: "--work_dir", mode: 0o700 });
+    make();
+    expect((await stat(path)).mode & 0o777).toBe(0o700);
+    await chmod(path, 0o775);
+    make();
+    await chmod(path, 0o702);
+    expect(make).toThrow("everybody may write there");
   });
 });

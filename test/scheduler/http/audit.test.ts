@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { AuditLog } from "../../../src/scheduler/http/audit.ts";
 import type { HttpRequest } from "../../../src/scheduler/http/request.ts";
 
@@ -55,4 +55,33 @@ test("a list of apps that is cut says so", () => {
   const noted = { about: Array.from({ length: 200 }, (_, index) => `/app${index}`) };
   new AuditLog((line) => log.push(line)).note(Object.assign(asked("ann"), { noted }), { status: 200 });
   expect(log.join()).toContain('…","status":200');
+});
+
+test.each([
+  [400, [10, 0, 10]],
+  [499, [10, 0, 10]],
+  [500, [12, 12, 12]],
+  [399, [12, 12, 12]],
+])(
+  "of twelve that get %i at the start of a second, at its end and in the next, %j are noted",
+  (status, lines) => {
+    const log: string[] = [];
+    const audit = new AuditLog((line) => log.push(line));
+    const now = vi.spyOn(performance, "now");
+    onTestFinished(() => now.mockRestore());
+    const notedAt = (ms: number): number => {
+      now.mockReturnValue(ms);
+      for (let count = 0; count < 12; count += 1) audit.note(asked(), { status });
+      return log.splice(0).length;
+    };
+    expect([5_000, 5_999, 6_000].map(notedAt)).toEqual(lines);
+  },
+);
+
+test("a call that reads is not noted though it is posted, and a long name is cut", () => {
+  const log: string[] = [];
+  const audit = new AuditLog((line) => log.push(line));
+  for (const call of ["GET_STATE", "MARK_AGENT_GONE".padEnd(600, "x")])
+    audit.note(asked(), { status: 200, call });
+  expect(log).toEqual([expect.stringMatching(/"call":"MARK_AGENT_GONEx{485}"/)]);
 });

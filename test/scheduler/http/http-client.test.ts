@@ -1,6 +1,10 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { afterAll, expect, test } from "vitest";
+import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
 import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { createServer } from "../../../src/scheduler/http/http-server.ts";
+import { requestJson } from "../../../src/scheduler/http/request-json.ts";
 import { textResponse } from "../../../src/scheduler/http/response.ts";
 
 const server = createServer({
@@ -23,4 +27,23 @@ test.each([
 ])("with %j in the address and %j beside it, the server hears of %s", async (user, credentials, heard) => {
   const { bytes } = await requestBytes({ url: `http://${user}127.0.0.1:${port}/`, credentials });
   expect(bytes.toString()).toBe(heard);
+});
+
+test.each([
+  ["refuses the connection", undefined, false, "ECONNREFUSED"],
+  ["hangs up", "", true, "hang up"],
+  ["breaks off", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf", true, "aborted"],
+  ["says no JSON", "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n{", true, "no valid JSON"],
+  ["is at work ten times", "HTTP/1.1 102 Processing\r\n\r\n".repeat(10), true, "without end"],
+  ["is at work nine times", "HTTP/1.1 102 Processing\r\n\r\n".repeat(9), true, "hang up"],
+])("a server that %s may or may not have seen the call", async (_what, says, sent, words) => {
+  await using raw = createTcpServer((socket) => socket.once("data", () => socket.end(says ?? "")));
+  await once(raw.listen(0, "127.0.0.1"), "listening");
+  const url = `http://127.0.0.1:${says === undefined ? 1 : (raw.address() as AddressInfo).port}/`;
+  await expect(requestJson({ url })).rejects.toMatchObject({ sent, message: expect.stringContaining(words) });
+});
+
+test("while a cluster goes back to plain text, an https address is asked in that", async () => {
+  const tls = { isPlainText: true } as TlsPeers;
+  expect((await requestBytes({ url: `https://127.0.0.1:${port}/`, tls })).status).toBe(200);
 });

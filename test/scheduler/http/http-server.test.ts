@@ -16,7 +16,7 @@ import {
   type ServerOptions,
 } from "../../../src/scheduler/http/http-server.ts";
 import { Passwords } from "../../../src/scheduler/http/passwords.ts";
-import { proxyRequest } from "../../../src/scheduler/http/proxy-request.ts";
+import { NotDelivered, proxyRequest } from "../../../src/scheduler/http/proxy-request.ts";
 import { requestJson } from "../../../src/scheduler/http/request-json.ts";
 import {
   type HttpResponse,
@@ -499,6 +499,56 @@ describe("proxying", () => {
     });
   });
 
+  test.each([
+    [false, "authorization cookie x-kept"],
+    [true, "x-kept"],
+  ])(
+    "what belongs to the connection stays behind; credentials too: %s",
+    async (withoutCredentials, heard) => {
+      const sent = {
+        authorization: "a",
+        cookie: "b",
+        "x-kept": "c",
+        "x-named": "d",
+        "proxy-authorization": "e",
+      };
+      const leader = await start({
+        routes: [],
+        before: (request) =>
+          textResponse(
+            200,
+            Object.keys(sent)
+              .filter((name) => request.header(name))
+              .join(" "),
+          ),
+      });
+      const follower = await start({
+        routes: [],
+        before: (request) =>
+          proxyRequest(request, { ...via, port: portOf(leader), self: "f:1", withoutCredentials }),
+      });
+      const headers = { ...sent, connection: "close, X-Named, Authorization" };
+      expect((await requestBytes({ url: follower, headers })).bytes.toString()).toBe(heard);
+    },
+  );
+
+  test("only what never reached the target may be sent again, and is not noted as passed on", async () => {
+    const hangsUp = portOf(await start({ routes: [], before: ({ socket }) => void socket.destroy() }));
+    const follower = await start({
+      routes: [],
+      before: (request) =>
+        proxyRequest(request, { ...via, port: request.query.integer("to", 1), self: "f:1" }).catch(
+          (error: unknown) =>
+            jsonResponse(200, [error instanceof NotDelivered, request.noted.passedTo ?? null]),
+        ),
+    });
+    expect((await requestJson({ url: follower })).json).toEqual([true, null]);
+    expect((await requestJson({ url: `${follower}/?to=${hangsUp}` })).json).toEqual([
+      false,
+      `127.0.0.1:${hangsUp}`,
+    ]);
+  });
+
   test("a loop and a dead target are a 502", async () => {
     let ownPort = 0;
     const looping = await start({
@@ -553,6 +603,19 @@ test("a kept connection that the server closes just then does not fail a read", 
   });
   expect(answered).toBeGreaterThanOrEqual(2);
   server.close();
+});
+
+test("of what is routine only a refusal at the door is noted", async () => {
+  const log: string[] = [];
+  const url = await start({
+    routes: [],
+    before: ({ query }) => textResponse(query.integer("status", 200), ""),
+    isRoutine: () => true,
+    log: (line) => void log.push(line),
+  });
+  for (const status of [200, 400, 401, 403, 404])
+    await requestBytes({ url: `${url}/?status=${status}`, body: "" });
+  expect(log.map((line) => /"status":(\d+)/.exec(line)?.[1])).toEqual(["401", "403"]);
 });
 
 test("text stays text", async () => {

@@ -1,6 +1,7 @@
 /** Who is let in while a cluster changes over to certificates: many daemons still speak plain text then. */
 import { expect, test } from "vitest";
 import type { HostTls } from "../../../src/scheduler/host-tls.ts";
+import type { HttpError } from "../../../src/scheduler/http/http-error.ts";
 import { identify } from "../../../src/scheduler/http/identify.ts";
 import { Passwords } from "../../../src/scheduler/http/passwords.ts";
 import type { HttpRequest } from "../../../src/scheduler/http/request.ts";
@@ -20,4 +21,30 @@ test("--http_credentials keeps out who does not know them, then too", async () =
   const passwords = new Passwords({ realm: "Marathon", file: "/nowhere/users", admin, log: expect.fail });
   await expect(identify(plain(), { tls, passwords })).rejects.toMatchObject({ status: 401 });
   await expect(identify(plain("Basic YW5uOnB3"), { tls, passwords })).resolves.toMatchObject({ name: "ann" });
+});
+
+test.each([
+  ["GET", "/health", undefined],
+  ["HEAD", "/metrics/snapshot", undefined],
+  ["POST", "/health", 401],
+  ["GET", "/state", 401],
+])(
+  "without a password or a certificate, %s %s is refused by %s, routine or not",
+  async (method, path, status) => {
+    const passwords = new Passwords({ realm: "", admin: { user: "ann", password: "pw" }, log: expect.fail });
+    const asked = identify(Object.assign(plain(), { method, path }), { passwords, isRoutine: () => true });
+    expect(await asked.catch((error: HttpError) => error.status)).toBe(status);
+  },
+);
+
+test("what is routine between daemons needs a password where it comes in plain text, unless that is still taken", async () => {
+  const passwords = {
+    areThere: true,
+    check: async () => undefined,
+    wanted: () => new Error("401"),
+  } as unknown as Passwords;
+  await expect(identify(plain(), { tls, passwords })).resolves.toBeUndefined();
+  const over = { ...tls, host: { takesPlainText: false } as HostTls };
+  await expect(identify(plain(), { tls: over, passwords, isRoutine: () => true })).rejects.toThrow("401");
+  await expect(identify(plain(), { tls: over })).rejects.toThrow("Plain text is not taken");
 });

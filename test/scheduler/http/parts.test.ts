@@ -3,6 +3,7 @@ import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
 import { describe, expect, test, vi } from "vitest";
+import { corsHeaders } from "../../../src/scheduler/http/cors-headers.ts";
 import { readAnswer } from "../../../src/scheduler/http/read-answer.ts";
 import { RecordDecoder } from "../../../src/scheduler/http/record-io.ts";
 import { HttpRequest } from "../../../src/scheduler/http/request.ts";
@@ -166,4 +167,13 @@ test("of streams that are behind the slowest are cut off, until half of the limi
   expect(cut()).toEqual([]);
   backlog.wrote(1);
   expect(cut()).toEqual([30, 40]);
+});
+
+test.each([
+  ["http://a", "http://a"],
+  ["http://elsewhere", "http://c"],
+  [undefined, "http://c"],
+])("a page of %s hears that %s may read", (origin, allowed) => {
+  const headers = corsHeaders(requestWith({ origin }), ["http://a", "http://b", "http://c"]);
+  expect(headers["Access-Control-Allow-Origin"]).toBe(allowed);
 });

@@ -1,17 +1,22 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test, vi } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { HttpError } from "../../../src/scheduler/http/http-error.ts";
 import { credentialsIn, networkOf, Passwords } from "../../../src/scheduler/http/passwords.ts";
 import type { HttpRequest } from "../../../src/scheduler/http/request.ts";
 import {
   formatUsers,
   hashPassword,
+  isPassword,
+  mayAll,
   parseUsers,
+  rights,
   sees,
   type UserFile,
 } from "../../../src/scheduler/http/users.ts";
+
+vi.mock("../../../src/scheduler/http/users.ts", { spy: true });
 
 const folder = mkdtempSync(join(tmpdir(), "provision-users-"));
 const file = join(folder, "users");
@@ -104,8 +109,9 @@ test("who guesses waits, and keeps out nobody who is known or comes from elsewhe
 test("who has an IPv6 address guesses as one, whichever of his addresses he uses", () => {
   const one = ["2001:db8:1:2::", "2001:db8:1:2::1", "2001:db8:1:2:3:4:5:6"].map(networkOf);
   expect(new Set(one)).toEqual(new Set(["2001:db8:1:2"]));
-  expect(["::1", "2001:db8::2", "::ffff:10.0.0.1", "10.0.0.1"].map(networkOf)).toEqual([
+  expect(["::1", "1::4:5:6:7:8", "2001:db8::2", "::ffff:10.0.0.1", "10.0.0.1"].map(networkOf)).toEqual([
     "0:0:0:0",
+    "1:0:0:4",
     "2001:db8:0:0",
     "::ffff:10.0.0.1",
     "10.0.0.1",
@@ -123,4 +129,30 @@ test("whoever is known stays so while others are let in", async () => {
   expect((await Promise.all(guesses)).at(-1)).toBe(429);
   expect(await statusOf(passwords, basic("ann:s:cret.1"))).toBe("ann");
   later.mockRestore();
+});
+
+test("from the sixth wrong password on, the wait doubles from a second up to ten", async () => {
+  vi.mocked(isPassword).mockClear().mockResolvedValue(false);
+  const now = vi.spyOn(performance, "now").mockReturnValue(0);
+  onTestFinished(() => {
+    now.mockRestore();
+    vi.mocked(isPassword).mockReset();
+  });
+  const passwords = new Passwords({ realm: "", admin: { user: "a", password: "b" }, log: expect.fail });
+  const guess = () =>
+    passwords.check(asked(basic("a:c"))).catch((error: HttpError) => error.headers?.["Retry-After"]);
+  const waits: number[] = [];
+  for (let left = 17; left > 0; left--) {
+    const seconds = await guess();
+    if (seconds === undefined) continue;
+    waits.push(Number(seconds));
+    now.mockReturnValue(performance.now() + Number(seconds) * 1_000 - 1);
+    expect(await guess()).toBe("1");
+    now.mockReturnValue(performance.now() + 1);
+  }
+  expect([waits, vi.mocked(isPassword).mock.calls.length]).toEqual([[1, 2, 4, 8, 10, 10], 11]);
+});
+
+test("only an admin may do all", () => {
+  expect(rights.filter((each) => mayAll({ name: "a", rights: each, groups: ["/"] }))).toEqual(["admin"]);
 });

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect, type Socket } from "node:net";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { HostTls } from "../../../src/scheduler/host-tls.ts";
 import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { createTlsServer } from "../../../src/scheduler/http/tls-server.ts";
@@ -38,4 +38,25 @@ test("plain text is told how to come in, and is served only while the cluster ch
   expect([await ask("http"), await ask("https")]).toEqual(["200 in plain text", "200 over TLS"]);
   rmSync(join(folder, "plain-text"));
   expect(await ask("http")).toMatch(refusal);
+});
+
+test("a connection that began while plain text was taken ends with that; one that says nothing, after 30 s", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "setInterval", "clearTimeout", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const dial = async (): Promise<[Socket, Socket]> => {
+    const own = connect((server.address() as AddressInfo).port, "127.0.0.1").on("error", () => undefined);
+    onTestFinished(() => void own.destroy());
+    return [own, (await once(server, "connection"))[0]];
+  };
+  const [[, silent], [speaker, speaking]] = [await dial(), await dial()];
+  writeFileSync(join(folder, "plain-text"), "");
+  speaker.write("GET");
+  await once(server, "secureConnection");
+  const endedAfter = (ms: number) => vi.advanceTimersByTime(ms) && [silent.destroyed, speaking.destroyed];
+  expect([endedAfter(29_999), endedAfter(1)]).toEqual([
+    [false, false],
+    [true, false],
+  ]);
+  rmSync(join(folder, "plain-text"));
+  expect(endedAfter(1_000)).toEqual([true, true]);
 });

@@ -1,10 +1,13 @@
 /** All that a session sends and tells, and when, in front of servers that are in the test's hand. */
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
 import type { FrameConnectionOptions } from "../../../src/scheduler/zookeeper/frame-connection.ts";
-import { JuteWriter } from "../../../src/scheduler/zookeeper/jute.ts";
-import { requests, xid } from "../../../src/scheduler/zookeeper/protocol.ts";
+import { JuteReader, JuteWriter } from "../../../src/scheduler/zookeeper/jute.ts";
+import { readAcl, requests, xid } from "../../../src/scheduler/zookeeper/protocol.ts";
 import { Session } from "../../../src/scheduler/zookeeper/session.ts";
-import type { ZooKeeperError } from "../../../src/scheduler/zookeeper/zookeeper-error.ts";
+import { WatchRegistry } from "../../../src/scheduler/zookeeper/watch-registry.ts";
+import { ZooKeeperClient, type ZooKeeperOptions } from "../../../src/scheduler/zookeeper/zookeeper-client.ts";
+import { serverError, type ZooKeeperError } from "../../../src/scheduler/zookeeper/zookeeper-error.ts";
 
 const { open } = vi.hoisted(() => ({ open: vi.fn() }));
 vi.mock("../../../src/scheduler/zookeeper/frame-connection.ts", () => ({ openConnection: open }));
@@ -260,4 +263,142 @@ test("a password that is refused ends the session and the daemon", async () => {
     0 ends: Cannot log in to ZooKeeper: ZooKeeper refused the credentials
     "
   `);
+});
+
+describe("a client", () => {
+  const tls = {} as TlsPeers;
+  const opened = (more: Partial<ZooKeeperOptions> = {}) =>
+    ZooKeeperClient.open({ servers: [{ host: "a", port: 1 }], ...more });
+  /** The access list of the node that a request makes. */
+  const sentAcl = (body: Buffer) => {
+    const reader = new JuteReader(body);
+    reader.string();
+    reader.buffer();
+    return readAcl(reader);
+  };
+  /** A session that ends each request with the next of these errors, and then well. */
+  function answering(...errors: number[]) {
+    const submit = vi.spyOn(Session.prototype, "submit").mockImplementation(async ({ action }) => {
+      const error = errors.shift() ?? 0;
+      if (error !== 0) throw serverError(error, action);
+      return action.startsWith("change") ? [] : "";
+    });
+    onTestFinished(() => submit.mockRestore());
+    return () => submit.mock.calls.map(([submission]) => submission);
+  }
+  const [noNode, noAuth, nodeExists] = [-101, -102, -110];
+  const [everybody, ownerAlone] = [
+    { permissions: 31, scheme: "world", id: "anyone" },
+    { permissions: 31, scheme: "auth", id: "" },
+  ];
+  const othersRead = [ownerAlone, { ...everybody, permissions: 1 }];
+
+  test.each<[string, Partial<ZooKeeperOptions>, string, object[]]>([
+    ["nothing", {}, "/secret", [everybody]],
+    ["a password", { auth: { scheme: "digest", credentials: "a:b" } }, "/secret", othersRead],
+    ["a certificate", { tls }, "/", othersRead],
+    ["a certificate", { tls }, "/secretary", othersRead],
+    ["a certificate", { tls }, "/secret", [ownerAlone]],
+    ["a certificate", { tls }, "/secret/below", [ownerAlone]],
+  ])("that is known by %s (%#) gives a node its rights however it makes it", async (_by, more, path, acl) => {
+    const sent = answering();
+    const client = opened({ chroot: "/root/", secretPath: "/secret", ...more });
+    await client.create(path);
+    await client.createRecursive(path);
+    await client.multi([{ op: "create", path }]);
+    // A part of a multi has nine bytes before it.
+    const lists = sent().map(({ request }, at) => sentAcl(request.body.subarray(at === 2 ? 9 : 0)));
+    expect([client.aclOf(path), ...lists]).toEqual([acl, acl, acl, acl]);
+  });
+
+  test.each([
+    [[nodeExists], "/a/b", undefined],
+    [[noNode, noAuth], "/a/b /a /a/b", undefined],
+    [[noNode, noAuth, noAuth], "/a/b /a /a/b", "NoAuth"],
+    [[noAuth], "/a/b", "NoAuth"],
+  ])("that makes a path and hears %j tries %s, and fails by %s", async (errors, tried, reason) => {
+    const sent = answering(...errors);
+    const failure = await opened()
+      .createRecursive("/a/b")
+      .catch((error: ZooKeeperError) => error.reason);
+    expect([sent().map(({ action }) => action.replace("create ", "")), failure]).toEqual([
+      tried.split(" "),
+      reason,
+    ]);
+  });
+
+  test("may repeat what only reads, and names a long change by its first three parts", async () => {
+    const sent = answering();
+    const client = opened();
+    const checks = (count: number) =>
+      [..."abcde"].slice(0, count).map((name) => ({ op: "check" as const, path: `/${name}` }));
+    for (const read of ["exists", "getData", "getChildren", "getAcl", "sync"] as const)
+      await client[read]("/a");
+    await Promise.all([
+      client.create("/a"),
+      client.delete("/a"),
+      client.setData("/a", Buffer.of()),
+      client.setAcl("/a", []),
+    ]);
+    await Promise.all([client.multi(checks(3)), client.multi(checks(4))]);
+    expect(
+      sent()
+        .map(({ isRead }) => (isRead ? "r" : "w"))
+        .join(""),
+    ).toBe("rrrrrwwwwww");
+    expect(
+      sent()
+        .slice(-2)
+        .map(({ action }) => action),
+    ).toEqual(["change /a, /b, /c", "change /a, /b, /c and 1 more"]);
+    // Without a watcher no watch is asked for, and without a version any will do.
+    expect(
+      sent()
+        .slice(0, 3)
+        .map(({ request }) => request.body.at(-1)),
+    ).toEqual([0, 0, 0]);
+    expect(
+      sent()
+        .slice(6, 9)
+        .map(({ request: { body } }) => body.readInt32BE(body.length - 4)),
+    ).toEqual([-1, -1, -1]);
+  });
+
+  test("keeps a watch only where the server has set it", async () => {
+    const sent = answering();
+    const add = vi.spyOn(WatchRegistry.prototype, "add");
+    onTestFinished(() => add.mockRestore());
+    const client = opened({ chroot: "/root" });
+    for (const read of ["exists", "getData", "getChildren"] as const)
+      await client[read]("/a", { watch: vi.fn() });
+    const keptAfter = (error: number) => {
+      add.mockClear();
+      for (const { onAnswer } of sent()) onAnswer?.(error);
+      return add.mock.calls.map(([kind, path]) => `${kind} ${path}`);
+    };
+    expect([0, noNode, noAuth].map(keptAfter)).toEqual([
+      ["data /root/a", "data /root/a", "children /root/a"],
+      ["exists /root/a"],
+      [],
+    ]);
+  });
+
+  test("gives an operation 10 s and the first session 30 s, and dials no more after that", async () => {
+    servers.are = "down";
+    const failed = ({ reason }: ZooKeeperError) => note(`fails by ${reason}`);
+    const client = opened({ clock: { now: Date.now, monotonic: Date.now } });
+    expect(client.sessionTimeoutMs).toBe(10_000);
+    client.getData("/a").catch(failed);
+    client.connected(60_000).catch(failed);
+    ZooKeeperClient.connect({ servers: [{ host: "b", port: 1 }] }).catch(failed);
+    await pass(40_000);
+    await client.close();
+    await pass(0);
+    expect(course.filter((line) => line.includes("fails"))).toEqual([
+      expect.stringMatching(/^10\d{3} fails by Timeout/),
+      "30000 fails by Timeout",
+      "40000 fails by Closed",
+    ]);
+    expect(vi.getTimerCount()).toBe(0);
+  });
 });

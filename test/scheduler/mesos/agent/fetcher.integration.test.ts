@@ -16,6 +16,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { chores } from "../../../../src/scheduler/mesos/agent/chores.ts";
 import { type FetchOptions, fetchAll } from "../../../../src/scheduler/mesos/agent/fetcher.ts";
 import { because, whyNotRoot } from "../../../support/because.ts";
 
@@ -272,4 +273,39 @@ describe.skipIf(because(whyNotRoot))("as root", () => {
       execFileSync("umount", [sandbox]);
     }
   });
+});
+
+test("ten redirects are followed and no more; other answers are no redirects, whatever they name", async () => {
+  await using server = createServer(({ url = "" }, answer) => {
+    const [status = 0, left = 0] = url.split("/").slice(1).map(Number);
+    if (left === 0) answer.end("there");
+    else answer.writeHead(status, status === 304 ? {} : { Location: `${left - 1}` }).end();
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const from = (path: string) =>
+    fetchInto([{ value: `HTTP://127.0.0.1:${(server.address() as AddressInfo).port}/${path}` }]);
+  const before = { ...chores };
+  for (const path of ["302/10", "300/1", ""]) await from(path);
+  // By the name that was asked for, else by the server's.
+  expect(readdirSync(sandbox)).toEqual(expect.arrayContaining(["10", "127.0.0.1"]));
+  expect([readFileSync(join(sandbox, "10"), "utf8"), statSync(join(sandbox, "10")).mode & 0o777]).toEqual([
+    "there",
+    0o644,
+  ]);
+  await expect(from("308/11")).rejects.toThrow("redirected too often");
+  for (const status of [201, 304, 400])
+    await expect(from(`${status}/1`)).rejects.toThrow(`answered ${status}`);
+  await fetchInto([]);
+  await expect(fetchInto([{ value: "/a" }], { signal: AbortSignal.abort() })).rejects.toThrow();
+  expect([chores.fetched - before.fetched, chores.notFetched - before.notFetched]).toEqual([3, 4]);
+});
+
+test("a relative path is one in the frameworks' home, and no scheme but three is known", async () => {
+  writeFileSync(join(base, "a b"), "home", { mode: 0o444 });
+  await expect(fetchInto([{ value: "a b" }])).rejects.toThrow("needs --frameworks_home");
+  await expect(fetchInto([{ value: "hdfs://h/a" }])).rejects.toThrow("only http, https and file");
+  await fetchInto([{ value: "a b", output_file: "c" }, { value: `file://${base}/a%20b` }], {
+    frameworksHome: base,
+  });
+  expect(["a b", "c"].map((name) => readFileSync(join(sandbox, name), "utf8"))).toEqual(["home", "home"]);
 });

@@ -2,6 +2,7 @@ import { afterEach, expect, test } from "vitest";
 import { requestJson } from "../../../../src/scheduler/http/request-json.ts";
 import { type Electorate, soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
 import { type RunningMaster, runMaster } from "../../../../src/scheduler/mesos/master/run-master.ts";
+import { leaderNewsPath } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
 import { masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
 
@@ -69,3 +70,56 @@ test.each([
     expect([answer.status, answer.headers.get("location")]).toEqual([status, to]);
   },
 );
+
+test("the console reaches the connected framework that calls itself Marathon, at the address of its pages", async () => {
+  const master = await start("ours", soleMaster);
+  const other = await start("a stand-in for Marathon", nobody);
+  const subscribe = (name: string, webui_url: string) =>
+    fetch(`${master.url}/api/v1/scheduler`, {
+      method: "POST",
+      headers: { "Content-Type": "application/json" },
+      body: JSON.stringify({
+        type: "SUBSCRIBE",
+        subscribe: { framework_info: { user: "root", name, webui_url, failover_timeout: 60 } },
+      }),
+    });
+  const passedOn = async () => (await fetch(`${master.url}/ui/marathon/v2/apps`)).status;
+  const streams = [await subscribe("chronos", other.url)];
+  expect(await passedOn()).toBe(503);
+  const wrong = await subscribe("marathon", other.url.replace("http:", "https:"));
+  expect(await passedOn()).toBe(503);
+  streams.push(await subscribe("Marathon", other.url));
+  await wrong.body?.cancel();
+  // The stand-in has no such path.
+  await expect.poll(passedOn).toBe(404);
+});
+
+test("of those that stand, the console marks the one that leads", async () => {
+  const contenders = async () =>
+    ["other", "leader"].map((id) => masterInfo({ id, hostname: id, ip: "127.0.0.1", port: 1 }));
+  const { url } = await start("ours", { ...behind(1), contenders });
+  expect((await requestJson({ url: `${url}/ui/mesos/masters` })).json).toMatchObject({
+    masters: [
+      { hostname: "other", leads: false },
+      { hostname: "leader", port: 1, leads: true },
+    ],
+  });
+});
+
+test("agents hear who leads from any master, until it is cut off from ZooKeeper", async () => {
+  let isCutOff = false;
+  let name: (leader: undefined) => void = () => undefined;
+  const { url } = await start("ours", {
+    stand: (own, watcher) => {
+      name = watcher.leaderChanged;
+      return behind(7).stand(own, watcher);
+    },
+    isCutOff: () => isCutOff,
+  });
+  const news = await fetch(url + leaderNewsPath);
+  name(undefined);
+  isCutOff = true;
+  name(undefined);
+  expect(await news.text()).toMatch(/^\d+\n\{"leader":\{.*"port":7.*\}\}2\n\{\}/s);
+  expect((await fetch(url + leaderNewsPath)).status).toBe(503);
+});

@@ -1,8 +1,16 @@
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import type { RecordWriter } from "../../../../src/scheduler/http/record-stream.ts";
 import { requestJson } from "../../../../src/scheduler/http/request-json.ts";
-import { soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
+import { type Electorate, soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
+import type { Agent } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
+import { decide } from "../../../../src/scheduler/mesos/master/decide.ts";
+import { defaultMasterSettings } from "../../../../src/scheduler/mesos/master/default-settings.ts";
+import { MasterDaemon } from "../../../../src/scheduler/mesos/master/master-daemon.ts";
 import { runMaster } from "../../../../src/scheduler/mesos/master/run-master.ts";
+import type { MasterAction } from "../../../../src/scheduler/mesos/master/turn.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
+
+vi.mock("../../../../src/scheduler/mesos/master/decide.ts", { spy: true });
 
 /** Its registry is read once `mayRead` resolves. */
 class SlowStore extends MemoryStore {
@@ -32,4 +40,215 @@ test("whoever asks a master that is taking over is answered as soon as it leads,
   expect((await requestJson({ url: `${master.url}/health` })).status).toBe(200);
   store.mayRead.resolve();
   expect((await asked).status).toBe(200);
+});
+
+describe("the daemon, around decisions that are played", () => {
+  const record = { id: "a", hostname: "h", ip: "10.0.0.1", port: 1, standing: "admitted", since: 0 } as const;
+  const persist = { do: "persist", record } as MasterAction;
+  const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
+
+  function standing(store = new MemoryStore()) {
+    vi.useFakeTimers({ now: 0 });
+    const course: string[] = [];
+    const election = { mayLead: true, watchers: [] as Parameters<Electorate["stand"]>[1][] };
+    const electorate: Electorate = {
+      stand(own, watcher) {
+        election.watchers.push(watcher);
+        course.push(`stands on ${own.port}`);
+        return { mayLead: () => election.mayLead, withdraw: async () => void course.push("withdraws") };
+      },
+    };
+    const daemon = new MasterDaemon({
+      ...{ hostname: "h", ip: "127.0.0.1", store, electorate, random: () => 0 },
+      settings: defaultMasterSettings,
+      clock: { now: Date.now, monotonic: Date.now },
+      log: (line) => void (line.startsWith("elected") || course.push(line)),
+    });
+    /** What the next decisions ask for. */
+    const actions: MasterAction[][] = [];
+    vi.mocked(decide).mockImplementation((_core, event) => {
+      course.push(event.is);
+      return { answer: { status: 202 }, actions: actions.shift() ?? [] };
+    });
+    onTestFinished(async () => {
+      await daemon.stop();
+      vi.mocked(decide).mockReset();
+      const left = vi.getTimerCount();
+      vi.useRealTimers();
+      expect(left).toBe(0);
+    });
+    daemon.start(5050);
+    const elect = async () => {
+      election.watchers.at(-1)?.elected();
+      await pass();
+    };
+    /** `takes`: whether the reader is still there. */
+    const reader = (name: string, takes = true) =>
+      ({
+        closed: new AbortController().signal,
+        send: (text: string) => course.push(`${name} < ${text}`) > 0 && takes,
+        end: () => void course.push(`${name} ends`),
+      }) as RecordWriter;
+    const ask = (...asked: MasterAction[]) => {
+      actions.push(asked);
+      return daemon.ask({ is: "stream-closed", stream: "asked" }).status;
+    };
+    const told = () => course.splice(0);
+    return { daemon, election, elect, reader, ask, told, store };
+  }
+  async function leading() {
+    const played = standing();
+    await played.elect();
+    expect(played.told()).toEqual(["stands on 5050", "leading; 0 agents in the registry"]);
+    return played;
+  }
+
+  test("decides nothing before it is elected, nor once its time is over", async () => {
+    const { daemon, election, elect, ask, told } = standing();
+    await daemon.tookOver();
+    await pass(1_000);
+    expect([ask(), daemon.core, daemon.isRecovering, told()]).toEqual([
+      503,
+      undefined,
+      false,
+      ["stands on 5050"],
+    ]);
+    await elect();
+    expect([ask(), daemon.leader, daemon.isRecovering]).toEqual([202, daemon.own, false]);
+    told();
+    election.mayLead = false;
+    await pass(1_000);
+    expect([ask(), daemon.core, told()]).toEqual([503, undefined, []]);
+  });
+
+  test("ticks each second, and once within 10 ms of what freed something", async () => {
+    const { daemon, ask, told } = await leading();
+    ask();
+    await pass(999);
+    expect(told()).toEqual(["stream-closed"]);
+    daemon.core?.state.dirty.add({} as Agent);
+    await pass(501);
+    expect(told()).toEqual(["tick"]);
+    for (const free of [ask, () => daemon.tell({ is: "stream-closed", stream: "" })]) {
+      free();
+      await pass(9);
+      free();
+      expect(told()).not.toContain("tick");
+      await pass(1);
+      expect(told()).toEqual(["tick"]);
+      await pass(100);
+      expect(told()).toEqual([]);
+    }
+    expect(daemon.timings.metrics()).toMatchObject({
+      "allocator/mesos/allocation_runs": 3,
+      "allocator/mesos/allocation_run_ms": 0,
+      "allocator/mesos/allocation_run_latency_ms": 10,
+    });
+  });
+
+  test("carries all of a decision out before it hears of a reader that went meanwhile", async () => {
+    const { daemon, reader, ask, told } = await leading();
+    daemon.openStream("s").attach(reader("s"));
+    daemon.openSession("gone").attach(reader("gone", false));
+    daemon.openSession("a").attach(reader("a"));
+    daemon.openSession("dropped").attach(reader("dropped"));
+    daemon.dropSession("dropped");
+    const command = (session: string) => ({ do: "send-command", session, command: {} }) as MasterAction;
+    ask(
+      ...["gone", "a", "dropped"].map(command),
+      { do: "send-event", stream: "s", event: { type: "HEARTBEAT" } },
+      { do: "close-session", session: "a" },
+      { do: "close-stream", stream: "s" },
+      { do: "log", text: "said" },
+    );
+    expect(told().join("; ")).toBe(
+      'stream-closed; gone < {}; gone ends; a < {}; s < {"type":"HEARTBEAT"}; a ends; s ends; said; agent-closed',
+    );
+  });
+
+  test("shows life to the frameworks that it has not dropped", async () => {
+    const { daemon, reader, told } = await leading();
+    for (const name of ["s", "dropped"]) daemon.openStream(name).attach(reader(name));
+    daemon.dropStream("dropped");
+    await pass(defaultMasterSettings.heartbeatIntervalMs);
+    expect(told().filter((line) => line !== "tick")).toEqual(['s < {"type":"HEARTBEAT"}']);
+  });
+
+  test("goes on when a record is written, and removes it when told", async () => {
+    const { daemon, ask, told, store } = await leading();
+    ask(persist);
+    expect([told(), daemon.timings.waitingWrites]).toEqual([["stream-closed"], 1]);
+    await pass();
+    expect([told(), [...store.values.keys()]]).toEqual([["persisted"], ["/agents/a"]]);
+    ask({ do: "forget", agentId: "a" });
+    await pass();
+    expect([told(), store.values.size, daemon.timings.waitingWrites]).toEqual([["stream-closed"], 0, 0]);
+  });
+
+  test("that cannot write steps down once, closes all, and stands again a second later as another", async () => {
+    const { daemon, election, elect, reader, ask, told, store } = await leading();
+    const before = daemon.own.id;
+    daemon.openStream("s").attach(reader("s"));
+    daemon.openSession("a").attach(reader("a"));
+    store.fault = new Error("full");
+    ask(persist, persist);
+    await pass(999);
+    expect(told().slice(1)).toEqual([
+      "stepping down: the registrar could not write: full",
+      "s ends",
+      "a ends",
+      "withdraws",
+    ]);
+    expect([daemon.leader, daemon.core, daemon.timings.waitingWrites]).toEqual([undefined, undefined, 0]);
+    await pass(1);
+    expect([told(), daemon.own.id === before]).toEqual([["stands on 5050"], false]);
+    await elect();
+    election.watchers[0]?.deposed("late news of the candidacy before");
+    expect(ask()).toBe(202);
+  });
+
+  test.each([0, 500])("that is stopped %i ms after it was deposed stands no more", async (ms) => {
+    const { daemon, election, told } = await leading();
+    election.watchers[0]?.deposed("outvoted");
+    if (ms > 0) await pass(ms);
+    await daemon.stop();
+    await pass(2_000);
+    expect(told()).toEqual(["stepping down: outvoted", "withdraws"]);
+  });
+
+  test.each(["deposed", "stopped"])("that is %s while it reads the registry does not lead", async (how) => {
+    const store = new SlowStore();
+    const { daemon, election, elect, told } = standing(store);
+    await elect();
+    expect(daemon.isRecovering).toBe(true);
+    const asked = daemon.tookOver();
+    if (how === "deposed") election.watchers[0]?.deposed("outvoted");
+    else await daemon.stop();
+    await asked;
+    expect(daemon.isRecovering).toBe(false);
+    store.mayRead.resolve();
+    await pass();
+    expect([daemon.core, told().at(-1)]).toEqual([undefined, "withdraws"]);
+  });
+
+  test("that is named as the leader lets those who ask wait for 10 s; without its registry it steps down", async () => {
+    const store = new SlowStore();
+    const { daemon, election, elect, told } = standing(store);
+    election.watchers[0]?.leaderChanged(daemon.own);
+    const answeredAt = daemon.tookOver().then(Date.now);
+    await pass(20_000);
+    expect(await answeredAt).toBe(10_000);
+    await elect();
+    store.mayRead.reject(new Error("closed"));
+    await pass();
+    expect(told().slice(1)).toEqual(["stepping down: the registry cannot be read: closed", "withdraws"]);
+  });
+
+  test("tells agents who leads: at once, at each change, and every 3 s", async () => {
+    const { daemon, election } = standing();
+    const tell = vi.spyOn(daemon.leaderNews, "tell");
+    election.watchers[0]?.leaderChanged(daemon.own);
+    await pass(5_999);
+    expect(tell).toHaveBeenCalledTimes(2);
+  });
 });
