@@ -7,8 +7,9 @@ import { ProvisionError } from "../../src/base/errors.ts";
 import type { CliIo } from "../../src/cli/io.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
-import type { Prepared } from "../../src/cli/prepare-run.ts";
+import { type Prepared, prepareRun } from "../../src/cli/prepare-run.ts";
 import { inventoryOptions } from "../../src/cli/run-options.ts";
+import { runtimeVars } from "../../src/cli/runtime-vars.ts";
 import { showAdminPassword } from "../../src/cli/user.ts";
 import type { UserFile } from "../../src/scheduler/http/users.ts";
 import { encodeBackup } from "../../src/scheduler/marathon/backup/backup-file.ts";
@@ -59,6 +60,13 @@ vi.mock("../../src/cli/report-run.ts", () => ({
     await note(`${io.signal.aborted ? "break off" : "run"} ${request.playbooks[0]?.file.split("/").at(-1)}`);
     return world.runCode;
   },
+}));
+vi.mock("../../src/cluster/runtime/prepare-runtime.ts", async (real) => ({
+  ...(await real<object>()),
+  prepareRuntime: async ({ cpu, cacheDir }: { cpu: string; cacheDir: string }) => ({
+    version: cpu,
+    archive: cacheDir,
+  }),
 }));
 vi.mock("../../src/cli/open.ts", () => ({
   openFrom: async () => ({ marathon: "http://marathon", mesos: "http://mesos", close: () => note("close") }),
@@ -323,4 +331,24 @@ test("masters whose zoo_id is wrong stop a run of the site before any host is to
   const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir } });
   expect([await runCommandLine(["twins.ini"], io), world.done]).toEqual([1, []]);
   expect(io.errors()).toMatch(/twins.ini:3:4.*both have zoo_id 1.*twins.ini:4:1.*has no zoo_id/s);
+});
+
+describe("the daemons' archives", () => {
+  const [own, foreign] = process.arch === "x64" ? ["x86_64", "aarch64"] : ["aarch64", "x86_64"];
+  const cpus = { x86_64: "x64", aarch64: "arm64" } as Record<string, string>;
+
+  test("are this machine's, and those of another CPU once provision runtime has fetched its Node", async () => {
+    const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir, XDG_CACHE_HOME: join(dir, "cache") } });
+    const options = parseOptions(inventoryOptions, ["-i", "sound.ini"]);
+    writeFileSync(join(dir, "sound.ini"), "[mesos_masters]\nm1 zoo_id=1\n");
+    const { request } = await prepareRun({ options, io, playbooks: () => [] });
+    const archiveOf = (machine = "") => ({ version: cpus[machine], archive: join(dir, "cache/provision") });
+    expect(await runtimeVars(request, io)).toEqual({ scheduler_runtimes: { [own]: archiveOf(own) } });
+    for (const name of [foreign, cpus[foreign] ?? ""])
+      expect(await runCommandLine(["runtime", name], io)).toBe(0);
+    expect(io.output()).toBe(`${cpus[foreign]} ${dir}/cache/provision\n`.repeat(2));
+    expect(await runtimeVars(request, io)).toEqual({
+      scheduler_runtimes: { [own]: archiveOf(own), [foreign]: archiveOf(foreign) },
+    });
+  });
 });

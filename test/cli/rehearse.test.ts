@@ -6,6 +6,7 @@ import { afterAll, beforeEach, expect, test, vi } from "vitest";
 import { runCommandLine } from "../../src/cli/main.ts";
 import type { PlaybookResult, PlaybookRun } from "../../src/cluster/operations/run-playbook.ts";
 import type { Fault } from "../../src/cluster/rehearsal/fault.ts";
+import { findRehearsals } from "../../src/cluster/rehearsal/taken-names.ts";
 import type { Watched } from "../../src/cluster/rehearsal/watch-apps.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
@@ -38,9 +39,11 @@ vi.mock("../../src/cluster/rehearsal/images.ts", () => ({
   ensureHostImage: async () => "host:1",
   ensureHelloImage: (base: string) => note(`hello on ${base}`),
 }));
+vi.mock("../../src/cluster/rehearsal/taken-names.ts", { spy: true });
 vi.mock("../../src/base/run-program.ts", () => ({ runProgram: async () => "", ProgramFailed: Error }));
 vi.mock("../../src/cluster/rehearsal/hosts.ts", () => ({
   stateFolder: () => dir,
+  removeRehearsal: (id: string) => note(`remove ${id}`),
   startHosts: async ({ names, small }: { names: string[]; small: string[] }) => {
     await note(`start ${names}, small: ${small}`);
     const addresses = new Map(names.map((name) => [name, `${name}.net`]));
@@ -177,4 +180,16 @@ test.each([
     expect.stringContaining(said),
     [],
   ]);
+});
+
+test.each([
+  ["kept", 0, ["remove t"], "removed the hosts named t, of elsewhere"],
+  ["running", 1, [], "a rehearsal of that name is running (process 7, of elsewhere)"],
+  [undefined, 0, ["remove t"], "there are no hosts named t"],
+] as const)("--remove of hosts that are %s", async (state, exitCode, done, said) => {
+  const other = { id: "u", clone: "elsewhere", state: "left", pid: "7" } as const;
+  vi.mocked(findRehearsals).mockResolvedValueOnce(state ? [other, { ...other, id: "t", state }] : [other]);
+  const { code, out, errors } = await rehearse("--remove");
+  expect([code, world.done, out + errors]).toEqual([exitCode, done, expect.stringContaining(said)]);
+  expect(out.match(/(?<=--remove --name )\w+/g)).toEqual(exitCode === 0 ? ["u"] : null);
 });

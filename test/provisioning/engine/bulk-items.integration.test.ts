@@ -260,3 +260,31 @@ test("items that add to one file each register it as it was at their turn", asyn
   });
   expect(shown(ran)).toEqual(["a: 19 38 57 76"]);
 });
+
+describe("an item is not done ahead of its turn", () => {
+  const copy = (more = "") => `copy: {content: x, dest: "{{ d }}/{{ item }}"${more}}\nloop: [a, b, c, d]`;
+
+  test.each([
+    ["behind the one that ends the loop", `${copy()}\nloop_control: {break_when: "item == 'b'"}`, "ab"],
+    ["where its condition is not met", `${copy()}\nwhen: item != 'c'`, "abd"],
+    [
+      "by a result that is not there yet",
+      `${copy()}\nregister: r\nwhen: r is not defined or item == 'd'`,
+      "ad",
+    ],
+    ["in check mode of its own", `${copy()}\ncheck_mode: "{{ item == 'c' }}"`, "abd"],
+    [
+      "where its arguments are wrong",
+      `${copy(`, mode: "{{ 'z' if item == 'c' else '0600' }}"`)}\nignore_errors: true`,
+      "abd",
+    ],
+  ])("%s", async (_when, task, made) => {
+    await run(task);
+    expect(readdirSync(dir).join("")).toBe(made);
+  });
+
+  test.each(["until: true", "retries: 1", "loop_control: {pause: 0.001}", `environment: {A: "{{ item }}"}`])(
+    "with %s: each has a message of its own",
+    async (keyword) => expect(roundTrips(await run(`${copy()}\n${keyword}`))).toBeGreaterThanOrEqual(5),
+  );
+});

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
-import { failures, outcomes, runText, shown } from "../../support/run-playbook.ts";
+import { failures, outcomes, type PlaybookText, runText, shown } from "../../support/run-playbook.ts";
 import { withShells } from "../../support/small-world.ts";
 
 const told =
@@ -109,4 +109,66 @@ test("facts that a play may have changed are gathered anew by the next one", asy
 `;
   const ran = await runText({ playbook: play + play, files: { "facts/colour.fact": '"red"\n' } });
   expect(shown(ran)).toEqual(["a: red", "a: blue"]);
+});
+
+/** How often facts are asked for. What is mentioned behind `when: false` is never touched. */
+async function gatherings(plays: readonly string[], rest: Partial<PlaybookText> = {}): Promise<number> {
+  let count = 0;
+  const ran = await runText({
+    playbook: plays.map((play) => `- {hosts: all, ${play}}\n`).join(""),
+    openSession: async (plan, signal) =>
+      withShells(await openSession(plan, signal), (shell) => ({
+        user: shell.user,
+        exchange: (frames) => {
+          count += frames.filter(({ script }) => script.includes("m kinds;")).length;
+          return shell.exchange(frames);
+        },
+      })),
+    ...rest,
+  });
+  expect(failures(ran)).toEqual([]);
+  return count;
+}
+
+describe("facts go with the first message where a play mentions any", () => {
+  const mention = "{{ ansible_kernel }}";
+  const tasks = (text: string) => `tasks: [{ping: }, {debug: {msg: "${text}"}, when: false}]`;
+  const role = `gather_subset: min, ${tasks("x")}, roles: [r]`;
+
+  test.each<[string, Partial<PlaybookText>, number]>([
+    [tasks("{{ ansible_host }}"), {}, 0],
+    [`gather_facts: false, ${tasks(mention)}`, {}, 0],
+    [tasks(mention), { request: { gathersExplicitly: true } }, 0],
+    [
+      `gather_subset: min, gather_facts: true, ${tasks(mention)}`,
+      { request: { gathersExplicitly: true } },
+      1,
+    ],
+    [role, { files: { "roles/r/defaults/main.yml": "a: 1", "roles/r/templates/a/b": "{{ a }}" } }, 0],
+    [role, { files: { "roles/r/defaults/main.yml": `a: "${mention}"` } }, 1],
+    [role, { files: { "roles/r/defaults/main.yml": "a: 1", "roles/r/templates/a/b": mention } }, 1],
+    [`gather_subset: min, ${tasks("x")}`, { inventory: `a ansible_connection=local v="${mention}"` }, 1],
+  ])("%s with %j: %i times", async (play, rest, count) => {
+    expect(await gatherings([play], rest)).toBe(count);
+  });
+});
+
+test("a second play has the facts of the first, where nothing has happened and it wants no more", async () => {
+  const play = (subset: string) =>
+    `gather_subset: "${subset}", tasks: [{debug: {msg: "{{ ansible_kernel }}"}}]`;
+  expect(await gatherings([play("!all, virtual"), play("!all"), play("!all,network,")])).toBe(2);
+});
+
+test("the environment of a play may need facts; the rest of it is in them", async () => {
+  const ran = await runText({
+    playbook: `- hosts: all
+  gather_subset: min
+  environment: {MINE: here, LATE: "{{ late | default(0) }}", MORE: "{{ ansible_env.MINE }} too", LEFT: "{{ omit }}"}
+  tasks:
+    - {set_fact: {late: 1}}
+    - {shell: 'echo "$MINE, $LATE, $MORE, \${LEFT-out}"', register: r}
+    - debug: {msg: "{{ r.stdout }}"}
+`,
+  });
+  expect([shown(ran), failures(ran)]).toEqual([["a: here, 1, here too, out"], []]);
 });

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import type { RunRequest } from "../../../src/provisioning/engine/api/run-request.ts";
+import { outcomeOfError } from "../../../src/provisioning/engine/task/outcome-of-error.ts";
 import {
   emptyOutcome,
   loopOutcome,
@@ -252,4 +253,68 @@ test("a pause asks once for all hosts, hides what is typed where it is told to, 
     /^answer 1; Paused for \d+\.\d\d? minutes; 0$/,
   );
   expect(JSON.stringify(asked)).toMatch(/^\[\["Code: ",.*true/);
+});
+
+describe("what a task does to the run", () => {
+  test.each([
+    ["name: a", false],
+    ["name: a, groups: web", false],
+    ["name: a, groups: web, x: 1", false],
+    ["name: a, x: 2", true],
+    ["name: a, groups: [web, db]", true],
+    ["name: b", true],
+  ])("add_host of {%s} is a change: %s", async (args, changed) => {
+    const said = await lastSaid([`add_host: {${args}}, register: r`, say("r.changed")], {
+      inventory: "[web]\na x=1\n",
+    });
+    expect(said).toBe(changed ? "True" : "False");
+  });
+
+  test.each([
+    [false, "True False"],
+    [true, "False True"],
+  ])("with delegate_facts %s the host and its delegate have the fact: %s", async (goes, have) => {
+    const tasks = [
+      `set_fact: {x: 1}, delegate_to: b, delegate_facts: ${goes}`,
+      say("(x is defined) ~ ' ' ~ (hostvars.b.x is defined)"),
+    ];
+    expect(await lastSaid(tasks, { inventory: "a\nb\n", request: { limit: ["a"] } })).toBe(have);
+  });
+
+  test.each([
+    ["prompt: Name", ["Name: ", false]],
+    ["prompt: Key, echo: false", ["Key: ", true]],
+    ["", ["Press Enter to go on: ", false]],
+  ])("a pause of {%s} asks once for all hosts", async (args, asked) => {
+    const questions: unknown[] = [];
+    const prompt = async (text: string, hidden: boolean) => `${questions.push([text, hidden])}st`;
+    const said = await lastSaid([`pause: {${args}}, register: r`, say("r.user_input")], {
+      inventory: "a\nb\n",
+      request: { prompt },
+    });
+    expect([said, questions]).toEqual(["1st", [asked]]);
+  });
+});
+
+test.each([
+  ...["auth-failed", "connection-failed", "connection-lost", "connection-refused", "connection-timeout"],
+  ...[
+    "connection-unresolved",
+    "host-key-changed",
+    "host-key-revoked",
+    "host-key-unknown",
+    "unsupported-shell",
+  ],
+  ...["host-timeout", "bad-argument"],
+] as const)("an error %s is the fault of the host or of the task, never of both", (code) => {
+  const isLost = code !== "host-timeout" && code !== "bad-argument";
+  const { failed, unreachable, result } = outcomeOfError(
+    new ProvisionError({ code, action: "a", state: "b" }),
+  );
+  expect([failed, unreachable, "failed" in result, result["unreachable"]]).toEqual([
+    !isLost,
+    isLost,
+    !isLost,
+    isLost || undefined,
+  ]);
 });

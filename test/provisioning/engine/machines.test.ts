@@ -1,8 +1,12 @@
 /** Which names share what is known of a machine (epoch, jobs, turns at a file). */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Clock } from "../../../src/base/clock.ts";
+import type { ActingUser } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { type Contact, Machines } from "../../../src/provisioning/engine/machine/machines.ts";
-import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
+import { ReconnectingSession } from "../../../src/provisioning/engine/machine/reconnecting-session.ts";
+import type { ShellExpansion } from "../../../src/provisioning/engine/machine/shell-expansion.ts";
+import { actualUser, baseFor, knownHome } from "../../../src/provisioning/engine/machine/user-identity.ts";
+import type { ConnectionPlan, Session } from "../../../src/provisioning/transport/session.ts";
 
 /** `ids`: what the machine behind each name says it is. */
 function machinesOf(ids: Readonly<Record<string, string>>) {
@@ -39,4 +43,61 @@ test("a name that leads to another machine after a reset leaves the state to the
   await machines.reset("a");
   expect(await stateOf("a")).not.toBe(former);
   expect(await stateOf("b")).toBe(former);
+});
+
+test("a session is opened once, and anew after a failure or its end; the shells that it left are ended first, once", async () => {
+  const done: string[] = [];
+  let [count, fails] = [0, "open"];
+  const step = async (what: string) => {
+    done.push(what);
+    if (what.startsWith(fails)) throw new Error(what);
+  };
+  const session = new ReconnectingSession(async () => {
+    const name = ++count;
+    await step(`open ${name}`);
+    return {
+      leftBehind: () => [`shell${name}`],
+      endShells: (left: unknown) => step(`end ${left}`),
+      close: () => step(`close ${name}`),
+      interrupt: () => done.push(`interrupt ${name}`),
+    } as unknown as Session;
+  });
+  await expect(session.get()).rejects.toThrow("open 1");
+  fails = "end";
+  const used = session.get();
+  expect([session.get() === used, session.isStill(used)]).toEqual([true, true]);
+  session.interrupt();
+  await session.close();
+  expect(session.isStill(used)).toBe(false);
+  await expect(session.get()).rejects.toThrow("end shell2");
+  fails = "nothing";
+  await session.get();
+  await session.close();
+  await session.get();
+  expect(done.join(", ")).toBe(
+    "open 1, open 2, interrupt 2, close 2, open 3, end shell2, close 3, open 4, end shell2, close 4, open 5, end shell4",
+  );
+});
+
+describe("who acts on a machine", () => {
+  const as = (user: string | undefined, flags?: string[]) =>
+    ({ key: "", env: { A: "1" }, become: user === undefined ? null : { user, flags } }) as ActingUser;
+  const base = { user: "ann", uid: 1000, home: "/home/ann", rootHome: "/root" } as Contact["base"];
+  const paths = {
+    uidOf: () => 33,
+    of: (_: unknown, path: string) => `asked ${path}`,
+  } as unknown as ShellExpansion;
+
+  test.each([
+    [as(undefined), undefined, "ann 1000 /home/ann", "/home/ann"],
+    [as("ann"), undefined, "ann 1000 /home/ann", "/home/ann"],
+    [as("ann", ["-i"]), "ann", "ann 33 asked ~", undefined],
+    [as("root"), "root", "root 0 asked ~", "/root"],
+    [as("www"), "www", "www 33 asked ~", undefined],
+  ])("for ann, %j becomes %s and is %s", (wanted, becomes, identity, home) => {
+    const actual = actualUser(wanted, "ann");
+    const seen = baseFor(actual, base, paths);
+    expect([actual.become?.user, actual.env]).toEqual([becomes, { A: "1" }]);
+    expect([`${seen.user} ${seen.uid} ${seen.home}`, knownHome(actual, base)]).toEqual([identity, home]);
+  });
 });

@@ -1,4 +1,10 @@
-import { expect, test } from "vitest";
+import { spawnSync } from "node:child_process";
+import { describe, expect, test } from "vitest";
+import {
+  type BulkItem,
+  bulkFrames,
+  type Delivery,
+} from "../../../src/provisioning/engine/machine/bulk-steps.ts";
 import {
   ChangedPaths,
   changesContentOnly,
@@ -87,4 +93,103 @@ test("what was only looked at through links must be no link, and the folders loo
     { of: "unit", name: "u" } as Question,
   ]);
   expect(changed.guarded()).toEqual({ folders: ["/a/b", "/c"], noLinks: ["/a/b/1"] });
+});
+
+describe("the frames of a bulk", () => {
+  const run = (...argv: string[]) =>
+    ({ do: "run", why: "", argv, touches: [] }) as Extract<Step, { do: "run" }>;
+  const item = (index: number, delivery: Delivery, ...steps: BulkItem["steps"]): BulkItem => ({
+    index,
+    delivery,
+    steps,
+    questions: [],
+    answers: [],
+    after: [],
+  });
+  const file = (path: string, text: string): Delivery => {
+    const bytes = Buffer.from(text);
+    const step = { do: "write", why: "", path, from: { bytes } } as Extract<Step, { do: "write" }>;
+    return { by: "file", kind: "one", content: { step, bytes, before: "nothing" } };
+  };
+  const runs = (path: string): Delivery => ({ by: "runs", steps: [run("rm", "--", path)] });
+  const framesOf = (items: readonly BulkItem[], folders: readonly string[] = []) =>
+    bulkFrames(
+      { items, guarded: { folders, noLinks: [] } },
+      { stepTimeoutMs: 7, withEnvironment: (script) => `ENV ${script}` },
+    );
+  const bulk = framesOf([
+    item(0, { by: "nothing" }),
+    item(1, { by: "others", path: "/d/before" }),
+    item(2, runs("/d/r")),
+    item(3, runs("/d/s")),
+    item(4, file("/d/a", "first")),
+    item(5, file("/d/b", "b")),
+    item(6, file("/d/a", "last")),
+    item(7, { by: "others", path: "/d/a" }),
+    item(8, { by: "itself" }, run("mv", "a", "b"), run("chmod", "1", "--", "b")),
+  ]);
+
+  test("are a guard, one for the programs, one for the files, and one for each other step", () => {
+    const anyEnd = [0, 1, 2, 126, 127];
+    expect(bulk.frames.map(({ kind, script }) => [kind, script.startsWith("ENV")])).toEqual([
+      ["ask", false],
+      ["ask", true],
+      ["ask", false],
+      ["step", true],
+      ["ask", true],
+    ]);
+    expect(bulk.frames.slice(0, 3).map(({ okCodes }) => okCodes)).toEqual([undefined, anyEnd, anyEnd]);
+    for (const frame of bulk.frames) expect(frame).toMatchObject({ onlyAfterSuccess: true, timeoutMs: 7 });
+    expect(framesOf([]).frames).toEqual([]);
+  });
+
+  const failed = (stdout = "") => ({ code: 1, stdout: Buffer.from(stdout) });
+  test.each<[number, object | undefined, string]>([
+    [0, {}, "012345678"],
+    [0, failed(), ""],
+    [0, { skipped: true }, ""],
+    [0, { timedOut: true }, ""],
+    [0, undefined, ""],
+    [1, failed("done 1\n"), "01345678"],
+    [1, { timedOut: true }, "0145678"],
+    [1, { skipped: true }, "0145678"],
+    [2, failed("done 0\n"), "01234678"],
+    [2, failed("done 1\n"), "012358"],
+    [2, undefined, "01238"],
+    [3, failed(), "01234567"],
+    [4, { skipped: true }, "01234567"],
+    [4, undefined, "01234567"],
+  ])("where frame %i ends %j, the items %j are done", (frame, end, done) => {
+    const well = {
+      code: 0,
+      stdout: Buffer.of(),
+      stderr: Buffer.of(),
+      elapsedMs: 0,
+      skipped: false,
+      timedOut: false,
+    };
+    const ends = bulk.frames.map((_, at) => (at === frame ? end && { ...well, ...end } : well));
+    expect(
+      bulk
+        .read(ends)
+        .map(({ index }) => index)
+        .sort()
+        .join(""),
+    ).toBe(done);
+  });
+
+  test("a single folder may have a second name, unless something is removed or linked", () => {
+    const passes = (program: string, folders: readonly string[]) => {
+      const [guard] = framesOf([item(0, { by: "itself" }, run(program, "--", "/a"))], folders).frames;
+      return spawnSync("sh", ["-c", guard?.script ?? "false"]).status === 0;
+    };
+    const linked = "/proc/self/fd";
+    expect(["chmod", "rm", "rmdir", "ln"].map((program) => passes(program, [linked]))).toEqual([
+      true,
+      false,
+      false,
+      false,
+    ]);
+    expect([passes("chmod", [linked, "/"]), passes("rm", ["/", "/not/there/yet"])]).toEqual([false, true]);
+  });
 });

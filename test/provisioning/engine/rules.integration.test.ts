@@ -376,3 +376,41 @@ describe("answers that were asked ahead are not believed", () => {
     expect(shown(ran).sort()).toEqual(["a: a", "b: a"]);
   });
 });
+
+test.each<[string, "first" | "later"]>([
+  ["assert: {that: true}", "first"],
+  ["fail: , ignore_errors: true", "first"],
+  ["set_fact: {a: 1}", "first"],
+  ["meta: noop", "first"],
+  ["meta: flush_handlers", "first"],
+  ["include_tasks: none.yml, when: false", "first"],
+  ["command: 'true', when: false", "first"],
+  ["command: 'true', when: r.changed", "first"],
+  ["command: 'true', when: item, loop: [false]", "first"],
+  ["command: 'true', tags: never", "first"],
+  ["command: 'true creates=/'", "first"],
+  ["stat: {path: /}, register: s, until: true", "first"],
+  ["stat: {path: '{{ r.stat.path }}'}", "first"],
+  ["stat: {path: '{{ item }}'}, loop: [/, /etc]", "first"],
+  ["set_fact: {'{{ \"a\" }}': 1}", "later"],
+  ["set_fact: '{{ {\"a\": 1} }}'", "later"],
+  ["meta: clear_facts", "later"],
+  ["group_by: {key: g}", "later"],
+  ["include_tasks: none.yml, loop: []", "later"],
+  ["include_tasks: none.yml, when: not r.changed, loop: []", "later"],
+  ["command: 'true'", "later"],
+  ["command: 'true', loop: [1]", "later"],
+  ["command: 'true', run_once: true", "later"],
+  ["command: 'true {{ r.changed }}'", "later"],
+])("what stands behind {%s} is asked with the %s task", async (between, when) => {
+  const tasks = [
+    "name: first, stat: {path: /}, register: r",
+    `name: later, ${between}`,
+    "name: later, stat: {path: /MARK}",
+  ];
+  // Before the first contact nothing is known of the host: the look begins with the second message.
+  const asked = await askedAt(
+    ["name: start, ping: ", "group_by: {key: start}", ...tasks].map((task) => `    - {${task}}\n`).join(""),
+  );
+  expect(asked).toEqual([when]);
+});

@@ -100,3 +100,36 @@ describe("a pattern", () => {
     );
   });
 });
+
+describe("what is wrong with a pattern", () => {
+  function told(pattern: string, lines: string, options: Parameters<typeof matchPattern>[2] = {}): string {
+    const small = new InventoryBuilder();
+    parseIni(lines, "hosts.ini", small);
+    try {
+      return matchPattern(pattern, small.build([]), options).join(" ");
+    } catch (error) {
+      if (error instanceof ProvisionError) return `${error.state}; ${error.why}; ${error.fix}`;
+      throw error;
+    }
+  }
+
+  test.each([
+    ["zzz", "", {}, 'the inventory holds no hosts; add [zzz] to the inventory, or write "all"'],
+    ["zzz", "a\nb", {}, "its hosts are a, b; add"],
+    ["zzz", "a\n[g]\nb\n[h]", {}, "its groups are g, h; add"],
+    ["zzz", "h[1:99]", {}, ", …; add"],
+    ["wbe", "[web]\na", { isOurs: true }, /; add \[wbe\] to the inventory$/],
+    ["zzz", "[web]\na", { isForGood: true }, /; add \[zzz\] to the inventory$/],
+    ["web[1]", "[web]\na", {}, /there is 1 host; .*; write "web\[-1\]" for the last/],
+    ["web[-3:-1]", "[web]\na", {}, "a slice counts from the first host"],
+    ["w[a:c]x", "[web]\na", {}, "ranges like [a:c] are for inventories"],
+    ["@/not/there", "a", {}, 'the file "/not/there" cannot'],
+  ])("%j of %j (%j) is told: %s", (pattern, lines, options, words) => {
+    expect(told(pattern, lines, options)).toMatch(words);
+  });
+
+  test("a slice includes its end, and a pattern looks at hosts though it matches a group", () => {
+    expect(told("g[0:1]", "[g]\na\nb\nc")).toBe("a b");
+    expect(told("g*", "g1\n[g]\na")).toBe("a g1");
+  });
+});

@@ -6,7 +6,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { catalogue } from "../../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
-import type { IncludeTasks, Play } from "../../../src/provisioning/playbook/model.ts";
+import type { IncludeTasks, Play, Task } from "../../../src/provisioning/playbook/model.ts";
 import type { SourceNode } from "../../../src/provisioning/source/node.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 
@@ -111,6 +111,10 @@ describe("a task", () => {
     ],
   ])("%s", (text, wanted) => {
     expect(taskOf(text, { "a.yml": says("a") })).toMatchObject(wanted);
+  });
+
+  test("is for its host, unless it is a local_action", () => {
+    for (const text of ["ping: ", "action: ping"]) expect(taskOf(text)).not.toHaveProperty("delegateTo");
   });
 
   test("may fail only where something catches it", () => {
@@ -266,4 +270,52 @@ describe("a role", () => {
     expect(plain(include.load("a.yml"))).toMatchObject([{ handlers: [{ block: [{ name: "h" }] }] }]);
     expect(() => include.load("bad.yml")).toThrow('"whn"');
   });
+});
+
+describe("beside an installed Ansible", () => {
+  const foreign = {
+    beside: (name: string) => (name === "mine" ? "library mine" : undefined),
+    find: (name: string) =>
+      /^(theirs|hosts|get_url|stat|ping|fetch)$/.test(name) ? `their ${name}` : undefined,
+    takes: (_module: string, names: readonly string[]) => names.join() === "newer",
+    miss: (name: string) => `missing ${name}`,
+  };
+  function loaded(text: string): string {
+    writeFileSync(join(root, "site.yml"), `- {hosts: all, tasks: [{${text}}]}`);
+    try {
+      const { plays } = loadPlaybook(join(root, "site.yml"), {
+        catalogue: { ...catalogue, foreign },
+        rolesPath: [],
+      });
+      const { module, standIn } = (plays[0] as Play).tasks[0] as Task;
+      return standIn === undefined ? module : `${module}, or ${standIn}`;
+    } catch (error) {
+      if (error instanceof ProvisionError) return `refused: ${error.state}`;
+      throw error;
+    }
+  }
+
+  test.each([
+    ["mine: ", "library mine"],
+    ["theirs: ", "their theirs"],
+    ["stat: {path: /a}", "stat"],
+    ["stat: {path: /a, get_md5: true}", "stat, or their stat"],
+    ["get_url: {url: 'ftp://h/a', dest: /a}", "get_url, or their get_url"],
+    ["get_url: {url: 'https://h/a', dest: 'file:a'}", "get_url"],
+    ["ping: {url: 'ftp://h/a'}, ignore_errors: true", "ping"],
+    ["stat: {path: /a, newer: 1}", "their stat"],
+    ["stat: {path: /a, newest: 1}, ignore_errors: true", "stat"],
+    ["fetch: {src: a, dest: b, newer: 1}", "fetch"],
+    ["qqqqqq: any text", "missing qqqqqq"],
+    ["action: qqqqqq", "missing qqqqqq"],
+    ["some.body.whn: ", "missing some.body.whn"],
+    ["some.body.cpoy: ", "missing some.body.cpoy"],
+    ["cpoy: , ignore_errors: true", "missing cpoy"],
+    ["qq-qqqq: ", 'refused: there is no module "qq-qqqq"'],
+    ["action: qq-qqqq", 'refused: there is no module "qq-qqqq"'],
+    ["hosts: a", 'refused: there is no module "hosts"'],
+    ["whn: a", 'refused: there is no keyword "whn"'],
+    ["set_fact: a= 1", "set_fact"],
+    ["add_host: name=a b", "add_host"],
+  ])("%s is %s", (text, module) => expect(loaded(text)).toBe(module));
 });
