@@ -77,3 +77,39 @@ describe("check mode", () => {
     ]);
   });
 });
+
+test.each([
+  ["never is changed", "skipped"],
+  ["never.changed or never is not changed and false", "skipped"],
+  ["never.changed or never.rc | default(0) != 0", "unsure"],
+  ["never.changed or not may.changed", "unsure"],
+  ["anew.changed", "skipped"],
+  ["not may.changed", "unsure"],
+])("in check mode a task that is left out by `when: %s` is %s", async (when, status) => {
+  const ran = await runText({
+    playbook: `- hosts: all
+  gather_facts: false
+  tasks:
+    - {command: "true", register: never, changed_when: false}
+    - {file: {path: /not/there, state: directory}, register: may}
+    - {file: {path: /not/there, state: directory}, register: anew}
+    - {debug: , register: anew}
+    - {name: last, debug: , when: "${when}"}
+`,
+    request: { check: true },
+  });
+  expect(outcomes(ran).at(-1)).toBe(`last a ${status}`);
+});
+
+test("check mode does not wait for what a change that it left out would bring about", async () => {
+  const ran = await runText({
+    playbook: `- hosts: all
+  gather_facts: false
+  tasks:
+    - file: {path: /not/there, state: directory}
+    - {name: wait, stat: {path: /not/there}, register: r, until: r.stat.exists, retries: 1, delay: 0}
+`,
+    request: { check: true },
+  });
+  expect(outcomes(ran).at(-1)).toBe("wait a unsure");
+});

@@ -318,3 +318,45 @@ test.each([
     isLost || undefined,
   ]);
 });
+
+describe("how a task's end is told", () => {
+  const ends = async (...call: Parameters<typeof run>) =>
+    (await run(...call)).events.flatMap((event) => (event.type === "task-host" ? [event] : []));
+
+  test.each([
+    ["true", true],
+    ["'{{ nobody_knows }}'", true],
+    ["false", false],
+  ])("with no_log: %s nothing of a failed item shows: %s", async (noLog, isHidden) => {
+    const told = await ends([`fail: {msg: secret}, loop: [secret], no_log: ${noLog}`]);
+    expect(JSON.stringify(told).includes("secret")).toBe(!isHidden);
+    expect(told.at(-1)).toMatchObject({ status: "failed", result: { failed: true } });
+  });
+
+  test.each([
+    ["'{{ item }}', loop: [true, true]", "ignored"],
+    ["'{{ item }}', loop: [true, false]", "failed"],
+    ["'{{ item }}', loop: [true, false], when: item", "ignored"],
+    ["'{{ nobody_knows }}'", "ignored"],
+  ])("a failure with ignore_errors: %s is %s", async (rest, status) => {
+    expect((await ends([`fail: , ignore_errors: ${rest}`])).at(-1)?.status).toBe(status);
+  });
+
+  test("between attempts it says which one it was, and how long it waits", async () => {
+    const { events } = await run(["assert: {that: true}, until: false, retries: 2, delay: 0.001"]);
+    expect(events.flatMap((event) => (event.type === "task-progress" ? [event.what] : []))).toEqual([
+      "attempt 1 of 3 was not enough, waiting 0.001 s",
+      "attempt 2 of 3 was not enough, waiting 0.001 s",
+    ]);
+  });
+
+  test.each([
+    [50, 2],
+    [49, 0],
+  ])("max_fail_percentage %i lets %i of four go on where two have failed", async (limit, left) => {
+    const tasks = ["fail: , when: inventory_hostname < 'c'", say("1")];
+    expect(
+      shown(await run(tasks, { inventory: "a\nb\nc\nd\n" }, `max_fail_percentage: ${limit}`)),
+    ).toHaveLength(left);
+  });
+});

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import { inNewFolders, outcomes, type PlaybookText, runText, shown } from "../../support/run-playbook.ts";
 
 let dir = "";
@@ -147,4 +148,21 @@ describe("hosts out of reach", () => {
     expect(ran.summary.exitCode).toBe(130);
     expect(outcomes(ran).some((line) => line.startsWith("u"))).toBe(false);
   });
+});
+
+test("meta: reset_connection opens the connection anew, and only then", async () => {
+  const opened: string[] = [];
+  let at = "";
+  await runText({
+    playbook:
+      "- {hosts: all, gather_facts: false, tasks: [{ping: }, {ping: }, {meta: reset_connection}, {name: after, ping: }]}",
+    onEvent: (event) => {
+      if (event.type === "task-start") at = event.task;
+    },
+    openSession: (plan, signal) => {
+      opened.push(at);
+      return openSession(plan, signal);
+    },
+  });
+  expect(opened.slice(1)).toEqual(["after"]);
 });

@@ -4,6 +4,7 @@ import { dirname, join, relative } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { ansibleVersion, findModule } from "../../../src/provisioning/foreign/find-module.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { groupIn } from "../../../src/provisioning/foreign/routing.ts";
 
 const root = mkdtempSync(join(tmpdir(), "provision-modules-"));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -97,4 +98,17 @@ test("one that was taken out says what is there instead", () => {
 test("the version is the installed Ansible's, if one is", () => {
   expect(ansibleVersion(places)).toBe("2.17.1");
   expect(ansibleVersion({ ...places, ansible: undefined })).toBe("2.14.0");
+});
+
+test("a group of module_defaults has its modules, and the groups that it takes in", () => {
+  const file = join(root, "runtime.yml");
+  expect(groupIn(file, "g")).toBeUndefined();
+  writeFileSync(
+    file,
+    "action_groups:\n  g:\n  - a\n  - metadata: {extend_group: [h]}\n  - {other: 1}\n  - b\nrest: [\n",
+  );
+  expect([groupIn(file, "g"), groupIn(file, "h")]).toEqual([
+    { modules: ["a", "b"], groups: ["h"] },
+    undefined,
+  ]);
 });

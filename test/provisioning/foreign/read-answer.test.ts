@@ -56,3 +56,15 @@ test("warnings are texts, also those of Ansible 2.19, and an rc of null is no fa
     deprecations: [{ msg: "careful" }],
   });
 });
+
+test.each([
+  ['{"msg": "m"}', 1, true],
+  ['{"msg": "m"}', 0, false],
+  ["{}", 1, false],
+  ['{"msg": "m", "rc": 0}', 1, false],
+  ['{"rc": 1}', 0, true],
+  ['{"rc": 1, "failed": "no"}', 1, false],
+  ["no answer", 0, true],
+])("%s with the exit code %i has failed: %s", (stdout, code, failed) => {
+  expect(read(stdout, code)).toMatchObject({ failed, changed: false });
+});

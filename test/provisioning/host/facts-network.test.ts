@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { networkFacts } from "../../../src/provisioning/host/facts-network.ts";
 
-const facts = (ip: string) =>
+const facts = (ip: string, files: Readonly<Record<string, string>> = {}) =>
   networkFacts({
-    file: () => "",
+    file: (path) => files[path] ?? "",
     paths: () => [],
     section: (name) => (name === "ip" ? ip : ""),
     sections: () => [],
@@ -22,4 +22,34 @@ test("an interface's first address is its own, the others are its further ones",
     ipv6: [{ address: "fe80::1", prefix: "64", scope: "link" }],
   });
   expect(all_ipv4_addresses).toEqual(["10.0.0.5", "10.0.0.6"]);
+});
+
+test("the default route is the one to everywhere with the lowest metric, and IPv6 shows its global address", () => {
+  const four = (name: string, to: string, mask: string, metric: number) =>
+    `${name} ${to} 0100000A 3 0 0 ${metric} ${mask}\n`;
+  const [zero, hop] = ["0".repeat(32), "20010000000000010000000000000001"];
+  const six = (name: string, metric: string, to = `${zero} 00`, via = hop) =>
+    `${to} ${zero} 00 ${via} ${metric} 1 0 3 ${name}\n`;
+  const files: Record<string, string> = {
+    "/proc/net/route": [
+      "Iface\n",
+      four("half", "00000000", "00000080", 0),
+      four("slow", "00000000", "00000000", 100),
+      four("best", "00000000", "00000000", 20),
+      four("worst", "00000000", "00000000", 300),
+    ].join(""),
+    "/proc/net/ipv6_route": [
+      six("lo", "00"),
+      six("half", "00", `${zero} 01`),
+      six("direct", "00", undefined, zero),
+      six("slow", "10"),
+      six("best", "0f"),
+      six("worst", "ff"),
+    ].join(""),
+  };
+  const ip = "2: best    inet6 fe80::1/64 scope link\n2: best    inet6 2001::5/64 scope global\n";
+  expect(facts(ip, files)).toMatchObject({
+    default_ipv4: { interface: "best", gateway: "10.0.0.1" },
+    default_ipv6: { interface: "best", gateway: "2001:0:0:1::1", address: "2001::5" },
+  });
 });

@@ -233,3 +233,19 @@ describe("broken output", () => {
     );
   });
 });
+
+test("a unit is unread where systemd says so, or knows nothing of its file", () => {
+  const block = (name: string, state: string, needs: string) =>
+    `Id=${name}.service\nLoadState=${state}\nNeedDaemonReload=${needs}\n`;
+  const systemd = [
+    block("a", "loaded", "yes"),
+    block("b", "loaded", "no"),
+    block("c", "not-found", "no"),
+    block("d", "not-found", "no"),
+  ];
+  const units = values(
+    { systemd: systemd.join("\n"), files: "b\nc\n" },
+    [..."abcd"].map((name) => ({ of: "unit" as const, name })),
+  );
+  expect(units.map(({ isUnread }) => isUnread)).toEqual([true, undefined, true, undefined]);
+});

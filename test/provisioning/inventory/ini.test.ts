@@ -141,3 +141,25 @@ test.each([
   expect(hosts.get("h")?.vars.get("ansible_port")).toMatchObject({ node: { value: 22 } });
   expect(warned).toHaveLength(warnings);
 });
+
+test("a deeper group counts after a higher one, whatever their names; the usual priority is 1", () => {
+  const inventory = read(
+    "[a]\nx\n[b]\nx\n[c]\nx\n[y:children]\na\n[z:children]\ny\na\n[b:vars]\nansible_group_priority=1\n[z:vars]\nansible_group_priority=0\n",
+  );
+  const host = inventory.hosts.get("x");
+  const order =
+    host && groupsOfHost(inventory, host).map(({ name, depth, priority }) => `${name} ${depth} ${priority}`);
+  expect(order).toEqual(["all 0 1", "z 1 0", "b 1 1", "c 1 1", "y 2 1", "a 3 1"]);
+});
+
+test("a value is what stands behind the first =, up to a comment", () => {
+  const inventory = read("[g]\nx k=a=b l=c#d\n[g:vars]\nm =  e=f");
+  const values = [inventory.hosts.get("x"), inventory.groups.get("g")].flatMap((each) => [
+    ...(each?.vars ?? []),
+  ]);
+  expect(values).toMatchObject([
+    ["k", { node: { value: "a=b" } }],
+    ["l", { node: { value: "c" } }],
+    ["m", { node: { value: "e=f", span: { line: 4, column: 6, length: 3 } } }],
+  ]);
+});

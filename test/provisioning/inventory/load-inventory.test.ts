@@ -195,3 +195,49 @@ describe("vars files", () => {
     expect([...readVarsFile(join(folder, "c")).vars.keys()]).toEqual(["x"]);
   });
 });
+
+test.each([
+  ["h.ini", "[web child]", "write [web:children]"],
+  ["h.ini", "[web", "write [web]"],
+  ["h.ini", "a x: 1", "write x=1"],
+  ["h.ini", "a b", "one host a line; variables are name=value"],
+  ["h.ini", "a =1", "write key=value without blanks around ="],
+  ["h.ini", "x=1", "[all:vars] above it"],
+  ["h.ini", "[g]\nx=1", "[g:vars] above it"],
+  ["h.yml", "- hosts: all", "a playbook stands behind the inventory: provision INVENTORY h.yml"],
+  ["h.yml", "text", "begin with all:"],
+  ["h.yml", "all: {hsots: }", 'write "hosts:"'],
+  ["h.yml", "all: {web1: }", 'if it is a host: indent it below "hosts:"'],
+  ["h.yml", "all: {hosts: [a]}", 'write "name:" instead of "- name"'],
+  ["h.yml", "all: {vars: [a]}", undefined],
+  ["h.yml", "all: {vars: a}", undefined],
+  ["h.yml", "all: {hosts: 1}", undefined],
+])("%s with %j is told to %s", async (name, text, fix) => {
+  await expect(loadInventory([name], { cwd: filesIn({ [name]: text }) })).rejects.toMatchObject({ fix });
+});
+
+test.each([
+  ["a = 1", 'write "a: 1"'],
+  ["- a: 1", 'write "name: value" instead of "- name: value"'],
+  ["text", 'write "name: value", a line each'],
+])("a vars file with %j is told to %s", (text, fix) => {
+  expect(() => readVarsFile(join(filesIn({ text }), "text"))).toThrow(expect.objectContaining({ fix }));
+});
+
+test.each([
+  ["h.yml", "all: {hosts: a}", "all: ungrouped; ungrouped: a"],
+  ["h.yml", "plugin: {hosts: {a: }}\nother:", "all: ungrouped plugin other; ungrouped: ; plugin: a; other: "],
+  ["h.ini", "; said\n# said\na\nb\n[g]\nb\n[p:children]\ng", "all: ungrouped p; ungrouped: a; g: b; p: g"],
+])("%s with %j has the groups %s", async (name, text, members) => {
+  const { groups } = await loadInventory([name], { cwd: filesIn({ [name]: text }) });
+  const shown = ({
+    name,
+    children,
+    hosts,
+  }: {
+    name: string;
+    children: readonly string[];
+    hosts: readonly string[];
+  }) => `${name}: ${(name === "all" ? children : [...children, ...hosts]).join(" ")}`;
+  expect([...groups.values()].map(shown).join("; ")).toBe(members);
+});

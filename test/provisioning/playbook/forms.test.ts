@@ -319,3 +319,54 @@ describe("beside an installed Ansible", () => {
     ["add_host: name=a b", "add_host"],
   ])("%s is %s", (text, module) => expect(loaded(text)).toBe(module));
 });
+
+describe("a module that a template names", () => {
+  const includeOf = (text: string) => playOf(`tasks: [{${text}}]`).tasks[0] as IncludeTasks;
+
+  test.each([
+    ['action: "{{ m }} path=/a"', false],
+    ['action: {module: "{{ m }}", path: /a}', false],
+    ['action: "{{ m }} path=/a", loop: [1]', false],
+    ['action: "{{ item }} path=/a", loop: [1]', true],
+    ['action: "{{ m }} path=/a", with_items: [1], loop_control: {loop_var: m}', true],
+  ])("in %s is read at its turn; a loop goes around that: %s", (text, isAround) => {
+    const include = includeOf(`${text}, register: r`);
+    const [task] = include.load("stat") as Task[];
+    expect([include.isAction, include.loop !== undefined]).toEqual([true, isAround]);
+    expect(plain(task)).toMatchObject({ module: "stat", args: { map: { path: "/a" } }, register: "r" });
+    expect(task?.loop !== undefined).toBe(text.includes("[1]") && !isAround);
+  });
+
+  test("is no template itself, and what is wrong with it is told", () => {
+    expect(() => includeOf('action: "{{ m }}"').load("{{x")).toThrow('no module "x"');
+  });
+});
+
+describe("the name of an import", () => {
+  const files = {
+    "a.yml": says("a"),
+    "b.yml": says("b"),
+    "roles/r/tasks/main.yml": '[{import_tasks: "{{ f }}.yml"}]',
+  };
+
+  test.each([
+    ['vars: {g: b, f: a}, tasks: [{import_tasks: "{{ f }}.yml"}]', "a"],
+    ['vars: {f: a}, tasks: [{import_tasks: "{{ f }}.yml", vars: {f: b}}]', "b"],
+    ['tasks: [{import_tasks: "{{ playbook_dir }}/a.yml"}]', "a"],
+  ])("in %s is %s", (keywords, name) => {
+    expect(plain(playOf(keywords, files).tasks)).toMatchObject([{ block: [{ name }] }]);
+  });
+
+  test("in a role is worked out anew for each use of the role", () => {
+    const { roles } = playOf("roles: [{role: r, f: a}, {role: r, f: b}]", files);
+    expect(plain(roles.map(({ role }) => role.tasks))).toMatchObject([
+      [{ block: [{ name: "a" }] }],
+      [{ block: [{ name: "b" }] }],
+    ]);
+  });
+
+  test.each([
+    ['import_tasks: "{{ nobody }}"', 'write "include_tasks" instead of "import_tasks"'],
+    ['import_role: {name: "{{ nobody }}"}', 'write "include_role" instead of "import_role"'],
+  ])("in %s is not known yet", (task, fix) => expect(refusalOf(`tasks: [{${task}}]`)).toContain(fix));
+});

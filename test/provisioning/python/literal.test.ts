@@ -2,6 +2,8 @@
 import { expect, test } from "vitest";
 import type { JsonValue } from "../../../src/base/json.ts";
 import { pythonValue } from "../../../src/provisioning/python/literal.ts";
+import { pythonJson, pythonRepr, pythonStr } from "../../../src/provisioning/python/print.ts";
+import { reprData, reprFloat } from "../../../src/provisioning/python/repr.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 
 test.each<[string, JsonValue]>([
@@ -61,3 +63,29 @@ test.each<[string, JsonValue]>([
 ])("%j is %j", (text, value) => {
   expect(toPlain(pythonValue(text, { file: "hosts", line: 1, column: 1 }))).toEqual(value);
 });
+
+const nodeOf = (text: string) => pythonValue(text, { file: "", line: 1, column: 1 });
+
+test.each([
+  "[1, -1, 1.0, 0.0, -0.0, 0.0001, 1e-05, 1000000000000000.0, 1e+16, 1.5e+100, -9007199254740993]",
+  "{'a': (), 1: (1,), 2: (None, True, False), 'b': {}}",
+  String.raw`["it's", 'a"b', 'a\'"b', '\t\n\r\\', '\x00\xad\u0600\u2028\U000e0001 é']`,
+])("repr() gives %s back", (text) => {
+  expect([pythonRepr(nodeOf(text)), pythonStr(nodeOf(text))]).toEqual([text, text]);
+});
+
+test("str() leaves text alone, and plain data has a repr() too", () => {
+  expect(["'a'", "1.0", "None"].map((text) => pythonStr(nodeOf(text)))).toEqual(["a", "1.0", "None"]);
+  expect(reprData({ a: [null, true, false, 1, "b"] })).toBe("{'a': [None, True, False, 1, 'b']}");
+  expect([Number.NaN, 1 / 0, -1 / 0].map(reprFloat)).toEqual(["nan", "inf", "-inf"]);
+});
+
+test.each([
+  ["{10: [], 9: {}}", '{\n    "9": {},\n    "10": []\n}'],
+  [
+    "{'10': 1.0, '9': 1, '1': [0.5, None]}",
+    '{\n    "1": [\n        0.5,\n        null\n    ],\n    "10": 1.0,\n    "9": 1\n}',
+  ],
+  [String.raw`{'\U00010000': 1, '\uffff': 2}`, '{\n    "\uffff": 2,\n    "\u{10000}": 1\n}'],
+  ["[1e999, -1e999]", "[\n    Infinity,\n    -Infinity\n]"],
+])("json.dumps() sorts and indents %s", (text, json) => expect(pythonJson(nodeOf(text))).toBe(json));

@@ -160,3 +160,19 @@ test("1,000 mutated files are an inventory or an error with its place, never any
   );
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(300_000_000);
 });
+
+test.each<[string, object]>([
+  ["!!bool 'yes'", { value: true }],
+  ["!!float '1'", { value: 1, float: true }],
+  ["1:30.5", { value: 90.5, float: true }],
+  ["-.inf", { value: Number.NEGATIVE_INFINITY, float: true }],
+  [".nan", { value: Number.NaN, float: true }],
+  ["2026-01-02", { value: "2026-01-02", time: true }],
+  ["!!timestamp '2026-01-02'", { time: true }],
+  ["9", { value: 9 }],
+  ["FALSE", { value: false }],
+])("the scalar %s is %j", (text, node) => expect(parseYaml(text, "x.yml")).toMatchObject(node));
+
+test.each(["!!bool '1'", "!!int 'yes'", "!!float 'x'"])("%s is not what its tag says", (text) => {
+  expect(() => parseYaml(text, "x.yml")).toThrow(ProvisionError);
+});

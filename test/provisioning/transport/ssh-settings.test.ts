@@ -163,3 +163,11 @@ test.each([
   onTestFinished(() => void vi.unstubAllEnvs());
   expect((await settingsOf(config)).environment).toEqual(environment);
 });
+
+test.each<[string, Partial<SshSettings>]>([
+  ["ConnectTimeout 1w1d1H1m1s", { connectTimeoutMs: 694_861_000 }],
+  [
+    "ConnectTimeout none\nPort 65535\nConnectionAttempts 0",
+    { connectTimeoutMs: 10_000, port: 65_535, connectAttempts: 1 },
+  ],
+])("%j means %j", async (config, settings) => expect(await settingsOf(config)).toMatchObject(settings));

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import type { ProbeTarget } from "../../../src/scheduler/http/probe.ts";
 import { Prober } from "../../../src/scheduler/marathon/health/prober.ts";
@@ -193,4 +193,74 @@ test("who has no files left to look with ends nobody for it", async () => {
   world.serves = () => false;
   await world.pass(2_000);
   expect(world.killed()).toHaveLength(1);
+});
+
+test.each<[JsonObject, object, number]>([
+  [{}, { protocol: "HTTP", path: "/", timeoutMs: 20_000 }, 1_000],
+  [
+    { protocol: "HTTPS", path: "/up", timeoutSeconds: 3, delaySeconds: 0 },
+    { protocol: "HTTPS", path: "/up", timeoutMs: 3_000 },
+    turnMs,
+  ],
+])("the check %j asks %j, first after %i ms", async (check, target, atMs) => {
+  const world = new Watched();
+  launch(world, withCheck(check));
+  await world.pass(1_000);
+  expect(world.looks[0]).toMatchObject({ atMs, target });
+});
+
+test("a TCP check is one, and what the agent runs is not run here too", async () => {
+  const world = new Watched();
+  launch(world, {
+    id: "a",
+    cmd: "x",
+    healthChecks: [{ protocol: "MESOS_HTTP", path: "/" }, { protocol: "TCP" }],
+  });
+  await world.pass(2_000);
+  expect(new Set(world.looks.map(({ target }) => target.protocol))).toEqual(new Set(["TCP"]));
+});
+
+test.each([
+  [199, true, undefined],
+  [199, false, "answered 199"],
+  [500, true, "answered 500"],
+  [false, true, "connection refused"],
+])("the answer %s with ignoreHttp1xx %s is a failure by: %s", async (answer, ignoreHttp1xx, cause) => {
+  const world = new Watched();
+  world.serves = () => answer;
+  launch(world, withCheck({ ignoreHttp1xx }));
+  const send = vi.spyOn(world, "send");
+  await world.pass(1_000);
+  expect(send.mock.calls.map(([event]) => event)).toMatchObject(
+    cause ? [{ result: { alive: false, cause } }] : [],
+  );
+});
+
+test.each([true, false])(
+  "readiness is asked at its own port until it is there; its answer is kept: %s",
+  async (preserveLastResponse) => {
+    const world = new Watched();
+    world.serves = () => true;
+    const readinessChecks = [{ portName: "b", path: "/ready", timeoutSeconds: 2, preserveLastResponse }];
+    launch(world, { id: "a", cmd: "x", portDefinitions: [{ name: "a" }, { name: "b" }], readinessChecks });
+    const send = vi.spyOn(world, "send");
+    await world.pass(60_000);
+    const port = world.instances("/a")[0]?.hostPorts[1];
+    expect(world.looks).toMatchObject([
+      { atMs: turnMs, target: { port, path: "/ready", timeoutMs: 2_000, keepsBody: preserveLastResponse } },
+    ]);
+    const lastResponse = preserveLastResponse ? { status: 200, body: "", contentType: "" } : undefined;
+    expect(send.mock.calls[0]).toMatchObject([{ result: { ready: true, lastResponse } }]);
+  },
+);
+
+test("one app has at most 256 looks under way, and no instance two", async () => {
+  const world = new Watched();
+  world.serves = () => undefined;
+  launch(world, { ...withCheck(), instances: 300, cpus: 0.001, mem: 1 });
+  world.offer({ a4: {} });
+  world.runAll("/a");
+  launch(world, { ...withCheck(), id: "b" });
+  await world.pass(5_000);
+  expect(world.looks).toHaveLength(257);
 });

@@ -2,7 +2,9 @@ import { once } from "node:events";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { giveUp } from "../../../src/base/give-up.ts";
+import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { createServer, type HttpServer } from "../../../src/scheduler/http/http-server.ts";
+import { openRecordStream } from "../../../src/scheduler/http/open-stream.ts";
 import type { HostPort } from "../../../src/scheduler/http/origin.ts";
 import { type RecordWriter, recordStreamResponse } from "../../../src/scheduler/http/record-stream.ts";
 import {
@@ -19,6 +21,8 @@ import { listHeader } from "../../../src/scheduler/mesos/protocol/agent-link.ts"
 import type { SchedulerCall } from "../../../src/scheduler/mesos/protocol/scheduler-call.ts";
 
 vi.mock("../../../src/base/give-up.ts");
+vi.mock("../../../src/scheduler/http/open-stream.ts", { spy: true });
+vi.mock("../../../src/scheduler/http/http-client.ts", { spy: true });
 
 interface FakeMaster {
   readonly at: HostPort;
@@ -357,4 +361,91 @@ test("a Marathon whose principal the master will never take ends", async () => {
   master.answer = () => textResponse(400, "Changing framework's principal is not allowed");
   startDriver(detectorOf(master.at));
   expect(await ended).toMatchObject({ code: "bad-flag" });
+});
+
+describe("by a clock in the test's hand", () => {
+  const at = { host: "m", port: 1 };
+  const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+  const open = vi.mocked(openRecordStream);
+  /** The master takes the next subscription; its calls are never answered. */
+  function subscribes(subscribed: object = {}): void {
+    open.mockImplementationOnce(async ({ onRecord }) => {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      onRecord(
+        Buffer.from(
+          JSON.stringify({ type: "SUBSCRIBED", subscribed: { framework_id: { value: "f" }, ...subscribed } }),
+        ),
+      );
+      return { headers: {}, done: promise, close: resolve } as Awaited<ReturnType<typeof openRecordStream>>;
+    });
+  }
+  let dialledAt: number[] = [];
+  beforeEach(() => {
+    vi.useFakeTimers({ now: 0 });
+    dialledAt = [];
+    open.mockImplementation(() => Promise.reject(new Error(`try ${dialledAt.push(Date.now())}`)));
+    vi.mocked(requestBytes).mockReturnValue(new Promise(() => undefined));
+    return () => {
+      vi.useRealTimers();
+      open.mockReset();
+      vi.mocked(requestBytes).mockReset();
+    };
+  });
+
+  test("the pauses between tries double up to 2 s, and begin anew after a subscription that lasted", async () => {
+    const driver = startDriver(detectorOf(at));
+    await pass(5_100);
+    expect([dialledAt.splice(0), driver.master]).toEqual([
+      [0, 100, 300, 700, 1_500, 3_100, 5_100],
+      undefined,
+    ]);
+    subscribes({ heartbeat_interval_seconds: 1 });
+    await pass(2_000);
+    expect(driver.master).toEqual(at);
+    // Silent for more than three beats at the look of the fourth second.
+    await pass(4_300);
+    expect(dialledAt.splice(0)).toEqual([11_200, 11_400]);
+    driver.stop();
+    await pass(10_000);
+    expect([dialledAt, vi.getTimerCount()]).toEqual([[], 0]);
+  });
+
+  test("a master that names no heartbeat may be silent for 45 s", async () => {
+    subscribes();
+    startDriver(detectorOf(at));
+    await pass(45_999);
+    expect(said).toEqual(["subscribed at 1"]);
+    await pass(1);
+    expect(said.at(-1)).toBe("disconnected");
+  });
+
+  test.each([
+    [{ host: "m", port: 1 }, true],
+    [undefined, true],
+    [{ host: "m", port: 2 }, false],
+    [{ host: "n", port: 1 }, false],
+  ])("on news of the leader %j it stays: %s", async (leader, stays) => {
+    subscribes();
+    const detector = detectorOf(at);
+    const driver = startDriver(detector);
+    await pass(0);
+    detector.change(leader as HostPort);
+    await pass(0);
+    expect(driver.master !== undefined).toBe(stays);
+  });
+
+  test("a leader that becomes known is dialled at once, and left when 100,000 calls wait for it", async () => {
+    subscribes();
+    const detector = detectorOf(undefined);
+    const driver = startDriver(detector);
+    await pass(500);
+    detector.change(at);
+    await pass(0);
+    for (const count of [100_000, 1]) {
+      expect(driver.master).toEqual(at);
+      driver.send(Array(count).fill({ type: "REVIVE" }));
+      await pass(0);
+    }
+    expect(driver.master).toBeUndefined();
+  });
 });
