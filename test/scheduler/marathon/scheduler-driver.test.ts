@@ -368,7 +368,7 @@ describe("by a clock in the test's hand", () => {
   const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
   const open = vi.mocked(openRecordStream);
   /** The master takes the next subscription; its calls are never answered. */
-  function subscribes(subscribed: object = {}): void {
+  function takeNext(subscribed: object = {}): void {
     open.mockImplementationOnce(async ({ onRecord }) => {
       const { promise, resolve } = Promise.withResolvers<void>();
       onRecord(
@@ -399,7 +399,7 @@ describe("by a clock in the test's hand", () => {
       [0, 100, 300, 700, 1_500, 3_100, 5_100],
       undefined,
     ]);
-    subscribes({ heartbeat_interval_seconds: 1 });
+    takeNext({ heartbeat_interval_seconds: 1 });
     await pass(2_000);
     expect(driver.master).toEqual(at);
     // Silent for more than three beats at the look of the fourth second.
@@ -411,7 +411,7 @@ describe("by a clock in the test's hand", () => {
   });
 
   test("a master that names no heartbeat may be silent for 45 s", async () => {
-    subscribes();
+    takeNext();
     startDriver(detectorOf(at));
     await pass(45_999);
     expect(said).toEqual(["subscribed at 1"]);
@@ -425,7 +425,7 @@ describe("by a clock in the test's hand", () => {
     [{ host: "m", port: 2 }, false],
     [{ host: "n", port: 1 }, false],
   ])("on news of the leader %j it stays: %s", async (leader, stays) => {
-    subscribes();
+    takeNext();
     const detector = detectorOf(at);
     const driver = startDriver(detector);
     await pass(0);
@@ -435,7 +435,7 @@ describe("by a clock in the test's hand", () => {
   });
 
   test("a leader that becomes known is dialled at once, and left when 100,000 calls wait for it", async () => {
-    subscribes();
+    takeNext();
     const detector = detectorOf(undefined);
     const driver = startDriver(detector);
     await pass(500);
