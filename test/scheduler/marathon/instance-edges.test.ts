@@ -126,7 +126,7 @@ describe("an instance that is to end", () => {
     const all = conditions.map((condition, at) => ({ ...one, id: `i${at}`, condition, stagedAt: at }));
     const order = (killSelection: "OLDEST_FIRST" | "YOUNGEST_FIRST") => {
       const app = world.state.apps.get("/a");
-      return chooseVictims(world.state, app && { ...app, killSelection }, all, 3)
+      return chooseVictims(world, app && { ...app, killSelection }, all, 3)
         .map(({ id }) => id)
         .join(" ");
     };

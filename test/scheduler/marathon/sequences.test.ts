@@ -1,6 +1,5 @@
 /** Deployments one after the other: at random, and those in which chance has found something. */
 import { describe, expect, test } from "vitest";
-import { courseTimeoutMs, seedsOf } from "../../simulation/seeds.ts";
 import { courseOf, type Move, Team } from "./support/team.ts";
 
 function teamAfter(...course: readonly Move[]): Team {
@@ -9,10 +8,13 @@ function teamAfter(...course: readonly Move[]): Team {
   return team;
 }
 
-test.each(seedsOf(12, 400))(
-  "whatever a team deploys, what it was promised holds (seed %i)",
-  { timeout: courseTimeoutMs },
-  (seed) => expect(teamAfter(...courseOf(seed)).finish()).toEqual([]),
+const seeds = Array.from(
+  { length: process.env["PROVISION_TEST_LONG"] === undefined ? 12 : 400 },
+  (_, at) => at + 1,
+);
+
+test.each(seeds)("whatever a team deploys, what it was promised holds (seed %i)", (seed) =>
+  expect(teamAfter(...courseOf(seed)).finish()).toEqual([]),
 );
 
 const seconds = 70;
@@ -28,6 +30,12 @@ describe("an app whose turn never came keeps its instances", () => {
       const team = teamAfter({ does: "file", db: { cmd: "deaf", onFailure }, web: { instances }, seconds });
       expect([ids(team), shown(team)]).toEqual([ids(teamAfter()), ["serve", "/a", 2]]);
     }
+  });
+
+  test("and no deployment waits for it then", () => {
+    const db = { cmd: "deaf", onFailure: "hold" };
+    const team = teamAfter({ does: "file", db, web: { instances: 0, check: "HTTP wrong" }, seconds });
+    expect([ids(team), team.world.deployments()]).toEqual([ids(teamAfter()), 0]);
   });
 
   test.each(["file", "cancel"] as const)("when %s takes the deployment's place", (does) => {

@@ -228,3 +228,19 @@ test("the list tells of an app whose deployment was stopped", () => {
   world.run({ kind: "revertDeployment", id, cancelOnly: true });
   expect(listed(world, "/www")).toEqual({ waitsFor: [expect.stringContaining("of an older version")] });
 });
+
+test.each<JsonObject>([{ constraints: [["hostname", "UNIQUE"]] }, { killSelection: "OLDEST_FIRST" }])(
+  "a hold ends the instances that have not proven themselves, and not those that serve: %j",
+  (more) => {
+    const world = new World();
+    const two = { a1: {}, a2: {} };
+    world.up({ ...app, ...more, ...failing("hold") }, two);
+    const before = ids(world);
+    world.update("/www", { cmd: "bad" });
+    world.wait(58_000);
+    world.offer(two);
+    world.runAll("/www");
+    world.wait(2_000);
+    expect([remedies(world), ids(world)]).toEqual([["hold"], before]);
+  },
+);

@@ -54,6 +54,8 @@ export interface WantedApp {
   readonly configVersion?: Version | undefined;
   /** The request says what the app is to be, and not only how many. */
   readonly isDescribed?: boolean;
+  /** It is so already: the definition is stored, and no deployment waits for it. */
+  readonly isAtRest?: boolean;
 }
 
 export interface DeploymentRef {
@@ -92,7 +94,10 @@ export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
     throw invalidObject([violation("/", "Dependency graph has cyclic dependencies.")]);
   }
   const isAlone = change.apps.size === 1 && change.reverts === undefined;
-  const toDo = changes.filter((one) => !(isAlone && staysOff(draft.state, one, draft.monotonic)));
+  const toDo = changes.filter(
+    (one) =>
+      change.apps.get(one.id)?.isAtRest !== true && !(isAlone && staysOff(draft.state, one, draft.monotonic)),
+  );
   const deployment = { ...newDeployment(draft, change, toDo, { version, waiting }), ...removed };
   draft.tell("deployment_info", {
     ...deploymentInfoJson(draft.state, deployment),

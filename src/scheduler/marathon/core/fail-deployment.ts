@@ -230,7 +230,7 @@ function sparedApps(state: MarathonState, deployment: Deployment): Wanted["apps"
       wanted.instances !== instances &&
       !hasHadTurn(deployment, app)
     )
-      found.set(app, { spec: { ...wanted, instances } });
+      found.set(app, { spec: { ...wanted, instances }, isAtRest: true });
   }
   return found;
 }

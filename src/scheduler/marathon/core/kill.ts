@@ -4,7 +4,7 @@ import type { AppDefinition } from "../model/app.ts";
 import { appOfInstance, type Instance, isToLive } from "../model/instance.ts";
 import { fieldOf } from "./constraints.ts";
 import type { Draft } from "./draft.ts";
-import { healthOf, isUnjudged } from "./readiness.ts";
+import { healthOf, isReady, isUnjudged } from "./readiness.ts";
 import { instanceById, instancesOf, type MarathonState } from "./state.ts";
 import { tellChange } from "./tell-change.ts";
 
@@ -96,9 +96,9 @@ interface Candidate {
   readonly group: string;
 }
 
-/** The `count` instances that are missed least: not yet running, then ill, then what a constraint has too many of. */
+/** The `count` instances that are missed least: not yet running, then ill, then not proven, then what a constraint has too many of. */
 export function chooseVictims(
-  state: MarathonState,
+  { state, monotonic }: Pick<Draft, "state" | "monotonic">,
   definition: AppDefinition | undefined,
   candidates: readonly Instance[],
   count: number,
@@ -109,7 +109,7 @@ export function chooseVictims(
   const inOrder = candidates
     .map((instance): Candidate => {
       const group = field === undefined ? "" : (fieldOf(instance, field) ?? "");
-      return { instance, usefulness: usefulness(state, instance), group };
+      return { instance, usefulness: usefulness(state, instance, monotonic), group };
     })
     .sort(
       (a, b) =>
@@ -154,12 +154,13 @@ function fromFullest(inOrder: readonly Candidate[], count: number): readonly Can
   return victims;
 }
 
-function usefulness(state: MarathonState, instance: Instance): number {
+function usefulness(state: MarathonState, instance: Instance, now: number): number {
   if (instance.condition === "unreachable") return 0;
   if (instance.condition !== "running") return 1;
   const healthy = healthOf(state, instance);
   if (healthy === undefined) return isUnjudged(state, instance) ? 4 : 3;
-  return healthy ? 5 : 2;
+  if (!healthy) return 2;
+  return isReady(state, instance, now) ? 6 : 5;
 }
 
 function byAge(definition: AppDefinition | undefined, a: Instance, b: Instance): number {

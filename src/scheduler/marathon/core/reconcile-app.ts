@@ -57,7 +57,7 @@ export function isInactive(instance: Instance, definition: AppDefinition | undef
 function keep(draft: Draft, target: Target, { living, leaving }: There): number {
   const surplus = living.length - target.instances;
   if (surplus > 0) {
-    for (const victim of chooseVictims(draft.state, target.definition, living, surplus)) {
+    for (const victim of chooseVictims(draft, target.definition, living, surplus)) {
       // Of an app that goes as a whole, nobody can take over.
       if (target.instances > 0) retireInstance(draft, victim);
       else stopInstance(draft, victim);
@@ -87,7 +87,7 @@ function replace(draft: Draft, target: Target, there: There): number {
     },
     definition.upgradeStrategy,
   );
-  for (const victim of chooseVictims(draft.state, definition, old, move.kill)) retireInstance(draft, victim);
+  for (const victim of chooseVictims(draft, definition, old, move.kill)) retireInstance(draft, victim);
   return move.start;
 }
 

@@ -109,7 +109,7 @@ export class Team {
   #staying: readonly Staying[] = [];
   /** Deployments that only scale. */
   readonly #scales = new Set<string>();
-  /** A deployment was stopped, or ended by a request about fewer apps: what worked before it is known only by its instances. */
+  /** A deployment was stopped, or ended by a request about fewer apps: what worked before it may not be known any more. */
   #hasLostTrack = false;
   readonly #hasServed = new Set<string>();
   /** What was done with no instance: nobody knows whether it works. */
@@ -252,14 +252,12 @@ export class Team {
 
   #lookAtWayBack({ changes }: Deployment): void {
     const { state } = this.world;
+    const hasKeptOff = [...state.failedDeployments.values()].some(({ unstarted }) => unstarted !== undefined);
+    if (this.#hasLostTrack || hasKeptOff) return;
     for (const { app, to } of changes) {
       const shown = definitionOf(state, app, to);
-      const hasKeptOff = [...state.failedDeployments.values()].some(
-        ({ unstarted }) => unstarted !== undefined,
-      );
-      if (shown === undefined || this.#untried.has(gistOf(shown))) continue;
-      const isKnown = !(this.#hasLostTrack || hasKeptOff) || this.#serving(state, app).length > 0;
-      if (isKnown && shown.instances > 0 && !works(shown)) this.broken.add("back to what never worked");
+      if (shown === undefined || shown.instances === 0 || this.#untried.has(gistOf(shown))) continue;
+      if (!works(shown)) this.broken.add("back to what never worked");
     }
   }
 
@@ -267,8 +265,7 @@ export class Team {
     const { state } = this.world;
     const [had, has] = [this.#serving(before, app.id), this.#serving(state, app.id)];
     for (const { id } of has) this.#hasServed.add(id);
-    const living = new Set(this.world.living(app.id).map(({ id }) => id));
-    if (had.every(({ id }) => living.has(id))) return;
+    if (!had.some(({ id }) => instancesOf(state, app.id).get(id)?.goal === "stopped")) return;
     const deployment = deploymentOf(state, app.id);
     const isWaiting = deployment !== undefined && !hasHadTurn(deployment, app.id);
     if (isWaiting && deployment.reverts !== undefined && has.length < app.instances)
