@@ -54,7 +54,7 @@ test("an app that is off does not start before its turn because the file is sent
 });
 
 test.each<Move>([
-  { does: "file", web: { instances: 3 }, seconds },
+  { does: "file", web: { instances: 1 }, seconds },
   { does: "patch", app: "web", wish: { pace: "half" }, seconds },
 ])("over a release that was held, %j is not done with the instances of before", (move) => {
   const team = teamAfter({ does: "file", web: { cmd: "deaf", onFailure: "hold" }, seconds }, move);
