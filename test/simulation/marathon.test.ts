@@ -195,6 +195,27 @@ describe("whatever happens", () => {
   );
 });
 
+// In the courses above a later step mostly sets right what an earlier one held up, and only the end counts.
+test.each([-86_400_000, 86_400_000])(
+  "clocks that all step by %i ms hold up no launch, and touch no running task",
+  { timeout: courseTimeoutMs },
+  async (skewMs) => {
+    const cluster = new MarathonCluster(1);
+    await cluster.run(20_000);
+    void cluster.wish("/a", 3, { healthChecks: [{ path: "/" }] });
+    await cluster.run(10_000);
+    const before = cluster.running;
+    expect(before).toHaveLength(3);
+    for (const machine of cluster.machines) machine.setClock(skewMs);
+    await cluster.run(5_000);
+    void cluster.wish("/b", 2);
+    await cluster.run(10_000);
+    expect(cluster.count("/b")).toBe(2);
+    expect(await cluster.settle()).toEqual([]);
+    expect(cluster.running).toEqual(expect.arrayContaining([...before]));
+  },
+);
+
 test("a store that says yes before it has written is found out", { timeout: courseTimeoutMs }, async () => {
   const problems: string[] = [];
   for (let seed = 1; seed < 30 && problems.length === 0; seed += 1) {
