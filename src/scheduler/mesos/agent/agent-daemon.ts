@@ -200,8 +200,8 @@ export class AgentDaemon {
   #start(task: AgentTask, framework: FrameworkInfo): void {
     const observer = this.#observe(task);
     try {
-      if (this.#owed.has(frameworkName(framework.id?.value))) throw notWritten();
-      this.#mustBeWritten(task);
+      this.#mustBeWritten(frameworkName(framework.id?.value));
+      this.#mustBeWritten(taskName(task));
       this.#containerizerOf(task).start(task, framework, observer);
     } catch (error) {
       observer.ended({ problem: reasonOf(error), reason: "REASON_CONTAINER_LAUNCH_FAILED" });
@@ -216,8 +216,9 @@ export class AgentDaemon {
     }
   }
 
-  #mustBeWritten(task: AgentTask): void {
-    if (this.#owed.has(taskName(task))) throw notWritten();
+  #mustBeWritten(name: string): void {
+    const why = this.#owed.whyOwed(name);
+    if (why !== undefined) throw new Error(`The agent cannot write the task down: ${why}`);
   }
 
   #containerizerOf(task: AgentTask): Containerizer {
@@ -229,7 +230,7 @@ export class AgentDaemon {
     return {
       spawned: (process) => {
         this.tell({ is: "process", ...about, process });
-        this.#mustBeWritten(task);
+        this.#mustBeWritten(taskName(task));
       },
       started: (containerStatus) => {
         this.tell({ is: "started", ...about, containerStatus });
@@ -275,4 +276,3 @@ export class AgentDaemon {
 
 const taskName = ({ frameworkId, info }: AgentTask): string => `task ${info.task_id.value} of ${frameworkId}`;
 const frameworkName = (id = ""): string => `framework ${id}`;
-const notWritten = (): Error => new Error("The agent cannot write the task down: see its log");

@@ -6,7 +6,7 @@ import { reasonOf } from "../../../base/system-error.ts";
 import type { Log } from "../daemon/coordination.ts";
 
 export class OwedWrites {
-  readonly #owed = new Map<string, () => void>();
+  readonly #owed = new Map<string, { readonly write: () => void; readonly why: string }>();
   readonly #log: Log;
 
   constructor(log: Log) {
@@ -18,16 +18,18 @@ export class OwedWrites {
       write();
       this.#owed.delete(name);
     } catch (error) {
-      if (!this.#owed.has(name)) this.#log(`${name} is not on disk yet: ${reasonOf(error)}`);
-      this.#owed.set(name, write);
+      const why = reasonOf(error);
+      if (!this.#owed.has(name)) this.#log(`${name} is not on disk yet: ${why}`);
+      this.#owed.set(name, { write, why });
     }
   }
 
-  has(name: string): boolean {
-    return this.#owed.has(name);
+  /** Undefined: nothing of that name is owed. */
+  whyOwed(name: string): string | undefined {
+    return this.#owed.get(name)?.why;
   }
 
   retry(): void {
-    for (const [name, write] of [...this.#owed]) this.attempt(name, write);
+    for (const [name, { write }] of [...this.#owed]) this.attempt(name, write);
   }
 }

@@ -90,7 +90,7 @@ test("a task that cannot be written down is not started, and that is all", async
   writeFileSync(tasks, "in the way");
   framework.launch({ id: "second", command: { value: "echo began >>../../../../began" } });
   expect((await framework.state("second", "TASK_FAILED", 30_000)).message).toContain(
-    "cannot write the task down",
+    "cannot write the task down: not a directory",
   );
   rmSync(tasks);
   renameSync(`${tasks}.away`, tasks);

@@ -13,9 +13,9 @@ test("a write that fails is told once, and the newest of its name is tried until
   expect(logged).toEqual(["task is not on disk yet: the disk is full"]);
   owed.attempt("task", write("new"));
   owed.retry();
-  expect([owed.has("task"), logged.length]).toEqual([true, 1]);
+  expect([owed.whyOwed("task"), logged.length]).toEqual(["the disk is full", 1]);
   isFull = false;
   owed.retry();
   owed.retry();
-  expect([owed.has("task"), written]).toEqual([false, ["new"]]);
+  expect([owed.whyOwed("task"), written]).toEqual([undefined, ["new"]]);
 });
