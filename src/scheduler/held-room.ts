@@ -32,3 +32,27 @@ export class HeldRoom {
     return statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0;
   }
 }
+
+const roomBeside = (file: string): HeldRoom => new HeldRoom(`${file}.room`);
+
+/** For the writes of one file: as much as there is. */
+export function holdRoom(file: string): void {
+  try {
+    roomBeside(file).take();
+  } catch {
+    // What keeps a file from being written there is told once one has to be.
+  }
+}
+
+/** `write` may be made several times. What it leaves of the room is taken back at once, before the task has it. */
+export async function withRoom<T>(file: string, write: () => T | Promise<T>): Promise<T> {
+  for (let tries = 0; ; tries++) {
+    try {
+      const result = await write();
+      if (tries > 0) holdRoom(file);
+      return result;
+    } catch (error) {
+      if (!lacksRoom(error) || !roomBeside(file).giveUp()) throw error;
+    }
+  }
+}

@@ -1,8 +1,10 @@
-import { type FileHandle, open, readFile, rename, rm, truncate } from "node:fs/promises";
+import { writeSync } from "node:fs";
+import { type FileHandle, open, readFile, rename, rm, statfs, truncate } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { giveUp } from "../base/give-up.ts";
 import { makeFolder } from "../base/make-folder.ts";
 import { reasonOf } from "../base/system-error.ts";
+import { holdRoom, withRoom } from "./held-room.ts";
 import { hostError } from "./host-error.ts";
 import { decodeJournal, encodeRecord, type JournalEntry, journalMagic } from "./journal-format.ts";
 import { KeyIndex } from "./key-index.ts";
@@ -30,6 +32,8 @@ const defaultCompactFromBytes = 4 * 1024 * 1024;
 /** Written anew when it is so many times as large as what it says. */
 const compactRatio = 4;
 const snapshotRecordBytes = 1024 * 1024;
+/** Of less than this no room is held: the others on that disk would be left with none. */
+const plentyBytes = 16 * 1024 * 1024;
 
 interface Waiting {
   readonly entries: readonly JournalEntry[];
@@ -40,6 +44,7 @@ interface Waiting {
 /**
  * A Store in one append-only file. A commit is acknowledged after fsync; commits that come while the disk is busy
  * share the next one. What was torn by a crash is cut off at the start. All values are in memory as well.
+ * Tasks may fill its disk, and the one that does can be deleted only by a commit: room is held for that.
  */
 export class JournalStore implements Store {
   readonly #path: string;
@@ -65,9 +70,9 @@ export class JournalStore implements Store {
 
   static async #open(options: JournalStoreOptions): Promise<JournalStore> {
     makeFolder(options.folder, 0o700);
-    const unlock = await lockFolder(options.folder);
+    const path = join(options.folder, "journal");
+    const unlock = await withRoom(path, () => lockFolder(options.folder));
     try {
-      const path = join(options.folder, "journal");
       await rm(`${path}.new`, { force: true });
       const bytes = await readFile(path).catch(ignoreMissing);
       const { entries, wholeBytes } = decodeJournal(bytes, path);
@@ -81,6 +86,7 @@ export class JournalStore implements Store {
       if (wholeBytes === 0) await file.write(journalMagic);
       await file.sync();
       await syncFolder(options.folder);
+      await holdRoomIfPlenty(path);
       const fileBytes = Math.max(wholeBytes, journalMagic.length);
       return new JournalStore({ options, path, unlock, file, fileBytes, entries });
     } catch (error) {
@@ -187,8 +193,12 @@ export class JournalStore implements Store {
 
   async #append(record: Buffer): Promise<void> {
     let from = 0;
-    while (from < record.length) from += (await this.#file.write(record, from)).bytesWritten;
+    // Without a pause, in which a task would take the room that was given up.
+    await withRoom(this.#path, () => {
+      while (from < record.length) from += writeSync(this.#file.fd, record, from);
+    });
     await this.#file.datasync();
+    await holdRoomIfPlenty(this.#path);
     this.#fileBytes += record.length;
   }
 
@@ -240,6 +250,12 @@ export class JournalStore implements Store {
     }
     if (entries.length > 0) yield encodeRecord(entries);
   }
+}
+
+/** Throws where the journal was removed: its open file would go on taking commits that no restart finds. */
+async function holdRoomIfPlenty(path: string): Promise<void> {
+  const { bavail, bsize } = await statfs(path);
+  if (bavail * bsize >= plentyBytes) holdRoom(path);
 }
 
 const unavailable = (path: string, cause: unknown): StoreUnavailable => {

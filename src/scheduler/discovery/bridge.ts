@@ -1,11 +1,11 @@
 /** Keeps one haproxy.cfg in step with Marathon, round by round. No app keeps the others from being served. */
 
+import { holdRoom } from "../held-room.ts";
 import { hostAddresses } from "../host-addresses.ts";
 import type { HostTls } from "../host-tls.ts";
 import { AcmeCertificates, type AcmeOptions, type Obtained } from "./acme-certificates.ts";
 import { withCertificateState } from "./certificate-files.ts";
 import type { AppHost } from "./certificate-orders.ts";
-import { holdRoom } from "./config-room.ts";
 import {
   bindsBeside,
   bindsIn,

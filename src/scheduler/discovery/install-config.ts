@@ -8,8 +8,8 @@ import { chmod, chown, copyFile, link, open, readFile, rename, rm, stat } from "
 import { dirname } from "node:path";
 import { hasCode } from "../../base/system-error.ts";
 import { pause } from "../../base/timers.ts";
+import { withRoom } from "../held-room.ts";
 import { syncFolder } from "../sync-folder.ts";
-import { withRoom } from "./config-room.ts";
 import { markOf } from "./config-text.ts";
 import { layTables } from "./route-tables.ts";
 import { failureText, runCommand } from "./run-command.ts";

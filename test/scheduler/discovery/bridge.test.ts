@@ -22,7 +22,7 @@ import { findUnbindable, untilBindable } from "../../../src/scheduler/discovery/
 vi.mock("../../../src/scheduler/discovery/install-config.ts", { spy: true });
 vi.mock("../../../src/scheduler/discovery/unbindable.ts", { spy: true });
 vi.mock("../../../src/scheduler/discovery/running-haproxy.ts");
-vi.mock("../../../src/scheduler/discovery/config-room.ts");
+vi.mock("../../../src/scheduler/held-room.ts");
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["performance"] }));
 afterEach(() => {

@@ -1,0 +1,44 @@
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { giveUp } from "../../src/base/give-up.ts";
+import { JournalStore } from "../../src/scheduler/journal-store.ts";
+
+// It would end the process of the tests.
+vi.mock("../../src/base/give-up.ts");
+
+test("a journal on a disk that a task fills again and again takes commits, and opens anew", async ({
+  skip,
+}) => {
+  const disk = mkdtempSync(join(tmpdir(), "provision-journal-"));
+  onTestFinished(() => {
+    spawnSync("umount", ["--lazy", disk]);
+    rmSync(disk, { recursive: true });
+  });
+  if (spawnSync("mount", ["-t", "tmpfs", "-o", "size=20m", "tmpfs", disk]).status !== 0)
+    skip("it needs to mount");
+  const fill = (): void => void spawnSync("sh", ["-c", `cat /dev/zero >>${disk}/fill`]);
+  const folder = join(disk, "state");
+  const store = await JournalStore.open({ folder });
+  const value = Buffer.alloc(9_000, "x");
+  for (let at = 0; at < 15; at++) {
+    fill();
+    await store.commit([{ op: "put", key: `/${at}`, value }]);
+  }
+  await store.close();
+  fill();
+  const again = await JournalStore.open({ folder });
+  expect(await again.list("/")).toHaveLength(15);
+  await again.close();
+});
+
+test("a journal that was removed acknowledges nothing more, and ends its process", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "provision-journal-"));
+  const store = await JournalStore.open({ folder });
+  rmSync(folder, { recursive: true });
+  await expect(store.commit([{ op: "put", key: "/a", value: Buffer.from("1") }])).rejects.toThrow("ENOENT");
+  expect(giveUp).toHaveBeenCalledWith(expect.objectContaining({ code: "unusable-folder" }));
+  await store.close();
+});
