@@ -1,9 +1,11 @@
 /** What single options of the modules for packages, firewalls and containers come to. */
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import type { Module } from "../../../src/provisioning/module-kit/module.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
 import { publishedPorts } from "../../../src/provisioning/modules/parts/docker-ports.ts";
 import { volumesOf } from "../../../src/provisioning/modules/parts/docker-volumes.ts";
-import { type Answers, planned, says, tried } from "./tried.ts";
+import { type Answers, planned, registered, says, tried } from "./tried.ts";
 
 test.each<[JsonObject, string[], string[]]>([
   [{ log_prefix: "p" }, [], ["-A C -j LOG --log-prefix p"]],
@@ -111,4 +113,210 @@ describe("a container", () => {
     const { fail = "" } = await tried("docker_container", { name: "c", image: "i", comparisons }, none);
     expect(!fail.includes("comparisons")).toBe(isSo);
   });
+});
+
+const inspected = (...found: JsonObject[]) => ({ stdout: JSON.stringify(found) });
+
+describe("what is registered after the steps", () => {
+  const made = { before: { "script 0": inspected() }, afterwards: { "script 0": inspected({ Id: "new" }) } };
+  const imageIsThere = { "script 0": inspected(), "script 1": inspected({ Id: "i" }) };
+  const builds = { name: "i", source: "build", build: { path: "/b" } };
+  const withFolder = { ...made, before: { ...made.before, "path /b": { type: "directory" } } };
+  const lists = (...lines: string[]) => ({
+    step: { stdout: lines.map((line) => `<<CHANGED>>${line}\n`).join("") },
+  });
+
+  test.each<[string, JsonObject, Parameters<typeof registered>[2], object]>([
+    ["docker_volume", { name: "v" }, made, { volume: { Id: "new" } }],
+    ["docker_network", { name: "n" }, made, { network: { Id: "new" } }],
+    ["docker_image", { name: "i", source: "pull" }, made, { image: { Id: "new" } }],
+    [
+      "docker_image",
+      builds,
+      { ...withFolder, step: { stderr: "a\nb\n" } },
+      { stdout: "a\nb", stdout_lines: ["a", "b"] },
+    ],
+    ["docker_image", builds, { ...withFolder, step: { stdout: "out", stderr: "err" } }, { stdout: "out" }],
+    [
+      "docker_container",
+      { name: "c", image: "i" },
+      { ...made, before: imageIsThere },
+      { container: { Id: "new" } },
+    ],
+    [
+      "docker_container",
+      { name: "c", image: "i", detach: false },
+      { ...made, before: imageIsThere, step: { stdout: "out ", stderr: "err", code: 3 } },
+      { status: 3, container: { Id: "new", Output: "out err" } },
+    ],
+    ["reboot", {}, {}, { rebooted: true, elapsed: 3 }],
+    ["wait_for_connection", {}, {}, { elapsed: 1 }],
+    ["ufw", { logging: "off" }, {}, { commands: [expect.stringMatching(/ufw.* logging off$/)] }],
+    ["script", { cmd: "s" }, { sources: { src: "x" }, step: { stdout: "a\n" } }, { stdout: "a\n", rc: 0 }],
+    ["synchronize", { src: "a", dest: "b" }, lists(".d          ./"), { changed: false }],
+    [
+      "synchronize",
+      { src: "a", dest: "b" },
+      lists(".f...p..... a"),
+      { changed: true, stdout_lines: [".f...p..... a"] },
+    ],
+    ["synchronize", { src: "a", dest: "b" }, { step: { stdout: "a greeting\n" } }, { changed: false }],
+  ])("%s %j (%#)", async (module, args, course, result) => {
+    expect(await registered(module, args, course)).toMatchObject(result);
+  });
+
+  test("an image that was pulled has no output, and what is absent is not described", async () => {
+    expect(await registered("docker_image", { name: "i", source: "pull" }, made)).not.toHaveProperty(
+      "stdout",
+    );
+    for (const module of ["docker_volume", "docker_network", "docker_container"])
+      expect(await registered(module, { name: "a", state: "absent" }, made)).toEqual({});
+  });
+});
+
+describe("an image", () => {
+  const has = (Id: string, more: JsonObject = {}): Answers => ({ "script 0": inspected({ Id, ...more }) });
+
+  test.each<[JsonObject, string]>([
+    [{ name: "a@sha256:1" }, "a@sha256:1"],
+    [{ name: "h:5000/a", tag: "2" }, "h:5000/a:2"],
+    [{ name: "a", build: { path: "/b" } }, "a:latest"],
+  ])("%j is pulled as %s", async (args, name) => {
+    const { steps } = await tried("docker_image", { ...args, source: "pull" }, { "script 0": inspected() });
+    expect(steps).toEqual([expect.stringMatching(` pull --quiet -- ${name}$`)]);
+  });
+
+  test.each([
+    ["same", undefined],
+    ["newer", true],
+  ])("that is pulled again and is the %s one is a change: %s", async (id, hasChanged) => {
+    const earlier = has("same");
+    const ended = await tried("docker_image", { name: "a", source: "pull", force_source: true }, has(id), {
+      earlier,
+    });
+    expect(ended).toEqual(expect.objectContaining({ steps: [] }));
+    expect((ended as { hasChanged?: boolean }).hasChanged).toBe(hasChanged);
+  });
+
+  test("is pushed once, and that is a change only where it has a new digest afterwards", async () => {
+    const args = { name: "r/a", source: "local", push: true };
+    expect(await tried("docker_image", args, has("i"))).toMatchObject({ again: true, unchanged: true });
+    expect(await tried("docker_image", args, has("i"), { check: true })).not.toHaveProperty("unchanged");
+    const pushed = await tried("docker_image", args, has("i", { RepoDigests: ["d"] }), { earlier: has("i") });
+    expect(pushed).toMatchObject({ steps: [], hasChanged: true });
+    // One that had to be pulled first is pushed in the round after that.
+    const pulled = await tried("docker_image", { ...args, source: "pull" }, has("i"), {
+      earlier: { "script 0": inspected() },
+    });
+    expect(pulled.steps).toEqual([expect.stringContaining("push -- r/a:latest")]);
+  });
+});
+
+describe("a container that is made", () => {
+  const image = inspected({ Id: "i", Os: "linux", Architecture: "arm" });
+  const stepsOf = async (args: JsonObject, ...said: Answers[string][]) => {
+    const answers = Object.fromEntries([inspected(), ...said].map((each, at) => [`script ${at}`, each]));
+    const { steps, fail } = await tried("docker_container", { name: "c", image: "i", ...args }, answers);
+    return fail ?? steps.join("\n").replaceAll("\\", "");
+  };
+  const bridge = { Name: "n", Options: { "com.docker.network.bridge.host_binding_ipv4": "10.0.0.1" } };
+  const others = inspected({ Id: "f00d", Name: "/db" }, { Id: "beef", Name: "/web" });
+
+  test.each<[JsonObject, Answers[string][], string | RegExp]>([
+    [{ network_mode: "container:web" }, [others, image], '"NetworkMode":"container:beef"'],
+    [{ pid_mode: "container:be" }, [others, image], '"PidMode":"container:beef"'],
+    [{ networks: [{ name: "n" }], ports: ["80:80"] }, [image, inspected(bridge)], '"HostIp":"10.0.0.1"'],
+    [{ networks: [{ name: "m" }] }, [image, inspected(bridge)], 'there is no network "m"'],
+    [{ platform: "linux/arm/v7" }, [image], "/containers/create"],
+    [{ platform: "linux/x86_64" }, [image], "pull --quiet --platform"],
+    [{ command: ["a b"], command_handling: "correct" }, [image], '"Cmd":["a b"]'],
+    [{ command: ["a b"], command_handling: "compatibility" }, [image], '"Cmd":["a","b"]'],
+    [{ command: "", command_handling: "correct" }, [image], '"Cmd":[]'],
+    [{ command: "", command_handling: "compatibility" }, [image], /^(?!.*Cmd).*create/s],
+    [{ healthcheck: { test: [] } }, [image], '"Test":["NONE"]'],
+    [{ healthcheck: { test: "" } }, [image], '"Test":["NONE"]'],
+    [
+      { healthcheck: { test: "true", retries: 0, timeout: "1s" } },
+      [image],
+      '["CMD-SHELL","true"],"Timeout":1000000000}',
+    ],
+    [{ state: "healthy", healthy_wait_timeout: 0 }, [image], / sh c -1 /],
+    [
+      { mounts: [{ target: "/t", read_only: true, propagation: "shared" }] },
+      [image],
+      "propagation is for mounts of type bind",
+    ],
+  ])("with %j (%#): %s", async (args, said, words) => expect(await stepsOf(args, ...said)).toMatch(words));
+
+  test("has only what it binds of the host looked at for links", async () => {
+    const mounts = [
+      { type: "bind", source: "/bound", target: "/a" },
+      { source: "named", target: "/b" },
+    ];
+    const { questions } = await planned(
+      "docker_container",
+      { name: "c", image: "i", volumes: ["/srv:/c", "own:/d"], mounts },
+      {
+        "script 0": inspected(),
+        "script 1": image,
+      },
+    );
+    expect(
+      JSON.stringify(questions.at(-1))
+        .match(/\/bound|named|\/srv|own:/g)
+        ?.sort(),
+    ).toEqual(["/bound", "/srv"]);
+  });
+});
+
+test.each([
+  [0, 200],
+  [-1, -1],
+])("more memory for a container whose swap is %i brings the swap %i", async (MemorySwap, swap) => {
+  const container = {
+    Image: "i",
+    Config: {},
+    HostConfig: { Memory: 50, MemorySwap },
+    State: { Running: true },
+  };
+  const answers = { "script 0": inspected(container), "script 1": inspected({ Id: "i" }) };
+  const { steps } = await tried("docker_container", { name: "c", image: "i", memory: "100" }, answers);
+  expect(steps).toEqual([expect.stringContaining(`"MemorySwap\\":${swap}}`)]);
+});
+
+test.each<[string, JsonObject, object | undefined]>([
+  ["copy", { src: "a", dest: "/b" }, { keepLinks: false, keepVault: false }],
+  [
+    "copy",
+    { src: "a", dest: "/b", local_follow: false, decrypt: false },
+    { keepLinks: true, keepVault: true },
+  ],
+  ["copy", { src: "a", dest: "/b", remote_src: true }, undefined],
+  ["assemble", { src: "a", dest: "/b", remote_src: false, decrypt: false }, { keepVault: true }],
+  ["uri", { url: "http://h", src: "a" }, { path: "a" }],
+  ["uri", { url: "http://h", src: "a", remote_src: true }, undefined],
+  ["script", { cmd: "'a b' c" }, { path: "a b" }],
+])("%s with %j takes of the controller: %j", async (name, args, source) => {
+  const module = (await loadModule(name)) as Module<unknown, unknown>;
+  const { src } = module.sources?.(module.args.parse(args), { host: "h" }) ?? {};
+  expect(src).toEqual(source && expect.objectContaining(source));
+});
+
+test("service hands what only systemd knows to systemd, where that runs", async () => {
+  const args = { name: "a", state: "started", daemon_reload: true };
+  const reloads = async (serviceManager: string) =>
+    (await tried("service", args, { "unit a": {} }, { facts: { serviceManager } })).steps
+      .join()
+      .includes("daemon-reload");
+  expect([await reloads("systemd"), await reloads("sysvinit")]).toEqual([true, false]);
+});
+
+test.each<[JsonObject, JsonObject, string[]]>([
+  [{ modification_time: "197001010001.00" }, { mtime: 60 }, []],
+  [{ modification_time: "197001010001.00" }, { mtime: 0, atime: 60 }, ["-m"]],
+  [{ access_time: "197001010001.00" }, { mtime: 60 }, ["-a"]],
+  [{ access_time: "197001010001.00" }, { atime: 60 }, []],
+])("file with %j, where the times are %j, touches %j", async (args, times, flags) => {
+  const { steps } = await tried("file", { path: "/f", ...args }, { "path /f": times });
+  expect(steps.map((step) => / (-[am]) /.exec(step)?.[1])).toEqual(flags);
 });

@@ -44,3 +44,34 @@ export const isTaken = async (name: string, args: JsonObject): Promise<boolean> 
 export const says = (...lines: readonly string[]): Answers => ({
   "script 0": { stdout: lines.map((line) => `${line}\n`).join("") },
 });
+
+interface Course extends More {
+  readonly before?: Answers;
+  /** How each step ends. */
+  readonly step?: { readonly stdout?: string; readonly stderr?: string; readonly code?: number };
+  readonly afterwards?: Answers;
+}
+
+/** What a module registers once its steps have run, each for 1.3 s, and the host was asked again. */
+export async function registered(
+  name: string,
+  args: JsonObject,
+  { before, step, afterwards, ...more }: Course = {},
+) {
+  const module = await hostModule(name);
+  const one = { claim: "", args, answers: before, ...more };
+  const [given, context] = [module.args.parse(args), contextOf(one)];
+  const state = module.read(answer(module.ask(given, context), one), given, context);
+  const { stdout = "", stderr = "", code = 0 } = step ?? {};
+  const result = {
+    ok: true,
+    code,
+    stdout: Buffer.from(stdout),
+    stderr: Buffer.from(stderr),
+    elapsedMs: 1_300,
+  };
+  const steps = module.plan(given, state, context).steps.map((each) => ({ step: each, result }));
+  const questions = module.after?.(given, state, context) ?? [];
+  const after = questions.length === 0 ? undefined : answer(questions, { ...one, answers: afterwards });
+  return module.result?.(state, { changed: steps.length > 0, failed: false, steps, after }, given, context);
+}
