@@ -81,3 +81,29 @@ describe("which host gets a certificate next", () => {
     expect(memorable([elsewhere], [], nowMs)).toEqual([]);
   });
 });
+
+test.each([
+  ["unreachable", [1, 2, 4, 8, 10]],
+  ["cut-off", [5, 10, 20, 40, 80]],
+  ["refused", [60, 120, 240, 480, 960]],
+] as const)("after an order that was %s the waits are %j minutes", (failure, minutes) => {
+  let before: Attempt | undefined = obtained(refused(host("a"), 0));
+  for (const wait of minutes) {
+    before = failed(host("a"), { before, failure, why: "", nowMs: 0 });
+    expect(before.retryAtMs).toBe(wait * 60_000);
+  }
+  expect(failed(host("a"), { before: undefined, failure, why: "", nowMs: 0 }).retryAtMs).toBe(
+    minutes[0] * 60_000,
+  );
+});
+
+test.each([
+  [299, 7 * day - 1, true],
+  [300, 7 * day - 1, false],
+  [300, 7 * day, true],
+])("after %i hosts of other apps, %i ms ago, one more is asked for: %s", (count, agoMs, isAsked) => {
+  const attempts = Array.from({ length: count }, (_, each) =>
+    refused(host(`h${each}`, `/${each}`), nowMs - agoMs),
+  );
+  expect(plan({ wanted: [host("a")], attempts }).next !== undefined).toBe(isAsked);
+});

@@ -1,5 +1,10 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { Bridge, type SyncOutcome } from "../../../src/scheduler/discovery/bridge.ts";
 import { restMs } from "../../../src/scheduler/discovery/daemon.ts";
+import { bridgeMain } from "../../../src/scheduler/discovery/main.ts";
+
+vi.mock("../../../src/scheduler/discovery/bridge.ts");
+vi.mock("../../../src/scheduler/discovery/bridge-config.ts");
 
 test.each([
   ["replaced", 300, 1_000],
@@ -12,3 +17,14 @@ test.each([
     expect(restMs({ outcome }, tookMs)).toBe(rests);
   },
 );
+
+test.each([
+  ["replaced", 0],
+  ["unchanged", 0],
+  ["adjusted", 0],
+  ["refused", 1],
+  ["away", 1],
+])("one round alone that ends %s has the exit code %i", async (outcome, code) => {
+  vi.mocked(Bridge.prototype.sync).mockResolvedValue({ outcome } as SyncOutcome);
+  expect(await bridgeMain(["--once", "--config=/played"])).toBe(code);
+});

@@ -3,7 +3,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { appPorts } from "../../../src/scheduler/discovery/app-ports.ts";
-import { readAuth, readFile } from "../../../src/scheduler/discovery/label-values.ts";
+import {
+  readAddress,
+  readAuth,
+  readFile,
+  readHost,
+  readNetworks,
+  readPaths,
+} from "../../../src/scheduler/discovery/label-values.ts";
 import type { Problem } from "../../../src/scheduler/discovery/problem.ts";
 
 test.each([
@@ -88,3 +95,20 @@ test("an app has a hundred host names at most, whatever its ports are", () => {
     "label HAPROXY_2_VHOST: only the first 0 of 60 names are served",
   ]);
 });
+
+const words = (word: string, count: number): string => Array(count).fill(word).join(" ");
+
+test.each<[(value: string) => unknown, string[], string[]]>([
+  [
+    readNetworks,
+    ["10.0.0.1", "10.0.0.0/32 ::/128", words("::1", 32)],
+    ["10.0.0.0/33", "::/129", "::/x", "::/", "::/1/2", "fe80::1%a", words("::1", 33)],
+  ],
+  [readPaths, ["/a", "-i /a", words("/a", 32)], ["-i", "a", "/a b", words("/a", 33)]],
+  [readHost, ["a".repeat(253), "*.a.org"], ["a".repeat(254), "a.*.org"]],
+  [readAddress, ["*", "[fd00::1]"], ["a.org", "fe80::1%a"]],
+])("%o takes what HAProxy takes, to its bounds", (read, good, bad) => {
+  expect([...good, ...bad].filter((value) => read(value) !== undefined)).toEqual(good);
+});
+
+test("all addresses have one name", () => expect(["*", "0.0.0.0"].map(readAddress)).toEqual(["*", "*"]));

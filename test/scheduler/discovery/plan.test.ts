@@ -196,3 +196,102 @@ describe("files", () => {
     });
   });
 });
+
+test.each<[Record<string, string>, string[], boolean]>([
+  [{ GROUP: "a,b" }, ["b"], true],
+  [{ GROUP: "a" }, ["b"], false],
+  [{ GROUP: "a" }, ["*"], true],
+  [{}, ["*"], false],
+  [{}, [], true],
+  [{ ENABLED: "false" }, [], false],
+])("an app with %j is served by a proxy of the groups %j: %s", (labels, groups, isServed) => {
+  expect(plan([app("/a", labels)], { groups }).view.backends).toHaveLength(Number(isServed));
+});
+
+test("a port's own group counts before its app's, and UDP is not served", () => {
+  const labels = { HAPROXY_GROUP: "a", HAPROXY_0_GROUP: "b" };
+  const apps = [
+    app("/own", {}, { labels }),
+    app("/app", {}, { labels: { HAPROXY_GROUP: "a" } }),
+    app("/udp", { GROUP: "a" }, {}, { protocol: "udp" }),
+  ];
+  expect(plan(apps, { groups: ["a"] }).view.backends.map((each) => each.app)).toEqual(["/app"]);
+});
+
+test("an app that would be too open keeps its hosts, with no servers and no port", () => {
+  const open = { AUTH: "odd", PORT: "7" };
+  const instances = [{ id: "i", host: "h", ports: [7], isHealthy: true }];
+  const { view } = plan([
+    app("/a", { ...open, VHOST: "h.org" }, { instances }),
+    app("/b", open, { instances }),
+  ]);
+  expect([view.backends, view.services]).toMatchObject([[{ app: "/a", servers: [] }], []]);
+});
+
+test("servers stand in the order of their names, and are checked at the port whose health counts", () => {
+  const ports = [
+    { servicePort: 0, protocol: "tcp", healthPath: "/own" },
+    { servicePort: 0, protocol: "tcp", healthPath: "/up" },
+  ];
+  const instances = [
+    { id: "b", host: "h", ports: [1, 2] },
+    { id: "a", host: "h", ports: [3, 0] },
+    { id: "c", host: "h", ports: [4] },
+  ];
+  const { view } = plan([app("/a", { BACKEND_HEALTHCHECK_PORT_INDEX: "1" }, { ports, instances })]);
+  expect(view.backends).toMatchObject([
+    {
+      healthPath: "/up",
+      servers: [
+        { name: "a:3", checkPort: null },
+        { name: "b:1", checkPort: 2 },
+        { name: "c:4", checkPort: null },
+      ],
+    },
+  ]);
+});
+
+test("certificates are for whole public names: those asked for, and the holder's of each label below the domain", () => {
+  const apps = [app("/a", { VHOST: "a.org,*.b.org,10.0.0.11,plain" }), app("/x/y"), app("/y-x")];
+  expect(plan(apps, { acmeDomain: "d.org" }).hosts).toEqual([
+    { host: "a.org", app: "/a" },
+    { host: "a.d.org", app: "/a" },
+    { host: "y-x.d.org", app: "/y-x" },
+  ]);
+  const thumbprintOf = (haproxyVersion: string) =>
+    plan([], { acmeThumbprint: "t", haproxyVersion }).view.front?.acmeThumbprint;
+  expect(["2.1", "2.2"].map(thumbprintOf)).toEqual([null, "t"]);
+});
+
+test.each<[object, Record<string, string>, boolean, number[]]>([
+  [{ certifiedHosts: ["a.org"] }, {}, true, [308]],
+  [{ certifiedHosts: ["a.org"] }, { REDIRECT_TO_HTTPS: "false" }, true, []],
+  [{}, {}, true, []],
+  [{}, { REDIRECT_TO_HTTPS: "true" }, true, [301]],
+  [{ certifiedHosts: ["a.org"], unbindable: new Map([["*:443", "taken"]]) }, {}, false, []],
+])(
+  "a front with certificates and %j (%#), for an app with %j, speaks TLS: %s, and redirects by %j",
+  (more, labels, speaksTls, codes) => {
+    const { view } = plan([app("/a", { VHOST: "a.org", ...labels })], { certificates: "/c", ...more });
+    const redirects = view.backends[0]?.rules.join().match(/(?<=code )\d+/g) ?? [];
+    expect([view.speaksTls, redirects.map(Number)]).toEqual([speaksTls, codes]);
+  },
+);
+
+test("a newcomer that is heavier does not take whole what another app has", () => {
+  const old = app("/old", { VHOST: "h.org", PATH: "/x" });
+  const routesOf = (...call: Parameters<typeof plan>) =>
+    plan(...call).view.front?.routes.filter(({ condition }) => condition.includes("h.org")) ?? [];
+  const before = new Set(
+    routesOf([old]).map(({ backend, condition }) => `use_backend ${backend} if ${condition}`),
+  );
+  const heavy = app("/new", { VHOST: "h.org", BACKEND_WEIGHT: "2" });
+  expect([routesOf([old, heavy], { before }), routesOf([old, heavy])]).toMatchObject([
+    [{ app: "/old" }],
+    [{ app: "/new" }],
+  ]);
+});
+
+test.each(["a b", 'a"b', "a:b", "a$b"])("the password %j makes no statistics page", (statsPassword) => {
+  expect(plan([], { statsPassword })).toMatchObject({ view: { stats: null }, problems: [{}] });
+});

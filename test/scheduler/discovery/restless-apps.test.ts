@@ -103,3 +103,22 @@ describe("apps whose instances fall", () => {
     expect(look(restless, 3_000, app("/a", [a1, a2]))).toEqual(["a1 true", "a2 true"]);
   });
 });
+
+test.each([
+  [0, ["a2 true"]],
+  [900_000, ["a3 true"]],
+])(
+  "reloads count for a quarter of an hour: %i ms later an app that fell twice is served as %j",
+  (laterMs, served) => {
+    const restless = afterReloads(15);
+    look(restless, laterMs + 1_000, app("/a", [a1]));
+    look(restless, laterMs + 2_000, app("/a", [a2]));
+    expect(look(restless, laterMs + 12_000, app("/a", [a3]))).toEqual(served);
+  },
+);
+
+test("an instance that is told to leave has not fallen", () => {
+  const restless = fallen([a1]);
+  expect(look(restless, 25_000, app("/a", [{ ...a1, isLeaving: true }, a2]))).toEqual(["a1 true", "a2 true"]);
+  expect(look(restless, 26_000, app("/a", [a2]))).toEqual(["a2 true"]);
+});

@@ -4,7 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { marked, markOf } from "../../../src/scheduler/discovery/config-text.ts";
-import { adjustHaproxy, askHaproxy, lostSections } from "../../../src/scheduler/discovery/running-haproxy.ts";
+import {
+  adjustHaproxy,
+  askHaproxy,
+  isHaproxyThere,
+  lostSections,
+} from "../../../src/scheduler/discovery/running-haproxy.ts";
 
 test("a HAProxy that hears only some of what it is told runs neither the old file nor the new one", async () => {
   const folder = mkdtempSync(join(tmpdir(), "provision-haproxy-"));
@@ -66,4 +71,19 @@ test.each([
   });
   expect([...(await lostSections(`global\n    stats socket ${socketPath}\n`))]).toEqual(wanted);
   expect(answers).toEqual([]);
+});
+
+test("HAProxy is there where anybody holds its socket, though he says nothing that can be read", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "provision-haproxy-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const config = `global\n    stats socket ${folder}/s\n`;
+  expect(await isHaproxyThere(config)).toBe(false);
+  await using server = createServer((socket) =>
+    socket
+      .on("error", () => undefined)
+      .resume()
+      .end("busy"),
+  );
+  await new Promise<void>((resolve) => server.listen(`${folder}/s`, resolve));
+  expect([await isHaproxyThere(config), await askHaproxy(config)]).toEqual([true, undefined]);
 });

@@ -1,6 +1,11 @@
+import type { IncomingMessage } from "node:http";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { HttpRequest } from "../../../src/scheduler/http/request.ts";
+import { leaderWait } from "../../../src/scheduler/marathon/leader-wait.ts";
 import type { Leadership } from "../../../src/scheduler/marathon/leadership.ts";
 import { runMarathon } from "../../../src/scheduler/marathon/marathon.ts";
+import type { ApiError } from "../../../src/scheduler/marathon/model/api-error.ts";
+import { ToLeader } from "../../../src/scheduler/marathon/to-leader.ts";
 import { StoreUnavailable } from "../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 
@@ -99,4 +104,27 @@ test("a change for a leader that has ended waits for the next one", async () => 
     return first.url.slice("http://".length);
   });
   expect(await post(second.url)).toBe(201);
+});
+
+test.each([
+  ["GET", "/v2/leader", leaderWait.inAHurryMs],
+  ["GET", "/v2/info", leaderWait.inAHurryMs],
+  ["GET", "/v2/apps?view=routing", leaderWait.inAHurryMs],
+  ["GET", "/v2/apps", leaderWait.mostMs],
+  ["DELETE", "/v2/leader", leaderWait.mostMs],
+])("where nobody leads, %s %s waits for %i ms", async (method, url, ms) => {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  const clock = { now: Date.now, monotonic: Date.now };
+  const way = new ToLeader({
+    clock,
+    tls: undefined,
+    self: () => "me:1",
+    isServing: () => false,
+    other: () => undefined,
+  });
+  const request = new HttpRequest({ method, url, headers: {}, socket: {} } as IncomingMessage, 0);
+  const ended = way.answer(request).catch(({ status }: ApiError) => [status, Date.now()]);
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(await ended).toEqual([502, ms]);
 });
