@@ -1,7 +1,9 @@
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { agentOrders } from "../../src/console/agent-orders.ts";
 import { mesosRoutes } from "../../src/console/mesos-routes.ts";
+import { ownAddress } from "../../src/console/proxied.ts";
 import { createServer, type Route } from "../../src/scheduler/http/http-server.ts";
+import type { HostPort } from "../../src/scheduler/http/origin.ts";
 import { jsonResponse, textResponse } from "../../src/scheduler/http/response.ts";
 
 async function serve(routes: readonly Route[]): Promise<number> {
@@ -45,3 +47,63 @@ test.each([
     expect(calls).toEqual([{ type, [type.toLowerCase()]: { agent_id: { value: "S1" } } }]);
   },
 );
+
+describe("through the daemon that serves the console", () => {
+  /** One server is master and agent S1; it answers with what it was asked, and the status that was asked for. */
+  async function served(master?: () => HostPort | undefined) {
+    const slaves = () => [
+      { id: "odd", pid: "none" },
+      { id: "S1", pid: `slave(1)@127.0.0.1:${port}` },
+    ];
+    const handle: Route["handle"] = ({ path, search, query, ...request }) =>
+      path === "/slaves" && query.get("slave_id") !== undefined
+        ? jsonResponse(200, { slaves: slaves() })
+        : textResponse(
+            query.integer("status", 200),
+            `${path}${search}${request.incoming.headers.authorization ?? ""}`,
+          );
+    const port: number = await serve([{ method: "GET", path: "/*any", handle }]);
+    const around = { self: () => "here:1", master: master ?? (() => ({ host: "127.0.0.1", port })) };
+    const own = await serve([...mesosRoutes(around), ...agentOrders(around)]);
+    return (path: string, method = "GET") =>
+      fetch(`http://127.0.0.1:${own}/ui/mesos/${path}`, {
+        method,
+        headers: { authorization: "ours" },
+        redirect: "manual",
+      });
+  }
+
+  test.each([
+    ["state?jsonp=f&a=1", 200, /^\/state\?a=1$/],
+    ["usage?jsonp=f", 200, /^\/ui\/usage$/],
+    ["agents/S1/files/read?path=a", 200, /^\/files\/read\?path=a$/],
+    ["agents/S2/state", 404, /S2 is not there/],
+    ["agents/odd/state", 404, /odd is not there/],
+    ["state?status=300", 503, /Another master leads/],
+    ["state?status=400", 400, /^\/state/],
+  ])(
+    "%s is answered with %i, without the caller's credentials and without scripts",
+    async (path, status, text) => {
+      const answer = await (await served())(path);
+      expect([answer.status, await answer.text()]).toEqual([status, expect.stringMatching(text)]);
+      if (status === 200) expect(answer.headers.get("content-security-policy")).toBe("sandbox");
+    },
+  );
+
+  test.each([
+    [undefined, 503],
+    [{ host: "127.0.0.1", port: 1 }, 502],
+  ])("with the leader %j all is answered with %i", async (leader, status) => {
+    const ask = await served(() => leader);
+    const answers = [await ask("state"), await ask("agents/S1/state"), await ask("agents/S1/gone", "POST")];
+    expect(answers.map((answer) => answer.status)).toEqual([status, status, status]);
+  });
+});
+
+test("a daemon that listens everywhere reaches itself by loopback", () => {
+  expect(["0.0.0.0", "::", "10.0.0.1"].map((ip) => ownAddress(ip, 1).host)).toEqual([
+    "127.0.0.1",
+    "::1",
+    "10.0.0.1",
+  ]);
+});

@@ -249,7 +249,7 @@ describe("a container that is made", () => {
   ])("with %j (%#): %s", async (args, said, words) => expect(await stepsOf(args, ...said)).toMatch(words));
 
   test("has only what it binds of the host looked at for links", async () => {
-    const mounts = [
+    const mounts: JsonObject[] = [
       { type: "bind", source: "/bound", target: "/a" },
       { source: "named", target: "/b" },
     ];

@@ -81,7 +81,7 @@ describe("a term, with an engine that takes notes", () => {
       store: new MemoryStore(),
       hub,
       log: () => undefined,
-      onEnd: expect.fail,
+      onEnd: () => expect.fail("it ends by itself"),
       ...more,
     });
     await term.start();

@@ -1,8 +1,10 @@
 /** The edges of definitions, of what an offer gives, and of what a task finds in its environment. */
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { coreEventsOf } from "../../../src/scheduler/marathon/core/decide.ts";
 import { FreePorts } from "../../../src/scheduler/marathon/core/free-ports.ts";
 import { FreeResources } from "../../../src/scheduler/marathon/core/free-resources.ts";
+import { chooseVictims } from "../../../src/scheduler/marathon/core/kill.ts";
 import { rollingMove } from "../../../src/scheduler/marathon/core/rolling-counts.ts";
 import { environmentOf } from "../../../src/scheduler/marathon/core/task-environment.ts";
 import type { AppDefinition } from "../../../src/scheduler/marathon/model/app.ts";
@@ -11,7 +13,7 @@ import type { Instance } from "../../../src/scheduler/marathon/model/instance.ts
 import { parseAppUpdate } from "../../../src/scheduler/marathon/model/parse-app.ts";
 import { validateApp } from "../../../src/scheduler/marathon/model/validate-app.ts";
 import type { Resource } from "../../../src/scheduler/mesos/protocol/resource.ts";
-import { statusOf } from "./support/world.ts";
+import { statusOf, World } from "./support/world.ts";
 
 function appOf(json: JsonObject): AppDefinition {
   const spec = applyUpdate("/a", undefined, parseAppUpdate(json, []));
@@ -182,4 +184,113 @@ test.each<[string, object, number, number]>([
     kill,
     start,
   });
+});
+
+describe("a request about a group", () => {
+  const app = (id: string, instances = 1) => ({ id, cmd: "x", instances });
+  const nested = (depth: number): JsonObject =>
+    depth === 0 ? {} : { groups: [{ id: "g", ...nested(depth - 1) }] };
+  function shop(): World {
+    const world = new World();
+    world.group("/shop", {
+      apps: [app("web", 3)],
+      groups: ["db", "old"].map((id) => ({ id, apps: [app("a")] })),
+    });
+    world.create(app("/shopping"));
+    return world;
+  }
+  const appsOf = ({ state }: World): string =>
+    [...state.apps.values()]
+      .map(({ id, instances }) => `${id} ${instances}`)
+      .sort()
+      .join(", ");
+
+  test.each<[string, JsonObject, number]>([
+    ["/shop", { id: "shop", scaleBy: 0 }, 200],
+    ["/shop", { scaleBy: -0.5 }, 422],
+    ["/none", { scaleBy: 1 }, 404],
+    ["/shop", { scaleBy: 1, apps: [] }, 422],
+    ["/shop", { scaleBy: 1, groups: [] }, 422],
+    ["/shop", { groups: [{ id: "db", scaleBy: 1 }] }, 422],
+    ["/shop", { version: "2000-01-01T00:00:00.000Z" }, 404],
+    ["/shop", { apps: [{ cmd: "x" }] }, 400],
+    ["/shop", { groups: [{}] }, 400],
+    ["/shop", { apps: [app("a/b")] }, 422],
+    ["/shop", { apps: [app("a"), app("/shop/a")] }, 422],
+    ["/shop", { groups: [{ id: "No" }] }, 422],
+    ["/No", {}, 422],
+    ["/", { groups: [{ id: "/" }] }, 422],
+    ["/shop/web", {}, 422],
+    ["/deep", nested(32), 200],
+    ["/deep", nested(33), 400],
+  ])("%s (%#) is answered with its status", (id, json, status) => {
+    expect(statusOf(() => shop().group(id, json))).toBe(status);
+  });
+
+  test.each<[JsonObject, string]>([
+    [{ scaleBy: 0.4 }, "/shop/db/a 1, /shop/old/a 1, /shop/web 2"],
+    [{ groups: [{ id: "db" }] }, "/shop/db/a 1, /shop/web 3"],
+    [{ apps: [] }, "/shop/db/a 1, /shop/old/a 1"],
+  ])("%j leaves %s, and the neighbour alone", (json, apps) => {
+    const world = shop();
+    world.group("/shop", json);
+    expect(appsOf(world)).toBe(`${apps}, /shopping 1`);
+  });
+
+  test("says whether it made the group; the root can always be posted to", () => {
+    const world = shop();
+    const isMade = (id: string, create = false) => world.group(id, {}, { create }).reply;
+    expect([isMade("/shop/db"), isMade("/new"), isMade("/", true)]).toMatchObject(
+      [false, true, true].map((created) => ({ result: { created } })),
+    );
+  });
+});
+
+test.each([
+  [100, [[100, undefined, undefined]]],
+  [
+    101,
+    [
+      [100, 1, undefined],
+      [1, undefined, true],
+    ],
+  ],
+  [
+    300,
+    [
+      [100, 200, undefined],
+      [100, undefined, true],
+      [100, undefined, true],
+    ],
+  ],
+])("%i offers come in parts of a hundred, and the first knows of the others", (count, parts) => {
+  const offers = Array.from({ length: count }, (_, at) => at);
+  const events = coreEventsOf({ type: "OFFERS", offers: { offers } } as never).filter(
+    (event) => event.type === "offers",
+  );
+  expect(events.map((each) => [each.offers.length, each.further?.length, each.isFurther])).toEqual(parts);
+  expect(events.flatMap((each) => each.offers)).toEqual(offers);
+});
+
+test.each<[string, JsonObject, string]>([
+  ["the youngest", {}, "c1 b2 a3"],
+  ["the oldest", { killSelection: "OLDEST_FIRST" }, "a1 a2 b1"],
+  ["the youngest of the fullest host", { constraints: [["hostname", "GROUP_BY"]] }, "a3 b2 a2"],
+  ["those that have a newer one beside them", { constraints: [["hostname", "UNIQUE"]] }, "b1 a2 a1"],
+])("of instances that serve alike, %s go first", (_which, json, victims) => {
+  const world = new World();
+  world.create({ id: "a", cmd: "x", ...json });
+  const instances = ["a1", "a2", "b1", "a3", "b2", "c1"].map(
+    (id, stagedAt) =>
+      ({ id, appId: "/a", host: id[0], condition: "running", goal: "running", stagedAt }) as Instance,
+  );
+  const state = {
+    ...world.state,
+    instances: new Map([["/a", new Map(instances.map((one) => [one.id, one]))]]),
+  };
+  expect(
+    chooseVictims({ state, monotonic: 0 }, state.apps.get("/a"), instances, 3)
+      .map(({ id }) => id)
+      .join(" "),
+  ).toBe(victims);
 });

@@ -1,7 +1,23 @@
-import { expect, test, vi } from "vitest";
+import { mkdtempSync, rmSync } from "node:fs";
+import { hostname, tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { AgentOptions } from "../../../../src/scheduler/mesos/agent/agent-options.ts";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
+import { commandWays } from "../../../../src/scheduler/mesos/agent/command-container.ts";
 import { openContainerizers, type Shared } from "../../../../src/scheduler/mesos/agent/containerizers.ts";
+import { usualReserveBytes } from "../../../../src/scheduler/mesos/agent/disk-space.ts";
+import { watchDisk } from "../../../../src/scheduler/mesos/agent/disk-watch.ts";
+import { dockerWays } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
+import { collectGarbage } from "../../../../src/scheduler/mesos/agent/garbage.ts";
+import { runAgent } from "../../../../src/scheduler/mesos/agent/run-agent.ts";
+
+vi.mock("../../../../src/scheduler/mesos/agent/command-container.ts", { spy: true });
+vi.mock("../../../../src/scheduler/mesos/agent/disk-watch.ts", { spy: true });
+vi.mock("../../../../src/scheduler/mesos/agent/docker-container.ts", { spy: true });
+vi.mock("../../../../src/scheduler/mesos/agent/garbage.ts", { spy: true });
+// Nobody is to ask this machine's Docker.
+vi.mock("../../../../src/scheduler/mesos/agent/docker-engine.ts");
 
 test.each([
   [undefined, ["command"]],
@@ -25,4 +41,75 @@ test("a kind that is there for the tasks of before alone begins no other", async
     docker?.start({} as AgentTask, { name: "", user: "" }, { spawned: vi.fn(), started: vi.fn(), ended }),
   );
   expect(ending).toMatchObject({ problem: expect.stringContaining("no containerizer for docker") });
+});
+
+describe("an agent that starts", () => {
+  async function started(more: Partial<AgentOptions> = {}) {
+    const workDir = mkdtempSync(join(tmpdir(), "provision-wiring-"));
+    const ip = "127.0.0.1";
+    const leaders = { watch: () => async () => undefined };
+    const agent = await runAgent({
+      workDir,
+      bindIp: ip,
+      ip,
+      hostname: "s1",
+      port: 0,
+      leaders,
+      log: () => undefined,
+      ...more,
+    });
+    onTestFinished(async () => {
+      await agent.stop();
+      rmSync(workDir, { recursive: true });
+    });
+    await vi.mocked(watchDisk).mock.lastCall?.[0].collect();
+    return {
+      agent,
+      workDir,
+      around: vi.mocked(commandWays).mock.lastCall?.[0],
+      docker: vi.mocked(dockerWays).mock.lastCall?.[1],
+      garbage: vi.mocked(collectGarbage).mock.lastCall?.[0],
+    };
+  }
+  const containerizers = ["mesos", "docker"] as const;
+
+  test("has Mesos's defaults where its flags say nothing", async () => {
+    const parts = await started({ containerizers });
+    expect(parts).toMatchObject({
+      around: { switchUser: true, fetchStallTimeoutMs: 60_000, diskReserveBytes: usualReserveBytes },
+      docker: { cfsQuota: false, owner: `${hostname()}:${parts.workDir}` },
+      garbage: { gcDelayMs: 7 * 24 * 3_600_000, headroom: 0.1, reserveBytes: usualReserveBytes },
+    });
+  });
+
+  test("hands each flag to the part that it is for, and is known by the port that it advertises", async () => {
+    const [around, gcDelayMs] = [
+      { switchUser: false, fetchStallTimeoutMs: 1, diskReserveBytes: 2, frameworksHome: "/f" },
+      3,
+    ];
+    const parts = await started({
+      containerizers,
+      ...around,
+      gcDelayMs,
+      gcDiskHeadroom: 0.5,
+      advertisePort: 7,
+      docker: { pullTimeoutMs: 4 },
+    });
+    expect(parts).toMatchObject({
+      agent: { url: "http://127.0.0.1:7" },
+      around,
+      docker: { pullTimeoutMs: 4 },
+      garbage: { gcDelayMs, headroom: 0.5, reserveBytes: 2 },
+    });
+    expect(parts.around?.environment()).toMatchObject({ endpoint: "127.0.0.1:7" });
+  });
+
+  test("shows its console itself without a master, and no other agent", async () => {
+    const { agent } = await started();
+    const ask = (id: string) => fetch(`${agent.url}/ui/mesos/agents/${id}/state`);
+    expect([await (await ask("self")).json(), (await ask("other")).status]).toMatchObject([
+      { hostname: "s1" },
+      503,
+    ]);
+  });
 });
