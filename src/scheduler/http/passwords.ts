@@ -26,11 +26,21 @@ interface Credentials {
   readonly password: string;
 }
 
+/** Of one address. */
+interface Tries {
+  readonly count: number;
+  readonly until: number;
+  /** Digests of what it tried while it was to wait. */
+  readonly unasked: Set<string>;
+}
+
 const lookAgainMs = 1_000;
 const freeTries = 5;
 const longestWaitMs = 10_000;
 const mostAddresses = 10_000;
 const mostWaiting = 100;
+/** More than clients with old passwords try behind one router. */
+const mostUnasked = 64;
 
 /** What no password hashes to: an unknown name takes as long as a known one. */
 const nobodys = `scrypt:${randomBytes(16).toString("base64url")}:${randomBytes(32).toString("base64url")}`;
@@ -40,7 +50,7 @@ export class Passwords {
   readonly #key = randomBytes(32);
   readonly #hashing = pLimit(1);
   readonly #checking = new Map<string, Promise<User | undefined>>();
-  readonly #tries = new Map<string, { readonly count: number; readonly until: number }>();
+  readonly #tries = new Map<string, Tries>();
   readonly #admin: { readonly digest: string; readonly user: User } | undefined;
   /** Those whose password was right, by a digest of both. */
   #known = new Map<string, User>();
@@ -78,10 +88,14 @@ export class Passwords {
       return undefined;
     }
     const digest = this.#digest(given);
-    const user =
-      this.#admin?.digest === digest
-        ? this.#admin.user
-        : (this.#known.get(digest) ?? (await this.#hashOnce(digest, given, request.remoteAddress)));
+    const known = this.#admin?.digest === digest ? this.#admin.user : this.#known.get(digest);
+    // Who is known need not wait. But that tells a right guess from wrong ones, so it ends for an address that guesses on.
+    const tries = this.#tries.get(networkOf(request.remoteAddress));
+    if (tries !== undefined && performance.now() < tries.until) {
+      if (tries.unasked.size >= mostUnasked) throw mustWait(tries.until);
+      if (known === undefined) tries.unasked.add(digest);
+    }
+    const user = known ?? (await this.#hashOnce(digest, given, request.remoteAddress));
     if (user === undefined) throw this.wanted();
     return user;
   }
@@ -125,16 +139,12 @@ export class Passwords {
 
   #countTry(network: string): void {
     const now = performance.now();
-    const { count, until } = this.#tries.get(network) ?? { count: 0, until: 0 };
-    if (now < until || this.#hashing.pendingCount >= mostWaiting)
-      throw new HttpError({
-        status: 429,
-        message: "Too many wrong passwords came from your address: wait a moment",
-        headers: { "Retry-After": String(Math.max(1, Math.ceil((until - now) / 1000))) },
-      });
+    const { count, until, unasked } = this.#tries.get(network) ?? { count: 0, until: 0, unasked: new Set() };
+    if (now < until) throw mustWait(until);
     const waitMs = count < freeTries ? 0 : Math.min(longestWaitMs, 1_000 * 2 ** (count - freeTries));
     if (this.#tries.size >= mostAddresses) this.#tries.clear();
-    this.#tries.set(network, { count: count + 1, until: now + waitMs });
+    this.#tries.set(network, { count: count + 1, until: now + waitMs, unasked });
+    if (this.#hashing.pendingCount >= mostWaiting) throw mustWait(now + waitMs);
   }
 
   #digest = ({ name, password }: Credentials): string =>
@@ -159,6 +169,13 @@ export class Passwords {
     }
   }
 }
+
+const mustWait = (until: number): HttpError =>
+  new HttpError({
+    status: 429,
+    message: "Too many wrong passwords came from your address: wait a moment",
+    headers: { "Retry-After": String(Math.max(1, Math.ceil((until - performance.now()) / 1000))) },
+  });
 
 /** Whoever has an IPv6 address has 2^64 of them: the first four groups are his. */
 export function networkOf(address: string): string {

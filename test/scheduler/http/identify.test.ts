@@ -8,7 +8,13 @@ import type { HttpRequest } from "../../../src/scheduler/http/request.ts";
 
 const tls = { host: { takesPlainText: true } as HostTls, slavesMay: [] };
 const plain = (authorization?: string): HttpRequest =>
-  ({ method: "POST", path: "/x", socket: {}, header: () => authorization }) as unknown as HttpRequest;
+  ({
+    method: "POST",
+    path: "/x",
+    socket: {},
+    remoteAddress: "::1",
+    header: () => authorization,
+  }) as unknown as HttpRequest;
 
 test("a Marathon that names itself to Mesos is let in, as it is by its certificate", async () => {
   const passwords = new Passwords({ realm: "Mesos", file: "/nowhere/users", log: expect.fail });

@@ -106,6 +106,20 @@ test("who guesses waits, and keeps out nobody who is known or comes from elsewhe
   expect(await statusOf(passwords, basic("ann:other"), "10.0.0.2")).toBe(401);
 });
 
+test.each(["ann:s:cret.1", "root:of-a-flag"])(
+  "who guesses on while he is to wait cannot tell %s from wrong ones",
+  async (right) => {
+    write({ ann });
+    const admin = { user: "root", password: "of-a-flag" };
+    const passwords = new Passwords({ realm: "Mesos", file, admin, log: expect.fail });
+    const name = await statusOf(passwords, basic(right));
+    const guesses = [...Array.from({ length: 100 }, (_, index) => `${name}:${index}`), right];
+    const answers = await Promise.all(guesses.map((guess) => statusOf(passwords, basic(guess), "10.0.0.2")));
+    expect(answers.slice(-2)).toEqual([429, 429]);
+    expect(await statusOf(passwords, basic(right))).toBe(name);
+  },
+);
+
 test("who has an IPv6 address guesses as one, whichever of his addresses he uses", () => {
   const one = ["2001:db8:1:2::", "2001:db8:1:2::1", "2001:db8:1:2:3:4:5:6"].map(networkOf);
   expect(new Set(one)).toEqual(new Set(["2001:db8:1:2"]));
