@@ -4,10 +4,13 @@
  */
 import { createServer, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { z } from "zod";
 import type { HttpAnswer } from "../../provisioning/host/question.ts";
+import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 import type { Become } from "../../provisioning/transport/become-methods.ts";
 import type { Session } from "../../provisioning/transport/session.ts";
 import { type HostIdentity, identityOf, mustBeMaster, secured } from "./host-identity.ts";
+import { jsonIn } from "./look/read-json-answer.ts";
 
 export interface LedService {
   readonly name: string;
@@ -189,20 +192,18 @@ export async function saidBy(session: Session, become: Become | null, script: st
   return new TextDecoder().decode(said?.stdout).trim();
 }
 
+/** A host's text, which goes to a terminal. */
+const printable = z.string().transform(stripControls).optional().catch(undefined);
+const answerSchema = z.object({ leader: printable, message: printable, details: printable });
+
 /** `{"leader": "m1:8080"}`, or `Location: //m1:5050`. */
 export function leaderIn({ status, headers, body, failure }: HttpAnswer): Address {
   if (failure !== undefined) throw new Error(`it does not answer (${failure})`);
-  const json = new TextDecoder().decode(body);
-  if (status === 401 || status === 403) {
-    const said = [fieldOf(json, "message"), fieldOf(json, "details")].filter((text) => text !== "");
-    throw new Error([`it refuses (HTTP ${status})`, ...said].join(": "));
-  }
-  const text = headers["location"]?.replace(/^(\w+:)?\/\//, "") ?? fieldOf(json, "leader");
+  const { leader = "", message, details } = jsonIn(answerSchema, body) ?? {};
+  if (status === 401 || status === 403)
+    throw new Error([`it refuses (HTTP ${status})`, message, details].filter(Boolean).join(": "));
+  const text = headers["location"]?.replace(/^(\w+:)?\/\//, "") ?? leader;
   const [, host = "", port = ""] = /^\[?([\w.:-]+?)\]?:(\d{1,5})(?:\/|$)/.exec(text) ?? [];
   if (host === "" || Number(port) > 65_535) throw new Error(`nobody leads (HTTP ${status})`);
   return { host, port: Number(port) };
 }
-
-/** Printable characters alone: it is a host's text, and goes to a terminal. */
-const fieldOf = (json: string, name: string): string =>
-  new RegExp(`"${name}"\\s*:\\s*"([ !#-~]*)"`).exec(json)?.[1] ?? "";

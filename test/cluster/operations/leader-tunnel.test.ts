@@ -23,6 +23,12 @@ test.each([
     { ...saying('{"message":"It has expired","details":"A run renews it"}'), status: 403 },
     "it refuses (HTTP 403): It has expired: A run renews it",
   ],
+  [
+    "a reason with quotes, and without what steers a terminal",
+    { ...saying(JSON.stringify({ message: 'Host "mü" is unknown\u0007', details: [] })), status: 403 },
+    /^it refuses \(HTTP 403\): Host "mü" is unknown$/,
+  ],
+  ["a page that only mentions one", saying('<p>"leader": "m1:8080"'), "nobody leads (HTTP 200)"],
   ["a port that is none", leadingTo("//m1:99999"), "nobody leads (HTTP 307)"],
   ["no answer", { ...answer, status: -1, failure: "ECONNREFUSED" }, "it does not answer (ECONNREFUSED)"],
 ])("%s is said", (_, said, why) => expect(() => leaderIn(said)).toThrow(why));

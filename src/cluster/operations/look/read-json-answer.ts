@@ -3,8 +3,10 @@ import { parseJson } from "../../../base/parse-json.ts";
 import type { HttpAnswer } from "../../../provisioning/host/question.ts";
 
 /** Undefined: it is no answer of that form. */
-export function readJsonAnswer<T>(schema: z.ZodType<T>, { status, body }: HttpAnswer): T | undefined {
-  if (status !== 200) return undefined;
+export const readJsonAnswer = <T>(schema: z.ZodType<T>, { status, body }: HttpAnswer): T | undefined =>
+  status === 200 ? jsonIn(schema, body) : undefined;
+
+export function jsonIn<T>(schema: z.ZodType<T>, body: Uint8Array): T | undefined {
   try {
     return schema.safeParse(parseJson(new TextDecoder().decode(body))).data;
   } catch (error) {
