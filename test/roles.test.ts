@@ -829,6 +829,15 @@ describe("what the roles lay down", () => {
     expect(file("/etc/haproxy/bridge.json")).toContain("https://master1:8080");
   });
 
+  test.each([false, true])(
+    "with cluster_tls %s a slave's bridge has Marathon's password only for want of a certificate",
+    (tls) => {
+      const vars = { ...builtin, cluster_tls: tls, marathon_extra_flags: { http_credentials: "ann:secret" } };
+      const files = filesOf(slaves, { masters: 1, slaves: 1, vars, serviceManager: "systemd" }, "slave1");
+      expect([files.includes("ann:secret"), files.includes('"credentialsFile"')]).toEqual([!tls, !tls]);
+    },
+  );
+
   test.each<[JsonObject, JsonValue | undefined]>([
     [{}, undefined],
     [{ haproxy_certificates: "/a.pem" }, "/a.pem"],

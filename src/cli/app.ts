@@ -121,9 +121,9 @@ export async function appCommand(argv: readonly string[], io: CliIo): Promise<nu
   }
   refuseWords(name, verb, words);
   const run = await verb.load();
-  const { url, close } = await reach(options, io);
+  const { url, credentials, close } = await reach(options, io);
   try {
-    return await run({ marathon: new Marathon(url, io.signal), options, words, io });
+    return await run({ marathon: new Marathon(url, io.signal, credentials), options, words, io });
   } finally {
     await close();
   }
@@ -182,6 +182,7 @@ function refuseWords(name: string, verb: Verb, words: readonly string[]): void {
 
 interface Reached {
   readonly url: string;
+  readonly credentials?: () => string | undefined;
   close(): Promise<void>;
 }
 

@@ -38,7 +38,7 @@ export async function withDrainedSlaves(
   const cluster = await openFrom(prepared, io);
   try {
     const drained = await drainAgents({
-      marathon: new Marathon(cluster.marathon, io.signal),
+      marathon: new Marathon(cluster.marathon, io.signal, cluster.credentials),
       mesosUrl: cluster.mesos,
       hosts: await namesInMesos(hosts, prepared, io),
       patienceMs,
@@ -72,7 +72,7 @@ export async function offerStarted(prepared: Prepared, io: CliIo): Promise<void>
   try {
     const names = await namesInMesos(hosts, prepared, io);
     await offerDrained({
-      marathon: new Marathon(cluster.marathon, io.signal),
+      marathon: new Marathon(cluster.marathon, io.signal, cluster.credentials),
       mesosUrl: cluster.mesos,
       hosts: names,
       patienceMs: returnMs,

@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
+import { marathonCredentials } from "../cluster/operations/host-identity.ts";
 import { LeaderTunnel, type LedService } from "../cluster/operations/leader-tunnel.ts";
 import type { OpenCluster } from "../cluster/rehearsal/rehearse.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
@@ -29,6 +30,7 @@ const interfaces: readonly Opened[] = [
     port: usualPorts.marathon,
     portVariable: "marathon_http_port",
     leaderPath: "/v2/leader",
+    credentialsFile: marathonCredentials,
     path: "/ui/",
   },
   {
@@ -106,7 +108,8 @@ async function openAll(masters: readonly ReachableHost[], say: (text: string) =>
   const tunnels = await openTunnels({ masters, chosen: interfaces, port: 0, say });
   const urlOf = (wanted: string): string =>
     new URL(tunnels.find(({ name }) => name === wanted)?.url ?? "").origin;
-  return { marathon: urlOf("marathon"), mesos: urlOf("mesos"), close: () => closeAll(tunnels) };
+  const credentials = () => tunnels.find(({ name }) => name === "marathon")?.credentials();
+  return { marathon: urlOf("marathon"), mesos: urlOf("mesos"), credentials, close: () => closeAll(tunnels) };
 }
 
 /** Marathon alone, on a port that is free. Who leads is of no interest; why nobody can be reached is in its answers. */
@@ -121,6 +124,7 @@ export async function openMarathon(options: ParsedOptions, io: CliIo): Promise<O
 interface OpenTunnel {
   readonly name: string;
   readonly url: string;
+  readonly credentials: () => string | undefined;
   close(): Promise<void>;
 }
 
@@ -178,7 +182,12 @@ async function openOne(
     },
   );
   const url = `http://127.0.0.1:${opened.listening}${path}`;
-  return { name: service.name, url, close: () => opened.tunnel.close() };
+  return {
+    name: service.name,
+    url,
+    credentials: () => opened.tunnel.credentials,
+    close: () => opened.tunnel.close(),
+  };
 }
 
 const cannotListen = (error: NodeJS.ErrnoException, port: number): ProvisionError =>

@@ -119,6 +119,16 @@
     haproxy_bridge != "none" and haproxy_front | bool and
     haproxy_bridge_before.content | default("") | b64decode is not search('"frontPort": ' ~ haproxy_front_port ~ ',')
 
+- name: the password that Marathon asks for
+  copy:
+    content: "{{ haproxy_credentials }}\n"
+    dest: "{{ haproxy_credentials_file }}"
+    mode: "0600"
+  diff: false
+  no_log: true
+  notify: restart haproxy-bridge
+  when: haproxy_credentials != ""
+
 - name: what the bridge does
   copy:
     # What is not set comes out as empty text, which the bridge does not take.
@@ -129,6 +139,13 @@
   diff: "{{ '@' not in haproxy_marathons | string }}"
   notify: restart haproxy-bridge
   when: haproxy_bridge != "none"
+
+- name: no password for Marathon stays where none is needed
+  file:
+    path: "{{ haproxy_credentials_file }}"
+    state: absent
+  diff: false
+  when: haproxy_credentials == ""
 
 - name: HAProxy runs
   block:

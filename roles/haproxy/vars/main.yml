@@ -41,9 +41,15 @@ haproxy_acme_config:
       systemctl start haproxy-acme || { cat error; exit 1; }
   domain: "{{ haproxy_acme_domain }}"
   checksHosts: "{{ haproxy_acme_check | bool }}"
+# Marathon's, as the masters have them. They allow all: a bridge that has a certificate is not given them.
+haproxy_credentials_file: /etc/haproxy/marathon-credentials
+haproxy_credentials: >-
+  {{ "" if haproxy_tls or haproxy_bridge == "none" else hostvars[groups["mesos_masters"] | first].marathon_extra_flags.http_credentials
+  | default(hostvars[groups["mesos_masters"] | first].marathon_flags.http_credentials) | default(marathon_extra_flags.http_credentials) | default("") }}
 haproxy_bridge_config:
   marathons: "{{ haproxy_marathons }}"
   tlsDir: "{{ '/etc/provision/tls' if haproxy_tls else none }}"
+  credentialsFile: "{{ haproxy_credentials_file if haproxy_credentials != '' else none }}"
   config: /etc/haproxy/haproxy.cfg
   template: "{{ '/etc/haproxy/haproxy.cfg.hbs' if haproxy_template != '' else none }}"
   statsPasswordFile: /etc/haproxy/stats-password

@@ -120,9 +120,12 @@ async function replaceTasks(marathon: Marathon, ids: readonly string[]): Promise
 }
 
 /** What has not moved yet stays. It is said after Ctrl-C too, and the agents are offered again whatever Marathon answers. */
-async function keepTasks({ marathon: { url }, say }: Drain, agents: readonly string[]): Promise<void> {
+async function keepTasks(
+  { marathon: { url, credentials }, say }: Drain,
+  agents: readonly string[],
+): Promise<void> {
   const signal = AbortSignal.timeout(keepPatienceMs);
-  const marathon = new Marathon(url, signal);
+  const marathon = new Marathon(url, signal, credentials);
   const action = "call off the move of tasks";
   try {
     const { tasks } = await marathon.ask("/v2/tasks", schemas.tasks, { action });

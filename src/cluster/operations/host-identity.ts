@@ -29,6 +29,15 @@ export const speaksTls = `[ ! -e ${certificatesFolder}/plain-text-spoken ] && gr
 /** For root. Prints nothing where the links are plain text, and something also where the files are gone. */
 export const identityScript = `${speaksTls} && { cat ${hostCertificate} ${authorityCertificate} || echo missing; }`;
 
+/** `user:password`, by which Marathon may be closed where the links are plain text. Certificates need none. */
+export const marathonCredentials = "/etc/marathon/conf/http_credentials";
+/** For root. */
+export const credentialsScript = (file: string): string =>
+  `{ ${speaksTls}; } || [ ! -r ${file} ] || cat ${file}`;
+
+export const basicAuthorization = (credentials: string | undefined): Record<string, string> =>
+  credentials === undefined ? {} : { Authorization: `Basic ${Buffer.from(credentials).toString("base64")}` };
+
 /** Of what the script printed: the host's key and certificate, then whom it trusts. */
 export function identityIn(said: Uint8Array | undefined): HostIdentity | undefined {
   const pem = Buffer.from(said ?? []).toString("latin1");
@@ -41,12 +50,22 @@ export function identityIn(said: Uint8Array | undefined): HostIdentity | undefin
   return { key: host, cert: host, ca };
 }
 
+const ask = async (session: Session, who: Become | null, script: string) =>
+  (await (await session.shell(who)).exchange([{ kind: "ask", script, timeoutMs: answerTimeoutMs }]))[0];
+
+export async function credentialsOf(
+  session: Session,
+  become: Become | null,
+  file: string,
+): Promise<string | undefined> {
+  const said = await ask(session, become, credentialsScript(file));
+  return new TextDecoder().decode(said?.stdout).trim() || undefined;
+}
+
 /** Root is asked for where there is something to read. Throws Error where he cannot be had. */
 export async function identityOf(session: Session, become: Become | null): Promise<HostIdentity | undefined> {
-  const ask = async (who: Become | null, script: string) =>
-    (await (await session.shell(who)).exchange([{ kind: "ask", script, timeoutMs: answerTimeoutMs }]))[0];
-  if ((await ask(null, speaksTls))?.code !== 0) return undefined;
-  const identity = identityIn((await ask(become, identityScript))?.stdout);
+  if ((await ask(session, null, speaksTls))?.code !== 0) return undefined;
+  const identity = identityIn((await ask(session, become, identityScript))?.stdout);
   if (identity === undefined)
     throw new Error(`"${hostCertificate}" or "${authorityCertificate}" is not there, or is damaged`);
   return identity;

@@ -9,7 +9,14 @@ import type { HttpAnswer } from "../../provisioning/host/question.ts";
 import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 import type { Become } from "../../provisioning/transport/become-methods.ts";
 import type { Session } from "../../provisioning/transport/session.ts";
-import { type HostIdentity, identityOf, mustBeMaster, secured } from "./host-identity.ts";
+import {
+  basicAuthorization,
+  credentialsOf,
+  type HostIdentity,
+  identityOf,
+  mustBeMaster,
+  secured,
+} from "./host-identity.ts";
 import { jsonIn } from "./look/read-json-answer.ts";
 
 export interface LedService {
@@ -18,6 +25,8 @@ export interface LedService {
   readonly port: number;
   /** What tells who leads: Marathon's /v2/leader in its body, Mesos's /redirect in its Location. */
   readonly leaderPath: string;
+  /** On the masters: what it takes where it asks for a password. */
+  readonly credentialsFile?: string;
 }
 
 export interface Address {
@@ -44,6 +53,7 @@ export interface TunnelOptions {
 
 interface Way {
   readonly name: string;
+  readonly become: WayIn["become"];
   readonly session: Promise<Session>;
   /** Undefined: the cluster's links are plain text. */
   readonly identity: Promise<HostIdentity | undefined>;
@@ -63,6 +73,7 @@ export class LeaderTunnel {
   /** By the names of the masters; connections that come at once may take several. */
   readonly #ways = new Map<string, Way>();
   #said = "";
+  #credentials: string | undefined;
 
   constructor(options: TunnelOptions) {
     this.#options = options;
@@ -76,6 +87,11 @@ export class LeaderTunnel {
     await promise;
     const address = this.#server.address();
     return typeof address === "object" && address !== null ? address.port : this.#options.port;
+  }
+
+  /** `user:password`, once a request has shown that the service asks for them. They are not added to what passes. */
+  get credentials(): string | undefined {
+    return this.#credentials;
   }
 
   async close(): Promise<void> {
@@ -133,7 +149,7 @@ export class LeaderTunnel {
     const identity = session.then((open) => identityOf(open, become()));
     // Whoever asks for the leader hears of it.
     identity.catch(() => undefined);
-    const way: Way = { name, session, identity, address: undefined, leader: undefined };
+    const way: Way = { name, become, session, identity, address: undefined, leader: undefined };
     this.#ways.set(name, way);
     return way;
   }
@@ -154,21 +170,25 @@ export class LeaderTunnel {
   }
 
   async #leaderAt(way: Way, session: Session): Promise<Address> {
-    const { port, leaderPath } = this.#options.service;
+    const { port, leaderPath, credentialsFile } = this.#options.service;
     way.address ??= listeningAt(await saidBy(session, null, `ss -Hltn "sport = :${port}"`));
     const tls = await way.identity;
-    const answer = await session.http({
-      ...(tls && { tls }),
-      url: `${tls === undefined ? "http" : "https"}://${way.address}:${port}${leaderPath}`,
-      method: "GET",
-      headers: {},
-      timeoutMs: answerTimeoutMs,
-      followRedirects: "none",
-      // It is asked of the host itself.
-      validateCerts: false,
-      maxBodyBytes: 10_000,
-    });
-    return leaderIn(answer);
+    const ask = (): Promise<HttpAnswer> =>
+      session.http({
+        ...(tls && { tls }),
+        url: `${tls === undefined ? "http" : "https"}://${way.address}:${port}${leaderPath}`,
+        method: "GET",
+        headers: basicAuthorization(this.#credentials),
+        timeoutMs: answerTimeoutMs,
+        followRedirects: "none",
+        // It is asked of the host itself.
+        validateCerts: false,
+        maxBodyBytes: 10_000,
+      });
+    const answer = await ask();
+    if (answer.status !== 401 || credentialsFile === undefined) return leaderIn(answer);
+    this.#credentials = await credentialsOf(session, way.become(), credentialsFile);
+    return leaderIn(await ask());
   }
 
   #say(text: string): void {

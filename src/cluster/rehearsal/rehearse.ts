@@ -47,6 +47,8 @@ export interface OpenCluster {
   /** Addresses on this machine; each leads to the leader. */
   readonly marathon: string;
   readonly mesos: string;
+  /** Marathon's, once it has asked for them. */
+  readonly credentials?: () => string | undefined;
   close(): Promise<void>;
 }
 

@@ -3,8 +3,9 @@ import { describe, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { lockCluster } from "../../../src/cluster/operations/cluster-lock.ts";
 import { askAt, askDaemons } from "../../../src/cluster/operations/look/ask-daemons.ts";
+import { services } from "../../../src/cluster/services/services.ts";
 import type { Session } from "../../../src/provisioning/transport/session.ts";
-import { look } from "./support/printed-look.ts";
+import { look, unit } from "./support/printed-look.ts";
 
 vi.mock("../../../src/base/timers.ts", async (real) => ({
   ...(await real<object>()),
@@ -117,6 +118,21 @@ describe("the doctor", () => {
       );
     },
   );
+
+  test("gives Marathon's password to Marathon alone", async () => {
+    const given: unknown[] = [];
+    const http = async ({ url, headers }: { url: string; headers: Record<string, string> }) => {
+      given.push([new URL(url).port, headers["Authorization"]]);
+      return { status: 200 };
+    };
+    const seen = look({ units: `${unit("mesos-master")}\n\n${unit("marathon")}`, credentials: "ann:pw\n" });
+    const around = { services, depth: "services", masters: [], isMaster: false, now: () => 0 } as const;
+    await askDaemons({ http } as unknown as Session, seen, around);
+    expect(given).toEqual([
+      ["5050", undefined],
+      ["8080", "Basic YW5uOnB3"],
+    ]);
+  });
 
   test("asks with the host's certificate where there is one, and posts what has a body", async () => {
     const session = { http: async (request: object) => request } as unknown as Session;

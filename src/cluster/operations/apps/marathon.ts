@@ -187,13 +187,16 @@ export interface Ask {
 
 export class Marathon {
   readonly url: string;
+  /** Of the door, which learns them by the first request. */
+  readonly credentials: (() => string | undefined) | undefined;
   readonly #signal: AbortSignal;
   #hasAnswered = false;
 
-  constructor(url: string, signal: AbortSignal) {
+  constructor(url: string, signal: AbortSignal, credentials?: () => string | undefined) {
     // People copy the console's address from the browser, or from what provision open has printed.
     this.url = url.replace(/(?<=[^/])(?:\/ui|\/v2)?\/*(?:#.*)?$/, "");
     this.#signal = signal;
+    this.credentials = credentials;
   }
 
   async ask<T>(path: string, schema: z.ZodType<T>, ask: Ask): Promise<T> {
@@ -208,7 +211,7 @@ export class Marathon {
 
   /** The same one, for questions that are not worth more time than that, all together. */
   within(ms: number): Marathon {
-    return new Marathon(this.url, AbortSignal.any([this.#signal, AbortSignal.timeout(ms)]));
+    return new Marathon(this.url, AbortSignal.any([this.#signal, AbortSignal.timeout(ms)]), this.credentials);
   }
 
   /** As it comes, whatever the status. */
@@ -233,11 +236,18 @@ export class Marathon {
     }
   }
 
-  async #call(path: string, { action, method = "GET", body }: Ask): Promise<Answer> {
+  async #call(path: string, ask: Ask): Promise<Answer> {
+    const given = this.credentials?.();
+    const answer = await this.#callOnce(path, ask);
+    return answer.status === 401 && this.credentials?.() !== given ? await this.#callOnce(path, ask) : answer;
+  }
+
+  async #callOnce(path: string, { action, method = "GET", body }: Ask): Promise<Answer> {
     try {
       return await requestBytes({
         url: `${this.url}${path}`,
         method,
+        credentials: this.credentials?.(),
         headers: { Accept: "application/json", "Content-Type": "application/json" },
         signal: this.#signal,
         body: body === undefined ? undefined : JSON.stringify(body),

@@ -6,7 +6,7 @@ import type { Session } from "../../../provisioning/transport/session.ts";
 import { usualPorts } from "../../../scheduler/usual-ports.ts";
 import type { Service } from "../../services/services.ts";
 import type { HostReport, ServiceReport, ShutPort, ZooKeeperMode } from "../cluster-report.ts";
-import { type HostIdentity, secured } from "../host-identity.ts";
+import { basicAuthorization, type HostIdentity, secured } from "../host-identity.ts";
 import { urlOf } from "./addresses.ts";
 import type { Depth } from "./look-script.ts";
 import { askMarathon } from "./marathon-view.ts";
@@ -35,7 +35,12 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
   const isRunning = (name: string): boolean =>
     look.services.some(({ service, state }) => service === name && state === "active");
   const ask = (service: string, port: number) =>
-    askAt(session, urlOf(look.addresses, service, port), look.identity);
+    askAt(
+      session,
+      urlOf(look.addresses, service, port),
+      look.identity,
+      service === "marathon" ? look.credentials : undefined,
+    );
   const isDeep = around.depth !== "services";
   const [services, zooKeeper, mesos, marathon, shutPorts] = await Promise.all([
     Promise.all(look.services.map((service) => withHealth(service, { ask, around }))),
@@ -58,13 +63,17 @@ export type AskPath = (path: string, body?: string) => Promise<HttpAnswer>;
 
 /** A daemon of the session's own host. */
 export const askAt =
-  (session: Session, url: string, tls: HostIdentity | undefined): AskPath =>
+  (session: Session, url: string, tls: HostIdentity | undefined, credentials?: string): AskPath =>
   (path, body) =>
     session.http({
       ...(tls && { tls }),
       url: (tls === undefined ? url : url.replace(/^http:/, "https:")) + path,
       method: body === undefined ? "GET" : "POST",
-      headers: { Accept: "application/json", ...(body && { "Content-Type": "application/json" }) },
+      headers: {
+        Accept: "application/json",
+        ...basicAuthorization(credentials),
+        ...(body && { "Content-Type": "application/json" }),
+      },
       body: body === undefined ? undefined : new TextEncoder().encode(body),
       timeoutMs: answerTimeoutMs,
       followRedirects: "none",

@@ -11,8 +11,10 @@ import { sectionPrologue } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";
 import { isLockedSh } from "../cluster-lock.ts";
 import {
+  credentialsScript,
   hostCertificate,
   identityScript,
+  marathonCredentials,
   mastersCertificate,
   signingAuthority,
   speaksTls,
@@ -55,6 +57,7 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
     `PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"\n${sectionPrologue(newNonce())}${clockScript}`,
     unitsScript(services, depth),
     `m address\n${addressScript}\nm identity\n${identityScript}`,
+    `m credentials\n${credentialsScript(marathonCredentials)}`,
   ];
   if (depth !== "services") parts.push(hostScript);
   if (depth === "status") parts.push(packagesScript);

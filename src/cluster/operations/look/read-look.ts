@@ -25,6 +25,8 @@ export interface HostLook {
   readonly addresses: Addresses;
   /** Undefined: its daemons speak plain text. */
   readonly identity: HostIdentity | undefined;
+  /** `user:password`, where its Marathon asks for them. */
+  readonly credentials?: string | undefined;
   readonly details: Omit<HostDetails, "shutPorts">;
   /** A time of the host's clock, as ours showed it. */
   readonly toHere: (ms: number) => number;
@@ -55,6 +57,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
     services: readServices(reading),
     addresses: settingsIn(text("address")),
     identity,
+    credentials: text("credentials") || undefined,
     toHere,
     details: {
       clockAheadMs,

@@ -1,0 +1,39 @@
+/** A Marathon that asks for a password where links are plain text: who may be root on a master needs to know none. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { Marathon, schemas } from "../../../src/cluster/operations/apps/marathon.ts";
+import { LeaderTunnel } from "../../../src/cluster/operations/leader-tunnel.ts";
+import { openSession } from "../../../src/provisioning/transport/open-session.ts";
+import { createServer } from "../../../src/scheduler/http/http-server.ts";
+import { Passwords } from "../../../src/scheduler/http/passwords.ts";
+import { jsonResponse } from "../../../src/scheduler/http/response.ts";
+import { localPlan } from "../../provisioning/transport/sessions.ts";
+
+test("the door finds the leader, our commands are let in, and others are asked for the password", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "provision-door-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const credentialsFile = join(folder, "http_credentials");
+  writeFileSync(credentialsFile, "ann:s:cret\n");
+  const daemon = createServer({
+    routes: [{ method: "GET", path: "/v2/leader", handle: () => jsonResponse(200, { leader }) }],
+    passwords: new Passwords({ realm: "M", admin: { user: "ann", password: "s:cret" }, log: expect.fail }),
+    limits: { closeGraceMs: 50 },
+  });
+  const { port } = await daemon.listen(0, "127.0.0.1");
+  onTestFinished(() => daemon.close());
+  const leader: string = `127.0.0.1:${port}`;
+  const door = new LeaderTunnel({
+    service: { name: "marathon", port, leaderPath: "/v2/leader", credentialsFile },
+    masters: [{ name: "m1", become: () => null, connect: () => openSession(localPlan) }],
+    port: 0,
+    say: () => undefined,
+  });
+  const url = `http://127.0.0.1:${await door.open()}`;
+  onTestFinished(() => door.close());
+
+  const marathon = new Marathon(url, new AbortController().signal, () => door.credentials);
+  expect(await marathon.ask("/v2/leader", schemas.anything, { action: "ask" })).toEqual({ leader });
+  expect((await fetch(`${url}/v2/leader`)).status).toBe(401);
+});
