@@ -1,4 +1,5 @@
 /** The `docker run` of a task, word for word as Mesos composes it. Pure. */
+import { isPlainName } from "../../../base/is-plain-name.ts";
 import type { Resources } from "../protocol/resources.ts";
 import type { CommandInfo, ContainerInfo, DockerInfo } from "../protocol/task.ts";
 import { sharesOf } from "./cgroups.ts";
@@ -12,6 +13,8 @@ export interface DockerRun {
   readonly resources: Resources;
   /** Taken by name from the client's environment, to keep values out of the argument list. */
   readonly env: Readonly<Record<string, string>>;
+  /** Where the client finds what `variablesFile` gives. */
+  readonly variablesPath: string;
   readonly directory: string;
   readonly cfsQuota: boolean;
   readonly mostProcesses: number;
@@ -61,7 +64,8 @@ export function dockerRunArgv(run: DockerRun, owner: string): readonly string[] 
     String(memBytes),
     "--pids-limit",
     String(run.mostProcesses),
-    ...variableArgs(run.env),
+    ...(variablesFile(run.env) === "" ? [] : ["--env-file", run.variablesPath]),
+    ...variableArgs(Object.fromEntries(Object.entries(run.env).filter((variable) => !goesByFile(variable)))),
     ...volumesOf(container, run.directory),
     "-v",
     `${run.directory}:${sandboxInContainer}`,
@@ -70,7 +74,9 @@ export function dockerRunArgv(run: DockerRun, owner: string): readonly string[] 
     ...(run.user === undefined ? [] : ["--user", run.user]),
     ...(run.workingDirectory === undefined ? [] : ["--workdir", run.workingDirectory]),
     ...logArgs(run.logBytes, docker.parameters),
-    ...(docker.parameters ?? []).map(({ key, value }) => `--${key}=${value}`),
+    ...(docker.parameters ?? [])
+      .filter((one) => variableIn(one).length === 0)
+      .map(({ key, value }) => `--${key}=${value}`),
     // The last word of an option counts: by these an agent keeps hold of the container.
     "--name",
     containerName(run.containerId),
@@ -86,10 +92,34 @@ export function dockerRunArgv(run: DockerRun, owner: string): readonly string[] 
 
 /**
  * A task's variable of this name must not reach the docker client, nor the shell that starts it, which run as the agent
- * does: it goes into the argument list instead.
+ * does: it goes into a file instead, or where it is no line of one, into the argument list. Go's own have no "_" in their names.
  */
 export const steersClient = (name: string): boolean =>
-  /^(PATH|HOME|IFS|ENV|PS4|SHELLOPTS|BASH.*|XDG_.*|SSL.*|DOCKER_.*|LD_.*|.*_proxy|GO.*)$/i.test(name);
+  /^(PATH|HOME|IFS|ENV|PS4|SHELLOPTS|BASH.*|XDG_.*|SSL_CERT_(FILE|DIR)|SSLKEYLOGFILE|DOCKER_.*|LD_.*|.*_proxy|GO(LANG_.*|[^_]*))$/i.test(
+    name,
+  );
+
+/** The client reads lines of up to 64 kB. */
+const goesByFile = ([name, value]: readonly [string, string]): boolean =>
+  steersClient(name) &&
+  isPlainName(name) &&
+  !/[\r\n]/.test(value) &&
+  Buffer.byteLength(name + value) < 60_000;
+
+export const variablesFile = (env: DockerRun["env"]): string =>
+  Object.entries(env)
+    .filter(goesByFile)
+    .map(([name, value]) => `${name}=${value}\n`)
+    .join("");
+
+/** Parameters such as `env: A=b`. They may be secret like other variables, and go the same way; they win over those. */
+export const variablesAmong = (container: ContainerInfo | undefined): DockerRun["env"] =>
+  Object.fromEntries((container?.docker?.parameters ?? []).flatMap(variableIn));
+
+function variableIn({ key, value }: { key: string; value: string }): readonly (readonly [string, string])[] {
+  const at = value.indexOf("=");
+  return key === "env" && at > 0 ? [[value.slice(0, at), value.slice(at + 1)]] : [];
+}
 
 /** Parameters that concern the logs know better. */
 function logArgs(maxBytes: number | undefined, parameters: DockerInfo["parameters"] = []): readonly string[] {

@@ -4,9 +4,10 @@
  * the container is followed by `docker logs` and `docker wait`.
  */
 
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { JsonObject } from "../../../base/json.ts";
+import { makeFolder } from "../../../base/make-folder.ts";
 import { SharedFolder } from "../../../base/shared-folder.ts";
 import { hasCode } from "../../../base/system-error.ts";
 import { later } from "../../../base/timers.ts";
@@ -22,6 +23,8 @@ import {
   execWords,
   steersClient,
   variableArgs,
+  variablesAmong,
+  variablesFile,
 } from "./docker-command.ts";
 import { awaitContainer, type Engine, type Inspected, watchToEnd } from "./docker-engine.ts";
 import { exposedPorts, makeImageReady, workingDirectoryOf } from "./docker-image.ts";
@@ -112,7 +115,16 @@ async function prepare(
     env: clientEnvironment({}),
   });
   for (const { host_path } of info.container?.volumes ?? []) await checkVolume(directory, host_path);
-  const env = taskEnvironment(task, framework, around.environment());
+  const env = {
+    ...taskEnvironment(task, framework, around.environment()),
+    ...variablesAmong(info.container),
+  };
+  const variablesPath = join(runFolder, "variables");
+  const variables = variablesFile(env);
+  if (variables !== "") {
+    makeFolder(runFolder, 0o700);
+    await writeFile(variablesPath, variables, { mode: 0o600 });
+  }
   const run = {
     docker,
     containerId,
@@ -120,6 +132,7 @@ async function prepare(
     command: info.command,
     resources: Resources.fromWire(info.resources),
     env,
+    variablesPath,
     directory,
     cfsQuota,
     mostProcesses: mostProcesses(around.instancesBeside(task)),

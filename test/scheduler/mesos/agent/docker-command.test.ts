@@ -3,6 +3,8 @@ import {
   type DockerRun,
   dockerRunArgv,
   publishExposed,
+  variablesAmong,
+  variablesFile,
 } from "../../../../src/scheduler/mesos/agent/docker-command.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 
@@ -15,6 +17,7 @@ const run = (more: Partial<DockerRun>): string =>
       command: undefined,
       resources: parseResources("cpus:0.5;mem:64"),
       env: { A: "secret" },
+      variablesPath: "/r/variables",
       directory: "/s",
       cfsQuota: false,
       mostProcesses: 99,
@@ -75,10 +78,30 @@ describe("docker run", () => {
     expect(line).toContain("--cpu-shares 2 --cpu-period 100000 --cpu-quota 1000 --memory 33554432");
   });
 
-  test("variables that would steer the client stay out of its environment", () => {
-    expect(
-      run({ env: { PATH: "/x", DOCKER_HOST: "y", "BASH_FUNC_read%%": "() { id; }", B: "z" } }),
-    ).toContain("-e PATH=/x -e DOCKER_HOST=y -e BASH_FUNC_read%%=() { id; } -e B ");
+  test("variables that would steer the client go by a file, if they are a line of one", () => {
+    const env = { PATH: "/x", DOCKER_HOST: "y", "BASH_FUNC_read%%": "() { id; }", GODEBUG: "a\nb", B: "z" };
+    expect(run({ env })).toContain(
+      "--env-file /r/variables -e BASH_FUNC_read%%=() { id; } -e GODEBUG=a\nb -e B ",
+    );
+    expect(variablesFile(env)).toBe("PATH=/x\nDOCKER_HOST=y\n");
+  });
+
+  test("no secret stands in the list of processes, whatever its name, nor one among the parameters", () => {
+    const parameters = [
+      { key: "env", value: "TOKEN=secret=1" },
+      { key: "label", value: "a=b" },
+    ];
+    const container = { type: "DOCKER" as const, docker: { image: "img", parameters } };
+    const env = {
+      GOOGLE_CREDENTIALS: "{\nsecret}",
+      SSL_KEY: "secret\nsecret",
+      DOCKER_PASSWORD: "secret",
+      https_proxy: "http://ann:secret@proxy",
+      ...variablesAmong(container),
+    };
+    expect(env).toMatchObject({ TOKEN: "secret=1" });
+    expect(run({ env, container })).not.toContain("secret");
+    expect(run({ env, container })).toMatch(/ -e TOKEN .* --label=a=b /);
   });
 });
 

@@ -81,10 +81,15 @@ describe.skipIf(because(problem))("a Docker task", () => {
   test("runs, writes into its sandbox, and its status is told", async () => {
     framework.launch({
       id: "t1",
-      container: bridge,
+      container: { ...bridge, docker: { ...bridge.docker, parameters: [{ key: "env", value: "P=a=b" }] } },
       command: {
-        value: "busybox echo $WORD; busybox echo made >$MESOS_SANDBOX/made; exit 4",
-        environment: { variables: [{ name: "WORD", value: "said" }] },
+        value: "busybox echo $WORD $DOCKER_X $P; busybox echo made >$MESOS_SANDBOX/made; exit 4",
+        environment: {
+          variables: [
+            { name: "WORD", value: "said" },
+            { name: "DOCKER_X", value: '"by #file"' },
+          ],
+        },
       },
     });
     expect((await framework.state("t1", "TASK_FAILED", 40_000)).message).toBe(
@@ -92,7 +97,7 @@ describe.skipIf(because(problem))("a Docker task", () => {
     );
     const [agent] = cluster.agents;
     if (agent === undefined) throw new Error("no agent");
-    expect(readFileSync(join(await sandboxOf(agent, "t1"), "stdout"), "utf8")).toBe("said\n");
+    expect(readFileSync(join(await sandboxOf(agent, "t1"), "stdout"), "utf8")).toBe('said "by #file" a=b\n');
     expect(readFileSync(join(await sandboxOf(agent, "t1"), "made"), "utf8")).toBe("made\n");
   });
 
