@@ -185,13 +185,28 @@ const cutBefore = new WeakMap<object, object>();
 export function shownOf<T extends Partial<TaskInfo>>(info: T): T {
   const known = cutBefore.get(info);
   if (known !== undefined) return known as T;
-  let shown = info;
+  let shown = withoutSecrets(info);
   for (const part of leftOutInTurn) {
     if (JSON.stringify(shown).length <= maxShownChars) break;
     shown = { ...shown, name: info.name?.slice(0, maxShownNameChars), ...part };
   }
   if (shown !== info) cutBefore.set(info, shown);
   return shown;
+}
+
+const hidden = "…";
+
+/** Like a task's own command and variables, those of its check and the options of `docker run` may hold passwords. */
+function withoutSecrets<T extends Partial<TaskInfo>>(info: T): T {
+  const { container, health_check: check } = info;
+  const parameters = container?.docker?.parameters?.map(({ key }) => ({ key, value: hidden })) ?? [];
+  const shown =
+    parameters.length === 0
+      ? info
+      : { ...info, container: { ...container, docker: { ...container?.docker, parameters } } };
+  return check?.command === undefined
+    ? shown
+    : { ...shown, health_check: { ...check, command: { value: hidden } } };
 }
 
 export const taskStates = [

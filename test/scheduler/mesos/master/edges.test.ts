@@ -289,3 +289,13 @@ test.each([
   expect(shown.name).toHaveLength(wanted.length === 3 ? 300 : 255);
   expect(shownOf(info)).toBe(shown);
 });
+
+test("others hear which options a container has, and neither their values nor the command of its check", () => {
+  const docker = { image: "db", parameters: [{ key: "env", value: "PASSWORD=secret" }] };
+  const shown = shownOf({
+    container: { type: "DOCKER", docker },
+    health_check: { type: "COMMAND", command: { value: "ping -psecret" } },
+  });
+  expect(JSON.stringify(shown)).not.toContain("secret");
+  expect(shown.container.docker).toMatchObject({ image: "db", parameters: [{ key: "env" }] });
+});
