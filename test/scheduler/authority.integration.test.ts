@@ -1,10 +1,17 @@
 /** Another authority takes the place of the cluster's own: by the role's scripts, between daemons that go on running. */
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { TLSSocket } from "node:tls";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import {
+  certificatesFolder,
+  identityIn,
+  identityScript,
+  speaksTls,
+} from "../../src/cluster/operations/host-identity.ts";
 import { HostTls } from "../../src/scheduler/host-tls.ts";
 import { requestJson } from "../../src/scheduler/http/request-json.ts";
 import { createTlsServer } from "../../src/scheduler/http/tls-server.ts";
@@ -84,3 +91,19 @@ test("a plan hears whether a certificate would be renewed, and makes no key", ()
   expect(other.wouldRenew(join(folder, "of-a-bare-host"), { role: "slave" })).toBe(true);
   expect(readdirSync(folder)).toEqual(files);
 });
+
+test.each(["CERTIFICATE", "PRIVATE KEY"])(
+  "a host.pem without its %s is no identity, and a run mends it",
+  (part) => {
+    const folder = other.certify({ role: "slave" });
+    const script = identityScript.replace(speaksTls, "true").replaceAll(certificatesFolder, folder);
+    const file = join(folder, "host.pem");
+    writeFileSync(
+      file,
+      readFileSync(file, "utf8").replace(new RegExp(`-----BEGIN ${part}[^]*END ${part}-----\n`), ""),
+    );
+    expect(identityIn(execFileSync("sh", ["-c", script]))).toBeUndefined();
+    other.renew(folder, { role: "slave" });
+    expect(identityIn(execFileSync("sh", ["-c", script]))).toBeDefined();
+  },
+);

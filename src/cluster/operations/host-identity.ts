@@ -26,8 +26,11 @@ const answerTimeoutMs = 10_000;
 /** What the daemons read at their start; the file says that they go back. A host has its certificate before they do. */
 export const speaksTls = `[ ! -e ${certificatesFolder}/plain-text-spoken ] && grep -qs ^MESOS_TLS_DIR= /etc/default/mesos`;
 
-/** For root. Prints nothing where the links are plain text, and something also where the files are gone. */
-export const identityScript = `${speaksTls} && { cat ${hostCertificate} ${authorityCertificate} || echo missing; }`;
+/**
+ * For root. Prints nothing where the links are plain text, and something also where the files are gone, or the host's
+ * has no certificate: the authority's would be taken for it.
+ */
+export const identityScript = `${speaksTls} && { grep -qs 'END CERT' ${hostCertificate} && cat ${hostCertificate} ${authorityCertificate} || echo missing; }`;
 
 /** `user:password`, by which Marathon may be closed where the links are plain text. Certificates need none. */
 export const marathonCredentials = "/etc/marathon/conf/http_credentials";
