@@ -117,7 +117,7 @@ async function provision(words: string, ...typed: string[]) {
     cwd: dir,
     packageRoot,
     env: { HOME: dir },
-    prompt: async () => typed.shift() ?? "",
+    prompt: async (_, { hidden } = {}) => (hidden === true ? (typed.shift() ?? "") : "shown"),
   });
   const code = await runCommandLine(
     [...words.split(" "), ...(words.includes(" -i ") ? [] : ["-i", "hosts.ini"])],

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { readAnsibleConfig } from "../../src/cli/ansible-config.ts";
 import { connectionOf } from "../../src/cli/connection-defaults.ts";
+import type { CliIo } from "../../src/cli/io.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { connectionOptions } from "../../src/cli/run-options.ts";
 import { capturedIo } from "../support/captured-io.ts";
@@ -19,13 +20,17 @@ async function read(
   answers: readonly string[] = [],
 ) {
   const asked: string[] = [];
-  const prompt = async (question: string) => answers[asked.push(question) - 1] ?? "";
-  const io = capturedIo({ cwd, env: { HOME: cwd, ...env }, prompt });
+  const shown: string[] = [];
+  const prompt: CliIo["prompt"] = async (question, { hidden } = {}) => {
+    if (hidden !== true) shown.push(question);
+    return answers[asked.push(question) - 1] ?? "";
+  };
+  const io = capturedIo({ cwd, env: { HOME: cwd, ...env }, prompt, canAsk: true });
   const options = parseOptions(
     connectionOptions,
     line.split(" ").filter((word) => word !== ""),
   );
-  return { asked, ...(await connectionOf(options, io, readAnsibleConfig(io))) };
+  return { asked, shown, ...(await connectionOf(options, io, readAnsibleConfig(io))) };
 }
 
 test.each([
@@ -75,4 +80,21 @@ test.each([
   ["--become-method magic", '--become-method is "magic"'],
 ])("%s is refused", async (line, state) => {
   await expect(read(line)).rejects.toThrow(state);
+});
+
+test("no password and no passphrase is shown while it is typed", async () => {
+  const { askSecret, shown } = await read("-k -K", {}, ["p1", "p2", "phrase"]);
+  expect([await askSecret?.("Passphrase"), shown]).toEqual(["phrase", []]);
+});
+
+test.each([
+  ["yes", true],
+  [" Y ", true],
+  ["", false],
+  ["no", false],
+  ["yesterday", false],
+  ["nay", false],
+])("an unknown host key is taken on %j: %s", async (answer, isTaken) => {
+  const { confirmHostKey, shown } = await read("", {}, [answer]);
+  expect([await confirmHostKey?.("Trust it?"), shown]).toEqual([isTaken, ["Trust it? (yes/no) "]]);
 });

@@ -1,4 +1,6 @@
 /** `provision galaxy install` of what lies on this machine; install.integration.test.ts has git and servers. */
+
+import { once } from "node:events";
 import {
   existsSync,
   mkdirSync,
@@ -8,9 +10,11 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { runCommandLine } from "../../src/cli/main.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
@@ -26,8 +30,8 @@ const write = (files: Readonly<Record<string, string>>): void => {
     writeFileSync(join(dir, name), text);
   }
 };
-async function galaxy(words: string) {
-  const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir, PATH: process.env["PATH"] } });
+async function galaxy(words: string, env = {}) {
+  const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir, PATH: process.env["PATH"], ...env } });
   const code = await runCommandLine(["galaxy", ...words.split(" ").filter(Boolean)], io);
   return { code, out: io.output(), errors: io.errors() };
 }
@@ -89,4 +93,18 @@ test.each([
   ["install -r gone.yml", "gone.yml"],
 ])("galaxy %s is told what to type", async (words, said) => {
   expect(await galaxy(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
+});
+
+test("the token goes to the user's own server, and to none that a list names", async () => {
+  const seen: [string | undefined, string | undefined][] = [];
+  const server = createServer(({ url, headers }, response) => {
+    seen.push([url, headers.authorization]);
+    response.writeHead(404, { connection: "close" }).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const at = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  write({ "requirements.yml": `collections: [a.b, {name: c.d, source: "${at}/other"}]` });
+  await galaxy(`install --ignore-errors --server ${at}/own`, { ANSIBLE_GALAXY_TOKEN: "sesame" });
+  expect(Object.fromEntries(seen)).toStrictEqual({ "/own/api/": "Token sesame", "/other/api/": undefined });
 });

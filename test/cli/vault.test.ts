@@ -29,7 +29,8 @@ async function vault(words: string, given: Partial<CliIo> = {}) {
 }
 const first = "--vault-password-file pass";
 const typing = (...answers: string[]): Partial<CliIo> => ({
-  prompt: () => Promise.resolve(answers.shift() ?? ""),
+  prompt: async (question, { hidden } = {}) =>
+    hidden === true ? (answers.shift() ?? "") : expect.fail(`"${question}" shows what is typed`),
 });
 
 describe("a file", () => {

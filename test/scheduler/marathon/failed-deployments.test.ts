@@ -380,3 +380,23 @@ test.each(["HTTP", "MESOS_HTTP"])(
     expect(world.killed()).toEqual(ill.map(({ id }) => id));
   },
 );
+
+test("a deadline is kept to the millisecond, and the last fifty failures are remembered", () => {
+  const world = new World();
+  const ids = Array.from({ length: 51 }, (_, at) => `/a${at}`);
+  for (const id of ids) world.create({ ...app, id, ...strategy({ deadlineSeconds: 60 }) });
+  world.wait(59_999);
+  expect(failed(world)).toEqual([]);
+  world.wait(1);
+  expect([...world.state.failedDeployments.values()].map((one) => one.app)).toEqual(ids.slice(1));
+});
+
+test("of an instance's long last words, a reason keeps the beginning", () => {
+  const { world } = changed({ maxFailures: 1 });
+  world.offer(agents);
+  const fresh = world.living("/www").find(({ condition }) => condition === "launching") ?? expect.fail();
+  world.status(fresh, "TASK_FAILED", { message: "x".repeat(5_000) });
+  expect([...world.state.failedDeployments.values()].map(({ reason }) => reason)).toEqual([
+    "1 instance of /www failed, the last on a1.local: ".padEnd(1_000, "x"),
+  ]);
+});
