@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { runCommandLine } from "../../src/cli/main.ts";
+import type { Route } from "../../src/scheduler/http/http-server.ts";
 import { createServer } from "../../src/scheduler/http/http-server.ts";
 import { proxyRequest } from "../../src/scheduler/http/proxy-request.ts";
 import { jsonResponse } from "../../src/scheduler/http/response.ts";
@@ -41,11 +42,14 @@ const shown = async (id: string): Promise<object> => JSON.parse((await app("show
 const afterFailure = (told: object, ...argv: readonly string[]): Promise<Said> =>
   whereTold("/v2/deployments/failed", [told], argv);
 
-async function whereTold(path: string, told: object, argv: readonly string[]): Promise<Said> {
+const whereTold = (path: string, told: object, argv: readonly string[]): Promise<Said> =>
+  behind({ method: "GET", path, handle: () => jsonResponse(200, told) }, argv);
+
+async function behind(own: Route, argv: readonly string[]): Promise<Said> {
   const target = { host: "127.0.0.1", port: marathon.port, viaHeader: "X-Via", self: "past" };
   const withFailure = createServer({
     routes: [
-      { method: "GET", path, handle: () => jsonResponse(200, told) },
+      own,
       {
         method: "*",
         path: "/*path",
@@ -129,6 +133,14 @@ describe("an app", () => {
       expect((await app("deploy", name, "--dry-run")).out).toBe("/halt/web: stays as it is\n");
       expect((await afterFailure(told, "deploy", name, "--dry-run")).out).toContain("0 → 3 instances");
     }
+    for (const other of [
+      { onFailure: "hold" },
+      { version: "2000-01-01T00:00:00.000Z" },
+      { appId: "/halt/other" },
+    ])
+      expect((await afterFailure({ ...told, ...other }, "deploy", "alone.yml", "--dry-run")).out).toContain(
+        "stays as it is",
+      );
     await afterFailure(told, "rollback", "halt/web", version, "--force", "--timeout", "1");
     expect(await shown("halt/web")).toMatchObject({ instances: 3 });
     await put(0);
@@ -289,4 +301,17 @@ test("each verb has its help", async () => {
   expect((await app("scale", "--help")).out).toMatch(
     /^provision app scale APP N\nrun N instances\n[\s\S]*--force/,
   );
+});
+
+test("where a Marathon has no plans, a dry run compares here and says so", async () => {
+  file("plain.yml", `id: plain\n${idle}`);
+  const { code, out, errors } = await behind(
+    { method: "PUT", path: "/v2/plan", handle: () => jsonResponse(404, { message: "Not Found" }) },
+    ["deploy", "plain.yml", "--dry-run"],
+  );
+  expect([code, out, errors]).toEqual([
+    0,
+    expect.stringMatching(/^\/plain: new/),
+    expect.stringContaining("compared here"),
+  ]);
 });

@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findDrifts, noteChanges } from "../../src/cli/find-drifts.ts";
@@ -47,15 +47,20 @@ inNewFolders((made) => {
   folder = made;
 });
 
-async function driftsOf(task: string) {
+interface Asked {
+  readonly leftMs?: number;
+  readonly host?: object;
+}
+
+async function driftsOf(task: string, { leftMs = 60_000, host }: Asked = {}) {
   const inventory = join(folder, "hosts.ini");
   writeFileSync(inventory, "m1 ansible_connection=local\n");
   writeFileSync(join(folder, "site.yml"), `[{hosts: all, gather_facts: false, tasks: [{${task}}]}]`);
   const io = capturedIo({ cwd: folder, packageRoot, env: { HOME: folder, PATH: process.env["PATH"] } });
   const prepared = await prepareRun({ options: parseOptions([], []), io, inventory, playbooks: () => [] });
   const report = reportOf({});
-  const asked = { ...report, hosts: report.hosts.slice(0, 1) };
-  return await findDrifts(prepared, asked, { doneMs: performance.now() + 60_000, io });
+  const asked = { ...report, hosts: report.hosts.slice(0, 1).map((one) => ({ ...one, ...host })) };
+  return await findDrifts(prepared, asked, { doneMs: performance.now() + leftMs, io });
 }
 
 test("a file that lacks a line is named, though lineinfile registers no path", async () => {
@@ -87,4 +92,22 @@ test.each([
   note({ type: "task-start", id: 1, module: "systemd" } as EngineEvent);
   note({ type: "task-host", id: 1, host: "m1", status: "would-change", result } as unknown as EngineEvent);
   expect([...changes]).toEqual(isNoted ? [["m1", [name]]] : []);
+});
+
+test.each<[string, Asked, object]>([
+  ["with less than two seconds left", { leftMs: 1_999 }, { drifts: [], gap: "slow" }],
+  ["on a host that did not answer", { host: { details: undefined } }, { drifts: [] }],
+  ["on a host without services", { host: { services: [] } }, { drifts: [] }],
+])("nothing is compared %s", async (_, asked, found) => {
+  expect(await driftsOf("fail: {msg: compared}", asked)).toEqual(found);
+});
+
+test.each(["base", "firewall", "scheduler-runtime"])("what is tagged %s is not compared", async (tag) => {
+  expect(await driftsOf(`fail: {msg: compared}, tags: ${tag}`)).toEqual({ drifts: [] });
+});
+
+test("comparing changes nothing, and names a file once", async () => {
+  const path = join(folder, "absent");
+  const { drifts } = await driftsOf(`copy: {dest: ${path}, content: a}}, {copy: {dest: ${path}, content: b}`);
+  expect([drifts, existsSync(path)]).toEqual([[{ host: "m1", paths: [path] }], false]);
 });
