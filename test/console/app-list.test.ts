@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { type Row, rowsOf, viewsOf, type Wanted } from "../../src/console/ui/app-list.ts";
+import { type Row, rowsOf, totalsOf, viewsOf, type Wanted } from "../../src/console/ui/app-list.ts";
 import { stateOf } from "../../src/console/ui/app-state.ts";
 import type { App, QueueEntry } from "../../src/console/ui/marathon.ts";
 
@@ -67,6 +67,7 @@ describe("the list of apps", () => {
     ["by id, in any case", { search: "SHOP we" }, ["/shop/web"]],
     ["by label", { search: "team:re" }, ["/shop/web"]],
     ["by host", { search: "host:slave2" }, ["/top"]],
+    ["by a host that has nothing", { search: "host:xlave2" }, []],
     ["by state", { state: "failing" }, ["/shop/jobs/mail"]],
     ["worst first", { order: "state" as const }, ["/shop/jobs/mail", "/blue", "/shop/web", "/top"]],
     ["largest first", { search: "o", order: "cpus" as const }, ["/shop/jobs/mail", "/shop/web", "/top"]],
@@ -119,6 +120,33 @@ describe("the state of an app", () => {
     ["running", { lastTaskFailure: failure("2026-01-01") }, undefined, undefined],
     ["waiting", { ...none, lastTaskFailure: failure("2025-12-31") }, undefined, undefined],
     ["unhealthy", { tasksUnhealthy: 1 }, undefined, undefined],
+    ["unhealthy", { tasksUnhealthy: 1, waitsFor: ["s1: it fails"] }, undefined, "s1: it fails"],
+    [
+      "running",
+      { healthChecks: [{}], tasksHealthy: 1, lastTaskFailure: failure("2026-01-01") },
+      undefined,
+      undefined,
+    ],
+    [
+      "failing",
+      { ...none, lastTaskFailure: failure("2026-01-01") },
+      { ...entry(false, []), waitsFor: ["it failed"], tellsFailure: true },
+      "it failed",
+    ],
+    [
+      "waiting",
+      none,
+      {
+        ...entry(true, []),
+        processedOffersSummary: {
+          rejectSummaryLastOffers: [
+            { reason: "InsufficientCpus", declined: 0 },
+            { reason: "InsufficientDisk", declined: 1 },
+          ],
+        },
+      },
+      "no agent fits: too little free disk (1 offer)",
+    ],
     ["waiting", none, entry(true, ["InsufficientCpus"]), "no agent fits: too few free CPUs (2 offers)"],
     ["waiting", { waitsFor: ["s1: the check / fails"] }, undefined, "s1: the check / fails"],
     ["waiting", none, entry(true, []), "waits for an offer of an agent"],
@@ -135,4 +163,15 @@ test.each(["TEAM:Shop", "team:shop", "shop", "/WWW"])("a search for %s does not 
 test("an app is found by its service port", () => {
   const views = viewsOf([app("/www", { ports: [10_003] }), app("/db")], []);
   expect(rowsOf(views, { ...everything, search: "10003" })).toMatchObject([{ app: { id: "/www" } }]);
+});
+
+test("what apps take is that of all their instances, in sums and in orders", () => {
+  const many = app("/many", { instances: 4, tasksRunning: 4, cpus: 1, mem: 100 });
+  const views = viewsOf(
+    [app("/big", { cpus: 3, mem: 300 }), many, app("/ill", { tasksUnhealthy: 1, cpus: 0, mem: 0 })],
+    [],
+  );
+  expect(totalsOf(views)).toEqual({ apps: 3, instances: 6, running: 6, cpus: 7, mem: 700, troubled: 1 });
+  for (const order of ["instances", "cpus", "mem"] as const)
+    expect(shown(rowsOf(views, { ...everything, order }))).toEqual(["/many", "/big", "/ill"]);
 });

@@ -24,7 +24,7 @@ const daemon = createServer({
     },
     { method: "GET", path: "/nothing", handle: () => emptyResponse(204) },
     { method: "GET", path: "/locked", handle: () => jsonResponse(409, locked) },
-    { method: "PUT", path: "/between", handle: () => textResponse(502, "Could not reach m1") },
+    { method: "*", path: "/between", handle: () => textResponse(502, "Could not reach m1") },
     { method: "GET", path: "/login", handle: () => textResponse(200, "<!DOCTYPE html><form>") },
     { method: "GET", path: "/gateway", handle: () => textResponse(504, "<html><h1>Timeout</h1></html>") },
     { method: "GET", path: "/busy", handle: () => textResponse(503, "not now") },
@@ -72,6 +72,7 @@ test("a refusal says why: in the daemon's words, or by its status", async () => 
     message: "App is locked",
   });
   await expect(call("/busy")).rejects.toMatchObject({ status: 503, isLocked: false, message: "not now" });
+  await expect(call("/between")).rejects.toThrow(/^Could not reach m1$/);
   await expect(call("/between", "PUT")).rejects.toThrow(/^Could not reach m1\. .*try again/);
   const details = [{ path: "/cpus", errors: ["got -2"] }];
   const invalid = new RequestRefused(422, JSON.stringify({ message: "Object is not valid", details }));

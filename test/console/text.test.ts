@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { linkTo } from "../../src/console/ui/hosts.ts";
-import { moodOf, sumOf, wordOf } from "../../src/console/ui/mesos.ts";
+import { moodOf, offerOf, sumOf, wordOf } from "../../src/console/ui/mesos.ts";
 import { bytes, compareNames, duration, megabytes, number, plural } from "../../src/console/ui/text.ts";
 
 test("sizes are short, and large ones in larger units", () => {
@@ -50,4 +50,20 @@ test.each([
 test("resources add up, also of those that lack one", () => {
   const all = [{ cpus: 1, mem: 2, disk: 3 }, { cpus: 0.5 } as { cpus: number; mem: number; disk: number }];
   expect(sumOf(all)).toEqual({ cpus: 1.5, mem: 2, disk: 3 });
+});
+
+test.each([
+  [0, 0, "drained"],
+  [0.5, 0, "draining"],
+  [0, 32, "draining"],
+  [1, 1, "draining"],
+])("an agent that is taken out, with %d CPUs and %d MB in use, is %s", (cpus, mem, word) => {
+  const agent = {
+    id: "S1",
+    hostname: "s1",
+    active: true,
+    deactivated: true,
+    used_resources: { cpus, mem, disk: 0 },
+  };
+  expect(offerOf(agent)).toMatchObject({ mood: "wait", word });
 });
