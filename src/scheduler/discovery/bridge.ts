@@ -1,5 +1,6 @@
 /** Keeps one haproxy.cfg in step with Marathon, round by round. No app keeps the others from being served. */
 
+import { systemClock } from "../../base/clock.ts";
 import { holdRoom } from "../held-room.ts";
 import { hostAddresses } from "../host-addresses.ts";
 import type { HostTls } from "../host-tls.ts";
@@ -100,6 +101,7 @@ export class Bridge {
   readonly #report: ProblemReport;
   #version: string | undefined;
   #current = "";
+  #aloneSince: number | undefined;
   #refused: { readonly text: string; readonly atMs: number; readonly outcome: Refused } | undefined;
 
   constructor(options: BridgeOptions) {
@@ -170,6 +172,7 @@ export class Bridge {
       if (!(error instanceof NoMarathon)) throw error;
       return await this.#withoutMarathon(error.message, ground);
     }
+    this.#aloneSince = undefined;
     const { outcome, problems, hosts } = await this.#serve(this.#leftOut.without(apps), ground);
     this.#hostsServed = hosts;
     if (outcome.outcome === "replaced") {
@@ -310,9 +313,9 @@ export class Bridge {
 
   /** HAProxy goes on with what it has; if it has died, with all of that that can be had. */
   async #withoutMarathon(why: string, { current, isAlive, own }: Ground): Promise<SyncOutcome> {
-    const problems: Problem[] = [
-      { ...withDetails("no Marathon answers, the last configuration stays", why), lacksMarathon: true },
-    ];
+    this.#aloneSince ??= systemClock.now();
+    const alone = withDetails("no Marathon answers, the last configuration stays", why);
+    const problems: Problem[] = [{ ...alone, lacksMarathon: true, since: this.#aloneSince }];
     if (!isAlive && current !== "") {
       const unbindable = await findUnbindable(bindsIn(current), own);
       const outcome = await installConfig(marked(withoutBinds(current, unbindable)), this.#install);

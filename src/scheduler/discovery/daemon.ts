@@ -24,6 +24,10 @@ export function restMs({ outcome }: SyncOutcome, tookMs: number): number {
   return outcome === "adjusted" ? Math.min(reloadGapMs, tookMs) : 0;
 }
 
+/** A round that failed has used up the event that it was for: a leader that was not ready tells it no second time. */
+export const nextRoundMs = (failures: number, pollMs: number): number =>
+  failures === 0 ? pollMs : Math.min(pollMs, 500 * 2 ** failures);
+
 const reconnectMs = 2_000;
 /** How often it is looked for a host without a certificate, and between two of them. */
 const obtainIntervalMs = 10_000;
@@ -49,6 +53,7 @@ export function runBridge(options: RunningOptions): RunningBridge {
   const obtaining = options.acme === undefined ? undefined : obtain(bridge, bell, stop.signal);
   const watching = watch(bridge, bell, stop.signal);
   const syncing = (async () => {
+    let failures = 0;
     while (!stop.signal.aborted) {
       // Nobody catches it: the process ends with it.
       bridge.requireMeans();
@@ -58,7 +63,8 @@ export function runBridge(options: RunningOptions): RunningBridge {
       rounds += 1;
       await numbers?.note(outcome, bridge.problems);
       await pause(restMs(outcome, tookMs), stop.signal);
-      await bell.wait(options.pollIntervalMs ?? defaultPollIntervalMs, stop.signal);
+      failures = outcome.outcome === "away" ? failures + 1 : 0;
+      await bell.wait(nextRoundMs(failures, options.pollIntervalMs ?? defaultPollIntervalMs), stop.signal);
     }
   })();
   return {

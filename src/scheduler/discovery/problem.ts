@@ -11,6 +11,8 @@ export interface Problem {
   readonly port?: number | undefined;
   /** The bridge hears of no apps at all. */
   readonly lacksMarathon?: boolean;
+  /** Milliseconds since the epoch. */
+  readonly since?: number | undefined;
 }
 
 /** A problem that is no single app's, with this node's details. */

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { Bridge, type SyncOutcome } from "../../../src/scheduler/discovery/bridge.ts";
-import { restMs } from "../../../src/scheduler/discovery/daemon.ts";
+import { nextRoundMs, restMs } from "../../../src/scheduler/discovery/daemon.ts";
 import { bridgeMain } from "../../../src/scheduler/discovery/main.ts";
 
 vi.mock("../../../src/scheduler/discovery/bridge.ts");
@@ -27,4 +27,9 @@ test.each([
 ])("one round alone that ends %s has the exit code %i", async (outcome, code) => {
   vi.mocked(Bridge.prototype.sync).mockResolvedValue({ outcome } as SyncOutcome);
   expect(await bridgeMain(["--once", "--config=/played"])).toBe(code);
+});
+
+test("a round that failed is soon tried again, and ever more seldom", () => {
+  const waits = [0, 1, 2, 6, 2_000].map((failures) => nextRoundMs(failures, 30_000));
+  expect(waits).toEqual([30_000, 1_000, 2_000, 30_000, 30_000]);
 });
