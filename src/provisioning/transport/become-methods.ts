@@ -101,6 +101,11 @@ const reasons: readonly Reason[] = [
     fix: "add the login user to the sudo group on that host",
   },
   {
+    when: /no valid sudoers sources/,
+    state: () => "sudo cannot read its rules",
+    fix: "log in there as root, on its console if need be: visudo -c says what is wrong",
+  },
+  {
     when: /must have a tty/,
     state: () => "sudo there works on terminals only (requiretty)",
     fix: 'add "Defaults !requiretty" to the sudoers file of that host',

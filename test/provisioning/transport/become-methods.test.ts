@@ -33,6 +33,10 @@ describe("becoming another user", () => {
       "the login user may not use sudo",
     ],
     ["sudo: sorry, you must have a tty to run sudo", "sudo there works on terminals only (requiretty)"],
+    [
+      "sudo: unable to open /etc/sudoers: No such file or directory\nsudo: no valid sudoers sources found, quitting",
+      "sudo cannot read its rules",
+    ],
     ["sudo: unknown user: root", 'the host has no user "root"'],
     ["bash: line 1: exec: sudo: not found", "the host has no sudo"],
   ])("%s", (stderr, state) => {
