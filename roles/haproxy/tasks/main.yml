@@ -49,6 +49,13 @@
     DEBIAN_FRONTEND: noninteractive
   when: not haproxy_program.stat.exists and not ansible_check_mode
 
+# The package has it made at boot only, and without it HAProxy neither starts nor reloads.
+- name: the folder of its socket
+  file:
+    path: /run/haproxy
+    state: directory
+  when: haproxy_program.stat.exists
+
 - name: the init script may start it
   lineinfile:
     path: /etc/default/haproxy
