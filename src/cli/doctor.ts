@@ -34,7 +34,8 @@ export async function doctorCommand(options: ParsedOptions, io: CliIo): Promise<
     for (const line of unseenIn(report, comparison.gap)) io.stderr(`${stripControls(line)}\n`);
   if (options.has("json")) io.stdout(jsonLine({ findings: diagnoses.map(diagnosisJson) }));
   else {
-    io.stdout(diagnoses.map((each) => diagnosisText(each, report.at)).join("\n"));
+    const columns = io.isTTY ? io.columns : undefined;
+    io.stdout(diagnoses.map((each) => diagnosisText(each, report.at, columns)).join("\n"));
     if (diagnoses.length === 0) io.stdout(`nothing is wrong; hosts looked at: ${report.hosts.length}\n`);
   }
   if (report.hosts.some(({ trouble }) => trouble?.kind === "unreachable")) return exitCodes.hostUnreachable;

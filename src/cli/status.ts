@@ -36,7 +36,13 @@ export async function statusCommand({ services, options, io }: StatusRequest): P
     );
     if (options.has("json")) io.stdout(jsonLine(statusJson(report)));
     else {
-      const text = statusText(report, { services, isWhole, columns: io.columns, colour: io.colour });
+      const text = statusText(report, {
+        services,
+        isWhole,
+        columns: io.columns,
+        colour: io.colour,
+        isTTY: io.isTTY,
+      });
       // In a file the rounds stand below each other, and are read later.
       const head = io.isTTY ? clearScreen : `\n${new Date(report.at).toISOString()}\n`;
       io.stdout(isWatching ? head + text : text);

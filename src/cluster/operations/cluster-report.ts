@@ -49,6 +49,8 @@ export interface ServiceReport {
   readonly said?: string | undefined;
   /** Somebody stopped its process (SIGSTOP): nothing else is why it does not answer. */
   readonly isHalted?: boolean;
+  /** Not even its own host can connect to it. One that hangs still takes connections. */
+  readonly shutPort?: Pick<ShutPort, "port" | "isSilent"> | undefined;
   /** What it says itself to do about that. */
   readonly advice?: string | undefined;
   /** The file that it says it cannot use. */
@@ -112,6 +114,13 @@ export interface HostDetails {
   readonly immutable?: readonly string[];
   /** The last backup that its timer was to make, if that failed. */
   readonly failedBackup?: { readonly at: number | undefined; readonly said: string | undefined } | undefined;
+  /** The work_dir of its mesos-slave, if that does not say who the agent is. */
+  readonly goneWorkDir?: string | undefined;
+  /** Programs of our daemons whose mode keeps somebody from starting them. */
+  readonly notExecutable?: readonly string[];
+  /** How many processes wanted a CPU or a disk, on the average of the last minute. */
+  readonly load?: { readonly waiting: number; readonly cpus: number } | undefined;
+  readonly isJournaldFrozen?: boolean;
   readonly hasNoJournald?: boolean;
   /** Handlers that an interrupted run left behind: when the last one was noted. */
   readonly owedSince?: number | undefined;
@@ -202,6 +211,8 @@ interface EnsembleFiles {
   readonly badJava?: string | undefined;
   /** What its server says of data that it cannot read. */
   readonly damage?: string | undefined;
+  /** It has no snapshot, or writes to a log that was removed. */
+  readonly isDataGone?: true | undefined;
   /** A file of its data that belongs to somebody else. */
   readonly foreignFile?: string | undefined;
   /** One whose mode keeps its own owner from reading or writing it. */

@@ -16,6 +16,7 @@ import { hasLeft, leftFindings } from "./findings/left.ts";
 import { mesosFindings } from "./findings/mesos.ts";
 import { networkFindings } from "./findings/network.ts";
 import { portFindings } from "./findings/ports.ts";
+import { removedDataFindings } from "./findings/removed-data.ts";
 import { routingFindings } from "./findings/routing.ts";
 import { owedFindings } from "./findings/runs.ts";
 import { serviceFindings } from "./findings/services.ts";
@@ -41,6 +42,7 @@ export function diagnose(
     ...driftFindings(drifts, around),
     ...versionFindings(around),
     ...zooKeeperFindings(around),
+    ...removedDataFindings(around),
     ...serviceFindings(around),
     ...formerMasterFindings(seen, type),
     ...mesosFindings(around),

@@ -1,4 +1,5 @@
 /** A fault of the cluster, and how it is told. */
+import { wrapped } from "../../provisioning/reporting/fit-text.ts";
 import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 
 /**
@@ -127,15 +128,22 @@ export function diagnosisJson({ follows, ...own }: Diagnosis): object {
 }
 
 /** Hosts and apps have their words in it, which may hold anything: none of that moves the reader's cursor. */
-export function diagnosisText({ what, since, why, fix, follows }: Diagnosis, now: number): string {
+export function diagnosisText(
+  { what, since, why, fix, follows }: Diagnosis,
+  now: number,
+  columns = Number.POSITIVE_INFINITY,
+): string {
+  const plain = (line: string): string => stripControls(line.replaceAll("\n", " "));
+  const prose = (line: string): readonly string[] => wrapped(plain(line), columns);
   const lines = [
-    what,
-    ...(since === undefined ? [] : [`  since: ${timeText(since, now)}`]),
-    `  why: ${why}`,
-    `  fix: ${fix}`,
-    ...shorten(follows).map((text) => `  so: ${text}`),
+    ...prose(what),
+    ...(since === undefined ? [] : prose(`  since: ${timeText(since, now)}`)),
+    ...prose(`  why: ${why}`),
+    // It is pasted: a break would make two commands of it.
+    plain(`  fix: ${fix}`),
+    ...shorten(follows).flatMap((text) => prose(`  so: ${text}`)),
   ];
-  return `${stripControls(lines.map((line) => line.replaceAll("\n", " ")).join("\n"))}\n`;
+  return `${lines.join("\n")}\n`;
 }
 
 const shownFollows = 8;

@@ -10,6 +10,7 @@ const answerSchema = z.object({
       matter: z.string().optional(),
       port: z.number().optional(),
       lacksMarathon: z.boolean().optional(),
+      since: z.number().optional(),
     }),
   ),
 });

@@ -2,7 +2,7 @@
 
 import { foldLines } from "../../base/fold-lines.ts";
 import { type Palette, palette } from "../../provisioning/reporting/colour.ts";
-import { fittedName, visibleWidth } from "../../provisioning/reporting/fit-text.ts";
+import { fittedName, visibleWidth, wrapped } from "../../provisioning/reporting/fit-text.ts";
 import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 import type { Service } from "../services/services.ts";
 import type { ClusterReport, HostReport } from "./cluster-report.ts";
@@ -17,16 +17,26 @@ export interface StatusView {
   readonly isWhole: boolean;
   readonly columns: number;
   readonly colour: boolean;
+  /** Elsewhere an agent or an app keeps to one line, for grep. */
+  readonly isTTY?: boolean;
 }
 
 export function statusText(report: ClusterReport, view: StatusView): string {
   const paint = palette(view.colour);
+  const fit = (table: string): string =>
+    view.isTTY === true ? table.replace(/.+/g, (row) => fittedRow(row, view.columns)) : table;
   const blocks = [
     hostTable(report, view, paint),
-    ...(view.isWhole ? [agentTable(report, paint), appTable(report, paint), versionsOf(report, view)] : []),
+    ...(view.isWhole
+      ? [...[agentTable(report, paint), appTable(report, paint)].map(fit), versionsOf(report, view)]
+      : []),
   ];
   return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
 }
+
+/** What is too wide gives up its alignment first. */
+const fittedRow = (row: string, columns: number): string =>
+  visibleWidth(row) <= columns ? row : wrapped(row.replace(/ {3,}/g, "  "), columns).join("\n");
 
 /** Short enough for all of them to stand side by side. */
 const titles: Readonly<Record<string, string>> = {

@@ -33,7 +33,14 @@ afterAll(async () => {
 async function marathon(more: Readonly<Record<string, string>> = {}, onPort = port) {
   const said = { "words marathon.service": "error[bad-flag]: Cannot read /etc/marathon/conf/zk" };
   const address = `mesos-master-ip=127.0.0.1\nmarathon-http_port=${onPort}`;
-  const around = { services, depth: "services", masters: [], isMaster: false, now: () => now } as const;
+  const around = {
+    services,
+    depth: "services",
+    masters: [],
+    isMaster: false,
+    now: () => now,
+    answerMs: 3_000,
+  } as const;
   const found = await askDaemons(host, look({ units: unit("marathon", more), address, ...said }), around);
   return found.services[0];
 }
@@ -92,6 +99,13 @@ test.each([
   onTestFinished(() => void zooKeeper.close());
   await once(zooKeeper.listen(0, "127.0.0.1"), "listening");
   const addresses = new Map([["zookeeper", `${(zooKeeper.address() as AddressInfo).port}`]]);
-  const around = { services, depth: "services", masters: [], isMaster: true, now: () => now } as const;
+  const around = {
+    services,
+    depth: "services",
+    masters: [],
+    isMaster: true,
+    now: () => now,
+    answerMs: 3_000,
+  } as const;
   expect((await askDaemons(host, { ...look({}), services: [], addresses }, around)).zooKeeper).toBe(mode);
 });

@@ -127,6 +127,7 @@ describe("a Marathon", () => {
       since: time,
       delay: { timeLeftSeconds: 7 },
       app: { id: "/www" },
+      waitsFor: ["s1: 1 CPUs short"],
       processedOffersSummary: { processedOffersCount: 3, rejectSummaryLastOffers: rejected },
     };
     const view = await ask({
@@ -155,6 +156,7 @@ describe("a Marathon", () => {
           since: 4_000,
           delayedMs: 7_000,
           offers: 3,
+          reasons: ["s1: 1 CPUs short"],
           rejections: [{ reason: "InsufficientCpus", agents: 2 }],
         },
       },

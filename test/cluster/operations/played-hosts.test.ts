@@ -91,7 +91,14 @@ describe("the doctor", () => {
         ...("X-Padding" in headers ? long : short),
       }),
     } as unknown as Session;
-    const around = { services: [], depth: "doctor", masters: ["m"], isMaster, now: () => 0 } as const;
+    const around = {
+      services: [],
+      depth: "doctor",
+      masters: ["m"],
+      isMaster,
+      now: () => 0,
+      answerMs: 3_000,
+    } as const;
     const found = await askDaemons(session, look({}), around);
     expect(found.zooKeeper).toBe(isMaster ? "none" : undefined);
     return found.shutPorts;
@@ -126,7 +133,14 @@ describe("the doctor", () => {
       return { status: 200 };
     };
     const seen = look({ units: `${unit("mesos-master")}\n\n${unit("marathon")}`, credentials: "ann:pw\n" });
-    const around = { services, depth: "services", masters: [], isMaster: false, now: () => 0 } as const;
+    const around = {
+      services,
+      depth: "services",
+      masters: [],
+      isMaster: false,
+      now: () => 0,
+      answerMs: 3_000,
+    } as const;
     await askDaemons({ http } as unknown as Session, seen, around);
     expect(given).toEqual([
       ["5050", undefined],

@@ -145,7 +145,9 @@ const lacks: Readonly<Record<string, string>> = {
   NoCorrespondingReservationFound: "no reservation",
 };
 
-function whyNoOffer({ rejections }: NonNullable<AppView["waiting"]>): string {
+/** Rejections are of the agents that were offered last, which may be one of many. */
+function whyNoOffer({ reasons = [], rejections }: NonNullable<AppView["waiting"]>): string {
+  if (reasons.length > 0) return reasons.join("; ");
   if (rejections.length === 0) return "none offers anything";
   return rejections
     .toSorted((a, b) => b.agents - a.agents)

@@ -45,7 +45,11 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
           after: [
             { kind: "service-missing", host: host.host },
             ...(own.every((path) => `${path}/`.startsWith(`${host.details.ensemble?.dataFolder}/`))
-              ? [{ kind: "data-foreign", host: host.host }]
+              ? ["data-foreign", "data-removed"].map((kind) => ({
+                  kind,
+                  host: host.host,
+                  subject: "zookeeper",
+                }))
               : []),
             ...(own.every((path) => path.startsWith(`${certificatesFolder}/`))
               ? [{ kind: "identity-lost", host: host.host }]

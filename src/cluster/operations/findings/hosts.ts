@@ -12,6 +12,7 @@ export const hostFindings = (around: Around): readonly Finding[] => [
     ...host.details.fileSystems.flatMap((fileSystem) => diskFindings(host, fileSystem, around)),
     ...immutableFindings(host, around),
     ...memoryFindings(host, around),
+    ...overloaded(host, around),
   ]),
 ];
 
@@ -76,6 +77,32 @@ function withoutMaster({ serving, idle, lost, needed, stands }: Quorum, servers:
   const spare = serving.length - needed;
   const rest = spare > 0 ? `${spare} more may go` : "the next one that goes stops it";
   return `ZooKeeper goes on with ${serving.length} of ${servers} servers, and ${rest}`;
+}
+
+const mostWaitingPerCpu = 10;
+
+/** Load alone is no fault. It is why a daemon answers too late, which a restart would make worse. */
+function overloaded(
+  { host, details: { load }, services, zooKeeper }: DetailedHost,
+  { type }: Around,
+): readonly Finding[] {
+  if (load === undefined || load.waiting < load.cpus * mostWaitingPerCpu) return [];
+  const isLate = services.some(({ service, state, isHalted }) =>
+    service === "zookeeper"
+      ? state === "active" && zooKeeper === "none"
+      : state === "unhealthy" && isHalted !== true,
+  );
+  if (!isLate) return [];
+  return [
+    {
+      kind: "host-busy",
+      weight: "failure",
+      host,
+      what: `${there} is overloaded: more than ${mostWaitingPerCpu} processes wait for each CPU`,
+      why: "its daemons answer too late, and the others take them for gone",
+      fix: `${type(`exec ${there}`, "-b -- systemd-cgtop --batch -n 2 --order=cpu")}  # shows who takes the time; ${type("doctor", "-T 60")} waits longer`,
+    },
+  ];
 }
 
 const fullPercent = 90;

@@ -1,12 +1,30 @@
 import { type Finding, there } from "../finding.ts";
 import { type Around, ailmentsOf, detailed } from "./around.ts";
 
+export const journalFindings = (around: Around): readonly Finding[] => [
+  ...stopped(around),
+  ...frozen(around),
+];
+
+/** No command of ours mends it: sshd and sudo wait for journald as soon as its queue is full. */
+const frozen = (around: Around): readonly Finding[] =>
+  detailed(around)
+    .filter(({ details }) => details.isJournaldFrozen === true)
+    .map(({ host }) => ({
+      kind: "logs-lost",
+      weight: "risk",
+      host,
+      what: `journald on ${there} is frozen (SIGSTOP)`,
+      why: "who writes to it will wait, logins included",
+      fix: `sleep 200 && ${around.type("doctor")}  # systemd replaces it within three minutes`,
+    }));
+
 /** What a daemon writes to was closed with the journald that it began with. */
 const startAgain =
   "sh -c 'systemctl unmask systemd-journald; systemctl restart systemd-journald'  # a daemon that stays silent after it needs a restart";
 
-/** All runs on without journald, and the next fault leaves no word. One that hangs is replaced by systemd's watchdog. */
-export const journalFindings = (around: Around): readonly Finding[] =>
+/** All runs on without journald, and the next fault leaves no word. */
+const stopped = (around: Around): readonly Finding[] =>
   detailed(around)
     .filter(({ details }) => details.hasNoJournald === true)
     .map(({ host }) => ({

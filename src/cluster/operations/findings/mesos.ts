@@ -50,6 +50,7 @@ function leaderFindings(service: Led, around: Around): readonly Finding[] {
     { kind: "server-alone" },
     ...report.ensemble.flatMap((host) => ailmentsOf(host, service)),
     ...report.ensemble.map((host) => ({ kind: "port-shut", host })),
+    ...report.ensemble.map((host) => ({ kind: "host-busy", host })),
   ];
   const fix = type(`restart ${service}`);
   if (leaders.size === 0)
@@ -135,7 +136,7 @@ function agentFindings({ agents, awaited, electedAt }: LedMesos, around: Around)
   ];
 }
 
-const isAgentOf = ({ host, details }: HostReport, { hostname, ip }: AgentView): boolean =>
+export const isAgentOf = ({ host, details }: HostReport, { hostname, ip }: AgentView): boolean =>
   hostname === host || (ip !== undefined && ip === details?.address);
 
 /** Agents may have other names than their hosts: only where each slave is found among them are the rest nobody's. */

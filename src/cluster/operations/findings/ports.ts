@@ -2,7 +2,7 @@
 import type { ShutPort } from "../cluster-report.ts";
 import { type Cause, type Finding, listed } from "../finding.ts";
 import { hostCertificate } from "../host-identity.ts";
-import { type Around, detailed, isYoung } from "./around.ts";
+import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
 import { addressOf, mendRule, type Rule, ruleBetween, ruleOf } from "./rules.ts";
 
 interface Shut extends ShutPort {
@@ -24,6 +24,7 @@ export function portFindings(around: Around): readonly Finding[] {
       .map((port): Shut => ({ ...port, from: host })),
   );
   const shut = all.filter(({ isNarrow }) => isNarrow !== true);
+  const own = hosts.flatMap((host) => shutToItself(host, around));
   const pairs = [...Map.groupBy(shut, ({ host, from }) => `${host} ${from}`).values()];
   const isCut = (ports: readonly Shut[]): boolean => {
     const services = new Set(ports.map(({ service }) => service));
@@ -34,7 +35,8 @@ export function portFindings(around: Around): readonly Finding[] {
     pairs
       .filter((ports) => !isCut(ports))
       .flat()
-      .filter((port) => isNeeded(port, around) && !listensElsewhere(port, around)),
+      .filter((port) => isNeeded(port, around) && !listensElsewhere(port, around))
+      .concat(own),
     ({ host, port }) => `${host}:${port}`,
   );
   const barred = [
@@ -49,6 +51,15 @@ export function portFindings(around: Around): readonly Finding[] {
     ),
   ];
 }
+
+/** Services that only seem to hang. Where connections are refused and no rule does that, nobody listens. */
+const shutToItself = ({ host, services }: DetailedHost, around: Around): readonly Shut[] =>
+  services.flatMap(({ service, state, shutPort }) => {
+    if (state !== "unhealthy" || shutPort === undefined) return [];
+    const rule = ruleBetween({ host, from: [host], ports: [shutPort.port] }, around);
+    const isMeant = rule !== undefined && (shutPort.isSilent || /reject/i.test(rule.text));
+    return isMeant ? [{ ...shutPort, host, service, from: host }] : [];
+  });
 
 /** A slave that speaks TLS asks the masters who leads: ZooKeeper would not admit it. */
 const isNeeded = ({ service, from }: Shut, around: Around): boolean =>
@@ -130,12 +141,12 @@ const askedServices: ReadonlySet<string> = new Set(["zookeeper", "mesos-master",
 const listeningOn = (name: string, around: Around): readonly string[] =>
   detailed(around)
     .filter(({ host }) => host === name)
-    .flatMap(({ services }) => services)
-    .filter(
-      (each) =>
-        askedServices.has(each.service) && each.state === "active" && !isYoung(each, around.report.at),
-    )
-    .map(({ service }) => service);
+    .flatMap((host) => [
+      ...host.services.filter((each) => each.state === "active" && !isYoung(each, around.report.at)),
+      ...shutToItself(host, around),
+    ])
+    .map(({ service }) => service)
+    .filter((service) => askedServices.has(service));
 
 /** All ports at once: it is the way between the hosts. */
 function cutOff(same: readonly Shut[], around: Around): readonly Barred[] {
@@ -165,7 +176,13 @@ function shutPort(same: readonly Shut[], around: Around): readonly Barred[] {
   const { host, port, service, isSilent } = first;
   const from = same.map((each) => each.from);
   const others = detailed(around).filter((each) => each.host !== host).length;
-  const whom = from.length === others && others > 1 ? "all others" : listed(from);
+  const strangers = from.filter((each) => each !== host);
+  const whom = [
+    ...(strangers.length < from.length ? ["itself"] : []),
+    ...(strangers.length === 0
+      ? []
+      : [strangers.length === others && others > 1 ? "all others" : listed(strangers)]),
+  ].join(" and ");
   const rule = ruleBetween({ host, from, ports: [port] }, around);
   const finding: Finding = {
     kind: "port-shut",

@@ -18,6 +18,11 @@ const isMarathonJustBack = ({ report }: Around): boolean =>
     .flatMap(({ services }) => services)
     .some(({ service, startedAt = 0 }) => service === "marathon" && report.at - startedAt < lookAgainMs);
 
+/** So long a change of leaders may take, with the round of the bridge after it. */
+const failoverMs = 45_000;
+const isPassing = ({ lacksMarathon, since = 0 }: Problem, around: Around): boolean =>
+  lacksMarathon === true && (around.report.at - since < failoverMs || isMarathonJustBack(around));
+
 /** Its last words stay in their file. */
 const isStopped = ({ services }: DetailedHost): boolean =>
   services.some(({ service, state }) => service === "haproxy-bridge" && state === "inactive");
@@ -25,7 +30,7 @@ const isStopped = ({ services }: DetailedHost): boolean =>
 const withoutAnswer = (host: string): readonly Cause[] => [
   ...["identity-lost", "names-lost", "names-slow", "name-apart"].map((kind) => ({ kind, host })),
   { kind: "port-shut", subject: "marathon" },
-  ...["no-quorum", "host-cut", "packets-lost"].map((kind) => ({ kind })),
+  ...["no-quorum", "host-cut", "packets-lost", "host-busy"].map((kind) => ({ kind })),
 ];
 
 /** One that is away is no reason while another one leads. */
@@ -63,7 +68,7 @@ function problemFindings(around: Around): readonly Finding[] {
   });
   const told = bridges.flatMap(({ host, routing }) =>
     routing
-      .filter(({ lacksMarathon }) => !(lacksMarathon && isMarathonJustBack(around)))
+      .filter((problem) => !isPassing(problem, around))
       .map((problem) => ({ host, problem, line: problemLine(problem) })),
   );
   const findings = [...Map.groupBy(told, matterOf).values()].flatMap((same): readonly Finding[] => {
@@ -87,7 +92,8 @@ function problemFindings(around: Around): readonly Finding[] {
       })),
     ]);
     const why = same[0]?.problem.lacksMarathon ? "HAProxy does not hear where apps run" : common.why;
-    return [{ ...common, kind: "not-routed", subject: app, what: `${line}${where}`, why, fix, after }];
+    const since = same[0]?.problem.since;
+    return [{ ...common, kind: "not-routed", subject: app, what: `${line}${where}`, since, why, fix, after }];
   });
   const more = findings.length - maxFindings;
   if (more <= 0) return findings;

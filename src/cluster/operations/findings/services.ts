@@ -1,7 +1,7 @@
 /** Services that do not run, do not answer, or run with something else than what is on their host's disk. */
 import { services } from "../../services/services.ts";
 import type { ClusterReport, Rival, ServiceReport } from "../cluster-report.ts";
-import { type Cause, type Finding, there } from "../finding.ts";
+import { type Cause, type Finding, listed, there } from "../finding.ts";
 import { certificatesFolder } from "../host-identity.ts";
 import {
   type Around,
@@ -98,13 +98,14 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
     ];
   if (state === "active" || state === "starting" || state === "activating" || state === "reloading")
     return [];
+  const shut = service.shutPort === undefined ? [] : [{ kind: "port-shut", host, subject: name }];
   if (state === "unhealthy")
     return [
       {
         ...common,
         kind: "service-hung",
         weight: "failure",
-        after: isHalted === true ? [] : reasons(host, name),
+        after: isHalted === true ? [] : [...shut, ...reasons(host, name), { kind: "host-busy", host }],
         what: `${name} on ${there} runs and does not answer${words}`,
         fix:
           isHalted === true
@@ -331,8 +332,17 @@ const brokenRuntime =
   /^(?!.*Failed at step (?!EXEC)).*\/opt\/provision\/.*(?:denied|not found|no such|SyntaxError|cannot execute)/i;
 
 /** Linux says so of a program whose file is gone. A run brings the whole anew where it is missing. */
-function lostPrograms({ host, services }: DetailedHost, around: Around): readonly Finding[] {
+function lostPrograms(
+  { host, services, details: { notExecutable = [] } }: DetailedHost,
+  around: Around,
+): readonly Finding[] {
   const { type } = around;
+  const why = "who runs goes on until the next start, and then cannot start";
+  if (notExecutable.length > 0) {
+    const what = `${listed(notExecutable)} on ${there} may not be executed`;
+    const fix = type(`exec ${there}`, `-b -- chmod a+x ${notExecutable.join(" ")}`);
+    return [{ kind: "program-deleted", weight: "risk", host, what, why, fix }];
+  }
   const broken = services.find(
     // What one said that runs again is still in its journal.
     (service) =>
@@ -357,7 +367,7 @@ function lostPrograms({ host, services }: DetailedHost, around: Around): readonl
         broken === undefined
           ? `the program of ${names} was deleted from the disk of ${there}`
           : `the program of ${names} on ${there} cannot be started: ${broken.said}`,
-      why: "who runs goes on until the next start, and then cannot start",
+      why,
       // Those that run have the deleted one, also when it is there again.
       fix: [
         type(`exec ${there}`, `-b -- sh -c 'rm -rf "$(readlink -f /opt/provision/current)"'`),

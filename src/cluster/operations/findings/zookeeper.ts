@@ -43,6 +43,7 @@ function quorumFindings(around: Around): readonly Finding[] {
           ...reasonsOf([...idle, ...lost]),
           ...missing(idle),
           ...missing(lost),
+          ...running.map((host) => ({ kind: "host-busy", host })),
         ],
       },
     ];
@@ -57,7 +58,7 @@ function quorumFindings(around: Around): readonly Finding[] {
         what: `ZooKeeper on ${there} runs and follows nobody`,
         why: "the quorum has one server less, and who asks this one gets no answer",
         fix: type(`restart zookeeper -l ${there}`),
-        after: [...notInstalled([host], around), ...reasonsOf([host])],
+        after: [...notInstalled([host], around), ...reasonsOf([host]), { kind: "host-busy", host }],
       }),
     ),
     ...apart.map(
@@ -138,7 +139,7 @@ function wrongIds(around: Around): readonly Finding[] {
         what: `ZooKeeper on ${there} takes itself for server ${myId ?? "nobody"}${also}${should}`,
         why: "the others do not let it into the quorum, or it takes another's place, at its next start at the latest",
         fix: `${type("run", `-l ${there}`)} && ${type(`restart zookeeper -l ${there}`)}`,
-        after: [{ kind: "files-edited", host, subject: "zookeeper" }],
+        after: ["data-removed", "files-edited"].map((kind) => ({ kind, host, subject: "zookeeper" })),
       },
     ];
   });

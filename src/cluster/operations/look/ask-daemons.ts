@@ -13,7 +13,7 @@ import { askMarathon } from "./marathon-view.ts";
 import { askMesos } from "./mesos-view.ts";
 import type { HostLook } from "./read-look.ts";
 
-const answerTimeoutMs = 3_000;
+export const usualAnswerMs = 3_000;
 /** A daemon that has just been started may take so long until it answers. */
 const startMs = 20_000;
 const maxBodyBytes = 64 * 1024 * 1024;
@@ -25,6 +25,8 @@ export interface Around {
   readonly masters: readonly string[];
   readonly isMaster: boolean;
   readonly now: () => number;
+  /** For each answer. On a busy host a daemon that is well may need more than is usual. */
+  readonly answerMs: number;
 }
 
 type Answers = Pick<HostReport, "services" | "zooKeeper" | "mesos" | "marathon"> & {
@@ -35,16 +37,14 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
   const isRunning = (name: string): boolean =>
     look.services.some(({ service, state }) => service === name && state === "active");
   const ask = (service: string, port: number) =>
-    askAt(
-      session,
-      urlOf(look.addresses, service, port),
-      look.identity,
-      service === "marathon" ? look.credentials : undefined,
-    );
+    askAt(session, urlOf(look.addresses, service, port), look.identity, {
+      credentials: service === "marathon" ? look.credentials : undefined,
+      timeoutMs: around.answerMs,
+    });
   const isDeep = around.depth !== "services";
   const [services, zooKeeper, mesos, marathon, shutPorts] = await Promise.all([
-    Promise.all(look.services.map((service) => withHealth(service, { ask, around }))),
-    around.isMaster ? askZooKeeper(session, look) : undefined,
+    Promise.all(look.services.map((service) => withHealth(service, { ask, session, look, around }))),
+    around.isMaster ? askZooKeeper(session, look, around.answerMs) : undefined,
     isDeep && isRunning("mesos-master")
       ? askMesos(ask("mesos-master", usualPorts.master), look.toHere)
       : undefined,
@@ -61,9 +61,19 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
 
 export type AskPath = (path: string, body?: string) => Promise<HttpAnswer>;
 
+interface Manner {
+  readonly credentials?: string | undefined;
+  readonly timeoutMs?: number;
+}
+
 /** A daemon of the session's own host. */
 export const askAt =
-  (session: Session, url: string, tls: HostIdentity | undefined, credentials?: string): AskPath =>
+  (
+    session: Session,
+    url: string,
+    tls: HostIdentity | undefined,
+    { credentials, timeoutMs = usualAnswerMs }: Manner = {},
+  ): AskPath =>
   (path, body) =>
     session.http({
       ...(tls && { tls }),
@@ -75,7 +85,7 @@ export const askAt =
         ...(body && { "Content-Type": "application/json" }),
       },
       body: body === undefined ? undefined : new TextEncoder().encode(body),
-      timeoutMs: answerTimeoutMs,
+      timeoutMs,
       followRedirects: "none",
       validateCerts: false,
       maxBodyBytes,
@@ -83,29 +93,51 @@ export const askAt =
 
 interface Asking {
   readonly ask: (service: string, port: number) => AskPath;
+  readonly session: Session;
+  readonly look: HostLook;
   readonly around: Around;
 }
 
-async function withHealth(report: ServiceReport, { ask, around }: Asking): Promise<ServiceReport> {
+async function withHealth(
+  report: ServiceReport,
+  { ask, session, look, around }: Asking,
+): Promise<ServiceReport> {
   const probe = around.services.find(({ name }) => name === report.service)?.health;
   if (probe?.by !== "http" || report.state !== "active") return report;
-  const answer = await ask(report.service, probe.port)(probe.path);
+  const url = urlOf(look.addresses, report.service, probe.port);
+  const [answer, shutPort] = await Promise.all([
+    ask(report.service, probe.port)(probe.path),
+    around.depth === "doctor" ? shutAt(session, url, around.answerMs) : undefined,
+  ]);
   // 401: it wants a password, and so it is there.
   if (answer.status === 200 || answer.status === 401 || answer.failedBy === "sshd") return report;
   const isYoung = report.startedAt !== undefined && around.now() - report.startedAt < startMs;
   return {
     ...report,
     state: isYoung ? "starting" : "unhealthy",
+    shutPort,
     // One that ends again and again said itself why.
     said: (report.restarts > 0 ? report.said : undefined) ?? answer.failure ?? `HTTP ${answer.status}`,
   };
 }
 
+async function shutAt(session: Session, url: string, timeoutMs: number): Promise<ServiceReport["shutPort"]> {
+  const address = URL.parse(url);
+  if (address === null) return undefined;
+  const port = Number(address.port || 80);
+  const { open, failedBy } = await session.tcp({ host: address.hostname, port, timeoutMs });
+  return open || failedBy === "sshd" ? undefined : { port, isSilent: failedBy === "timeout" };
+}
+
 const modes: readonly ZooKeeperMode[] = ["leader", "follower", "observer", "standalone"];
 
 /** By its word `srvr`. */
-async function askZooKeeper(session: Session, { addresses, identity }: HostLook): Promise<ZooKeeperMode> {
-  const signal = AbortSignal.timeout(answerTimeoutMs);
+async function askZooKeeper(
+  session: Session,
+  { addresses, identity }: HostLook,
+  timeoutMs: number,
+): Promise<ZooKeeperMode> {
+  const signal = AbortSignal.timeout(timeoutMs);
   try {
     const plain = await session.dial(
       "127.0.0.1",
@@ -144,37 +176,46 @@ const ports = [
   { port: usualPorts.marathon, service: "marathon", isOfMasters: false },
 ];
 
-async function findShutPorts(session: Session, { masters, isMaster }: Around): Promise<readonly ShutPort[]> {
+async function findShutPorts(
+  session: Session,
+  { masters, isMaster, answerMs: timeoutMs }: Around,
+): Promise<readonly ShutPort[]> {
   const checks = masters.flatMap((host) =>
     ports
       .filter(({ isOfMasters }) => isMaster || !isOfMasters)
       .map(async ({ port, service }): Promise<readonly ShutPort[]> => {
-        const { open, failedBy } = await session.tcp({ host, port, timeoutMs: answerTimeoutMs });
+        const { open, failedBy } = await session.tcp({ host, port, timeoutMs });
         if (open || failedBy === "sshd") return [];
         return [{ host, port, service, isSilent: failedBy === "timeout" }];
       }),
   );
-  return (await Promise.all([...checks, ...masters.map((host) => findNarrowWay(session, host))])).flat();
+  return (
+    await Promise.all([...checks, ...masters.map((host) => findNarrowWay(session, host, timeoutMs))])
+  ).flat();
 }
 
 /** More than one packet of the usual size holds, and less than any server takes as a header. */
 const padding = "x".repeat(4_000);
 
 /** The same question twice, short and long. Any answer will do, a refusal too; a daemon that is slow is slow for both. */
-async function findNarrowWay(session: Session, host: string): Promise<readonly ShutPort[]> {
+async function findNarrowWay(
+  session: Session,
+  host: string,
+  timeoutMs: number,
+): Promise<readonly ShutPort[]> {
   const port = usualPorts.master;
   const ask = (headers: Readonly<Record<string, string>>): Promise<HttpAnswer> =>
     session.http({
       url: `http://${host}:${port}/health`,
       method: "GET",
       headers,
-      timeoutMs: answerTimeoutMs,
+      timeoutMs,
       followRedirects: "none",
       validateCerts: false,
       maxBodyBytes,
     });
   const [long, short] = await Promise.all([ask({ "X-Padding": padding }), ask({})]);
   const isNarrow =
-    long.failedBy === "timeout" && short.failure === undefined && short.elapsedMs < answerTimeoutMs / 2;
+    long.failedBy === "timeout" && short.failure === undefined && short.elapsedMs < timeoutMs / 2;
   return isNarrow ? [{ host, port, service: "mesos-master", isSilent: true, isNarrow }] : [];
 }

@@ -8,12 +8,14 @@ import type { ReachableHost } from "../../../provisioning/engine/hosts-for-comma
 import type { FrameResult, Session } from "../../../provisioning/transport/session.ts";
 import type { Service } from "../../services/services.ts";
 import type { HostReport, Trouble } from "../cluster-report.ts";
-import { type Around, askDaemons } from "./ask-daemons.ts";
+import { type Around, askDaemons, usualAnswerMs } from "./ask-daemons.ts";
 import { type Depth, lookScript } from "./look-script.ts";
 import { readLook } from "./read-look.ts";
 
 /** Of its time; what it has begun then has the rest. */
 const busyShare = 0.6;
+/** Who gives hosts more time gives it to their daemons too. */
+const answerShare = 0.25;
 /** Masters look up all slaves. If each slave did, the name servers would be asked too much. */
 const slavesLookedUpBySlaves = 20;
 
@@ -76,7 +78,8 @@ async function question(
   if (answer === undefined || answer.timedOut)
     return { host: host.name, services: [], trouble: slow(options.toldMs) };
   const look = readLook(answer.stdout, services, { sentAt, heardAt: now() });
-  const around: Around = { services, depth, masters, isMaster, now };
+  const answerMs = Math.max(usualAnswerMs, Math.round(options.toldMs * answerShare));
+  const around: Around = { services, depth, masters, isMaster, now, answerMs };
   const { shutPorts, ...daemons } = await askDaemons(session, look, around);
   return {
     host: host.name,

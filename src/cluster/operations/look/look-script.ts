@@ -64,6 +64,8 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
   if (depth === "doctor")
     parts.push(
       zooKeeperScript,
+      workDirScript,
+      runtimeScript,
       certificateCopyScript,
       authorityScript,
       filesScript(services),
@@ -160,6 +162,7 @@ done`;
 
 const hostScript = `
 m machine; uname -m
+m load; read -r s t </proc/loadavg; echo "$s"; s=0; while read -r a b; do case $a in cpu[0-9]*) s=$((s + 1)) ;; esac; done </proc/stat; echo $s
 m began; read -r s </proc/1/stat; set -- \${s##*) }; printf '%s\\n' "\${20}"
 m locked; { ${isLockedSh}; } 2>/dev/null && echo yes`;
 
@@ -177,8 +180,20 @@ if [ -r /etc/zookeeper/conf/zoo.cfg ]; then
   m myid; read -r id <"$z/myid" && printf '%s\\n' "$id"
   m zookeeper-foreign; find "$z/version-2" ! -user zookeeper -print -quit
   m zookeeper-shut; find "$z/version-2" ! -perm -u+rw -print -quit
+  m zookeeper-gone; set -- "$z"/version-2/snapshot.*
+  if [ ! -e "$1" ]; then [ -d "$z" ] && [ ! -x "$z" ] || echo snapshots
+  else for p in $pids; do find /proc/$p/fd -lname '*/version-2/log.* (deleted)' -print -quit; done; fi
   m zookeeper-data; stat -c %b "$z"/version-2/*
 fi 2>/dev/null`;
+
+/** An agent writes who it is when it is registered, and reads that at its next start. */
+const workDirScript = `
+w=; read -r w 2>/dev/null </etc/mesos-slave/work_dir
+[ -z "$w" ] || { m work-dir-gone; timeout 2 test -e "$w/meta/agent.json"; [ $? != 1 ] || printf '%s\\n' "$w"; }`;
+
+/** The comparison with the roles leaves the daemons' programs out. */
+const runtimeScript = `
+m not-executable; timeout 2 find /opt/provision/current/bin/ -type f ! -perm -111 2>/dev/null`;
 
 /** What services read at their start, and handlers that are owed: when each was written. */
 const filesScript = (services: readonly Service[]): string => `
@@ -250,7 +265,8 @@ if [ -e /etc/systemd/system/timers.target.wants/provision-backup.timer ] && time
 fi`;
 
 const journaldScript = `
-m journald; timeout 2 systemctl show --value --property=MainPID systemd-journald.service 2>/dev/null`;
+m journald; p=$(timeout 2 systemctl show --value --property=MainPID systemd-journald.service 2>/dev/null); echo "$p"
+[ -n "$p" ] && read -r s 2>/dev/null <"/proc/$p/stat" && case \${s##*) } in T*) m journald-frozen ;; esac`;
 
 /** Where one takes too long, it is the last that is told of. */
 const namesScript = (names: readonly string[], slaveNames: readonly string[]): string => `

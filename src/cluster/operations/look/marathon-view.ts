@@ -38,6 +38,8 @@ export interface AppView {
         /** Why offers of late were not taken ("InsufficientCpus"), and how many agents were turned down for it. */
         readonly rejections: readonly { readonly reason: string; readonly agents: number }[];
         readonly offers: number;
+        /** In its own words, of all agents. It explains only the first of many apps. */
+        readonly reasons?: readonly string[] | undefined;
       }
     | undefined;
   /** When somebody gave it another configuration than how many instances it has; or its first. */
@@ -100,6 +102,7 @@ const queueSchema = z.object({
       since: time.optional(),
       delay: z.object({ timeLeftSeconds: z.number() }),
       app: z.object({ id: z.string() }).optional(),
+      waitsFor: z.array(z.string()).optional(),
       processedOffersSummary: z
         .object({
           processedOffersCount: z.number().default(0),
@@ -132,7 +135,7 @@ export async function askMarathon(
   if (info.elected !== true || view.leader?.replace(/:\d+$/, "") !== hostname) return view;
   const [apps, queue, deployments] = await Promise.all([
     ask("/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure&embed=unreadable"),
-    ask("/v2/queue"),
+    ask("/v2/queue?embed=waitsFor"),
     ask("/v2/deployments"),
   ]);
   const known = readJsonAnswer(appsSchema, apps);
@@ -223,6 +226,7 @@ function viewOf(
         .filter(({ declined }) => declined > 0)
         .map(({ reason, declined }) => ({ reason, agents: declined })),
       offers: summary?.processedOffersCount ?? 0,
+      reasons: entry.waitsFor,
     },
     changedAt: app.versionInfo && toHere(app.versionInfo.lastConfigChangeAt),
     deployingSince:

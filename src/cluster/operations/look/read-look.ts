@@ -52,7 +52,9 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
     Math.max(0, ...writtenIn(text("files"), [pattern]).map(({ at }) => at));
   const identity = identityIn(sections.get("identity"));
   const owedAt = written(`${owedFolder}/*`);
-  const routing = readRoutingProblems(text("routing"));
+  const routing = readRoutingProblems(text("routing"))?.map((problem) =>
+    problem.since === undefined ? problem : { ...problem, since: toHere(problem.since) },
+  );
   return {
     services: readServices(reading),
     addresses: settingsIn(text("address")),
@@ -80,6 +82,10 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
           return what === "" ? [] : [{ at: toHere(Number(seconds) * 1000), what }];
         }),
       failedBackup: sections.get("backup-failed") && failedBackupIn(text("backup-failed"), toHere),
+      goneWorkDir: text("work-dir-gone") || undefined,
+      notExecutable: linesOf(text("not-executable")).filter((path) => /^\/[\w./-]+$/.test(path)),
+      isJournaldFrozen: sections.get("journald-frozen") !== undefined,
+      load: loadIn(text("load")),
       hasNoJournald: text("journald") === "0",
       owedSince: owedAt === 0 ? undefined : toHere(owedAt),
       owedTo: linesOf(text("owed")).flatMap((line) => parseNote(line)?.playbook ?? []),
@@ -137,6 +143,11 @@ function memoryIn(text: string): HostDetails["memory"] {
   return totalKb && availableKb ? { totalKb, availableKb } : undefined;
 }
 
+function loadIn(text: string): HostDetails["load"] {
+  const [waiting, cpus] = text.split("\n").map(Number);
+  return waiting && cpus ? { waiting, cpus } : undefined;
+}
+
 function networkIn(said: ReadonlyMap<string, string>): Pick<HostDetails, "card" | "connections"> {
   const [name, mtu, used, limit] = ["card", "mtu", "count", "max"].map((key) => said.get(key));
   return {
@@ -174,6 +185,7 @@ function ensembleIn(
     badJava: badJavaIn(text("java"), text("words zookeeper.service")),
     damage: damageIn(text("words zookeeper.service")),
     foreignFile: text("zookeeper-foreign") || undefined,
+    isDataGone: text("zookeeper-gone") === "" ? undefined : true,
     shutFile: text("zookeeper-shut") || undefined,
   };
 }

@@ -1,0 +1,54 @@
+/** Files that were removed under a daemon. It has all in memory and serves, until its next start. */
+import { type Finding, there } from "../finding.ts";
+import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
+import { isAgentOf } from "./mesos.ts";
+
+export const removedDataFindings = (around: Around): readonly Finding[] =>
+  detailed(around).flatMap((host) => [...ofZooKeeper(host, around), ...ofAgent(host, around)]);
+
+const common = { kind: "data-removed", weight: "risk" } as const;
+
+function ofZooKeeper(
+  { host, details, zooKeeper = "none" }: DetailedHost,
+  { report, type }: Around,
+): readonly Finding[] {
+  if (details.ensemble?.isDataGone !== true || zooKeeper === "none") return [];
+  // The folder itself may be gone, with myid.
+  const run = details.ensemble.myId === undefined ? `${type("run", `-l ${there}`)} && ` : "";
+  const restart = run + type(`restart zookeeper -l ${there}`);
+  const isAlone = report.ensemble.length === 1;
+  return [
+    {
+      ...common,
+      host,
+      subject: "zookeeper",
+      what: `data of ZooKeeper on ${there} was removed while it runs`,
+      why: "what it knows is in its memory alone, and gone with its next start",
+      fix: isAlone
+        ? `${type("backup rescued.backup")} && ${restart} && ${type("restore rescued.backup")}`
+        : `${type("backup")} && ${restart}  # it takes over what the others have`,
+    },
+  ];
+}
+
+/** One that was never registered has nothing to keep. */
+function ofAgent(slave: DetailedHost, { report, type }: Around): readonly Finding[] {
+  const { host, details } = slave;
+  const isRegistered = report.hosts
+    .flatMap(({ mesos }) => mesos?.led?.agents ?? [])
+    .some(
+      (agent) =>
+        isAgentOf(slave, agent) && agent.isActive && !isYoung({ startedAt: agent.registeredAt }, report.at),
+    );
+  if (details.goneWorkDir === undefined || !isRegistered) return [];
+  return [
+    {
+      ...common,
+      host,
+      subject: "mesos-slave",
+      what: `what mesos-slave on ${there} keeps in ${details.goneWorkDir} was removed while it runs`,
+      why: "its tasks have lost their files and logs, and its next start ends them all at once",
+      fix: `${type(`stop mesos-slave -l ${there}`)} && ${type(`start mesos-slave -l ${there}`)}  # its tasks run elsewhere first`,
+    },
+  ];
+}
