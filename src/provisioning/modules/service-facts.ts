@@ -16,6 +16,9 @@ else
   printf 'init name=%s\\tstate=%s\\tstatus=%s\\n' "$n" $s $e; done
 fi`;
 
+/** What is told of a unit rather than whether it is enabled. */
+const troubles: ReadonlySet<string> = new Set(["not-found", "masked", "failed"]);
+
 function readServices(said: NamedLines): JsonObject {
   const found: Record<string, { name: string; state: string; status?: string; source: string }> = {};
   const entry = (name: string, source: string) => {
@@ -24,15 +27,16 @@ function readServices(said: NamedLines): JsonObject {
   };
   // The columns are systemctl's.
   for (const row of said.all("unit")) {
-    const [name = "", load, active, sub = ""] = row.split(/\s+/);
+    const [name = "", load = "", active = "", sub] = row.split(/\s+/);
     const unit = entry(name, "systemd");
-    unit.state = sub === "running" || sub === "failed" || active === "active" ? sub : "stopped";
-    if (load === "not-found") unit.status = load;
+    // Playbooks compare with these two words; that a unit has failed is its status.
+    unit.state = sub === "running" ? sub : "stopped";
+    unit.status = troubles.has(load) ? load : active;
   }
   for (const row of said.all("file")) {
     const [name = "", status = ""] = row.split(/\s+/);
     const unit = entry(name, "systemd");
-    unit.status = status;
+    if (!troubles.has(unit.status ?? "")) unit.status = status;
     if (unit.state === "unknown") unit.state = "inactive";
   }
   for (const name of said.all("script")) {

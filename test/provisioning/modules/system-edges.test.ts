@@ -223,6 +223,7 @@ describe("services", () => {
     const lines = [
       ...units.map((unit) => `unit ${unit}`),
       "file a.service enabled",
+      "file d.service enabled",
       "file e.service static",
       "script a",
       "script c",
@@ -230,9 +231,9 @@ describe("services", () => {
     expect((await tried("service_facts", {}, says(...lines))).result?.["ansible_facts"]).toMatchObject({
       services: {
         "a.service": { state: "running", status: "enabled", source: "systemd" },
-        "b.service": { state: "exited", status: "unknown" },
+        "b.service": { state: "stopped", status: "active" },
         "c.service": { state: "stopped", status: "not-found" },
-        "d.service": { state: "failed" },
+        "d.service": { state: "stopped", status: "failed" },
         "e.service": { state: "inactive", status: "static" },
         a: { state: "running", source: "sysv" },
         c: { state: "stopped" },
