@@ -18,7 +18,14 @@ import { foldersAbove, hostPath } from "../module-kit/host-path.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { contentOf, contentSh, stateDiff } from "./parts/file-diff.ts";
-import { type Current, existingAttributes, modeBelowSh, planTouch, withTimes } from "./parts/file-steps.ts";
+import {
+  type Current,
+  existingAttributes,
+  modeBelowSh,
+  ownerBelowSh,
+  planTouch,
+  withTimes,
+} from "./parts/file-steps.ts";
 
 const states = ["file", "directory", "absent", "link", "hard", "touch"] as const;
 type FileState = (typeof states)[number];
@@ -66,9 +73,9 @@ type FileArgs = z.infer<typeof args>;
 
 /** Kinds and modes below $1 as ls writes them (drwxr-xr-x), then whether an owner or group differs. */
 const belowSh = `[ -d "$1" ] || exit 0
-find "$1" ! -type l -exec ls -lnd -- {} + | cut -c1-10 | sort -u
-[ -z "$2" ] || find "$1" ! -user "$2" | head -n 1 | sed 's/.*/owner/'
-[ -z "$3" ] || find "$1" ! -group "$3" | head -n 1 | sed 's/.*/group/'`;
+find "$1/." ! -type l -exec ls -lnd -- {} + | cut -c1-10 | sort -u
+[ -z "$2" ] || find "$1/." ! -user "$2" | head -n 1 | sed 's/.*/owner/'
+[ -z "$3" ] || find "$1/." ! -group "$3" | head -n 1 | sed 's/.*/group/'`;
 
 const trimmed = (given: string): string => (given.length > 1 ? given.replace(/\/+$/, "") : given);
 const pathOf = (args: FileArgs, context: ModuleContext): string => trimmed(hostPath(args.path, context));
@@ -76,6 +83,8 @@ const pathOf = (args: FileArgs, context: ModuleContext): string => trimmed(hostP
 /** src of a link is relative to the link's folder. */
 const sourcePath = (args: FileArgs, context: ModuleContext): string =>
   posix.resolve(posix.dirname(pathOf(args, context)), hostPath(args.src ?? "", context));
+
+const isSlashed = ({ path }: FileArgs): boolean => trimmed(path) !== path;
 
 const wantsFolder = (args: FileArgs): boolean => args.state === "directory" || args.recurse;
 
@@ -105,10 +114,13 @@ function read(answers: Answered<ReturnType<typeof ask>>, args: FileArgs, context
   const lines = answers.below === undefined ? [] : linesSaid(answers.below);
   const folders = foldersAbove(pathOf(args, context));
   const isFolder = statOf(answers.own)?.type === "directory";
-  const inside = statOf(answers.followed)?.type === "directory" ? answers.inside : undefined;
+  const leadsToFolder = statOf(answers.followed)?.type === "directory";
+  const inside = leadsToFolder ? answers.inside : undefined;
   return {
     ...answers,
     path: pathOf(args, context),
+    // With a slash at its end, a link is the folder that it leads to.
+    ...(isSlashed(args) && leadsToFolder && args.state !== "absent" && { own: answers.followed }),
     ...(inside && { path: pathInside(args, context), own: inside, followed: inside }),
     content: answers.content && isFolder ? contentOf(recordsSaid(answers.content)) : undefined,
     above: answers.above.map(({ stat }, index) => ({ path: folders[index] ?? "", exists: stat.exists })),
@@ -138,6 +150,8 @@ function plan(args: FileArgs, current: Seen, context: ModuleContext): Plan {
   const state = stateOf(args, current);
   if (args.src !== undefined && state !== "link" && state !== "hard")
     return refuse(told(strayedSrc.message, strayedSrc.says));
+  const slashed = isSlashed(args) && !mayGoInside(args) ? planSlashed(state, current) : undefined;
+  if (slashed !== undefined) return slashed;
   switch (state) {
     case "absent":
       return planAbsent(path, current);
@@ -152,6 +166,20 @@ function plan(args: FileArgs, current: Seen, context: ModuleContext): Plan {
     case "file":
       return withTimes(args, path, current, planExisting(args, path, current));
   }
+}
+
+/** A slash at its end names a folder: no file or link is removed or made by that name. */
+function planSlashed(state: FileState, { path, own, followed }: Seen): Plan | undefined {
+  const isFolder = statOf(followed)?.type === "directory";
+  if (state === "absent" && !isFolder) return nothing;
+  // Ansible empties the folder that the link leads to, and fails then.
+  if (state === "absent" && statOf(own)?.type === "link")
+    return refuse(
+      `"${path}" is a link: leave out the slash at the end to remove it, or name the folder that it leads to`,
+    );
+  if (state === "link" || (!isFolder && state !== "directory"))
+    return refuse(`"${path}/" can only be a folder: leave out the slash at the end`);
+  return undefined;
 }
 
 function planAbsent(path: string, current: Current): Plan {
@@ -204,8 +232,9 @@ function planBelow(args: FileArgs, path: string, current: Current): readonly Ste
   const steps: Step[] = [];
   const run = (what: string, argv: readonly string[]) =>
     steps.push({ do: "run", why: `set the ${what} of all in ${path}`, argv });
-  if (args.owner !== undefined && below.owner) run("owner", ["chown", "-R", "-h", args.owner, "--", path]);
-  if (args.group !== undefined && below.group) run("group", ["chgrp", "-R", "-h", args.group, "--", path]);
+  const giveAway = ["sh", "-c", ownerBelowSh, "sh", path];
+  if (args.owner !== undefined && below.owner) run("owner", [...giveAway, "chown", args.owner]);
+  if (args.group !== undefined && below.group) run("group", [...giveAway, "chgrp", args.group]);
   const modes = modesBelow(args, below.modes);
   if (modes.length > 0) run("mode", ["sh", "-c", modeBelowSh, "sh", path, ...modes]);
   return steps;

@@ -61,7 +61,7 @@ top=\${1%/}; shift; for file do if direct "$file" "$top" || (take "$file"); then
 const eachSh = `${safeReadsSh}
 ${vetSh}
 each() { top=$1 from=$1; shift; vet "$top" use || from=
-if [ "$l" = -P ] && [ -n "$from" ]; then find -P "$top" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec "$@" {} +
+if [ "$l" = -H ] && [ -n "$from" ]; then find -H "$top" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec "$@" {} +
 else find $l "$top" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec sh -c ${shellQuote(pickSh)} sh "$from" {} + | xargs -0 -r "$@"; fi; } 2>/dev/null
 `;
 
@@ -70,7 +70,7 @@ const apartSh = shellQuote(`case $* in *'
 '*) for file do printf '\\0'; eval "$0 \\"\\$file\\""; printf '\\0'; done;; *) eval "$0 \\"\\$@\\"";; esac`);
 
 /**
- * $1 depth ("" without limit), $2 a depth whose names are counted ("" for none), $3 -L or -P, $4 and $5 the pattern of
+ * $1 depth ("" without limit), $2 a depth whose names are counted ("" for none), $3 -L or -H, $4 and $5 the pattern of
  * contains for grep -P and -E, $6 -z for whole files, $7 the program for checksums, if any, then the folders. The files are UTF-8, whatever
  * the login's language.
  */
@@ -234,7 +234,8 @@ export default defineModule({
     const flags = [
       depth,
       below,
-      given.follow ? "-L" : "-P",
+      // A link that the task itself names is followed in any case.
+      given.follow ? "-L" : "-H",
       ...patterns,
       given.get_checksum ? `${given.checksum_algorithm}sum` : "",
     ];

@@ -60,13 +60,13 @@ test("names below the depth count as examined, and a folder that is missing is n
 });
 
 test.each<[JsonObject, string[], boolean]>([
-  [{}, ["1", "", "-P", ""], false],
-  [{ depth: 3 }, ["1", "", "-P", ""], false],
+  [{}, ["1", "", "-H", ""], false],
+  [{ depth: 3 }, ["1", "", "-H", ""], false],
   [{ recurse: true, follow: true }, ["", "", "-L", ""], false],
-  [{ recurse: true, depth: 3 }, ["3", "4", "-P", ""], false],
-  [{ contains: "a|b" }, ["1", "", "-P", "(*UCP)^(?:a|b)"], true],
-  [{ contains: "a\nb$", read_whole_file: true }, ["1", "", "-P", "(*UCP)a\\nb\\Z"], true],
-  [{ get_checksum: true }, ["1", "", "-P", ""], true],
+  [{ recurse: true, depth: 3 }, ["3", "4", "-H", ""], false],
+  [{ contains: "a|b" }, ["1", "", "-H", "(*UCP)^(?:a|b)"], true],
+  [{ contains: "a\nb$", read_whole_file: true }, ["1", "", "-H", "(*UCP)a\\nb\\Z"], true],
+  [{ get_checksum: true }, ["1", "", "-H", ""], true],
 ])("%j asks with %j, and opens files: %s", async (args, words, opens) => {
   const [question] = (await planned("find", { paths: "/x", ...args })).questions;
   if (question?.of !== "script") throw new Error("no script");

@@ -21,6 +21,7 @@ const tasks: readonly (readonly [string, JsonObject])[] = [
   ["copy", { src: "$ROOT/tree/it/secret", dest: "$DIR/it", remote_src: true, owner: "4321" }],
   ["file", { path: "$DIR", recurse: true, owner: "4321", mode: "u=rwX,go=rwX" }],
   ["file", { path: "$DIR/it", state: "directory", owner: "4321", mode: "0777" }],
+  ["file", { path: "$DIR/it", state: "directory", recurse: true, owner: "4321" }],
   ["lineinfile", { path: "$DIR/it", line: "x", create: true, owner: "4321" }],
   ["git", { repo: "$ROOT/repository", dest: "$DIR/it", recursive: false }],
   ["tempfile", { path: "$DIR", suffix: ".x" }],

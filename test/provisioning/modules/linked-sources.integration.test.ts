@@ -112,6 +112,16 @@ chown -hR 4321 home/facts; ln -s ../../closed/a.fact home/facts/roots.fact`);
     });
   });
 
+  test("recurse gives away the tree behind a link, unless it is his link to what is not his", async () => {
+    sh("mkdir -p etc/tree && touch etc/tree/file && ln -s etc/tree current");
+    const give = (path: string) =>
+      host.run("file", { path, state: "directory", recurse: true, owner: "4321" });
+    expect((await give(`${home}/etc/tree`)).fail).toContain("by a link that others can put into");
+    expect(sh("stat -c %u etc/tree/file")).toBe("0\n");
+    await give(`${root}/current`);
+    expect(sh("stat -c %u current etc/tree/file; rm -r current etc/tree")).toBe("0\n4321\n");
+  });
+
   test("a diff does not show what his link leads to", async () => {
     const { diffs } = await host.run("copy", { content: "new", dest: secret, follow: true }, {});
     expect(diffs).toEqual([]);

@@ -45,6 +45,10 @@ export function existingAttributes(args: TouchArgs, path: string, current: Curre
   return { steps: attributes.steps, diffs: attributeDiffs(path, attributes) };
 }
 
+/** $1 a folder or a link to one, $2 chown or chgrp, $3 to whom. From within: they would take a link for all there is. */
+export const ownerBelowSh = `${safePathsSh}
+reach "$1/."; exec "$2" -R -h -- "$3" .`;
+
 /**
  * $1 a folder, $2 chmod's word for all that is in it, then BITS=WANTED for folders. chmod goes by names, and follows links:
  * where others can put some, each folder is entered, and its files get a second name in a private one.
