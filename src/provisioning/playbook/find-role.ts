@@ -18,8 +18,7 @@ export function findRole(name: string, span: Span, context: LoadContext): FoundR
   if (inCollection !== undefined) return inCollection;
   const folders = roleFolders(context);
   const direct = resolve(context.playbookDir, expandHome(name));
-  if (name.includes("/") && isFolder(direct))
-    return { dir: direct, name: fullName(direct) ?? basename(direct) };
+  if (name.includes("/") && isFolder(direct)) return { dir: direct, name: fullName(direct) ?? name };
   const dir = folders.map((folder) => join(folder, name)).find(isFolder);
   if (dir !== undefined) return { dir, name: fullName(dir) ?? name };
   const fromHere = context.options.cwd === undefined ? undefined : resolve(context.options.cwd, name);
@@ -92,6 +91,10 @@ export function collectionPlaybook(
     .map((folder) => findYaml(join(folder, namespace, collection, "playbooks"), join(...path)))
     .find((file) => file !== undefined);
 }
+
+/** `role_name`: as the playbook names it, by a path too, but without its collection. */
+export const shortRoleName = ({ dir, name }: FoundRole): string =>
+  dir.includes("/ansible_collections/") ? basename(dir) : name;
 
 /** "namespace.collection" of a role that lies in one. */
 export function collectionOf(dir: string): string | undefined {

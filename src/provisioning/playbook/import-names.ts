@@ -2,11 +2,13 @@
  * Names of what is imported may hold variables, as far as they are known before there is a host: those of -e, of the
  * play, of its roles, of the blocks and includes around and of the import itself, and the groups.
  */
+
 import { ProvisionError } from "../../base/errors.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { type Layer, LayeredScope } from "../vars/precedence.ts";
 import { renderToString } from "../vars/render.ts";
 import { dataVariable } from "../vars/variable.ts";
+import { shortRoleName } from "./find-role.ts";
 import type { KnownNames, LoadContext } from "./load-context.ts";
 import { readText } from "./read-values.ts";
 
@@ -57,7 +59,7 @@ export function importedName(keyword: string, node: SourceNode, outer: LoadConte
       ? []
       : ([
           ["role_path", dataVariable(context.role.dir, "magic")],
-          ["role_name", dataVariable(context.role.name, "magic")],
+          ["role_name", dataVariable(shortRoleName(context.role), "magic")],
         ] as const)),
   ]);
   const scope = new LayeredScope({ ...context.names.parts, magic });

@@ -1,7 +1,8 @@
 /** Variables that Ansible sets itself, and that nothing overrides. */
-import { basename, dirname } from "node:path";
+import { dirname } from "node:path";
 import type { JsonValue } from "../../../base/json.ts";
 import { groupNamesOf, hostsByGroup } from "../../inventory/group-order.ts";
+import { shortRoleName } from "../../playbook/find-role.ts";
 import type { Play, Role } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
@@ -78,7 +79,7 @@ const ofPlay: Readonly<Record<string, Make<PlayRequest>>> = {
 const ofRole: Readonly<Record<string, Make<Pick<MagicRequest, "around">>>> = {
   role_name: ({ around }) => {
     const role = around?.roles.at(-1)?.role;
-    return role === undefined ? undefined : basename(role.dir);
+    return role === undefined ? undefined : shortRoleName(role);
   },
   role_path: ({ around }) => around?.roles.at(-1)?.role.dir,
   ansible_role_name: ({ around }) => around?.roles.at(-1)?.role.name,
