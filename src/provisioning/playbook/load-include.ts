@@ -116,7 +116,7 @@ function needed(args: MapNode, key: string, entry: MapEntry): SourceNode {
 function commonOf(map: MapNode, args: MapNode, context: LoadContext) {
   const apply = nodeAt(args, "apply");
   const register = nodeAt(map, "register");
-  const inherited = readInherited(map);
+  const inherited = readInherited(map, context);
   return {
     ...inherited,
     ...(context.mayFail || inherited.ignoreErrors !== undefined ? { mayFail: true as const } : {}),
@@ -140,7 +140,7 @@ export function includeStatement(request: IncludeRequest): IncludeTasks | Includ
 function includeTasks(request: IncludeRequest): IncludeTasks {
   const { map, entry, context } = request;
   const args = argumentsOf(request, "file");
-  const vars = overlay(readInherited(map).vars, paramsOf(args));
+  const vars = overlay(readInherited(map, context).vars, paramsOf(args));
   return {
     kind: "include-tasks",
     ...commonOf(map, args, context),
@@ -201,7 +201,7 @@ function includeRole(request: IncludeRequest): IncludeRole {
       const errors = new ErrorCollector();
       const handlers: Statement[] = [];
       const addHandlers = (more: readonly Statement[]) => handlers.push(...more);
-      const seeing = knowingItem(knowing(context, { taskVars: readInherited(map).vars }), item);
+      const seeing = knowingItem(knowing(context, { taskVars: readInherited(map, context).vars }), item);
       const inner = { ...seeing, errors, importing: [], addHandlers };
       const loaded = loadRole({ name: role, span: entry.key.span, from, validates }, inner);
       errors.throwIfAny();
@@ -243,7 +243,7 @@ function importTasks(request: IncludeRequest): Block {
   const args = argumentsOf(request, "file");
   const node = needed(args, "file", entry);
   const vars = paramsOf(args);
-  const inherited = readInherited(map);
+  const inherited = readInherited(map, context);
   const own = overlay(vars, inherited.vars);
   const path = importedName(withoutBuiltin(keyOf(entry)), node, context, own);
   return {
@@ -272,7 +272,7 @@ function importRole(request: IncludeRequest): Block {
   const { map, entry, context } = request;
   const args = argumentsOf(request, "name");
   const node = nodeAt(args, "role") ?? needed(args, "name", entry);
-  const inherited = readInherited(map);
+  const inherited = readInherited(map, context);
   const from = (key: string): string | undefined => {
     const value = nodeAt(args, key);
     const name = value && importedName(key, value, context, inherited.vars);

@@ -104,7 +104,7 @@ export function loadLoop(map: MapNode, context: LoadContext): Loop | undefined {
     pause: at("pause"),
     extended: flag("extended", false),
     extendedAllItems: flag("extended_allitems", true),
-    breakWhen: breakNode === undefined ? [] : readConditions("break_when", breakNode),
+    breakWhen: breakNode === undefined ? [] : readConditions("break_when", breakNode, context.options.warn),
     span: entry.key.span,
   };
 }

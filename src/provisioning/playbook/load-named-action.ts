@@ -16,7 +16,7 @@ export function namedByTemplate(map: MapNode, context: LoadContext): IncludeTask
   const [, template = "", rest = ""] =
     /^\s*((?:\{\{.*?\}\}|\S)*)(.*)$/s.exec(ofThisHost(String(node.value))) ?? [];
   if (!template.includes("{{")) return undefined;
-  const { tags, vars } = readInherited(map);
+  const { tags, vars } = readInherited(map, context);
   const loop = loadLoop(map, context);
   const isOfItem = loop !== undefined && template.split(/\W/).includes(loop.loopVar);
   const isOuter = (key: string): boolean =>

@@ -161,7 +161,7 @@ function importPlaybook(map: MapNode, value: SourceNode, context: LoadContext): 
     }
     context.errors.add(unknownKeyword("an import of a playbook", entry, importKeywords));
   }
-  const { vars, tags, when } = readInherited(map);
+  const { vars, tags, when } = readInherited(map, context);
   const { path, params } = importedPath(value, context, vars);
   const file = collectionPlaybook(path, context) ?? resolve(context.fileDir, path);
   if (context.importing.includes(file) || !isFile(file)) {
@@ -209,7 +209,7 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
     checkChoice("strategy", nodeAt(map, "strategy"), ["linear", "free", "host_pinned", "debug"]),
   );
   errors.attempt(() => checkChoice("order", nodeAt(map, "order"), orders));
-  const inherited = readInherited(map);
+  const inherited = readInherited(map, outer);
   checkModuleDefaults(inherited.moduleDefaults, outer);
   const importedHandlers: Statement[] = [];
   const named = nodeAt(map, "collections");

@@ -281,12 +281,12 @@ export function loadInvocation(node: SourceNode, context: LoadContext): RoleInvo
   const params = node.entries.filter(
     (entry) => !["role", "name", "delegate_to"].includes(keyOf(entry)) && !isInherited(keyOf(entry)),
   );
-  const own = overlay(readInherited(node).vars, { kind: "map", entries: params, span: node.span });
+  const own = overlay(readInherited(node, context).vars, { kind: "map", entries: params, span: node.span });
   const name = importedName("role", nameNode, context, own);
   const role = loadRole({ name, span: nameNode.span }, knowing(context, { taskVars: own }));
   return onceOnly(name, {
     kind: "role",
-    ...readInherited(node),
+    ...readInherited(node, context),
     role,
     params: params.length === 0 ? undefined : { kind: "map", entries: params, span: node.span },
     span: node.span,

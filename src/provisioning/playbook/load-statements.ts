@@ -85,7 +85,7 @@ function checkIncludeKeywords(map: MapNode, include: MapEntry | undefined, conte
 }
 
 function loadBlock(map: MapNode, outer: LoadContext): Block {
-  const inherited = readInherited(map);
+  const inherited = readInherited(map, outer);
   const context = knowing(outer, { taskVars: inherited.vars });
   for (const entry of map.entries) {
     const key = keyOf(entry);
@@ -135,8 +135,8 @@ function loadTask(map: MapNode, context: LoadContext): Task {
   }
   const name = nameAt(map);
   const shown = name?.kind === "scalar" && name.value !== null ? String(name.value) : action;
-  const inherited = readInherited(map);
-  const outcome = readOutcome(map);
+  const inherited = readInherited(map, context);
+  const outcome = readOutcome(map, context);
   const mayFail = context.mayFail || inherited.ignoreErrors !== undefined || outcome.failedWhen !== undefined;
   const unknown = slip === undefined ? unknownArguments(shown, module, args, context) : [slip];
   if (!mayFail) for (const error of unknown) context.errors.note(error);
@@ -182,10 +182,13 @@ function optional(map: MapNode, keys: readonly OptionalKey[]): Partial<Record<Op
   return found;
 }
 
-function readOutcome(map: MapNode): Pick<Task, "register" | "changedWhen" | "failedWhen" | "until"> {
+function readOutcome(
+  map: MapNode,
+  context: LoadContext,
+): Pick<Task, "register" | "changedWhen" | "failedWhen" | "until"> {
   const conditions = (key: string) => {
     const node = nodeAt(map, key);
-    return node === undefined ? undefined : readConditions(key, node);
+    return node === undefined ? undefined : readConditions(key, node, context.options.warn);
   };
   // As in Ansible, an empty list judges nothing.
   const judgement = (key: string) => {

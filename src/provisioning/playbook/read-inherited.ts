@@ -1,6 +1,7 @@
 /** Keywords that plays, roles, blocks and tasks share, old spellings included. */
 import { ownEntry } from "../../base/own-entry.ts";
 import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
+import type { LoadContext } from "./load-context.ts";
 import type { Inherited } from "./model.ts";
 import {
   checkTruth,
@@ -63,13 +64,13 @@ const known: ReadonlySet<string> = new Set(inheritedKeywords);
 
 export const isInherited = (key: string): boolean => known.has(key);
 
-export function readInherited(map: MapNode): Inherited {
+export function readInherited(map: MapNode, context?: LoadContext): Inherited {
   const found: Mutable<Inherited> = { tags: [], when: [] };
-  for (const entry of map.entries) readOne(found, entry);
+  for (const entry of map.entries) readOne(found, entry, context);
   return found;
 }
 
-function readOne(found: Mutable<Inherited>, entry: MapEntry): void {
+function readOne(found: Mutable<Inherited>, entry: MapEntry, context?: LoadContext): void {
   const key = keyOf(entry);
   const { value } = entry;
   const plain = ownEntry(nodeKeywords, key);
@@ -81,5 +82,5 @@ function readOne(found: Mutable<Inherited>, entry: MapEntry): void {
   else if (key === "module_defaults") found.moduleDefaults = readMaps("module_defaults", value);
   else if (key === "environment") found.environment = readSeveral(value);
   else if (key === "tags") found.tags = readTags(value);
-  else if (key === "when") found.when = readConditions("when", value);
+  else if (key === "when") found.when = readConditions("when", value, context?.options.warn);
 }

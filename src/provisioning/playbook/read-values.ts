@@ -2,6 +2,7 @@
 
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
+import type { Warn } from "../../base/warn.ts";
 import type { ListNode, MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { isNull } from "../source/node.ts";
 import type { KeyValue } from "../source/split-key-values.ts";
@@ -209,12 +210,20 @@ export function readTags(node: SourceNode): Tag[] {
   });
 }
 
-export function readConditions(what: string, node: SourceNode): Condition[] {
+export function readConditions(what: string, node: SourceNode, warn: Warn | undefined): Condition[] {
   return readSeveral(node).flatMap((item) => {
     // An alias of YAML puts one list of conditions into another.
-    if (item.kind === "list") return readConditions(what, item);
-    if (item.kind !== "scalar" || item.value === null)
-      throw wrongShape(what, "text", item, "a condition, or a list of them");
+    if (item.kind === "list") return readConditions(what, item, warn);
+    // A colon and a space in a condition without quotes make a mapping of it, which Ansible takes for true.
+    if (item.kind === "map") {
+      const isTrue = item.entries.length > 0;
+      warn?.(
+        `a condition of "${what}" is a mapping, which is always ${isTrue} (put the whole condition in quotes)`,
+        item.span,
+      );
+      return { expression: isTrue, span: item.span };
+    }
+    if (item.value === null) return { expression: true, span: item.span };
     return { expression: typeof item.value === "boolean" ? item.value : String(item.value), span: item.span };
   });
 }

@@ -247,3 +247,16 @@ test("a slip in module_defaults is a warning; what is empty, or of modules that 
     rmSync(own, { recursive: true });
   }
 });
+
+test("a condition that has become a mapping is warned of", () => {
+  const own = mkdtempSync(join(tmpdir(), "provision-conditions-"));
+  const warnings: string[] = [];
+  try {
+    const file = join(own, "site.yml");
+    writeFileSync(file, '- hosts: all\n  tasks:\n    - ping:\n      when:\n        - said == "a: b"\n');
+    loadPlaybook(file, { ...options, warn: (text) => void warnings.push(text) });
+    expect(warnings).toEqual([expect.stringContaining("always true")]);
+  } finally {
+    rmSync(own, { recursive: true });
+  }
+});

@@ -9,7 +9,7 @@
     - debug: msg=x
       listen: topic
     - debug: msg=x
-      when: {a: b}
+      when: a
     - debug: msg=x
       loop: [1]
       with_items: [2]
