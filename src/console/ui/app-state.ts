@@ -58,6 +58,7 @@ const lacks: Readonly<Record<string, string>> = {
   InsufficientGpus: "too few free GPUs",
   InsufficientPorts: "the ports are taken",
   UnfulfilledConstraint: "excluded by a constraint",
+  NoDocker: "no Docker for its image",
   UnfulfilledRole: "no resources of its role",
   SpreadingOut: "left out to spread the instances",
 };

@@ -909,6 +909,11 @@ describe("Mesos and Marathon", () => {
   test.each<[string, Partial<Parameters<typeof app>[1]>, string]>([
     ["waits", { running: 0, waiting }, "app /www waits for a slave: 2 have not enough memory"],
     [
+      "finds no Docker",
+      { running: 0, waiting: { ...waiting, rejections: [{ reason: "NoDocker", agents: 2 }] } },
+      "app /www waits for a slave: 2 have no Docker for its image",
+    ],
+    [
       "fails",
       { running: 1, lastFailure: failure, waiting: { ...waiting, delayedMs: 9000 } },
       "app /www ends again and again: pull access denied for nope",

@@ -31,6 +31,7 @@ test("an image goes to no agent without Docker, which is told; a command does", 
   world.create({ ...app, id: "plain" });
   world.offer(bare);
   expect(words(world)).toEqual(["s1.local: runs no Docker images (it lacks docker in --containerizers)"]);
+  expect([...world.state.queue.values()].map(({ rejections }) => rejections)).toEqual([{ NoDocker: 1 }]);
   world.offer({ ...bare, s2: {} });
   expect(world.launches().map(({ agent_id }) => agent_id.value)).toEqual(["s1", "s2"]);
 });

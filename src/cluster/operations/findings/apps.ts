@@ -90,7 +90,7 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
       weight: "failure",
       since: waiting.since,
       what: `app ${id} waits for a slave: ${whyNoOffer(waiting)}`,
-      fix: `${type(`app scale ${id} ${running}${forced(app)}`)}  # as many as there is room for; or add a slave to the inventory, and run it`,
+      fix: `${type(`app scale ${id} ${running}${forced(app)}`)}  # as many as there is room for; or ${moreRoom(waiting)}, and run it`,
     };
   const stuck = app.instances.filter(
     ({ state, stagedAt }) => /STAGING|STARTING/.test(state) && age(stagedAt) > longStartMs,
@@ -140,10 +140,16 @@ const lacks: Readonly<Record<string, string>> = {
   InsufficientDisk: "not enough disk",
   InsufficientGpus: "not enough GPUs",
   InsufficientPorts: "none of the ports that it wants",
-  UnfulfilledConstraint: "its constraints keep it away",
+  UnfulfilledConstraint: "been ruled out by its constraints",
+  NoDocker: "no Docker for its image",
   UnfulfilledRole: "resources of another role",
   NoCorrespondingReservationFound: "no reservation",
 };
+
+const moreRoom = ({ rejections }: NonNullable<AppView["waiting"]>): string =>
+  rejections.some(({ reason }) => reason === "NoDocker")
+    ? "put docker into mesos_slave_containerizers in the inventory"
+    : "add a slave to the inventory";
 
 /** Rejections are of the agents that were offered last, which may be one of many. */
 function whyNoOffer({ reasons = [], rejections }: NonNullable<AppView["waiting"]>): string {

@@ -20,7 +20,7 @@ export interface PlacementOptions extends Partial<Pick<AppSpec, "container">> {
 }
 
 /** Why not: a constraint, or only GROUP_BY's wish for evenness, which gives way when the emptier groups have no room. */
-export type ConstraintRefusal = "UnfulfilledConstraint" | "SpreadingOut";
+export type ConstraintRefusal = "UnfulfilledConstraint" | "NoDocker" | "SpreadingOut";
 
 /** An instance costs its host something, also where it asks for nothing: one app must leave room for the others. */
 const mostOnHost: Constraint = { field: "hostname", operator: "MAX_PER", value: "1000" };
@@ -41,6 +41,7 @@ export class Placement {
   refusal(candidate: Place): ConstraintRefusal | undefined {
     const broken = this.#rules.filter((rule) => !rule.allows(candidate));
     if (broken.length === 0) return undefined;
+    if (broken.some(({ constraint }) => constraint === needsDocker)) return "NoDocker";
     return broken.every((rule) => rule.yields(candidate)) ? "SpreadingOut" : "UnfulfilledConstraint";
   }
 

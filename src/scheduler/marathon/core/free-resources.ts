@@ -7,6 +7,7 @@ import { FreePorts } from "./free-ports.ts";
 export type Rejection =
   | "UnfulfilledRole"
   | "UnfulfilledConstraint"
+  | "NoDocker"
   | "InsufficientCpus"
   | "InsufficientMemory"
   | "InsufficientDisk"

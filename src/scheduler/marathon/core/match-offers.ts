@@ -181,8 +181,8 @@ function place(draft: Draft, want: Want, ground: Ground): { pool: AgentPool; tak
   const failuresAt = (pool: AgentPool): number =>
     here(pool) > 0 ? 0 : failuresOn(draft, definition, pool.agentId);
   const hasRoom = (pool: AgentPool): boolean => {
-    const lack =
-      placement.refusal(pool) === "UnfulfilledConstraint" ? undefined : pool.free.lack(definition, roles);
+    const isExcluded = (placement.refusal(pool) ?? "SpreadingOut") !== "SpreadingOut";
+    const lack = isExcluded ? undefined : pool.free.lack(definition, roles);
     if (lack !== undefined && !pool.isFull) refusals.set(pool, lack);
     return lack === undefined;
   };
