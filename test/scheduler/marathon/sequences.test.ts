@@ -1,6 +1,8 @@
 /** Deployments one after the other: at random, and those in which chance has found something. */
 import { describe, expect, test } from "vitest";
-import { courseOf, type Move, Team } from "./support/team.ts";
+import { readinessJson } from "../../../src/scheduler/marathon/core/deployment-json.ts";
+import { courseOf, type Move } from "./support/course.ts";
+import { Team } from "./support/team.ts";
 
 function teamAfter(...course: readonly Move[]): Team {
   const team = new Team();
@@ -38,10 +40,97 @@ describe("an app whose turn never came keeps its instances", () => {
     expect([ids(team), team.world.deployments()]).toEqual([ids(teamAfter()), 0]);
   });
 
-  test.each(["file", "cancel"] as const)("when %s takes the deployment's place", (does) => {
+  test.each<Move>([
+    { does: "file", seconds: 4 },
+    { does: "cancel", seconds: 4 },
+    { does: "stop", seconds: 4 },
+    { does: "restart", app: "db", seconds: 4 },
+    { does: "patch", app: "db", wish: { cmd: "crash" }, seconds },
+    { does: "patch", app: "web", wish: { label: "new" }, seconds: 4 },
+  ])("when %j ends the deployment", (move) => {
     const stuck: Move = { does: "file", db: { cmd: "deaf" }, web: { instances: 0 }, seconds: 4 };
-    expect(ids(teamAfter(stuck, { does, seconds: 4 }))).toEqual(ids(teamAfter()));
+    expect(ids(teamAfter(stuck, move))).toEqual(ids(teamAfter()));
   });
+
+  test("but for the one that is killed", () => {
+    const stuck: Move = { does: "file", db: { cmd: "deaf" }, web: { instances: 0 }, seconds: 4 };
+    expect(ids(teamAfter(stuck, { does: "killAndScale", app: "web", seconds }))).toEqual(
+      ids(teamAfter()).slice(1),
+    );
+  });
+});
+
+test.each<Move>([
+  { does: "file", without: "web", seconds },
+  { does: "file", without: "web", db: { cmd: "crash" }, seconds },
+  { does: "file", seconds },
+])("an app that a deployment removed comes back when %j takes its place and fails", (move) => {
+  const team = teamAfter({ does: "file", without: "web", db: { cmd: "deaf" }, seconds: 4 }, move);
+  expect([shown(team), ids(team).length]).toEqual([["serve", "/a", 2], 2]);
+});
+
+test("a group that was deleted does not come back when the next of its name fails", () => {
+  const next: Move = { does: "file", without: "web", db: { cmd: "crash" }, seconds };
+  expect(ids(teamAfter({ does: "deleteGroup", seconds: 0 }, next))).toEqual([]);
+});
+
+test("who cancels a rollback does not get what failed", () => {
+  const team = teamAfter(
+    { does: "fill", seconds: 0 },
+    { does: "trouble", agent: "a2", how: "gone", seconds: 0 },
+    { does: "file", without: "web", db: { cmd: "crash" }, seconds: 42 },
+  );
+  expect([...team.world.state.deployments.values()].map(({ reverts }) => typeof reverts)).toEqual(["string"]);
+  team.make({ does: "cancel", seconds: 0 });
+  expect([shown(team), team.world.state.apps.get("/shop/db")?.cmd]).toEqual([["serve", "/a", 2], "serve"]);
+});
+
+test("a wrong readiness check in the place of a right one fails, and proxies hear nothing against what serves", () => {
+  const team = teamAfter(
+    { does: "file", web: { ready: "r" }, seconds },
+    { does: "file", web: { ready: "wrong" }, seconds: 4 },
+  );
+  const { world } = team;
+  expect([world.deployments(), readinessJson(world.state, "/shop/web")]).toEqual([1, []]);
+  team.make({ does: "heal", seconds });
+  expect([world.state.apps.get("/shop/web")?.readinessChecks[0]?.path, ids(team)]).toEqual([
+    "/r",
+    ids(teamAfter()),
+  ]);
+});
+
+test("after a wrong readiness check, a release that is held ends its own instances", () => {
+  const team = teamAfter(
+    { does: "file", web: { ready: "wrong", killSelection: "OLDEST_FIRST", onFailure: "hold" }, seconds },
+    { does: "file", web: { cmd: "unready" }, seconds },
+  );
+  expect(ids(team)).toEqual(ids(teamAfter()));
+});
+
+test("a wrong readiness check whose turn never came is not gone back to", () => {
+  const { world } = teamAfter(
+    { does: "file", db: { cmd: "deaf", onFailure: "hold" }, web: { ready: "wrong" }, seconds },
+    { does: "patch", app: "web", wish: { cmd: "crash" }, seconds },
+  );
+  expect(world.state.apps.get("/shop/web")?.readinessChecks).toEqual([]);
+});
+
+test("in a full cluster, what failed gives the room back that it took from an app before it", () => {
+  const { world } = teamAfter(
+    { does: "fill", seconds: 0 },
+    { does: "file", db: { instances: 1 }, web: { cmd: "unready", ready: "r", instances: 3 }, seconds: 120 },
+  );
+  const remedies = [...world.state.failedDeployments.values()].map(({ remedy }) => remedy);
+  expect([remedies, world.living("/shop/db").length]).toEqual([["rollback"], 2]);
+});
+
+test("in a full cluster, instances that are healthy and never ready give way to a rollback", () => {
+  const team = teamAfter(
+    { does: "fill", seconds: 0 },
+    { does: "file", without: "web", db: { cmd: "huge" }, seconds: 2 },
+    { does: "file", db: { cmd: "serve" }, web: { cmd: "unready", ready: "r" }, seconds: 120 },
+  );
+  expect(team.world.living("/shop/web").map((one) => team.world.cmdOf(one))).toEqual(["serve", "serve"]);
 });
 
 test("an app that is off does not start before its turn because the file is sent again", () => {

@@ -31,6 +31,7 @@ import { keepVersion, putRemoved } from "./kept-versions.ts";
 import { planApps } from "./plan-words.ts";
 import { rulesFor } from "./readiness.ts";
 import { ServicePorts } from "./service-ports.ts";
+import { sparedApps } from "./spared.ts";
 import { type GroupSpec, instancesOf, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 import { type Unfinished, unfinishedOf } from "./unfinished.ts";
@@ -63,9 +64,11 @@ export interface DeploymentRef {
   readonly version: Version;
 }
 
-export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
+export function changeRoot(draft: Draft, asked: RootChange): DeploymentRef {
+  const change = withSpared(draft, asked);
   const unfinished = unfinishedOf(draft.state, change.apps.keys(), draft.monotonic);
   const waiting = stillWaiting(draft.state, change);
+  const gone = removedBy(draft.state, change);
   unlock(draft, change);
   if (draft.state.deployments.size >= draft.state.settings.maxRunningDeployments) {
     throw tooManyDeployments(draft.state.settings.maxRunningDeployments);
@@ -93,12 +96,12 @@ export function changeRoot(draft: Draft, change: RootChange): DeploymentRef {
   if (hasCycle(draft.state, looked)) {
     throw invalidObject([violation("/", "Dependency graph has cyclic dependencies.")]);
   }
-  const isAlone = change.apps.size === 1 && change.reverts === undefined;
+  const isAlone = asked.apps.size === 1 && change.reverts === undefined;
   const toDo = changes.filter(
     (one) =>
       change.apps.get(one.id)?.isAtRest !== true && !(isAlone && staysOff(draft.state, one, draft.monotonic)),
   );
-  const deployment = { ...newDeployment(draft, change, toDo, { version, waiting }), ...removed };
+  const deployment = { ...newDeployment(draft, change, toDo, { version, waiting, gone }), ...removed };
   draft.tell("deployment_info", {
     ...deploymentInfoJson(draft.state, deployment),
     currentStep: stepJson(deployment.steps[0] ?? []),
@@ -173,24 +176,45 @@ function newDeployment(
   draft: Draft,
   change: RootChange,
   changes: readonly AppChange[],
-  { version, waiting }: { readonly version: Version; readonly waiting: Waiting },
+  { version, waiting, gone }: { readonly version: Version; readonly waiting: Waiting; readonly gone: Gone },
 ): Deployment {
-  return {
-    id: draft.uuid(),
-    version,
-    changes: changes.map(({ id, from, to, unfinished }) => ({
+  const own = changes.map(({ id, from, to, unfinished }): DeploymentChange => {
+    const worked = unfinished?.worked ?? gone.get(id);
+    return {
       app: id,
       from: from?.version,
       to: to?.version,
-      ...(unfinished?.worked !== undefined && { worked: unfinished.worked }),
+      ...(worked !== undefined && { worked }),
       ...(waiting.has(id) && { runsAs: waiting.get(id) }),
-    })),
+    };
+  });
+  const named = new Set(own.map(({ app }) => app));
+  const inherited = [...gone].flatMap(([app, worked]) => (named.has(app) ? [] : [{ app, worked }]));
+  return {
+    id: draft.uuid(),
+    version,
+    changes: own.length === 0 ? own : [...own, ...inherited],
     steps: planSteps(changes, draft.state.groups),
     currentStep: 0,
     ...stepClock(draft),
     toKill: change.toKill,
     reverts: change.reverts?.id,
   };
+}
+
+type Gone = ReadonlyMap<AppId, Version>;
+
+/** Apps that the deployments which end here have removed, as they were: the way back from the new one brings them back too. */
+function removedBy(state: MarathonState, change: RootChange): Gone {
+  const found = new Map<AppId, Version>();
+  if (change.reverts !== undefined) return found;
+  for (const { changes, reverts } of blockingOf(state, change)) {
+    // What was only deleted did not go for the sake of something that may fail.
+    if (reverts !== undefined || changes.every(({ to }) => to === undefined)) continue;
+    for (const { app, from, to, worked = from } of changes)
+      if (to === undefined && worked !== undefined) found.set(app, worked);
+  }
+  return found;
 }
 
 type Waiting = ReadonlyMap<AppId, DeploymentChange["runsAs"]>;
@@ -206,11 +230,28 @@ function stillWaiting(state: MarathonState, { apps, reverts }: RootChange): Wait
   return found;
 }
 
+const blockingOf = (state: MarathonState, { apps }: RootChange): ReadonlySet<Deployment> =>
+  new Set([...apps.keys()].flatMap((id) => deploymentOf(state, id) ?? []));
+
+/** With the apps that it does not name, and that wait in a deployment which it ends. */
+function withSpared(draft: Draft, change: RootChange): RootChange {
+  const others = [...blockingOf(draft.state, change)]
+    .flatMap((deployment) => [...sparedApps(draft.state, deployment)])
+    .filter(([id]) => !change.apps.has(id));
+  for (const [id, { spec }] of others)
+    draft.warnings.push(
+      `${id} keeps its instances (${spec.instances}): the deployment that was to change that ends before its turn`,
+    );
+  return others.length === 0
+    ? change
+    : { ...change, apps: new Map<AppId, WantedApp | undefined>([...change.apps, ...others]) };
+}
+
 /** An app that a deployment has in hand is locked; force ends that deployment. */
-function unlock(draft: Draft, { apps, force }: RootChange): void {
-  const blocking = new Set([...apps.keys()].flatMap((id) => deploymentOf(draft.state, id) ?? []));
+function unlock(draft: Draft, change: RootChange): void {
+  const blocking = blockingOf(draft.state, change);
   if (blocking.size === 0) return;
-  if (!force) throw locked([...blocking].map(({ id }) => id));
+  if (!change.force) throw locked([...blocking].map(({ id }) => id));
   for (const deployment of blocking) cancelDeployment(draft, deployment);
 }
 

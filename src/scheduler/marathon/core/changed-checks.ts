@@ -2,6 +2,7 @@
  * Health checks that change while instances run. An instance that served under the former ones serves on: a new check
  * counts for it from its first success on, so that a mistake in a path does not end all that works.
  */
+import { isDeepStrictEqual } from "node:util";
 import { type AppDefinition, type HealthCheck, isRunByAgent } from "../model/app.ts";
 import type { Instance } from "../model/instance.ts";
 import type { Draft } from "./draft.ts";
@@ -40,6 +41,39 @@ export function resultOf(state: MarathonState, instance: Instance, index: number
   );
 }
 
+const questionOf = ({ readinessChecks }: AppDefinition): unknown =>
+  readinessChecks.map((one) => [
+    one.protocol,
+    one.path,
+    one.portName,
+    one.timeoutSeconds,
+    one.httpStatusCodesForReady,
+  ]);
+
+/** Whether what was ready for `a` is so for `b`. */
+const asksAlike = (a: AppDefinition, b: AppDefinition): boolean =>
+  isDeepStrictEqual(questionOf(a), questionOf(b));
+
+/** It says no to a readiness check that is not the one that it was started with. */
+export function failsNewReadiness(state: MarathonState, instance: Instance): boolean {
+  if (checksOf(state, instance)?.readiness?.ready !== false) return false;
+  const [then, now] = [definitionOf(state, instance.appId, instance.version), rulesFor(state, instance)];
+  return then !== undefined && now !== undefined && !asksAlike(then, now);
+}
+
+/** A no to the readiness check that it was started with says more than no answer yet, or a no to one that came later. */
+export const saysUnready = (state: MarathonState, instance: Instance): boolean =>
+  checksOf(state, instance)?.readiness?.ready === false && !failsNewReadiness(state, instance);
+
+/** What is ready is not asked again: a mistake in the check would show only with the next instance, and in every way back. */
+function forgetReadiness(draft: Draft, to: AppDefinition): void {
+  for (const instance of instancesOf(draft.state, to.id).values()) {
+    const checks = checksOf(draft.state, instance);
+    if (checks?.readiness !== undefined && instance.configVersion === to.lastConfigChangeAt)
+      draft.putChecks(instance, { ...checks, readiness: undefined });
+  }
+}
+
 /** Before the app changes: results go to the places that their checks will have. */
 export function moveResults(draft: Draft, to: AppDefinition): void {
   // Not always the app as it is now: it may go back to a configuration of which instances are left.
@@ -47,6 +81,7 @@ export function moveResults(draft: Draft, to: AppDefinition): void {
     .get(to.id)
     ?.findLast((one) => one.lastConfigChangeAt === to.lastConfigChangeAt);
   if (from === undefined) return;
+  if (!asksAlike(from, to)) forgetReadiness(draft, to);
   const isSame =
     from.healthChecks.length === to.healthChecks.length &&
     from.healthChecks.every((check, index) => looksAlike(check, to.healthChecks[index] as HealthCheck));

@@ -8,6 +8,7 @@ import {
   type FailedDeployment,
 } from "../model/deployment.ts";
 import { root } from "../model/path-id.ts";
+import { failsNewReadiness } from "./changed-checks.ts";
 import { checksOf, rulesFor } from "./readiness.ts";
 import { instancesOf, type MarathonState } from "./state.ts";
 
@@ -78,6 +79,8 @@ export function readinessJson(state: MarathonState, app: string): readonly JsonO
     const check = rulesFor(state, instance)?.readinessChecks[0];
     const readiness = checksOf(state, instance)?.readiness;
     if (check === undefined || readiness === undefined) return [];
+    // Proxies that read this would drop all that serves, for a mistake in a check that came in place.
+    if (failsNewReadiness(state, instance)) return [];
     return [{ name: check.name, taskId: instance.id, ...readiness }];
   });
 }

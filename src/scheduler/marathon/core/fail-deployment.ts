@@ -11,8 +11,6 @@ import {
   type DeploymentChange,
   type DeploymentFailure,
   type FailedDeployment,
-  hasHadTurn,
-  versionBeforeTurn,
 } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { groupsBefore } from "./change-groups.ts";
@@ -23,6 +21,7 @@ import { cancelDeployment, isActionDone, isServing } from "./deployments.ts";
 import { Draft } from "./draft.ts";
 import { isReady, limitsOf } from "./readiness.ts";
 import { isFresh } from "./reconcile-app.ts";
+import { sparedApps } from "./spared.ts";
 import { definitionOf, instancesOf, type MarathonState, type TaskFailure } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 import { releaseStarted, unstartedOf } from "./unstarted.ts";
@@ -154,7 +153,7 @@ export function failIfDue(draft: Draft, id: string): void {
   const failure = deployment && (deployment.failure ?? lateness(draft, deployment));
   if (deployment === undefined || failure === undefined) return;
   const { remedy: asked, apps: remedied } = remedyFor(draft, deployment, failure.app);
-  const apps = new Map([...sparedApps(draft.state, deployment), ...remedied]);
+  const apps = new Map<AppId, WantedApp | undefined>([...sparedApps(draft.state, deployment), ...remedied]);
   const change = courseOf(deployment, failure.app)?.change;
   const worked = deployment.reverts === undefined ? (change?.worked ?? change?.from) : undefined;
   const unstarted = unstartedOf(draft.state, deployment);
@@ -211,28 +210,11 @@ function remedyFor(draft: Draft, deployment: Deployment, app: AppId): Wanted {
   if (remedy === "suspend")
     return { remedy, apps: new Map([[app, { spec: { ...definition, instances: 0 } }]]) };
   // New apps alone have nothing to go back to: whoever posted them finds them where he left them.
-  const isNew = deployment.changes.every((change) => change.from === undefined || isRetry(state, change));
+  const isNew = deployment.changes.every(
+    (change) => (change.worked ?? change.from) === undefined || isRetry(state, change),
+  );
   const isHalfRestarted = deployment.changes.every((change) => isRestartedInPart(state, change, monotonic));
   return isNew || isHalfRestarted ? held : { remedy, apps: formerApps(state, deployment, monotonic) };
-}
-
-/** Apps that run and whose turn never came keep their number: the one that failed may have been meant to take over from them. */
-function sparedApps(state: MarathonState, deployment: Deployment): Wanted["apps"] {
-  const found = new Map<AppId, WantedApp>();
-  if (deployment.reverts !== undefined) return found;
-  for (const change of deployment.changes) {
-    const { app } = change;
-    const instances = definitionOf(state, app, versionBeforeTurn(change))?.instances ?? 0;
-    const wanted = wantedIn(state, deployment, app);
-    if (
-      wanted !== undefined &&
-      instances > 0 &&
-      wanted.instances !== instances &&
-      !hasHadTurn(deployment, app)
-    )
-      found.set(app, { spec: { ...wanted, instances }, isAtRest: true });
-  }
-  return found;
 }
 
 export const formerOf = (

@@ -13,6 +13,7 @@ import type { Draft } from "./draft.ts";
 import { formerOf } from "./fail-deployment.ts";
 import { changeGroup, deleteApp, deleteGroup, enforceRole } from "./handle-group.ts";
 import { keepInstance, replaceInstance, stopInstance } from "./kill.ts";
+import { baseOf, sparedApps } from "./spared.ts";
 import { specOf } from "./spec-of.ts";
 import { definitionOf, instanceById } from "./state.ts";
 
@@ -54,7 +55,7 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
 }
 
 function existing(draft: Draft, id: AppId): AppDefinition {
-  const app = draft.state.apps.get(id);
+  const app = baseOf(draft.state, id);
   if (app === undefined) throw unknownApp(id);
   return app;
 }
@@ -71,7 +72,7 @@ function updateApps(draft: Draft, command: CommandOf<"updateApps">): CommandResu
   let created = false;
   for (const one of command.updates) {
     const { id, update } = one;
-    const base = draft.state.apps.get(id);
+    const base = baseOf(draft.state, id);
     if (base === undefined) {
       if (!command.create || update.version !== undefined) throw unknownApp(id);
       created = true;
@@ -147,17 +148,21 @@ function revertDeployment(draft: Draft, { id, cancelOnly }: CommandOf<"revertDep
   const deployment = draft.state.deployments.get(id);
   if (deployment === undefined) throw message(404, `Deployment ${id} does not exist`);
   if (cancelOnly) {
-    cancelDeployment(draft, deployment);
+    const apps = sparedApps(draft.state, deployment);
+    if (apps.size > 0) changeRoot(draft, { apps, force: true });
+    else cancelDeployment(draft, deployment);
     return {};
   }
+  // What a rollback comes from is what did not work: it is begun anew.
+  const isBack = deployment.reverts !== undefined;
   const apps = new Map<AppId, WantedApp | undefined>();
   for (const change of deployment.changes) {
-    const before = formerOf(draft.state, change);
+    const before = isBack ? definitionOf(draft.state, change.app, change.to) : formerOf(draft.state, change);
     apps.set(
       change.app,
       before === undefined ? undefined : { spec: before, configVersion: before.lastConfigChangeAt },
     );
   }
-  const groups = groupsBefore(draft.state, deployment);
+  const groups = isBack ? undefined : groupsBefore(draft.state, deployment);
   return changeRoot(draft, { apps, groups, force: true, reverts: deployment });
 }

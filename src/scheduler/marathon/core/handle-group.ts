@@ -10,6 +10,7 @@ import { groupsAt } from "./change-groups.ts";
 import { changeRoot, dryRun, type WantedApp } from "./change-root.ts";
 import type { Command, CommandResult } from "./command.ts";
 import type { Draft } from "./draft.ts";
+import { baseOf } from "./spared.ts";
 import { specOf } from "./spec-of.ts";
 import { definitionAt, type GroupSpec, type MarathonState } from "./state.ts";
 
@@ -59,7 +60,7 @@ function scale(state: MarathonState, id: AppId, factor: number, { apps }: Wanted
   if (factor < 0) throw invalidObject([violation("/scaleBy", `got ${factor}, expected 0 or more`)]);
   if (!groupExists(state, id)) throw unknownGroup(id);
   for (const appId of appsWithin(state, id)) {
-    const app = state.apps.get(appId);
+    const app = baseOf(state, appId);
     if (app !== undefined) {
       const spec = { ...app, instances: Math.ceil(app.instances * factor) };
       validateApp(spec);
@@ -124,7 +125,7 @@ function changeApps(draft: Draft, group: Place, apps: readonly AppUpdate[], want
   apps.forEach(({ version: _ignored, ...update }, index) => {
     const path = `${group.path}/apps(${index})`;
     const id = childId(update.id, group.id, named, path);
-    const before = draft.state.apps.get(id);
+    const before = baseOf(draft.state, id);
     // Whoever scales an app need not write the number into the file that describes its group.
     const instances = update.instances ?? before?.instances;
     const spec = specOf(draft, { id, update: { ...update, instances }, group: group.id, path });

@@ -2,6 +2,7 @@
 
 import type { AppDefinition } from "../model/app.ts";
 import { appOfInstance, type Instance, isToLive } from "../model/instance.ts";
+import { saysUnready } from "./changed-checks.ts";
 import { fieldOf } from "./constraints.ts";
 import type { Draft } from "./draft.ts";
 import { healthOf, isReady, isUnjudged } from "./readiness.ts";
@@ -160,6 +161,7 @@ function usefulness(state: MarathonState, instance: Instance, now: number): numb
   const healthy = healthOf(state, instance);
   if (healthy === undefined) return isUnjudged(state, instance) ? 4 : 3;
   if (!healthy) return 2;
+  if (saysUnready(state, instance)) return 3;
   return isReady(state, instance, now) ? 6 : 5;
 }
 

@@ -5,6 +5,7 @@
 import type { AppDefinition, AppId } from "../model/app.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { launchableAt } from "./backoff.ts";
+import { saysUnready } from "./changed-checks.ts";
 import { isPastItsEnd } from "./deaf-agents.ts";
 import type { Draft } from "./draft.ts";
 import { chooseVictims, retireInstance, stopInstance } from "./kill.ts";
@@ -74,16 +75,20 @@ function replace(draft: Draft, target: Target, there: There): number {
   if (definition === undefined || old.length === 0) return keep(draft, target, there);
   const freshReady = fresh.filter((instance) => isReady(draft.state, instance, draft.monotonic)).length;
   const needsRoom = freshReady === fresh.length && findsNoRoom(draft, definition);
+  const isRollback = deploymentOf(draft.state, definition.id)?.reverts !== undefined;
+  // What failed for never being ready must not keep its room by being healthy.
+  const serves = (one: Instance): boolean =>
+    isHealthy(draft.state, one) && !(isRollback && saysUnready(draft.state, one));
   const move = rollingMove(
     {
       wanted: target.instances,
       old: old.length,
-      oldHealthy: old.filter((instance) => isHealthy(draft.state, instance)).length,
+      oldHealthy: old.filter(serves).length,
       oldUnjudged: old.filter((instance) => isUnjudged(draft.state, instance)).length,
       fresh: fresh.length,
       freshReady,
       leaving,
-      isGoingBack: deploymentOf(draft.state, definition.id)?.reverts !== undefined && !needsRoom,
+      isGoingBack: isRollback && !needsRoom,
     },
     definition.upgradeStrategy,
   );

@@ -1,7 +1,10 @@
 /** What an app's instances should come to right now, given the deployment that has it in hand. */
 import type { AppDefinition, AppId } from "../model/app.ts";
 import { type ActionName, courseOf, type Deployment, versionBeforeTurn } from "../model/deployment.ts";
-import { definitionOf, type MarathonState } from "./state.ts";
+import { isToLive } from "../model/instance.ts";
+import { saysUnready } from "./changed-checks.ts";
+import { isHealthy, isUnjudged } from "./readiness.ts";
+import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
 import { keptOffBy } from "./unstarted.ts";
 
 export interface Target {
@@ -22,10 +25,21 @@ export function targetOf(state: MarathonState, appId: AppId): Target {
   const course = deployment && courseOf(deployment, appId);
   if (deployment === undefined || course === undefined) return resting(state, state.apps.get(appId));
   const last = course.actions.findLast(({ step }) => step <= deployment.currentStep);
-  if (last === undefined) return resting(state, definitionOf(state, appId, versionBeforeTurn(course.change)));
   const definition = definitionOf(state, appId, course.change.to);
+  if (last === undefined) {
+    const waiting = resting(state, definitionOf(state, appId, versionBeforeTurn(course.change)));
+    if (deployment.reverts === undefined) return waiting;
+    // Beyond the number that it goes back to it keeps only what serves: the apps before it may need the room.
+    const most = Math.max(definition?.instances ?? 0, countServing(state, appId));
+    return { ...waiting, instances: Math.min(waiting.instances, most) };
+  }
   return afterAction(last.action, definition, last.step === deployment.currentStep);
 }
+
+const countServing = (state: MarathonState, appId: AppId): number =>
+  [...instancesOf(state, appId).values()].filter(
+    (one) => isToLive(one) && (isHealthy(state, one) || isUnjudged(state, one)) && !saysUnready(state, one),
+  ).length;
 
 const kept = (definition: AppDefinition | undefined): Target => ({
   definition,

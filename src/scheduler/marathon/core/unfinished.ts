@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { AppDefinition, AppId, Version } from "../model/app.ts";
 import { courseOf, type FailedDeployment } from "../model/deployment.ts";
 import type { Instance } from "../model/instance.ts";
+import { failsNewReadiness } from "./changed-checks.ts";
 import { checksOf, isHealthy, isReady, isUnjudged, rulesFor } from "./readiness.ts";
 import { isFresh, livingOf } from "./reconcile-app.ts";
 import type { MarathonState } from "./state.ts";
@@ -69,11 +70,8 @@ const lastFailureOf = (state: MarathonState, id: AppId): FailedDeployment | unde
 /** A check that came in place counts as passed until it first does: all that tells of a deployment that was stopped over it. */
 function failsNewCheck(state: MarathonState, instance: Instance): boolean {
   const { complaint, health = [] } = checksOf(state, instance) ?? {};
-  return (
-    complaint !== undefined &&
-    health[complaint.check]?.firstSuccess === undefined &&
-    isHealthy(state, instance)
-  );
+  const isNeverPassed = complaint !== undefined && health[complaint.check]?.firstSuccess === undefined;
+  return (isNeverPassed || failsNewReadiness(state, instance)) && isHealthy(state, instance);
 }
 
 function workedBefore(
@@ -107,9 +105,9 @@ function beforeFailedCheck(state: MarathonState, app: AppDefinition): Version | 
   const all = state.versions.get(app.id) ?? [];
   const failed = new Set([app.version, ...all.map(({ givenUp }) => givenUp)]);
   return all.findLast(
-    ({ version, lastConfigChangeAt, healthChecks }) =>
+    ({ version, lastConfigChangeAt, healthChecks, readinessChecks }) =>
       lastConfigChangeAt === app.lastConfigChangeAt &&
       !failed.has(version) &&
-      !isDeepStrictEqual(healthChecks, app.healthChecks),
+      !isDeepStrictEqual([healthChecks, readinessChecks], [app.healthChecks, app.readinessChecks]),
   )?.version;
 }

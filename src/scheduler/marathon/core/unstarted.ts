@@ -43,7 +43,7 @@ export const unstartedOf = (state: MarathonState, deployment: Deployment): reado
     const { app } = change;
     const before = definitionOf(state, app, versionBeforeTurn(change));
     const isOff = (before?.instances ?? 0) === 0 || keptOffBy(state, before) !== undefined;
-    return isOff && !hasHadTurn(deployment, app) ? [app] : [];
+    return isOff && change.to !== undefined && !hasHadTurn(deployment, app) ? [app] : [];
   });
 
 /** A definition that is sent again keeps its version, so the failure has to forget it. */

@@ -15,7 +15,7 @@ export interface DeploymentChange {
   readonly from?: Version;
   /** The app's version after; absent: it goes. */
   readonly to?: Version;
-  /** Where `from` never came true: the version that did, to which a failure goes back. */
+  /** Where `from` never came true, or the deployment before removed the app: the version that did, to which a failure goes back. */
   readonly worked?: Version;
   /** Where the turn of `from` never came: what the app still runs as. No version: it was never started. */
   readonly runsAs?: { readonly version?: Version };

@@ -1,10 +1,15 @@
 /**
- * A world in which things happen by themselves: two agents offer, run and end tasks, and checks are made. What an instance does
- * its command says: `serve` passes every check but one that names `wrong`, `deaf` passes none, `crash` ends after two seconds.
+ * A world in which things happen by themselves: three agents offer, run and end tasks, and checks are made. What an instance does
+ * its command says: `serve` passes every check but one that names `wrong`, `deaf` passes none, `crash` ends after two seconds,
+ * `unready` is healthy and never ready.
  */
 import type { CoreEvent, Decision } from "../../../../src/scheduler/marathon/core/decide.ts";
-import { rulesFor } from "../../../../src/scheduler/marathon/core/readiness.ts";
-import { definitionOf, emptyState } from "../../../../src/scheduler/marathon/core/state.ts";
+import { checksOf, rulesFor } from "../../../../src/scheduler/marathon/core/readiness.ts";
+import {
+  definitionOf,
+  emptyState,
+  type MarathonState,
+} from "../../../../src/scheduler/marathon/core/state.ts";
 import { healthCheckOf } from "../../../../src/scheduler/marathon/core/task-info.ts";
 import { type AppDefinition, isRunByAgent } from "../../../../src/scheduler/marathon/model/app.ts";
 import type { Instance } from "../../../../src/scheduler/marathon/model/instance.ts";
@@ -23,14 +28,27 @@ interface Running extends Omit<CheckChange, "mark"> {
 }
 
 const passes = (cmd: string, check: object): boolean =>
-  cmd.startsWith("serve") && !JSON.stringify(check).includes("wrong");
+  /^(serve|unready)/.test(cmd) && !JSON.stringify(check).includes("wrong");
+
+const isReadyBy = (cmd: string, check: object): boolean => cmd.startsWith("serve") && passes(cmd, check);
 
 /** Whether its instances run on, and pass its checks. */
-export const works = ({ cmd = "", healthChecks }: AppDefinition): boolean =>
-  !cmd.startsWith("crash") && !cmd.startsWith("huge") && healthChecks.every((check) => passes(cmd, check));
+export const works = ({ cmd = "", healthChecks, readinessChecks }: AppDefinition): boolean =>
+  !/^(crash|huge)/.test(cmd) &&
+  healthChecks.every((check) => passes(cmd, check)) &&
+  readinessChecks.every((check) => isReadyBy(cmd, check));
+
+export const agents = ["a1", "a2", "a3"];
+/** `away`: out of reach, and its tasks run on. */
+export type Trouble = "away" | "gone" | "drained";
 
 export class BusyWorld extends World {
   readonly #running = new Map<string, Running>();
+  readonly #troubles = new Map<string, Trouble>();
+  /** For how many instances agents have room, where others have taken the rest. */
+  readonly #room = new Map<string, number>();
+  #troubledAt = Number.NEGATIVE_INFINITY;
+  #fullAt = Number.NEGATIVE_INFINITY;
   #heardCalls = 0;
   /** After each decision. */
   watch: ((decision: Decision) => void) | undefined;
@@ -48,8 +66,60 @@ export class BusyWorld extends World {
   second(): void {
     this.#hear();
     for (const app of this.state.instances.keys()) for (const one of this.instances(app)) this.#live(one);
-    if (this.state.queue.size > 0) this.offer({ a1: { cpus: 50 }, a2: { cpus: 50 } });
+    const offering = agents.filter((agent) => !this.#troubles.has(agent));
+    const cpusOf = (agent: string): number => (this.#room.get(agent) ?? 50) - this.#on(agent).length;
+    if (this.state.queue.size > 0)
+      this.offer(Object.fromEntries(offering.map((agent) => [agent, { cpus: Math.max(0, cpusOf(agent)) }])));
+    if (this.#troubles.size > 0) this.#troubledAt = this.monotonic;
+    if (this.#room.size > 0) this.#fullAt = this.monotonic;
     this.wait(1_000);
+  }
+
+  trouble(agent: string, how: Trouble): void {
+    if (this.#troubles.has(agent)) return;
+    this.#troubles.set(agent, how);
+    this.#troubledAt = this.monotonic;
+    const there = this.#on(agent);
+    if (how === "drained") {
+      const ids = there.map(({ id }) => id);
+      this.run({ kind: "killTasks", ids, scale: false, wipe: false, replace: true, force: false });
+      return;
+    }
+    for (const one of there) this.status(one, how === "away" ? "TASK_UNREACHABLE" : "TASK_GONE_BY_OPERATOR");
+    this.send({ type: "agentLost", agentId: agent });
+  }
+
+  /** Others take all that is free. */
+  fill(): void {
+    for (const agent of agents) this.#room.set(agent, this.#on(agent).length);
+  }
+
+  heal(): void {
+    for (const [agent, how] of this.#troubles)
+      if (how === "away") for (const { id } of this.#on(agent)) delete this.#running.get(id)?.said;
+    this.#troubles.clear();
+    this.#room.clear();
+  }
+
+  /** For as long as a deployment may take. `isTight`: room for no more than the app is to have is enough. */
+  hadRoomFor({ id, constraints, instances }: AppDefinition, isTight = false): boolean {
+    const others = agents.flatMap((agent) => this.#on(agent)).filter(({ appId }) => appId !== id);
+    const room = [...this.#room.values()].reduce((sum, one) => sum + one, 0) - others.length;
+    const fits = isTight && constraints.length === 0 && room >= instances;
+    if (this.monotonic - this.#fullAt <= 45_000 && !fits) return false;
+    const isConfined = constraints.some(({ operator }) => operator === "UNIQUE") && instances > agents.length;
+    return this.monotonic - this.#troubledAt > 45_000 && !isConfined && instances <= 6;
+  }
+
+  /** It says itself that it is not ready, and is asked. */
+  isWarmingUp(state: MarathonState, one: Instance): boolean {
+    return !this.cmdOf(one).startsWith("serve") && (rulesFor(state, one)?.readinessChecks.length ?? 0) > 0;
+  }
+
+  #on(agent: string): readonly Instance[] {
+    return [...this.state.instances.keys()].flatMap((app) =>
+      this.instances(app).filter(({ agentId }) => agentId === agent),
+    );
   }
 
   /** The next leader knows what is stored. */
@@ -73,6 +143,7 @@ export class BusyWorld extends World {
   }
 
   #live(one: Instance): void {
+    if (this.#troubles.get(one.agentId) === "away") return;
     const task = this.#running.get(one.id);
     const launched = definitionOf(this.state, one.appId, one.version);
     if (one.goal === "stopped") this.status(one, "TASK_KILLED");
@@ -107,5 +178,9 @@ export class BusyWorld extends World {
       const result = { appId: one.appId, instanceId: one.id, check, alive, cause: "answered 404" };
       this.send({ type: "health", result });
     }
+    const [asked] = rulesFor(this.state, one)?.readinessChecks ?? [];
+    if (asked === undefined || checksOf(this.state, one)?.readiness?.ready === true) return;
+    const ready = isReadyBy(this.cmdOf(one), asked);
+    this.send({ type: "readiness", result: { appId: one.appId, instanceId: one.id, ready } });
   }
 }

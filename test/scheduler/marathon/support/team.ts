@@ -1,95 +1,24 @@
-/** A team that deploys at random, and what it was promised. A course is data, so that one that fails can be cut down by hand. */
+/** A team that deploys at random, and what it was promised. */
 import { isDeepStrictEqual } from "node:util";
 import type { JsonObject } from "../../../../src/base/json.ts";
 import type { Command, CommandResult } from "../../../../src/scheduler/marathon/core/command.ts";
 import type { Decision } from "../../../../src/scheduler/marathon/core/decide.ts";
 import { isHealthy, isUnjudged } from "../../../../src/scheduler/marathon/core/readiness.ts";
+import { isFresh, livingOf } from "../../../../src/scheduler/marathon/core/reconcile-app.ts";
 import {
   definitionOf,
   instancesOf,
   type MarathonState,
 } from "../../../../src/scheduler/marathon/core/state.ts";
-import { deploymentOf } from "../../../../src/scheduler/marathon/core/target.ts";
+import { deploymentOf, targetOf } from "../../../../src/scheduler/marathon/core/target.ts";
 import type { AppDefinition } from "../../../../src/scheduler/marathon/model/app.ts";
 import { type Deployment, hasHadTurn } from "../../../../src/scheduler/marathon/model/deployment.ts";
 import { parseGroupUpdate } from "../../../../src/scheduler/marathon/model/group.ts";
 import type { Instance } from "../../../../src/scheduler/marathon/model/instance.ts";
 import { parseAppUpdate } from "../../../../src/scheduler/marathon/model/parse-app.ts";
-import { seeded } from "../../../support/seeded.ts";
 import { BusyWorld, works } from "./busy-world.ts";
-
-/** What the team's file says of an app. `check`: a protocol and a path, or nothing. */
-interface Wish {
-  readonly cmd: string;
-  readonly check: string;
-  readonly instances: number;
-  readonly onFailure: string;
-  readonly label: string;
-  readonly pace: "careful" | "half";
-}
-type Name = "db" | "web";
-
-/** `file`: the whole group is sent, with that changed. `patch`: only that is. `seconds` pass afterwards. */
-export type Move = { readonly seconds: number } & (
-  | { readonly does: "file"; readonly db?: Partial<Wish>; readonly web?: Partial<Wish> }
-  | { readonly does: "patch"; readonly app: Name; readonly wish: Partial<Wish> }
-  | { readonly does: "restart" | "kill"; readonly app: Name }
-  | { readonly does: "cancel" | "stop" | "changeLeader" }
-);
-
-export function courseOf(seed: number, length = 10): readonly Move[] {
-  const random = seeded(seed);
-  const pick = <T>(...all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
-  const protocol = pick("HTTP", "MESOS_HTTP", "COMMAND");
-  const wish = (at: number): Partial<Wish> =>
-    pick<Partial<Wish>>(
-      { cmd: `serve ${at}` },
-      { cmd: pick("serve", `${pick("crash", "deaf", "huge")} ${at}`) },
-      { cmd: `${pick("crash", "deaf", "huge")} ${at}`, onFailure: pick("rollback", "hold", "suspend") },
-      { check: pick("", `${protocol} a`, `${protocol} b`, "HTTP a") },
-      { check: `${protocol} wrong`, onFailure: pick("rollback", "hold", "suspend") },
-      { instances: pick(0, 1, 2, 3, 4) },
-      pick({ label: `l${at}` }, { pace: pick("careful", "half") }, { onFailure: "rollback" }),
-    );
-  return Array.from({ length }, (_, at) => {
-    const [app, seconds] = [pick<Name>("db", "web", "web"), pick(0, 2, 4, 12, 70, 70)];
-    return pick<Move>(
-      { seconds, does: "file", [app]: wish(at) },
-      { seconds, does: "file", db: wish(at), web: wish(at) },
-      { seconds, does: "patch", app, wish: wish(at) },
-      { seconds, does: "patch", app, wish: { ...wish(at), ...wish(at) } },
-      pick<Move>({ seconds, does: pick("restart", "kill"), app }, { seconds, does: "changeLeader" }),
-      pick<Move>({ seconds, does: "cancel" }, { seconds: seconds + 2, does: pick("cancel", "stop") }),
-    );
-  });
-}
-
-const usual: Wish = {
-  cmd: "serve",
-  check: "HTTP a",
-  instances: 2,
-  onFailure: "rollback",
-  label: "",
-  pace: "careful",
-};
-
-function jsonOf(said: Partial<Wish>, whole: Wish): JsonObject {
-  const { cmd, check, instances, label } = said;
-  const [protocol = "", path = ""] = check?.split(" ") ?? [];
-  const asked: JsonObject = protocol === "COMMAND" ? { command: { value: path } } : { path: `/${path}` };
-  const pace = whole.pace === "half" && { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 };
-  return {
-    ...(cmd !== undefined && { cmd, cpus: cmd.startsWith("huge") ? 99 : 0.1 }),
-    ...(check !== undefined && {
-      healthChecks: check === "" ? [] : [{ protocol, gracePeriodSeconds: 6, ...asked }],
-    }),
-    ...(instances !== undefined && { instances }),
-    ...(label !== undefined && { labels: { label } }),
-    ...((said.onFailure ?? said.pace) !== undefined && {
-      upgradeStrategy: { deadlineSeconds: 40, onFailure: whole.onFailure, ...pace },
-    }),
-  };
-}
+import { jsonOf, type Move, type Name, usual, type Wish } from "./course.ts";
+import { statusOf } from "./world.ts";
 
 type Deploying = Extract<Command, { kind: "changeGroup" | "updateApps" }>;
 
@@ -109,16 +38,21 @@ export class Team {
   #staying: readonly Staying[] = [];
   /** Deployments that only scale. */
   readonly #scales = new Set<string>();
-  /** A deployment was stopped, or ended by a request about fewer apps: what worked before it may not be known any more. */
+  /** A deployment was stopped, or ended by one that only scales or is about fewer apps: what worked before it may not be known any more. */
   #hasLostTrack = false;
   readonly #hasServed = new Set<string>();
   /** What was done with no instance: nobody knows whether it works. */
   readonly #untried = new Set<string>();
+  /** Apps that were made anew, and have not been done since. */
+  readonly #unproven = new Set<string>();
+  /** The apps that there were when the last deployment had come to an end. */
+  #settled: readonly string[] = [];
   #before: MarathonState;
 
   constructor() {
     this.#before = this.world.state;
     this.make({ does: "file", seconds: 10 });
+    this.#unproven.clear();
     this.world.watch = (decision) => this.#watch(decision);
   }
 
@@ -126,21 +60,68 @@ export class Team {
     const { world } = this;
     this.#staying = [];
     const last = [...world.state.deployments.values()].at(-1);
-    if (last !== undefined && ["stop", "patch", "restart"].includes(move.does))
-      this.#hasLostTrack ||= move.does === "stop" || last.changes.length > 1;
-    if (move.does === "file") this.#deploy(this.#fileOf(move), false);
-    else if (move.does === "patch")
-      this.#deploy(
-        this.#patchOf(move.app, move.wish),
-        Object.keys(move.wish).every((key) => key === "instances"),
-      );
-    else if (move.does === "restart") world.run({ kind: "restartApp", id: `/shop/${move.app}`, force: true });
-    else if (move.does === "kill") this.#kill(`/shop/${move.app}`);
-    else if (move.does === "changeLeader") world.changeLeader();
-    else if (last !== undefined)
-      world.run({ kind: "revertDeployment", id: last.id, cancelOnly: move.does === "stop" });
+    const isOfOne = "app" in move && move.does !== "kill";
+    if (last !== undefined)
+      this.#hasLostTrack ||=
+        ["stop", "killAndScale"].includes(move.does) || (isOfOne && last.changes.length > 1);
+    for (const app of ["/shop/db", "/shop/web"]) if (!world.state.apps.has(app)) this.#unproven.add(app);
+    if (last === undefined) this.#settled = [...world.state.apps.keys()];
+    const waiting = this.#waitingFor(last, move);
+    const status = statusOf(() => this.#do(move, last));
+    // What was deleted is not found.
+    if (status !== 200 && status !== 404) this.broken.add(`${move.does} is refused with ${status}`);
+    const isOnlyRemoving = ({ changes }: Deployment): boolean => changes.every(({ to }) => to === undefined);
+    if ([...world.state.deployments.values()].some(isOnlyRemoving)) this.#settled = [];
+    for (const [app, least] of waiting)
+      if (targetOf(world.state, app).instances < least)
+        this.broken.add("an app whose turn never came loses instances");
     // Where nothing is under way, more time changes little.
     for (let at = 0; at < move.seconds && (at < 12 || world.deployments() > 0); at++) world.second();
+  }
+
+  /** Apps that wait for their turn, and how many instances they are to have after a move that does not say so. */
+  #waitingFor(last: Deployment | undefined, move: Move): readonly (readonly [string, number])[] {
+    if (last === undefined || last.reverts !== undefined) return [];
+    if (
+      ["file", "back", "scaleBy", "cancel", "deleteGroup", "trouble"].includes(move.does) &&
+      !("app" in move)
+    )
+      return [];
+    return last.changes.flatMap(({ app }) => {
+      const isNamed = "app" in move && app === `/shop/${move.app}`;
+      const isSaid =
+        move.does === "patch" ? "instances" in move.wish : ["back", "delete"].includes(move.does);
+      if (hasHadTurn(last, app) || (isNamed && isSaid)) return [];
+      return [
+        [app, targetOf(this.world.state, app).instances - Number(isNamed && move.does === "killAndScale")],
+      ];
+    });
+  }
+
+  #do(move: Move, last: Deployment | undefined): void {
+    const { world } = this;
+    const [id, force] = ["app" in move ? `/shop/${move.app}` : "/shop", true];
+    if (move.does === "file") this.#deploy({ ...this.#fileOf(move), restart: move.restart }, false);
+    else if (move.does === "patch") {
+      const isScale = Object.keys(move.wish).every((key) => key === "instances");
+      const json = jsonOf(move.wish, { ...this.#file[move.app], ...move.wish });
+      this.#deploy({ ...changeOf(id, json), restart: move.restart }, isScale);
+    } else if (move.does === "back") this.#goBack(id, move.by);
+    else if (move.does === "scaleBy") this.#deploy(changeOf(id, { scaleBy: move.by }), true);
+    else if (move.does === "restart") world.run({ kind: "restartApp", id, force });
+    else if (move.does === "delete") world.run({ kind: "deleteApp", id, force });
+    else if (move.does === "deleteGroup") world.run({ kind: "deleteGroup", id, force });
+    else if (move.does === "kill" || move.does === "killAndScale") this.#kill(id, move.does !== "kill");
+    else if (move.does === "trouble") world.trouble(move.agent, move.how);
+    else if (move.does === "changeLeader" || move.does === "fill" || move.does === "heal") world[move.does]();
+    else if (last !== undefined)
+      world.run({ kind: "revertDeployment", id: last.id, cancelOnly: move.does === "stop" });
+  }
+
+  #goBack(id: string, by: number): void {
+    const all = [...this.world.state.versions].flatMap(([app, kept]) => (app.startsWith(id) ? kept : []));
+    const version = [...new Set(all.map((one) => one.version))].sort().at(-1 - by);
+    if (version !== undefined) this.#deploy(changeOf(id, { version }), false);
   }
 
   /** All ends, and whatever went before, a file that is right is deployed. */
@@ -148,8 +129,9 @@ export class Team {
     const { world } = this;
     this.make({ does: "changeLeader", seconds: 200 });
     if (world.deployments() > 0) this.broken.add("a deployment does not end");
+    this.make({ does: "heal", seconds: 2 });
     const failed = world.state.failedDeployments.size;
-    const right = { cmd: "serve", check: "HTTP a", instances: 2 };
+    const right = { cmd: "serve", check: "HTTP a", ready: "r", instances: 2 };
     this.make({ does: "file", db: right, web: right, seconds: 200 });
     const isUp = [...world.state.apps.keys()].every((app) => this.#serving(world.state, app).length === 2);
     if (!isUp || world.deployments() > 0 || world.state.failedDeployments.size > failed)
@@ -157,27 +139,30 @@ export class Team {
     return [...this.broken];
   }
 
-  #kill(app: string): void {
+  #kill(app: string, scale: boolean): void {
     const ids = this.world.living(app).map(({ id }) => id);
-    this.#unwatched({ kind: "killTasks", ids: ids.slice(0, 1), scale: false, wipe: false, force: true });
+    const decision = this.#unwatched({
+      kind: "killTasks",
+      ids: ids.slice(0, 1),
+      scale,
+      wipe: false,
+      force: true,
+    });
+    this.#scales.add(resultOf(decision).deploymentId ?? "");
     this.#before = this.world.state;
   }
 
   #unwatched(command: Command): Decision {
     const { watch } = this.world;
     this.world.watch = undefined;
-    const decision = this.world.run(command);
-    this.world.watch = watch;
-    return decision;
+    try {
+      return this.world.run(command);
+    } finally {
+      this.world.watch = watch;
+    }
   }
 
-  #patchOf(app: Name, wish: Partial<Wish>): Deploying {
-    const update = parseAppUpdate(jsonOf(wish, { ...this.#file[app], ...wish }), []);
-    const updates = [{ id: `/shop/${app}`, update }];
-    return { kind: "updateApps", updates, partial: true, create: false, force: true };
-  }
-
-  #fileOf({ db, web }: Partial<Record<Name, Partial<Wish>>>): Deploying {
+  #fileOf({ db, web, without }: Extract<Move, { does: "file" }>): Deploying {
     const file = this.#file;
     file.db = { ...file.db, ...db };
     file.web = { ...file.web, ...web };
@@ -185,8 +170,7 @@ export class Team {
       { id: "db", ...jsonOf(file.db, file.db) },
       { id: "web", dependencies: ["/shop/db"], ...jsonOf(file.web, file.web) },
     ];
-    const update = parseGroupUpdate({ apps }, []);
-    return { kind: "changeGroup", id: "/shop", update, create: false, force: true, dryRun: false };
+    return changeOf("/shop", { apps: apps.filter(({ id }) => id !== without) });
   }
 
   #deploy(command: Deploying, isScale: boolean): void {
@@ -198,11 +182,18 @@ export class Team {
     if (!isDeepStrictEqual(world.state.deployments.get(deployment)?.steps ?? steps, steps))
       this.broken.add("the steps are not those of the plan");
     if (isScale) this.#scales.add(deployment);
+    this.#hasLostTrack ||= isScale && before.deployments.size > 0;
     this.#staying = plan
       .filter(({ effect }) => !effect.includes("will restart"))
       .map(({ app }) => {
-        const ids = new Set(this.#serving(before, app).map(({ id }) => id));
-        return { deployment, app, ids, least: Math.min(ids.size, world.state.apps.get(app)?.instances ?? 0) };
+        const ids = new Set(instancesOf(before, app).keys());
+        const had = this.#serving(before, app).filter((one) => one.isToBeReplaced !== true).length;
+        const least = Math.min(
+          had,
+          targetOf(before, app).instances,
+          world.state.apps.get(app)?.instances ?? 0,
+        );
+        return { deployment, app, ids, least };
       });
     world.watch?.(decision);
   }
@@ -213,6 +204,7 @@ export class Team {
       (one) =>
         one.goal === "running" &&
         !this.world.cmdOf(one).startsWith("crash") &&
+        !this.world.isWarmingUp(state, one) &&
         (isHealthy(state, one) || (isUnjudged(state, one) && this.#hasServed.has(one.id))),
     );
   }
@@ -225,6 +217,7 @@ export class Team {
     for (const one of before.deployments.values())
       if (hasEnded(one.id, "deployment_success")) this.#lookAtDone(one);
     const hasFailed = state.failedDeployments.size > before.failedDeployments.size;
+    if (hasFailed) this.#lookAtFailure(before);
     const isBack = !hasFailed || [...state.failedDeployments.values()].at(-1)?.remedy === "rollback";
     for (const one of state.deployments.values())
       if (isBack && one.reverts !== undefined && !before.deployments.has(one.id)) this.#lookAtWayBack(one);
@@ -237,27 +230,52 @@ export class Team {
 
   #lookAtDone({ id, changes, reverts }: Deployment): void {
     const { world } = this;
+    this.#settled = [];
     for (const { app, to } of changes) {
       const shown = world.state.apps.get(app);
       if (shown === undefined || shown.version !== to) continue;
+      this.#unproven.delete(app);
       if (shown.instances === 0 && reverts === undefined) this.#untried.add(gistOf(shown));
-      const living = world.living(app);
+      const living = livingOf(world.state, app, shown, world.monotonic);
+      // An app whose step is over may have been on an agent that is drained or lost.
+      if (living.length !== shown.instances && !world.hadRoomFor(shown)) continue;
       if (living.length !== shown.instances) this.broken.add("done with another number of instances");
-      else if (living.every((one) => world.cmdOf(one) === shown.cmd)) {
+      else if (
+        living.every((one) => (this.#scales.has(id) ? isFresh(one, shown) : world.cmdOf(one) === shown.cmd))
+      ) {
         if (living.length > 0 && !works(shown)) this.broken.add("done with what does not work");
       } else if (reverts === undefined && !this.#scales.has(id))
         this.broken.add("done with instances of another definition");
     }
   }
 
+  /** What works is deployed where nothing is in its way, and so is gone back to. */
+  #lookAtFailure(before: MarathonState): void {
+    const { world } = this;
+    const { id = "", app = "" } = [...world.state.failedDeployments.values()].at(-1) ?? {};
+    const deployment = before.deployments.get(id);
+    const wanted = definitionOf(before, app, deployment?.changes.find((one) => one.app === app)?.to);
+    const isShort =
+      deployment?.reverts !== undefined && this.#serving(world.state, app).length < (wanted?.instances ?? 0);
+    if (wanted === undefined || !works(wanted) || !world.hadRoomFor(wanted, isShort) || this.#scales.has(id))
+      return;
+    this.broken.add(deployment?.reverts === undefined ? "what works fails" : "the way back fails");
+  }
+
   #lookAtWayBack({ changes }: Deployment): void {
     const { state } = this.world;
+    if (
+      !this.#hasLostTrack &&
+      state.deployments.size === 1 &&
+      this.#settled.some((app) => !state.apps.has(app))
+    )
+      this.broken.add("an app that was removed does not come back");
     const hasKeptOff = [...state.failedDeployments.values()].some(({ unstarted }) => unstarted !== undefined);
     if (this.#hasLostTrack || hasKeptOff) return;
     for (const { app, to } of changes) {
       const shown = definitionOf(state, app, to);
       if (shown === undefined || shown.instances === 0 || this.#untried.has(gistOf(shown))) continue;
-      if (!works(shown)) this.broken.add("back to what never worked");
+      if (!works(shown) && !this.#unproven.has(app)) this.broken.add("back to what never worked");
     }
   }
 
@@ -265,16 +283,30 @@ export class Team {
     const { state } = this.world;
     const [had, has] = [this.#serving(before, app.id), this.#serving(state, app.id)];
     for (const { id } of has) this.#hasServed.add(id);
-    if (!had.some(({ id }) => instancesOf(state, app.id).get(id)?.goal === "stopped")) return;
+    const ended = had.filter(
+      ({ id, version }) =>
+        instancesOf(state, app.id).get(id)?.goal === "stopped" &&
+        works(definitionOf(before, app.id, version) ?? app),
+    );
+    if (ended.length === 0) return;
     const deployment = deploymentOf(state, app.id);
     const isWaiting = deployment !== undefined && !hasHadTurn(deployment, app.id);
-    if (isWaiting && deployment.reverts !== undefined && has.length < app.instances)
+    const isMoving = ended.some((one) => one.isToBeReplaced === true);
+    if (isWaiting && !isMoving && deployment.reverts !== undefined && has.length < app.instances)
       this.broken.add("an app that waits for its turn to go back loses instances");
     if (!isWaiting && has.length < Math.ceil(app.instances * app.upgradeStrategy.minimumHealthCapacity))
       this.broken.add("instances are ended below the least capacity");
   }
 }
 
-const gistOf = ({ id, cmd, healthChecks }: AppDefinition): string => JSON.stringify([id, cmd, healthChecks]);
+function changeOf(id: string, json: JsonObject): Deploying {
+  const how = { create: false, force: true, dryRun: false };
+  return id === "/shop"
+    ? { kind: "changeGroup", id, update: parseGroupUpdate(json, []), ...how }
+    : { kind: "updateApps", updates: [{ id, update: parseAppUpdate(json, []) }], partial: true, ...how };
+}
+
+const gistOf = ({ id, cmd, healthChecks, readinessChecks }: AppDefinition): string =>
+  JSON.stringify([id, cmd, healthChecks, readinessChecks]);
 
 const resultOf = ({ reply }: Decision): CommandResult => (reply?.ok === true ? reply.result : {});

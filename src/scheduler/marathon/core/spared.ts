@@ -1,0 +1,42 @@
+/**
+ * However a deployment ends before its time, apps that run and whose turn never came keep their number of instances: the one that
+ * they waited for may have been meant to take over from them.
+ */
+import type { AppDefinition, AppId } from "../model/app.ts";
+import { courseOf, type Deployment, hasHadTurn, versionBeforeTurn } from "../model/deployment.ts";
+import { definitionOf, type MarathonState } from "./state.ts";
+import { deploymentOf } from "./target.ts";
+
+interface Spared {
+  readonly spec: AppDefinition;
+  readonly isAtRest: true;
+}
+
+/** Nothing where the number that is stored holds. */
+function spared(
+  state: MarathonState,
+  deployment: Deployment | undefined,
+  id: AppId,
+): AppDefinition | undefined {
+  if (deployment === undefined || deployment.reverts !== undefined || hasHadTurn(deployment, id))
+    return undefined;
+  const change = courseOf(deployment, id)?.change;
+  const instances = definitionOf(state, id, change && versionBeforeTurn(change))?.instances ?? 0;
+  const wanted = definitionOf(state, id, change?.to);
+  return wanted !== undefined && instances > 0 && wanted.instances !== instances
+    ? { ...wanted, instances }
+    : undefined;
+}
+
+export function sparedApps(state: MarathonState, deployment: Deployment): ReadonlyMap<AppId, Spared> {
+  const found = new Map<AppId, Spared>();
+  for (const { app } of deployment.changes) {
+    const spec = spared(state, deployment, app);
+    if (spec !== undefined) found.set(app, { spec, isAtRest: true });
+  }
+  return found;
+}
+
+/** What a request about an app starts from: it is refused, or ends the deployment that has the app in hand. */
+export const baseOf = (state: MarathonState, id: AppId): AppDefinition | undefined =>
+  spared(state, deploymentOf(state, id), id) ?? state.apps.get(id);

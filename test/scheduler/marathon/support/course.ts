@@ -1,0 +1,147 @@
+/** What a team may do to its apps, and what may happen to its cluster. A course is data, so that one that fails can be cut down by hand. */
+import type { JsonObject } from "../../../../src/base/json.ts";
+import { seeded } from "../../../support/seeded.ts";
+import { agents, type Trouble } from "./busy-world.ts";
+
+/** What the team's file says of an app. `check`: a protocol and a path, or nothing. */
+export interface Wish {
+  readonly cmd: string;
+  readonly check: string;
+  readonly instances: number;
+  readonly onFailure: string;
+  readonly label: string;
+  readonly pace: "careful" | "half" | "one more";
+  /** The path of its readiness check, or nothing. */
+  readonly ready: string;
+  readonly constraint: string;
+  /** For so many seconds an instance that is out of reach is waited for. */
+  readonly patience: number;
+  readonly killSelection: string;
+}
+export type Name = "db" | "web";
+
+/**
+ * `file`: the whole group is sent, with that changed. `patch`: only that is. `back`: to the version of so many changes ago, the
+ * group where no app is named. `seconds` pass afterwards.
+ */
+export type Move = { readonly seconds: number; readonly restart?: boolean } & (
+  | {
+      readonly does: "file";
+      readonly db?: Partial<Wish>;
+      readonly web?: Partial<Wish>;
+      readonly without?: Name;
+    }
+  | { readonly does: "patch"; readonly app: Name; readonly wish: Partial<Wish> }
+  | { readonly does: "restart" | "kill" | "killAndScale" | "delete"; readonly app: Name }
+  | { readonly does: "back"; readonly app?: Name; readonly by: number }
+  | { readonly does: "scaleBy"; readonly by: number }
+  | { readonly does: "trouble"; readonly agent: string; readonly how: Trouble }
+  | { readonly does: "cancel" | "stop" | "changeLeader" | "deleteGroup" | "fill" | "heal" }
+);
+
+export function courseOf(seed: number, length = 10): readonly Move[] {
+  const random = seeded(seed);
+  const pick = <T>(...all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
+  const protocol = pick("HTTP", "MESOS_HTTP", "COMMAND");
+  const remedy = (): string => pick("rollback", "rollback", "hold", "suspend");
+  const wrong = (at: number): string => `${pick("crash", "deaf", "huge", "unready")} ${at}`;
+  const manner = (): Partial<Wish> =>
+    pick<Partial<Wish>>(
+      { pace: pick("careful", "half", "one more") },
+      { ready: pick("", "r", "s") },
+      {
+        constraint: pick(
+          "",
+          "hostname UNIQUE",
+          "hostname MAX_PER 2",
+          "hostname GROUP_BY",
+          "hostname LIKE a[12].*",
+        ),
+      },
+      pick({ patience: pick(0, 20, 300) }, { killSelection: "OLDEST_FIRST" }),
+    );
+  const wish = (at: number): Partial<Wish> =>
+    pick<Partial<Wish>>(
+      { cmd: `serve ${at}` },
+      { cmd: pick("serve", wrong(at)) },
+      { cmd: wrong(at), onFailure: remedy() },
+      { check: pick("", `${protocol} a`, `${protocol} b`, "HTTP a") },
+      { ...pick({ check: `${protocol} wrong` }, { ready: "wrong" }), onFailure: remedy() },
+      { instances: pick(0, 1, 2, 3, 4) },
+      pick({ label: `l${at}` }, manner(), manner(), { onFailure: "rollback" }),
+    );
+  const moves = Array.from({ length }, (_, at) => {
+    const [app, seconds] = [pick<Name>("db", "web", "web"), pick(0, 2, 4, 12, 42, 70, 70)];
+    const restart = pick(false, false, false, true);
+    return pick<Move>(
+      { seconds, does: "file", [app]: wish(at), restart },
+      { seconds, does: "file", db: wish(at), web: wish(at) },
+      { seconds, does: "patch", app, wish: pick(wish(at), { ...wish(at), ...wish(at) }), restart },
+      pick<Move>(
+        { seconds, does: pick("restart", "kill", "killAndScale"), app },
+        { seconds, does: "changeLeader" },
+      ),
+      pick<Move>({ seconds, does: "cancel" }, { seconds: seconds + 2, does: pick("cancel", "stop") }),
+      pick<Move>(
+        { seconds, does: "back", by: pick(1, 2, 3), ...pick({}, { app }) },
+        { seconds, does: "scaleBy", by: pick(0.5, 1.5) },
+        { seconds, does: "file", without: app, db: wish(at), web: wish(at) },
+        pick<Move>({ seconds, does: "delete", app }, { seconds, does: "deleteGroup" }),
+      ),
+      pick<Move>(
+        { seconds, does: "trouble", agent: pick(...agents), how: pick("away", "gone", "drained") },
+        { seconds, does: pick("fill", "heal") },
+      ),
+    );
+  });
+  const [db, web] = [1, 2].map(() => ({ ...manner(), ...manner(), ready: pick("", "r") }));
+  return [{ seconds: 12, does: "file", db, web }, ...moves];
+}
+
+export const usual: Wish = {
+  cmd: "serve",
+  check: "HTTP a",
+  instances: 2,
+  onFailure: "rollback",
+  label: "",
+  pace: "careful",
+  ready: "",
+  constraint: "",
+  patience: 0,
+  killSelection: "YOUNGEST_FIRST",
+};
+
+const paces = {
+  careful: {},
+  half: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 },
+  "one more": { maximumOverCapacity: 0 },
+};
+
+export function jsonOf(said: Partial<Wish>, whole: Wish): JsonObject {
+  const { cmd, check, instances, label, ready, constraint, patience, killSelection } = said;
+  const [protocol = "", path = ""] = check?.split(" ") ?? [];
+  const asked: JsonObject = protocol === "COMMAND" ? { command: { value: path } } : { path: `/${path}` };
+  return {
+    ...(cmd !== undefined && {
+      cmd,
+      cpus: cmd.startsWith("huge") ? 99 : 1,
+      portDefinitions: [{ port: 0, name: "http" }],
+    }),
+    ...(ready !== undefined && {
+      readinessChecks: ready === "" ? [] : [{ path: `/${ready}`, portName: "http" }],
+    }),
+    ...(constraint !== undefined && { constraints: constraint === "" ? [] : [constraint.split(" ")] }),
+    ...(patience !== undefined && {
+      unreachableStrategy: { inactiveAfterSeconds: patience, expungeAfterSeconds: patience * 2 },
+    }),
+    ...(killSelection !== undefined && { killSelection }),
+    ...(check !== undefined && {
+      healthChecks: check === "" ? [] : [{ protocol, gracePeriodSeconds: 6, ...asked }],
+    }),
+    ...(instances !== undefined && { instances }),
+    ...(label !== undefined && { labels: { label } }),
+    ...((said.onFailure ?? said.pace) !== undefined && {
+      upgradeStrategy: { deadlineSeconds: 40, onFailure: whole.onFailure, ...paces[whole.pace] },
+    }),
+  };
+}
