@@ -133,6 +133,15 @@ test("in a full cluster, instances that are healthy and never ready give way to 
   expect(team.world.living("/shop/web").map((one) => team.world.cmdOf(one))).toEqual(["serve", "serve"]);
 });
 
+test("a release that is stopped before a new leader's first results ends its own instances", () => {
+  const team = teamAfter(
+    { does: "file", web: { cmd: "deaf", killSelection: "OLDEST_FIRST" }, seconds: 2 },
+    { does: "changeLeader", seconds: 0 },
+    { does: "stop", seconds: 4 },
+  );
+  expect(ids(team)).toEqual(ids(teamAfter()));
+});
+
 test("an app that is off does not start before its turn because the file is sent again", () => {
   const team = teamAfter(
     { does: "file", web: { instances: 0 }, seconds },

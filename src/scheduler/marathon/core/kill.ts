@@ -115,6 +115,7 @@ export function chooseVictims(
     .sort(
       (a, b) =>
         a.usefulness - b.usefulness ||
+        (a.usefulness === unjudged ? laterReleaseFirst(a.instance, b.instance) : 0) ||
         Number(doubled.has(b.instance.id)) - Number(doubled.has(a.instance.id)) ||
         byAge(definition, a.instance, b.instance) ||
         (a.instance.id < b.instance.id ? -1 : 1),
@@ -155,11 +156,17 @@ function fromFullest(inOrder: readonly Candidate[], count: number): readonly Can
   return victims;
 }
 
+const unjudged = 4;
+
+/** A new leader cannot tell them apart yet: it is the later release that may never have served. */
+const laterReleaseFirst = (a: Instance, b: Instance): number =>
+  Date.parse(b.configVersion) - Date.parse(a.configVersion);
+
 function usefulness(state: MarathonState, instance: Instance, now: number): number {
   if (instance.condition === "unreachable") return 0;
   if (instance.condition !== "running") return 1;
   const healthy = healthOf(state, instance);
-  if (healthy === undefined) return isUnjudged(state, instance) ? 4 : 3;
+  if (healthy === undefined) return isUnjudged(state, instance) ? unjudged : 3;
   if (!healthy) return 2;
   if (saysUnready(state, instance)) return 3;
   return isReady(state, instance, now) ? 6 : 5;
