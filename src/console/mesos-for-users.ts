@@ -15,6 +15,9 @@ const open = [
   "/ui/mesos/masters",
 ];
 
+/** Its calls are posted, whether they ask or order: it tells them apart itself, by `requireAdmin`. */
+const operatorApi = ["/api/v1", "/master/api/v1"];
+
 export const mesosForUsers = (routes: readonly Route[]): readonly Route[] =>
   routes.map((route) => ({
     ...route,
@@ -27,7 +30,7 @@ export const mesosForUsers = (routes: readonly Route[]): readonly Route[] =>
 /** Throws HttpError 403. */
 function refuseUser(user: User, { method, path }: Route, request: HttpRequest): void {
   if (mayAll(user) || open.includes(path)) return;
-  if (method !== "GET") throw forbidden(`${user.name} may not do this: it takes the right "admin"`);
+  if (method !== "GET" && !operatorApi.includes(path)) requireAdmin(user);
   if (sees(user, "/")) return;
   const app = path.startsWith("/ui/mesos/agents/:agent/files/")
     ? appIn(request.query.get("path"))
@@ -36,6 +39,12 @@ function refuseUser(user: User, { method, path }: Route, request: HttpRequest): 
   throw forbidden(
     `${user.name} may look at what is within ${user.groups.join(", ")}, not at the whole cluster`,
   );
+}
+
+/** Throws HttpError 403. Undefined: it is no person who asks. */
+export function requireAdmin(user: User | undefined): void {
+  if (user !== undefined && !mayAll(user))
+    throw forbidden(`${user.name} may not do this: it takes the right "admin"`);
 }
 
 /** Whose sandbox it is: Marathon names the tasks of /shop/web "shop_web.…". Agents refuse paths that lead out of it. */

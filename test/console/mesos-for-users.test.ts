@@ -18,6 +18,8 @@ test.each([
   ["GET", "/ui/console.js", "", "a host, admin, deployer, shop"],
   ["POST", "/ui/marathon/v2/*rest", "", "a host, admin, deployer, shop"],
   ["POST", "/teardown", "", "a host, admin"],
+  ["*", "/api/v1", "", "a host, admin, deployer"],
+  ["POST", "/api/v1/scheduler", "", "a host, admin"],
   ["GET", "/state", sandbox("shop_web"), "a host, admin, deployer"],
   ["GET", files, sandbox("shop_team_web"), "a host, admin, deployer, shop"],
   ["GET", files, sandbox("shopping_web"), "a host, admin, deployer"],

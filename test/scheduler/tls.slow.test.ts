@@ -330,6 +330,14 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
       expect((await as("eve", followerPort, "GET", "/v2/apps//team-b/db"))[0]).toBe(200);
     });
 
+    test("who may read /state may ask the operator API for it", async () => {
+      const asked = (name: string) => as(name, masterPort, "POST", "/api/v1", { type: "GET_STATE" });
+      const [status, text] = await asked("eve");
+      expect([status, text]).toEqual([200, expect.stringContaining("team-b_db")]);
+      expect(text).not.toContain("s3cret");
+      expect((await asked("ann"))[0]).toBe(403);
+    });
+
     test("logs are there for the team whose they are", async () => {
       for (const port of [masterPort, marathonPort]) {
         const own = async () => (await as("ann", port, "GET", sandbox("/team-a/www")))[1];

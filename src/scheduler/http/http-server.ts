@@ -16,7 +16,6 @@ import { sendResponse } from "./send-response.ts";
 import { StreamBacklog } from "./stream-backlog.ts";
 import { createTlsServer } from "./tls-server.ts";
 import { Turns } from "./turns.ts";
-import type { User } from "./users.ts";
 
 export type Handler = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>;
 
@@ -69,8 +68,6 @@ export interface ServerOptions extends Doors {
   readonly takesLongerPaths?: boolean;
   /** Runs before routing; an answer ends the request. The place for redirecting or proxying to a leader. */
   readonly before?: (request: HttpRequest) => HttpResponse | undefined | Promise<HttpResponse | undefined>;
-  /** Throws HttpError 403 for what a user may not ask for. */
-  readonly authorize?: (user: User, request: HttpRequest) => void;
   /** On every answer, errors included. */
   readonly headers?: (request: HttpRequest) => Headers;
   /** Turns what a handler threw into an answer. Default: `{message, details}`; other throws are a logged 500. */
@@ -283,7 +280,6 @@ async function route({ options, routes, paths }: Serving, request: HttpRequest):
       return emptyResponse(200, { Allow: [...methods, "OPTIONS"].join(", ") });
   }
   request.user = await identify(request, options);
-  if (request.user !== undefined) options.authorize?.(request.user, request);
   const early = await options.before?.(request);
   if (early !== undefined) return early;
   const { route, params } = findRoute(routes, request.method, segments);

@@ -1,6 +1,7 @@
 /** `POST /api/v1`: the calls of Mesos's operator API that concern what this master has. */
 
 import { z } from "zod";
+import { requireAdmin } from "../../../console/mesos-for-users.ts";
 import type { Route } from "../../http/http-server.ts";
 import { JsonList } from "../../http/json-text.ts";
 import { emptyResponse, type HttpResponse, textResponse } from "../../http/response.ts";
@@ -38,6 +39,7 @@ export const operatorApiRoute = (daemon: MasterDaemon, around: StateSurroundings
     if ("problem" in call) return textResponse(400, `Failed to parse body into Call: ${call.problem}`);
     const order = orderOf(call.value);
     if (order !== undefined && "agentId" in order) request.noted.about = [order.agentId];
+    if (!call.value.type.startsWith("GET_")) requireAdmin(request.user);
     return { ...answer({ daemon, around, core }, call.value), call: call.value.type };
   }),
 });
