@@ -7,11 +7,12 @@ haproxy_certificate_paths: "{{ [haproxy_certificate_files] | flatten | map('rege
 haproxy_certificate_sources: >-
   {{ query("fileglob", *(haproxy_certificate_paths + haproxy_certificate_paths | map("regex_replace", "$", "/*.pem") | list)) }}
 haproxy_certificate_names: "{{ haproxy_certificate_sources | map('basename') | list }}"
+# The name goes by a variable: it may have blanks, as that of a second download has.
 haproxy_certificate_check: |
-  echo "defaults
+  echo 'defaults
   timeout client 1s
   frontend https
-  bind 127.0.0.1:443 ssl crt $0" | haproxy -c -f /dev/stdin
+  bind 127.0.0.1:443 ssl crt "$FILE"' | FILE=$0 haproxy -c -f /dev/stdin
 haproxy_is_acme: "{{ haproxy_acme != '' and haproxy_front | bool }}"
 haproxy_acme_directory: >-
   {{ {"letsencrypt": "https://acme-v02.api.letsencrypt.org/directory",
