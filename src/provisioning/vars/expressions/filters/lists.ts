@@ -203,7 +203,7 @@ const slice: Filter = (input, call) => {
     const size = each + (column < longer ? 1 : 0);
     const part = items.slice(from, from + size);
     from += size;
-    if (fill !== undefined && fill !== null && longer > 0 && column >= longer) part.push(fill);
+    if (fill !== undefined && fill !== null && column >= longer) part.push(fill);
     return part;
   });
 };
