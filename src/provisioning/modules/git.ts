@@ -269,7 +269,14 @@ function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): rea
   const dest = destOf(given, context);
   const byCommit = target.commit === given.version || target.ref !== undefined;
   const more = given.refspec ?? target.ref;
-  const named = byCommit || given.version === "HEAD" ? [] : ["--branch", target.branch ?? plainName(given)];
+  const isNamed = !byCommit && given.version !== "HEAD";
+  // A whole clone has the repository's default branch too, which --branch would leave out.
+  const isWhole = !(given.depth || given.single_branch || given.bare);
+  const named = isNamed && !isWhole ? ["--branch", target.branch ?? plainName(given)] : [];
+  const switched =
+    isNamed && target.branch !== undefined
+      ? ["-B", target.branch, "--track", `refs/remotes/${given.remote}/${target.branch}`]
+      : [isNamed ? `refs/tags/${plainName(given)}` : target.commit];
   const shallow = given.depth && !byCommit ? ["--depth", String(given.depth)] : [];
   const flags = [
     ...(given.bare ? ["--bare"] : ["--origin", given.remote]),
@@ -289,8 +296,8 @@ function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): rea
     ...(more === undefined
       ? []
       : [run(`fetch ${more}`, "-C", dest, "fetch", ...shallow, given.remote, more)]),
-    ...(byCommit && !given.bare
-      ? [run(`check out ${given.version}`, "-C", dest, "checkout", "--force", target.commit)]
+    ...((byCommit && !given.bare) || (isNamed && isWhole)
+      ? [run(`check out ${given.version}`, "-C", dest, "checkout", "--force", ...switched)]
       : []),
     ...afterSteps(given, context),
   ];
