@@ -4,21 +4,27 @@
  */
 import { safePathsSh } from "./safe-paths.ts";
 
-/** stage FOLDER: into it, or into a folder t in a private one; its mode is one that no archive gives to its own top. */
+/**
+ * stage FOLDER [always]: into it, or into a folder t in a private one; its mode is one that no archive gives to its own top.
+ */
 const stage = `
-stage() { reach "$1/."; w=; ours || { private; mkdir -m 1711 t && cd -P t && k=3; }; }`;
+stage() { reach "$1/."; w=; { [ -z "$2" ] && ours; } || { private; mkdir -m 1711 t && cd -P t && k=3; }; }`;
 
 /**
- * settle COMMAND [replace]: moves what was staged. The command is run in each folder that is there already, which has the
- * staged one as fd 6; with "replace" a folder takes the place of a link, as with tar.
+ * settle COMMAND [REPLACES]: moves what was staged. The command is run in each folder that is there already, which has the
+ * staged one as fd 6; where the command REPLACES holds of a staged folder x, it takes the place of a link, as with tar. Else
+ * the link is followed as for any change, and x is staged again there: to another file system mv would copy, by names that
+ * others can change. The top has setgid too if the folder has.
  */
 const settle = `
 settle() { [ -n "$w" ] || return 0; cd -P .. && k=2 && exec 6<t 7<.. || exit
-[ "$(stat -c %a t)" = 1711 ] || (cd -P /proc/self/fd/7/. && eval "$1") || exit
+case $(stat -c %a t) in [13]711) ;; *) (cd -P /proc/self/fd/7/. && eval "$1") || exit;; esac
 (merge "$@") && clean; }
 merge() { attributes=$1 replace=$2; cd -P /proc/self/fd/6/. && set -- ./* ./.[!.]* ./..?* || return
 for x do shift; old=/proc/self/fd/7/$x; [ -e "$x" ] || [ -L "$x" ] || continue
 if [ -d "$x" ] && [ ! -L "$x" ]; then
+if [ -L "$old" ] && [ -d "$old" ] && ! eval "\${replace:-false}"; then (name=\${x#./}; exec 8<.; cd -P /proc/self/fd/7/. &&
+reach "\${PWD%/}/$name/." && private && mv -- "/proc/self/fd/8/$name" t && cd -P t && k=3 && settle "$attributes" "$replace") || return; continue; fi
 if [ -L "$old" ]; then [ -n "$replace" ] && rm -f -- "$old" || fail "$x is a link where a folder shall be"; fi
 if [ -d "$old" ]; then (exec 6<"$x"; cd -P /proc/self/fd/7/. && h=\${PWD%/}/\${x#./} && cd -P "$x" && [ "$PWD" = "$h" ] &&
 exec 7<. && eval "$attributes" && merge "$attributes" "$replace") || return; continue; fi; fi

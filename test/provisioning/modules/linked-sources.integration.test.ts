@@ -122,6 +122,33 @@ chown -hR 4321 home/facts; ln -s ../../closed/a.fact home/facts/roots.fact`);
     expect(sh("stat -c %u current etc/tree/file; rm -r current etc/tree")).toBe("0\n4321\n");
   });
 
+  test("archives and a folder go through his link to a folder, unless that is not his", async () => {
+    sh(`mkdir -p new/up home/site home/other his; echo x >new/up/file; (cd new; python3 -m zipfile -c ../new.zip up; tar -cf ../new.tar up/file)
+ln -s ../../his home/site/up; ln -s ../../etc home/other/up; chown -hR 4321 home/site home/other his`);
+    for (const [module, src] of [
+      ["unarchive", `${root}/new.zip`],
+      ["unarchive", `${root}/new.tar`],
+      ["copy", `${root}/new/`],
+    ] as const) {
+      const into = (name: string) => host.run(module, { src, dest: `${home}/${name}`, remote_src: true });
+      expect((await into("site")).fail).toBeUndefined();
+      expect(sh("readlink home/site/up; ls -A his; rm his/file")).toBe("../../his\nfile\n");
+      expect((await into("other")).fail).toContain("by a link that others can put into");
+      expect(readdirSync(join(root, "etc"))).toEqual(["open", "secret", "secret.tar"]);
+    }
+  });
+
+  test("his folders stay as they are, unless the archive or the task says otherwise", async () => {
+    sh(`mkdir -p pack/named pack/way home/www/named home/www/way; touch pack/way/file; chmod 2770 home/www home/www/*
+chown -R 4321 home/www; cd pack; touch -d 2020-01-01 named; tar -cf ../pack.tar named way/file; python3 -m zipfile -c ../pack.zip way`);
+    const unpack = (name: string, more: JsonObject = {}) =>
+      host.run("unarchive", { src: `${root}/${name}`, dest: `${home}/www`, remote_src: true, ...more });
+    await unpack("pack.tar");
+    expect(sh("cd home/www; stat -c %u:%a . way; stat -c %u named")).toBe("4321:2770\n4321:2770\n0\n");
+    await unpack("pack.zip", { owner: "4322" });
+    expect(sh("cd home/www; stat -c %u . way; rm way/file")).toBe("4321\n4322\n");
+  });
+
   test("a diff does not show what his link leads to", async () => {
     const { diffs } = await host.run("copy", { content: "new", dest: secret, follow: true }, {});
     expect(diffs).toEqual([]);

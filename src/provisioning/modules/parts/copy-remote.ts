@@ -164,10 +164,11 @@ function planFolder(args: RemoteArgs, state: RemoteState, context: ModuleContext
   return { steps: stat === undefined ? [] : planAttributes(path, stat, args).steps, diffs: [] };
 }
 
-/** $1 from, $2 to, $3 whose all that is copied shall be; what else is in $2 stays as it is. */
+/** $1 from, $2 to, $3 whose all that is copied shall be; what else is in $2 stays as it is. cp goes into no linked folder. */
 const copyFolderSh = `${safeTreesSh}
 who=$3 start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
-stage "$2" && cp -R -P -- "$from/." . && exec 8<. || exit
+linked=$(cd -P -- "$2" && exec 8<. && cd -P "$from/." && find . -type d -exec sh -c 'for f do [ ! -L "/proc/self/fd/8/$f" ] || echo yes; done' sh {} +)
+stage "$2" "\${linked:+always}" && cp -R -P -- "$from/." . && exec 8<. || exit
 [ -z "$who" ] || (cd -P "$from/." && find . -exec sh -c 'cd -P /proc/self/fd/8/. && chown -h -- "$0" "$@"' "$who" {} +) || exit
 settle '[ -z "$who" ] || chown -- "$who" .'`;
 

@@ -128,9 +128,10 @@ archive=$1 to=$2 owner=$3 group=$4 mode=$5 own=$6 place=$7 extra=$8 which=$9; sh
 drop() { [ -z "$own" ] || rm -f -- "$archive"; }
 ${cleanUpSh("drop")}
 case $archive in /*|-) ;; *) archive=$PWD/$archive;; esac; file=$archive
-if [ "$1" = unzip ]; then list='unzip -Z1' like=:
+if [ "$1" = unzip ]; then list='unzip -Z1' like=: replaces=
   command -v unzip >/dev/null || fail 'there is no unzip on the host: install the package unzip'
-else list='tar -tf' like='chown "$(stat -c %u:%g /proc/self/fd/6/.)" . && chmod "$(stat -c %a /proc/self/fd/6/.)" .'; fi
+else list='tar -tf' replaces='named "$x"'
+  like='! named /proc/self/fd/6/. || { chown "$(stat -c %u:%g /proc/self/fd/6/.)" . && chmod "$(stat -c %a /proc/self/fd/6/.)" .; }'; fi
 [ "$(id -u)" = 0 ] || like=:
 if [ -n "$own" ]; then
   [ -f "$archive" ] && exec 5<"$archive" && [ -O /proc/self/fd/5 ] || fail "$archive was changed meanwhile"
@@ -139,7 +140,13 @@ elif [ "$archive" != - ]; then take "$archive"; file=/proc/self/fd/5
 fi
 if [ -n "$place" ]; then reach "$to/."; w=; else stage "$to"; fi; trap 'clean; drop' EXIT
 for word do shift; case $word in "$archive") word=$file;; "$to") word=.;; esac; set -- "$@" "$word"; done
+[ -z "$w" ] || { exec 4<.. && : >../began; } || exit
 "$@" || exit 1
+[ -z "$w" ] || : >../ended
+# A folder that the archive names has its time from it. One that was made on the way says nothing of what is in its place.
+named() { [ "$1" -ot /proc/self/fd/4/began ] || [ "$1" -nt /proc/self/fd/4/ended ]; }
+give() { { [ -z "$owner" ] || chown -- "$owner" .; } && { [ -z "$group" ] || chgrp -- "$group" .; } &&
+  { [ -z "$mode" ] || chmod "$mode" .; }; }
 names() {
   [ -n "$extra" ] && ${isGnuSh} && eval "tar --show-transformed-names $extra -tf \\"\\$file\\" $which" 2>/dev/null || eval "$list \\"\\$file\\" $which"
 }
@@ -151,13 +158,10 @@ while member; do
   [ -z "$group" ] || chgrp -h -- "$group" "./$n" || exit 1
   [ -z "$mode" ] || [ -L "./$n" ] || chmod "$mode" -- "./$n" || exit 1
 done; } || exit 1
-settle "$like" replace || exit
+mine() { [ -O . ] || [ "$(id -u)" = 0 ]; }
+settle "! mine || { { $like; } && give; }" "$replaces" || exit
 # The archive names its own top, if only by a name of which --strip-components leaves nothing.
-[ -z "$owner$group$mode" ] || ! names | grep -qx '/*' || {
-  reach "$to/."
-  { [ -z "$owner" ] || chown -- "$owner" .; } && { [ -z "$group" ] || chgrp -- "$group" .; } &&
-    { [ -z "$mode" ] || chmod "$mode" .; }
-}`;
+[ -z "$owner$group$mode" ] || ! names | grep -qx '/*' || { reach "$to/." && give; }`;
 
 /** Options that heed what stands in the folder already. */
 const heedsOld = ({ keep_newer, extra_opts }: ExtractArgs): boolean =>
