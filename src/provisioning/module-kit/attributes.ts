@@ -62,7 +62,6 @@ export function planAttributes(path: string, stat: PathStat, wanted: WantedAttri
   const steps: Step[] = [];
   const before: Record<string, string> = {};
   const after: Record<string, string> = {};
-  const isLink = stat.type === "link";
   const change = (what: string, values: readonly [string, string], argv: readonly string[]) => {
     steps.push({
       do: "run",
@@ -72,7 +71,7 @@ export function planAttributes(path: string, stat: PathStat, wanted: WantedAttri
     });
     [before[what], after[what]] = values;
   };
-  const through = isLink ? ["-h"] : [];
+  const through = stat.type === "link" ? ["-h"] : [];
   if (wanted.owner !== undefined && !isOwner(stat, wanted.owner)) {
     change("owner", [stat.owner, wanted.owner], ["chown", ...through, wanted.owner]);
   }
@@ -82,7 +81,7 @@ export function planAttributes(path: string, stat: PathStat, wanted: WantedAttri
   const mode = wantedMode(wanted.mode, stat, stat.type === "directory");
   // chown clears the setuid and setgid bits, so a mode that has them is set again after it.
   const cleared = steps.length > 0 && mode !== undefined && (Number.parseInt(mode, 8) & 0o6000) !== 0;
-  if (mode !== undefined && !isLink && (cleared || mode !== octalDigits(stat.mode))) {
+  if (mode !== undefined && stat.type !== "link" && (cleared || mode !== octalDigits(stat.mode))) {
     const digits = stat.type === "directory" ? `0${mode}` : mode;
     change("mode", [octalDigits(stat.mode), mode], ["chmod", digits]);
   }
@@ -130,6 +129,15 @@ export const askContent = (path: string): PathQuestion => ({
   want: ["stat", "content"],
   follow: true,
 });
+
+/** The same of a file that takes the place of a link at its path: see `isLink`. */
+export const askContentAndLink = (path: string): PathQuestion => ({
+  ...askContent(path),
+  want: ["stat", "content", "link"],
+});
+
+/** Of a question that wants "link". Only a link is written without `follow`: a file keeps the check of its owner. */
+export const isLink = ({ linkTarget }: PathAnswer): boolean => linkTarget !== undefined;
 
 /** The same of a file whose content goes elsewhere. */
 export const askSourceFile = (path: string): PathQuestion => ({

@@ -1,7 +1,7 @@
 /** One file to one place: what copy and template share. The place may turn out to be a folder. */
 import type { PathAnswer } from "../host/question.ts";
 import type { Source, Step } from "../host/step.ts";
-import { askAfter, pathAfter, statOf, type WantedAttributes, wantedMode } from "./attributes.ts";
+import { askAfter, isLink, pathAfter, statOf, type WantedAttributes, wantedMode } from "./attributes.ts";
 import { digestOf } from "./digest.ts";
 import type { Mode } from "./file-mode.ts";
 import { baseName, foldersAbove, hostPath, joinPath } from "./host-path.ts";
@@ -108,7 +108,8 @@ export function planCopy(goal: CopyGoal, source: Source, state: CopyState, conte
     backup: goal.backup,
     validate: goal.validate,
     unsafeWrites: goal.unsafe_writes,
-    follow: goal.follow,
+    // A link that leads nowhere gives way, as with Ansible.
+    follow: goal.follow && (current.stat.exists || !isLink(current)),
   });
   const missingFolder = inside && !state.dest.stat.exists && plan.fail === undefined;
   return missingFolder ? { ...plan, steps: [...folderSteps(goal, state, context), ...plan.steps] } : plan;

@@ -8,7 +8,9 @@ import { flag, path } from "./arguments.ts";
 import {
   askAfter,
   askContent,
+  askContentAndLink,
   attributeArgs,
+  isLink,
   pathAfter,
   statOf,
   type WantedAttributes,
@@ -36,6 +38,8 @@ export interface EditArgs extends WantedAttributes {
   readonly validate?: string | undefined;
   readonly unsafe_writes: boolean;
   readonly create?: boolean;
+  /** false: a link at the path gives way to the changed file. */
+  readonly follow?: boolean;
 }
 
 interface EditState {
@@ -78,7 +82,7 @@ export function defineEditor<Args extends EditArgs>(editor: Editor<Args>): AnyMo
       ask(args: Args, context) {
         const path = hostPath(args.path, context);
         return {
-          file: askContent(path),
+          file: args.follow === false ? askContentAndLink(path) : askContent(path),
           folder: args.create ? askAfter(folderOf(path)) : undefined,
         };
       },
@@ -169,6 +173,7 @@ function planEdit<Args extends EditArgs>(
     backup: args.backup,
     validate: args.validate,
     unsafeWrites: args.unsafe_writes,
+    follow: args.follow === false && isLink(answer) ? false : undefined,
   });
   return !hasFolder && plan.steps.length > 0
     ? { ...plan, steps: [makeFolder(folderOf(path)), ...plan.steps] }

@@ -20,4 +20,11 @@ export function foldersAbove(path: string): readonly string[] {
 
 export const baseName = (path: string): string => posix.basename(path);
 export const folderOf = (path: string): string => posix.dirname(path);
-export const joinPath = (...parts: readonly string[]): string => posix.join(...parts);
+
+/** ".." stays: behind a link (current/../shared) only the host knows where it leads. */
+export const joinPath = (...parts: readonly string[]): string =>
+  parts
+    .filter((part) => part !== "")
+    .join("/")
+    .replace(/\/(?:\.?\/)+/g, "/")
+    .replace(/^\.\/(?=.)|(?<=.)\/\.$|(?<=^\/)\.$/gs, "") || ".";

@@ -6,7 +6,7 @@ import type { PathAnswer } from "../host/question.ts";
 import { safeReadsSh } from "../host/safe-paths.ts";
 import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, path, text } from "../module-kit/arguments.ts";
-import { askAfter, attributeArgs, pathAfter, statOf } from "../module-kit/attributes.ts";
+import { askAfter, attributeArgs, isLink, pathAfter, statOf } from "../module-kit/attributes.ts";
 import { digestOf } from "../module-kit/digest.ts";
 import { defineFlagged } from "../module-kit/file-flags.ts";
 import { hostPath } from "../module-kit/host-path.ts";
@@ -89,6 +89,7 @@ function plan(given: AssembleArgs, state: AssembleState, context: ModuleContext)
     backup: given.backup,
     validate: given.validate,
     unsafeWrites: given.unsafe_writes,
+    follow: isLink(state.dest) ? false : undefined,
   });
 }
 

@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { safeReadsSh } from "../host/safe-paths.ts";
 import { namedLines, textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, path } from "../module-kit/arguments.ts";
@@ -16,7 +17,7 @@ interface FetchArgs {
 /** dest/host/path, or with `flat` dest itself (a folder when it ends with a slash). */
 function localPath(args: FetchArgs, { host, beside }: SourceContext): string {
   const dest = beside?.(args.dest) ?? args.dest;
-  if (!args.flat) return joinPath(dest, host, args.src.replace(/^~\//, ""));
+  if (!args.flat) return posix.join(dest, host, args.src.replace(/^~\//, ""));
   return dest.endsWith("/") ? joinPath(dest, baseName(args.src)) : dest;
 }
 

@@ -14,7 +14,7 @@ import {
 import { newFolders } from "../module-kit/copy-file.ts";
 import { defineFlagged } from "../module-kit/file-flags.ts";
 import { bitsOf, chmodDigits, resolveMode } from "../module-kit/file-mode.ts";
-import { foldersAbove, hostPath } from "../module-kit/host-path.ts";
+import { foldersAbove, hostPath, joinPath } from "../module-kit/host-path.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { contentOf, contentSh, stateDiff } from "./parts/file-diff.ts";
@@ -80,9 +80,11 @@ find "$1/." ! -type l -exec ls -lnd -- {} + | cut -c1-10 | sort -u
 const trimmed = (given: string): string => (given.length > 1 ? given.replace(/\/+$/, "") : given);
 const pathOf = (args: FileArgs, context: ModuleContext): string => trimmed(hostPath(args.path, context));
 
-/** src of a link is relative to the link's folder. */
-const sourcePath = (args: FileArgs, context: ModuleContext): string =>
-  posix.resolve(posix.dirname(pathOf(args, context)), hostPath(args.src ?? "", context));
+/** src of a link is relative to the link's folder. Where ".." leads only the host knows: that folder may be a link. */
+function sourcePath(args: FileArgs, context: ModuleContext): string {
+  const src = trimmed(hostPath(args.src ?? "", context));
+  return src.startsWith("/") ? src : joinPath(posix.dirname(pathOf(args, context)), src);
+}
 
 const isSlashed = ({ path }: FileArgs): boolean => trimmed(path) !== path;
 
@@ -90,7 +92,7 @@ const wantsFolder = (args: FileArgs): boolean => args.state === "directory" || a
 
 /** Where a hard link goes if the path is a folder. */
 const pathInside = (args: FileArgs, context: ModuleContext): string =>
-  posix.join(pathOf(args, context), posix.basename(args.src ?? ""));
+  joinPath(pathOf(args, context), posix.basename(args.src ?? ""));
 const mayGoInside = (args: FileArgs): boolean => args.state === "hard" && args.src !== undefined;
 
 type Seen = Current & { readonly path: string };
@@ -209,7 +211,7 @@ function planDirectory(args: FileArgs, path: string, current: Current): Plan {
   }
   const stat = statOf(current.followed);
   if (stat === undefined) {
-    if (current.own.stat.exists) return refuse(`"${path}" is a link that leads nowhere`);
+    // Of a link that leads nowhere yet, the folder that it names is made.
     const missing = current.above.filter(({ exists }) => !exists).map((folder) => folder.path);
     return {
       steps: newFolders([...missing, path], args),
@@ -268,7 +270,11 @@ function planLink(args: FileArgs, path: string, current: Current, context: Modul
     const msg = `src file does not exist, use "force=yes" if you really want to create the link: ${sourcePath(args, context)}`;
     return refuse(told(`"${target}" does not exist (force: true makes the link all the same)`, msg));
   }
-  if (stat !== undefined && stat.type !== "link" && sourcePath(args, context) === path) {
+  if (
+    stat !== undefined &&
+    stat.type !== "link" &&
+    posix.resolve(sourcePath(args, context)) === posix.resolve(path)
+  ) {
     const msg = `"${path}" would lead to itself, and what is there would be lost`;
     return refuse(told(msg, msg));
   }

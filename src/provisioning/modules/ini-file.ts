@@ -9,6 +9,9 @@ const args = defineArgs(
     ...editArgs,
     path: path("The file.", { required: true, aliases: ["dest"] }),
     create: flag("Make the file when it is missing.", { default: true }),
+    follow: flag("Write through a link at path. Without it the changed file takes its place.", {
+      default: false,
+    }),
     section: text("The section, without brackets. Without it: what stands before the first one."),
     option: text("The option. Without it: the section as a whole."),
     value: text("Its value."),

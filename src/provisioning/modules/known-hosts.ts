@@ -5,7 +5,7 @@ import type { PathAnswer } from "../host/question.ts";
 import { bytesOf, linesOf, textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
-import { askAfter, askContent, pathAfter, statOf } from "../module-kit/attributes.ts";
+import { askAfter, askContentAndLink, isLink, pathAfter, statOf } from "../module-kit/attributes.ts";
 import { makeFolder } from "../module-kit/copy-file.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { digestOf } from "../module-kit/digest.ts";
@@ -127,7 +127,7 @@ export default defineModule({
   ask(given, context) {
     const path = hostPath(given.path, context);
     return {
-      file: askContent(path),
+      file: askContentAndLink(path),
       folder: askAfter(folderOf(path)),
     };
   },
@@ -160,7 +160,14 @@ export default defineModule({
     return {
       steps: [
         ...(isNew ? [makeFolder(folderOf(path)), closed] : []),
-        { do: "write", why: `write ${path}`, path, from: { bytes: bytesOf(after) }, replaces: fileAt(file) },
+        {
+          do: "write",
+          why: `write ${path}`,
+          path,
+          from: { bytes: bytesOf(after) },
+          replaces: fileAt(file),
+          follow: isLink(file) ? false : undefined,
+        },
       ],
       diffs: [{ path, before, after }],
     };

@@ -1,8 +1,9 @@
 /** What is missing between a container, with what belongs to it, and what a task wants. */
+import { posix } from "node:path";
 import { compact } from "../../../base/compact.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
-import { hostPath, joinPath } from "../../module-kit/host-path.ts";
+import { hostPath } from "../../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../../module-kit/module.ts";
 import { nothing, refuse } from "../../module-kit/plan.ts";
 import type { ContainerArgs } from "./docker-container-args.ts";
@@ -135,7 +136,7 @@ function surroundingsOf(given: ContainerArgs, state: ContainerState, context: Mo
     envFile: state.envFile,
     hostIp: given.default_host_ip ?? ofNetworks.find((ip) => typeof ip === "string") ?? "0.0.0.0",
     hostPath: (path: string) =>
-      isRelative(path) ? joinPath(state.folder ?? "/", path) : hostPath(path, context),
+      isRelative(path) ? posix.join(state.folder ?? "/", path) : hostPath(path, context),
     containerId(name: string): string {
       const found = state.others.find(
         (each) => each["Name"] === `/${name}` || String(each["Id"]).startsWith(name),
