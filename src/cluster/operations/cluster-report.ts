@@ -118,6 +118,8 @@ export interface HostDetails {
   readonly goneWorkDir?: string | undefined;
   /** Programs of our daemons whose mode keeps somebody from starting them. */
   readonly notExecutable?: readonly string[];
+  /** What a service needs and the host has no more ("program runc", "user haproxy"), and the package that it is from. */
+  readonly lostParts?: readonly { readonly service: string; readonly what: string; readonly from: string }[];
   /** How many processes wanted a CPU or a disk, on the average of the last minute. */
   readonly load?: { readonly waiting: number; readonly cpus: number } | undefined;
   readonly isJournaldFrozen?: boolean;

@@ -20,6 +20,8 @@ export interface Service {
   readonly needs?: string;
   /** The file by which it is reached, which its unit UNIT.socket makes. */
   readonly socket?: string;
+  /** What packages brought, and what it misses only at its next start. The user is made by the package of its name. */
+  readonly packaged?: { readonly programs: readonly string[]; readonly user?: string };
   /** How many of its hosts must go on serving while one is restarted or stopped. Default: none. */
   readonly carriedBy?: "majority" | "one";
 }
@@ -42,6 +44,7 @@ export const services: readonly Service[] = [
     summary: "keeps what the masters agree on",
     hosts: masters,
     role: "zookeeper",
+    packaged: { programs: ["java"], user: "zookeeper" },
     health: { by: "command", argv: ["/usr/share/zookeeper/bin/zkServer.sh", "status"] },
     configuration: [
       "/etc/zookeeper/conf/zoo.cfg",
@@ -99,6 +102,7 @@ export const services: readonly Service[] = [
     summary: "runs containers",
     hosts: slaves,
     role: "docker",
+    packaged: { programs: ["dockerd", "docker", "containerd", "containerd-shim-runc-v2", "runc"] },
     health: { by: "command", argv: ["docker", "version"] },
     configuration: ["/etc/docker/daemon.json"],
   },
@@ -108,6 +112,7 @@ export const services: readonly Service[] = [
     summary: "routes requests to running tasks",
     hosts: `${masters}:${slaves}`,
     role: "haproxy",
+    packaged: { programs: ["haproxy"], user: "haproxy" },
     health: { by: "command", argv: ["systemctl", "is-active", "haproxy"] },
     configuration: [],
   },

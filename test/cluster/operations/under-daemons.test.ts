@@ -36,6 +36,21 @@ test.each([
   expect(diagnosed({ hosts: { s1: { details: { goneWorkDir } } }, mesos: { agents } })).toMatchObject(found);
 });
 
+test("what a package brought and is gone is told before the next start, and is the cause after it", () => {
+  const { lostParts = [] } = look({
+    unpackaged: "docker program runc runc\ndocker program docker \nhaproxy user haproxy haproxy",
+  }).details;
+  const services = { haproxy: { state: "failed" } };
+  expect(diagnosed({ hosts: { s1: { details: { lostParts }, services } } })).toMatchObject([
+    {
+      what: "the user haproxy is gone from s1",
+      fix: expect.stringMatching(/--reinstall .* haproxy && provision start haproxy -l s1$/),
+      follows: [{ kind: "service-down" }],
+    },
+    { what: "the program runc is gone from s1", fix: expect.stringMatching(/--reinstall .* runc$/) },
+  ]);
+});
+
 test("a program that may not be executed is told before its next start", () => {
   const { notExecutable = [] } = look({ "not-executable": "/opt/bin/node\n/opt/bin/a;b" }).details;
   expect(diagnosed({ hosts: { s1: { details: { notExecutable } } } })).toMatchObject([

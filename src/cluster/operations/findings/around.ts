@@ -57,6 +57,7 @@ export const ailmentsOf = (host: string, subject?: string): readonly Cause[] => 
   { kind: "names-slow", host },
   { kind: "identity-lost", host },
   { kind: "packets-lost", host },
+  { kind: "package-damaged", host, subject },
   { kind: "files-edited", host, subject },
   { kind: "unit-overridden", host, subject },
 ];

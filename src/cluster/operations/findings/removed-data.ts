@@ -4,7 +4,11 @@ import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
 import { isAgentOf } from "./mesos.ts";
 
 export const removedDataFindings = (around: Around): readonly Finding[] =>
-  detailed(around).flatMap((host) => [...ofZooKeeper(host, around), ...ofAgent(host, around)]);
+  detailed(around).flatMap((host) => [
+    ...ofZooKeeper(host, around),
+    ...ofAgent(host, around),
+    ...ofPackages(host, around),
+  ]);
 
 const common = { kind: "data-removed", weight: "risk" } as const;
 
@@ -52,3 +56,22 @@ function ofAgent(slave: DetailedHost, { report, type }: Around): readonly Findin
     },
   ];
 }
+
+/** apt counts a package as installed whatever became of its files, so no run brings them back. */
+const ofPackages = ({ host, details, services }: DetailedHost, { type }: Around): readonly Finding[] =>
+  (details.lostParts ?? []).map(({ service, what, from }) => {
+    const install = `apt-get install -y --reinstall -o Dpkg::Options::=--force-confold ${from}`;
+    const runs = services.some((each) => each.service === service && each.state === "active");
+    return {
+      kind: "package-damaged",
+      weight: "risk",
+      host,
+      subject: service,
+      what: `the ${what} is gone from ${there}`,
+      why: `${service} needs it whenever it starts${service === "docker" ? " a container" : ""}`,
+      fix: [
+        type(`exec ${there}`, `-b -- env DEBIAN_FRONTEND=noninteractive ${install}`),
+        ...(runs ? [] : [type(`start ${service} -l ${there}`)]),
+      ].join(" && "),
+    };
+  });

@@ -152,6 +152,7 @@ const reasons = (host: string, service: string): readonly Cause[] => [
   { kind: "files-exhausted", host, subject: service },
   ...(service === "mesos-master" || service === "marathon" ? [{ kind: "no-quorum" }] : []),
   ...(service === "haproxy" ? [{ kind: "haproxy-invalid", host }] : []),
+  ...(service === "haproxy-bridge" ? [{ kind: "package-damaged", host, subject: "haproxy" }] : []),
 ];
 
 function takenPort(host: string, service: ServiceReport, around: Around): readonly Finding[] {

@@ -208,6 +208,7 @@ function badJava({ host, details, zooKeeper }: DetailedHost, { type }: Around): 
       what: `java on ${there} is none that ZooKeeper runs with: ${said}`,
       why: "the server ends whenever it starts, and the quorum does without it",
       fix: `${type(`exec ${there}`, "-b -- update-alternatives --auto java")} && ${type(`restart zookeeper -l ${there}`)}  # the newest that is installed`,
+      after: [{ kind: "package-damaged", host, subject: "zookeeper" }],
     },
   ];
 }

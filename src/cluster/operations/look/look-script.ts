@@ -66,6 +66,7 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
       zooKeeperScript,
       workDirScript,
       runtimeScript,
+      packagedScript(services),
       certificateCopyScript,
       authorityScript,
       filesScript(services),
@@ -100,7 +101,7 @@ m units; printf '%s\\n' "$u"
 m lost-sockets; for each in ${shellWords(services.flatMap(({ socket }) => socket ?? []))}; do [ -S "$each" ] || echo "$each"; done
 m boot; while read -r a b; do [ "$a" = btime ] && printf '%s\\n' "$b"; done </proc/stat
 m processes
-pids= ill= id= state= restarts=0
+pids= ill= loaded= id= state= restarts=0
 while IFS== read -r key value; do
   case $key in
     MainPID) pid=$value ;;
@@ -110,6 +111,7 @@ while IFS== read -r key value; do
     ActiveState) state=$value ;;
     '')
       [ "\${pid:-0}" = 0 ] || pids="$pids $pid"
+      [ "$load" != loaded ] || loaded="$loaded $id"
       [ "$load" != loaded ] || [ "$state$restarts" = active0 ] || ill="$ill $id" ;;
   esac
 done <<EOF
@@ -194,6 +196,20 @@ w=; read -r w 2>/dev/null </etc/mesos-slave/work_dir
 /** The comparison with the roles leaves the daemons' programs out. */
 const runtimeScript = `
 m not-executable; timeout 2 find /opt/provision/current/bin/ -type f ! -perm -111 2>/dev/null`;
+
+/** A program that no package knows was put there by somebody, who may have put it anywhere. */
+const packagedScript = (services: readonly Service[]): string =>
+  [
+    `m unpackaged
+program() { command -v $2 >/dev/null || echo "$1 program $2 $(timeout 2 dpkg-query -S "*bin/$2" 2>/dev/null | sed -n '/^diversion /d; s/[:,].*//p;q')"; }
+user() { timeout 2 getent passwd $2 >/dev/null; [ $? != 2 ] || echo "$1 user $2 $2"; }`,
+    ...services.flatMap(({ name, unit, packaged }) => {
+      if (packaged === undefined) return [];
+      const looks = packaged.programs.map((program) => `program ${name} ${program}`);
+      if (packaged.user !== undefined) looks.push(`user ${name} ${packaged.user}`);
+      return `case "$loaded " in *" ${unit}.service "*) ${looks.join("; ")} ;; esac`;
+    }),
+  ].join("\n");
 
 /** What services read at their start, and handlers that are owed: when each was written. */
 const filesScript = (services: readonly Service[]): string => `

@@ -84,6 +84,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       failedBackup: sections.get("backup-failed") && failedBackupIn(text("backup-failed"), toHere),
       goneWorkDir: text("work-dir-gone") || undefined,
       notExecutable: linesOf(text("not-executable")).filter((path) => /^\/[\w./-]+$/.test(path)),
+      lostParts: lostPartsIn(text("unpackaged")),
       isJournaldFrozen: sections.get("journald-frozen") !== undefined,
       load: loadIn(text("load")),
       hasNoJournald: text("journald") === "0",
@@ -123,6 +124,11 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
 }
 
 const linesOf = (text: string): readonly string[] => text.split("\n").filter((line) => line !== "");
+
+const lostPartsIn = (text: string): NonNullable<HostDetails["lostParts"]> =>
+  [...text.matchAll(/^([\w-]+) (\w+ [\w-]+) (\w[\w.+-]+)$/gm)].map(
+    ([, service = "", what = "", from = ""]) => ({ service, what, from }),
+  );
 
 /** lsattr: `----i---------e------- PATH`. */
 const immutableIn = (attributes: string): readonly string[] =>
