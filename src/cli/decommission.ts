@@ -73,6 +73,7 @@ async function takeOut(
   if (prepared.request.check) return await stop();
   const code = await withDrainedSlaves(prepared, io, { stop, afterwards: "gone" });
   if (code === exitCodes.fine) io.stderr(`${nextStep(prepared, hosts)}\n`);
+  if (code === exitCodes.hostUnreachable) io.stderr(`${withoutReaching(prepared, hosts)}\n`);
   return code;
 }
 
@@ -114,4 +115,13 @@ function nextStep(prepared: Prepared, hosts: readonly string[]): string {
     ...(slaves.length === 0 ? [] : [`take ${slaves.join(", ")} out of the inventory`]),
   ];
   return `Now ${edits.join(", ")}, and run provision for all: the others shut out who left.`;
+}
+
+/** Most hosts are replaced because they are dead. Nothing can be ended there, and nothing needs to be. */
+function withoutReaching(prepared: Prepared, hosts: readonly string[]): string {
+  const hasMaster = hosts.some((host) => membersOf(prepared, "mesos_masters").includes(host));
+  const keys = hasMaster
+    ? " A master still has its keys then: provision renew replaces the cluster's authority."
+    : "";
+  return `A host that is gone for good needs no decommission: see that it stays off, take it out of the inventory${hasMaster ? " (another host gets a master's zoo_id)" : ""}, and run provision for all.${keys}`;
 }

@@ -207,6 +207,13 @@ describe("masters", () => {
     expect(world.told).toMatchObject({ service_hosts: "mesos_masters" });
   });
 
+  test("one that is dead cannot be taken out, and the way without that is told", async () => {
+    world.runCode = 4;
+    expect((await provision("decommission m3")).errors).toMatch(
+      /needs no decommission.*zoo_id.*provision renew/,
+    );
+  });
+
   test("one that the others can do without leaves, and another is to take its place", async () => {
     const { errors } = await provision("decommission m3 s2");
     expect(errors).toContain("in the place of m3 in the inventory, take s2 out");
