@@ -16,6 +16,8 @@ import { type Patience, patienceOf } from "./patience.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
 
 const usualLines = 50;
+/** Of each file of an app: they are fetched piece by piece, and may be gigabytes. */
+const searchedLines = 10_000;
 /** How long a line waits for older ones of other hosts. */
 const orderMs = 300;
 
@@ -25,6 +27,8 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   const since = sinceOf(options.value("since"));
   const lines = options.number("lines", 1);
   const follow = options.has("follow");
+  // A pattern is looked for in a whole journal, and -n counts what it finds.
+  const isSearch = pattern !== undefined && !follow;
   const prepared = await prepareRun({ options, io, playbooks: () => [] });
   const { inventory } = prepared;
   const patience = patienceOf(options);
@@ -39,14 +43,19 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
     silentMs: 3 * patience.toldMs,
     onGone: ({ host, why }) => io.stderr(`${stripControls(`${host}: ${why}; going on once it is back`)}\n`),
     slaves: inventory.groups.has("mesos_slaves") ? matchPattern("mesos_slaves", inventory) : [],
-    // A pattern is looked for in all that there is.
-    lines: lines ?? (since === undefined && pattern === undefined ? usualLines : undefined),
+    appLines: isSearch ? Math.max(searchedLines, lines ?? 0) : undefined,
+    lines: isSearch
+      ? undefined
+      : (lines ?? (since === undefined && pattern === undefined ? usualLines : undefined)),
   });
   const colours = palette(io.colour);
   let isEmpty = true;
   const print = (): void => {
     const found = logs.sources.map((source) =>
-      source.splice(0).filter(({ text }: LogLine) => pattern?.test(text) ?? true),
+      source
+        .splice(0)
+        .filter(({ text }: LogLine) => pattern?.test(text) ?? true)
+        .slice(isSearch && lines !== undefined ? -lines : 0),
     );
     isEmpty &&= found.every((source) => source.length === 0);
     io.stdout(
@@ -104,17 +113,30 @@ function patternOf(text: string | undefined): RegExp | undefined {
   }
 }
 
-/** "10m" → "-10m", journalctl's form of it. */
+/** journalctl's forms: "-10min", "@SECONDS". A time is of this machine's zone, as those that are shown: hosts may have another. */
 function sinceOf(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
   if (/^\d+ ?(?:s|m|min|h|d|w)$/.test(text)) return `-${text.replace(/m$/, "min")}`;
-  if (/^\d{4}-\d\d-\d\d(?: \d\d:\d\d(?::\d\d)?)?$|^\d\d:\d\d(?::\d\d)?$|^(?:today|yesterday)$/.test(text))
-    return text;
+  const at = timeOf(text);
+  if (at >= 0) return `@${Math.floor(at / 1000)}`;
   throw badUsage(
     `--since is "${text}"`,
     "it is a length or a time",
     '--since 10m, or --since "2026-01-02 03:04"',
   );
+}
+
+/** NaN: it is none. With its zone it is as the daemons write it. */
+function timeOf(text: string): number {
+  const now = new Date();
+  if (text === "today" || text === "yesterday") {
+    now.setDate(now.getDate() - Number(text === "yesterday"));
+    return now.setHours(0, 0, 0, 0);
+  }
+  if (/^\d\d:\d\d(?::\d\d)?$/.test(text)) return Date.parse(`${now.toDateString()} ${text}`);
+  const [, day, time = "00:00"] =
+    /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?))?$/.exec(text) ?? [];
+  return day === undefined ? Number.NaN : Date.parse(`${day}T${time}`);
 }
 
 function reach(

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, describe, expect, test, vi } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { runAdHoc } from "../../src/cli/ad-hoc.ts";
 import type { AppCall } from "../../src/cli/app-call.ts";
 import { killInstance } from "../../src/cli/app-change.ts";
@@ -97,16 +97,37 @@ describe("logs", () => {
 
   test.each<[string, object]>([
     ["marathon", { lines: 50, since: undefined, follow: false, slaves: ["s1"], apps: [] }],
-    ["marathon /a -n 3 --grep x", { lines: 3, apps: ["/a"], services: [{ name: "marathon" }] }],
-    ["marathon --grep x", { lines: undefined }],
+    ["marathon /a -n 3", { lines: 3, apps: ["/a"], services: [{ name: "marathon" }] }],
+    ["marathon /a --grep x", { lines: undefined, appLines: 10_000 }],
     ["marathon --since 10m", { lines: undefined, since: "-10min" }],
     ["marathon --since 2h", { since: "-2h" }],
-    ["marathon --since 03:04", { since: "03:04" }],
-    ["marathon --since yesterday", { since: "yesterday" }],
   ])("%s asks for %j", async (words, wanted) => {
     having([]);
     await provision(`logs -i c.ini ${words}`);
     expect(vi.mocked(readLogs).mock.lastCall?.[1]).toMatchObject(wanted);
+  });
+
+  test.each([
+    ["03:04", "2026-01-01T18:04:00Z"],
+    ["today", "2026-01-01T15:00:00Z"],
+    ["yesterday", "2025-12-31T15:00:00Z"],
+    ["2026-01-02", "2026-01-01T15:00:00Z"],
+    ["2026-01-02T03:04:05", "2026-01-01T18:04:05Z"],
+    ["2026-01-02T03:04:05.678Z", "2026-01-02T03:04:05Z"],
+  ])("--since %s in Tokyo is %s, whatever zone the hosts have", async (since, meant) => {
+    vi.stubEnv("TZ", "Asia/Tokyo");
+    vi.setSystemTime("2026-01-02T01:00:00Z");
+    onTestFinished(() => void vi.useRealTimers().unstubAllEnvs());
+    having([]);
+    await provision(`logs -i c.ini marathon --since ${since}`);
+    expect(vi.mocked(readLogs).mock.lastCall?.[1].since).toBe(`@${Date.parse(meant) / 1000}`);
+  });
+
+  test("-n counts the lines that match, however long ago they were written", async () => {
+    having(["plum", "pear", "apple"]);
+    const { out } = await provision("logs -i c.ini marathon -n 1 --grep ^p");
+    expect(vi.mocked(readLogs).mock.lastCall?.[1].lines).toBeUndefined();
+    expect(out).toMatch(/^[^\n]* pear\n$/);
   });
 
   test("shows what matches, and explains silence only where nothing was filtered", async () => {

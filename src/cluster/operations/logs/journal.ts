@@ -12,7 +12,7 @@ export interface JournalRequest {
   readonly services: readonly Service[];
   /** Of each host. Undefined: all since `since`. */
   readonly lines: number | undefined;
-  /** As journalctl takes it: "-2h", "2026-01-02 03:04". */
+  /** As journalctl takes it: "-2h", "@1767323040". */
   readonly since: string | undefined;
   readonly follow: boolean;
 }

@@ -19,6 +19,8 @@ export interface LogRequest {
   readonly apps: readonly string[];
   /** The last ones of each host, or file. Undefined: all since `since`. */
   readonly lines: number | undefined;
+  /** Of each file, where that is another number. */
+  readonly appLines?: number | undefined;
   readonly since: string | undefined;
   readonly follow: boolean;
   /** The inventory's hosts that run tasks. */
@@ -146,7 +148,7 @@ async function readHost(session: Session, reading: Reading): Promise<void> {
             host: host.name,
             ask: askAt(session, agent, identity),
             apps,
-            lines: request.lines,
+            lines: request.appLines ?? request.lines,
             follow,
             signal,
             files,
