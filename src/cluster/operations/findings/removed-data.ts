@@ -71,6 +71,8 @@ const ofPackages = ({ host, details, services }: DetailedHost, { type }: Around)
       why: `${service} needs it whenever it starts${service === "docker" ? " a container" : ""}`,
       fix: [
         type(`exec ${there}`, `-b -- env DEBIAN_FRONTEND=noninteractive ${install}`),
+        // Its links are not the package's files.
+        ...(what === "program java" ? [type(`exec ${there}`, "-b -- update-alternatives --auto java")] : []),
         ...(runs ? [] : [type(`start ${service} -l ${there}`)]),
       ].join(" && "),
     };
