@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { runHere } from "../support/run-here.ts";
 
 let dir = "";
@@ -14,7 +14,8 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 const provision = (...argv: string[]) => runHere(dir, argv, process.env);
 
-test("a handler is forgotten by its name", async () => {
+/** A run fails before the handler that it has notified. Gives its name. */
+async function owe(): Promise<string> {
   const handler = `of ${dir}`;
   writeFileSync(
     join(dir, "site.yml"),
@@ -29,12 +30,28 @@ test("a handler is forgotten by its name", async () => {
 `,
   );
   expect((await provision("hosts.ini", "--plain")).code).toBe(2);
+  return handler;
+}
+
+test("a handler is forgotten by its name", async () => {
+  const handler = await owe();
   expect((await provision("forget", "hosts.ini", "another")).text).toBe(
     "No host owes a handler of that name.\n",
   );
   expect((await provision("forget", "hosts.ini", handler)).text).toContain(`here: forgot ${handler} (`);
   const next = await provision("hosts.ini", "--plain", "-e", "fine=true");
   expect([next.code, next.text.includes("ran")]).toEqual([0, false]);
+});
+
+test("without a name, whatever is owed is forgotten", async () => {
+  // Tests beside this one keep their notes in the same folder: this host's cat does not show them.
+  const cat = `case $1 in */provision/owed/*) grep -F '${dir}' "$1" || echo;; *) exec /bin/cat "$@";; esac`;
+  writeFileSync(join(dir, "cat"), `#!/bin/sh\n${cat}\n`, { mode: 0o755 });
+  vi.stubEnv("PATH", `${dir}:${process.env["PATH"]}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const handler = await owe();
+  expect((await provision("forget", "hosts.ini")).text).toContain(`here: forgot ${handler} (`);
+  expect((await provision("forget", "hosts.ini")).text).toBe("No host owes a handler.\n");
 });
 
 test("a host that cannot be asked is not said to owe nothing", async () => {

@@ -33,6 +33,20 @@ const typing = (...answers: string[]): Partial<CliIo> => ({
     hidden === true ? (answers.shift() ?? "") : expect.fail(`"${question}" shows what is typed`),
 });
 
+describe("the password", () => {
+  beforeEach(async () => void (await vault(`encrypt clear.yml ${first}`)));
+
+  test("is asked for where the configuration says so", async () => {
+    const env = { HOME: folder, ANSIBLE_ASK_VAULT_PASS: "yes" };
+    expect((await vault("view clear.yml", { env, ...typing("first") })).out).toBe(text);
+  });
+
+  test.each(["--vault-id dev@~/pass", "--vault-password-file=~/pass"])(
+    "is found in the home by %s, where no shell reads the tilde",
+    async (option) => expect((await vault(`view clear.yml ${option}`)).out).toBe(text),
+  );
+});
+
 describe("a file", () => {
   test("is encrypted where it is, viewed, and written back in the clear", async () => {
     expect(await vault(`encrypt clear.yml ${first}`)).toMatchObject({

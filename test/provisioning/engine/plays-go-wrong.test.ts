@@ -43,6 +43,15 @@ test.each([
   expect((await run(tasks)).summary.recap).toMatchObject([counts]);
 });
 
+test.each([
+  "{block: [{fail: {}}]}",
+  "{block: [{fail: {}}], always: [{debug: {msg: x}}]}",
+  "{block: [{block: [{fail: {}}], rescue: [{fail: {}}]}]}",
+])("a failure in %s counts as rescued by the block around it", async (inner) => {
+  const { summary } = await run(`{block: [${inner}], rescue: [{debug: {msg: up}}]}`);
+  expect(summary.recap).toMatchObject([{ rescued: inner.includes("rescue") ? 2 : 1, failed: 0 }]);
+});
+
 test("a host that is not reached counts as that, unless the play ignores it", async () => {
   const recapOf = async (ignores: boolean) =>
     (

@@ -21,6 +21,7 @@ write(
   "a.ini",
   "port = 1\n[web]\n# port = 2\nPort = 3\nname: x y \n[global]\nport = 4\nhost1 = a\nhost2 = b\n",
 );
+write("defaults.ini", "[DEFAULT]\nport = 1\nroot = /srv\n[web]\nport = 2\n");
 symlinkSync(join(folder, "other"), join(folder, "link"));
 symlinkSync(join(folder, "nowhere"), join(folder, "dangling"));
 
@@ -55,6 +56,7 @@ describe("lookups", () => {
     ["lookup('ini', 'port', section='web', file='a.ini', case_sensitive=true, default='none')", "none"],
     ["lookup('ini', 'name', section='web', file='a.ini')", "x y"],
     ["lookup('ini', 'port', type='properties', file='a.ini')", "1"],
+    ["query('ini', 'port', 'root', section='web', file='defaults.ini')", "['2', '/srv']"],
     ["query('ini', 'host.', file='a.ini', re=true)", "['a', 'b']"],
   ])("%s", (expression, prints) => {
     expect(at(expression)).toBe(prints);

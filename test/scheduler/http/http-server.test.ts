@@ -1,8 +1,10 @@
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { get } from "node:http";
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { text as textOf } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { gunzipSync } from "node:zlib";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
@@ -531,6 +533,31 @@ describe("proxying", () => {
       expect((await requestBytes({ url: follower, headers })).bytes.toString()).toBe(heard);
     },
   );
+
+  test("an answer that has begun may last longer than its beginning may take, as streams of events do", async () => {
+    const goesOn = Promise.withResolvers<void>();
+    const leader = await start({
+      routes: [],
+      before: () =>
+        streamResponse(200, {}, async (sink) => {
+          sink.write("first ");
+          await goesOn.promise;
+          sink.write("last");
+          sink.end();
+        }),
+    });
+    const limits = { connectTimeoutMs: 1000, answerTimeoutMs: 1000 };
+    const follower = await start({
+      routes: [],
+      before: (request) => proxyRequest(request, { ...via, ...limits, port: portOf(leader), self: "f:1" }),
+    });
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const [answer] = await once(get(follower, { agent: false }), "response");
+    vi.advanceTimersByTime(1000);
+    goesOn.resolve();
+    expect(await textOf(answer)).toBe("first last");
+  });
 
   test("only what never reached the target may be sent again, and is not noted as passed on", async () => {
     const hangsUp = portOf(await start({ routes: [], before: ({ socket }) => void socket.destroy() }));

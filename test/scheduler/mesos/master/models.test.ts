@@ -90,6 +90,15 @@ test.each([
   expect(tasks.map(({ id }) => id).join(" ")).toBe(ids);
 });
 
+test("a task that turns ill is shown so, though it was asked for before and runs on", () => {
+  const stage = cluster();
+  const shown = () => plain(tasksModel(stage.core, asked("?task_id=t1"))).tasks;
+  for (const healthy of [true, false]) {
+    stage.update("a1", "M-0000", { taskId: "t1", uuid: `u-${healthy}`, healthy });
+    expect(shown()).toMatchObject([{ statuses: [{ state: "TASK_RUNNING", healthy }] }]);
+  }
+});
+
 test("one agent, and one framework, may be asked for", () => {
   const { core } = cluster();
   expect(plain(slavesModel(core, asked("?slave_id=M-S1"))).slaves).toMatchObject([{ id: "M-S1" }]);
