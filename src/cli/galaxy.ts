@@ -28,7 +28,6 @@ const specs: readonly OptionSpec[] = [
     aliases: ["role-file", "requirements-file"],
     short: "r",
     takes: "FILE",
-    repeat: true,
     help: "a list of roles and collections; without it and a name: requirements.yml",
   },
   {

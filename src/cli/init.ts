@@ -12,7 +12,7 @@ import { badUsage, type OptionSpec, parseOptions } from "./parse-options.ts";
 import { showHelp } from "./show-help.ts";
 
 const options: readonly OptionSpec[] = [
-  { long: "hosts", takes: "HOSTS", repeat: true, help: "their names, with commas; nothing is asked then" },
+  { long: "hosts", takes: "HOSTS", help: "their names, with commas; nothing is asked then" },
   { long: "user", short: "u", aliases: ["remote-user"], takes: "NAME", help: "who logs in (as ssh has it)" },
   { long: "name", takes: "NAME", help: "what the cluster is called (as the folder is)" },
   { long: "help", short: "h", help: "show this" },

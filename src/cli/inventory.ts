@@ -34,7 +34,6 @@ export const inventoryOptionSpecs: readonly OptionSpec[] = [
     short: "i",
     aliases: ["inventory-file"],
     takes: "SOURCE",
-    repeat: true,
     help: "an inventory file, folder, program, or list of hosts with a comma",
   },
   { long: "list", help: "all hosts and groups as JSON" },
@@ -44,7 +43,7 @@ export const inventoryOptionSpecs: readonly OptionSpec[] = [
   { long: "yaml", short: "y", help: "with --list or --host: YAML instead of JSON" },
   { long: "toml", help: "with --list or --host: TOML instead of JSON" },
   { long: "output", takes: "FILE", help: "write into FILE instead" },
-  { long: "limit", short: "l", takes: "PATTERN", repeat: true, help: "show only these hosts" },
+  { long: "limit", short: "l", takes: "PATTERN", help: "show only these hosts" },
   { long: "export", help: "with --list: variables where they are defined, not flattened into hosts" },
   {
     long: "explain",

@@ -13,8 +13,6 @@ export interface OptionSpec {
   /** The name of its value in the help; absent for a flag. */
   readonly takes?: string;
   readonly help: string;
-  /** May be given several times: all values are kept. A flag is counted. */
-  readonly repeat?: boolean;
   readonly hidden?: boolean;
   /** One of Ansible's that is not taken here: why, and what to type instead. */
   readonly refused?: { readonly why: string; readonly fix: string };

@@ -28,12 +28,11 @@ const specs: readonly OptionSpec[] = [
   {
     long: "fault",
     takes: "FAULT",
-    repeat: true,
     help: "kill:HOST, pause:HOST, disk-full:HOST or cut:HOST,HOST, while the app is asked for",
   },
-  { long: "check", takes: "URL", repeat: true, help: "an app of yours that must answer through HAProxy" },
+  { long: "check", takes: "URL", help: "an app of yours that must answer through HAProxy" },
   { long: "junit", takes: "FILE", help: "write how each step went, as CI servers read it" },
-  { long: "verbose", short: "v", repeat: true, help: "more of each run" },
+  { long: "verbose", short: "v", help: "more of each run" },
   { long: "plain", help: "plain lines, on a terminal too" },
   { long: "help", short: "h", help: "show this" },
 ];

@@ -31,10 +31,9 @@ export const connectionOptions: readonly OptionSpec[] = [
   {
     long: "ssh-common-args",
     takes: "ARGS",
-    repeat: true,
     help: "options of ssh: -J HOST, -o NAME=VALUE and all others",
   },
-  { long: "ssh-extra-args", takes: "ARGS", repeat: true, hidden: true, help: "" },
+  { long: "ssh-extra-args", takes: "ARGS", hidden: true, help: "" },
   ...["sftp-extra-args", "scp-extra-args"].map((long) => ({
     long,
     takes: "ARGS",
@@ -51,7 +50,6 @@ const foreignOptions: readonly OptionSpec[] = [
     long: "module-path",
     short: "M",
     takes: "FOLDER",
-    repeat: true,
     hidden: true,
     help: "",
   },
@@ -64,14 +62,12 @@ export const inventoryOptions: readonly OptionSpec[] = [
     short: "i",
     aliases: ["inventory-file"],
     takes: "INVENTORY",
-    repeat: true,
     help: "file, folder, program or host1,host2, (may be given several times)",
   },
   {
     long: "limit",
     short: "l",
     takes: "PATTERN",
-    repeat: true,
     help: "only these hosts; @failed: those that failed last time",
   },
 ];
@@ -81,22 +77,20 @@ export const variableOptions: readonly OptionSpec[] = [
     long: "extra-vars",
     short: "e",
     takes: "VARS",
-    repeat: true,
     help: 'name=value, {"name": …} or @file; wins over everything',
   },
   {
     long: "vault-password-file",
     aliases: ["vault-pass-file"],
     takes: "FILE",
-    repeat: true,
     help: "file or program that gives the vault password",
   },
-  { long: "vault-id", takes: "ID@SOURCE", repeat: true, help: "a vault password for one id" },
+  { long: "vault-id", takes: "ID@SOURCE", help: "a vault password for one id" },
   { long: "ask-vault-pass", aliases: ["ask-vault-password"], short: "J", help: "ask for the vault password" },
 ];
 
 export const outputOptions: readonly OptionSpec[] = [
-  { long: "verbose", short: "v", repeat: true, help: "more: -v steps, -vv results, -vvv times" },
+  { long: "verbose", short: "v", help: "more: -v steps, -vv results, -vvv times" },
   { long: "json", help: "one JSON object an event, on standard output" },
   { long: "plain", help: "plain lines, on a terminal too" },
   { long: "profile", help: "show the slowest ten tasks, and what they waited for" },
@@ -118,8 +112,8 @@ export const changeOptions: readonly OptionSpec[] = [
 ];
 
 const playbookOptions: readonly OptionSpec[] = [
-  { long: "tags", short: "t", takes: "TAGS", repeat: true, help: "only tasks with these tags" },
-  { long: "skip-tags", takes: "TAGS", repeat: true, help: "not the tasks with these tags" },
+  { long: "tags", short: "t", takes: "TAGS", help: "only tasks with these tags" },
+  { long: "skip-tags", takes: "TAGS", help: "not the tasks with these tags" },
   { long: "start-at-task", takes: "NAME", help: "begin at this task (* and ? stand for anything)" },
   { long: "step", help: "ask before each task" },
   { long: "force-handlers", help: "run notified handlers on failed hosts too" },

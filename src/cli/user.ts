@@ -15,7 +15,7 @@ import { whileLocked } from "./while-locked.ts";
 
 const specs: readonly OptionSpec[] = [
   { long: "rights", takes: "RIGHTS", help: "read (as long as nothing is said), deploy, or admin" },
-  { long: "group", takes: "/GROUP", repeat: true, help: "only apps within it are there for the user (all)" },
+  { long: "group", takes: "/GROUP", help: "only apps within it are there for the user (all)" },
   { long: "password", help: "ask for the password, instead of making one" },
   ...inventoryOptions.filter(({ long }) => long !== "limit"),
   ...variableOptions,

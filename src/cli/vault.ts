@@ -20,14 +20,12 @@ const vaultOptions: readonly OptionSpec[] = [
   {
     long: "vault-id",
     takes: "ID@SOURCE",
-    repeat: true,
     help: "a password for one id: a file, a program or prompt",
   },
   {
     long: "vault-password-file",
     aliases: ["vault-pass-file"],
     takes: "FILE",
-    repeat: true,
     help: "file or program that gives the password",
   },
   { long: "ask-vault-pass", aliases: ["ask-vault-password"], short: "J", help: "ask for the password" },
@@ -43,13 +41,12 @@ const vaultOptions: readonly OptionSpec[] = [
     long: "name",
     short: "n",
     takes: "NAME",
-    repeat: true,
     help: "encrypt-string: the variable's name, one a text",
   },
   { long: "stdin-name", takes: "NAME", help: "encrypt-string: read the text from standard input" },
   { long: "prompt", short: "p", help: "encrypt-string: ask for the text" },
   { long: "show-input", help: "with --prompt: show what is typed" },
-  { long: "verbose", short: "v", repeat: true, hidden: true, help: "" },
+  { long: "verbose", short: "v", hidden: true, help: "" },
   { long: "help", short: "h", help: "show this" },
 ];
 
