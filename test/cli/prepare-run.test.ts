@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, test, vi } from "vitest";
 import type { CliIo } from "../../src/cli/io.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { patienceOf } from "../../src/cli/patience.ts";
@@ -61,6 +61,16 @@ test.each([
 ])("--step takes the answers %j for %s", async (answers, meant) => {
   const prompt = async () => answers.shift() ?? expect.fail("asked once more");
   expect(await (await requestOf("--step", { prompt })).confirmTask?.("t")).toBe(meant);
+});
+
+test.each([
+  ["", {}, 0],
+  ["--ask-vault-pass", {}, 1],
+  ["", { ANSIBLE_ASK_VAULT_PASS: "yes" }, 1],
+])("a run with %j and %j asks for the vault's password %i times", async (words, env, times) => {
+  const prompt = vi.fn(async () => "sesame");
+  await requestOf(words, { env, prompt });
+  expect(prompt).toHaveBeenCalledTimes(times);
 });
 
 test("a path of ansible.cfg takes the place of the usual ones", () => {

@@ -36,11 +36,6 @@ const typing = (...answers: string[]): Partial<CliIo> => ({
 describe("the password", () => {
   beforeEach(async () => void (await vault(`encrypt clear.yml ${first}`)));
 
-  test("is asked for where the configuration says so", async () => {
-    const env = { HOME: folder, ANSIBLE_ASK_VAULT_PASS: "yes" };
-    expect((await vault("view clear.yml", { env, ...typing("first") })).out).toBe(text);
-  });
-
   test.each(["--vault-id dev@~/pass", "--vault-password-file=~/pass"])(
     "is found in the home by %s, where no shell reads the tilde",
     async (option) => expect((await vault(`view clear.yml ${option}`)).out).toBe(text),
