@@ -14,6 +14,7 @@ export interface App {
     readonly protocol?: string | undefined;
     readonly path?: string | undefined;
   }[];
+  readonly readinessChecks?: readonly unknown[];
   readonly tasksStaged: number;
   readonly tasksRunning: number;
   readonly tasksHealthy: number;
@@ -62,6 +63,8 @@ export interface Deployment {
   readonly currentActions: readonly { readonly action: string; readonly app: string }[];
   readonly currentStep: number;
   readonly totalSteps: number;
+  /** The deployment that this one takes back. */
+  readonly reverts?: string | undefined;
   readonly waitsFor?: readonly WaitingApp[] | undefined;
 }
 

@@ -81,7 +81,11 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
           stderr: await stderrOf(marathon, failed, how.signal),
           remedy,
         };
-      const why = shortfall(started, { ids, apps: look.apps, isRemoval }) ?? leftUndone(last, look.apps);
+      // A release that was scaled meanwhile has gone on under a later version.
+      const version = last !== undefined && last.version > started.version ? last.version : started.version;
+      const why =
+        shortfall({ ...started, version }, { ids, apps: look.apps, isRemoval }) ??
+        leftUndone(last, look.apps);
       if (why !== undefined) return { kind: "failed", why, apps: look.apps };
       // Without health checks an instance counts as soon as it runs: one that fails at once is seen by a second look.
       if (isSettled || look.apps.every(({ healthChecks }) => healthChecks.length > 0)) return done(look.apps);
@@ -135,7 +139,7 @@ async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<L
   const wanted = new Set([...ids, ...(deployment?.affectedApps ?? [])]);
   // Marathon lists the apps whose ids hold a text: one question for a whole group, and not for all others.
   const query = new URLSearchParams({ id: commonStart([...wanted]) });
-  for (const embed of ["apps.tasks", "apps.lastTaskFailure"]) query.append("embed", embed);
+  for (const embed of ["apps.tasks", "apps.lastTaskFailure", "apps.waitsFor"]) query.append("embed", embed);
   const found = await marathon.ask(`/v2/apps?${query}`, schemas.apps, { action });
   const apps = found.apps.filter(({ id }) => wanted.has(id));
   if (deployment === undefined) {

@@ -56,6 +56,7 @@ const appSchema: z.ZodType<App> = z.looseObject({
   labels: z.record(text, text).default({}),
   ports: z.array(z.number()).default([]),
   healthChecks: z.array(z.looseObject({})).default([]),
+  readinessChecks: z.array(z.unknown()).optional(),
   tasksStaged: count,
   tasksRunning: count,
   tasksHealthy: count,

@@ -119,6 +119,10 @@ export function leftUndone(last: Deployment | undefined, apps: readonly App[]): 
     const passed = running.filter(hasPassed).length;
     if (app.healthChecks.length > 0 && passed < app.instances)
       return `${stopped}; ${app.id}: the checks have passed for ${passed} of ${plural(app.instances, "instance")}`;
+    // Tasks do not say whether they are ready.
+    const { readinessChecks = [], waitsFor = [] } = app;
+    if (readinessChecks.length > 0 && waitsFor.length > 0 && running.every((task) => isOfNow(app, task)))
+      return `${stopped}; ${app.id}: ${waitsFor.join("; ")}`;
   }
   return undefined;
 }

@@ -5,6 +5,7 @@ import { JsonList } from "../../http/json-text.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { emptyResponse, type HttpResponse, jsonResponse } from "../../http/response.ts";
 import { deploymentJson, failedDeploymentJson } from "../core/deployment-json.ts";
+import { failuresOf } from "../core/state.ts";
 import { gistOf, type WaitingApp, waitingApps } from "../core/waits-for.ts";
 import { type ApiContext, deploymentResponse, force } from "./api-context.ts";
 
@@ -25,6 +26,7 @@ function listDeployments({ state, clock }: ApiContext, { query }: HttpRequest): 
   const withGist = (one: WaitingApp) => (hasGist ? { ...one, gist: gistOf(now, one.app, moment) } : one);
   const all = [...now.deployments.values()].map((deployment, index) => ({
     ...deploymentJson(now, deployment),
+    reverts: query.all("embed").includes("reverts") ? deployment.reverts : undefined,
     waitsFor:
       isExplained && index < mostExplained ? waitingApps(now, deployment, moment).map(withGist) : undefined,
   }));
@@ -33,7 +35,7 @@ function listDeployments({ state, clock }: ApiContext, { query }: HttpRequest): 
 
 /** The newest first. */
 const listFailed = ({ state }: ApiContext): HttpResponse =>
-  jsonResponse(200, [...state().failedDeployments.values()].reverse().map(failedDeploymentJson));
+  jsonResponse(200, failuresOf(state()).toReversed().map(failedDeploymentJson));
 
 async function endDeployment(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {
   const cancelOnly = force(request);

@@ -17,7 +17,7 @@ import {
   hasHadTurn,
   versionBeforeTurn,
 } from "../model/deployment.ts";
-import { type Instance, type InstanceId, isToLive } from "../model/instance.ts";
+import { type Instance, isToLive } from "../model/instance.ts";
 import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
 import { violation } from "../model/violation.ts";
 import { groupsInTheWay, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
@@ -30,34 +30,14 @@ import type { Draft } from "./draft.ts";
 import { keepVersion, putRemoved } from "./kept-versions.ts";
 import { planApps } from "./plan-words.ts";
 import { rulesFor } from "./readiness.ts";
+import type { RootChange, WantedApp } from "./root-change.ts";
+import { releasesScaledBy, scaledRelease } from "./scale-meanwhile.ts";
 import { ServicePorts } from "./service-ports.ts";
 import { sparedApps } from "./spared.ts";
 import { type GroupSpec, instancesOf, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 import { type Unfinished, unfinishedOf } from "./unfinished.ts";
-import { staysOff } from "./unstarted.ts";
-
-export interface RootChange {
-  /** undefined: the app goes. */
-  readonly apps: ReadonlyMap<AppId, WantedApp | undefined>;
-  readonly groups?: WantedGroups;
-  readonly force: boolean;
-  readonly toKill?: readonly InstanceId[];
-  /** The deployment that this takes back. It may have ended already. */
-  readonly reverts?: Deployment;
-}
-
-export interface WantedApp {
-  readonly spec: AppSpec;
-  /** Instances are replaced: all in any case, or after changes that could do without, too. */
-  readonly restart?: "always" | "ifChanged" | undefined;
-  /** A former definition comes back: instances from then need no restart. */
-  readonly configVersion?: Version | undefined;
-  /** The request says what the app is to be, and not only how many. */
-  readonly isDescribed?: boolean;
-  /** It is so already: the definition is stored, and no deployment waits for it. */
-  readonly isAtRest?: boolean;
-}
+import { keepUnstartedOff, staysOff } from "./unstarted.ts";
 
 export interface DeploymentRef {
   readonly deploymentId: string;
@@ -65,17 +45,39 @@ export interface DeploymentRef {
 }
 
 export function changeRoot(draft: Draft, asked: RootChange): DeploymentRef {
+  const rest = new Map(asked.apps);
+  let scaled: DeploymentRef | undefined;
+  for (const [release, numbers] of releasesScaledBy(draft.state, asked)) {
+    const version = draft.nextVersion();
+    const { deployment, apps } = scaledRelease(draft.state, release, numbers, version);
+    for (const to of apps) applyChange(draft, { id: to.id, from: draft.state.apps.get(to.id), to }, version);
+    draft.putDeployment(deployment);
+    for (const id of numbers.keys()) rest.delete(id);
+    draft.warnings.push(`the deployment ${release.id} goes on, with the new number of instances`);
+    scaled = { deploymentId: release.id, version };
+  }
+  if (scaled === undefined) return deploy(draft, asked);
+  return rest.size === 0 ? scaled : deploy(draft, { ...asked, apps: rest });
+}
+
+function deploy(draft: Draft, asked: RootChange): DeploymentRef {
   const change = withSpared(draft, asked);
+  const isAlone = asked.apps.size === 1 && change.reverts === undefined;
   const unfinished = unfinishedOf(draft.state, change.apps.keys(), draft.monotonic);
   const waiting = stillWaiting(draft.state, change);
   const gone = removedBy(draft.state, change);
-  unlock(draft, change);
+  unlock(draft, change, (app) => !isAlone && change.apps.has(app));
   if (draft.state.deployments.size >= draft.state.settings.maxRunningDeployments) {
     throw tooManyDeployments(draft.state.settings.maxRunningDeployments);
   }
   const version = draft.nextVersion();
   const ports = ServicePorts.of(draft.state);
-  const changes = changesOf(draft, change, { version, ports, unfinished });
+  const changes = changesOf(draft, change, {
+    version,
+    ports,
+    unfinished,
+    isBack: change.reverts !== undefined,
+  });
   const groups: WantedGroups = new Map([...groupsInTheWay(draft.state, changes), ...(change.groups ?? [])]);
   const removed = groupsRemovedBy(draft.state, groups);
   putGroups(draft, groups, version);
@@ -96,7 +98,6 @@ export function changeRoot(draft: Draft, asked: RootChange): DeploymentRef {
   if (hasCycle(draft.state, looked)) {
     throw invalidObject([violation("/", "Dependency graph has cyclic dependencies.")]);
   }
-  const isAlone = asked.apps.size === 1 && change.reverts === undefined;
   const toDo = changes.filter(
     (one) =>
       change.apps.get(one.id)?.isAtRest !== true && !(isAlone && staysOff(draft.state, one, draft.monotonic)),
@@ -148,7 +149,10 @@ export function dryRun(
   // A group that holds an app is found by that app; an empty one would give way.
   const added = changes.flatMap(({ id, from }) => (from === undefined ? [id] : []));
   if (added.length > 0) refuseSharedIds({ apps, groups: new Map() }, commonStart(added));
-  return { steps: planSteps(changes, groups), plan: planApps(changes, change.apps.keys()) };
+  // What is scaled within a release that goes on needs no step of its own.
+  const releases = [...releasesScaledBy(draft.state, { ...change, force: true }).values()];
+  const own = changes.filter(({ id }) => !releases.some((numbers) => numbers.has(id)));
+  return { steps: planSteps(own, groups), plan: planApps(changes, change.apps.keys()) };
 }
 
 /** What all apps of one change are given. */
@@ -156,6 +160,8 @@ interface Given {
   readonly version: Version;
   readonly ports: ServicePorts;
   readonly unfinished: ReadonlyMap<AppId, Unfinished>;
+  /** It takes a deployment back. */
+  readonly isBack?: boolean;
 }
 
 const changesOf = (draft: Draft, { apps }: Pick<RootChange, "apps">, given: Given): readonly AppChange[] =>
@@ -185,7 +191,7 @@ function newDeployment(
       from: from?.version,
       to: to?.version,
       ...(worked !== undefined && { worked }),
-      ...(waiting.has(id) && { runsAs: waiting.get(id) }),
+      ...waiting.get(id),
     };
   });
   const named = new Set(own.map(({ app }) => app));
@@ -217,15 +223,20 @@ function removedBy(state: MarathonState, change: RootChange): Gone {
   return found;
 }
 
-type Waiting = ReadonlyMap<AppId, DeploymentChange["runsAs"]>;
+type Waiting = ReadonlyMap<AppId, Pick<DeploymentChange, "runsAs" | "scaledTo">>;
 
 /** Apps whose turn has not come in the deployment that ends here: what that had in store for them must not come true by its end. */
 function stillWaiting(state: MarathonState, { apps, reverts }: RootChange): Waiting {
-  const found = new Map<AppId, DeploymentChange["runsAs"]>();
+  const found = new Map<AppId, Pick<DeploymentChange, "runsAs" | "scaledTo">>();
   for (const id of apps.keys()) {
     const ending = reverts ?? deploymentOf(state, id);
     const change = ending && !hasHadTurn(ending, id) ? courseOf(ending, id)?.change : undefined;
-    if (change !== undefined) found.set(id, { version: versionBeforeTurn(change) });
+    if (change === undefined) continue;
+    const { scaledTo } = change;
+    found.set(id, {
+      runsAs: { version: versionBeforeTurn(change) },
+      ...(scaledTo !== undefined && { scaledTo }),
+    });
   }
   return found;
 }
@@ -248,11 +259,14 @@ function withSpared(draft: Draft, change: RootChange): RootChange {
 }
 
 /** An app that a deployment has in hand is locked; force ends that deployment. */
-function unlock(draft: Draft, change: RootChange): void {
+function unlock(draft: Draft, change: RootChange, isTakenOver: (app: AppId) => boolean): void {
   const blocking = blockingOf(draft.state, change);
   if (blocking.size === 0) return;
   if (!change.force) throw locked([...blocking].map(({ id }) => id));
-  for (const deployment of blocking) cancelDeployment(draft, deployment);
+  for (const deployment of blocking) {
+    keepUnstartedOff(draft, deployment, isTakenOver);
+    cancelDeployment(draft, deployment);
+  }
 }
 
 /** Nothing for an app that stays as it is. */
@@ -260,7 +274,7 @@ function changeOf(
   draft: Draft,
   id: AppId,
   wanted: WantedApp | undefined,
-  { version, ports, unfinished: open }: Given,
+  { version, ports, unfinished: open, isBack = false }: Given,
 ): readonly AppChange[] {
   const from = draft.state.apps.get(id);
   // What is off and stays off has nothing to finish.
@@ -276,7 +290,8 @@ function changeOf(
     (from === undefined || wanted.restart !== undefined
       ? undefined
       : stillRunning(draft.state, spec, from, living));
-  const givenUp = unfinished?.hasFailedCheck === true ? from?.version : undefined;
+  const hasBetter = unfinished?.worked !== undefined && unfinished.worked !== from?.version;
+  const givenUp = isBack || hasBetter || unfinished?.hasFailedCheck === true ? from?.version : undefined;
   const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp };
   if (from === undefined) return [{ id, from, to, hasLeftovers: living.length > 0 }];
   // A deployment that was given up left some of before: whoever asks for the same again wants it finished, and so does who

@@ -10,21 +10,27 @@ import {
   type DeploymentAction,
   type DeploymentChange,
   type DeploymentFailure,
-  type FailedDeployment,
 } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { groupsBefore } from "./change-groups.ts";
-import { changeRoot, isUnchanged, type RootChange, type WantedApp } from "./change-root.ts";
+import { changeRoot, isUnchanged } from "./change-root.ts";
 import { isPastItsEnd } from "./deaf-agents.ts";
 import { failureFieldsOf } from "./deployment-json.ts";
 import { cancelDeployment, isActionDone, isServing } from "./deployments.ts";
 import { Draft } from "./draft.ts";
 import { isReady, limitsOf } from "./readiness.ts";
 import { isFresh } from "./reconcile-app.ts";
+import type { RootChange, WantedApp } from "./root-change.ts";
 import { sparedApps } from "./spared.ts";
-import { definitionOf, instancesOf, type MarathonState, type TaskFailure } from "./state.ts";
+import {
+  definitionOf,
+  instancesOf,
+  type MarathonState,
+  scaledDefinition,
+  type TaskFailure,
+} from "./state.ts";
 import { deploymentOf } from "./target.ts";
-import { releaseStarted, unstartedOf } from "./unstarted.ts";
+import { releaseStarted, remember, unstartedOf } from "./unstarted.ts";
 import { isFailureTold, lasting, waitsFor } from "./waits-for.ts";
 
 /**
@@ -33,8 +39,6 @@ import { isFailureTold, lasting, waitsFor } from "./waits-for.ts";
  */
 const maxNodeChars = 900 * 1024;
 const maxCountsChars = 64 * 1024;
-/** So many failed deployments are remembered. */
-const maxRemembered = 50;
 const maxReasonChars = 1_000;
 
 const wantedIn = (state: MarathonState, deployment: Deployment, app: AppId): AppDefinition | undefined =>
@@ -217,15 +221,17 @@ function remedyFor(draft: Draft, deployment: Deployment, app: AppId): Wanted {
   return isNew || isHalfRestarted ? held : { remedy, apps: formerApps(state, deployment, monotonic) };
 }
 
-export const formerOf = (
-  state: MarathonState,
-  { app, from, worked }: DeploymentChange,
-): AppDefinition | undefined => definitionOf(state, app, worked) ?? definitionOf(state, app, from);
+export const formerOf = (state: MarathonState, change: DeploymentChange): AppDefinition | undefined =>
+  scaledDefinition(state, change, change.worked) ?? scaledDefinition(state, change, change.from);
 
 /** The same once more, and nothing else is known to have worked. */
 function isRetry(state: MarathonState, change: DeploymentChange): boolean {
   const [before, after] = [formerOf(state, change), definitionOf(state, change.app, change.to)];
-  return before !== undefined && after !== undefined && isUnchanged(before, after);
+  return (
+    before !== undefined &&
+    after !== undefined &&
+    isUnchanged(before, { ...after, lastScalingAt: before.lastScalingAt })
+  );
 }
 
 /** New instances of the very same definition serve: going back would end them, for others that are no different. */
@@ -261,19 +267,6 @@ function formerApps(
     found.set(app, { spec: { ...before, instances }, configVersion });
   }
   return found;
-}
-
-function remember(draft: Draft, failed: FailedDeployment): void {
-  draft.putFailed(failed.id, failed);
-  const surplus = draft.state.failedDeployments.size - maxRemembered;
-  for (const { id, unstarted = [] } of [...draft.state.failedDeployments.values()].slice(
-    0,
-    Math.max(0, surplus),
-  )) {
-    draft.putFailed(id, undefined);
-    // Nothing would tell any more why they are off.
-    for (const app of unstarted) draft.dirty.add(app);
-  }
 }
 
 /** What the instance wrote last came later. */

@@ -6,16 +6,18 @@ import { absoluteId } from "../model/path-id.ts";
 import { validateApp } from "../model/validate-app.ts";
 import { resetBackoff } from "./backoff.ts";
 import { groupsBefore } from "./change-groups.ts";
-import { changeRoot, dryRun, type WantedApp } from "./change-root.ts";
+import { changeRoot, dryRun } from "./change-root.ts";
 import type { AppsUpdate, Command, CommandResult } from "./command.ts";
 import { cancelDeployment } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
 import { formerOf } from "./fail-deployment.ts";
 import { changeGroup, deleteApp, deleteGroup, enforceRole } from "./handle-group.ts";
 import { keepInstance, replaceInstance, stopInstance } from "./kill.ts";
+import type { WantedApp } from "./root-change.ts";
 import { baseOf, sparedApps } from "./spared.ts";
 import { specOf } from "./spec-of.ts";
 import { definitionOf, instanceById } from "./state.ts";
+import { keepUnstartedOff } from "./unstarted.ts";
 
 type CommandOf<Kind extends Command["kind"]> = Extract<Command, { kind: Kind }>;
 
@@ -150,7 +152,10 @@ function revertDeployment(draft: Draft, { id, cancelOnly }: CommandOf<"revertDep
   if (cancelOnly) {
     const apps = sparedApps(draft.state, deployment);
     if (apps.size > 0) changeRoot(draft, { apps, force: true });
-    else cancelDeployment(draft, deployment);
+    else {
+      keepUnstartedOff(draft, deployment);
+      cancelDeployment(draft, deployment);
+    }
     return {};
   }
   // What a rollback comes from is what did not work: it is begun anew.

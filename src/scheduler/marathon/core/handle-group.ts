@@ -7,9 +7,10 @@ import { absoluteId, idErrors, isWithin, parentOf, root } from "../model/path-id
 import { validateApp } from "../model/validate-app.ts";
 import { violation } from "../model/violation.ts";
 import { groupsAt } from "./change-groups.ts";
-import { changeRoot, dryRun, type WantedApp } from "./change-root.ts";
+import { changeRoot, dryRun } from "./change-root.ts";
 import type { Command, CommandResult } from "./command.ts";
 import type { Draft } from "./draft.ts";
+import type { WantedApp } from "./root-change.ts";
 import { baseOf } from "./spared.ts";
 import { specOf } from "./spec-of.ts";
 import { definitionAt, type GroupSpec, type MarathonState } from "./state.ts";

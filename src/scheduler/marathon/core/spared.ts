@@ -3,8 +3,8 @@
  * they waited for may have been meant to take over from them.
  */
 import type { AppDefinition, AppId } from "../model/app.ts";
-import { courseOf, type Deployment, hasHadTurn, versionBeforeTurn } from "../model/deployment.ts";
-import { definitionOf, type MarathonState } from "./state.ts";
+import { courseOf, type Deployment, hasHadTurn } from "../model/deployment.ts";
+import { beforeTurn, definitionOf, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 
 interface Spared {
@@ -21,7 +21,7 @@ function spared(
   if (deployment === undefined || deployment.reverts !== undefined || hasHadTurn(deployment, id))
     return undefined;
   const change = courseOf(deployment, id)?.change;
-  const instances = definitionOf(state, id, change && versionBeforeTurn(change))?.instances ?? 0;
+  const instances = (change && beforeTurn(state, change))?.instances ?? 0;
   const wanted = definitionOf(state, id, change?.to);
   return wanted !== undefined && instances > 0 && wanted.instances !== instances
     ? { ...wanted, instances }

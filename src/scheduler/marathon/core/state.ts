@@ -4,7 +4,12 @@
  */
 import type { Offer } from "../../mesos/protocol/offer.ts";
 import type { AppDefinition, AppId, Version } from "../model/app.ts";
-import type { Deployment, FailedDeployment } from "../model/deployment.ts";
+import {
+  type Deployment,
+  type DeploymentChange,
+  type FailedDeployment,
+  versionBeforeTurn,
+} from "../model/deployment.ts";
 import type { Instance, InstanceId } from "../model/instance.ts";
 import type { Place } from "./constraints.ts";
 import type { FreeResources } from "./free-resources.ts";
@@ -248,3 +253,20 @@ export const definitionOf = (
   version === undefined
     ? undefined
     : state.versions.get(appId)?.find((definition) => definition.version === version);
+
+/** As an app of a deployment was at a version, with the number that it was scaled to meanwhile. */
+export function scaledDefinition(
+  state: MarathonState,
+  { app, scaledTo }: DeploymentChange,
+  version: Version | undefined,
+): AppDefinition | undefined {
+  const then = definitionOf(state, app, version);
+  return then === undefined || scaledTo === undefined ? then : { ...then, instances: scaledTo };
+}
+
+export const beforeTurn = (state: MarathonState, change: DeploymentChange): AppDefinition | undefined =>
+  scaledDefinition(state, change, versionBeforeTurn(change));
+
+/** The oldest first, without those that were only stopped. */
+export const failuresOf = (state: MarathonState): readonly FailedDeployment[] =>
+  [...state.failedDeployments.values()].filter(({ isStopped }) => isStopped !== true);

@@ -1,10 +1,10 @@
 /** What an app's instances should come to right now, given the deployment that has it in hand. */
 import type { AppDefinition, AppId } from "../model/app.ts";
-import { type ActionName, courseOf, type Deployment, versionBeforeTurn } from "../model/deployment.ts";
+import { type ActionName, courseOf, type Deployment } from "../model/deployment.ts";
 import { isToLive } from "../model/instance.ts";
 import { saysUnready } from "./changed-checks.ts";
 import { isHealthy, isUnjudged } from "./readiness.ts";
-import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
+import { beforeTurn, definitionOf, instancesOf, type MarathonState } from "./state.ts";
 import { keptOffBy } from "./unstarted.ts";
 
 export interface Target {
@@ -27,7 +27,7 @@ export function targetOf(state: MarathonState, appId: AppId): Target {
   const last = course.actions.findLast(({ step }) => step <= deployment.currentStep);
   const definition = definitionOf(state, appId, course.change.to);
   if (last === undefined) {
-    const waiting = resting(state, definitionOf(state, appId, versionBeforeTurn(course.change)));
+    const waiting = resting(state, beforeTurn(state, course.change));
     if (deployment.reverts === undefined) return waiting;
     // Beyond the number that it goes back to it keeps only what serves: the apps before it may need the room.
     const most = Math.max(definition?.instances ?? 0, countServing(state, appId));

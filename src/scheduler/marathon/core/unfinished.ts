@@ -9,7 +9,7 @@ import type { Instance } from "../model/instance.ts";
 import { failsNewReadiness } from "./changed-checks.ts";
 import { checksOf, isHealthy, isReady, isUnjudged, rulesFor } from "./readiness.ts";
 import { isFresh, livingOf } from "./reconcile-app.ts";
-import type { MarathonState } from "./state.ts";
+import { failuresOf, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 import { keptOffBy } from "./unstarted.ts";
 
@@ -25,7 +25,7 @@ export function unfinishedOf(
   ids: Iterable<AppId>,
   now: number,
 ): ReadonlyMap<AppId, Unfinished> {
-  const held = [...state.failedDeployments.values()].filter(({ remedy }) => remedy === "hold");
+  const held = failuresOf(state).filter(({ remedy }) => remedy === "hold");
   const found = new Map<AppId, Unfinished>();
   for (const id of ids) {
     const app = state.apps.get(id);
@@ -65,7 +65,7 @@ function suspensionOf(state: MarathonState, app: AppDefinition): FailedDeploymen
 }
 
 const lastFailureOf = (state: MarathonState, id: AppId): FailedDeployment | undefined =>
-  [...state.failedDeployments.values()].findLast(({ app }) => app === id);
+  failuresOf(state).findLast(({ app }) => app === id);
 
 /** A check that came in place counts as passed until it first does: all that tells of a deployment that was stopped over it. */
 function failsNewCheck(state: MarathonState, instance: Instance): boolean {

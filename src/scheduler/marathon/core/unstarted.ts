@@ -1,17 +1,15 @@
 /**
- * Apps that a failed deployment was to start after others. They stay off until a deployment comes to them: else the very
+ * Apps that a failed or stopped deployment was to start after others. They stay off until a deployment comes to them: else the very
  * failure of what they depend on would start them.
  */
 import { type AppDefinition, type AppId, isSame } from "../model/app.ts";
-import {
-  type Deployment,
-  type FailedDeployment,
-  hasHadTurn,
-  versionBeforeTurn,
-} from "../model/deployment.ts";
+import { type Deployment, type FailedDeployment, hasHadTurn } from "../model/deployment.ts";
 import type { Draft } from "./draft.ts";
 import { isReady } from "./readiness.ts";
-import { definitionOf, instancesOf, type MarathonState } from "./state.ts";
+import { beforeTurn, instancesOf, type MarathonState } from "./state.ts";
+
+/** So many failed deployments are remembered. */
+const maxRemembered = 50;
 
 /** The failure that keeps an app off. What has instances is never ended for it. */
 export function keptOffBy(
@@ -41,7 +39,7 @@ export function staysOff(
 export const unstartedOf = (state: MarathonState, deployment: Deployment): readonly AppId[] =>
   deployment.changes.flatMap((change) => {
     const { app } = change;
-    const before = definitionOf(state, app, versionBeforeTurn(change));
+    const before = beforeTurn(state, change);
     const isOff = (before?.instances ?? 0) === 0 || keptOffBy(state, before) !== undefined;
     return isOff && change.to !== undefined && !hasHadTurn(deployment, app) ? [app] : [];
   });
@@ -51,5 +49,33 @@ export function releaseStarted(draft: Draft, deployment: Deployment): void {
   for (const { unstarted = [], ...failed } of [...draft.state.failedDeployments.values()]) {
     const rest = unstarted.filter((app) => !hasHadTurn(deployment, app));
     if (rest.length < unstarted.length) draft.putFailed(failed.id, { ...failed, unstarted: rest });
+  }
+}
+
+/** Of a deployment that somebody ends. `isTakenOver`: another deployment starts the app in its turn. */
+export function keepUnstartedOff(
+  draft: Draft,
+  deployment: Deployment,
+  isTakenOver: (app: AppId) => boolean = () => false,
+): void {
+  const { id, version, steps, currentStep } = deployment;
+  const unstarted = unstartedOf(draft.state, deployment).filter((one) => !isTakenOver(one));
+  const app = steps[currentStep]?.[0]?.app;
+  releaseStarted(draft, deployment);
+  if (unstarted.length === 0 || app === undefined) return;
+  const reason = "it was stopped";
+  remember(draft, { id, version, at: draft.date, app, reason, remedy: "hold", unstarted, isStopped: true });
+}
+
+export function remember(draft: Draft, failed: FailedDeployment): void {
+  draft.putFailed(failed.id, failed);
+  const surplus = draft.state.failedDeployments.size - maxRemembered;
+  for (const { id, unstarted = [] } of [...draft.state.failedDeployments.values()].slice(
+    0,
+    Math.max(0, surplus),
+  )) {
+    draft.putFailed(id, undefined);
+    // Nothing would tell any more why they are off.
+    for (const app of unstarted) draft.dirty.add(app);
   }
 }

@@ -16,6 +16,7 @@ import { courseOf, type Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { hasRightCheck } from "./agent-checks.ts";
 import { launchableAt } from "./backoff.ts";
+import { failsNewReadiness } from "./changed-checks.ts";
 import { fieldOf, needsDocker, type Place, Placement } from "./constraints.ts";
 import { isLyingThere } from "./deaf-agents.ts";
 import { isActionDone } from "./deployments.ts";
@@ -63,7 +64,7 @@ export function isLeftUndone(state: MarathonState, app: AppDefinition): boolean 
   for (const one of instancesOf(state, app.id).values()) {
     const { complaint, health = [] } = checksOf(state, one) ?? {};
     const hasNeverPassed = complaint !== undefined && health[complaint.check]?.firstSuccess === undefined;
-    if (isToLive(one) && (hasNeverPassed || !isFresh(one, app))) return true;
+    if (isToLive(one) && (hasNeverPassed || failsNewReadiness(state, one) || !isFresh(one, app))) return true;
   }
   return keptOffBy(state, app) !== undefined;
 }
@@ -82,6 +83,10 @@ function leftBehind(state: MarathonState, appId: AppId, instances: readonly Inst
   const app = state.apps.get(appId);
   if (app === undefined || state.deploying.has(appId)) return [];
   const failed = app.instances > 0 ? keptOffBy(state, app) : undefined;
+  if (failed?.isStopped === true)
+    return [
+      `its turn never came, as the deployment was ended while it waited for ${failed.app}: deploy again`,
+    ];
   if (failed !== undefined) return [`its turn never came, as ${failed.app} failed before it: deploy again`];
   const old = instances.filter((one) => isToLive(one) && !isFresh(one, app)).length;
   if (old === 0) return [];

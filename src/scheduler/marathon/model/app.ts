@@ -165,7 +165,7 @@ export interface AppDefinition extends AppSpec {
   readonly lastScalingAt: Version;
   /** Instances that were launched under the same value need no restart. */
   readonly lastConfigChangeAt: Version;
-  /** The version before, if it brought a check in place that never passed: its instances do not tell that afterwards. */
+  /** The version before, if it was taken back or left before it came true: the instances do not tell that afterwards. */
   readonly givenUp?: Version;
 }
 

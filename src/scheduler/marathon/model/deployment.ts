@@ -19,6 +19,8 @@ export interface DeploymentChange {
   readonly worked?: Version;
   /** Where the turn of `from` never came: what the app still runs as. No version: it was never started. */
   readonly runsAs?: { readonly version?: Version };
+  /** It was scaled meanwhile: that number holds before its turn, and on the way back too. */
+  readonly scaledTo?: number;
 }
 
 /** What holds for an app until its turn comes. */
@@ -75,6 +77,8 @@ export interface FailedDeployment extends DeploymentFailure {
   readonly unstarted?: readonly AppId[];
   /** The version of `app` that a rollback would have gone to. */
   readonly worked?: Version;
+  /** It did not fail: somebody stopped it, or forced another. It is remembered for `unstarted` alone. */
+  readonly isStopped?: boolean;
 }
 
 export const affectedApps = (deployment: Deployment): readonly AppId[] =>

@@ -60,6 +60,7 @@ export const deploymentShape = z.looseObject({
       to: text.optional(),
       worked: text.optional(),
       runsAs: z.looseObject({ version: text.optional() }).optional(),
+      scaledTo: z.int().min(0).optional(),
     }),
   ),
   steps: z.array(z.array(z.looseObject({ action: text, app: text }))),
@@ -80,6 +81,7 @@ export const failedShape = z.looseObject({
   remedy: z.enum(remedies),
   stderr: text.optional(),
   unstarted: z.array(text).optional(),
+  isStopped: z.boolean().optional(),
   worked: text.optional(),
 });
 

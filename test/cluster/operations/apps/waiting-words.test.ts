@@ -147,6 +147,14 @@ describe("how a deployment ended", () => {
       "stopped",
     );
   });
+  test("a readiness check that came in place has to pass", () => {
+    const undone = (...waitsFor: string[]) =>
+      leftUndone(deploymentOf("ScaleApplication"), [appOf({ readinessChecks: [{}], waitsFor })]);
+    expect([undone(), undone("a1: not ready")]).toEqual([
+      undefined,
+      expect.stringContaining("a1: not ready"),
+    ]);
+  });
   test("an end is one when the app is gone", () => {
     expect(ended(appOf({}), true)).toContain("still there");
     expect(shortfall(started, { ids: ["/www"], apps: [], isRemoval: true })).toBeUndefined();

@@ -7,6 +7,7 @@ import { isHealthy, isUnjudged } from "../../../../src/scheduler/marathon/core/r
 import { isFresh, livingOf } from "../../../../src/scheduler/marathon/core/reconcile-app.ts";
 import {
   definitionOf,
+  failuresOf,
   instancesOf,
   type MarathonState,
 } from "../../../../src/scheduler/marathon/core/state.ts";
@@ -130,17 +131,18 @@ export class Team {
     this.make({ does: "changeLeader", seconds: 200 });
     if (world.deployments() > 0) this.broken.add("a deployment does not end");
     this.make({ does: "heal", seconds: 2 });
-    const failed = world.state.failedDeployments.size;
+    const failed = failuresOf(world.state).length;
     const right = { cmd: "serve", check: "HTTP a", ready: "r", instances: 2 };
     this.make({ does: "file", db: right, web: right, seconds: 200 });
     const isUp = [...world.state.apps.keys()].every((app) => this.#serving(world.state, app).length === 2);
-    if (!isUp || world.deployments() > 0 || world.state.failedDeployments.size > failed)
+    if (!isUp || world.deployments() > 0 || failuresOf(world.state).length > failed)
       this.broken.add("a file that is right fails");
     return [...this.broken];
   }
 
   #kill(app: string, scale: boolean): void {
     const ids = this.world.living(app).map(({ id }) => id);
+    const { deployments } = this.world.state;
     const decision = this.#unwatched({
       kind: "killTasks",
       ids: ids.slice(0, 1),
@@ -148,7 +150,8 @@ export class Team {
       wipe: false,
       force: true,
     });
-    this.#scales.add(resultOf(decision).deploymentId ?? "");
+    const { deploymentId = "" } = resultOf(decision);
+    if (!deployments.has(deploymentId)) this.#scales.add(deploymentId);
     this.#before = this.world.state;
   }
 
@@ -179,6 +182,8 @@ export class Team {
     const { plan = [], steps = [] } = resultOf(world.run({ ...command, dryRun: true }));
     const decision = this.#unwatched(command);
     const { deploymentId: deployment = "" } = resultOf(decision);
+    // A release that is scaled goes on as it was planned, and owes all that it did.
+    if (before.deployments.has(deployment)) return void world.watch?.(decision);
     if (!isDeepStrictEqual(world.state.deployments.get(deployment)?.steps ?? steps, steps))
       this.broken.add("the steps are not those of the plan");
     if (isScale) this.#scales.add(deployment);
@@ -216,9 +221,9 @@ export class Team {
       events.some((event) => event.eventType === how && event["id"] === id);
     for (const one of before.deployments.values())
       if (hasEnded(one.id, "deployment_success")) this.#lookAtDone(one);
-    const hasFailed = state.failedDeployments.size > before.failedDeployments.size;
+    const hasFailed = failuresOf(state).length > failuresOf(before).length;
     if (hasFailed) this.#lookAtFailure(before);
-    const isBack = !hasFailed || [...state.failedDeployments.values()].at(-1)?.remedy === "rollback";
+    const isBack = !hasFailed || failuresOf(state).at(-1)?.remedy === "rollback";
     for (const one of state.deployments.values())
       if (isBack && one.reverts !== undefined && !before.deployments.has(one.id)) this.#lookAtWayBack(one);
     this.#staying = this.#staying.filter(({ deployment }) => state.deployments.has(deployment));
@@ -252,7 +257,7 @@ export class Team {
   /** What works is deployed where nothing is in its way, and so is gone back to. */
   #lookAtFailure(before: MarathonState): void {
     const { world } = this;
-    const { id = "", app = "" } = [...world.state.failedDeployments.values()].at(-1) ?? {};
+    const { id = "", app = "" } = failuresOf(world.state).at(-1) ?? {};
     const deployment = before.deployments.get(id);
     const wanted = definitionOf(before, app, deployment?.changes.find((one) => one.app === app)?.to);
     const isShort =

@@ -1,0 +1,80 @@
+/**
+ * A forced scale does not take the place of a release that has an end: the release goes on with the new number, its clock and its
+ * count of failures. Else an autoscaler would leave a definition that never worked, and nothing that would ever say so.
+ */
+import { type AppDefinition, type AppId, isSame, stamps, type Version } from "../model/app.ts";
+import { courseOf, type Deployment, type DeploymentAction } from "../model/deployment.ts";
+import { limitsOf } from "./readiness.ts";
+import type { RootChange, WantedApp } from "./root-change.ts";
+import { definitionOf, type MarathonState } from "./state.ts";
+import { deploymentOf } from "./target.ts";
+
+type Numbers = ReadonlyMap<AppId, number>;
+
+/** The releases that go on, each with the numbers for its apps. None where the request does more than scale. */
+export function releasesScaledBy(state: MarathonState, change: RootChange): ReadonlyMap<Deployment, Numbers> {
+  const found = new Map<Deployment, Map<AppId, number>>();
+  if (!change.force || change.reverts !== undefined) return found;
+  for (const [id, wanted] of change.apps) {
+    if (wanted === undefined || !isScale(state.apps.get(id), wanted)) return new Map();
+    const deployment = deploymentOf(state, id);
+    if (deployment === undefined) continue;
+    // With no instance it would be done at once, and those that wait for it would go ahead.
+    if (wanted.spec.instances === 0 && isToCome(deployment, id)) return new Map();
+    found.set(deployment, (found.get(deployment) ?? new Map()).set(id, wanted.spec.instances));
+  }
+  return [...found.keys()].every((one) => isReleaseWithEnd(state, one)) ? found : new Map();
+}
+
+const isOnlyNumber = (key: string): boolean => key === "instances" || stamps.includes(key);
+
+const isScale = (
+  app: AppDefinition | undefined,
+  { spec, restart, isDescribed, isAtRest }: WantedApp,
+): boolean =>
+  app !== undefined &&
+  restart !== "always" &&
+  isDescribed !== true &&
+  isAtRest !== true &&
+  isSame(app, { ...app, ...spec }, isOnlyNumber);
+
+const isToCome = (deployment: Deployment, id: AppId): boolean =>
+  courseOf(deployment, id)?.actions.some(({ step }) => step >= deployment.currentStep) === true;
+
+function isReleaseWithEnd(state: MarathonState, { changes, steps }: Deployment): boolean {
+  const pairs = changes.flatMap(({ app, from, worked = from, to }) => {
+    const after = definitionOf(state, app, to);
+    return after === undefined ? [] : [{ before: definitionOf(state, app, worked), after }];
+  });
+  const isRelease =
+    steps.flat().some(({ action }) => action === "RestartApplication") ||
+    pairs.some(({ before, after }) => before === undefined || !isSame(before, after, isOnlyNumber));
+  return isRelease && pairs.some(({ after }) => Object.values(limitsOf(state, after)).some((one) => one > 0));
+}
+
+/** All of its apps get the new version, as a failure is remembered by that. */
+export function scaledRelease(
+  state: MarathonState,
+  deployment: Deployment,
+  numbers: Numbers,
+  version: Version,
+): { readonly deployment: Deployment; readonly apps: readonly AppDefinition[] } {
+  const apps = deployment.changes.flatMap(({ app: id, to }) => {
+    const app = definitionOf(state, id, to);
+    if (app === undefined) return [];
+    const instances = numbers.get(id) ?? app.instances;
+    const lastScalingAt = instances === app.instances ? app.lastScalingAt : version;
+    return [{ ...app, instances, version, lastScalingAt, givenUp: app.version }];
+  });
+  const changes = deployment.changes.map((change) => {
+    const scaledTo = numbers.get(change.app);
+    if (change.to === undefined) return change;
+    return { ...change, to: version, ...(scaledTo !== undefined && { scaledTo }) };
+  });
+  // Apps whose step is over are scaled at once too, and are waited for in the end.
+  const again = [...numbers.keys()]
+    .filter((app) => !isToCome(deployment, app))
+    .map((app): DeploymentAction => ({ action: "ScaleApplication", app }));
+  const steps = again.length === 0 ? deployment.steps : [...deployment.steps, again];
+  return { deployment: { ...deployment, version, changes, steps }, apps };
+}

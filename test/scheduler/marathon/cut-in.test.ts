@@ -1,0 +1,115 @@
+/** Somebody cuts in while a release is failing: he scales, stops it, or forces another. */
+import { describe, expect, test } from "vitest";
+import { failuresOf } from "../../../src/scheduler/marathon/core/state.ts";
+import { isLeftUndone } from "../../../src/scheduler/marathon/core/waits-for.ts";
+import type { Move, Name } from "./support/course.ts";
+import { Team } from "./support/team.ts";
+
+function teamAfter(...course: readonly Move[]): Team {
+  const team = new Team();
+  for (const move of course) team.make(move);
+  return team;
+}
+
+const appOf = ({ world }: Team, name: Name) => world.state.apps.get(`/shop/${name}`) ?? expect.fail();
+const cmds = ({ world }: Team, name: Name) => world.living(`/shop/${name}`).map((one) => world.cmdOf(one));
+const remedies = ({ world }: Team) => failuresOf(world.state).map(({ remedy }) => remedy);
+const scale = (app: Name, instances: number, seconds: number): Move => ({
+  does: "patch",
+  app,
+  wish: { instances },
+  seconds,
+});
+const stuck: Move = { does: "file", db: { cmd: "deaf" }, web: { cmd: "serve 2" }, seconds: 4 };
+
+describe("a forced scale", () => {
+  test.each([1, 2, 3])(
+    "to %i leaves the release its deadline, and the number holds after the rollback",
+    (count) => {
+      const team = teamAfter(stuck, ...[1, 2, 3, 4].map(() => scale("db", count, 10)));
+      expect([remedies(team), appOf(team, "db").cmd, appOf(team, "web").cmd]).toEqual([
+        ["rollback"],
+        "serve",
+        "serve",
+      ]);
+      team.make({ does: "heal", seconds: 20 });
+      expect([cmds(team, "db"), [...team.broken]]).toEqual([Array(count).fill("serve"), []]);
+    },
+  );
+
+  test("of an app that waits for its turn gives it more of what it runs, at once and for good", () => {
+    const team = teamAfter(stuck, scale("web", 3, 8));
+    const three = team.world.living("/shop/web").map(({ id }) => id);
+    expect([cmds(team, "web"), team.world.deployments()]).toEqual([["serve", "serve", "serve"], 1]);
+    team.make({ does: "changeLeader", seconds: 70 });
+    expect([remedies(team), team.world.living("/shop/web").map(({ id }) => id)]).toEqual([
+      ["rollback"],
+      three,
+    ]);
+  });
+
+  test("of an app that is done leaves the release of the next its end", () => {
+    const team = teamAfter(
+      { does: "file", db: { cmd: "serve 2" }, web: { cmd: "deaf" }, seconds: 20 },
+      scale("db", 3, 90),
+    );
+    expect([cmds(team, "db"), appOf(team, "web").cmd]).toEqual([["serve", "serve", "serve"], "serve"]);
+  });
+
+  test("lets a good release come to its end", () => {
+    const team = teamAfter({ ...stuck, db: { cmd: "serve 2" }, seconds: 0 }, scale("db", 1, 70));
+    expect([remedies(team), cmds(team, "db"), cmds(team, "web")]).toEqual([
+      [],
+      ["serve 2"],
+      ["serve 2", "serve 2"],
+    ]);
+  });
+
+  test("to 0 is no success after which the others go ahead", () => {
+    expect(cmds(teamAfter(stuck, scale("db", 0, 70)), "web")).toEqual(["serve", "serve"]);
+  });
+});
+
+test.each<Move>([
+  { does: "stop", seconds: 12 },
+  { does: "restart", app: "db", seconds: 12 },
+  { does: "delete", app: "db", seconds: 12 },
+  { does: "patch", app: "web", wish: { label: "new" }, seconds: 12 },
+])("an app that is off stays so after %j, until the file comes again", (move) => {
+  const team = teamAfter(
+    { does: "file", db: { instances: 0 }, web: { instances: 0 }, seconds: 20 },
+    { does: "file", db: { cmd: "deaf", instances: 2 }, web: { instances: 2 }, seconds: 4 },
+    move,
+  );
+  if (move.does !== "delete") team.make({ does: "changeLeader", seconds: 12 });
+  expect([cmds(team, "web"), remedies(team), isLeftUndone(team.world.state, appOf(team, "web"))]).toEqual([
+    [],
+    [],
+    true,
+  ]);
+  team.make({ does: "file", db: { cmd: "serve" }, seconds: 70 });
+  expect(cmds(team, "web")).toEqual(["serve", "serve"]);
+});
+
+test.each<[readonly Move[]]>([
+  [[{ does: "cancel", seconds: 20 }]],
+  [[{ does: "file", db: { cmd: "serve 3" }, seconds: 70 }]],
+  [
+    [
+      { does: "stop", seconds: 12 },
+      { does: "file", db: { cmd: "serve 3" }, seconds: 70 },
+    ],
+  ],
+])("a release that never served is named as given up after %j, and what served is not", (moves) => {
+  const all = teamAfter(stuck, ...moves).world.state.versions.get("/shop/db") ?? [];
+  const givenUp = all.filter(({ version }) => all.some((one) => one.givenUp === version));
+  expect(givenUp.map(({ cmd }) => cmd)).toEqual(["deaf"]);
+});
+
+test("a readiness check that never passed is told of after its deployment was stopped", () => {
+  const team = teamAfter(
+    { does: "file", web: { ready: "wrong" }, seconds: 12 },
+    { does: "stop", seconds: 4 },
+  );
+  expect(isLeftUndone(team.world.state, appOf(team, "web"))).toBe(true);
+});
