@@ -22,7 +22,7 @@ const orders: readonly (readonly [Order, string])[] = [
 export function AppsPage({ place, marathon }: { place: Place; marathon: string }) {
   const list = useLive<AppList>(`${marathon}/v2/apps?embed=apps.lastTaskFailure&embed=apps.waitsFor`);
   const queue = useLive<Queue>(`${marathon}/v2/queue?embed=waitsFor`);
-  const deployments = useLive<readonly Deployment[]>(`${marathon}/v2/deployments`);
+  const deployments = useLive<readonly Deployment[]>(`${marathon}/v2/deployments?embed=reverts`);
   const info = useLive<Info>(`${marathon}/v2/info`, 10_000);
   const [closed, setClosed] = useState<ReadonlySet<string>>(new Set());
   const search = place.query.get("search") ?? "";

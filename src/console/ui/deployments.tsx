@@ -63,19 +63,32 @@ export function LastFailed({ id, version = "", all }: LastFailedProps) {
   );
 }
 
+const takeBack = (which: string) => ({
+  title: `Roll the deployment of ${which} back?`,
+  text: "Its apps go back to what they were before it. Those that it added are destroyed.",
+  yes: "Roll it back",
+});
+
+/** What a rollback or a suspension comes from did not work, so Marathon does not go back there. */
+const beginAnew = (which: string) => ({
+  title: `Begin the deployment of ${which} anew?`,
+  text: "It follows one that was given up, and goes on to the same end, with its time counted anew. To have what was given up, deploy that again.",
+  yes: "Begin it anew",
+});
+
 function DeploymentItem({ deployment, marathon }: { deployment: Deployment; marathon: string }) {
   const { act, ask } = useShell();
   const { id, affectedApps, currentActions, currentStep, totalSteps } = deployment;
   const path = `${marathon}/v2/deployments/${encodeURIComponent(id)}`;
   const actions = currentActions.map(({ action }) => action.replace("Application", "").toLowerCase());
   const which = `${affectedApps.slice(0, 3).join(", ")}${affectedApps.length > 3 ? " and more" : ""}`;
+  const isRollback = deployment.reverts !== undefined;
   const rollBack = async (): Promise<void> => {
-    const text = "Its apps go back to what they were before it. Those that it added are destroyed.";
-    if (await ask({ title: `Roll the deployment of ${which} back?`, text, yes: "Roll it back" }))
-      await act(() => call(path, "DELETE"));
+    if (await ask(isRollback ? beginAnew(which) : takeBack(which))) await act(() => call(path, "DELETE"));
   };
   const stop = async (): Promise<void> => {
-    const text = "What it has done stays. Instances of before are not replaced any more.";
+    const text =
+      "What it has done stays. Instances of before are not replaced any more, and apps whose turn has not come are not started.";
     if (await ask({ title: `Stop the deployment of ${which}?`, text, yes: "Stop it" }))
       await act(() => call(`${path}?force=true`, "DELETE"));
   };
@@ -89,11 +102,12 @@ function DeploymentItem({ deployment, marathon }: { deployment: Deployment; mara
         ))}
         {affectedApps.length > 3 ? ` and ${affectedApps.length - 3} more` : null}{" "}
         <span class="quiet">
+          {isRollback ? "after a deployment that was given up: " : null}
           {[...new Set(actions)].join(", ")}, step {currentStep} of {totalSteps}
         </span>
       </span>
       <button type="button" onClick={() => void rollBack()}>
-        Roll back
+        {isRollback ? "Begin anew" : "Roll back"}
       </button>
       <button type="button" onClick={() => void stop()}>
         Stop here

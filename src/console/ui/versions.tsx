@@ -9,6 +9,11 @@ import type { App, FailedDeployment } from "./marathon.ts";
 import { useShell } from "./shell.tsx";
 import { duration } from "./text.ts";
 
+interface Known {
+  readonly versions: readonly string[];
+  readonly givenUp?: readonly string[];
+}
+
 export function Versions({
   app,
   path,
@@ -18,7 +23,7 @@ export function Versions({
   path: string;
   failed: readonly FailedDeployment[];
 }) {
-  const { value, error } = useLive<{ readonly versions: readonly string[] }>(`${path}/versions`, 10_000);
+  const { value, error } = useLive<Known>(`${path}/versions?embed=givenUp`, 10_000);
   const hasFailed = (version: string) =>
     failed.some((one) => one.appId === app.id && one.version === version);
   const [chosen, choose] = useState<string>();
@@ -26,7 +31,7 @@ export function Versions({
   const shown =
     chosen !== undefined && others.includes(chosen)
       ? chosen
-      : (others.find((one) => !hasFailed(one)) ?? others[0]);
+      : (others.find((one) => !hasFailed(one) && value?.givenUp?.includes(one) !== true) ?? others[0]);
   if (error !== undefined) return <Empty>{error.message}</Empty>;
   if (shown === undefined) return value === undefined ? null : <Empty>There is no other version.</Empty>;
   return (

@@ -157,6 +157,16 @@ describe("a deployment under way", () => {
     );
   });
 
+  test("that is a rollback is begun anew, and nobody is promised what was before it", async () => {
+    const { changes } = await visit({
+      answers: { ...answers, "/v2/deployments": [deployment("d2", { reverts: "d1" })] },
+    });
+    await click("Begin anew");
+    await sees("goes on to the same end");
+    await click("Begin it anew");
+    await once(() => expect(changes).toEqual(["DELETE /v2/deployments/d2"]));
+  });
+
   test("is one of the first twenty that are shown", async () => {
     const all = Array.from({ length: 23 }, (_, index) => deployment(`d${index}`));
     await visit({ answers: { ...answers, "/v2/deployments": all } });
