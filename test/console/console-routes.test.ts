@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { consoleRoutes } from "../../src/console/console-routes.ts";
 import { requestBytes } from "../../src/scheduler/http/http-client.ts";
 import { createServer } from "../../src/scheduler/http/http-server.ts";
+import { reachableAs } from "../../src/scheduler/http/reachable-hosts.ts";
 
 const server = createServer({ routes: consoleRoutes("master", "/"), limits: { closeGraceMs: 50 } });
 let url = "";
@@ -41,4 +42,13 @@ test("who opened the page by an address is on the hosts' network, and gets their
     );
   expect(await ask({})).toEqual({ localhost: expect.stringMatching(/^(?:127\.0\.0\.1|::1)$/) });
   expect(await ask({ Host: "localhost" })).toEqual({ localhost: "localhost" });
+});
+
+test.each([
+  ["slave1", "172.18.0.5", "172.18.0.5"],
+  ["slave1", "127.0.1.1", "slave1"],
+  ["slave1", undefined, "slave1"],
+  ["slave1.example.com", "10.0.0.5", "slave1.example.com"],
+])("from afar, %s at %s is reached as %s", async (host, address, reached) => {
+  expect(await reachableAs(host, false, { find: async () => address })).toBe(reached);
 });
