@@ -100,13 +100,22 @@ function addTemplates(variables: Map<string, Variable>, map: MapNode | undefined
   }
 }
 
-/** With the conditions of the blocks and imports around them. */
-function* tasksOf(statements: readonly Statement[], outer: Task["when"] = []): Generator<Task> {
+interface Surrounded {
+  readonly when: Task["when"];
+  readonly outerVars: readonly (MapNode | undefined)[];
+}
+
+/** With the conditions and variables of the blocks and imports around them. */
+function* tasksOf(
+  statements: readonly Statement[],
+  outer: Surrounded = { when: [], outerVars: [] },
+): Generator<Task & Surrounded> {
   for (const statement of statements) {
     if (statement.kind !== "block" && statement.kind !== "task") continue;
-    const when = [...outer, ...statement.when];
-    if (statement.kind === "block") yield* tasksOf(statement.block, when);
-    else yield { ...statement, when };
+    const { outerVars } = outer;
+    const when = [...outer.when, ...statement.when];
+    if (statement.kind === "task") yield { ...statement, when, outerVars };
+    else yield* tasksOf(statement.block, { when, outerVars: [...outerVars, statement.vars] });
   }
 }
 
@@ -142,7 +151,11 @@ function filesOf(play: Play, cluster: Cluster, host: string): string {
   return [`${told.join("\n")}\n`, ...written].join("\n");
 }
 
-function loopContexts(task: Task, base: RenderContext): RenderContext[] {
+function loopContexts(task: Task & Partial<Surrounded>, outer: RenderContext): RenderContext[] {
+  const own = new Map<string, Variable>();
+  for (const map of task.outerVars ?? []) addTemplates(own, map, true);
+  const lookup: Scope["lookup"] = (name) => own.get(name) ?? outer.scope.lookup(name);
+  const base = { ...outer, scope: { ...outer.scope, lookup } };
   if (task.loop === undefined) return [base];
   const items = render(task.loop.over, base);
   if (!Array.isArray(items)) throw new Error(`the loop of "${task.span.line}" is no list`);

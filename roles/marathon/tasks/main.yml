@@ -31,6 +31,12 @@
   loop: [host.pem, users]
   when: mesos_tls_dir != "" and not ansible_check_mode
 
+- import_tasks: ../../mesos-common/tasks/taken-back.yml
+  vars:
+    flags_folder: /etc/marathon/conf
+    flags_wanted: "{{ marathon_own_flags | combine(marathon_flags, marathon_extra_flags) | list }}"
+    flags_handler: restart marathon
+
 # Flags may be passwords (http_credentials): read by Marathon alone.
 - name: flags
   copy:

@@ -14,6 +14,12 @@
     mode: "0644"
   notify: restart mesos-master
 
+- import_tasks: ../../mesos-common/tasks/taken-back.yml
+  vars:
+    flags_folder: /etc/mesos-master
+    flags_wanted: "{{ mesos_master_flags | combine(mesos_master_extra_flags) | list }}"
+    flags_handler: restart mesos-master
+
 - name: flags
   copy:
     content: "{{ item.value }}\n"

@@ -91,6 +91,14 @@
   notify: restart mesos-slave
   when: mesos_tls_dir == ""
 
+- import_tasks: ../../mesos-common/tasks/taken-back.yml
+  vars:
+    flags_folder: /etc/mesos-slave
+    flags_wanted: >-
+      {{ mesos_slave_flags | combine(mesos_slave_extra_flags) | list
+      + mesos_slave_attributes | map('regex_replace', '^', 'attributes/') | list }}
+    flags_handler: restart mesos-slave
+
 - name: flags
   copy:
     content: "{{ item.value }}\n"
