@@ -76,6 +76,25 @@ test("the definition of before, sent in words, keeps the instances that are of i
   expect([world.deployments(), ids(world)]).toEqual([0, before]);
 });
 
+test.each(["held", "stopped"])(
+  "a scale to the number that it has goes on with no release that was %s",
+  (how) => {
+    const { world, before } = running();
+    if (how === "held") hold(world);
+    else {
+      world.update("/www", { cmd: "bad" });
+      const [id = ""] = world.state.deployments.keys();
+      world.run({ kind: "revertDeployment", id, cancelOnly: true });
+    }
+    world.update("/www", { instances: 2 });
+    world.group("/", { scaleBy: 0.9 });
+    world.offer(agents);
+    expect([world.deployments(), ids(world)]).toEqual([0, before]);
+    world.update("/www", { cmd: "bad" });
+    expect(world.deployments()).toBe(1);
+  },
+);
+
 test("a definition that never came true does not succeed by being sent again", () => {
   const world = new World();
   world.create({ ...app, healthChecks: [{ protocol: "TCP" }], ...failing("rollback") });

@@ -295,14 +295,15 @@ function changeOf(
   const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp };
   if (from === undefined) return [{ id, from, to, hasLeftovers: living.length > 0 }];
   // A deployment that was given up left some of before: whoever asks for the same again wants it finished, and so does who
-  // changes it in place. Not who only scales it.
+  // changes it in place. Not who only scales it, be it to the number that it has.
   const hasLeftovers = living.some((one) => one.configVersion !== to.lastConfigChangeAt);
   if (!isUnchanged(from, to)) {
     const isOnlyScaled =
       wanted.isDescribed !== true && isSame(from, to, (key) => key === "instances" || stamps.includes(key));
     return [{ id, from, to, hasLeftovers: hasLeftovers && !isOnlyScaled, unfinished }];
   }
-  if (hasLeftovers) return [{ id, from, to, hasLeftovers, unfinished }];
+  if (hasLeftovers && (wanted.isDescribed === true || isBack))
+    return [{ id, from, to, hasLeftovers, unfinished }];
   // Or it never came true: it is waited for once more, as the version that it is.
   return unfinished === undefined ? [] : [{ id, from, to: from, unfinished }];
 }
