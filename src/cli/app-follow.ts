@@ -32,7 +32,7 @@ export async function followToEnd(call: AppCall, what: Followed): Promise<number
     say("The deployment goes on without us: provision app list shows how far it is.");
     return exitCodes.interrupted;
   }
-  const lines = await reasonOf(outcome, { seconds, ids: what.ids }, call);
+  const lines = await reasonOf(outcome, { ...what, seconds }, call);
   io.stderr(`${stripControls(lines.join("\n"))}\n`);
   // Until then the app is locked, and the next job of a CI would be refused.
   const rest = { timeoutMs: until - performance.now(), signal: io.signal };
@@ -47,7 +47,7 @@ export async function followToEnd(call: AppCall, what: Followed): Promise<number
 
 async function reasonOf(
   { kind, why, apps, stderr: told }: Unfinished,
-  { seconds, ids }: { readonly seconds: number; readonly ids: readonly string[] },
+  { seconds, ids, isRemoval }: Followed & { readonly seconds: number },
   { marathon, io }: AppCall,
 ): Promise<readonly string[]> {
   const lacking = apps.find(({ tasksRunning, instances }) => tasksRunning < instances) ?? apps[0];
@@ -59,6 +59,9 @@ async function reasonOf(
     ? []
     : ["It wrote to stderr:", ...words.map((line) => `  ${line}`)];
   if (kind === "failed") return [head, ...stderr];
+  // No command knows the app any more.
+  if (isRemoval === true)
+    return [head, "The deployment goes on, until their agents say that they have ended."];
   const id = lacking?.id ?? ids[0];
   const ways = `provision app rollback ${id} --force takes it back, provision app destroy ${id} --force ends it`;
   return [head, ...stderr, `The deployment goes on. ${ways}.`];

@@ -154,6 +154,20 @@ describe("an app", () => {
     expect(await app("logs", "www")).toEqual({ code: 0, out: "", errors: "" });
   });
 
+  test("whose end is not waited out is not said to be open to commands", async () => {
+    // A deployment that never ends stands in for the removal: without Mesos there is no instance to wait for.
+    const answer = await fetch(`${marathon.url}/v2/apps/slow`, { method: "PUT", body: '{"cmd": "serve"}' });
+    const started = (await answer.json()) as object;
+    const removal: Route = {
+      method: "DELETE",
+      path: "/v2/apps/slow",
+      handle: () => jsonResponse(200, started),
+    };
+    const { code, errors } = await behind(removal, ["destroy", "slow", "--timeout", "1"]);
+    expect([code, errors.includes("--force")]).toEqual([2, false]);
+    await app("destroy", "slow", "--force");
+  });
+
   test("that finds no place is given up, locks itself, and gives way to force", async () => {
     const { code, errors } = await app("scale", "www", "1", "--timeout", "1");
     expect([code, errors]).toEqual([
