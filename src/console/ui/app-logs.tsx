@@ -25,7 +25,7 @@ export function AppLogs({ app, framework, file }: AppLogsProps) {
     framework === undefined || slaveId === "" ? [] : [{ agent: slaveId, framework, task: id }],
   );
   const other = file === "stdout" ? "stderr" : "stdout";
-  const log = useMergedLog(sandboxes, file);
+  const log = useMergedLog(framework === undefined && followed.length > 0 ? undefined : sandboxes, file);
   return (
     <LogView log={log} name={file}>
       <a class="button" href={linkToApp(app.id, { tab: "logs", file: other })}>
@@ -45,7 +45,8 @@ const everyMs = 1_000;
 const mostChars = 4 * 1024 * 1024;
 const nothing: ShownLog = { pieces: [], isRead: false };
 
-function useMergedLog(sandboxes: readonly Sandbox[], file: string): ShownLog {
+/** `sandboxes`: undefined while it is not known where they are. */
+function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): ShownLog {
   const [log, setLog] = useState(nothing);
   const living = useRef(sandboxes);
   living.current = sandboxes;
@@ -57,7 +58,8 @@ function useMergedLog(sandboxes: readonly Sandbox[], file: string): ShownLog {
     let end = 0;
     const follow = async (): Promise<void> => {
       const enough = new Promise((resolve) => setTimeout(resolve, everyMs));
-      const { text: came, error } = await merged.read(living.current, enough);
+      const asked = living.current;
+      const { text: came, error } = await merged.read(asked ?? [], enough);
       if (isOver) return;
       const text = came.slice(-mostChars);
       const start = end;
@@ -66,7 +68,7 @@ function useMergedLog(sandboxes: readonly Sandbox[], file: string): ShownLog {
       setLog(({ pieces }) => ({
         pieces: text === "" ? pieces : [...pieces.filter((one) => one.start >= kept), { text, start, end }],
         error,
-        isRead: true,
+        isRead: asked !== undefined && !merged.isReading,
       }));
       timer = setTimeout(() => void follow(), everyMs);
     };

@@ -39,6 +39,11 @@ export class MergedLog {
     this.#file = file;
   }
 
+  /** An agent has not answered yet. */
+  get isReading(): boolean {
+    return this.#reading.size > 0;
+  }
+
   /**
    * `living`: instances that went are read on, as their last words tell most, until others need their place. Agents that are
    * not through when it is `enough` hold up no others: their lines come with a later call.

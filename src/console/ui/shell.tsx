@@ -135,6 +135,8 @@ function AskDialog({ asked, close }: { asked: Asked; close: () => void }) {
   useEffect(() => dialog.current?.showModal(), []);
   const end = (yes: boolean): void => {
     asked.answer(yes);
+    // Only a dialog that is closed gives the focus back to where it came from: one that is just removed drops it.
+    if (dialog.current?.open === true) dialog.current.close();
     close();
   };
   // The browser's Back leaves the page under an open dialog: a yes would seem to be about the one that is shown then.

@@ -158,6 +158,8 @@ describe.skipIf(because(whyNoChromium))("the console of Mesos", () => {
     await page.click("Drain");
     await page.click("Drain it");
     await page.until((text) => /drain(ed|ing)/.test(text));
+    // The keys go on where they were before the question.
+    expect(await page.run("document.activeElement.tagName")).toBe("BUTTON");
     await page.click("Bring back");
     await page.until((text) => text.includes("away") && !/drain(ed|ing)/.test(text));
     await page.click("Mark gone");

@@ -2,7 +2,7 @@
 /** What pages show while somebody does not answer, or has nothing. */
 import { expect, test } from "vitest";
 import { app, instance } from "./answers.ts";
-import { misses, pageText, Refusal, sees, visit } from "./visit.ts";
+import { misses, once, pageText, Refusal, sees, visit } from "./visit.ts";
 
 const never = (): Promise<never> => new Promise(() => undefined);
 
@@ -16,6 +16,19 @@ test("what instances take is shown though another one's agent is silent", async 
   };
   await visit({ at: "#/app/web", answers });
   await sees("3 MB");
+});
+
+test("a merged log is not called empty while an agent has not answered", async () => {
+  const tasks = [instance("web.1"), instance("web.2", { slaveId: "S2" })];
+  const answers = {
+    "/v2/info": { frameworkId: "F1" },
+    "/v2/apps/web": { app: app("/web", { tasks }) },
+    "/ui/mesos/agents/S1/files/read": { offset: 0, data: "" },
+    "/ui/mesos/agents/S2/files/read": never,
+  };
+  const { reads } = await visit({ at: "#/app/web?tab=logs", answers });
+  await once(() => expect(reads.filter((path) => path.includes("S1/files")).length).toBeGreaterThan(1));
+  expect(pageText()).not.toContain("Nothing was written");
 });
 
 test("the list does not count apps that it has not heard of yet", async () => {
