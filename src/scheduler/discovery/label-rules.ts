@@ -62,7 +62,12 @@ function rewrites({ proxyPath, reversePath, usesHsts, hosts }: PortWishes): stri
       `http-response replace-header Location '^(https?://(${own.replaceAll(".", "[.]")})(:[0-9]+)?)?/(.*)$' '${literal(root)}/\\4'`,
     );
   }
-  if (usesHsts) rules.push("http-response set-header Strict-Transport-Security max-age=15768000");
+  // RFC 6797 forbids the header over plain HTTP. The request's headers are gone when the answer comes, hence the variable.
+  if (usesHsts)
+    rules.push(
+      "http-request set-var(txn.secure) bool(true) if { ssl_fc } || { req.hdr(X-Forwarded-Proto) -i https }",
+      "http-response set-header Strict-Transport-Security max-age=15768000 if { var(txn.secure) -m found }",
+    );
   return rules;
 }
 

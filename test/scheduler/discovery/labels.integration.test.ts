@@ -168,9 +168,12 @@ describe.skipIf(because(whyNoHaproxy))("a label", () => {
   test("REDIRECT_TO_HTTPS sends the app's own host there, and USE_HSTS keeps it there", async () => {
     const { status, headers } = await get("secure.org", "/x");
     expect([status, headers.location]).toEqual([301, "https://secure.org/x"]);
-    expect((await get("secure.example.com", "/")).headers["strict-transport-security"]).toBe(
-      "max-age=15768000",
-    );
+    const hsts = async (more: Record<string, string>) => {
+      const asked = { url: `http://127.0.0.1:${front}/`, headers: { Host: "secure.example.com", ...more } };
+      return (await requestBytes(asked)).headers["strict-transport-security"];
+    };
+    expect(await hsts({ "X-Forwarded-Proto": "https" })).toBe("max-age=15768000");
+    expect(await hsts({})).toBeUndefined();
     expect((await get("site.org", "/")).status).toBe(200);
   });
 
