@@ -29,6 +29,8 @@ export async function backupCommand(argv: readonly string[], io: CliIo): Promise
   }
   const [file = usualName(new Date()), surplus] = options.rest;
   if (surplus !== undefined) throw badUsage(`"${surplus}" stands after the file`, "a backup is one file");
+  if (file === "-")
+    throw badUsage('"-" names no file', "a backup holds secrets, and goes to a file for you alone");
   const { request } = await prepareRun({ options, io, playbooks: () => [] });
   const { bytes, said } = await backupFrom(mastersAsRoot(request, io), io.signal);
   const backup = decodeBackup(bytes, file);
