@@ -27,7 +27,9 @@ export function AgentOrders({ id, marathon, isAway }: AgentOrdersProps) {
   const { slaves = [], recovered_slaves = [], lost_slaves = [] } = live.value ?? {};
   const [agent] = [...slaves, ...recovered_slaves, ...lost_slaves];
   // Its place is kept: what stands below must not move under a click.
-  if (agent === undefined) return <div class="actions" />;
+  if (live.value === undefined) return <div class="actions" />;
+  if (agent === undefined)
+    return <div class="actions">The master does not have this agent: it is gone, or has not registered.</div>;
   const { mood, word } = offerOf(agent);
   const orderTasks = async (order: string): Promise<void> => {
     const { tasks } = await call<{ readonly tasks: readonly Task[] }>(`${marathon}/v2/tasks`);
@@ -38,7 +40,7 @@ export function AgentOrders({ id, marathon, isAway }: AgentOrdersProps) {
   const bringBack = (): Promise<void> => orderTasks("keep").finally(() => call(`${path}/reactivate`, "POST"));
   const drain = async (): Promise<void> => {
     const text =
-      "Nothing more starts on it, and each of its instances ends when another one serves elsewhere.";
+      "Nothing more starts on it, and each of its instances ends when another one serves elsewhere; before that, where its app's upgrade strategy allows none beyond their number.";
     if (!(await ask({ title: `Drain ${agent.hostname}?`, text, yes: "Drain it" }))) return;
     await act(async () => {
       await call(`${path}/deactivate`, "POST");

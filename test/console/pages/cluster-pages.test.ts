@@ -311,6 +311,11 @@ describe("an agent", () => {
     await sees("nothing at /ui/mesos/agents/S1/state");
   });
 
+  test("that is gone is said to be, whatever it answers itself", async () => {
+    await visitCluster({ "/ui/mesos/slaves": { slaves: [] } }, "#/agent/S1");
+    await sees("it is gone, or has not registered");
+  });
+
   test("shows itself on a page of its own, where nothing is changed", async () => {
     const unregistered = { ...own, id: "", master_hostname: undefined, frameworks: [] };
     await visit({ server: "agent", answers: { ...answers, "/ui/mesos/agents/self/state": unregistered } });

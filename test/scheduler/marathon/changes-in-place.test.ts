@@ -290,6 +290,6 @@ test("a plan says why instances restart though nothing changes", () => {
     dryRun: true,
   });
   expect(reply?.ok === true && reply.result.plan?.[0]?.effect).toBe(
-    "instances of an older version will restart, as a deployment was given up",
+    "instances of an older version will restart, as no deployment has replaced them",
   );
 });

@@ -156,7 +156,7 @@ test("an agent that had room and offers no more is not said to be asked next", (
   world.update("/www", { instances: 3 });
   const { raisedAt = 0 } = world.state.queue.get("/www") ?? {};
   const after = (ms: number) => waitsFor(world.state, "/www", { monotonic: raisedAt + ms, date: 0 });
-  expect(after(1_000)).toEqual(["a1.local: had room in its last offer, and is asked again"]);
+  expect(after(1_000)).toEqual(["a1.local: the next offer is awaited"]);
   expect(after(40_000)).toEqual(["a1.local: offers nothing since 40 s: it may be drained, away or full"]);
 });
 

@@ -50,9 +50,10 @@ function effectOf(change: AppChange | undefined): string {
   const scaled = from.instances === to.instances ? [] : [`${from.instances} → ${count(to.instances)}`];
   if (from.lastConfigChangeAt !== to.lastConfigChangeAt || hasLeftovers === true) {
     if (from.lastConfigChangeAt === to.lastConfigChangeAt)
-      return [...scaled, "instances of an older version will restart, as a deployment was given up"].join(
-        ", ",
-      );
+      return [
+        ...scaled,
+        "instances of an older version will restart, as no deployment has replaced them",
+      ].join(", ");
     const isBack = to.lastConfigChangeAt < from.lastConfigChangeAt;
     const which = isBack ? "instances that are so already stay, others" : count(from.instances);
     const restarts = `${which} will restart ${causeText(restartCauses(from, to))}`;

@@ -330,7 +330,7 @@ function silence(ms: number, lasting: Telling["lasting"], isLeft: boolean): Obst
   if (ms < offerPatienceMs)
     return isLeft
       ? { words: () => "an instance is to move from it: it may be drained", weight: 1.5 }
-      : { words: () => "had room in its last offer, and is asked again", weight: 0 };
+      : { words: () => "the next offer is awaited", weight: 0 };
   const words = (): string => `offers nothing since ${lasting(ms)}: it may be drained, away or full`;
   return { words, kind: "silent", weight: 1.5 };
 }
