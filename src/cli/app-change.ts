@@ -28,6 +28,7 @@ export async function scaleApp(call: AppCall): Promise<number> {
   const started = await marathon.ask(`${pathOf(app)}?${forced(call)}`, schemas.started, {
     action: `scale ${app.id}`,
     method: "PUT",
+    isChange: true,
     body: { instances: Number(count) },
   });
   return await followToEnd(call, { started, ids: [app.id] });
@@ -38,6 +39,7 @@ export async function restartApp(call: AppCall): Promise<number> {
   const started = await call.marathon.ask(`${pathOf(app)}/restart?${forced(call)}`, schemas.started, {
     action: `restart ${app.id}`,
     method: "POST",
+    isChange: true,
   });
   return await followToEnd(call, { started, ids: [app.id] });
 }
@@ -47,6 +49,7 @@ export async function destroyApp(call: AppCall): Promise<number> {
   const started = await call.marathon.ask(`${pathOf(app)}?${forced(call)}`, schemas.started, {
     action: `destroy ${app.id}`,
     method: "DELETE",
+    isChange: true,
   });
   return await followToEnd(call, { started, ids: [app.id], isRemoval: true });
 }
@@ -71,6 +74,7 @@ export async function rollBackApp(call: AppCall): Promise<number> {
   const started = await marathon.ask(`${pathOf(app)}?partialUpdate=false&${forced(call)}`, schemas.started, {
     action,
     method: "PUT",
+    isChange: true,
     body: rollbackBody(counted, then),
   });
   io.stdout(`${stripControls(`${app.id} goes back to what it was at ${then.version}`)}\n`);
@@ -118,7 +122,7 @@ export async function killInstance({ marathon, words, io }: AppCall): Promise<nu
       ids.length === 0 ? "it has none at all" : `its instances are ${ids.join(", ")}`,
     );
   const path = `${pathOf(app)}/tasks/${encodeURIComponent(id)}`;
-  await marathon.ask(path, schemas.anything, { action: `kill ${id}`, method: "DELETE" });
+  await marathon.ask(path, schemas.anything, { action: `kill ${id}`, method: "DELETE", isChange: true });
   io.stdout(`${stripControls(id)} ends, and another instance takes its place.\n`);
   return exitCodes.fine;
 }

@@ -169,7 +169,7 @@ const send = (call: AppCall, change: Change): Promise<Started> =>
 interface Put<T> {
   readonly path: string;
   readonly schema: z.ZodType<T>;
-  readonly verb: string;
+  readonly verb: "deploy" | "plan";
 }
 
 async function put<T>(
@@ -183,6 +183,7 @@ async function put<T>(
       action: `${verb} ${ids.join(", ")}`,
       method: "PUT",
       body,
+      isChange: verb === "deploy",
       warn,
     });
   } catch (error) {

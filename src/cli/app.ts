@@ -4,7 +4,8 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { hideUrlPasswords } from "../base/hide-url-passwords.ts";
 import { nearest } from "../base/nearest.ts";
 import { ownEntry } from "../base/own-entry.ts";
-import { Marathon } from "../cluster/operations/apps/marathon.ts";
+import { Marathon, OutcomeUnknown } from "../cluster/operations/apps/marathon.ts";
+import { formatAnyError } from "../provisioning/reporting/format-error.ts";
 import type { AppCall } from "./app-call.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
@@ -124,6 +125,11 @@ export async function appCommand(argv: readonly string[], io: CliIo): Promise<nu
   const { url, credentials, close } = await reach(options, io);
   try {
     return await run({ marathon: new Marathon(url, io.signal, credentials), options, words, io });
+  } catch (error) {
+    // The exit code of other errors says that nothing has changed.
+    if (!(error instanceof OutcomeUnknown)) throw error;
+    io.stderr(`${formatAnyError(error, io)}\n`);
+    return exitCodes.hostFailed;
   } finally {
     await close();
   }

@@ -259,6 +259,22 @@ test("of several deployments, exit code 1 says that none has changed anything", 
   });
 });
 
+test.each([
+  ["PUT", "deploy", "lost.yml"],
+  ["PUT", "scale", "lost", "0"],
+  ["POST", "restart", "lost"],
+  ["DELETE", "destroy", "lost"],
+] as const)("a lost answer to %s is not said to have changed nothing: %s", async (method, ...argv) => {
+  file("lost.yml", `id: lost\n${idle}`);
+  await app("deploy", "lost.yml");
+  const lost: Route = { method, path: "/*path", handle: () => jsonResponse(502, { message: "No leader" }) };
+  expect(await behind(lost, argv)).toMatchObject({
+    code: 2,
+    errors: expect.stringContaining(`Cannot tell whether Marathon has begun to ${argv[0]} /lost: No leader`),
+  });
+  expect((await behind(lost, ["deploy", "lost.yml", "--dry-run"])).code).toBe(method === "PUT" ? 1 : 0);
+});
+
 test("the console's address names its Marathon", async () => {
   for (const rest of ["/ui/", "/ui/#/app/www", "/v2", "/"])
     expect((await app("list", "--url", `${marathon.url}${rest}`)).code).toBe(0);

@@ -84,8 +84,10 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
       // A release that was scaled meanwhile has gone on under a later version.
       const version = last !== undefined && last.version > started.version ? last.version : started.version;
       const why =
-        shortfall({ ...started, version }, { ids, apps: look.apps, isRemoval }) ??
-        leftUndone(last, look.apps);
+        shortfall(
+          { ...started, version },
+          { ids, affected: last?.affectedApps, apps: look.apps, isRemoval },
+        ) ?? leftUndone(last, look.apps);
       if (why !== undefined) return { kind: "failed", why, apps: look.apps };
       // Without health checks an instance counts as soon as it runs: one that fails at once is seen by a second look.
       if (isSettled || look.apps.every(({ healthChecks }) => healthChecks.length > 0)) return done(look.apps);

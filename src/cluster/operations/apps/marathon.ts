@@ -80,11 +80,17 @@ const queueEntrySchema: z.ZodType<Queued> = z.object({
   tellsFailure: z.boolean().optional(),
   gist: text.optional(),
 });
+const actionsSchema = z.array(z.object({ action: text, app: text }));
 const deploymentSchema = z.object({
   id: text,
   version: text,
   affectedApps: z.array(text),
-  currentActions: z.array(z.object({ action: text, app: text })).default([]),
+  currentActions: actionsSchema.default([]),
+  // Early originals have steps of another form.
+  steps: z
+    .array(z.object({ actions: actionsSchema }))
+    .optional()
+    .catch(undefined),
   currentStep: count,
   totalSteps: count,
   waitsFor: z
@@ -168,6 +174,19 @@ export class MarathonRefused extends ProvisionError {
   }
 }
 
+/** A change was sent, and its answer was lost with a leader, its store or the connection. */
+export class OutcomeUnknown extends ProvisionError {
+  constructor({ action, state }: ProvisionError) {
+    super({
+      code: "connection-failed",
+      action: `tell whether Marathon has begun to ${action}`,
+      state,
+      why: "the change was on its way: if it was stored, whoever leads next carries it out",
+      fix: "provision app list shows what is under way",
+    });
+  }
+}
+
 function refusalIn(body: string): z.infer<typeof refusalSchema> {
   try {
     return refusalSchema.safeParse(parseJson(body)).data ?? {};
@@ -182,6 +201,8 @@ export interface Ask {
   readonly action: string;
   readonly method?: "GET" | "PUT" | "POST" | "DELETE";
   readonly body?: unknown;
+  /** Whoever asks must know if it may have been carried out: it ends in OutcomeUnknown then. */
+  readonly isChange?: boolean;
   /** Hears of what the request said in vain. */
   readonly warn?: (text: string) => void;
 }
@@ -203,7 +224,10 @@ export class Marathon {
   async ask<T>(path: string, schema: z.ZodType<T>, ask: Ask): Promise<T> {
     const { status, headers, bytes } = await this.#callLeader(path, ask);
     const body = bytes.toString("utf8");
-    if (status >= 400) throw new MarathonRefused(ask.action, status, body);
+    if (status >= 400) {
+      const refused = new MarathonRefused(ask.action, status, body);
+      throw ask.isChange === true && status >= 500 ? new OutcomeUnknown(refused) : refused;
+    }
     for (const text of warningsIn(headers["warning"])) ask.warn?.(text);
     const { success, data } = schema.safeParse(jsonOf(body));
     if (success) return data;
@@ -243,7 +267,7 @@ export class Marathon {
     return answer.status === 401 && this.credentials?.() !== given ? await this.#callOnce(path, ask) : answer;
   }
 
-  async #callOnce(path: string, { action, method = "GET", body }: Ask): Promise<Answer> {
+  async #callOnce(path: string, { action, method = "GET", body, isChange }: Ask): Promise<Answer> {
     try {
       return await requestBytes({
         url: `${this.url}${path}`,
@@ -255,7 +279,8 @@ export class Marathon {
       });
     } catch (error) {
       if (!(error instanceof HttpCallError)) throw error;
-      throw noMarathon(action, error.message, error.cause);
+      const lost = noMarathon(action, error.message, error.cause);
+      throw isChange === true && error.sent && !this.#signal.aborted ? new OutcomeUnknown(lost) : lost;
     }
   }
 }

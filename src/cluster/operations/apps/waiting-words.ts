@@ -81,10 +81,18 @@ export function failureOf(app: App): string | undefined {
   return failure && `${failure.message || failure.state} (on ${failure.host})`;
 }
 
+interface Ended {
+  readonly ids: readonly string[];
+  /** Those that the deployment changes, if it was seen. */
+  readonly affected?: readonly string[] | undefined;
+  readonly apps: readonly App[];
+  readonly isRemoval: boolean;
+}
+
 /** Why the apps are not what a deployment was to make of them, now that it is over. Undefined: they are. */
 export function shortfall(
   started: Started,
-  { ids, apps, isRemoval }: { ids: readonly string[]; apps: readonly App[]; isRemoval: boolean },
+  { ids, affected = ids, apps, isRemoval }: Ended,
 ): string | undefined {
   for (const id of ids) {
     const app = apps.find((each) => each.id === id);
@@ -92,6 +100,8 @@ export function shortfall(
       if (app !== undefined) return `${id} is still there: its end was called off`;
       continue;
     }
+    // What a file names and leaves as it is, is not locked: an autoscaler or a colleague may change it meanwhile.
+    if (!affected.includes(id) && (app === undefined || app.version > started.version)) continue;
     if (app === undefined) return `${id} is gone: somebody destroyed it meanwhile`;
     if (app.version > started.version)
       return `${id} was changed again meanwhile: another deployment took over`;
@@ -106,12 +116,14 @@ export function shortfall(
 
 /**
  * Whoever stops a deployment leaves no word of it: it is gone, as one that succeeded is. So the apps tell whether what it was
- * last seen to work on has come true. Undefined: it has.
+ * last seen to work on, and what was still to come, has come true. Undefined: it has.
  */
 export function leftUndone(last: Deployment | undefined, apps: readonly App[]): string | undefined {
   const stopped = "the deployment was stopped before its end";
+  const later = last?.steps?.slice(last.currentStep).flatMap(({ actions }) => actions) ?? [];
+  const open = new Map([...later, ...(last?.currentActions ?? [])].map(({ app, action }) => [app, action]));
   for (const app of apps) {
-    const action = last?.currentActions.find((one) => one.app === app.id)?.action;
+    const action = open.get(app.id);
     if (action === undefined || action === "StopApplication") continue;
     const running = (app.tasks ?? []).filter(({ state }) => state === "TASK_RUNNING");
     if (action === "RestartApplication" && !running.every((task) => isOfNow(app, task)))
@@ -119,9 +131,10 @@ export function leftUndone(last: Deployment | undefined, apps: readonly App[]): 
     const passed = running.filter(hasPassed).length;
     if (app.healthChecks.length > 0 && passed < app.instances)
       return `${stopped}; ${app.id}: the checks have passed for ${passed} of ${plural(app.instances, "instance")}`;
-    // Tasks do not say whether they are ready.
+    // Tasks do not say whether they are ready, and those that a rollback is to replace are newer, and seem fresh.
     const { readinessChecks = [], waitsFor = [] } = app;
-    if (readinessChecks.length > 0 && waitsFor.length > 0 && running.every((task) => isOfNow(app, task)))
+    const mayHide = readinessChecks.length > 0 || action === "RestartApplication";
+    if (mayHide && waitsFor.length > 0 && running.every((task) => isOfNow(app, task)))
       return `${stopped}; ${app.id}: ${waitsFor.join("; ")}`;
   }
   return undefined;

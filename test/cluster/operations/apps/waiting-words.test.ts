@@ -133,6 +133,13 @@ describe("how a deployment ended", () => {
   test("badly, when another took over", () => {
     expect(ended(appOf({ version: versions.later }))).toContain("changed again meanwhile");
   });
+  test("well, whatever others did meanwhile to an app that it left as it was", () => {
+    const beside = (...apps: readonly ReturnType<typeof appOf>[]) =>
+      shortfall(started, { ids: ["/www"], affected: ["/db"], apps, isRemoval: false });
+    expect(beside(appOf({ version: versions.later, tasksRunning: 1 }))).toBeUndefined();
+    expect(beside()).toBeUndefined();
+    expect(beside(appOf({ tasksRunning: 1 }))).toContain("1 of 2");
+  });
   test("badly, when it was stopped with instances of before, or such as have not passed their check", () => {
     const [fresh, old] = [taskOf(versions.now, true), taskOf("2000-01-01T00:00:00.000Z", true)];
     const undone = (action: string, ...tasks: readonly Task[]) =>
@@ -146,6 +153,18 @@ describe("how a deployment ended", () => {
     expect(undone("ScaleApplication", fresh, { ...fresh, healthCheckResults: [unproven] })).toContain(
       "stopped",
     );
+  });
+  test("badly, when a rollback was stopped: what it was to replace seems fresh", () => {
+    const app = appOf({ tasks: [taskOf(versions.later)], waitsFor: ["1 instance is of an older version"] });
+    expect(leftUndone(deploymentOf("RestartApplication"), [app])).toContain("stopped before its end");
+    expect(leftUndone(deploymentOf("ScaleApplication"), [app])).toBeUndefined();
+  });
+  test("badly, when it was stopped before an app's turn", () => {
+    const steps = ["/db", "/www"].map((app) => ({ actions: [{ action: "RestartApplication", app }] }));
+    const last = { ...deploymentOf("RestartApplication", "/db"), steps };
+    const undone = (version: string) => leftUndone(last, [appOf({ tasks: [taskOf(version)] })]);
+    expect(undone("2000-01-01T00:00:00.000Z")).toContain("stopped before its end; /www");
+    expect(undone(versions.now)).toBeUndefined();
   });
   test("a readiness check that came in place has to pass", () => {
     const undone = (...waitsFor: string[]) =>
