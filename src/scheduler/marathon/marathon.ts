@@ -261,6 +261,7 @@ class Marathon {
       },
       hub: this.#hub,
       history: (appId) => this.#term?.history.of(appId) ?? [],
+      hasSucceeded: (id) => this.#term?.history.hasSucceeded(id),
       clock: this.#clock,
       leader: () => this.#leadership?.leader(),
       contenders: async () => (await this.#leadership?.contenders?.()) ?? [this.#self],

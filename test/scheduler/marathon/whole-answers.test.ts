@@ -56,6 +56,7 @@ const context = {
   state: () => world.state,
   clock: { now: () => world.date, monotonic: () => world.monotonic },
   history: () => [],
+  hasSucceeded: () => undefined,
   isLeader: () => leads,
   leader: () => "m1:8080",
   masterUrl: () => "http://m1:5050",

@@ -48,7 +48,7 @@ const pollMs = 500;
 const quietMs = 3_000;
 
 export async function follow(marathon: Marathon, what: Followed, how: Following): Promise<Outcome> {
-  const { started, ids, isRemoval = false } = what;
+  const { isRemoval = false } = what;
   const until = performance.now() + how.timeoutMs;
   let said = "";
   let isSettled = isRemoval;
@@ -81,13 +81,7 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
           stderr: await stderrOf(marathon, failed, how.signal),
           remedy,
         };
-      // A release that was scaled meanwhile has gone on under a later version.
-      const version = last !== undefined && last.version > started.version ? last.version : started.version;
-      const why =
-        shortfall(
-          { ...started, version },
-          { ids, affected: last?.affectedApps, apps: look.apps, isRemoval },
-        ) ?? leftUndone(last, look.apps);
+      const why = whyNotDone(what, last, look);
       if (why !== undefined) return { kind: "failed", why, apps: look.apps };
       // Without health checks an instance counts as soon as it runs: one that fails at once is seen by a second look.
       if (isSettled || look.apps.every(({ healthChecks }) => healthChecks.length > 0)) return done(look.apps);
@@ -99,6 +93,22 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
     }
     await pause(pollMs, how.signal);
   }
+}
+
+/** Of a deployment that is over and has not failed for a reason of its own. `last`: as it was last seen. */
+function whyNotDone(
+  { started, ids, isRemoval = false }: Followed,
+  last: Deployment | undefined,
+  { apps, hasSucceeded }: Look,
+): string | undefined {
+  // A release that was scaled meanwhile has gone on under a later version.
+  const version = last !== undefined && last.version > started.version ? last.version : started.version;
+  const short = (affected: readonly string[] | undefined) =>
+    shortfall({ ...started, version }, { ids, affected, apps, isRemoval });
+  // It locks nothing any more: whoever has waited for that may have changed its apps before this look.
+  if (hasSucceeded === true) return isRemoval ? undefined : short([]);
+  const seen = short(last?.affectedApps) ?? leftUndone(last, apps);
+  return seen ?? (hasSucceeded === false ? "the deployment was called off before its end" : undefined);
 }
 
 /** So often it is asked for again: an instance that never began has none. */
@@ -130,6 +140,8 @@ interface Look {
   readonly deployment?: Deployment;
   readonly failed?: FailedDeployment | undefined;
   readonly remedy?: string | undefined;
+  /** Undefined: Marathon does not tell. */
+  readonly hasSucceeded?: boolean | undefined;
 }
 
 async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<Look> {
@@ -147,7 +159,10 @@ async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<L
   if (deployment === undefined) {
     const failed = await failedAs(marathon, started.deploymentId);
     const next = deployments.find(({ affectedApps }) => affectedApps.includes(failed?.appId ?? ""));
-    return { apps, lines: undefined, failed, remedy: failed?.onFailure === "hold" ? undefined : next?.id };
+    const remedy = failed?.onFailure === "hold" ? undefined : next?.id;
+    const path = `/v2/deployments/${encodeURIComponent(started.deploymentId)}/end`;
+    const end = await marathon.ask(path, schemas.end, { action }).catch(noAnswer);
+    return { apps, lines: undefined, failed, remedy, hasSucceeded: end?.hasSucceeded };
   }
   const { queue } = await marathon.ask("/v2/queue", schemas.queue, { action });
   return { apps, deployment, lines: waitingLines(deployment, apps, queue) };
@@ -174,13 +189,15 @@ export async function isOverInTime(
 
 /** How Marathon itself says that deployments ended. The original has no such thing. */
 export async function failedDeployments(marathon: Marathon): Promise<readonly FailedDeployment[]> {
-  try {
-    const action = "ask which deployments failed";
-    return await marathon.ask("/v2/deployments/failed", schemas.failedDeployments, { action });
-  } catch (error) {
-    if (error instanceof MarathonRefused && error.status < 500) return [];
-    throw error;
-  }
+  const action = "ask which deployments failed";
+  const asked = marathon.ask("/v2/deployments/failed", schemas.failedDeployments, { action });
+  return (await asked.catch(noAnswer)) ?? [];
+}
+
+/** A Marathon that has no such question refuses it; one that is in trouble must not be taken for that. */
+function noAnswer(error: unknown): undefined {
+  if (error instanceof MarathonRefused && error.status < 500) return undefined;
+  throw error;
 }
 
 /** Undefined: it did not fail, as far as Marathon tells. */

@@ -115,8 +115,8 @@ export function shortfall(
 }
 
 /**
- * Whoever stops a deployment leaves no word of it: it is gone, as one that succeeded is. So the apps tell whether what it was
- * last seen to work on, and what was still to come, has come true. Undefined: it has.
+ * At the original, and after a change of leaders, a deployment that was stopped is gone as one that succeeded is. So the apps
+ * tell whether what it was last seen to work on, and what was still to come, has come true. Undefined: it has.
  */
 export function leftUndone(last: Deployment | undefined, apps: readonly App[]): string | undefined {
   const stopped = "the deployment was stopped before its end";

@@ -22,6 +22,8 @@ export interface ApiContext {
   readonly hub: Pick<EventHub, "listen" | "publish" | "publishArrival">;
   /** What happened to an app since this Marathon leads, the newest first. */
   history(appId: AppId): readonly Happening[];
+  /** Undefined: it is not over, or has not ended lately under this leader. */
+  hasSucceeded(deploymentId: string): boolean | undefined;
   readonly clock: Clock;
   /** host:port of whoever leads, as far as known. */
   leader(): string | undefined;

@@ -1,4 +1,4 @@
-/** /v2/deployments: those under way, and those that failed. */
+/** /v2/deployments: those under way, those that failed, and how one has ended. */
 import { momentOf } from "../../../base/clock.ts";
 import type { Route } from "../../http/http-server.ts";
 import { JsonList } from "../../http/json-text.ts";
@@ -12,6 +12,7 @@ import { type ApiContext, deploymentResponse, force } from "./api-context.ts";
 export const deploymentsRoutes = (context: ApiContext): readonly Route[] => [
   { method: "GET", path: "/v2/deployments", handle: (request) => listDeployments(context, request) },
   { method: "GET", path: "/v2/deployments/failed", handle: () => listFailed(context) },
+  { method: "GET", path: "/v2/deployments/:id/end", handle: (request) => showEnd(context, request) },
   { method: "DELETE", path: "/v2/deployments/:id", handle: (request) => endDeployment(context, request) },
 ];
 
@@ -36,6 +37,10 @@ function listDeployments({ state, clock }: ApiContext, { query }: HttpRequest): 
 /** The newest first. */
 const listFailed = ({ state }: ApiContext): HttpResponse =>
   jsonResponse(200, failuresOf(state()).toReversed().map(failedDeploymentJson));
+
+/** It names no app, so whoever knows the id may hear it. */
+const showEnd = ({ hasSucceeded }: ApiContext, { params }: HttpRequest): HttpResponse =>
+  jsonResponse(200, { hasSucceeded: hasSucceeded(params.id ?? "") });
 
 async function endDeployment(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {
   const cancelOnly = force(request);

@@ -22,6 +22,7 @@ export interface Happening {
 const mostOfApp = 200;
 const mostInAll = 50_000;
 const mostChars = 300;
+const mostEnds = 5_000;
 
 const textOf = (value: JsonValue | undefined): string => (typeof value === "string" ? value : "");
 
@@ -31,6 +32,13 @@ export class History {
   #count = 0;
   /** An instance's change is told right after the status that brought it, which has the reason. */
   #status = { taskId: "", message: "" };
+  /** Whether deployments succeeded, by their ids; the oldest first. */
+  readonly #ends = new Map<string, boolean>();
+
+  /** Undefined: it is not over, or has not ended lately under this leader. */
+  hasSucceeded(deploymentId: string): boolean | undefined {
+    return this.#ends.get(deploymentId);
+  }
 
   /** The newest first. */
   of(appId: AppId): readonly Happening[] {
@@ -45,6 +53,11 @@ export class History {
       const message = event["message"] === repeatedStateMessage ? "" : textOf(event["message"]);
       this.#status = { taskId: textOf(event["taskId"]), message };
       return;
+    }
+    if (eventType === "deployment_success" || eventType === "deployment_failed") {
+      this.#ends.set(textOf(event["id"]), eventType === "deployment_success");
+      const [oldest = ""] = this.#ends.keys();
+      if (this.#ends.size > mostEnds) this.#ends.delete(oldest);
     }
     const taskId = textOf(event["instanceId"]);
     const appId = textOf(event["runSpecId"] ?? event["appId"]);

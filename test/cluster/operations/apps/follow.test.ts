@@ -14,6 +14,7 @@ const original = createServer({
   routes: [
     { method: "GET", path: "/electing", handle: () => jsonResponse(electing.shift() ?? 200, {}) },
     { method: "GET", path: "/v2/deployments/failed", handle: () => jsonResponse(404, { message: "none" }) },
+    { method: "GET", path: "/v2/deployments/:id/end", handle: () => jsonResponse(404, { message: "none" }) },
     {
       method: "*",
       path: "/*path",
@@ -59,6 +60,24 @@ test("a Marathon that does not tell of failed deployments is followed by what it
   expect(await follow(there, { started, ids: ["/gone"] }, how())).toMatchObject({
     kind: "failed",
     why: expect.stringContaining("/gone is gone"),
+  });
+});
+
+test("a deployment that succeeded is done, though whoever waited for its lock has scaled the app since", async () => {
+  const started = await deploy("wanted", 0);
+  await deploy("wanted", 3);
+  const there = new Marathon(marathon.url, AbortSignal.timeout(30_000));
+  expect(await follow(there, { started, ids: ["/wanted"] }, how())).toEqual({ kind: "done" });
+});
+
+test("one that was called off is not, though the apps that its file names show nothing of that", async () => {
+  await deploy("kept", 0);
+  const started = await deploy("unnamed", 1);
+  await fetch(`${marathon.url}/v2/deployments/${started.deploymentId}`, { method: "DELETE" });
+  const there = new Marathon(marathon.url, AbortSignal.timeout(30_000));
+  expect(await follow(there, { started, ids: ["/kept"] }, how())).toMatchObject({
+    kind: "failed",
+    why: expect.stringContaining("called off"),
   });
 });
 
