@@ -107,6 +107,16 @@ describe("an instance that is to end", () => {
     expect(seconds).toEqual([5, 15, 35, 75, 135, 195]);
   });
 
+  test("is asked for by a leader that knows only its goal, and hears nothing of it from Mesos", () => {
+    const { world, one } = running();
+    world.update("/a", { instances: 0 });
+    world.state = { ...world.state, kills: new Map() };
+    const before = world.killed().length;
+    world.wait(500);
+    world.wait(5_000);
+    expect(world.killed().slice(before)).toEqual([one.id, one.id]);
+  });
+
   test.each<[string, JsonObject, number, number]>([
     ["gets time where others take over", {}, 1, 0],
     ["gets none where nobody does", {}, 0, 2],

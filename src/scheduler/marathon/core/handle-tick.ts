@@ -9,7 +9,7 @@ import type { Draft } from "./draft.ts";
 import { overdueApp } from "./fail-deployment.ts";
 import { forApp } from "./for-app.ts";
 import { expungeIfDue } from "./handle-status.ts";
-import { retryKills, stopInstance } from "./kill.ts";
+import { resumeKill, retryKills, stopInstance } from "./kill.ts";
 import { hasToProveItself, rulesFor } from "./readiness.ts";
 import { isInactive } from "./reconcile-app.ts";
 import { isLeftAlone } from "./state.ts";
@@ -73,7 +73,11 @@ function lookAt(draft: Draft, instance: Instance, silent: Instance[]): void {
     }
     return;
   }
-  if (instance.startedAt !== undefined || !isToLive(instance)) return;
+  if (!isToLive(instance)) {
+    resumeKill(draft, instance);
+    return;
+  }
+  if (instance.startedAt !== undefined) return;
   const waitedMs = draft.monotonic - instance.since;
   if (waitedMs >= draft.state.settings.launchTimeoutMs && draft.state.link.connected) {
     const rules = rulesFor(draft.state, instance);

@@ -78,6 +78,12 @@ export const killCall = ({ id, agentId }: Pick<Instance, "id" | "agentId">) =>
     kill: { task_id: { value: id }, ...(agentId === "" ? {} : { agent_id: { value: agentId } }) },
   }) as const;
 
+/** A new leader knows only that it is to end. No status need remind it: a new master says nothing while the agent is awaited. */
+export function resumeKill(draft: Draft, instance: Instance): void {
+  const { link, kills } = draft.state;
+  if (link.connected && !kills.has(instance.id)) askToKill(draft, instance);
+}
+
 /** Asks again for what has not ended yet. */
 export function retryKills(draft: Draft): void {
   for (const [id, { nextAt }] of draft.state.kills) {
