@@ -10,6 +10,10 @@ groups:
         expr: (sum(marathon_leader_gauge) or vector(0)) != 1
         for: 1m
         annotations: {summary: "{{ $value }} Marathons lead; one must. provision doctor says why"}
+      - alert: MarathonWithoutMesos
+        expr: marathon_mesos_connected_gauge == 0 and marathon_leader_gauge == 1
+        for: 2m
+        annotations: {summary: "Marathon on {{ $labels.instance }} leads and can launch nothing; provision doctor says why"}
       - alert: DaemonDown
         expr: up{job=~"mesos-master|mesos-slave|marathon"} == 0
         for: 2m
