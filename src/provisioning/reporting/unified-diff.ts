@@ -110,8 +110,9 @@ function hunksOf(edits: readonly Edit[]): string[] {
     newLine += from - at;
     const to = endOfHunk(edits, change);
     const hunk = edits.slice(from, to);
-    const oldCount = hunk.filter(({ kind }) => kind !== "+").length;
-    const newCount = hunk.filter(({ kind }) => kind !== "-").length;
+    const counted = hunk.filter(({ line }) => line !== noNewline);
+    const oldCount = counted.filter(({ kind }) => kind !== "+").length;
+    const newCount = counted.filter(({ kind }) => kind !== "-").length;
     lines.push(`@@ -${start(oldLine, oldCount)} +${start(newLine, newCount)} @@`);
     lines.push(...hunk.map(({ kind, line }) => (line === noNewline ? line : `${kind}${line}`)));
     oldLine += oldCount;

@@ -333,7 +333,7 @@ describe("texts", () => {
   test.each([
     ["a\nb\nc\n", "a\nx\nc\n", ["--- f", "+++ f", "@@ -1,3 +1,3 @@", " a", "-b", "+x", " c"]],
     ["", "a\n", ["--- (absent or empty)", "+++ f", "@@ -0,0 +1,1 @@", "+a"]],
-    ["a\n", "a", ["--- f", "+++ f", "@@ -1,1 +1,2 @@", " a", "\\ No newline at the end"]],
+    ["a\n", "a", ["--- f", "+++ f", "@@ -1,1 +1,1 @@", " a", "\\ No newline at the end"]],
     ["same\n", "same\n", []],
   ])("diff of %j and %j", (before, after, lines) => {
     expect(unifiedDiff("f", before, after)).toEqual(lines);
