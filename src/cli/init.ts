@@ -55,7 +55,9 @@ const fileNames = ["inventory.ini", "group_vars/all.yml", "site.yml"] as const;
 
 /** Before anything is asked. */
 function refuseExisting(folder: string, dir: string): void {
-  const found = fileNames.find((file) => existsSync(join(folder, file)));
+  // Of these and all.yml only one is read.
+  const rivals = ["all", "all.yaml", "all.json"].map((name) => `group_vars/${name}`);
+  const found = [...fileNames, ...rivals].find((file) => existsSync(join(folder, file)));
   if (found !== undefined) throw isThere(join(dir, found));
 }
 

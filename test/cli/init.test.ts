@@ -79,16 +79,19 @@ describe("what is written", () => {
     expect([split.masters.length, split.slaves.length]).toEqual([masters, slaves]);
   });
 
-  test.each(["inventory.ini", "group_vars/all.yml", "site.yml"])("never over %s", async (file) => {
-    mkdirSync(join(dir, "group_vars"));
-    writeFileSync(join(dir, file), "mine");
-    const { code, err } = await provision("init", "--hosts", "a");
-    expect([code, err]).toEqual([1, expect.stringContaining(`${file} is there already`)]);
-    expect(written(file)).toBe("mine");
-    expect(
-      ["inventory.ini", "site.yml"].filter((each) => existsSync(join(dir, each)) && each !== file),
-    ).toEqual([]);
-  });
+  test.each(["inventory.ini", "group_vars/all.yml", "group_vars/all", "site.yml"])(
+    "never over %s",
+    async (file) => {
+      mkdirSync(join(dir, "group_vars"));
+      writeFileSync(join(dir, file), "mine");
+      const { code, err } = await provision("init", "--hosts", "a");
+      expect([code, err]).toEqual([1, expect.stringContaining(`${file} is there already`)]);
+      expect(written(file)).toBe("mine");
+      expect(
+        ["inventory.ini", "site.yml"].filter((each) => existsSync(join(dir, each)) && each !== file),
+      ).toEqual([]);
+    },
+  );
 
   test("never through a link that leads nowhere yet", async () => {
     symlinkSync(join(dir, "elsewhere"), join(dir, "site.yml"));
