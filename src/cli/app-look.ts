@@ -11,6 +11,7 @@ import { palette } from "../provisioning/reporting/colour.ts";
 import { jsonLine, stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { absoluteId, idErrors } from "../scheduler/marathon/model/path-id.ts";
 import type { AppCall } from "./app-call.ts";
+import { marathonUrl, rememberApps } from "./known-apps.ts";
 
 export async function listApps({ marathon, options, io }: AppCall): Promise<number> {
   const action = "list the apps";
@@ -19,6 +20,8 @@ export async function listApps({ marathon, options, io }: AppCall): Promise<numb
     schemas.apps,
     { action },
   );
+  const inventory = options.value("inventory");
+  rememberApps(io, { url: marathonUrl(io, { url: options.value("url"), inventory }), inventory }, apps);
   if (options.has("json")) io.stdout(jsonLine(apps));
   else {
     const { queue } = await marathon.ask("/v2/queue?embed=waitsFor", schemas.queue, { action });
@@ -49,6 +52,7 @@ export async function appLogs({ marathon, options, words, io }: AppCall): Promis
   const { id } = await existingApp(marathon, words[0]);
   const colours = palette(io.colour);
   let isWhole = true;
+  if (options.has("follow")) io.endWithReader?.();
   await readInstanceLogs(marathon, {
     id,
     lines: options.number("lines", 1) ?? usualLines,

@@ -8,6 +8,7 @@ import { Marathon, OutcomeUnknown } from "../cluster/operations/apps/marathon.ts
 import { formatAnyError } from "../provisioning/reporting/format-error.ts";
 import type { AppCall } from "./app-call.ts";
 import type { CliIo } from "./io.ts";
+import { marathonUrl } from "./known-apps.ts";
 import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { connectionOptions, inventoryOptions, variableOptions } from "./run-options.ts";
 import { showHelp } from "./show-help.ts";
@@ -193,8 +194,7 @@ interface Reached {
 }
 
 async function reach(options: ParsedOptions, io: CliIo): Promise<Reached> {
-  const named = options.has("inventory") ? undefined : io.env["PROVISION_MARATHON_URL"] || undefined;
-  const given = options.value("url") ?? named;
+  const given = marathonUrl(io, { url: options.value("url"), inventory: options.value("inventory") });
   if (given === undefined) {
     const { openMarathon } = await import("./open.ts");
     return await openMarathon(options.without("timeout"), io);

@@ -88,6 +88,7 @@ const ownValues: Readonly<Record<string, string>> = {
   "--module-name": "module-name",
   "--host": "limit",
   "--fault": "fault",
+  "--url": "url",
 };
 
 const isList = ({ verb, args, pending }: Line): boolean =>
@@ -118,6 +119,9 @@ async function candidates(
     const known = Object.entries(verbs).map(([word, { summary }]) => ({ word, about: summary }));
     return [...known, ...inventories(typed, io)];
   }
+  if (verb === "logs" && typed.startsWith("/")) return await apps(line, io);
+  if (verb === "app" && args.length === 1 && !["list", "deploy"].includes(args[0] ?? ""))
+    return await apps(line, io);
   if (takesServices.has(verb)) return await services();
   if (verb === "docs") return await modules();
   if (args.length > 0) return [];
@@ -182,6 +186,16 @@ function tagsIn(node: SourceNode): readonly string[] {
 async function services(): Promise<readonly Candidate[]> {
   const known = (await import("../cluster/services/services.ts")).services;
   return known.map(({ name, summary }) => ({ word: name, about: summary }));
+}
+
+async function apps({ verb, options, typed }: Line, io: CliIo): Promise<readonly Candidate[]> {
+  const { knownApps, marathonUrl } = await import("./known-apps.ts");
+  const given = options.get("inventory");
+  const inventory = given && expandHome(given, io.env["HOME"] ?? "~");
+  const url = verb === "app" ? marathonUrl(io, { url: options.get("url"), inventory }) : undefined;
+  // provision app takes an id without its first slash, too.
+  const from = /^[^/]/.test(typed) ? 1 : 0;
+  return knownApps(io, { url, inventory }).map((id) => ({ word: id.slice(from), about: "app" }));
 }
 
 async function faults(): Promise<readonly Candidate[]> {

@@ -5,6 +5,7 @@
 
 import { exitCodes } from "../base/exit-codes.ts";
 import { foldLines } from "../base/fold-lines.ts";
+import { splitShellWords } from "../provisioning/source/split-shell-words.ts";
 import type { Candidate, KnownVerbs } from "./complete-words.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, parseOptions } from "./parse-options.ts";
@@ -43,7 +44,7 @@ export async function completionCommand(
 
 const help = `provision completion bash|zsh|fish
 
-Prints a script that lets the shell complete commands, options, hosts, groups, services, tags and inventories.
+Prints a script that lets the shell complete commands, options, hosts, groups, services, tags and inventories, and the apps that status or app list showed last.
 
 In ~/.bashrc:
   eval "$(provision completion bash)"
@@ -63,6 +64,18 @@ interface Shell {
 }
 
 const asTyped: Shell["read"] = (words) => ({ words, hidden: 0 });
+
+/** bash and zsh leave quotes and backslashes in the words before the one that is typed: My\ Cluster/inventory.ini */
+const unquoting =
+  (read: Shell["read"]): Shell["read"] =>
+  (given) => {
+    const { words, hidden } = read(given);
+    const before = words.slice(0, -1).map((word) => {
+      const split = splitShellWords(word);
+      return "words" in split ? (split.words[0]?.text ?? word) : word;
+    });
+    return { words: [...before, ...words.slice(-1)], hidden };
+  };
 
 /** bash takes ":" and "=" for words of their own: --limit=web:db are five. */
 function joined(given: readonly string[]): { readonly words: readonly string[]; readonly hidden: number } {
@@ -88,7 +101,7 @@ const shells = {
 }
 complete -o default -F _provision provision
 `,
-    read: joined,
+    read: unquoting(joined),
     write: ({ word }) => word,
   },
   zsh: {
@@ -101,7 +114,7 @@ complete -o default -F _provision provision
 }
 compdef _provision provision
 `,
-    read: asTyped,
+    read: unquoting(asTyped),
     write: ({ word, about }) => `${word.replaceAll(":", "\\:")}${about === undefined ? "" : `:${about}`}`,
   },
   fish: {

@@ -24,6 +24,8 @@ export interface CliIo {
   readStdin(): Promise<Uint8Array>;
   /** Aborted by SIGINT and SIGTERM. */
   readonly signal: AbortSignal;
+  /** From now on `signal` is also aborted when standard output has lost its reader: for commands that only look, without end. */
+  endWithReader?(): void;
   /** Gets what `--help` tells as data: that is how completion learns what a verb takes. */
   hearHelp?(help: Help): void;
 }

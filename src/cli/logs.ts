@@ -30,6 +30,7 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   // A pattern is looked for in a whole journal, and -n counts what it finds.
   const isSearch = pattern !== undefined && !follow;
   const prepared = await prepareRun({ options, io, playbooks: () => [] });
+  if (follow) io.endWithReader?.();
   const { inventory } = prepared;
   const patience = patienceOf(options);
   const { hosts, signal: connecting } = reach(prepared, named, { patience, io });

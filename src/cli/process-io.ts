@@ -1,5 +1,5 @@
 /** CliIo of the real process: standard streams, environment, terminal, signals. */
-import { closeSync, openSync } from "node:fs";
+import { closeSync, fstatSync, openSync } from "node:fs";
 import { ProvisionError } from "../base/errors.ts";
 import { packageRoot } from "../base/package-root.ts";
 import { hasCode, reasonOf } from "../base/system-error.ts";
@@ -9,6 +9,7 @@ export function processIo(): CliIo {
   const { stdout, stderr, env } = process;
   const isTTY = stdout.isTTY === true;
   for (const stream of [stdout, stderr]) stream.on("error", noteLoss);
+  const unread = new AbortController();
   return {
     stdout: (text) => void stdout.write(text),
     stderr: (text) => void stderr.write(text),
@@ -26,11 +27,26 @@ export function processIo(): CliIo {
     },
     prompt,
     readStdin,
-    signal: interruptSignal(),
+    signal: AbortSignal.any([interruptSignal(), unread.signal]),
+    endWithReader: () => whenUnread(() => unread.abort(new Error("nobody reads the output"))),
   };
 }
 
 const usualColumns = 80;
+
+/**
+ * Node learns that a reader has gone only by writing, and a quiet log has nothing to write. GNU's tail asks the pipe, and
+ * dies of SIGPIPE; where there is another one, the next line tells.
+ */
+function whenUnread(end: () => void): void {
+  process.stdout.once("error", end);
+  if (!fstatSync(process.stdout.fd).isFIFO()) return;
+  const tail = process
+    .getBuiltinModule("node:child_process")
+    .spawn("tail", ["-f", `--pid=${process.pid}`, "/dev/null"], { stdio: ["ignore", "inherit", "ignore"] });
+  tail.on("error", () => undefined).on("exit", (_code, signal) => signal === "SIGPIPE" && end());
+  tail.unref();
+}
 
 let lost: Error | undefined;
 /** `provision … | head` ends the reader early: that is no error. A full disk is one, but hosts are not left half-way for it. */

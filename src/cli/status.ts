@@ -8,6 +8,7 @@ import { services as allServices, type Service } from "../cluster/services/servi
 import { jsonLine } from "../provisioning/reporting/mask-secrets.ts";
 import { gatherCluster, withoutPlace } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
+import { rememberApps } from "./known-apps.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import { patienceOf } from "./patience.ts";
 import { prepareRun } from "./prepare-run.ts";
@@ -26,6 +27,7 @@ export async function statusCommand({ services, options, io }: StatusRequest): P
   const patience = patienceOf(options);
   const isWatching = options.has("watch");
   const isWhole = services.length === allServices.length;
+  if (isWatching) io.endWithReader?.();
   for (;;) {
     const hosts = "mesos_masters:mesos_slaves";
     const report = await gatherCluster(prepared, { hosts, services, depth: "status", patience, io }).catch(
@@ -34,6 +36,8 @@ export async function statusCommand({ services, options, io }: StatusRequest): P
         throw withoutPlace(error, "ask how the services fare", why);
       },
     );
+    const apps = report.hosts.find(({ marathon }) => marathon?.led !== undefined)?.marathon?.led?.apps;
+    if (apps !== undefined) rememberApps(io, { inventory: options.value("inventory") }, apps);
     if (options.has("json")) io.stdout(jsonLine(statusJson(report)));
     else {
       const text = statusText(report, {

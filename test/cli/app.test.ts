@@ -28,7 +28,7 @@ interface Said {
   readonly errors: string;
 }
 async function app(...argv: readonly string[]): Promise<Said> {
-  const io = capturedIo({ cwd: folder, env: { PROVISION_MARATHON_URL: marathon.url } });
+  const io = capturedIo({ cwd: folder, env: { HOME: folder, PROVISION_MARATHON_URL: marathon.url } });
   const code = await runCommandLine(["app", ...argv], io);
   return { code, out: io.output(), errors: io.errors() };
 }
@@ -63,6 +63,17 @@ async function behind(own: Route, argv: readonly string[]): Promise<Said> {
   await withFailure.close();
   return said;
 }
+
+test("Tab knows the apps that were listed", async () => {
+  const url = ["--url", marathon.url];
+  file("tabbed.yml", `id: tabbed\n${idle}`);
+  await app("deploy", "tabbed.yml");
+  await app("list");
+  await app("destroy", "tabbed");
+  const io = capturedIo({ cwd: folder, env: { HOME: folder } });
+  await runCommandLine(["completion", "bash", "--", "app", "show", ...url, "/t"], io);
+  expect(io.output()).toBe("/tabbed\n");
+});
 
 describe("an app", () => {
   test("is planned, deployed and shown", async () => {

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { rememberApps } from "../../src/cli/known-apps.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
@@ -79,6 +80,23 @@ describe("the words that may come", () => {
       "solo",
     ]);
   });
+});
+
+test.each([
+  ["bash", "my\\ hosts.ini"],
+  ["zsh", "'my hosts.ini'"],
+])("%s leaves the quotes in %s", async (shell, inventory) => {
+  writeFileSync(join(dir, "my hosts.ini"), "mine\n");
+  expect(await completed(shell, "plan", inventory, "-l", "mi")).toEqual([expect.stringMatching(/^mine/)]);
+});
+
+test("apps are those that were seen last in that cluster", async () => {
+  const io = capturedIo({ env: { HOME: dir }, cwd: dir });
+  rememberApps(io, { inventory: undefined }, [{ id: "/shop/www" }, { id: "/db" }]);
+  expect(await completed("bash", "logs", "/s")).toEqual(["/shop/www"]);
+  expect(await completed("bash", "app", "restart", "-i", "~/inventory.ini", "d")).toEqual(["db"]);
+  expect(await completed("bash", "app", "restart", "-i", "other.ini", "")).toEqual([]);
+  expect(await completed("bash", "app", "deploy", "")).toEqual([]);
 });
 
 test("each shell hears it as it takes it, and what it has taken for a word before is left out", async () => {
