@@ -7,7 +7,8 @@ const unpackTimeoutMs = 600_000;
 /** The command that unpacks an archive into a folder. How a tar is packed tar sees by itself: names often say something else. */
 function unpackerOf(file: string): ((folder: string) => readonly string[]) | undefined {
   if (/\.(tar(\.(gz|bz2|xz))?|tgz|tbz2|txz)$/.test(file))
-    return (folder) => ["tar", "-xf", file, "-C", folder];
+    // What was packed as "." would give the sandbox its mode, and mostly open it to all users.
+    return (folder) => ["tar", "-xf", file, "--no-overwrite-dir", "-C", folder];
   // To unzip the name is a pattern: [x].zip would be x.zip.
   const exactly = file.replace(/[[*?]/g, "[$&]");
   return file.endsWith(".zip") ? (folder) => ["unzip", "-o", "-q", exactly, "-d", folder] : undefined;

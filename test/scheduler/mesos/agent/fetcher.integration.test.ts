@@ -207,6 +207,27 @@ test("a later archive adds to the folders of an earlier one, be they read-only, 
 });
 
 test.each([
+  ["755", "a.tar", "tar -cf a.tar -C tree ."],
+  ["555", "a.tar", "tar -cf a.tar -C tree ."],
+  [
+    "777",
+    "a.zip",
+    `python3 -c "import zipfile; z = zipfile.ZipFile('a.zip', 'w'); z.write('tree', './'); z.write('tree/file', 'file')"`,
+  ],
+])(
+  "the mode %s of the folder that %s was made of does not become the sandbox's",
+  async (mode, name, pack) => {
+    const value = made(
+      name,
+      `mkdir tree; echo inside >tree/file; chmod ${mode} tree; ${pack}; chmod 755 tree`,
+    );
+    await fetchInto([{ value }, { value: made("next", "echo >next") }]);
+    expect(readdirSync(sandbox).sort()).toEqual([name, "file", "next"]);
+    expect(statSync(sandbox).mode & 0o777).toBe(0o750);
+  },
+);
+
+test.each([
   ["behind a script", `${zipOf("bin/run")}; { echo exit; cat a.zip; } >b; mv b a.zip`],
   ["from Windows", zipOf("bin\\run")],
 ])("a zip %s is unpacked", async (_what, script) => {

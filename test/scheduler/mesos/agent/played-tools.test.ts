@@ -41,7 +41,7 @@ describe("unpacking", () => {
   test.each([
     ...["tar", "tar.gz", "tar.bz2", "tar.xz", "tgz", "tbz2", "txz"].map((end) => [
       end,
-      `tar -xf ./a.${end} -C .`,
+      `tar -xf ./a.${end} --no-overwrite-dir -C .`,
     ]),
     ["zip", "unzip -o -q ./a.zip -d ."],
     ["[x]*.zip", "unzip -o -q ./a.[[]x][*].zip -d ."],
