@@ -274,6 +274,13 @@
     - /foo is not known and has no effect
     - /healthChecks(0)/gracePeriodSecond is not known and has no effect; did you mean
 
+- name: misspelt fields that are false or empty, beside such that nobody knows
+  app: { id: /typo, cmd: x, healthcheck: [], foo: [], bar: false, fetch: [{ uri: /a.tgz, extrct: false }] }
+  becomes: { fetch: [{ extract: true }] }
+  warns:
+    - /healthcheck is not known and has no effect; did you mean \"healthChecks\"?
+    - /fetch(0)/extrct is not known and has no effect; did you mean \"extract\"?
+
 - name: fields that nothing depends on
   app:
     id: /idle

@@ -17,7 +17,7 @@ interface Looked {
   readonly keys: Set<string>;
 }
 
-/** Nothing is said by them. */
+/** Clients send all the fields of their models so. They say nothing, unless the name is a slip: `extrct: false`. */
 const isIdle = (value: JsonValue | undefined): boolean =>
   value === undefined ||
   value === null ||
@@ -59,11 +59,13 @@ export class JsonReader {
   finish(): readonly string[] {
     if (this.#misfits.length > 0) throw invalidJson(this.#misfits);
     if (this.#refusals.length > 0) throw invalidObject(this.#refusals);
+    let idleOnes = 0;
     for (const [object, { path, keys }] of this.#looked) {
       for (const [key, value] of Object.entries(object)) {
-        if (keys.has(key) || isIdle(value)) continue;
+        if (keys.has(key) || (isIdle(value) && ++idleOnes > mostWarnings)) continue;
         if (this.#warnings.length >= mostWarnings) return this.#warnings;
         const meant = nearest(key, keys);
+        if (meant === undefined && isIdle(value)) continue;
         this.warn(
           `${path}/${key}`,
           `is not known and has no effect${meant === undefined ? "" : `; did you mean "${meant}"?`}`,
