@@ -119,8 +119,11 @@ describe("who waits for a deployment", () => {
     ["a group as it is", (world) => world.group("/shop", {})],
   ])("hears of its end, also after a put of %s", (_name, put) => {
     const world = shop();
-    for (const id of world.state.deployments.keys())
-      world.run({ kind: "revertDeployment", id, cancelOnly: true });
+    for (const _round of world.state.apps) {
+      world.offer({ a1: {} });
+      for (const id of world.state.apps.keys()) world.runAll(id);
+    }
+    expect(world.deployments()).toBe(0);
     const before = world.events.length;
     const { reply } = put(world) as { reply: { result: { deploymentId: string } } };
     const told = world.events.slice(before);

@@ -1,7 +1,7 @@
 /** Deployments one after the other: at random, and those in which chance has found something. */
 import { describe, expect, test } from "vitest";
 import { readinessJson } from "../../../src/scheduler/marathon/core/deployment-json.ts";
-import { courseOf, type Move } from "./support/course.ts";
+import { courseOf, type Move, seeds } from "./support/course.ts";
 import { Team } from "./support/team.ts";
 
 function teamAfter(...course: readonly Move[]): Team {
@@ -9,11 +9,6 @@ function teamAfter(...course: readonly Move[]): Team {
   for (const move of course) team.make(move);
   return team;
 }
-
-const seeds = Array.from(
-  { length: process.env["PROVISION_TEST_LONG"] === undefined ? 12 : 400 },
-  (_, at) => at + 1,
-);
 
 test.each(seeds)("whatever a team deploys, what it was promised holds (seed %i)", (seed) =>
   expect(teamAfter(...courseOf(seed)).finish()).toEqual([]),
@@ -157,6 +152,19 @@ test.each<Move>([
 ])("over a release that was held, %j is not done with the instances of before", (move) => {
   const team = teamAfter({ does: "file", web: { cmd: "deaf", onFailure: "hold" }, seconds }, move);
   expect([team.world.state.failedDeployments.size, ...team.broken]).toEqual([2]);
+});
+
+test.each<Move>([
+  { does: "stop", seconds: 4 },
+  { does: "patch", app: "web", wish: { label: "new" }, seconds: 4 },
+])("a new app that never served is waited for again after %j", (move) => {
+  const team = teamAfter(
+    { does: "delete", app: "db", seconds: 4 },
+    { does: "file", db: { cmd: "deaf" }, web: { label: "a" }, seconds: 2 },
+    move,
+    { does: "file", seconds: 0 },
+  );
+  expect(team.world.state.deploying.has("/shop/db")).toBe(true);
 });
 
 test("a wrong check that comes before a new leader's first results ends nothing", () => {

@@ -7,7 +7,6 @@ import {
   isSame,
   needsRestart,
   portsOf,
-  stamps,
   type Version,
 } from "../model/app.ts";
 import {
@@ -31,13 +30,13 @@ import { keepVersion, putRemoved } from "./kept-versions.ts";
 import { planApps } from "./plan-words.ts";
 import { rulesFor } from "./readiness.ts";
 import type { RootChange, WantedApp } from "./root-change.ts";
-import { releasesScaledBy, scaledRelease } from "./scale-meanwhile.ts";
+import { isOnlyNumber, releasesScaledBy, scaledRelease } from "./scale-meanwhile.ts";
 import { ServicePorts } from "./service-ports.ts";
 import { sparedApps } from "./spared.ts";
 import { type GroupSpec, instancesOf, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 import { type Unfinished, unfinishedOf } from "./unfinished.ts";
-import { keepUnstartedOff, staysOff } from "./unstarted.ts";
+import { rememberStop, staysOff } from "./unstarted.ts";
 
 export interface DeploymentRef {
   readonly deploymentId: string;
@@ -66,7 +65,7 @@ function deploy(draft: Draft, asked: RootChange): DeploymentRef {
   const unfinished = unfinishedOf(draft.state, change.apps.keys(), draft.monotonic);
   const waiting = stillWaiting(draft.state, change);
   const gone = removedBy(draft.state, change);
-  unlock(draft, change, (app) => !isAlone && change.apps.has(app));
+  unlock(draft, change, isAlone);
   if (draft.state.deployments.size >= draft.state.settings.maxRunningDeployments) {
     throw tooManyDeployments(draft.state.settings.maxRunningDeployments);
   }
@@ -259,12 +258,12 @@ function withSpared(draft: Draft, change: RootChange): RootChange {
 }
 
 /** An app that a deployment has in hand is locked; force ends that deployment. */
-function unlock(draft: Draft, change: RootChange, isTakenOver: (app: AppId) => boolean): void {
+function unlock(draft: Draft, change: RootChange, isAlone: boolean): void {
   const blocking = blockingOf(draft.state, change);
   if (blocking.size === 0) return;
   if (!change.force) throw locked([...blocking].map(({ id }) => id));
   for (const deployment of blocking) {
-    keepUnstartedOff(draft, deployment, isTakenOver);
+    rememberStop(draft, deployment, { apps: change.apps, isAlone });
     cancelDeployment(draft, deployment);
   }
 }
@@ -298,8 +297,7 @@ function changeOf(
   // changes it in place. Not who only scales it, be it to the number that it has.
   const hasLeftovers = living.some((one) => one.configVersion !== to.lastConfigChangeAt);
   if (!isUnchanged(from, to)) {
-    const isOnlyScaled =
-      wanted.isDescribed !== true && isSame(from, to, (key) => key === "instances" || stamps.includes(key));
+    const isOnlyScaled = wanted.isDescribed !== true && isSame(from, to, isOnlyNumber);
     return [{ id, from, to, hasLeftovers: hasLeftovers && !isOnlyScaled, unfinished }];
   }
   if (hasLeftovers && (wanted.isDescribed === true || isBack))

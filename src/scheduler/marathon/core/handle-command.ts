@@ -17,7 +17,7 @@ import type { WantedApp } from "./root-change.ts";
 import { baseOf, sparedApps } from "./spared.ts";
 import { specOf } from "./spec-of.ts";
 import { definitionOf, instanceById } from "./state.ts";
-import { keepUnstartedOff } from "./unstarted.ts";
+import { rememberStop } from "./unstarted.ts";
 
 type CommandOf<Kind extends Command["kind"]> = Extract<Command, { kind: Kind }>;
 
@@ -153,7 +153,7 @@ function revertDeployment(draft: Draft, { id, cancelOnly }: CommandOf<"revertDep
     const apps = sparedApps(draft.state, deployment);
     if (apps.size > 0) changeRoot(draft, { apps, force: true });
     else {
-      keepUnstartedOff(draft, deployment);
+      rememberStop(draft, deployment);
       cancelDeployment(draft, deployment);
     }
     return {};

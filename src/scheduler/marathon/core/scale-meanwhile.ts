@@ -26,7 +26,7 @@ export function releasesScaledBy(state: MarathonState, change: RootChange): Read
   return [...found.keys()].every((one) => isReleaseWithEnd(state, one)) ? found : new Map();
 }
 
-const isOnlyNumber = (key: string): boolean => key === "instances" || stamps.includes(key);
+export const isOnlyNumber = (key: string): boolean => key === "instances" || stamps.includes(key);
 
 const isScale = (
   app: AppDefinition | undefined,

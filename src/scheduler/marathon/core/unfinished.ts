@@ -25,7 +25,7 @@ export function unfinishedOf(
   ids: Iterable<AppId>,
   now: number,
 ): ReadonlyMap<AppId, Unfinished> {
-  const held = failuresOf(state).filter(({ remedy }) => remedy === "hold");
+  const held = [...state.failedDeployments.values()].filter(({ remedy }) => remedy === "hold");
   const found = new Map<AppId, Unfinished>();
   for (const id of ids) {
     const app = state.apps.get(id);

@@ -52,19 +52,25 @@ export function releaseStarted(draft: Draft, deployment: Deployment): void {
   }
 }
 
-/** Of a deployment that somebody ends. `isTakenOver`: another deployment starts the app in its turn. */
-export function keepUnstartedOff(
+/**
+ * A deployment that somebody ends is held as one that failed is, if it leaves anything undone. `next`: the change that takes its
+ * place, which finishes the apps that it names, and where they are several starts each in its turn.
+ */
+export function rememberStop(
   draft: Draft,
   deployment: Deployment,
-  isTakenOver: (app: AppId) => boolean = () => false,
+  next?: { readonly apps: ReadonlyMap<AppId, unknown>; readonly isAlone: boolean },
 ): void {
   const { id, version, steps, currentStep } = deployment;
-  const unstarted = unstartedOf(draft.state, deployment).filter((one) => !isTakenOver(one));
-  const app = steps[currentStep]?.[0]?.app;
+  const isLeft = (app: AppId): boolean => next?.apps.has(app) !== true;
+  const unstarted = unstartedOf(draft.state, deployment).filter((one) => isLeft(one) || next?.isAlone);
+  const step = steps[currentStep] ?? [];
+  const undone = step.find(({ app, action }) => action !== "StopApplication" && isLeft(app));
+  const app = (undone ?? (unstarted.length > 0 ? step[0] : undefined))?.app;
   releaseStarted(draft, deployment);
-  if (unstarted.length === 0 || app === undefined) return;
-  const reason = "it was stopped";
-  remember(draft, { id, version, at: draft.date, app, reason, remedy: "hold", unstarted, isStopped: true });
+  if (app === undefined) return;
+  const stop = { id, version, at: draft.date, app, reason: "it was stopped", isStopped: true };
+  remember(draft, { ...stop, remedy: "hold", ...(unstarted.length > 0 && { unstarted }) });
 }
 
 export function remember(draft: Draft, failed: FailedDeployment): void {

@@ -77,7 +77,7 @@ export interface FailedDeployment extends DeploymentFailure {
   readonly unstarted?: readonly AppId[];
   /** The version of `app` that a rollback would have gone to. */
   readonly worked?: Version;
-  /** It did not fail: somebody stopped it, or forced another. It is remembered for `unstarted` alone. */
+  /** It did not fail: somebody stopped it, or forced another. It is remembered for what it left undone alone. */
   readonly isStopped?: boolean;
 }
 

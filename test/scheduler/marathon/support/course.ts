@@ -39,6 +39,11 @@ export type Move = { readonly seconds: number; readonly restart?: boolean } & (
   | { readonly does: "cancel" | "stop" | "changeLeader" | "deleteGroup" | "fill" | "heal" }
 );
 
+export const seeds = Array.from(
+  { length: process.env["PROVISION_TEST_LONG"] === undefined ? 12 : 400 },
+  (_, at) => at + 1,
+);
+
 export function courseOf(seed: number, length = 10): readonly Move[] {
   const random = seeded(seed);
   const pick = <T>(...all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;

@@ -32,7 +32,7 @@ interface Staying {
 }
 
 export class Team {
-  readonly world = new BusyWorld();
+  readonly world: BusyWorld;
   /** The promises that were not kept. */
   readonly broken = new Set<string>();
   readonly #file: Record<Name, Wish> = { db: usual, web: usual };
@@ -50,7 +50,8 @@ export class Team {
   #settled: readonly string[] = [];
   #before: MarathonState;
 
-  constructor() {
+  constructor(world = new BusyWorld()) {
+    this.world = world;
     this.#before = this.world.state;
     this.make({ does: "file", seconds: 10 });
     this.#unproven.clear();
@@ -182,8 +183,17 @@ export class Team {
     const { plan = [], steps = [] } = resultOf(world.run({ ...command, dryRun: true }));
     const decision = this.#unwatched(command);
     const { deploymentId: deployment = "" } = resultOf(decision);
-    // A release that is scaled goes on as it was planned, and owes all that it did.
-    if (before.deployments.has(deployment)) return void world.watch?.(decision);
+    const release = before.deployments.get(deployment);
+    if (release !== undefined) {
+      if (!isScale || steps.length > 0) this.broken.add("more than a scale is done within a release");
+      this.#lookAtScale(
+        release,
+        before,
+        plan.map(({ app }) => app),
+      );
+      world.watch?.(decision);
+      return;
+    }
     if (!isDeepStrictEqual(world.state.deployments.get(deployment)?.steps ?? steps, steps))
       this.broken.add("the steps are not those of the plan");
     if (isScale) this.#scales.add(deployment);
@@ -201,6 +211,30 @@ export class Team {
         return { deployment, app, ids, least };
       });
     world.watch?.(decision);
+  }
+
+  /** A release that is scaled goes on as it was planned, with its clock, and the new numbers hold at once. */
+  #lookAtScale(release: Deployment, before: MarathonState, apps: readonly string[]): void {
+    const { state } = this.world;
+    const now = state.deployments.get(release.id);
+    if (now === undefined) return;
+    const restOf = ({ steps, since, failures }: Deployment) => [
+      steps.slice(0, release.steps.length),
+      now.currentStep === release.currentStep && since,
+      failures,
+    ];
+    if (!isDeepStrictEqual(restOf(now), restOf(release))) this.broken.add("a scale changes its release");
+    for (const { app } of release.changes) {
+      const [was, is] = [before.apps.get(app), state.apps.get(app)];
+      if (was?.lastConfigChangeAt !== is?.lastConfigChangeAt) this.broken.add("a scale restarts");
+      if (!apps.includes(app) && was?.instances !== is?.instances) this.broken.add("a neighbour is scaled");
+      const [had, has] = [targetOf(before, app).instances, targetOf(state, app).instances];
+      // What is off waits for its turn.
+      if (apps.includes(app) && had > 0 && has !== is?.instances)
+        this.broken.add("a scale does not hold at once");
+      if (!apps.includes(app) && has !== had && now.currentStep === release.currentStep)
+        this.broken.add("a neighbour is scaled");
+    }
   }
 
   /** They would answer, and Marathon has nothing against them. */
@@ -221,6 +255,7 @@ export class Team {
       events.some((event) => event.eventType === how && event["id"] === id);
     for (const one of before.deployments.values())
       if (hasEnded(one.id, "deployment_success")) this.#lookAtDone(one);
+    // A stop is remembered beside the failures, but is somebody's wish: what works may be stopped, and nothing goes back for it.
     const hasFailed = failuresOf(state).length > failuresOf(before).length;
     if (hasFailed) this.#lookAtFailure(before);
     const isBack = !hasFailed || failuresOf(state).at(-1)?.remedy === "rollback";
