@@ -2,6 +2,7 @@
 import { useMemo } from "preact/hooks";
 import { useActualUsage } from "./actual-usage.ts";
 import { AgentOrders } from "./agent-orders.tsx";
+import { RequestRefused } from "./call.ts";
 import { Empty, Id, Lost, Meter } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import { sumOfUsages } from "./measured.ts";
@@ -21,7 +22,9 @@ interface AgentPageProps {
 export function AgentPage({ place, id, marathon }: AgentPageProps) {
   const live = useLive<AgentState>(`/ui/mesos/agents/${encodeURIComponent(id)}/state`, 3_000);
   const search = place.query.get("search") ?? "";
-  const { value } = live;
+  // The master does not have it any more: what it said last would show tasks that run nowhere.
+  const isGone = live.error instanceof RequestRefused && live.error.status === 404;
+  const value = isGone ? undefined : live.value;
   const { living, ended } = useMemo(() => tasksOf(value), [value]);
   const usages = useActualUsage([id]);
   const orders =
@@ -30,7 +33,7 @@ export function AgentPage({ place, id, marathon }: AgentPageProps) {
     return (
       <main>
         {orders}
-        <Lost of={[live]} />
+        <Lost of={[{ error: live.error }]} />
       </main>
     );
   const isMeasured = living.every(({ task }) => task.state !== "TASK_RUNNING" || usages.has(task.id));

@@ -14,6 +14,8 @@ export class RequestRefused extends Error {
   readonly violations: readonly Violation[];
   /** Deployments in progress keep the app: `force` ends them. */
   readonly isLocked: boolean;
+  /** The app that the path names. */
+  app: string | undefined;
 
   constructor(status: number, text: string) {
     const { message, details, deployments } = bodyOf(text);
@@ -78,6 +80,7 @@ export async function call<T>(
   const text = await answer.text();
   if (!answer.ok) {
     const refused = new RequestRefused(answer.status, text);
+    refused.app = /\/v2\/apps(\/[^?]+?)(?:\/restart|\/tasks(?:\/[^?]*)?)?(?:\?|$)/.exec(path)?.[1];
     if (method !== "GET" && answer.status === 502)
       refused.message += ". Another leader may be taking over: try again in some seconds";
     throw refused;

@@ -82,7 +82,8 @@ export function ShellAround({ children }: { children: ComponentChildren }) {
 function problemOf(cause: unknown, again: () => void): Problem {
   if (!(cause instanceof RequestRefused))
     return { title: cause instanceof Error ? cause.message : String(cause), lines: [] };
-  if (cause.isLocked) return { title: "A deployment that is under way keeps this app.", lines: [], again };
+  if (cause.isLocked)
+    return { title: `A deployment that is under way keeps ${cause.app ?? "this app"}.`, lines: [], again };
   const lines = cause.violations.map(({ path, errors }) => (
     <>
       <code>{path}</code> {errors.join("; ")}

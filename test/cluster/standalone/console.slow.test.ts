@@ -103,7 +103,7 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
     const page = await open("/app/locked");
     await page.fill("Instances", "0");
     await page.click("Scale");
-    await page.sees("A deployment that is under way keeps this app.");
+    await page.sees("A deployment that is under way keeps /locked.");
     // The page has been drawn again since.
     await marathon("PUT", "/v2/apps/locked?force=true", { mem: 18 });
     await page.sees("18 MB");

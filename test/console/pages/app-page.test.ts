@@ -184,7 +184,7 @@ describe("what is done to an app", () => {
       }),
     });
     await click("Restart");
-    await sees("A deployment that is under way keeps this app.");
+    await sees("A deployment that is under way keeps /shop/web.");
     // On another page it would seem to be about another app.
     location.hash = "#/app/other";
     await sees("This was at app/shop/web.");

@@ -316,6 +316,18 @@ describe("an agent", () => {
     await sees("it is gone, or has not registered");
   });
 
+  test("that goes while its page is open shows no tasks that run nowhere", async () => {
+    let isThere = true;
+    const itself = () => (isThere ? own : undefined);
+    await visitCluster({ ...ofAgent, "/ui/mesos/agents/S1/state": itself }, "#/agent/S1");
+    await once(() => expect(rowsOf("Tasks")).not.toEqual([]));
+    isThere = false;
+    await click("Mark gone");
+    await click("Mark it gone");
+    await sees("nothing at /ui/mesos/agents/S1/state");
+    expect(rowsOf("Tasks")).toEqual([]);
+  });
+
   test("shows itself on a page of its own, where nothing is changed", async () => {
     const unregistered = { ...own, id: "", master_hostname: undefined, frameworks: [] };
     await visit({ server: "agent", answers: { ...answers, "/ui/mesos/agents/self/state": unregistered } });
