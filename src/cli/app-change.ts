@@ -11,9 +11,9 @@ import {
 } from "../cluster/operations/apps/rollback.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { AppCall } from "./app-call.ts";
-import { countsBeforeFailure } from "./app-deploy.ts";
+import { appsNow, countsBeforeFailure } from "./app-deploy.ts";
 import { followToEnd } from "./app-follow.ts";
-import { existingApp, notThere } from "./app-look.ts";
+import { existingApp, idOf, notThere } from "./app-look.ts";
 import { badUsage } from "./parse-options.ts";
 
 const forced = ({ options }: AppCall): string => `force=${options.has("force")}`;
@@ -45,13 +45,25 @@ export async function restartApp(call: AppCall): Promise<number> {
 }
 
 export async function destroyApp(call: AppCall): Promise<number> {
-  const app = await existingApp(call.marathon, call.words[0]);
-  const started = await call.marathon.ask(`${pathOf(app)}?${forced(call)}`, schemas.started, {
-    action: `destroy ${app.id}`,
+  const { id, path, ids } = await toDestroy(call);
+  const started = await call.marathon.ask(`${path}?${forced(call)}`, schemas.started, {
+    action: `destroy ${id}`,
     method: "DELETE",
     isChange: true,
   });
-  return await followToEnd(call, { started, ids: [app.id], isRemoval: true });
+  return await followToEnd(call, { started, ids, isRemoval: true });
+}
+
+/** A group has to be asked for: half an id must not cost all of its apps. */
+async function toDestroy(call: AppCall): Promise<{ id: string; path: string; ids: readonly string[] }> {
+  const [word = ""] = call.words;
+  if (!call.options.has("group")) {
+    const app = await existingApp(call.marathon, word, "--group destroys them all");
+    return { id: app.id, path: pathOf(app), ids: [app.id] };
+  }
+  const id = idOf(word, "a group");
+  const ids = (await appsNow(call, [id])).map((app) => app.id).filter((app) => app.startsWith(`${id}/`));
+  return { id, path: `/v2/groups${encodeURI(id)}`, ids };
 }
 
 export async function rollBackApp(call: AppCall): Promise<number> {

@@ -93,7 +93,7 @@ function pathOf(file: string, { cwd }: CliIo): string {
   throw new ProvisionError({ code: "missing-file", action: `deploy "${file}"`, state, fix });
 }
 
-async function appsNow({ marathon }: AppCall, ids: readonly string[]): Promise<readonly App[]> {
+export async function appsNow({ marathon }: AppCall, ids: readonly string[]): Promise<readonly App[]> {
   const query = new URLSearchParams({ id: commonStart(ids) });
   const { apps } = await marathon.ask(`/v2/apps?${query}`, schemas.apps, { action: "look at the apps" });
   return apps;

@@ -72,13 +72,19 @@ export async function appLogs({ marathon, options, words, io }: AppCall): Promis
 export const notThere = (action: string, state: string, why?: string, fix?: string): ProvisionError =>
   new ProvisionError({ code: "bad-usage", action, state, why, fix });
 
-/** By its id, with or without the first slash. */
-export async function existingApp(marathon: Marathon, word = ""): Promise<App> {
+/** With or without the first slash. */
+export function idOf(word: string, what: "an app" | "a group"): string {
   const id = absoluteId(word);
-  const action = `find ${id}`;
   // Such a word would lead to another part of the interface, or by its "?" to another app.
   if (idErrors(id).length > 0)
-    throw notThere(action, `"${word}" is no id of an app`, undefined, "provision app list names them");
+    throw notThere(`find ${id}`, `"${word}" is no id of ${what}`, undefined, "provision app list names them");
+  return id;
+}
+
+/** `forGroup`: what else there is to type where the word names a group. */
+export async function existingApp(marathon: Marathon, word = "", forGroup?: string): Promise<App> {
+  const id = idOf(word, "an app");
+  const action = `find ${id}`;
   try {
     const path = `/v2/apps${encodeURI(id)}?embed=app.waitsFor`;
     return (await marathon.ask(path, schemas.app, { action })).app;
@@ -90,8 +96,10 @@ export async function existingApp(marathon: Marathon, word = ""): Promise<App> {
   // Names of one letter are all near each other.
   const near = ids.find((each) => each.endsWith(id)) ?? (id.length > 2 ? nearest(id, ids) : undefined);
   const members = ids.filter((each) => each.startsWith(`${id}/`));
-  if (members.length > 0)
-    throw notThere(action, "it is a group, and no app", undefined, `name one of its apps, as ${members[0]}`);
+  if (members.length > 0) {
+    const fix = `name one of its apps, as ${members[0]}${forGroup === undefined ? "" : `; ${forGroup}`}`;
+    throw notThere(action, "it is a group, and no app", undefined, fix);
+  }
   throw notThere(
     action,
     `there is no app ${id}`,

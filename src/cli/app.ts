@@ -90,7 +90,7 @@ const verbs: Readonly<Record<string, Verb>> = {
   destroy: {
     takes: "APP",
     summary: "end all instances, and forget the app",
-    specs: changing,
+    specs: [{ long: "group", help: "APP is a group: all apps and groups in it go" }, ...changing],
     load: async () => (await change()).destroyApp,
   },
 };

@@ -188,7 +188,7 @@ describe("an app", () => {
     expect(errors).toContain("provision app rollback /www --force takes it back");
     expect(await app("scale", "www", "0")).toMatchObject({
       code: 1,
-      errors: expect.stringMatching(/under way has it in hand[\s\S]*--force/),
+      errors: expect.stringMatching(/under way has \/www in hand[\s\S]*--force/),
     });
     expect((await app("scale", "www", "0", "--force")).code).toBe(0);
   });
@@ -210,6 +210,17 @@ test("a group is one deployment, which ends what its file no longer names", asyn
   );
   expect((await app("deploy", "shop.yml")).code).toBe(0);
   expect((await app("show", "/shop/db")).errors).toContain("there is no app /shop/db");
+});
+
+test("a group is destroyed by who says that it is one, and nothing beside it", async () => {
+  file("three.yml", ["old/a", "old/in/b", "older"].map((id) => `id: ${id}\n${idle}`).join("---\n"));
+  await app("deploy", "three.yml");
+  expect(await app("destroy", "old")).toMatchObject({ code: 1, errors: expect.stringContaining("--group") });
+  for (const word of ["/", "", "old/..", "older", "nowhere"])
+    expect([word, (await app("destroy", word, "--group")).code]).toEqual([word, 1]);
+  expect(await app("destroy", "old", "--group")).toMatchObject({ code: 0, out: "Done.\n" });
+  expect((await app("list")).out.match(/\/old\S*/g)).toEqual(["/older"]);
+  await app("destroy", "older");
 });
 
 test("the list says what an app of a deployment waits for, also where that is its turn", async () => {
@@ -266,7 +277,7 @@ test("of several deployments, exit code 1 says that none has changed anything", 
   await fetch(`${marathon.url}/v2/apps/late/a`, { method: "PUT", body: '{"cmd": "y"}' });
   expect(await app("deploy", "early.yml", "late.yml")).toMatchObject({
     code: 2,
-    errors: expect.stringMatching(/has it in hand[\s\S]*What came before that is deployed/),
+    errors: expect.stringMatching(/has \/late\/a in hand[\s\S]*What came before that is deployed/),
   });
 });
 

@@ -103,11 +103,19 @@ function whyNotDone(
 ): string | undefined {
   // A release that was scaled meanwhile has gone on under a later version.
   const version = last !== undefined && last.version > started.version ? last.version : started.version;
-  const short = (affected: readonly string[] | undefined) =>
-    shortfall({ ...started, version }, { ids, affected, apps, isRemoval });
-  // It locks nothing any more: whoever has waited for that may have changed its apps before this look.
-  if (hasSucceeded === true) return isRemoval ? undefined : short([]);
-  const seen = short(last?.affectedApps) ?? leftUndone(last, apps);
+  const short = (named: readonly string[], affected: readonly string[] | undefined) =>
+    shortfall({ ...started, version }, { ids: named, affected, apps, isRemoval });
+  if (hasSucceeded === true) {
+    // It locks nothing any more, and what happens since is not its doing. In doubt are the apps that it left alone, and
+    // those that no health check has tried.
+    const isProven = (app: App): boolean =>
+      app.healthChecks.length > 0 &&
+      (app.version === version || last?.affectedApps.includes(app.id) === true);
+    const proven = new Set(apps.filter(isProven).map(({ id }) => id));
+    const inDoubt = ids.filter((id) => !proven.has(id));
+    return isRemoval ? undefined : short(inDoubt, []);
+  }
+  const seen = short(ids, last?.affectedApps) ?? leftUndone(last, apps);
   return seen ?? (hasSucceeded === false ? "the deployment was called off before its end" : undefined);
 }
 
@@ -146,9 +154,8 @@ interface Look {
 
 async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<Look> {
   const action = "follow the deployment";
-  const deployments = await marathon.ask("/v2/deployments?embed=waitsFor&embed=gist", schemas.deployments, {
-    action,
-  });
+  const listed = "/v2/deployments?embed=waitsFor&embed=gist&embed=reverts&embed=outdated";
+  const deployments = await marathon.ask(listed, schemas.deployments, { action });
   const deployment = deployments.find(({ id }) => id === started.deploymentId);
   const wanted = new Set([...ids, ...(deployment?.affectedApps ?? [])]);
   // Marathon lists the apps whose ids hold a text: one question for a whole group, and not for all others.
@@ -158,8 +165,7 @@ async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<L
   const apps = found.apps.filter(({ id }) => wanted.has(id));
   if (deployment === undefined) {
     const failed = await failedAs(marathon, started.deploymentId);
-    const next = deployments.find(({ affectedApps }) => affectedApps.includes(failed?.appId ?? ""));
-    const remedy = failed?.onFailure === "hold" ? undefined : next?.id;
+    const remedy = deployments.find(({ reverts }) => reverts === started.deploymentId)?.id;
     const path = `/v2/deployments/${encodeURIComponent(started.deploymentId)}/end`;
     const end = await marathon.ask(path, schemas.end, { action }).catch(noAnswer);
     return { apps, lines: undefined, failed, remedy, hasSucceeded: end?.hasSucceeded };

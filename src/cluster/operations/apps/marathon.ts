@@ -93,6 +93,7 @@ const deploymentSchema = z.object({
     .catch(undefined),
   currentStep: count,
   totalSteps: count,
+  reverts: text.optional(),
   waitsFor: z
     .array(
       z.object({
@@ -100,6 +101,7 @@ const deploymentSchema = z.object({
         reasons: z.array(text),
         gist: text.optional(),
         tellsFailure: z.boolean().optional(),
+        outdated: z.array(text).optional(),
       }),
     )
     .optional(),
@@ -153,7 +155,8 @@ export class MarathonRefused extends ProvisionError {
   readonly status: number;
   readonly violations: readonly Violation[];
 
-  constructor(action: string, status: number, body: string) {
+  /** `locked`: the apps of the deployments that are in the way. */
+  constructor(action: string, status: number, body: string, locked: readonly string[] = []) {
     const { message, details, deployments } = refusalIn(body);
     const isLocked = status === 409 && deployments !== undefined;
     const said = [message ?? (body.slice(0, 300).trim() || `HTTP ${status}`), details].filter(
@@ -162,7 +165,7 @@ export class MarathonRefused extends ProvisionError {
     super({
       code: "marathon-refused",
       action,
-      state: isLocked ? "a deployment that is under way has it in hand" : said.join(": "),
+      state: isLocked ? `a deployment that is under way has ${namesOf(locked)} in hand` : said.join(": "),
       why: isLocked ? "one deployment at a time changes an app" : undefined,
       fix: isLocked
         ? "wait for its end, or --force to put this one in its place"
@@ -173,6 +176,13 @@ export class MarathonRefused extends ProvisionError {
     this.status = status;
     this.violations = Array.isArray(details) ? details : [];
   }
+}
+
+const mostNamed = 5;
+
+function namesOf(apps: readonly string[]): string {
+  const more = apps.length > mostNamed ? ` and ${apps.length - mostNamed} more` : "";
+  return apps.length === 0 ? "it" : `${apps.slice(0, mostNamed).join(", ")}${more}`;
 }
 
 /** A change was sent, and its answer was lost with a leader, its store or the connection. */
@@ -226,13 +236,21 @@ export class Marathon {
     const { status, headers, bytes } = await this.#callLeader(path, ask);
     const body = bytes.toString("utf8");
     if (status >= 400) {
-      const refused = new MarathonRefused(ask.action, status, body);
+      const refused = new MarathonRefused(ask.action, status, body, await this.#lockedBy(body, ask));
       throw ask.isChange === true && status >= 500 ? new OutcomeUnknown(refused) : refused;
     }
     for (const text of warningsIn(headers["warning"])) ask.warn?.(text);
     const { success, data } = schema.safeParse(jsonOf(body));
     if (success) return data;
     throw noMarathon(ask.action, "what answers there is no Marathon");
+  }
+
+  /** A refusal names only deployments. It stands also where Marathon tells no more of them. */
+  async #lockedBy(refusal: string, { action, method = "GET" }: Ask): Promise<readonly string[]> {
+    const ids = refusalIn(refusal).deployments?.map(({ id }) => id);
+    if (ids === undefined || method === "GET") return [];
+    const all = await this.ask("/v2/deployments", schemas.deployments, { action }).catch(() => []);
+    return all.flatMap(({ id, affectedApps }) => (ids.includes(id) ? affectedApps : []));
   }
 
   /** The same one, for questions that are not worth more time than that, all together. */

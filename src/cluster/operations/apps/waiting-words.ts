@@ -31,7 +31,10 @@ export function waitingLines(
     if (app === undefined || isStopping) return { app: id, ...plainLine(`${id}: its instances are ending`) };
     const waiting = deployment.waitsFor?.find((one) => one.app === id);
     const entry = queue.find((each) => each.app.id === id);
-    const start = [`${id}: ${howFar(app, waiting === undefined)}`, ...failureBeside(app, waiting)];
+    const start = [
+      `${id}: ${howFar(app, waiting === undefined, waiting?.outdated)}`,
+      ...failureBeside(app, waiting),
+    ];
     const reasons = waiting?.reasons ?? (entry === undefined ? [] : [waitsFor(entry)]);
     const gist = waiting === undefined ? entry && gistOfQueued(entry) : waiting.gist;
     return { app: id, text: [...start, ...reasons].join("; "), gist: [...start, gist ?? reasons].join("; ") };
@@ -43,12 +46,13 @@ export function waitingLines(
 export const gistOfQueued = (entry: Queued): string =>
   entry.gist ?? waitsFor({ ...entry, delay: { ...entry.delay, timeLeftSeconds: 0 } });
 
-/** Those of the former version serve while it is replaced, and do not count. */
-function howFar(app: App, complains: boolean): string {
+/** Those of the former version serve while it is replaced, and do not count. `outdated`: their versions, if Marathon tells. */
+function howFar(app: App, complains: boolean, outdated: readonly string[] = []): string {
   const tasks = app.tasks ?? [];
-  const fresh = tasks.filter((task) => isOfNow(app, task));
+  if (app.instances === 0) return "its instances are ending";
+  const fresh = tasks.filter((task) => isOfNow(app, task) && !outdated.includes(task.version));
   const running = fresh.filter(({ state }) => state === "TASK_RUNNING");
-  // After a rollback those that give way are of a newer version, and seem fresh.
+  // Where it does not tell, those that give way to a rollback are of a newer version, and seem fresh.
   const count = Math.min(running.length, app.instances);
   const old = tasks.length - fresh.length + running.length - count;
   const kind = fresh.length < tasks.length ? "new instance" : "instance";

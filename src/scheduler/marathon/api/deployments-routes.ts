@@ -5,8 +5,10 @@ import { JsonList } from "../../http/json-text.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { emptyResponse, type HttpResponse, jsonResponse } from "../../http/response.ts";
 import { deploymentJson, failedDeploymentJson } from "../core/deployment-json.ts";
-import { failuresOf } from "../core/state.ts";
+import { isFresh } from "../core/reconcile-app.ts";
+import { failuresOf, instancesOf, type MarathonState } from "../core/state.ts";
 import { gistOf, type WaitingApp, waitingApps } from "../core/waits-for.ts";
+import type { AppId, Version } from "../model/app.ts";
 import { type ApiContext, deploymentResponse, force } from "./api-context.ts";
 
 export const deploymentsRoutes = (context: ApiContext): readonly Route[] => [
@@ -24,14 +26,28 @@ function listDeployments({ state, clock }: ApiContext, { query }: HttpRequest): 
   const [now, moment] = [state(), momentOf(clock)];
   const isExplained = query.all("embed").includes("waitsFor");
   const hasGist = query.all("embed").includes("gist");
-  const withGist = (one: WaitingApp) => (hasGist ? { ...one, gist: gistOf(now, one.app, moment) } : one);
+  const hasOutdated = query.all("embed").includes("outdated");
+  const inFull = (one: WaitingApp) => ({
+    ...one,
+    gist: hasGist ? gistOf(now, one.app, moment) : undefined,
+    outdated: hasOutdated ? outdatedVersions(now, one.app) : undefined,
+  });
   const all = [...now.deployments.values()].map((deployment, index) => ({
     ...deploymentJson(now, deployment),
     reverts: query.all("embed").includes("reverts") ? deployment.reverts : undefined,
     waitsFor:
-      isExplained && index < mostExplained ? waitingApps(now, deployment, moment).map(withGist) : undefined,
+      isExplained && index < mostExplained ? waitingApps(now, deployment, moment).map(inFull) : undefined,
   }));
   return jsonResponse(200, new JsonList(all));
+}
+
+/** Of the tasks that are to be replaced. Nothing else tells them in a rollback, where they are the newer ones. */
+function outdatedVersions(state: MarathonState, id: AppId): readonly Version[] {
+  const app = state.apps.get(id);
+  const outdated = [...instancesOf(state, id).values()].filter(
+    (one) => app === undefined || !isFresh(one, app),
+  );
+  return [...new Set(outdated.map(({ version }) => version))];
 }
 
 /** The newest first. */

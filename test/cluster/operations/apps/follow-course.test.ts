@@ -97,7 +97,9 @@ test.each([
   ["hold", "it stays as it is", undefined],
 ])("a failure with %s says that %s", async (onFailure, words, remedy) => {
   const failed = ["other", "d"].map((id) => ({ id, appId: "/www", reason: `${id} failed`, onFailure }));
-  const { outcome } = await followed([{ failed, deployments: [{ id: "back", affectedApps: ["/www"] }] }]);
+  const back = remedy === undefined ? [] : [{ id: remedy, affectedApps: ["/db"], reverts: "d" }];
+  const deployments = [{ id: "a colleague's", affectedApps: ["/www"] }, ...back];
+  const { outcome } = await followed([{ failed, deployments }]);
   expect(outcome).toMatchObject({ kind: "failed", why: `d failed. What is done now: ${words}`, remedy });
 });
 

@@ -100,6 +100,19 @@ describe("what a deployment waits for", () => {
     ]);
   });
 
+  test("in a rollback, those that give way count for nothing, though they are newer", () => {
+    const tasks = [taskOf(versions.now, false), taskOf(versions.later, true), taskOf(versions.later, true)];
+    const waitsFor = [{ app: "/www", reasons: [], outdated: [versions.later] }];
+    expect(textsOf({ ...deploymentOf(), waitsFor }, [appOf({ tasks, healthChecks: [{}] })], [])).toEqual([
+      "/www: 1 of 2 new instances runs, 0 healthy, 2 of before still there",
+    ]);
+  });
+
+  test("of an app that is to have no instance, none is counted", () => {
+    const app = appOf({ instances: 0, tasks: [taskOf(versions.old)] });
+    expect(textsOf(deploymentOf(), [app], [])).toEqual(["/www: its instances are ending"]);
+  });
+
   test("a check that came in place and has never passed makes nothing healthy", () => {
     const healthCheckResults = [
       { alive: true, lastSuccess: null, lastFailure: null, lastFailureCause: null },
