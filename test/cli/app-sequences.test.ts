@@ -130,3 +130,16 @@ test.each<[string, readonly Move[]]>([
 test.each(seeds)("what it says of each deployment is true (seed %i)", async (seed) =>
   expect(await untruthsIn(courseOf(seed), seed % 2 === 0 ? 300 : 1_500)).toEqual([]),
 );
+
+test("the progress of a way back counts none of the instances that it replaces", async () => {
+  const world = new RecordedWorld();
+  const team = new Team(world);
+  team.make({ does: "patch", app: "web", wish: { cmd: "serve better" }, seconds: 12 });
+  team.make({ does: "back", app: "web", by: 1, seconds: 0 });
+  const [io, marathon] = [capturedIo(), new Replayed(world.frames?.slice(-1) ?? [], 0)];
+  const [{ id = "", version = "" } = {}] = world.state.deployments.values();
+  const call = { marathon, io, words: [], options: parseOptions([], []) };
+  const followed = followToEnd(call, { ids: ["/shop/web"], started: { deploymentId: id, version } });
+  await Promise.all([followed, vi.runAllTimersAsync()]);
+  expect(io.output()).toContain("/shop/web: 0 of 2 new instances run, 2 of before still there");
+});
