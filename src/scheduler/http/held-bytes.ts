@@ -1,4 +1,5 @@
 import type { ServerResponse } from "node:http";
+import { TransientSet } from "./transient-set.ts";
 
 /**
  * Bodies that are being read, and whole answers that their readers have not taken yet, lie in memory. Together they may
@@ -7,7 +8,8 @@ import type { ServerResponse } from "node:http";
  */
 export class HeldBytes {
   readonly #maxBytes: number;
-  readonly #held = new Map<ServerResponse, number>();
+  readonly #held = new WeakMap<ServerResponse, number>();
+  readonly #holders = new TransientSet<ServerResponse>();
   #bytes = 0;
 
   constructor(maxBytes: number) {
@@ -24,8 +26,9 @@ export class HeldBytes {
     const before = this.#held.get(response);
     if (before === undefined) response.once("close", () => this.release(response));
     this.#held.set(response, (before ?? 0) + bytes);
+    this.#holders.add(response);
     this.#bytes += bytes;
-    for (const oldest of this.#held.keys()) {
+    for (const oldest of this.#holders) {
       if (this.#bytes <= this.#maxBytes || oldest === response) return;
       this.release(oldest);
       oldest.destroy();
@@ -35,5 +38,6 @@ export class HeldBytes {
   release(response: ServerResponse): void {
     this.#bytes -= this.#held.get(response) ?? 0;
     this.#held.delete(response);
+    this.#holders.delete(response);
   }
 }

@@ -1,4 +1,5 @@
 import type { ServerResponse } from "node:http";
+import { TransientSet } from "./transient-set.ts";
 
 /**
  * What was written to open streams and not taken by their readers yet. Together it may have so many bytes: beyond that
@@ -6,7 +7,7 @@ import type { ServerResponse } from "node:http";
  */
 export class StreamBacklog {
   readonly #maxBytes: number;
-  readonly #open = new Set<ServerResponse>();
+  readonly #open = new TransientSet<ServerResponse>();
   /** No less than what is behind now: counted anew only when it comes to the limit. */
   #most = 0;
 
