@@ -28,10 +28,10 @@ export interface Holder {
 /** How to connect to one kind of hosts, and to refuse all others that listen there. */
 export interface TlsPeers {
   /**
-   * Keeps connections for the next request. It brings `options` along: a request that has a check of its own gets a
-   * connection of its own from Node.
+   * Keeps connections for the next request, each for `idleMs`. It brings `options` along: a request that has a check of its
+   * own gets a connection of its own from Node.
    */
-  agent(): Agent;
+  agent(idleMs: number): Agent;
   options(): {
     readonly secureContext: SecureContext;
     readonly checkServerIdentity: (host: string, certificate: PeerCertificate) => Error | undefined;
@@ -97,19 +97,20 @@ export class HostTls {
 
   #peers(check: (host: string, certificate: PeerCertificate) => Error | undefined): TlsPeers {
     const options = () => ({ secureContext: this.#current().context, checkServerIdentity: check });
-    const pool = { keepAlive: true, maxFreeSockets: 16, timeout: 60_000, maxCachedSessions: 0 };
     const plainTextFile = join(this.#folder, "plain-text-spoken");
-    let made: { readonly context: SecureContext; readonly agent: Agent } | undefined;
+    const pools = new Map<number, Agent>();
     return {
       options,
       ownRole: () => this.holder.role,
       get isPlainText() {
         return existsSync(plainTextFile);
       },
-      agent: () => {
-        const { context } = this.#current();
-        if (made?.context !== context) made = { context, agent: new Agent({ ...pool, ...options() }) };
-        return made.agent;
+      agent: (idleMs) => {
+        const known = pools.get(idleMs);
+        if (known?.options.secureContext === this.#current().context) return known;
+        const pool = new Agent({ keepAlive: true, timeout: idleMs, maxCachedSessions: 0, ...options() });
+        pools.set(idleMs, pool);
+        return pool;
       },
     };
   }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { checkServerIdentity, connect, createSecureContext, TLSSocket } from "node:tls";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { HostTls, type TlsPeers } from "../../src/scheduler/host-tls.ts";
-import { openCall } from "../../src/scheduler/http/http-client.ts";
+import { idleMs, openCall } from "../../src/scheduler/http/http-client.ts";
 import { requestJson } from "../../src/scheduler/http/request-json.ts";
 import { createTlsServer } from "../../src/scheduler/http/tls-server.ts";
 import { formatUsers, hashPassword, parseUsers, type UserFile } from "../../src/scheduler/http/users.ts";
@@ -128,7 +128,7 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
   test("requests to a daemon share a connection", async () => {
     const tls = of(master);
     for (let count = 0; count < 5; count += 1) await ask(masterPort, "/health", tls);
-    expect(Object.values(tls.agent().freeSockets).flat()).toHaveLength(1);
+    expect(Object.values(tls.agent(idleMs).freeSockets).flat()).toHaveLength(1);
   });
 
   test("while a cluster changes over, plain text is taken as well", async () => {

@@ -44,14 +44,16 @@ export class HttpCallError extends Error {
 
 class StaleConnection extends HttpCallError {}
 
-const isReset = (error: unknown): boolean =>
+export const isReset = (error: unknown): boolean =>
   error instanceof Error && "code" in error && (error.code === "ECONNRESET" || error.code === "EPIPE");
 
 const defaults = { connectTimeoutMs: 5_000, answerTimeoutMs: 30_000, silenceTimeoutMs: 60_000 };
 /** Of "102 Processing" and the like, which a server may send by the thousand. */
 const maxEarlyAnswers = 10;
-const plainAgent = new Agent({ keepAlive: true, maxFreeSockets: 16, timeout: 60_000 });
-const tlsAgent = new HttpsAgent({ keepAlive: true, maxFreeSockets: 16, timeout: 60_000 });
+/** Less than our servers keep a connection. */
+export const idleMs = 60_000;
+const plainAgent = new Agent({ keepAlive: true, timeout: idleMs });
+const tlsAgent = new HttpsAgent({ keepAlive: true, timeout: idleMs });
 
 /** Sends a request and resolves with the head of its answer; the body is still to be read. */
 export async function openCall(options: CallOptions, ownConnection = false): Promise<IncomingMessage> {
@@ -72,7 +74,7 @@ function openOnce(options: CallOptions, ownConnection: boolean): Promise<Incomin
   const isTls = url.protocol === "https:";
   const send = isTls ? httpsRequest : httpRequest;
   const agent =
-    options.agent ?? (ownConnection ? false : isTls ? (options.tls?.agent() ?? tlsAgent) : plainAgent);
+    options.agent ?? (ownConnection ? false : isTls ? (options.tls?.agent(idleMs) ?? tlsAgent) : plainAgent);
   return new Promise((resolve, reject) => {
     let isSent = false;
     const about = {

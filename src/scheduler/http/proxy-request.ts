@@ -1,8 +1,9 @@
-import { request as httpRequest, type IncomingMessage } from "node:http";
+import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { later } from "../../base/timers.ts";
 import { hostAddresses } from "../host-addresses.ts";
 import type { TlsPeers } from "../host-tls.ts";
+import { isReset } from "./http-client.ts";
 import { HttpError } from "./http-error.ts";
 import { noPageHeaders } from "./page-policy.ts";
 import type { HttpRequest } from "./request.ts";
@@ -29,6 +30,12 @@ export interface ProxyTarget {
 
 const defaultConnectTimeoutMs = 5_000;
 const defaultAnswerTimeoutMs = 60_000;
+/**
+ * A handshake of TLS costs as much as twenty small answers, so those who ask much go on with the connection that they have.
+ * Not for longer: where a host has vanished, a new connection tells that nothing was delivered, and a kept one tells nothing.
+ */
+const idleMs = 250;
+const plainAgent = new Agent({ keepAlive: true, timeout: idleMs });
 /** These speak of one connection, not of the message. */
 const hopHeaders = new Set([
   "connection",
@@ -50,7 +57,7 @@ const credentialHeaders = ["authorization", "cookie"];
  */
 const neverHop = new Set(["authorization", "content-length"]);
 
-/** No connection came about: the target has heard nothing of the request. */
+/** It may be sent again: no connection came about, or a kept one ended under a request that only reads. */
 export class NotDelivered extends HttpError {}
 
 const waysOf = (request: HttpRequest, viaHeader: string): readonly string[] =>
@@ -77,32 +84,36 @@ export async function proxyRequest(request: HttpRequest, target: ProxyTarget): P
 function forward(request: HttpRequest, target: ProxyTarget, via: string): Promise<IncomingMessage> {
   const { incoming } = request;
   const from = [request.header("x-forwarded-for"), request.remoteAddress].filter(Boolean).join(", ");
+  const isChunked = incoming.headers["transfer-encoding"] !== undefined;
+  const streamsBody = target.body === undefined && (isChunked || "content-length" in incoming.headers);
   const headers = {
     ...messageHeaders(incoming, target.withoutCredentials === true ? credentialHeaders : []),
     // Whichever page asks was judged here, by the name that it knows.
     ...noPageHeaders,
     // Node sends the body of a DELETE without any frame unless it is told to.
-    ...(incoming.headers["transfer-encoding"] === undefined ? {} : { "Transfer-Encoding": "chunked" }),
+    ...(isChunked && { "Transfer-Encoding": "chunked" }),
+    // Should it fall short of its length, the next caller's request must not become the rest of it.
+    ...(streamsBody && { Connection: "close" }),
     [target.viaHeader]: via,
     "X-Forwarded-For": from,
   };
   const tls = target.tls?.isPlainText === true ? undefined : target.tls;
   return new Promise((resolve, reject) => {
     const outgoing = (tls === undefined ? httpRequest : httpsRequest)({
-      ...tls?.options(),
       host: target.host,
       port: target.port,
       lookup: hostAddresses.lookup,
       method: request.method,
       path: target.path ?? incoming.url,
       headers,
-      agent: false,
+      agent: tls?.agent(idleMs) ?? plainAgent,
     });
     let isConnected = false;
     const fail = (cause: unknown): void => {
       const message = `Could not reach ${target.host}:${target.port}`;
+      const isStale = outgoing.reusedSocket && isReset(cause) && ["GET", "HEAD"].includes(request.method);
       if (!isConnected) delete request.noted.passedTo;
-      reject(new (isConnected ? HttpError : NotDelivered)({ status: 502, message, cause }));
+      reject(new (isConnected && !isStale ? HttpError : NotDelivered)({ status: 502, message, cause }));
       outgoing.destroy();
     };
     const connecting = later(target.connectTimeoutMs ?? defaultConnectTimeoutMs, () =>
@@ -113,12 +124,14 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
     );
     const gone = (): void => void outgoing.destroy();
     incoming.socket.once("close", gone);
-    outgoing.once("socket", (socket) =>
-      socket.once(tls === undefined ? "connect" : "secureConnect", () => {
-        isConnected = true;
-        connecting.stop();
-      }),
-    );
+    const connected = (): void => {
+      isConnected = true;
+      connecting.stop();
+    };
+    outgoing.once("socket", (socket) => {
+      if (outgoing.reusedSocket) connected();
+      else socket.once(tls === undefined ? "connect" : "secureConnect", connected);
+    });
     outgoing.once("response", (response) => {
       answering.stop();
       resolve(response);

@@ -5,12 +5,14 @@ import { pipeline } from "node:stream/promises";
 import type { ResponseSink } from "./response.ts";
 import type { StreamBacklog } from "./stream-backlog.ts";
 
-/** A streamed response whose reader may not fall more than `maxPendingBytes` behind: then it is cut off. */
+/** Begins a streamed response, whose reader may not fall more than `maxPendingBytes` behind: then it is cut off. */
 export function responseSink(
   response: ServerResponse,
   maxPendingBytes: number,
   backlog: StreamBacklog,
 ): ResponseSink {
+  holdBack(response.socket);
+  response.flushHeaders();
   backlog.open(response);
   const over = new AbortController();
   response.once("close", () => over.abort());

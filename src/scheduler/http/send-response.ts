@@ -42,7 +42,6 @@ export async function sendResponse(
     response.setHeader(name, value);
   }
   if (answer.body !== undefined && "stream" in answer.body) {
-    response.flushHeaders();
     const sink = responseSink(response, maxPendingBytes, backlog);
     endWithRights(request, sink);
     if (request.method === "HEAD") response.end();

@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers";
 import { afterAll, expect, test } from "vitest";
 import { mustBeMaster, secured } from "../../../src/cluster/operations/host-identity.ts";
 import { HostTls, type TlsFiles } from "../../../src/scheduler/host-tls.ts";
+import { idleMs } from "../../../src/scheduler/http/http-client.ts";
 import { createServer } from "../../../src/scheduler/http/http-server.ts";
 import { nameInCertificate } from "../../../src/scheduler/http/refuse-caller.ts";
 import { textResponse } from "../../../src/scheduler/http/response.ts";
@@ -80,11 +81,11 @@ test("the controller, with a host's certificate, does not take a slave for a mas
 });
 
 test("a renewed certificate is shown without a restart, and pools of connections begin anew with it", async () => {
-  const pool = host.hosts.agent();
-  expect(host.hosts.agent()).toBe(pool);
+  const pool = host.hosts.agent(idleMs);
+  expect(host.hosts.agent(idleMs)).toBe(pool);
   authority.renew(folder, { role: "slave", names: "DNS:s1,IP:127.0.0.2" });
   await expect.poll(() => host.holder.names).toEqual(["s1", "127.0.0.2"]);
-  expect(host.hosts.agent()).not.toBe(pool);
+  expect(host.hosts.agent(idleMs)).not.toBe(pool);
   await expect(ask(master)).rejects.toThrow("127.0.0.2");
 });
 

@@ -576,6 +576,47 @@ describe("proxying", () => {
     ]);
   });
 
+  /** Its leader hangs up on every request but the first of a connection. It tells whether a request may be sent again. */
+  async function followerOfFickleLeader(readsBody: boolean): Promise<string> {
+    const used = new WeakSet<Socket>();
+    const leader = await start({
+      routes: [],
+      before: ({ socket }) => {
+        if (used.has(socket)) socket.destroy();
+        used.add(socket);
+        return jsonResponse(200, "answered");
+      },
+    });
+    return await start({
+      routes: [],
+      before: async (request) => {
+        const body = readsBody ? await request.bytes() : undefined;
+        return await proxyRequest(request, { ...via, port: portOf(leader), self: "f:1", body }).catch(
+          (error: unknown) => jsonResponse(200, error instanceof NotDelivered ? "again" : "unknown"),
+        );
+      },
+    });
+  }
+
+  test.each([
+    ["GET", undefined, "again"],
+    ["DELETE", undefined, "unknown"],
+    ["POST", {}, "unknown"],
+  ])(
+    "a connection serves the next request; if it ends under a %s, only a read is made again",
+    async (method, json, outcome) => {
+      const url = await followerOfFickleLeader(true);
+      const ask = async (): Promise<unknown> => (await requestJson({ url, method, json })).json;
+      await expect.poll(ask, { interval: 1 }).toBe(outcome);
+    },
+  );
+
+  test("a body that is streamed is the last thing on its connection", async () => {
+    const url = await followerOfFickleLeader(false);
+    for (let count = 0; count < 3; count += 1)
+      expect((await requestJson({ url, method: "POST", json: {} })).json).toBe("answered");
+  });
+
   test("a loop and a dead target are a 502", async () => {
     let ownPort = 0;
     const looping = await start({
