@@ -9,6 +9,7 @@ import { TestAuthority } from "../../support/certificates.ts";
 import { DaemonUnderTest } from "../../support/daemon.ts";
 import { dieWithUs } from "../../support/die-with-us.ts";
 import { freePorts, startZooKeeper, type ZooKeeperEnsemble } from "../../support/zookeeper.ts";
+import { Reader } from "./reader.ts";
 import { agentName, agentsPerCertificate, firstPort } from "./simulated-agent.ts";
 import { tellLongestTurn } from "./usage.ts";
 
@@ -121,6 +122,10 @@ export class BenchCluster {
 
   async ask(daemon: Daemon, path: string, json?: unknown, method?: string): Promise<unknown> {
     return JSON.parse((await this.askForBytes(daemon, path, json, method)).toString());
+  }
+
+  reader(daemon: Daemon): Reader {
+    return new Reader(daemon.port, this.#tls?.masters);
   }
 
   /** An app that any agent has room for. */

@@ -1,94 +1,153 @@
 /**
  * `npm run bench:tls`: what the lock on every link costs. Two clusters as in `run.ts`, one open and one with TLS, do the same
  * work in turns, so that what else the machine does weighs on both. It writes docs/benchmarks-tls.md.
+ *
+ * A virtual machine's speed changes by a third from one second to the next, which is more than what is to be measured. So
+ * the turns are as short as the work allows, and the result says how sure it is.
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import pLimit from "p-limit";
 import { pause } from "../../../src/base/timers.ts";
-import { BenchCluster, requestsAtOnce, restMs } from "./cluster.ts";
+import { BenchCluster, type Daemon, requestsAtOnce, restMs } from "./cluster.ts";
 import type { Leaders } from "./measure.ts";
+import type { Reader } from "./reader.ts";
 
-const [agents, apps, reads, instances, rounds] = [1_000, 500, 5_000, 5_000, 9];
+const [agents, apps, reads, passedOn, instances, rounds] = [1_000, 500, 5_000, 2_000, 5_000, 16];
+const requestsInTurn = 100;
 const kinds = {
-  posts: `${apps} apps posted`,
-  reads: `${reads} times an app read`,
-  launches: `${instances} instances launched`,
+  posts: { count: apps, what: "apps posted" },
+  reads: { count: reads, what: "times an app read" },
+  passedOn: { count: passedOn, what: "times an app read through a Marathon that does not lead" },
+  launches: { count: instances, what: "instances launched" },
 };
-/** How many a second. */
-type Round = Record<keyof typeof kinds, number>;
 
 interface Side extends Leaders {
   readonly cluster: BenchCluster;
-  readonly rounds: Round[];
+  readonly leaderReaders: readonly Reader[];
+  readonly followerReaders: readonly Reader[];
 }
 
-async function lead(cluster: BenchCluster): Promise<Side> {
+/** Milliseconds for the same work. */
+interface Pair {
+  open: number;
+  closed: number;
+}
+type Round = Record<keyof typeof kinds, Pair>;
+
+await using started = new AsyncDisposableStack();
+
+async function start(tls: boolean): Promise<Side> {
+  const cluster = started.adopt(await BenchCluster.start({ tls, sessionSeconds: 20 }), (one) => one.stop());
   const leaders = { master: await cluster.startMaster(), marathon: await cluster.startMarathon() };
   await cluster.startAgents(agents);
-  return { cluster, ...leaders, rounds: [] };
+  const follower = await cluster.startMarathon();
+  const readersOf = (daemon: Daemon): readonly Reader[] =>
+    Array.from({ length: requestsAtOnce }, () => started.adopt(cluster.reader(daemon), (one) => one.close()));
+  return {
+    cluster,
+    ...leaders,
+    leaderReaders: readersOf(leaders.marathon),
+    followerReaders: readersOf(follower),
+  };
 }
 
-async function rate(count: number, work: () => Promise<unknown>): Promise<number> {
-  const began = performance.now();
-  await work();
-  return (count * 1_000) / (performance.now() - began);
+const sides = { open: await start(false), closed: await start(true) };
+
+/** Who goes first changes with each round. `settle` is not counted: what is left of one must not slow the other. */
+async function inTurns(
+  round: number,
+  turns: number,
+  work: (side: Side, turn: number) => Promise<unknown>,
+  settle?: (side: Side) => Promise<void>,
+): Promise<Pair> {
+  const took = { open: 0, closed: 0 };
+  const order = ["open", "closed"] as const;
+  for (let turn = 0; turn < turns; turn += 1)
+    for (const name of round % 2 === 0 ? order : order.toReversed()) {
+      const began = performance.now();
+      await work(sides[name], turn);
+      took[name] += performance.now() - began;
+      await settle?.(sides[name]);
+    }
+  return took;
 }
 
-function rateOfRequests(count: number, ask: (index: number) => Promise<unknown>): Promise<number> {
-  return rate(count, () => pLimit(requestsAtOnce).map(Array(count).keys(), ask));
-}
+const appOf = (index: number): string => `/all/group${index % 10}/app${index % apps}`;
 
-/** Leaves the cluster empty, as it found it. */
-async function round({ cluster, master, marathon }: Side): Promise<Round> {
-  const idOf = (index: number): string => `/all/group${index % 10}/app${index % apps}`;
-  const posts = await rateOfRequests(apps, (index) => cluster.post(marathon, idOf(index), 1));
-  await cluster.untilDeployed(marathon);
-  const read = await rateOfRequests(reads, (index) =>
-    cluster.askForBytes(marathon, `/v2/apps${idOf(index)}`),
+const post = ({ cluster, marathon }: Side, turn: number): Promise<unknown> =>
+  pLimit(requestsAtOnce).map(Array(requestsInTurn).keys(), (index) =>
+    cluster.post(marathon, appOf(turn * requestsInTurn + index), 1),
   );
-  await pause(restMs);
-  const launches = await rate(instances, async () => {
-    await cluster.post(marathon, "/all/large", instances);
-    await cluster.untilRunning(master, apps + instances);
-  });
-  await cluster.untilDeployed(marathon);
+
+const readFrom =
+  (who: "leaderReaders" | "followerReaders") =>
+  (side: Side, turn: number): Promise<unknown> =>
+    Promise.all(
+      side[who].map(async (reader, first) => {
+        for (let index = first; index < requestsInTurn; index += requestsAtOnce)
+          await reader.read(`/v2/apps${appOf(turn * requestsInTurn + index)}`);
+      }),
+    );
+
+const untilDeployed = ({ cluster, marathon }: Side): Promise<void> => cluster.untilDeployed(marathon);
+
+async function launch({ cluster, marathon, master }: Side): Promise<void> {
+  await cluster.post(marathon, "/all/large", instances);
+  await cluster.untilRunning(master, apps + instances);
+}
+
+async function empty({ cluster, marathon, master }: Side): Promise<void> {
   await cluster.ask(marathon, "/v2/groups/all", undefined, "DELETE");
   await cluster.untilDeployed(marathon);
   await cluster.untilRunning(master, 0);
-  return { posts, reads: read, launches };
 }
 
-const median = (values: readonly number[]): number =>
-  values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
+async function measureRound(round: number): Promise<Round> {
+  const posts = await inTurns(round, apps / requestsInTurn, post, untilDeployed);
+  const rested = pause(restMs);
+  const answers = await inTurns(round, reads / requestsInTurn, readFrom("leaderReaders"));
+  const passed = await inTurns(round, passedOn / requestsInTurn, readFrom("followerReaders"));
+  await rested;
+  const launches = await inTurns(round, 1, launch, untilDeployed);
+  await Promise.all(Object.values(sides).map(empty));
+  return { posts, reads: answers, passedOn: passed, launches };
+}
 
-function report(open: readonly Round[], closed: readonly Round[]): string {
+const mean = (values: readonly number[]): number => values.reduce((sum, one) => sum + one) / values.length;
+
+/** The geometric mean of the rounds' ratios, and two standard errors to each side of it. */
+function ratioOf(pairs: readonly Pair[]): readonly number[] {
+  const logs = pairs.map(({ open, closed }) => Math.log(open / closed));
+  const middle = mean(logs);
+  const error = Math.sqrt(mean(logs.map((one) => (one - middle) ** 2)) / (logs.length - 1));
+  return [middle, middle - 2 * error, middle + 2 * error].map(Math.exp);
+}
+
+function report(measured: readonly Round[]): string {
   const rows = (Object.keys(kinds) as (keyof Round)[]).map((kind) => {
-    const [without, withTls] = [open.map((one) => one[kind]), closed.map((one) => one[kind])];
-    const ratios = withTls.map((value, index) => value / (without[index] ?? Number.NaN));
-    const rates = [without, withTls].map((values) => median(values).toFixed(0));
-    const spread = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
-    return `| ${kinds[kind]} | ${rates.join(" | ")} | ${median(ratios).toFixed(2)} | ${spread} |`;
+    const { count, what } = kinds[kind];
+    const pairs = measured.map((round) => round[kind]);
+    const rate = (name: keyof Pair): string =>
+      ((count * 1_000) / Math.exp(mean(pairs.map((pair) => Math.log(pair[name]))))).toFixed(0);
+    const [ratio, from, to] = ratioOf(pairs).map((value) => value.toFixed(2));
+    return `| ${count} ${what} | ${rate("open")} | ${rate("closed")} | ${ratio} | ${from} to ${to} |`;
   });
   return `# What TLS costs
 
-Written by \`npm run bench:tls\` on ${new Date().toISOString().slice(0, 10)}, Node ${process.version}: an open and a closed cluster, each with ${agents} simulated agents, ZooKeeper, master and Marathon, work in turns. One machine bears both ends of every link. Requests come ${requestsAtOnce} at a time, on connections that are kept. Medians of ${rounds} rounds.
+Written by \`npm run bench:tls\` on ${new Date().toISOString().slice(0, 10)}, Node ${process.version}: an open and a closed cluster, each with ${agents} simulated agents, ZooKeeper, master and Marathon, work in turns. One machine bears both ends of every link. Requests come ${requestsAtOnce} at a time, on connections that are kept; reads from a client that does nothing else. Geometric means of ${rounds} rounds, none left out.
 
-| a second | open | closed | closed to open | in single rounds |
+| a second | open | closed | closed to open | with 95 % confidence |
 |---|---|---|---|---|
 ${rows.join("\n")}
 `;
 }
 
-await using started = new AsyncDisposableStack();
-const start = async (tls: boolean): Promise<Side> =>
-  await lead(started.adopt(await BenchCluster.start({ tls, sessionSeconds: 20 }), (one) => one.stop()));
-const [open, closed] = [await start(false), await start(true)];
-for (let count = 0; count < rounds; count += 1)
-  for (const side of count % 2 === 0 ? [open, closed] : [closed, open]) {
-    side.rounds.push(await round(side));
-    process.stderr.write(`${side === open ? "open" : "closed"}: ${JSON.stringify(side.rounds.at(-1))}\n`);
-  }
-const text = report(open.rounds, closed.rounds);
+const measured: Round[] = [];
+for (let round = 0; round < rounds; round += 1) {
+  measured.push(await measureRound(round));
+  process.stderr.write(`${JSON.stringify(measured.at(-1))}\n`);
+}
+const text = report(measured);
 await writeFile(join(import.meta.dirname, "../../../docs/benchmarks-tls.md"), text);
 process.stdout.write(text);

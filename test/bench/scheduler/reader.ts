@@ -1,0 +1,32 @@
+/**
+ * Asks for pages on one connection, one after the other, and does nothing else. Node's client is more work than the daemon's
+ * answer, and would be what is measured.
+ */
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
+import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
+
+export class Reader {
+  readonly #socket: Socket;
+
+  constructor(port: number, tls: TlsPeers | undefined) {
+    const to = { host: "127.0.0.1", port };
+    this.#socket = (tls === undefined ? connect(to) : connectTls({ ...to, ...tls.options() })).setNoDelay();
+    this.#socket.setEncoding("latin1");
+  }
+
+  /** Throws unless the answer is a 200 that tells its length. */
+  async read(path: string): Promise<void> {
+    this.#socket.write(`GET ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nAccept: application/json\r\n\r\n`);
+    let [answer] = (await once(this.#socket, "data")) as [string];
+    const [, length] = /^HTTP\/1\.1 200 .*?\r\ncontent-length: (\d+)\r\n/is.exec(answer) ?? [];
+    if (length === undefined) throw new Error(`${path} answered ${answer}`);
+    const whole = answer.indexOf("\r\n\r\n") + 4 + Number(length);
+    while (answer.length < whole) answer += (await once(this.#socket, "data"))[0];
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+}
