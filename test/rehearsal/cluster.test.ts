@@ -154,6 +154,14 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
     );
   });
 
+  test("a plan is sure of that", async () => {
+    const ran = await siteRun("--check");
+    expect(ran.code, ran.stderr).toBe(0);
+    expect(eventsOf(ran).filter(({ status }) => status === "unsure" || status === "would-change")).toEqual(
+      [],
+    );
+  });
+
   test("an operator who logs in finds files and services where the packages had them", async () => {
     const onMaster = await linesOf(
       "master2",

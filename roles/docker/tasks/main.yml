@@ -42,6 +42,8 @@
 - name: systemd forgets that Docker failed
   shell: "! systemctl --quiet is-failed docker || systemctl reset-failed docker"
   changed_when: false
+  # Else a plan is unsure of all that follows.
+  when: not ansible_check_mode
 
 - name: Docker runs, or says why not
   block:

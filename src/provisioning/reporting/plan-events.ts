@@ -52,11 +52,14 @@ export class PlanEvents {
   sentence(exitCode: number): string | undefined {
     if (!this.#isPlan || exitCode !== 0) return undefined;
     const unsure = [...this.#unsure].filter((id) => !this.#changing.has(id)).length;
+    if (this.#changing.size === 0)
+      return unsure === 0
+        ? "nothing would change"
+        : `no change is foreseen; ${counted(unsure, "task")} cannot be judged without running commands (-v shows them)`;
     const more =
       unsure === 0
         ? ""
         : `; ${unsure} more ${unsure === 1 ? "depends" : "depend"} on them, and may change more (-v shows them)`;
-    if (this.#changing.size === 0 && unsure === 0) return "nothing would change";
     return `${counted(this.#changing.size, "task")} would change ${counted(this.#hosts.size, "host")}${more}`;
   }
 }

@@ -96,6 +96,12 @@ describe.each(["plain", "terminal"] as const)("%s", (kind) => {
     expect(await told({ right: tasks.right }, { kind })).toContain("\nnothing would change\ndone");
   });
 
+  test("says of no task that it depends on changes, where there are none", async () => {
+    expect(await told({ waiting: tasks.waiting }, { kind })).toContain(
+      "\nno change is foreseen; 1 task cannot be judged without running commands",
+    );
+  });
+
   test("-v tells all", async () => {
     const text = await told(tasks, { kind, verbosity: 1 });
     for (const name of Object.keys(tasks)) expect(text).toContain(name);
