@@ -11,6 +11,8 @@ export interface CliIo {
   readonly isTTY: boolean;
   /** Columns of the terminal; 80 where unknown. */
   readonly columns: number;
+  /** Its lines, where it is one and says so. */
+  readonly rows?: number | undefined;
   /** Colour is wanted: a terminal, and neither NO_COLOR nor TERM=dumb; or FORCE_COLOR. */
   readonly colour: boolean;
   readonly cwd: string;

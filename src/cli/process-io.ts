@@ -19,6 +19,9 @@ export function processIo(): CliIo {
       // A terminal that does not know its size says 0.
       return stdout.columns || usualColumns;
     },
+    get rows() {
+      return stdout.rows || undefined;
+    },
     colour: wantsColour(env, isTTY),
     cwd: process.cwd(),
     packageRoot,

@@ -46,6 +46,7 @@ export async function statusCommand({ services, options, io }: StatusRequest): P
         columns: io.columns,
         colour: io.colour,
         isTTY: io.isTTY,
+        rows: isWatching ? io.rows : undefined,
       });
       // In a file the rounds stand below each other, and are read later.
       const head = io.isTTY ? clearScreen : `\n${new Date(report.at).toISOString()}\n`;

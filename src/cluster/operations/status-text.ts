@@ -19,6 +19,8 @@ export interface StatusView {
   readonly colour: boolean;
   /** Elsewhere an agent or an app keeps to one line, for grep. */
   readonly isTTY?: boolean;
+  /** Of a window that is written anew: what is longer would push the hosts out at its top. */
+  readonly rows?: number | undefined;
 }
 
 export function statusText(report: ClusterReport, view: StatusView): string {
@@ -31,7 +33,14 @@ export function statusText(report: ClusterReport, view: StatusView): string {
       ? [...[agentTable(report, paint), appTable(report, paint)].map(fit), versionsOf(report, view)]
       : []),
   ];
-  return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
+  const lines = blocks
+    .filter((block) => block !== "")
+    .join("\n\n")
+    .split("\n");
+  // The cursor takes a line.
+  const room = Math.max(2, (view.rows ?? Number.POSITIVE_INFINITY) - 1);
+  if (lines.length > room) lines.splice(room - 1, lines.length, `… ${lines.length - room + 1} more lines`);
+  return `${lines.join("\n")}\n`;
 }
 
 /** What is too wide gives up its alignment first. */
@@ -136,7 +145,11 @@ export function aligned(cells: readonly (readonly string[])[]): readonly string[
 }
 
 function agentTable({ hosts }: ClusterReport, paint: Palette): string {
-  const agents = hosts.flatMap(({ mesos }) => mesos?.led?.agents ?? []);
+  const places = new Map(hosts.map(({ host }, index) => [host, index]));
+  const placeOf = ({ hostname }: AgentView): number => places.get(hostname) ?? hosts.length;
+  const agents = hosts
+    .flatMap(({ mesos }) => mesos?.led?.agents ?? [])
+    .toSorted((one, other) => placeOf(one) - placeOf(other));
   const row = ({ hostname, isActive, isDeactivated, total, used }: AgentView): readonly string[] => [
     stripControls(hostname),
     `${round(used.cpus)} of ${round(total.cpus)}`,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { aligned, statusText } from "../../../src/cluster/operations/status-text.ts";
 import { services } from "../../../src/cluster/services/services.ts";
-import { ago, app, reportOf } from "./support/cluster.ts";
+import { agent, ago, app, reportOf } from "./support/cluster.ts";
 
 const view = { services, isWhole: true, columns: 80, colour: false };
 
@@ -37,6 +37,15 @@ s2     1 of 2      500 of 2000 MB
 app        instances
 /shop/www  1 of 2     1 unhealthy, waits for 5 min
 `);
+});
+
+test("a window that is too low keeps the hosts, and says what is left out", () => {
+  expect(statusText(ill, { ...view, rows: 8 })).toMatch(/^host .*\n(?:[ms]\d .*\n){5}… 7 more lines\n$/);
+});
+
+test("agents stand in the inventory's order, and strangers last", () => {
+  const report = reportOf({ mesos: { agents: ["other", "s2", "s1"].map((name) => agent(name)) } });
+  expect(statusText(report, view)).toMatch(/\nagent .*\ns1 .*\ns2 .*\nother /);
 });
 
 test("names of a cloud's hosts fit 80 columns, and differ still", () => {
