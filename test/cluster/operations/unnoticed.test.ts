@@ -150,6 +150,19 @@ test("a Docker that runs and has lost its socket gets it back", () => {
   ]);
 });
 
+test.each([
+  [{}, "haproxy-bridge"],
+  [{ state: "failed", restarts: 5, said: "Some protocols failed to start their listeners!" }, "haproxy"],
+])("the folder of HAProxy's socket is named when it is gone, with HAProxy %j", (haproxy, restarted) => {
+  const seen = look({ "haproxy-check": "code=0", "haproxy-folder": "gone" }).details.haproxy;
+  expect(diagnosed({ hosts: { s1: { services: { haproxy }, details: { haproxy: seen } } } })).toMatchObject([
+    {
+      what: "/run/haproxy, the folder of HAProxy's socket, is gone from s1",
+      fix: `provision exec s1 -b -- systemd-tmpfiles --create --prefix=/run/haproxy && provision restart ${restarted} -l s1`,
+    },
+  ]);
+});
+
 test("a firewall that lets in everybody is told", () => {
   const { admitsAll } = look({ "admits-all": "add element inet provision allowed { 0.0.0.0/0 }" }).details;
   expect(diagnosed({ hosts: { m1: { details: { admitsAll } } } })).toMatchObject([{ kind: "cluster-open" }]);

@@ -54,6 +54,9 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
             ...(own.every((path) => path.startsWith(`${certificatesFolder}/`))
               ? [{ kind: "identity-lost", host: host.host }]
               : []),
+            ...(own.every((path) => path === "/run/haproxy")
+              ? [{ kind: "haproxy-invalid", host: host.host }]
+              : []),
             // Alone: its command mends no other file.
             ...(own.length === 1 ? [{ kind: "identity-lost", host: host.host, subject: own[0] }] : []),
           ],

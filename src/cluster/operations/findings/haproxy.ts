@@ -24,6 +24,22 @@ function fileFindings(
   if (haproxy === undefined) return [];
   const common = { host, subject: "haproxy", after: ailmentsOf(host, "haproxy") } as const;
   const rewrite = type(`restart haproxy-bridge -l ${there}`);
+  if (haproxy.lacksSocketFolder === true) {
+    const runs = services.some(({ service, state }) => service === "haproxy" && state === "active");
+    const make = type(`exec ${there}`, "-b -- systemd-tmpfiles --create --prefix=/run/haproxy");
+    return [
+      {
+        host,
+        subject: "haproxy",
+        kind: "haproxy-invalid",
+        weight: "failure",
+        what: `/run/haproxy, the folder of HAProxy's socket, is gone from ${there}`,
+        why: "HAProxy neither starts nor reloads, and does not hear where apps run",
+        // A restart would cut the connections of one that still serves.
+        fix: `${make} && ${runs ? rewrite : type(`restart haproxy -l ${there}`)}`,
+      },
+    ];
+  }
   if (haproxy.refusal !== undefined)
     return [
       {

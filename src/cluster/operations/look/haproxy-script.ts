@@ -7,6 +7,7 @@ export const haproxyScript = `
 c=/etc/haproxy/haproxy.cfg
 if [ -r $c ] && command -v haproxy >/dev/null; then
   m haproxy-check; a=$(timeout 4 haproxy -c -f $c 2>&1); printf 'code=%s\\n%s\\n' $? "$a"
+  [ -d /run/haproxy ] || ! grep -q '^ *stats socket /run/haproxy/' $c || { m haproxy-folder; echo gone; }
   m haproxy-mark
   text=$(cat $c)
   mark=\${text##*description provision-}
