@@ -19,9 +19,13 @@ const ownPrograms: ReadonlySet<string> = new Set(["chmod", "chown", "chgrp", "ln
 export const isOwnProgram = ({ argv, stdin }: RunStep): boolean =>
   stdin === undefined && ownPrograms.has(argv[0] ?? "");
 
+const isHardLink = ({ argv }: RunStep): boolean => argv[0] === "ln" && !argv[1]?.startsWith("-s");
+
 /** May be run again, and together with others of its kind. `mkdir` without -p would fail the second time. */
 export function isRepeatable(step: Step): step is RunStep {
   if (step.do !== "run" || !isOwnProgram(step) || step.touches === undefined) return false;
+  // Of things that run together, only the folders that they are made in are looked at.
+  if (isHardLink(step)) return false;
   const { argv, env = {}, cwd, umask, okCodes } = step;
   const isPlain = cwd === undefined && umask === undefined && okCodes === undefined && argv.includes("--");
   return isPlain && Object.keys(env).every(isPlainName) && (argv[0] !== "mkdir" || argv[1] === "-p");
@@ -80,8 +84,15 @@ const withoutSlash = (path: string): string => path.replace(/(?<=.)\/+$/, "");
 /** A step on paths that a module names. A command of a task names none. */
 export const changesPaths = (step: RunStep): boolean => isOwnProgram(step) && step.touches !== undefined;
 
+/** Who gets a second name of a file may get the file. So it is reached as for a change, and its folder is held open. */
+const hardLinkCall = ([source = "", path = ""]: readonly string[]): string =>
+  `start=$PWD from=${shellQuote(source)}; (reach "$from" follow) || exit; reach "$from"
+if ours; then from=\${PWD%/}/$n; else exec 5<.; from=/proc/self/fd/5/$n; fi; cd -P -- "$start"
+change ln '' 'ln -f -- "$from"' ${shellQuote(withoutSlash(path))}`;
+
 /** One such step, in a script of its own. */
-export const compileChange = (step: RunStep): string => `${safePathsSh}\n${changeSh}\n${changeCall(step)}`;
+export const compileChange = (step: RunStep): string =>
+  `${safePathsSh}\n${changeSh}\n${isHardLink(step) ? hardLinkCall(operandsOf(step)) : changeCall(step)}`;
 
 /** The steps of each thing; things see nothing of each other. Prints "done INDEX" when not all went well. */
 export function compileRuns(things: readonly (readonly RunStep[])[]): string {

@@ -124,7 +124,8 @@ begin() { [ ! -d "./$n" ] || fail "$path is a directory"
 fill() { said=$(umask 077; set -C; dd bs=65536 conv=fsync 2>&1 >"./$n") || fail "$(printf '%s\\n' "$said" | grep -v '^[0-9]*+[0-9]* records ')"; }
 whole() { bytes=$(($(wc -c <"./$n"))); [ $bytes = $1 ] || fail "only $bytes of $1 bytes arrived"; }
 keep() { chown -- "$1" "./$n" 2>/dev/null || [ "$(id -u)" != 0 ] || fail 'the owner could not be kept'; }
-backup() { [ -e "../$n" ] || return 0; old=$n.$$.$(date +%Y-%m-%d@%H:%M:%S)~; cp -aL -- "../$n" "./$old" && mv -f -- "./$old" .. || exit
+backup() { [ -e "../$n" ] || return 0; old=$n.$$.$(date +%Y-%m-%d@%H:%M:%S)~
+how=-a; ! (cd -P .. && ours) || how=-aL; cp $how -- "../$n" "./$old" && mv -f -- "./$old" .. || exit
 printf '%s backup %s\\n' "$1" "\${d%/}/$old"; }
 finish() { said=$(LC_ALL=C mv -f -- "./$n" .. 2>&1) || case $said in *'esource busy') cat <"./$n" >"../$n" || exit;; *) fail "$said";; esac
 clean; exit 0; }

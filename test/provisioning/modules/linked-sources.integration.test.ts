@@ -37,10 +37,30 @@ ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his;
     ["fetch", { src: `${home}/secret`, dest: `${home}/out`, flat: true }],
     ["uri", { url: "http://127.0.0.1:1/", method: "POST", src: `${home}/secret`, remote_src: true }],
     ["tempfile", { path: `${home}/etc` }],
+    ["file", { src: `${home}/etc/secret`, path: `${home}/out`, state: "hard", owner: "4321" }],
+    ["file", { src: `${home}/secret`, path: `${root}/hard`, state: "hard", mode: "0600" }],
   ])("%s does not go through his link to what is closed to him (%#)", async (module, args) => {
     expect((await host.run(module, args)).fail).toContain("by a link that others can put into");
     expect(sh("find home -type f")).toBe("");
     expect(readdirSync(join(root, "etc"))).toEqual(["open", "secret", "secret.tar"]);
+  });
+
+  test.each<JsonObject>([
+    { keep_newer: true },
+    { extra_opts: ["--skip-old-files"] },
+    { extra_opts: ["--keep-directory-symlink"] },
+  ])("unarchive with %j neither writes nor gives away anything behind his link", async (options) => {
+    sh("mkdir -p packed/closed; touch packed/closed/new; tar -cf packed.tar --mtime=@1 -C packed closed");
+    const args = { src: `${root}/packed.tar`, dest: home, remote_src: true, owner: "4321", ...options };
+    expect((await host.run("unarchive", args)).fail).toContain("by a link that others can put into");
+    expect(sh("find closed -printf '%p %U\\n'")).toBe("closed 0\nclosed/file 0\n");
+  });
+
+  test("the backup of his link is a link, and no copy of what it leads to", async () => {
+    sh("mkdir other; ln -s ../closed/file other/file; chown -hR 4321 other");
+    const { fail } = await host.run("copy", { content: "new", dest: `${root}/other/file`, backup: true });
+    expect(fail).toBeUndefined();
+    expect(sh("cat other/file; readlink other/*~")).toBe("new../closed/file\n");
   });
 
   const disk = { state: "present", fstab: `${root}/fstab`, fstype: "none" };

@@ -1,6 +1,6 @@
 /** The sh behind unarchive: comparing an archive with a folder, and unpacking it. */
 import { shellWords } from "../../../base/shell-quote.ts";
-import { takeSh } from "../../host/safe-paths.ts";
+import { directSh, takeSh, vetSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Source, Step } from "../../host/step.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
@@ -123,6 +123,8 @@ done; } && echo verdict same || echo verdict differs`;
  */
 const unpackSh = `${safeTreesSh}
 ${takeSh}
+${vetSh}
+${directSh}
 ${memberSh}
 archive=$1 to=$2 owner=$3 group=$4 mode=$5 own=$6 place=$7 extra=$8 which=$9; shift 9
 drop() { [ -z "$own" ] || rm -f -- "$archive"; }
@@ -140,6 +142,14 @@ elif [ "$archive" != - ]; then take "$archive"; file=/proc/self/fd/5
 fi
 if [ -n "$place" ]; then reach "$to/."; w=; else stage "$to"; fi; trap 'clean; drop' EXIT
 for word do shift; case $word in "$archive") word=$file;; "$to") word=.;; esac; set -- "$@" "$word"; done
+escapes=; [ "$1" = tar ] && ${isGnuSh} && escapes=1
+names() {
+  [ -n "$extra" ] && ${isGnuSh} && eval "tar --show-transformed-names $extra -tf \\"\\$file\\" $which" 2>/dev/null || eval "$list \\"\\$file\\" $which"
+}
+# In place the command, and chown after it, go through the links that stand there.
+[ -z "$place" ] || names | { while member; do
+  case $n in */*) direct "./\${n%/*}" . || vet "./\${n%/*}" || exit 1;; esac
+done; } || exit 1
 [ -z "$w" ] || { exec 4<.. && : >../began; } || exit
 "$@" || exit 1
 [ -z "$w" ] || : >../ended
@@ -147,11 +157,7 @@ for word do shift; case $word in "$archive") word=$file;; "$to") word=.;; esac; 
 named() { [ "$1" -ot /proc/self/fd/4/began ] || [ "$1" -nt /proc/self/fd/4/ended ]; }
 give() { { [ -z "$owner" ] || chown -- "$owner" .; } && { [ -z "$group" ] || chgrp -- "$group" .; } &&
   { [ -z "$mode" ] || chmod "$mode" .; }; }
-names() {
-  [ -n "$extra" ] && ${isGnuSh} && eval "tar --show-transformed-names $extra -tf \\"\\$file\\" $which" 2>/dev/null || eval "$list \\"\\$file\\" $which"
-}
-[ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | { escapes=; [ "$1" = tar ] && ${isGnuSh} && escapes=1
-while member; do
+[ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | { while member; do
   case $n in /|"") continue;; esac
   [ -e "./$n" ] || [ -L "./$n" ] || continue
   [ -z "$owner" ] || chown -h -- "$owner" "./$n" || exit 1
