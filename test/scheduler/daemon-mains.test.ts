@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { lockFolder } from "../../src/scheduler/lock-folder.ts";
 import { marathonMain } from "../../src/scheduler/marathon/main.ts";
 import { runMarathon } from "../../src/scheduler/marathon/marathon.ts";
 import { agentMain } from "../../src/scheduler/mesos/agent/main.ts";
@@ -155,6 +156,14 @@ describe("an agent", () => {
     expect(await leader.promise).toMatchObject({ port });
     await unwatch();
     expect([await stop(), closed]).toEqual([0, ends]);
+  });
+
+  test("on the work_dir of one that runs ends with 1", async () => {
+    const unlock = await lockFolder(dir);
+    expect(await agentMain([`--work_dir=${dir}`, "--master=m:5050"], { PROVISION_ETC: dir })).toBe(1);
+    expect(written).toContain(`process ${process.pid} uses it`);
+    expect(runAgent).not.toHaveBeenCalled();
+    await unlock();
   });
 
   test("that is not told of masters ends with 1", async () => {

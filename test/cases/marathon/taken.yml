@@ -238,12 +238,13 @@
       type: DOCKER
       docker:
         image: redis
-        parameters: [{ key: name, value: redis }, { key: detach, value: "true" }, { key: restart, value: always }]
+        parameters: [{ key: name, value: redis }, { key: detach, value: "true" }, { key: restart, value: always }, { key: help, value: "true" }]
   becomes: { container: { docker: { parameters: [] } } }
   warns:
     - /container/docker/parameters(0) has no effect
     - /container/docker/parameters(1) has no effect
     - /container/docker/parameters(2) has no effect
+    - /container/docker/parameters(3) has no effect
 
 - name: what an old Marathon answered, sent back
   app:

@@ -35,6 +35,7 @@ export const ofDocker = {
 export const idleParameters: ReadonlyMap<string, string> = new Map([
   ["name", "has no effect: an agent names its containers itself; give other apps a host name or a port"],
   ["detach", "has no effect: a task ends when its container does"],
+  ["help", "has no effect: docker run would start no container"],
   ["restart", "has no effect: Marathon starts another instance when one ends"],
 ]);
 

@@ -43,6 +43,10 @@ const minQuotaUs = 1_000;
 
 export function dockerRunArgv(run: DockerRun, owner: string): readonly string[] {
   const { container, resources, command } = run;
+  if (run.directory.includes(":"))
+    throw new Error(
+      `docker run cannot mount the sandbox ${run.directory}: choose a work_dir, and ids of tasks, without a colon`,
+    );
   const docker = container.docker ?? { image: "" };
   const cpus = resources.scalar("cpus");
   const memBytes = Math.max(minMemBytes, Math.round(resources.scalar("mem") * 1024 * 1024));

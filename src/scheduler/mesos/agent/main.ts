@@ -4,8 +4,10 @@ import { z } from "zod";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { parseJson } from "../../../base/parse-json.ts";
+import { hasCode } from "../../../base/system-error.ts";
 import type { FlagValues } from "../../daemon-spec.ts";
 import { HostTls, type TlsPeers } from "../../host-tls.ts";
+import { lockFolder } from "../../lock-folder.ts";
 import { makeOwnFolder } from "../../own-folder.ts";
 import { type DaemonEnvironment, runDaemon } from "../../run-daemon.ts";
 import { ZooKeeperClient } from "../../zookeeper/zookeeper-client.ts";
@@ -39,6 +41,11 @@ export const agentMain = (argv: readonly string[], env: DaemonEnvironment): Prom
       const tls = HostTls.in(values.tls_dir);
       const leaders = leadersOf(values, tls?.masters, log);
       makeOwnFolder(values.work_dir, { flag: "--work_dir", mode: 0o755 });
+      // It takes an agent to clear a full disk. Of a folder that cannot be written at all, the agent tells itself.
+      const unlock = await lockFolder(values.work_dir).catch((error: unknown) => {
+        if (!hasCode(error, "ENOSPC", "EDQUOT", "EROFS", "EACCES")) throw error;
+      });
+      if (unlock !== undefined) onEnd(unlock);
       const { stop } = await runAgent({ ...options, flags: texts, logFile: path, leaders, tls, log });
       onEnd(stop);
     },

@@ -42,6 +42,10 @@ describe("docker run", () => {
     );
   });
 
+  test("says what to change where the sandbox's path has a colon", () => {
+    expect(() => run({ directory: "/a:b/s" })).toThrow("without a colon");
+  });
+
   test("a shell command overrides the entrypoint", () => {
     expect(run({ command: { value: "echo $A" } })).toContain(`--entrypoint /bin/sh ${tail} img -c echo $A`);
     expect(run({ command: { shell: false, value: "prog", arguments: ["x"] } })).toContain("img prog x");
