@@ -1,4 +1,4 @@
-import { open, readFile, rm } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { isAlive, markOf } from "../base/process-mark.ts";
@@ -9,9 +9,7 @@ export async function lockFolder(folder: string): Promise<() => Promise<void>> {
   const own = await markOf(process.pid);
   for (let isRetry = false; ; isRetry = true) {
     try {
-      const file = await open(path, "wx", 0o600);
-      await file.writeFile(own);
-      await file.close();
+      await writeFile(path, own, { flag: "wx", mode: 0o600 });
       return () => rm(path, { force: true });
     } catch (error) {
       if (!(error instanceof Error && "code" in error && error.code === "EEXIST")) throw error;
