@@ -171,3 +171,18 @@ test("a file is followed on when the agent puts it aside, and when it is emptied
   writeFileSync(path, "anew\n");
   expect(await textsOf(more)).toEqual(["anew"]);
 });
+
+test("no character is cut in two where a long log is read in parts, backwards and forwards", async () => {
+  const lines = Array.from({ length: 3_000 }, (_, n) => `${n} ${"ä日😀".repeat(20)}`);
+  const written = `${lines.join("\n")}\n`;
+  const one = instance("shop_www.utf8", written);
+  state = { frameworks: [{ executors: [one] }] };
+  const told = lines.map((line) => `s1 shop_www.utf8 stdout: ${line}`);
+  const files = new Map();
+  expect(await linesOf({ lines: lines.length, files })).toEqual(told);
+  const [stdout, euro] = [join(one.directory, "stdout"), Buffer.from("€\n")];
+  appendFileSync(stdout, Buffer.concat([Buffer.from(written), euro.subarray(0, 2)]));
+  expect(await linesOf({ files })).toEqual(told);
+  appendFileSync(stdout, euro.subarray(2));
+  expect(await linesOf({ files })).toEqual(["s1 shop_www.utf8 stdout: €"]);
+});

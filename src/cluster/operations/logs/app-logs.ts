@@ -41,6 +41,8 @@ const partSchema = z.object({ data: z.string(), offset: z.number() });
 const pollMs = 1_000;
 /** What an agent gives in one answer. */
 const partBytes = 65_536;
+/** What an agent gives for half a character, which has three bytes at most. */
+const [half, longestHalf] = ["\uFFFD", 3];
 /** On average: output without line ends is not read back to its beginning. */
 const mostBytesOfLine = 16_384;
 /** Ended instances of each app, the newest: an app that flaps leaves hundreds. */
@@ -111,6 +113,25 @@ const read = async ({ ask }: AppLogRequest, path: string, range: string) =>
 const sizeOf = async (request: AppLogRequest, path: string): Promise<number | undefined> =>
   (await read(request, path, "offset=-1"))?.offset;
 
+/** The bytes from `start` to `end`, less those of a character that is cut at `side`: they are for the next part. */
+async function readWhole(
+  request: AppLogRequest,
+  path: string,
+  start: number,
+  end: number,
+  side: "start" | "end",
+) {
+  for (let less = 0; less < end - start; less++) {
+    const length = end - start - less;
+    const range = `offset=${side === "start" ? start + less : start}&length=${length}`;
+    const data = (await read(request, path, range))?.data;
+    if (data === undefined) break;
+    const isCut = side === "start" ? start > 0 && data.startsWith(half) : data.endsWith(half);
+    if (!isCut || less === longestHalf) return { range, data, length };
+  }
+  return undefined;
+}
+
 /** Backwards until there are enough lines, on into the files that the agent has put aside: `stdout.1`, `stdout.2` … */
 async function readEnd(request: AppLogRequest, path: string, file: FileState, size: number): Promise<string> {
   let allowed = Math.max(partBytes, (request.lines ?? 0) * mostBytesOfLine);
@@ -121,15 +142,14 @@ async function readEnd(request: AppLogRequest, path: string, file: FileState, si
   while (missing > 0 && allowed > 0) {
     if (end === 0) end = (await sizeOf(request, `${path}.${++older}`)) ?? 0;
     if (end === 0) break;
-    const length = Math.min(partBytes, allowed, end);
-    const range = `offset=${end - length}&length=${length}`;
-    const part = await read(request, older === 0 ? path : `${path}.${older}`, range);
+    const start = end - Math.min(partBytes, allowed, end);
+    const part = await readWhole(request, older === 0 ? path : `${path}.${older}`, start, end, "start");
     if (part === undefined) break;
-    if (older === 0 && end === size) file.last = { range, data: part.data };
+    if (older === 0 && end === size) file.last = part;
     text = part.data + text;
     missing -= part.data.split("\n").length - 1;
-    allowed -= length;
-    end -= length;
+    allowed -= end - start;
+    end -= part.length;
   }
   return text;
 }
@@ -158,13 +178,10 @@ async function readUpTo(
   let text = "";
   while (file.offset < size) {
     // The file may have grown since its size was asked for: what came meanwhile is for the next look.
-    const length = Math.min(partBytes, size - file.offset);
-    const range = `offset=${file.offset}&length=${length}`;
-    const part = await read(request, path, range);
+    const part = await readWhole(request, path, file.offset, Math.min(size, file.offset + partBytes), "end");
     if (part === undefined || part.data === "") break;
-    // By bytes as they are in the file: a character that was cut in two is shown as more of them.
-    file.offset += length;
-    file.last = { range, data: part.data };
+    file.offset += part.length;
+    file.last = part;
     text += part.data;
   }
   return text;
