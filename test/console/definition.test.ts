@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { valueAt, withValue } from "../../src/console/ui/definition.ts";
+import { inNewerWords, valueAt, withValue } from "../../src/console/ui/definition.ts";
 import { findPlace, parseDefinition } from "../../src/console/ui/json-place.ts";
 
 describe("a field of a definition", () => {
@@ -49,4 +49,31 @@ describe("a JSON text", () => {
 test("a variable may have any name", () => {
   const text = '{"env":{"__proto__":"x"}}';
   expect(JSON.stringify(parseDefinition(text).definition)).toBe(text);
+});
+
+describe("what the form shows of older words", () => {
+  const portMappings = [{ containerPort: 80 }];
+
+  test.each([
+    [
+      { container: { docker: { image: "a", network: "BRIDGE", portMappings } } },
+      { container: { docker: { image: "a" }, portMappings }, networks: [{ mode: "container/bridge" }] },
+    ],
+    [
+      { container: { docker: { image: "a", network: "HOST" } }, ports: [0, 81] },
+      {
+        container: { docker: { image: "a" } },
+        networks: [{ mode: "host" }],
+        portDefinitions: [{ port: 0 }, { port: 81 }],
+      },
+    ],
+  ])("%j", (older, newer) => {
+    expect(inNewerWords(older)).toEqual(newer);
+  });
+
+  test("what is said twice, or has no newer word, is left for Marathon to judge", () => {
+    const docker = { network: "NONE", portMappings };
+    const twice = { container: { docker, portMappings: [] }, ports: [1], portDefinitions: [] };
+    expect(inNewerWords(twice)).toEqual(twice);
+  });
 });

@@ -55,3 +55,30 @@ function put(within: Json | undefined, names: readonly string[], value: Json | u
   // Where it stood before, it stays.
   return { ...insideOf(within), [name]: next } as JsonObject;
 }
+
+const modes = new Map<Json, Json>([
+  ["HOST", [{ mode: "host" }]],
+  ["BRIDGE", [{ mode: "container/bridge" }]],
+]);
+
+/** Where Marathon before 1.5 had it, where it is now, and as what. Most files say it the older way. */
+const moved: readonly (readonly [string, string, (value: Json) => Json | undefined])[] = [
+  ["/container/docker/network", "/networks", (name) => modes.get(name)],
+  ["/container/docker/portMappings", "/container/portMappings", (mappings) => mappings],
+  [
+    "/ports",
+    "/portDefinitions",
+    (ports) => (Array.isArray(ports) ? ports.map((port) => ({ port })) : undefined),
+  ],
+];
+
+/** The same app in the words that the form has fields for. */
+export function inNewerWords(definition: JsonObject): JsonObject {
+  let newer = definition;
+  for (const [from, to, convert] of moved) {
+    const said = valueAt(newer, from);
+    const value = said === undefined || valueAt(newer, to) !== undefined ? undefined : convert(said);
+    if (value !== undefined) newer = withValue(withValue(newer, to, value), from, undefined);
+  }
+  return newer;
+}

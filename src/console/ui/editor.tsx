@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { AppForm } from "./app-form.tsx";
 import { call, RequestRefused, type Violation } from "./call.ts";
-import { asText, definitionOf, newApp } from "./definition.ts";
+import { asText, definitionOf, inNewerWords, newApp } from "./definition.ts";
 import { forgetDraft, keepDraft, keptDraft } from "./drafts.ts";
 import { findPlace, type Parsed, parseDefinition, type Spot } from "./json-place.ts";
 import { JsonView } from "./json-view.tsx";
@@ -87,6 +87,14 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
   const isOvertaken = isOther(known);
   const save = async (force: boolean): Promise<void> => {
     if (parsed.definition === undefined) return show(parsed.at);
+    const said = String(parsed.definition.id ?? id ?? "");
+    // Marathon goes by the path: what was meant as a copy would take the place of the original.
+    if (id !== undefined && `/${said.replace(/^\/|\/$/g, "")}` !== id)
+      return setRefusal(
+        new Error(
+          `This is the editor of ${id}, and the JSON says ${said}. For a copy, paste it into New app.`,
+        ),
+      );
     setBusy(true);
     try {
       if (id !== undefined && !isOvertaken) {
@@ -96,7 +104,6 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
         );
         if (isOther(now?.app)) return setLastRead(now?.app);
       }
-      const said = String(parsed.definition.id ?? "");
       const [path, method] =
         id === undefined
           ? [force ? "?force=true" : "", "POST"]
@@ -179,7 +186,7 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
         <AppForm
           isNew={id === undefined}
           draft={{
-            definition: parsed.definition,
+            definition: inNewerWords(parsed.definition),
             change: (definition) => write(asText(definition)),
             violations,
           }}

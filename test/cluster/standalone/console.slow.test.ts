@@ -221,6 +221,26 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
     expect(await definition("/shared")).toMatchObject({ cpus: 0.02, mem: 77, disk: 0 });
   });
 
+  test("the form shows the ports of an app in older words, and an editor saves no other app over its own", async () => {
+    await post({ id: "/original", instances: 0 });
+    const page = await open("/edit/original");
+    await page.click("JSON");
+    const docker = { image: "a", network: "BRIDGE", portMappings: [{ containerPort: 81 }] };
+    await page.fill("The app as JSON", JSON.stringify({ id: "/copy", instances: 0, container: { docker } }));
+    await page.click("Form");
+    await page.sees("In the container");
+    await page.click("Save");
+    await page.sees("This is the editor of /original");
+    expect(await definition("/original")).not.toHaveProperty("container");
+    await page.click("JSON");
+    await page.fill(
+      "The app as JSON",
+      JSON.stringify({ id: "original", cmd: "true", mem: 78, instances: 0 }),
+    );
+    await page.click("Save");
+    await page.sees("78 MB");
+  });
+
   test("a version is compared with what is now, and is back with one click", async () => {
     await post({ id: "/versioned", env: { MODE: "old" }, instances: 0 });
     await marathon("PUT", "/v2/apps/versioned", { env: { MODE: "new" } });
