@@ -31,7 +31,7 @@ export interface ProxyTarget {
 const defaultConnectTimeoutMs = 5_000;
 const defaultAnswerTimeoutMs = 60_000;
 /**
- * A handshake of TLS costs as much as twenty small answers, so those who ask much go on with the connection that they have.
+ * A handshake of TLS costs as much as twenty small answers, so those who read much go on with the connection that they have.
  * Not for longer: where a host has vanished, a new connection tells that nothing was delivered, and a kept one tells nothing.
  */
 const idleMs = 250;
@@ -85,15 +85,16 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
   const { incoming } = request;
   const from = [request.header("x-forwarded-for"), request.remoteAddress].filter(Boolean).join(", ");
   const isChunked = incoming.headers["transfer-encoding"] !== undefined;
-  const streamsBody = target.body === undefined && (isChunked || "content-length" in incoming.headers);
+  // Only reads share connections. A target that stops closes those that it keeps, and of a change that was just sent on one
+  // nobody could tell whether it was made. And should a body fall short, the next caller's request would be the rest of it.
+  const isShared =
+    ["GET", "HEAD"].includes(request.method) && !isChunked && !("content-length" in incoming.headers);
   const headers = {
     ...messageHeaders(incoming, target.withoutCredentials === true ? credentialHeaders : []),
     // Whichever page asks was judged here, by the name that it knows.
     ...noPageHeaders,
     // Node sends the body of a DELETE without any frame unless it is told to.
     ...(isChunked && { "Transfer-Encoding": "chunked" }),
-    // Should it fall short of its length, the next caller's request must not become the rest of it.
-    ...(streamsBody && { Connection: "close" }),
     [target.viaHeader]: via,
     "X-Forwarded-For": from,
   };
@@ -106,12 +107,12 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
       method: request.method,
       path: target.path ?? incoming.url,
       headers,
-      agent: tls?.agent(idleMs) ?? plainAgent,
+      ...(isShared ? { agent: tls?.agent(idleMs) ?? plainAgent } : { agent: false, ...tls?.options() }),
     });
     let isConnected = false;
     const fail = (cause: unknown): void => {
       const message = `Could not reach ${target.host}:${target.port}`;
-      const isStale = outgoing.reusedSocket && isReset(cause) && ["GET", "HEAD"].includes(request.method);
+      const isStale = outgoing.reusedSocket && isReset(cause);
       if (!isConnected) delete request.noted.passedTo;
       reject(new (isConnected && !isStale ? HttpError : NotDelivered)({ status: 502, message, cause }));
       outgoing.destroy();
@@ -137,6 +138,11 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
       resolve(response);
     });
     outgoing.on("error", fail);
+    // Node would close the connection with neither an answer nor an error.
+    outgoing.once("upgrade", (_, socket) => {
+      socket.destroy();
+      fail(new Error("it switches protocols"));
+    });
     outgoing.once("close", () => {
       connecting.stop();
       answering.stop();

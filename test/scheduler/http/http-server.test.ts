@@ -598,23 +598,33 @@ describe("proxying", () => {
     });
   }
 
-  test.each([
-    ["GET", undefined, "again"],
-    ["DELETE", undefined, "unknown"],
-    ["POST", {}, "unknown"],
-  ])(
-    "a connection serves the next request; if it ends under a %s, only a read is made again",
-    async (method, json, outcome) => {
-      const url = await followerOfFickleLeader(true);
-      const ask = async (): Promise<unknown> => (await requestJson({ url, method, json })).json;
-      await expect.poll(ask, { interval: 1 }).toBe(outcome);
-    },
-  );
+  test("a connection serves the next read, which may be made again if it ends under it", async () => {
+    const url = await followerOfFickleLeader(true);
+    await expect.poll(async () => (await requestJson({ url })).json, { interval: 1 }).toBe("again");
+  });
 
-  test("a body that is streamed is the last thing on its connection", async () => {
-    const url = await followerOfFickleLeader(false);
+  test.each([
+    ["DELETE", undefined, true],
+    ["POST", {}, true],
+    ["POST", {}, false],
+    ["GET", {}, false],
+  ])("a %s with the body %j has a connection of its own", async (method, json, readsBody) => {
+    const url = await followerOfFickleLeader(readsBody);
+    await requestJson({ url });
     for (let count = 0; count < 3; count += 1)
-      expect((await requestJson({ url, method: "POST", json: {} })).json).toBe("answered");
+      expect((await requestJson({ url, method, json })).json).toBe("answered");
+  });
+
+  test("a target that switches protocols is a 502", async () => {
+    const target = await start({
+      routes: [],
+      before: () => textResponse(101, "", { Connection: "upgrade", Upgrade: "other" }),
+    });
+    const url = await start({
+      routes: [],
+      before: (request) => proxyRequest(request, { ...via, port: portOf(target), self: "f:1" }),
+    });
+    expect((await requestJson({ url })).status).toBe(502);
   });
 
   test("a loop and a dead target are a 502", async () => {
