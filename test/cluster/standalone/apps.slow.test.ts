@@ -102,6 +102,14 @@ test("what is ended comes back as another instance, followed in its log", async 
   await following;
 });
 
+test("what an app wrote is still read once it is suspended", async () => {
+  file("idle.yml", 'id: idle\ncmd: "echo said; exec sleep 1000"\ncpus: 0.1\nmem: 32\n');
+  expect((await app(["deploy", "idle.yml"])).code).toBe(0);
+  expect((await app(["scale", "idle", "0"])).code).toBe(0);
+  expect((await app(["logs", "idle"])).out).toContain("stdout | said\n");
+  expect((await app(["destroy", "idle"])).code).toBe(0);
+});
+
 test("what fails is told with its reason and its last words, and by the exit code", async () => {
   file(
     "bad.json",

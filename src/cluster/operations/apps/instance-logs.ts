@@ -22,6 +22,8 @@ export interface InstanceLogs {
 }
 
 const lookMs = 2_000;
+/** Of an app without instances: the agents of so many that ended are asked. */
+const mostFormer = 20;
 
 /** With `follow` until the signal, on agents that get an instance meanwhile too. */
 export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs): Promise<void> {
@@ -29,8 +31,9 @@ export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs)
   const action = `read the logs of ${id}`;
   const readers = new Map<string, Promise<void>>();
   let { app } = await marathon.ask(`/v2/apps${id}`, schemas.app, { action });
+  const ranOn = app.tasks?.length ? [] : ((await formerAgents(marathon, id, action).catch(passedOver)) ?? []);
   for (;;) {
-    for (const [agent, host] of agentsOf(app)) {
+    for (const [agent, host] of [...agentsOf(app), ...ranOn]) {
       if (readers.has(agent)) continue;
       const reader = readAgent(marathon, { agent, host, app: () => app }, wanted).catch((error: unknown) => {
         if (!signal.aborted) lost(`${host}: ${error instanceof Error ? error.message : String(error)}`);
@@ -99,6 +102,24 @@ async function askAgent(marathon: Marathon, agent: string, path: string): Promis
 function agentsOf({ tasks = [], lastTaskFailure }: App): ReadonlyMap<string, string> {
   const all = lastTaskFailure === undefined ? tasks : [...tasks, lastTaskFailure];
   return new Map(all.filter(({ slaveId }) => slaveId !== "").map(({ slaveId, host }) => [slaveId, host]));
+}
+
+/** Where the last instances of an app ran that has none now. Marathon remembers their hosts, Mesos their agents. */
+async function formerAgents(
+  marathon: Marathon,
+  id: string,
+  action: string,
+): Promise<ReadonlyMap<string, string>> {
+  const { history } = await marathon.ask(`/v2/history${id}`, schemas.history, { action });
+  const hosts = new Map(history.map(({ taskId, host }) => [taskId, host]));
+  const { tasks } = await marathon.ask("/ui/mesos/tasks?limit=1000&order=desc", schemas.mesosTasks, {
+    action,
+  });
+  const own = tasks.flatMap((task) => {
+    const host = hosts.get(task.id);
+    return host === undefined ? [] : [[task.slave_id, host] as const];
+  });
+  return new Map(own.slice(0, mostFormer));
 }
 
 /** The last that an app's last failure wrote to stderr. Nothing where its agent or its sandbox is gone. */

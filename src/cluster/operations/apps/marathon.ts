@@ -141,6 +141,8 @@ export const schemas = {
   started: startedSchema,
   plan: z.object({ changes: z.array(plannedAppSchema).optional() }),
   frameworkId: z.object({ frameworkId: text.nullable().default(null) }),
+  history: z.object({ history: z.array(z.object({ taskId: text.optional(), host: text.optional() })) }),
+  mesosTasks: z.object({ tasks: z.array(z.object({ id: text, slave_id: text })) }),
   anything: z.unknown(),
 };
 
