@@ -32,6 +32,8 @@ interface Tries {
   readonly until: number;
   /** Digests of what it tried while it was to wait. */
   readonly unasked: Set<string>;
+  /** It is to wait, but the try that brought that about is still being looked at. */
+  isUndecided: boolean;
 }
 
 const lookAgainMs = 1_000;
@@ -122,10 +124,16 @@ export class Passwords {
 
   async #hash(digest: string, { name, password }: Credentials, address: string): Promise<User | undefined> {
     const network = networkOf(address);
-    this.#countTry(network);
+    // Those before it may be right: a new leader hears from a whole team at once, all through one other Marathon.
+    while (this.#tries.get(network)?.isUndecided === true) await this.#hashing(() => undefined);
+    const tries = this.#countTry(network);
     const known = this.#known;
     const entry = Object.hasOwn(this.#users, name) ? this.#users[name] : undefined;
-    const isRight = await this.#hashing(() => isPassword(password, entry?.password ?? nobodys));
+    const isRight = await this.#hashing(() => isPassword(password, entry?.password ?? nobodys)).finally(
+      () => {
+        tries.isUndecided = false;
+      },
+    );
     if (!isRight || entry === undefined) return undefined;
     this.#tries.delete(network);
     const isStill = (): boolean => {
@@ -137,14 +145,17 @@ export class Passwords {
     return user;
   }
 
-  #countTry(network: string): void {
+  #countTry(network: string): Tries {
     const now = performance.now();
     const { count, until, unasked } = this.#tries.get(network) ?? { count: 0, until: 0, unasked: new Set() };
     if (now < until) throw mustWait(until);
     const waitMs = count < freeTries ? 0 : Math.min(longestWaitMs, 1_000 * 2 ** (count - freeTries));
     if (this.#tries.size >= mostAddresses) this.#tries.clear();
-    this.#tries.set(network, { count: count + 1, until: now + waitMs, unasked });
-    if (this.#hashing.pendingCount >= mostWaiting) throw mustWait(now + waitMs);
+    const isFull = this.#hashing.pendingCount >= mostWaiting;
+    const tries = { count: count + 1, until: now + waitMs, unasked, isUndecided: waitMs > 0 && !isFull };
+    this.#tries.set(network, tries);
+    if (isFull) throw mustWait(tries.until);
+    return tries;
   }
 
   #digest = ({ name, password }: Credentials): string =>

@@ -145,6 +145,18 @@ test("whoever is known stays so while others are let in", async () => {
   later.mockRestore();
 });
 
+test("a team that comes at once from one address is let in, and of as many guesses only six are looked at", async () => {
+  const names = Array.from({ length: 9 }, (_, index) => `user${index}`);
+  write(Object.fromEntries(names.map((name) => [name, ann])));
+  const passwords = new Passwords({ realm: "test", file, log: () => undefined });
+  const allWith = (password: string) =>
+    Promise.all(names.map((name) => statusOf(passwords, basic(`${name}:${password}`))));
+  expect(await allWith("s:cret.1")).toEqual(names);
+  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
+  onTestFinished(() => clock.mockRestore());
+  expect(await allWith("wrong")).toEqual([401, 401, 401, 401, 401, 401, 429, 429, 429]);
+});
+
 test("from the sixth wrong password on, the wait doubles from a second up to ten", async () => {
   vi.mocked(isPassword).mockClear().mockResolvedValue(false);
   const now = vi.spyOn(performance, "now").mockReturnValue(0);
