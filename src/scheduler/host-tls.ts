@@ -7,6 +7,7 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { Agent } from "node:https";
 import { join } from "node:path";
 import { checkServerIdentity, createSecureContext, type PeerCertificate, type SecureContext } from "node:tls";
+import { systemClock } from "../base/clock.ts";
 import { ProvisionError } from "../base/errors.ts";
 import { reasonOf } from "../base/system-error.ts";
 
@@ -60,9 +61,16 @@ export class HostTls {
   /** To the host that is dialled, or a master. */
   readonly hosts: TlsPeers;
 
-  /** As the flag tls_dir says; undefined for plain text. */
+  /** As the flag tls_dir says; undefined for plain text. Nobody would speak to a daemon whose certificate has expired. */
   static in(folder: string | undefined): HostTls | undefined {
-    return folder === undefined || folder === "" ? undefined : new HostTls(folder);
+    if (folder === undefined || folder === "") return undefined;
+    const tls = new HostTls(folder);
+    const { validToDate } = new X509Certificate(tls.files.cert);
+    if (validToDate.getTime() > systemClock.now()) return tls;
+    throw unusable(
+      folder,
+      new Error(`host.pem has expired at ${validToDate.toISOString()}, by this host's clock`),
+    );
   }
 
   /** `host.pem` (key and certificate) and `ca.pem` of this folder. Throws ProvisionError where they are missing or no pair. */
@@ -137,6 +145,8 @@ export class HostTls {
       const version = this.#version();
       const host = readFileSync(join(this.#folder, "host.pem"), "utf8");
       const files = { key: host, cert: host, ca: readFileSync(join(this.#folder, "ca.pem"), "utf8") };
+      // Node takes any text for an authority, and trusts nobody then.
+      if (!files.ca.includes("-----END CERTIFICATE-----")) throw new Error("ca.pem holds no certificate");
       return {
         files,
         version,
@@ -144,17 +154,20 @@ export class HostTls {
         holder: holderOf(new X509Certificate(host)),
       };
     } catch (cause) {
-      throw new ProvisionError({
-        code: "bad-flag",
-        action: `take the host's certificate from "${this.#folder}" (flag tls_dir)`,
-        state: reasonOf(cause),
-        why: "host.pem holds its key and certificate, ca.pem the cluster's authority: the role certificates makes them",
-        fix: "provision INVENTORY --tags certificates,zookeeper",
-        cause,
-      });
+      throw unusable(this.#folder, cause);
     }
   }
 }
+
+const unusable = (folder: string, cause: unknown): ProvisionError =>
+  new ProvisionError({
+    code: "bad-flag",
+    action: `take the host's certificate from "${folder}" (flag tls_dir)`,
+    state: reasonOf(cause),
+    why: "host.pem holds its key and certificate, ca.pem the cluster's authority: the role certificates makes them",
+    fix: "provision INVENTORY --tags certificates,zookeeper",
+    cause,
+  });
 
 export const holderOf = ({ subject, subjectAltName = "" }: X509Certificate): Holder => ({
   role: /^CN=(.*)$/m.exec(subject)?.[1] ?? "",

@@ -93,3 +93,10 @@ test("an empty tls_dir means plain text, and one without certificates is refused
   expect([HostTls.in(undefined), HostTls.in("")]).toEqual([undefined, undefined]);
   expect(() => HostTls.in(stranger.folder)).toThrow("flag tls_dir");
 });
+
+test("a daemon does not start with a certificate that has expired, or with nobody to trust", () => {
+  expect(() => HostTls.in(authority.certify({ role: "master", days: -1 }))).toThrow("host.pem has expired");
+  const trustless = authority.certify({ role: "master" });
+  writeFileSync(join(trustless, "ca.pem"), "");
+  expect(() => HostTls.in(trustless)).toThrow("ca.pem holds no certificate");
+});
