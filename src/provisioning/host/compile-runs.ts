@@ -13,7 +13,17 @@ import type { Step } from "./step.ts";
 type RunStep = Extract<Step, { do: "run" }>;
 
 /** They act on each operand alone, print nothing, and leave nobody behind. */
-const ownPrograms: ReadonlySet<string> = new Set(["chmod", "chown", "chgrp", "ln", "mkdir", "rm", "touch"]);
+const ownPrograms: ReadonlySet<string> = new Set([
+  "chattr",
+  "chmod",
+  "chown",
+  "chgrp",
+  "ln",
+  "mkdir",
+  "rm",
+  "rmdir",
+  "touch",
+]);
 
 /** A program of the system's own that ends when it ends: its output needs no watching. */
 export const isOwnProgram = ({ argv, stdin }: RunStep): boolean =>
@@ -21,11 +31,13 @@ export const isOwnProgram = ({ argv, stdin }: RunStep): boolean =>
 
 const isHardLink = ({ argv }: RunStep): boolean => argv[0] === "ln" && !argv[1]?.startsWith("-s");
 
-/** May be run again, and together with others of its kind. `mkdir` without -p would fail the second time. */
+/** May be run again, and together with others of its kind. `rmdir`, and `mkdir` without -p, would fail the second time. */
 export function isRepeatable(step: Step): step is RunStep {
   if (step.do !== "run" || !isOwnProgram(step) || step.touches === undefined) return false;
   // Of things that run together, only the folders that they are made in are looked at.
   if (isHardLink(step)) return false;
+  // The order of chattr's steps counts: +i forbids those of other things.
+  if (step.argv[0] === "rmdir" || step.argv[0] === "chattr") return false;
   const { argv, env = {}, cwd, umask, okCodes } = step;
   const isPlain = cwd === undefined && umask === undefined && okCodes === undefined && argv.includes("--");
   return isPlain && Object.keys(env).every(isPlainName) && (argv[0] !== "mkdir" || argv[1] === "-p");

@@ -31,4 +31,14 @@ exec 7<. && eval "$attributes" && merge "$attributes" "$replace") || return; con
 set -- "$@" "$x"; done
 [ $# = 0 ] || mv -f -- "$@" /proc/self/fd/7/; }`;
 
-export const safeTreesSh = [safePathsSh, stage.trim(), settle.trim()].join("\n");
+/**
+ * alone READ: whether nobody else can change names in the folders below this one that a tree goes into, as far as they are
+ * there: root's /opt holds the folder of an app's user. The command reads the next of them into n.
+ */
+const alone = `
+alone() ( next=$1; set --; while eval "$next"; do
+  if [ -L "./$n" ]; then (reach "./$n/." && ours) 2>/dev/null || exit 1
+  elif [ -d "./$n" ]; then [ ! -k "./$n" ] || exit 1; set -- "$@" "./$n"; fi
+  [ $# -lt 200 ] || { firm "$@" || exit 1; set --; }; done; firm . "$@" )`;
+
+export const safeTreesSh = [safePathsSh, stage.trim(), settle.trim(), alone.trim()].join("\n");

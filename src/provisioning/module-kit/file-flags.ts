@@ -77,6 +77,7 @@ function withFlags(plan: Plan, path: string, wanted: string, before: string): Pl
     do: "run",
     why: `set the attributes of ${path}`,
     argv: ["chattr", `${sign === "" ? "=" : sign}${letters}`, "--", path],
+    touches: [path],
   };
   const shown = sorted(flagsAfter(before, sign, letters));
   const diff = { path, before: `attributes: ${sorted(before)}\n`, after: `attributes: ${shown}\n` };

@@ -288,7 +288,7 @@ function planLink(args: FileArgs, path: string, current: Current, context: Modul
   }
   const away: Step[] =
     stat?.type === "directory"
-      ? [{ do: "run", why: `remove the empty folder ${path}`, argv: ["rmdir", "--", path] }]
+      ? [{ do: "run", why: `remove the empty folder ${path}`, argv: ["rmdir", "--", path], touches: [path] }]
       : [];
   const before = current.own.linkTarget ?? (stat === undefined ? "" : `(${stat.type})`);
   const attributes = args.follow ? linkedAttributes(args, path, current) : ownersOfLink(args, path);

@@ -127,7 +127,7 @@ function plan(given: MountArgs, state: MountState): Plan {
   // A folder that is neither in the table nor mounted is not ours.
   const isOurs = isWritten || state.isMounted;
   if (given.state === "absent" && isOurs && state.folderExists)
-    run(`remove the folder ${path}`, "rmdir", "--", path);
+    steps.push({ do: "run", why: `remove the folder ${path}`, argv: ["rmdir", "--", path], touches: [path] });
   return { steps, diffs: isWritten ? [{ path: given.fstab, before: state.table, after }] : [] };
 }
 

@@ -10,12 +10,13 @@ import { splitWords } from "../module-kit/split-words.ts";
 
 /**
  * $1: the folder that ansible_remote_tmp names, or nothing. The script arrives on stdin, lives in a file only while it
- * runs, and its own stdin is empty. Where /tmp runs no programs (noexec), it lives elsewhere.
+ * runs, and its own stdin is empty. Where /tmp runs no programs (noexec), it lives elsewhere. Root takes no
+ * folder of another user, who could put his own script in its place.
  */
 const runFile = (run: string): string => `t=$1 f=; shift
 ${cleanUpSh('[ -z "$f" ] || rm -f -- "$f"')}
 for d in "$t" "\${TMPDIR:-/tmp}" /var/tmp "$HOME"; do
-  [ -d "$d" ] && f=$(mktemp "$d/tmp.XXXXXXXXXX" 2>/dev/null) && chmod 700 "$f" || continue
+  [ -d "$d" ] && { [ -O "$d" ] || [ "$(id -u)" != 0 ]; } && f=$(mktemp "$d/tmp.XXXXXXXXXX" 2>/dev/null) && chmod 700 "$f" || continue
   [ -x "$f" ] && break
   rm -f -- "$f"; f=
 done

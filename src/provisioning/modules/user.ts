@@ -106,13 +106,21 @@ const publicKeySh = `if [ -f "$k.pub" ] && [ -r "$k.pub" ]; then
 fi`;
 
 /** Behind moreSh. useradd and usermod follow every link on the way to a home that they make. */
-const newHomeSh = `${vetSh}
-[ -d "$h" ] || said=$(vet "$h" 2>&1) || printf 'distrust %s\\n' "$said"`;
+const newHomeSh = `[ -d "$h" ] || said=$(vet "$h" 2>&1) || printf 'distrust %s\\n' "$said"`;
+
+/** The same of the way to a home that userdel removes, or usermod moves. */
+const oldHomeSh = `old=$(getent passwd "$name" | cut -d: -f6)
+[ -z "$old" ] || said=$(vet "$(dirname -- "$old")" use 2>&1) || printf 'distrust %s\\n' "$said"`;
 
 function scriptOf(args: UserArgs): string {
-  const makesHome = args.home !== undefined && (args.create_home || args.move_home);
-  const more = [...(makesHome ? [newHomeSh] : []), ...(args.generate_ssh_key ? [publicKeySh] : [])];
-  return args.state === "absent" || more.length === 0 ? moreSh : [safeReadsSh, moreSh, ...more].join("\n");
+  const isPresent = args.state === "present";
+  const makesHome = isPresent && args.home !== undefined && (args.create_home || args.move_home);
+  const more = [
+    ...(makesHome ? [newHomeSh] : []),
+    ...((isPresent ? args.move_home : args.remove) ? [oldHomeSh] : []),
+    ...(isPresent && args.generate_ssh_key ? [publicKeySh] : []),
+  ];
+  return more.length === 0 ? moreSh : [safeReadsSh, vetSh, "name=$1", moreSh, ...more].join("\n");
 }
 
 type UserArgs = z.infer<typeof args>;

@@ -17,6 +17,8 @@ afterEach(() => folder.remove());
 const tasks: readonly (readonly [string, JsonObject])[] = [
   ["unarchive", { src: "tree.tar", dest: "$DIR" }],
   ["unarchive", { src: "tree.tar", dest: "$DIR", owner: "4321", mode: "0666" }],
+  ["unarchive", { src: "$ROOT/above.tar", dest: "$ROOT", remote_src: true, owner: "4321", mode: "0777" }],
+  ["copy", { src: "$ROOT/above/", dest: "$ROOT", remote_src: true }],
   ["copy", { src: "$ROOT/tree/", dest: "$DIR", remote_src: true, owner: "4321" }],
   ["copy", { src: "$ROOT/tree/it/secret", dest: "$DIR/it", remote_src: true, owner: "4321" }],
   ["file", { path: "$DIR", recurse: true, owner: "4321", mode: "u=rwX,go=rwX" }],
@@ -28,6 +30,7 @@ const tasks: readonly (readonly [string, JsonObject])[] = [
 ];
 
 const setup = `umask 022; mkdir -p tree/it && echo new >tree/it/secret && tar -C tree -cf tree.tar it/secret
+mkdir above && cp -R tree above/home && tar -C above -cf above.tar home/it/secret
 git init -q repository && cd repository && git -c user.name=x -c user.email=x@x commit -q --allow-empty -m x`;
 
 describe.skipIf(because(whyNotRoot))("root in the folder of somebody who puts links there", () => {

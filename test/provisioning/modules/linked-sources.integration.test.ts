@@ -6,8 +6,9 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { gatherFactsScript, readGatheredFacts } from "../../../src/provisioning/host/facts-script.ts";
 import { readDumpSh, writeDumpSh } from "../../../src/provisioning/modules/parts/dump-file.ts";
+import { homeStep } from "../../../src/provisioning/modules/parts/user-plan.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
-import { LocalHost, localFacts } from "./local-host.ts";
+import { fileSource, LocalHost, localFacts } from "./local-host.ts";
 
 const root = mkdtempSync(join(tmpdir(), "provision-linked-"));
 const home = join(root, "home");
@@ -54,6 +55,66 @@ ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his;
     const args = { src: `${root}/packed.tar`, dest: home, remote_src: true, owner: "4321", ...options };
     expect((await host.run("unarchive", args)).fail).toContain("by a link that others can put into");
     expect(sh("find closed -printf '%p %U\\n'")).toBe("closed 0\nclosed/file 0\n");
+  });
+
+  test.each([
+    ["unarchive", "app.zip"],
+    ["unarchive", "app.tar"],
+    ["unarchive", "bytes"],
+    ["copy", "release/"],
+  ])("%s of %s into root's folder heeds his links in a folder of his below it", async (module, name) => {
+    sh(`rm -rf opt release; mkdir -p opt/app/own release/app/up; echo new | tee release/app/file >release/app/up/new
+tar -cf app.tar -C release app/file app/up/new; (cd release; python3 -m zipfile -c ../app.zip app)
+ln -s ../../closed/file opt/app; chown -hR 4321 opt/app`);
+    const bring = async () => {
+      const dest = `${root}/opt`;
+      if (name !== "bytes") return host.run(module, { src: `${root}/${name}`, dest, remote_src: true });
+      return host.run(module, { src: "app.tar", dest }, { src: fileSource(readFileSync(`${root}/app.tar`)) });
+    };
+    sh("ln -s own opt/app/up");
+    expect((await bring()).fail).toBeUndefined();
+    expect(sh("cat closed/file opt/app/file opt/app/own/new; ls -A opt")).toBe("secret\nnew\nnew\napp\n");
+    sh("ln -sfn ../../closed opt/app/up");
+    expect((await bring()).fail).toContain("by a link that others can put into");
+    expect(readdirSync(join(root, "closed"))).toEqual(["file"]);
+  });
+
+  test.each<[string, JsonObject]>([
+    ["file", { path: `${home}/closed/empty`, state: "link", src: "/", force: true }],
+    ["file", { path: `${home}/closed/file`, attributes: "+d" }],
+    ["mount", { path: `${home}/closed/empty`, state: "absent", fstab: `${root}/table` }],
+  ])("%s neither removes a folder nor sets a flag behind his link (%#)", async (module, args) => {
+    sh(`mkdir -p closed/empty; echo 'none ${home}/closed/empty none defaults 0 0' >table`);
+    const { fail } = await host.run(module, args);
+    expect(sh("ls closed; rm -rf closed/empty")).toBe("empty\nfile\n");
+    expect(fail).toContain("by a link that others can put into");
+  });
+
+  // No account can have this name: whatever goes wrong, no real home is touched.
+  test.each<JsonObject>([
+    { state: "absent", remove: true, force: true },
+    { home: `${root}/moved`, move_home: true },
+  ])("a home behind his link is neither removed nor moved (%#)", async (args) => {
+    sh(
+      `mkdir -p accounts; printf '#!/bin/sh\necho no:x:1:1::${home}/etc/old:\n' >accounts/getent; chmod +x accounts/getent`,
+    );
+    const shell = ["env", `PATH=${root}/accounts:${process.env.PATH}`, "sh"];
+    const played = new LocalHost({ shell, facts: localFacts(root) });
+    const { fail } = await played.run("user", { name: "no:such", ...args });
+    expect(fail).toContain("by a link that others can put into");
+  });
+
+  test("a home that is missing is made in his folder, but not behind his link", async () => {
+    sh("mkdir -p skeleton homes; touch skeleton/.profile; ln -s ../etc homes; chown -hR 4321 homes");
+    const make = (path: string) =>
+      host.act(homeStep({ name: "nobody", skeleton: `${root}/skeleton`, umask: "027" }, `${root}/${path}`));
+    expect(String((await make("homes/etc/new")).stderr)).toContain("by a link that others can put into");
+    for (const path of ["homes/his/new", "roots-homes/new"]) {
+      expect((await make(path)).ok).toBe(true);
+      expect(sh(`cd ${path}; stat -c %U:%a .; stat -c %U .profile; ls -A`)).toBe(
+        "nobody:750\nnobody\n.profile\n",
+      );
+    }
   });
 
   test("the backup of his link is a link, and no copy of what it leads to", async () => {

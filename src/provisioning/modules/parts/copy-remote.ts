@@ -166,9 +166,10 @@ function planFolder(args: RemoteArgs, state: RemoteState, context: ModuleContext
 
 /** $1 from, $2 to, $3 whose all that is copied shall be; what else is in $2 stays as it is. cp goes into no linked folder. */
 const copyFolderSh = `${safeTreesSh}
-who=$3 start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
+who=$3 shared= start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
 linked=$(cd -P -- "$2" && exec 8<. && cd -P "$from/." && find . -type d -exec sh -c 'for f do [ ! -L "/proc/self/fd/8/$f" ] || echo yes; done' sh {} +)
-stage "$2" "\${linked:+always}" && cp -R -P -- "$from/." . && exec 8<. || exit
+(cd -P "$from/." && find . -type d) | (reach "$2/." && { [ ! -w . ] || alone 'IFS= read -r n'; }) 2>/dev/null || shared=yes
+stage "$2" "$linked$shared" && cp -R -P -- "$from/." . && exec 8<. || exit
 [ -z "$who" ] || (cd -P "$from/." && find . -exec sh -c 'cd -P /proc/self/fd/8/. && chown -h -- "$0" "$@"' "$who" {} +) || exit
 settle '[ -z "$who" ] || chown -- "$who" .'`;
 

@@ -62,7 +62,7 @@ deep() { for x in ./*/ ./.[!.]*/ ./..?*/; do x=\${x%/}; [ -L "$x" ] || [ ! -d "$
 if [ -n "$word" ]; then private
 find .. -maxdepth 1 ! -type d ! -type l -exec sh -c 'ln -- "$@" .' sh {} + &&
 find . ! -type d ! -type l -exec chmod "$word" -- {} + || exit; clean; fi; own "$@"; }
-ours || { deep "$@"; exit; }
+ours && [ -z "$(find . -type d \\( ! -user 0 ! -user "$(id -u)" -o -perm -002 \\) | head -n 1)" ] || { deep "$@"; exit; }
 for bits do find . -type d -perm "\${bits%=*}" -exec chmod "\${bits#*=}" -- {} + || exit; done
 [ -z "$word" ] || find . ! -type l -exec chmod "$word" -- {} +`;
 

@@ -140,12 +140,19 @@ if [ -n "$own" ]; then
   file=/proc/self/fd/5
 elif [ "$archive" != - ]; then take "$archive"; file=/proc/self/fd/5
 fi
-if [ -n "$place" ]; then reach "$to/."; w=; else stage "$to"; fi; trap 'clean; drop' EXIT
 for word do shift; case $word in "$archive") word=$file;; "$to") word=.;; esac; set -- "$@" "$word"; done
 escapes=; [ "$1" = tar ] && ${isGnuSh} && escapes=1
 names() {
   [ -n "$extra" ] && ${isGnuSh} && eval "tar --show-transformed-names $extra -tf \\"\\$file\\" $which" 2>/dev/null || eval "$list \\"\\$file\\" $which"
 }
+reach "$to/."; w= shared=
+if [ -z "$place" ] && [ -w . ] && ours; then
+  # What comes through a pipe is read twice: first for its names.
+  [ "$archive" != - ] || { file=$(mktemp ./.provision-archive-XXXXXXXX) && exec 5<"$file" 6>"$file" && rm -- "$file" &&
+    cat >&6 && exec 6>&- </proc/self/fd/5 && file=/proc/self/fd/5; } || exit 1
+  names 2>/dev/null </dev/null | LC_ALL=C sed -n -e :a -e 's|/[^/]*$||p' -e ta | LC_ALL=C sort -u | alone member || shared=yes
+fi
+[ -n "$place" ] || stage . "$shared"; trap 'clean; drop' EXIT
 # In place the command, and chown after it, go through the links that stand there.
 [ -z "$place" ] || names | { while member; do
   case $n in */*) direct "./\${n%/*}" . || vet "./\${n%/*}" || exit 1;; esac
@@ -157,7 +164,8 @@ done; } || exit 1
 named() { [ "$1" -ot /proc/self/fd/4/began ] || [ "$1" -nt /proc/self/fd/4/ended ]; }
 give() { { [ -z "$owner" ] || chown -- "$owner" .; } && { [ -z "$group" ] || chgrp -- "$group" .; } &&
   { [ -z "$mode" ] || chmod "$mode" .; }; }
-[ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | { while member; do
+# A folder after what is in it: its new owner could put links in the way.
+[ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | LC_ALL=C sort -r | { while member; do
   case $n in /|"") continue;; esac
   [ -e "./$n" ] || [ -L "./$n" ] || continue
   [ -z "$owner" ] || chown -h -- "$owner" "./$n" || exit 1

@@ -1,6 +1,7 @@
 /** What useradd, usermod, chpasswd, chage and ssh-keygen must do for a user. */
 import type { UserAnswer } from "../../host/question.ts";
 import { safePathsSh } from "../../host/safe-paths.ts";
+import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Step } from "../../host/step.ts";
 import { bytesOf } from "../../module-kit/answers.ts";
 import { makeFolder } from "../../module-kit/copy-file.ts";
@@ -101,12 +102,12 @@ const noGroup = (name: string) =>
 
 export function planUser(args: UserArgs, state: UserState): Plan {
   const { name } = args;
+  if (state.distrust !== "") return refuse(state.distrust);
   if (args.state === "absent") {
     const flags = [...(args.force ? ["-f"] : []), ...(args.remove ? ["-r"] : [])];
     const steps = state.user.exists ? [run(`remove the user ${name}`, ["userdel", ...flags, name])] : [];
     return { steps, diffs: [] };
   }
-  if (state.distrust !== "") return refuse(state.distrust);
   if (args.group !== undefined && state.groupName === "") {
     return refuse(noGroup(args.group));
   }
@@ -217,10 +218,12 @@ function modify(args: UserArgs, state: UserState): readonly Step[] {
 }
 
 /** A home that is missing although the user is there: filled from the skeleton, then given to the user. */
-const homeSh = `mkdir -p -- "$2" && { [ ! -d "$3" ] || cp -R -- "$3/." "$2/"; } &&
-chown -R -h -- "$1:$(id -g -- "$1")" "$2" && chmod "$4" -- "$2"`;
+const homeSh = `${safeTreesSh}
+who=$1:$(id -g -- "$1") start=$PWD from=; [ ! -d "$3" ] || { exec 5<"$3" && from=/proc/self/fd/5/.; } || exit
+grow "$2" "$start" && cd -P -- "$start" && stage "$2" && { [ -z "$from" ] || cp -R -- "$from" .; } &&
+  chown -R -h -- "$who" . && chmod "$4" . && bits=$4 && settle 'chown -- "$who" . && chmod "$bits" .'`;
 
-function homeStep(args: UserArgs, home: string): Step {
+export function homeStep(args: Pick<UserArgs, "name" | "umask" | "skeleton">, home: string): Step {
   const bits = args.umask === undefined ? 0o755 : 0o777 & ~Number.parseInt(args.umask, 8);
   const skeleton = args.skeleton ?? "/etc/skel";
   return run(`make the home of ${args.name}`, [
