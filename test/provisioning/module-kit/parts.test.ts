@@ -180,13 +180,13 @@ test("a file's bytes come back as they were; diffs show texts up to 200,000 byte
 });
 
 test.each([
-  ["+i", "--e", "old", ["chattr +i -- /f"]],
+  ["+i", "--e", "old", ["touches /f: chattr +i -- /f"]],
   ["+i", "-ie", "old", []],
-  ["+i", "-ie", "new", ["write", "chattr +i -- /f"]],
-  ["-i", "-ie", "new", ["chattr -i -- /f", "write"]],
+  ["+i", "-ie", "new", ["write", "touches /f: chattr +i -- /f"]],
+  ["-i", "-ie", "new", ["touches /f: chattr -i -- /f", "write"]],
   ["-i", "--e", "old", []],
   ["ei", "-ie", "old", []],
-  ["e", "-ie", "old", ["chattr =e -- /f"]],
+  ["e", "-ie", "old", ["touches /f: chattr =e -- /f"]],
 ])("the attributes %s of a file that has %s, with its %s line", async (attributes, flags, line, wanted) => {
   const answers = { "path /f": { content: "old\n" }, ...says(flags) };
   const { steps } = await tried("lineinfile", { path: "/f", line, attributes }, answers);
