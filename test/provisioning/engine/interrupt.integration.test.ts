@@ -45,6 +45,20 @@ describe("an interrupted run", () => {
     expect(existsSync(join(dir, "late")) || existsSync(join(dir, "next"))).toBe(false);
   });
 
+  test("says so of a loop's item too, and nothing of a time limit", async () => {
+    const stop = new AbortController();
+    const running = runText({
+      playbook: play(`    - shell: 'touch {{ d }}/{{ item }}; sleep 60'
+      loop: [begun]
+`),
+      extraVars: [`d=${dir}`],
+      signal: stop.signal,
+    });
+    await vi.waitFor(() => expect(existsSync(join(dir, "begun"))).toBe(true), { timeout: 10_000 });
+    stop.abort();
+    expect(new Set(failures(await running))).toEqual(new Set(["interrupted: it was ended on the host"]));
+  });
+
   test("never calls a task rescued that it ended: no rescue runs", async () => {
     const stop = new AbortController();
     const running = runText({

@@ -20,15 +20,19 @@ import { type ItemOutcome, loopOutcome, skippedOutcome, type TaskOutcome } from 
 export async function runTaskOnHost(work: HostTask): Promise<TaskOutcome> {
   try {
     const outcome = await (work.task.loop === undefined ? runOnce(work) : runLoop(work));
-    return work.play.run.isInterrupted && outcome.failed
-      ? { ...outcome, failure: { message: "interrupted: it was ended on the host" } }
-      : outcome;
+    return toldAsInterrupted(work, outcome);
   } catch (error) {
     // The run is over: shells were closed under their work, and whatever they say does not matter.
     if (work.play.run.isInterrupted) return { ...skippedOutcome("interrupted"), message: "interrupted" };
     return unsureOutcomeOf(work, error) ?? outcomeOfError(error);
   }
 }
+
+/** What is ended for an interrupt looks as if its time had been over. */
+const toldAsInterrupted = ({ play }: HostTask, outcome: TaskOutcome): TaskOutcome =>
+  play.run.isInterrupted && outcome.failed
+    ? { ...outcome, failure: { message: "interrupted: it was ended on the host" } }
+    : outcome;
 
 function runOnce(work: HostTask): Promise<TaskOutcome> {
   return runItem(work, () => variablesOf(work));
@@ -69,7 +73,7 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
         return unsure ?? outcomeOfError(error);
       },
     );
-    const { label, outcome } = labelled(work, item, currentVariables(), ran);
+    const { label, outcome } = labelled(work, item, currentVariables(), toldAsInterrupted(work, ran));
     const ended = { item, label, vars: valuesOf(vars), outcome };
     outcomes.push(ended);
     work.onItem(ended);
