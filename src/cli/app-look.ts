@@ -25,7 +25,8 @@ export async function listApps({ marathon, options, io }: AppCall): Promise<numb
   if (options.has("json")) io.stdout(jsonLine(apps));
   else {
     const { queue } = await marathon.ask("/v2/queue?embed=waitsFor", schemas.queue, { action });
-    io.stdout(listText(apps, { queue, colour: io.colour, now: Date.now() }));
+    const columns = io.isTTY ? io.columns : undefined;
+    io.stdout(listText(apps, { queue, columns, colour: io.colour, now: Date.now() }));
   }
   return exitCodes.fine;
 }

@@ -25,8 +25,7 @@ export interface StatusView {
 
 export function statusText(report: ClusterReport, view: StatusView): string {
   const paint = palette(view.colour);
-  const fit = (table: string): string =>
-    view.isTTY === true ? table.replace(/.+/g, (row) => fittedRow(row, view.columns)) : table;
+  const fit = (table: string): string => (view.isTTY === true ? fittedTable(table, view.columns) : table);
   const blocks = [
     hostTable(report, view, paint),
     ...(view.isWhole
@@ -44,8 +43,10 @@ export function statusText(report: ClusterReport, view: StatusView): string {
 }
 
 /** What is too wide gives up its alignment first. */
-const fittedRow = (row: string, columns: number): string =>
-  visibleWidth(row) <= columns ? row : wrapped(row.replace(/ {3,}/g, "  "), columns).join("\n");
+export const fittedTable = (table: string, columns: number): string =>
+  table.replace(/.+/g, (row) =>
+    visibleWidth(row) <= columns ? row : wrapped(row.replace(/ {3,}/g, "  "), columns).join("\n"),
+  );
 
 /** Short enough for all of them to stand side by side. */
 const titles: Readonly<Record<string, string>> = {

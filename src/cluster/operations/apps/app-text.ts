@@ -4,7 +4,7 @@ import type { App, QueueEntry } from "../../../console/ui/marathon.ts";
 import { duration, megabytes, number, plural } from "../../../console/ui/text.ts";
 import { type Palette, palette } from "../../../provisioning/reporting/colour.ts";
 import { stripControls } from "../../../provisioning/reporting/mask-secrets.ts";
-import { aligned } from "../status-text.ts";
+import { aligned, fittedTable } from "../status-text.ts";
 import { failureOf } from "./waiting-words.ts";
 
 export interface AppsView {
@@ -12,6 +12,8 @@ export interface AppsView {
   readonly colour: boolean;
   /** Milliseconds since the epoch. */
   readonly now: number;
+  /** Of a terminal. Elsewhere an app keeps to one line, for grep. */
+  readonly columns?: number | undefined;
 }
 
 const paints = { good: "green", bad: "red", wait: "yellow", off: "grey" } as const satisfies Record<
@@ -24,7 +26,10 @@ export function listText(apps: readonly App[], view: AppsView): string {
   const paint = palette(view.colour);
   const rows = apps.toSorted((a, b) => (a.id < b.id ? -1 : 1)).map((app) => rowOf(app, view, paint));
   const [title = "", ...lines] = aligned([["app", "state", "running", "CPUs", "memory", "why"], ...rows]);
-  return `${[paint.bold(title), ...lines].join("\n")}\n`;
+  return fittedTable(
+    `${[paint.bold(title), ...lines].join("\n")}\n`,
+    view.columns ?? Number.POSITIVE_INFINITY,
+  );
 }
 
 function rowOf(app: App, { queue }: AppsView, paint: Palette): readonly string[] {

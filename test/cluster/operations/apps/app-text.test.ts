@@ -33,6 +33,13 @@ const cellsOf = (text: string) =>
     .split("\n")
     .map((line) => line.split(/ {2,}/));
 
+test("a narrow terminal gets the list broken between words", () => {
+  const apps = [appOf({ id: "/shop/checkout/payments", instances: 3, tasksRunning: 3 })];
+  const text = listText(apps, { ...view, columns: 40 });
+  expect(text.split("\n").filter((line) => line.length > 40)).toEqual([]);
+  expect(text.split(/\s+/)).toEqual(listText(apps, view).split(/\s+/));
+});
+
 test("apps are listed by their ids, with what all their instances take", () => {
   const apps = ["/b", "/c", "/a"].map((id) =>
     appOf({ id, cpus: 0.5, mem: 100, instances: 3, tasksRunning: 3 }),
