@@ -224,6 +224,8 @@ interface EnsembleFiles {
 export interface HaproxyDetails {
   /** Why its file is not valid. */
   readonly refusal?: string | undefined;
+  /** Its file is valid, but not with the `EXTRAOPTS` of /etc/default/haproxy. */
+  readonly refusesOptions?: boolean;
   /** Its file has a socket in /run/haproxy, which is not there: `haproxy -c` does not see that. */
   readonly lacksSocketFolder?: boolean;
   /** Somebody edited the file, and the hash in it does not fit any more. */

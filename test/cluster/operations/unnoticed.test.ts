@@ -163,6 +163,22 @@ test.each([
   ]);
 });
 
+test("options that HAProxy refuses are why it ends, unless it refuses its file without them, too", () => {
+  const told = (code: string, options: string) => {
+    const { haproxy } = look({ "haproxy-check": `code=${code}`, "haproxy-options": options }).details;
+    const services = { haproxy: { state: "failed" } };
+    return diagnosed({ hosts: { s1: { services, details: { haproxy } } } });
+  };
+  expect(told("0", "1")).toMatchObject([
+    {
+      what: "HAProxy on s1 refuses the EXTRAOPTS of /etc/default/haproxy",
+      fix: "provision exec s1 -b -- sed -i 's/^ *EXTRAOPTS=/#&/' /etc/default/haproxy && provision restart haproxy -l s1",
+      follows: [{ kind: "service-down" }],
+    },
+  ]);
+  expect(JSON.stringify([told("0", "0"), told("0", "124"), told("1", "1")])).not.toContain("EXTRAOPTS");
+});
+
 test("a firewall that lets in everybody is told", () => {
   const { admitsAll } = look({ "admits-all": "add element inet provision allowed { 0.0.0.0/0 }" }).details;
   expect(diagnosed({ hosts: { m1: { details: { admitsAll } } } })).toMatchObject([{ kind: "cluster-open" }]);

@@ -24,8 +24,22 @@ function fileFindings(
   if (haproxy === undefined) return [];
   const common = { host, subject: "haproxy", after: ailmentsOf(host, "haproxy") } as const;
   const rewrite = type(`restart haproxy-bridge -l ${there}`);
+  const runs = services.some(({ service, state }) => service === "haproxy" && state === "active");
+  // A restart would cut the connections of one that still serves.
+  const revive = runs ? rewrite : type(`restart haproxy -l ${there}`);
+  if (haproxy.refusesOptions === true)
+    return [
+      {
+        host,
+        subject: "haproxy",
+        kind: "haproxy-invalid",
+        weight: "failure",
+        what: `HAProxy on ${there} refuses the EXTRAOPTS of /etc/default/haproxy`,
+        why: "it neither starts nor reloads with them",
+        fix: `${type(`exec ${there}`, "-b -- sed -i 's/^ *EXTRAOPTS=/#&/' /etc/default/haproxy")} && ${revive}`,
+      },
+    ];
   if (haproxy.lacksSocketFolder === true) {
-    const runs = services.some(({ service, state }) => service === "haproxy" && state === "active");
     const make = type(`exec ${there}`, "-b -- systemd-tmpfiles --create --prefix=/run/haproxy");
     return [
       {
@@ -35,8 +49,7 @@ function fileFindings(
         weight: "failure",
         what: `/run/haproxy, the folder of HAProxy's socket, is gone from ${there}`,
         why: "HAProxy neither starts nor reloads, and does not hear where apps run",
-        // A restart would cut the connections of one that still serves.
-        fix: `${make} && ${runs ? rewrite : type(`restart haproxy -l ${there}`)}`,
+        fix: `${make} && ${revive}`,
       },
     ];
   }

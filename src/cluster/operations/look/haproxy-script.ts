@@ -7,6 +7,9 @@ export const haproxyScript = `
 c=/etc/haproxy/haproxy.cfg
 if [ -r $c ] && command -v haproxy >/dev/null; then
   m haproxy-check; a=$(timeout 4 haproxy -c -f $c 2>&1); printf 'code=%s\\n%s\\n' $? "$a"
+  # Its unit takes these from there. The file is no shell script, and is not run as one.
+  o=$(sed -n 's/^ *EXTRAOPTS=//p' /etc/default/haproxy 2>/dev/null | tail -n 1 | tr -d "\\"'")
+  [ -z "$o" ] || { m haproxy-options; timeout 2 haproxy -c -f $c $o >/dev/null 2>&1; echo $?; }
   [ -d /run/haproxy ] || ! grep -q '^ *stats socket /run/haproxy/' $c || { m haproxy-folder; echo gone; }
   m haproxy-mark
   text=$(cat $c)

@@ -26,6 +26,7 @@ export function readHaproxy(reading: Reading, writtenAt: number): HaproxyDetails
       code === "0" || code === "124"
         ? undefined
         : (said.find((line) => line.includes("ALERT")) ?? `haproxy -c ends with ${code}`),
+    refusesOptions: code === "0" && text("haproxy-options") === "1",
     lacksSocketFolder: text("haproxy-folder") === "gone",
     isEdited: /^\w{16}$/.test(mark) && !hash.startsWith(mark),
     isForeign: !/^\w{16}$/.test(mark),
