@@ -55,5 +55,13 @@ export function hostError(error: unknown, file?: string): unknown {
   const fix = fileFixes[code];
   if (fix === undefined) return error;
   const action = path === undefined ? "write to disk" : `use "${path}"`;
-  return new ProvisionError({ code: "unusable-folder", action, state: reasonOf(error), fix, cause: error });
+  const obstacle = code === "EEXIST" ? { file: path } : undefined;
+  return new ProvisionError({
+    code: "unusable-folder",
+    action,
+    state: reasonOf(error),
+    fix,
+    obstacle,
+    cause: error,
+  });
 }

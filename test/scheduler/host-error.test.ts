@@ -33,6 +33,12 @@ test.each([
   });
 });
 
+test("a file in a folder's place is named for doctor, a folder that is shut is not", () => {
+  const of = (code: string) => hostError(thrown(code, { syscall: "mkdir", path: "/x" }));
+  expect(of("EEXIST")).toMatchObject({ obstacle: { file: "/x" } });
+  expect(of("EACCES")).toMatchObject({ obstacle: undefined });
+});
+
 test("who wrote names the file where the error does not", () => {
   expect(hostError(thrown("ENOSPC", { syscall: "write" }), "/log")).toMatchObject({
     message: 'Cannot use "/log": why',

@@ -547,6 +547,7 @@ describe("services", () => {
   test.each([
     ["marathon", "/etc/marathon/conf/a"],
     ["docker", "/etc/docker/daemon.json"],
+    ["mesos-master", "/var/log/mesos"],
   ])(
     "a file that keeps %s from starting is laid aside, and written anew where it belongs to a role",
     (name, file) => {
@@ -557,6 +558,13 @@ describe("services", () => {
       );
     },
   );
+
+  test("one that is ending is given the time of a restart, and no more", () => {
+    const ending = (seconds: number) =>
+      wrong({ hosts: { m2: { services: { marathon: { state: "deactivating", since: ago(seconds) } } } } });
+    expect(ending(3)).toEqual([]);
+    expect(ending(60)).toEqual(["service-down m2 marathon"]);
+  });
 
   test.each(["/etc/provision/tls/host.pem", "/etc/a'; reboot; '", "/var/lib/x"])(
     "%s is never laid aside",

@@ -68,7 +68,7 @@ const unitOf = (service: string): string => services.find(({ name }) => name ===
 /** A file that its daemon cannot use. Where it belongs to a role, a run writes it anew. */
 function culpritOf({ badFile = "" }: ServiceReport): string | undefined {
   // It comes from a host's log, and goes into a command that somebody types.
-  if (!/^\/etc\/[\w./-]+$/.test(badFile)) return undefined;
+  if (!/^\/(?:etc|var\/log)\/[\w./-]+$/.test(badFile)) return undefined;
   // A run mends these where they lie, and the host's other daemons need them meanwhile.
   return badFile.startsWith(certificatesFolder) ? undefined : badFile;
 }
@@ -98,6 +98,8 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
     ];
   if (state === "active" || state === "starting" || state === "activating" || state === "reloading")
     return [];
+  // Each restart passes through this, for seconds on a busy host.
+  if (state === "deactivating" && isYoung({ startedAt: since }, report.at)) return [];
   const shut = service.shutPort === undefined ? [] : [{ kind: "port-shut", host, subject: name }];
   if (state === "unhealthy")
     return [
