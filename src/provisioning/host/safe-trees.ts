@@ -14,7 +14,8 @@ stage() { reach "$1/."; w=; { [ -z "$2" ] && ours; } || { private; mkdir -m 1711
  * settle COMMAND [REPLACES]: moves what was staged. The command is run in each folder that is there already, which has the
  * staged one as fd 6; where the command REPLACES holds of a staged folder x, it takes the place of a link, as with tar. Else
  * the link is followed as for any change, and x is staged again there: to another file system mv would copy, by names that
- * others can change. The top has setgid too if the folder has.
+ * others can change. The top has setgid too if the folder has. With REPLACES, as with tar again, such a folder takes the place
+ * of a file too, and a file that of an empty folder.
  */
 const settle = `
 settle() { [ -n "$w" ] || return 0; cd -P .. && k=2 && exec 6<t 7<.. || exit
@@ -27,7 +28,9 @@ if [ -L "$old" ] && [ -d "$old" ] && ! eval "\${replace:-false}"; then (name=\${
 reach "\${PWD%/}/$name/." && private && mv -- "/proc/self/fd/8/$name" t && cd -P t && k=3 && settle "$attributes" "$replace") || return; continue; fi
 if [ -L "$old" ]; then [ -n "$replace" ] && rm -f -- "$old" || fail "$x is a link where a folder shall be"; fi
 if [ -d "$old" ]; then (exec 6<"$x"; cd -P /proc/self/fd/7/. && h=\${PWD%/}/\${x#./} && cd -P "$x" && [ "$PWD" = "$h" ] &&
-exec 7<. && eval "$attributes" && merge "$attributes" "$replace") || return; continue; fi; fi
+exec 7<. && eval "$attributes" && merge "$attributes" "$replace") || return; continue; fi
+if [ -e "$old" ] && eval "\${replace:-false}"; then rm -f -- "$old" || return; fi
+elif [ -n "$replace" ] && [ -d "$old" ] && [ ! -L "$old" ]; then (cd -P /proc/self/fd/7/. && rmdir "$x") || return; fi
 set -- "$@" "$x"; done
 [ $# = 0 ] || mv -f -- "$@" /proc/self/fd/7/; }`;
 

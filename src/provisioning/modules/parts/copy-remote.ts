@@ -49,11 +49,16 @@ export interface RemoteState {
 /** Prints "differs" when something of folder $1 is missing in $2, is not the same, or is not owned by $3 and group $4. */
 const compareSh = `[ -d "$1" ] || exit 0
 cd -- "$1" || exit 1
-find . ! -type d -exec sh -c '
+find . -type f -exec sh -c '
+  to=$1; shift
+  for f do [ -f "$to/$f" ] || { echo differs; exit; }; done
+  for look in "stat -Lc %s" sha256sum; do
+    [ "$($look "$@" || echo unread)" = "$(cd -- "$to" && $look "$@")" ] || { echo differs; exit; }
+  done' sh "$2" {} + | head -n 1
+find . ! -type d ! -type f -exec sh -c '
   to=$1; shift
   for f do
     if [ -L "$f" ]; then [ "$(readlink -- "$f")" = "$(readlink -- "$to/$f")" ] || echo differs
-    elif [ -f "$f" ]; then { [ -f "$to/$f" ] && cmp -s -- "$f" "$to/$f"; } || echo differs
     else [ "$(stat -c %F:%t:%T -- "$f")" = "$(stat -c %F:%t:%T -- "$to/$f" 2>/dev/null)" ] || echo differs; fi
   done' sh "$2" {} + | head -n 1
 find . -type d -exec sh -c 'to=$1; shift; for f do [ -d "$to/$f" ] || echo differs; done' sh "$2" {} + | head -n 1

@@ -61,6 +61,14 @@ n=$(printf "$(printf '/%s/' "$n" | sed 's/%/%%/g')"); n=\${n#/}; n=\${n%/};; esa
 /** Of names on stdin: the first folder of each, which gets the attributes too, as an archive may not name it. */
 const topFoldersSh = `sed -n 's|^\\([^./][^/]*\\)/.*|\\1|p' | sort -u`;
 
+/** whole: whether a zip of plain files and folders is there, by their sizes and one sum of all: without a process for each. */
+const wholeSh = `whole() { cd -- "$d" && files=$(printf '%s\\n' "$l" | while IFS= read -r n; do case $n in
+  */) [ -d "./$n" ];; *) [ -f "./$n" ] && [ ! -L "./$n" ] && printf './%s\\n' "$n";; esac || exit; done) || return
+each() { printf '%s\\n' "$files" | tr '\\n' '\\0' | xargs -0 "$@"; }
+[ "$(each stat -c %s)" = "$(eval "unzip -Z \\"\\$f\\" $z" | while read -r p v s a t c y h n; do
+  case $v:$n in [0-9]*.[0-9]:*[!/]) echo "$a";; esac; done)" ] &&
+[ "$(each cat | sha256sum)" = "$(eval "unzip -p \\"\\$f\\" $z" | sha256sum)" ]; }`;
+
 /**
  * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 more words for GNU tar, $7 which members of a zip, perhaps --list, then --exclude=…, --, members. Prints named lines:
  * the archive's kind, each member that is listed, each mode that is there if $5 is in letters, and the verdict: same, differs,
@@ -69,6 +77,7 @@ const topFoldersSh = `sed -n 's|^\\([^./][^/]*\\)/.*|\\1|p' | sort -u`;
  * are unpacked to a pipe and compared one by one, as zip's are.
  */
 export const compareSh = `${memberSh}
+${wholeSh}
 f=$1 d=$2 o=$3 g=$4 m=$5 x=$6 z=$7; shift 7; w=; [ "$1" != --list ] || { w=1; shift; }
 [ -f "$f" ] || { echo verdict missing; exit 0; }
 [ -r "$f" ] || { echo verdict unreadable; exit 0; }
@@ -95,7 +104,7 @@ if [ -n "$escapes" ]; then
   { [ -z "$m" ] && [ "$(id -u)" = 0 ]; } || s="$s|Mode differs"
   (cd -- "$d" && eval "LC_ALL=C tar $x"' -df "$f" "$@"') 2>&1 | grep -Ev "$s" | grep -q . && { echo verdict differs; exit 0; }
 else
-  printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
+  { [ $k = zip ] && (whole) 2>/dev/null; } || printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
     */) [ -d "$d/$n" ] || exit 1;;
     *) if [ -L "$d/$n" ]; then :; elif [ ! -f "$d/$n" ]; then exit 1; elif [ $k = zip ]; then
          # To unzip a name is a pattern: pages/[id].js.
@@ -103,17 +112,19 @@ else
          unzip -p "$f" "$p" | cmp -s - "$d/$n" || exit 1
        else tar -xOf "$f" "$n" | cmp -s - "$d/$n" || exit 1; fi;;
   esac; done; } || { echo verdict differs; exit 0; }
-  # Modes that unzip sets: those of a zip from Unix, but for the bits that it takes off.
-  [ $k = tar ] || [ -n "$m" ] || eval "unzip -Z \\"\\$f\\" $z" | { while read -r p v s a t c y h n; do case $s$p in
-    *[sStT]*) ;;
-    unx-*|unxd*) [ "$(ls -ld -- "$d/$n" | cut -c1-10)" = "$p" ] || exit 1;;
-  esac; done; } || { echo verdict differs; exit 0; }
+  # Modes that unzip sets: those of a zip from Unix, but for the bits that it takes off. Folders inherit setgid.
+  modes=; [ $k = tar ] || [ -n "$m" ] || modes=$(eval "unzip -Z \\"\\$f\\" $z" | while read -r p v s a t c y h n; do
+    case $s$p in *[sStT]*) ;; unx-*|unxd*) printf '%s ./%s\\n' "$p" "$n";; esac; done)
+  [ -z "$modes" ] || [ "$modes" = "$(cd -- "$d" && printf '%s\\n' "$modes" | cut -c12- | tr '\\n' '\\0' |
+    xargs -0 stat -c '%A %n' | sed 's/^\\(d.....\\)s/\\1x/')" ] || { echo verdict differs; exit 0; }
 fi
-{ printf '%s\\n' "$l"; printf '%s\\n' "$l" | ${topFoldersSh}; } | { while member; do
-  [ -z "$o" ] || [ "$(stat -c %U -- "$d/$n")" = "$o" ] || [ "$(stat -c %u -- "$d/$n")" = "$o" ] || exit 1
-  [ -z "$g" ] || [ "$(stat -c %G -- "$d/$n")" = "$g" ] || [ "$(stat -c %g -- "$d/$n")" = "$g" ] || exit 1
-  case $m in [0-7]*) [ -L "$d/$n" ] || [ "$(printf '%04d' "$(stat -c %a -- "$d/$n")")" = "$m" ] || exit 1;;
-    ?*) [ -L "$d/$n" ] || ls -ld -- "$d/$n" | cut -c1-10 | sed 's/^/mode /';; esac
+[ -n "$o$g$m" ] || { echo verdict same; exit 0; }
+{ printf '%s\\n' "$l"; printf '%s\\n' "$l" | ${topFoldersSh}; } | while member; do printf '%s\\0' "$d/$n"; done |
+{ xargs -0 stat -c %A:%a:%u:%U:%g:%G -- || echo missing; } | sort -u | { while IFS=: read -r letters bits uid user gid group; do
+  [ "$letters" != missing ] || exit 1
+  case $o in ""|"$uid"|"$user") ;; *) exit 1;; esac
+  case $g in ""|"$gid"|"$group") ;; *) exit 1;; esac
+  case $letters:$m in l*|*:) ;; *:[0-7]*) [ $((0$bits)) = $((0$m)) ] || exit 1;; *) echo "mode $letters";; esac
 done; } && echo verdict same || echo verdict differs`;
 
 /**
@@ -164,14 +175,16 @@ done; } || exit 1
 named() { [ "$1" -ot /proc/self/fd/4/began ] || [ "$1" -nt /proc/self/fd/4/ended ]; }
 give() { { [ -z "$owner" ] || chown -- "$owner" .; } && { [ -z "$group" ] || chgrp -- "$group" .; } &&
   { [ -z "$mode" ] || chmod "$mode" .; }; }
-# A folder after what is in it: its new owner could put links in the way.
-[ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | LC_ALL=C sort -r | { while member; do
+giveAll() { [ $# != 0 ] || return 0
+  { [ -z "$owner" ] || chown -h -- "$owner" "$@"; } && { [ -z "$group" ] || chgrp -h -- "$group" "$@"; } || return
+  [ -n "$mode" ] || return 0; for x do shift; [ -L "$x" ] || set -- "$@" "$x"; done; [ $# = 0 ] || chmod "$mode" -- "$@"; }
+# Many at a time, but a folder only after what is in it: its new owner could put links in the way.
+[ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | LC_ALL=C sort -r | { set --; while member; do
   case $n in /|"") continue;; esac
   [ -e "./$n" ] || [ -L "./$n" ] || continue
-  [ -z "$owner" ] || chown -h -- "$owner" "./$n" || exit 1
-  [ -z "$group" ] || chgrp -h -- "$group" "./$n" || exit 1
-  [ -z "$mode" ] || [ -L "./$n" ] || chmod "$mode" -- "./$n" || exit 1
-done; } || exit 1
+  if [ -d "./$n" ] || [ $# -ge 200 ]; then giveAll "$@" || exit 1; set --; fi
+  set -- "$@" "./$n"
+done; giveAll "$@"; } || exit 1
 mine() { [ -O . ] || [ "$(id -u)" = 0 ]; }
 settle "! mine || { { $like; } && give; }" "$replaces" || exit
 # The archive names its own top, if only by a name of which --strip-components leaves nothing.
@@ -180,7 +193,9 @@ settle "! mine || { { $like; } && give; }" "$replaces" || exit
 /** Options that heed what stands in the folder already. */
 const heedsOld = ({ keep_newer, extra_opts }: ExtractArgs): boolean =>
   keep_newer ||
-  extra_opts.some((word) => /^(-\w*[kUnuf]\w*|--(keep|skip|over|no-over|unlink|recursive).*)$/.test(word));
+  extra_opts.some((word) =>
+    /^(-\w*[BkUnuf]\w*|--(backup|suffix|keep|skip|over|no-over|unlink|recursive).*)$/.test(word),
+  );
 
 interface Extraction {
   readonly given: ExtractArgs;

@@ -1,0 +1,66 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeEach, describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { because, whyNotRoot } from "../../support/because.ts";
+import { LocalHost, localFacts } from "./local-host.ts";
+
+const root = mkdtempSync(join(tmpdir(), "provision-deployed-"));
+const sh = (script: string): string => execFileSync("sh", ["-ec", script], { cwd: root }).toString();
+const shell = ["env", `PATH=${root}/counted:${process.env.PATH}`, "sh"];
+const host = new LocalHost({ shell, facts: localFacts(root) });
+const deploy = (module: string, src: string, more: JsonObject = {}) =>
+  host.run(module, { src: `${root}/${src}`, dest: `${root}/app`, remote_src: true, ...more });
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+describe.skipIf(because(whyNotRoot))("a release that root puts into the folder of an app's user", () => {
+  beforeEach(() => void sh("rm -rf ./*; mkdir app new counted; chown 4321 app"));
+
+  test("has a folder where a file was, and a file where an empty folder was", async () => {
+    sh("mkdir app/x new/y; echo old >app/y; echo new | tee new/x >new/y/in");
+    sh("touch -d @1 new/y; tar -cf new.tar -C new x y");
+    expect((await deploy("unarchive", "new.tar")).fail).toBeUndefined();
+    expect(sh("cat app/x app/y/in")).toBe("new\nnew\n");
+  });
+
+  test("leaves the backups that tar is asked for", async () => {
+    sh("echo edited >app/conf; echo new >new/conf; tar -cf new.tar -C new conf");
+    await deploy("unarchive", "new.tar", { extra_opts: ["--backup=numbered"] });
+    expect(sh("cat app/conf app/conf.~1~")).toBe("new\nedited\n");
+  });
+
+  test("is there the second time though its folders have inherited setgid", async () => {
+    sh("chmod 2755 app; mkdir new/lib; touch new/lib/a; python3 -m zipfile -c new.zip new/lib");
+    await deploy("unarchive", "new.zip");
+    sh("chmod g+s app/lib");
+    expect((await deploy("unarchive", "new.zip")).changed).toBe(false);
+  });
+
+  test.each([
+    ["unarchive", "new.tar"],
+    ["unarchive", "new.zip"],
+    ["copy", "new/"],
+  ])("%s of %s starts no process for each file, and misses no difference", async (module, src) => {
+    sh(`mkdir new/lib; for n in $(seq 150); do echo $n >new/lib/$n; done
+tar -cf new.tar -C new lib; python3 -m zipfile -c new.zip new/lib
+for name in stat chown chgrp chmod cmp ls unzip; do
+  printf '#!/bin/sh\\necho >>${root}/calls; exec %s "$@"\\n' "$(command -v $name)" >counted/$name; done; chmod +x counted/*`);
+    const changes = async () =>
+      (await deploy(module, src, { owner: "4321", group: "4321", mode: "0750" })).changed;
+    expect([await changes(), await changes()]).toEqual([true, false]);
+    expect(Number(sh("wc -l <calls"))).toBeLessThan(150);
+    for (const slip of [
+      "echo 999 >100",
+      "printf 1 >1; printf '\\n10\\n' >10",
+      "chown 0 101",
+      "chgrp 0 101",
+      "rm 102",
+    ]) {
+      sh(`cd app/lib; ${slip}`);
+      expect(await changes(), slip).toBe(true);
+    }
+    expect(sh("diff -r new app; find app/lib ! -user 4321 -o ! -group 4321")).toBe("");
+  });
+});
