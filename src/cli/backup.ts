@@ -1,7 +1,9 @@
 /** `provision backup [FILE]`: a master that can be reached says what the cluster and its apps have in ZooKeeper. */
+import { resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { shellQuote } from "../base/shell-quote.ts";
+import { statPath } from "../base/stat-path.ts";
 import type { ReachableHost } from "../provisioning/engine/hosts-for-commands.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { decodeBackup, describeBackup, maxBackupBytes } from "../scheduler/marathon/backup/backup-file.ts";
@@ -31,6 +33,13 @@ export async function backupCommand(argv: readonly string[], io: CliIo): Promise
   if (surplus !== undefined) throw badUsage(`"${surplus}" stands after the file`, "a backup is one file");
   if (file === "-")
     throw badUsage('"-" names no file', "a backup holds secrets, and goes to a file for you alone");
+  // It may be the inventory, which other verbs take in this place, or the last backup from before a loss.
+  if (statPath(resolve(io.cwd, file))?.isFile() === true)
+    throw badUsage(
+      `"${file}" is there already`,
+      "a backup takes the place of no other file",
+      "name a new file, or none; an inventory stands behind -i",
+    );
   const { request } = await prepareRun({ options, io, playbooks: () => [] });
   const { bytes, said } = await backupFrom(mastersAsRoot(request, io), io.signal);
   const backup = decodeBackup(bytes, file);

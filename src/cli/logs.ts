@@ -77,7 +77,7 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   const lost = await done;
   print();
   for (const { host, why } of lost) io.stderr(`${stripControls(`${host}: ${why}`)}\n`);
-  if (isEmpty && lost.length === 0 && pattern === undefined) io.stderr(noLines(named));
+  if (isEmpty && lost.length === 0 && pattern === undefined) io.stderr(noLines(named, since));
   if (lost.some(({ isUnreachable }) => isUnreachable)) return exitCodes.hostUnreachable;
   return lost.length === 0 ? exitCodes.fine : exitCodes.hostFailed;
 }
@@ -85,10 +85,12 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
 type Named = Pick<LogRequest, "services" | "apps">;
 
 /** An instance whose image cannot be pulled never writes a line: silence would look like health. */
-const noLines = ({ apps: [app] }: Named): string =>
-  app === undefined
+function noLines({ apps: [app] }: Named, since: string | undefined): string {
+  if (app !== undefined) return `no lines: provision app show ${app} says whether it runs, and why not\n`;
+  return since === undefined
     ? "no lines on these hosts: provision status shows where each service runs\n"
-    : `no lines: provision app show ${app} says whether it runs, and why not\n`;
+    : "no lines since then: without --since the last ones are shown\n";
+}
 
 function namedLogs(words: readonly string[]): Named {
   const names = services.map(({ name }) => name);
@@ -119,6 +121,12 @@ function sinceOf(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
   if (/^\d+ ?(?:s|m|min|h|d|w)$/.test(text)) return `-${text.replace(/m$/, "min")}`;
   const at = timeOf(text);
+  if (at > Date.now())
+    throw badUsage(
+      `--since is "${text}", which is still to come`,
+      "a time without a day is of today, in this machine's zone",
+      '--since 8h, or with its day: --since "2026-01-02 23:00"',
+    );
   if (at >= 0) return `@${Math.floor(at / 1000)}`;
   throw badUsage(
     `--since is "${text}"`,

@@ -1,5 +1,5 @@
 /** `provision backup`, in front of masters that answer as the test says. */
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../src/base/errors.ts";
@@ -66,4 +66,11 @@ test.each([
   mastersAsRoot.mockReturnValue(masters);
   await expect(backupCommand(argv, capturedIo({ cwd }))).rejects.toThrow(message);
   expect(readdirSync(cwd)).toEqual([]);
+});
+
+test("a file that is there stays as it is", async () => {
+  mastersAsRoot.mockReturnValue([master("m1")]);
+  writeFileSync(join(cwd, "inventory.ini"), "m1\n");
+  await expect(backupCommand(["inventory.ini"], capturedIo({ cwd }))).rejects.toThrow("is there already");
+  expect(readFileSync(join(cwd, "inventory.ini"), "utf8")).toBe("m1\n");
 });

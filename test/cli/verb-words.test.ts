@@ -83,6 +83,7 @@ test.each([
   ["logs c.ini", "provision logs SERVICE -i c.ini"],
   ["logs marathon --grep (", "put a backslash"],
   ["logs marathon --since soon", '--since is "soon"'],
+  ["logs marathon --since 2999-01-01", "still to come"],
   ["decommission", "no host is named"],
   ["c.ini -- x", '"x" stands after --'],
 ])("%s is refused: %s", async (words, said) => {
@@ -116,7 +117,7 @@ describe("logs", () => {
     ["2026-01-02T03:04:05.678Z", "2026-01-02T03:04:05Z"],
   ])("--since %s in Tokyo is %s, whatever zone the hosts have", async (since, meant) => {
     vi.stubEnv("TZ", "Asia/Tokyo");
-    vi.setSystemTime("2026-01-02T01:00:00Z");
+    vi.setSystemTime("2026-01-02T04:00:00Z");
     onTestFinished(() => void vi.useRealTimers().unstubAllEnvs());
     having([]);
     await provision(`logs -i c.ini marathon --since ${since}`);
@@ -136,6 +137,7 @@ describe("logs", () => {
     expect([code, out.includes("pear"), out.includes("apple"), errors]).toEqual([0, true, false, ""]);
     expect((await provision("logs -i c.ini marathon --grep z")).errors).toBe("");
     expect((await provision("logs -i c.ini marathon")).errors).toContain("provision status");
+    expect((await provision("logs -i c.ini marathon --since 1s")).errors).toContain("without --since");
     expect((await provision("logs -i c.ini /a")).errors).toContain("provision app show /a");
     having(["apple"]);
     expect((await provision("logs -i c.ini marathon")).errors).toBe("");

@@ -60,6 +60,8 @@ export interface ServiceReport {
   readonly restarts: number;
   /** When systemd did that the last few times, the oldest first, as far as the journal tells. */
   readonly restartedAt?: readonly number[] | undefined;
+  /** The first of `restarts`. */
+  readonly firstRestartAt?: number | undefined;
   /** When its state changed last. */
   readonly since?: number | undefined;
   readonly startedAt?: number | undefined;

@@ -4,7 +4,7 @@ import type { ClusterReport } from "../../../src/cluster/operations/cluster-repo
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import type { Comparison } from "../../../src/cluster/operations/findings/drift.ts";
 import { withDetails } from "../../../src/scheduler/discovery/problem.ts";
-import { ago, type Changes, type Cluster, reportOf } from "./support/cluster.ts";
+import { ago, type Changes, type Cluster, diagnosed, reportOf } from "./support/cluster.ts";
 import { look, seconds, unit } from "./support/printed-look.ts";
 
 const type = (command: string, after = ""): string => `${command} ${after}`.trim();
@@ -196,4 +196,21 @@ test.each([
   });
   const found = told({ hosts: { s1: { services: { haproxy: services[0] ?? {} } } } });
   expect(found).toEqual(isInLoop ? [expect.stringMatching(/^service-crashing s1/)] : []);
+});
+
+test.each([
+  ["is told with its beginning", 300, 2, ago(300), "ends again and again"],
+  ["did not begin with an accident of yesterday", 90_000, 2, undefined, "ends again and again"],
+  ["asks for no restart once the service runs", 300, 20, ago(300), "and runs now"],
+])("a loop %s", (_, first, last, since, what) => {
+  const line = (each: number) => `${seconds(ago(each))}.000001 s1 systemd[1]: Scheduled restart job`;
+  const { services } = look({
+    units: unit("haproxy", { NRestarts: "100" }),
+    "restarts haproxy.service": [last + 6, last + 3, last].map(line).join("\n"),
+    "first-restart haproxy.service": line(first),
+  });
+  const haproxy = { ...services[0], startedAt: ago(last) };
+  const [found] = diagnosed({ hosts: { s1: { services: { haproxy } } } });
+  expect([found?.since, found?.what]).toEqual([since, expect.stringContaining(what)]);
+  expect(found?.fix.includes("restart")).toBe(last < 10);
 });

@@ -11,7 +11,7 @@ import {
   isBeingProvisioned,
   isYoung,
 } from "./around.ts";
-import { isInLoop } from "./crash-loop.ts";
+import { isInLoop, loopBegan, seemsMended } from "./crash-loop.ts";
 
 export const serviceFindings = (around: Around): readonly Finding[] => [
   ...around.report.hosts
@@ -83,19 +83,32 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
   // Somebody may have written it by hand, and want it back; or has taken it away already.
   const aside = `-b -- sh -c 'cp -b ${culprit} /root/ && rm ${culprit} || test ! -e ${culprit}'`;
   const clear = culprit === undefined ? "" : `${type(`exec ${there}`, aside)} && `;
-  if (isInLoop(service, report.at))
+  if (isInLoop(service, report.at)) {
+    const loop = {
+      ...common,
+      kind: "service-crashing",
+      weight: "failure",
+      since: loopBegan(service),
+      after: reasons(host, name),
+    } as const;
     return [
-      {
-        ...common,
-        kind: "service-crashing",
-        weight: "failure",
-        after: reasons(host, name),
-        what: `${name} on ${there} ends again and again${words}`,
-        fix: `${clear}${type("run", `-l ${there}`)} && ${restart}  # ${
-          advice === undefined ? `${type(`logs ${name} -l ${there}`)} says why it ends` : `it says: ${advice}`
-        }`,
-      },
+      seemsMended(service, report.at)
+        ? {
+            ...loop,
+            what: `${name} on ${there} ended again and again, and runs now`,
+            fix: `${type("doctor")}  # in a minute: if it stays, nothing is left to do`,
+          }
+        : {
+            ...loop,
+            what: `${name} on ${there} ends again and again${words}`,
+            fix: `${clear}${type("run", `-l ${there}`)} && ${restart}  # ${
+              advice === undefined
+                ? `${type(`logs ${name} -l ${there}`)} says why it ends`
+                : `it says: ${advice}`
+            }`,
+          },
     ];
+  }
   if (state === "active" || state === "starting" || state === "activating" || state === "reloading")
     return [];
   // Each restart passes through this, for seconds on a busy host.

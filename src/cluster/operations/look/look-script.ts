@@ -143,7 +143,9 @@ done; }
 for unit in $ill; do
   [ "$unit" != zookeeper.service ] || { m java; { timeout 3 java -version 2>&1; [ $? != 124 ] || echo late; } | head -n 3; }
   # 5eb0…: what systemd says when it starts a unit again by itself.
-  m "restarts $unit"; timeout 2 journalctl -q --no-pager -n 3 -o short-unix UNIT="$unit" MESSAGE_ID=5eb03494b6584870a536b337290809b3 2>/dev/null
+  restarts() { timeout 2 journalctl -q --no-pager -o short-unix UNIT="$unit" MESSAGE_ID=5eb03494b6584870a536b337290809b3 "$@" 2>/dev/null; }
+  m "restarts $unit"; restarts -n 3
+  m "first-restart $unit"; restarts -n 1 N_RESTARTS=1
   # Of a trace of Java's the places are left out: they would take the room of what it says.
   # So would the lines that systemd has for each process of each task, at each end of a slave: its own words come apart, and first.
   m "words $unit"; [ "$unit" != mesos-slave.service ] || timeout 2 journalctl -q --no-pager -n 30 -o cat _SYSTEMD_UNIT="$unit" 2>/dev/null

@@ -115,6 +115,10 @@ function reportOf(
     const at = timeOf(unit.get(property));
     return at === undefined ? undefined : toHere(at);
   };
+  const logged = (section: string): readonly number[] =>
+    [...text(`${section} ${unitName}.service`).matchAll(/^(\d+)\.\d+ /gm)].map(([, seconds]) =>
+      toHere(Number(seconds) * 1000),
+    );
   const state = unit.get("ActiveState") ?? "unknown";
   const startedAt = time("ExecMainStartTimestamp");
   const changed = changedSince(
@@ -138,9 +142,8 @@ function reportOf(
     badFile: badFileIn(text(`words ${unitName}.service`)),
     enabled: unit.get("UnitFileState") === "enabled",
     restarts: Number(unit.get("NRestarts") ?? 0),
-    restartedAt: [...text(`restarts ${unitName}.service`).matchAll(/^(\d+)\.\d+ /gm)].map(([, seconds]) =>
-      toHere(Number(seconds) * 1000),
-    ),
+    restartedAt: logged("restarts"),
+    firstRestartAt: logged("first-restart")[0],
     since: time("StateChangeTimestamp"),
     startedAt,
     program: process?.program,

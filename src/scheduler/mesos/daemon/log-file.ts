@@ -2,6 +2,7 @@ import { appendFileSync, constants, fchmodSync, fstatSync, renameSync, statSync 
 import { join } from "node:path";
 import { makeFolder } from "../../../base/make-folder.ts";
 import { holdFile } from "../../../base/named-place.ts";
+import { hasCode } from "../../../base/system-error.ts";
 import { logLine, logToStderr } from "../../run-daemon.ts";
 import type { Log } from "./coordination.ts";
 
@@ -15,7 +16,14 @@ const maxLogBytes = 64 * 1024 * 1024;
 /** To stderr, and below `logDir` to `<name>.INFO`, of which one older part is kept. */
 export function openLog(name: string, logDir: string | undefined): LogFile {
   if (logDir === undefined) return { log: logToStderr, path: undefined };
-  makeFolder(logDir);
+  try {
+    makeFolder(logDir);
+  } catch (error) {
+    // Somebody emptied /var/log, which the master's unit may not write to. The journal has every line.
+    if (!hasCode(error, "EROFS")) throw error;
+    logToStderr(`there is no log file, as "${logDir}" is not there and cannot be made`);
+    return { log: logToStderr, path: undefined };
+  }
   const path = join(logDir, `${name}.INFO`);
   let isFailing = false;
   const log: Log = (line) => {

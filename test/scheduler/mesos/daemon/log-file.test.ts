@@ -13,7 +13,10 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
+import { makeFolder } from "../../../../src/base/make-folder.ts";
 import { openLog } from "../../../../src/scheduler/mesos/daemon/log-file.ts";
+
+vi.mock("../../../../src/base/make-folder.ts", { spy: true });
 
 const folder = mkdtempSync(join(tmpdir(), "provision-log-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -62,4 +65,13 @@ test("a FIFO in the place of the log is not waited for, and another user's link 
   lchownSync(join(folder, "link.INFO"), 65534, 65534);
   openLog("link", folder).log("a line");
   expect(existsSync(join(folder, "roots"))).toBe(false);
+});
+
+test("a folder that is gone from a read-only /var/log keeps no daemon from starting", () => {
+  const write = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
+  vi.mocked(makeFolder).mockImplementationOnce(() => {
+    throw Object.assign(new Error("read-only file system"), { code: "EROFS" });
+  });
+  expect(openLog("master", join(folder, "gone")).path).toBeUndefined();
+  expect(write).toHaveBeenCalledWith(expect.stringContaining("there is no log file"));
 });
