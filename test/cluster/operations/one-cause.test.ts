@@ -214,3 +214,10 @@ test.each([
   expect([found?.since, found?.what]).toEqual([since, expect.stringContaining(what)]);
   expect(found?.fix.includes("restart")).toBe(last < 10);
 });
+
+test("a Marathon without apps beside the one that it was has lost its data, which no restart brings back", () => {
+  const frameworks = [true, false].map((isConnected) => ({ name: "marathon", hostname: "m1", isConnected }));
+  expect(diagnosed({ mesos: { frameworks }, apps: [] })).toMatchObject([
+    { kind: "data-lost", fix: expect.stringContaining("provision restore FILE") },
+  ]);
+});

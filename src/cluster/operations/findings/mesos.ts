@@ -180,6 +180,22 @@ function drainedFindings({ agents }: LedMesos, { report, type }: Around): readon
 
 function frameworkFindings({ frameworks }: LedMesos, around: Around): readonly Finding[] {
   const { report, type } = around;
+  const marathons = frameworks.filter(({ name }) => name === "marathon");
+  // Marathon keeps its id in ZooKeeper. With a new one it is a stranger to the tasks that agents tell of.
+  const isForgotten =
+    new Set(marathons.map(({ isConnected }) => isConnected)).size === 2 &&
+    report.hosts.some(({ marathon }) => marathon?.led?.apps.length === 0);
+  if (isForgotten)
+    return [
+      {
+        kind: "data-lost",
+        weight: "outage",
+        subject: "marathon",
+        what: "ZooKeeper has lost its data: Marathon has no apps, and slaves still run the tasks that it had",
+        why: "no app is served, and none of those tasks is looked after",
+        fix: `${type("exec mesos_masters", "-b -- ls -l /var/backups/provision")}  # fetch the last one from before the loss, then: provision restore FILE`,
+      },
+    ];
   const isSettling = detailed(around).some(({ services }) =>
     services.some((each) => /^(marathon|mesos-master)$/.test(each.service) && isYoung(each, report.at)),
   );
