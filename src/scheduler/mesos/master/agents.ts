@@ -302,7 +302,11 @@ function takeOverTask(turn: Turn, agent: Agent, report: TaskReport, { wasGivenUp
     task.kill = lost.kill;
   } else if (wasToldLost(agent, framework, taskId, wasGivenUp)) task.kill = { policy: undefined };
   repeatKill(turn, task);
-  if (lost !== undefined && !isTerminal(state))
+  // A framework that asked before the agent was back got no answer, or "unreachable". No update will tell it better: an
+  // agent speaks of health only when that changes.
+  const healthy = task.statuses.at(-1)?.healthy;
+  const isNews = task.kill === undefined && (wasGivenUp || (wasAway && healthy !== undefined));
+  if ((lost !== undefined || isNews) && !isTerminal(state))
     tell(
       turn,
       framework,
@@ -312,6 +316,7 @@ function takeOverTask(turn: Turn, agent: Agent, report: TaskReport, { wasGivenUp
         state,
         reason: "REASON_SLAVE_REREGISTERED",
         message: "The task's agent is back",
+        healthy,
       }),
     );
 }

@@ -118,3 +118,27 @@ describe("agents of one address", () => {
     expect(roomAmong(agents, chars)).toBe(hasRoom);
   });
 });
+
+test.each([
+  ["admitted", true, [["TASK_RUNNING", true]]],
+  ["admitted", undefined, []],
+  ["unreachable", true, [["TASK_RUNNING", true]]],
+  ["unreachable", undefined, [["TASK_RUNNING", undefined]]],
+] as const)(
+  "a framework that came to a new leader before an agent (%s, its task's health %s) hears what no update will tell",
+  (standing, healthy, told) => {
+    const since = new Stage().date;
+    const stage = new Stage({
+      records: [{ id: "M-S0", hostname: "a1", ip: "a1", port: 5051, standing, since }],
+    });
+    const info = { ...framework, ...partitionAware };
+    stage.framework("f1", info);
+    const task = report("t1", "TASK_RUNNING");
+    const statuses = task.statuses.map((one) => ({ ...one, healthy }));
+    comesBack(stage, [{ ...task, statuses }], { frameworks: [info] });
+    const updates = stage.tape.flatMap((action) =>
+      action.do === "send-event" && action.event.type === "UPDATE" ? [action.event.update.status] : [],
+    );
+    expect(updates.map((one) => [one.state, one.healthy])).toEqual(told);
+  },
+);
