@@ -91,6 +91,22 @@ describe("a deadline", () => {
     expect(failed(world)).toHaveLength(1);
   });
 
+  test.each([0, 30_000])(
+    "does not count the time without a leader, after %d ms of work",
+    async (workedMs) => {
+      const { world } = changed({ deadlineSeconds: 60 });
+      world.wait(workedMs);
+      // ZooKeeper is away: nobody can note that nobody works.
+      world.date += 300_000;
+      await takeOver(world);
+      world.send({ type: "subscribed", frameworkId: "fw", master: "m:5050" });
+      world.wait(59_000 - workedMs);
+      expect([world.deployments(), failed(world)]).toEqual([1, []]);
+      world.wait(1_000);
+      expect(failed(world)).toHaveLength(1);
+    },
+  );
+
   test("does not undo what serves, only because something of before does not end", () => {
     const { world } = changed({ deadlineSeconds: 60 });
     world.offer(agents);

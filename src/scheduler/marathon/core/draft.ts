@@ -136,7 +136,9 @@ export class Draft {
 
   putDeployment(deployment: Deployment): void {
     this.set("deployments", deployment.id, deployment);
-    this.writes.push({ kind: "deployment", id: deployment.id, value: deployment });
+    // As if paused: a leader that loses ZooKeeper cannot say so, and the time until the next one is not the app's.
+    const pausedAfterMs = deployment.pausedAfterMs ?? this.monotonic - deployment.since;
+    this.writes.push({ kind: "deployment", id: deployment.id, value: { ...deployment, pausedAfterMs } });
     for (const { app } of deployment.changes) {
       if (this.#state.deploying.get(app) !== deployment.id) this.set("deploying", app, deployment.id);
       this.dirty.add(app);

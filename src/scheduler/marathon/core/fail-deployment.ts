@@ -77,6 +77,13 @@ export function overdueApp(state: MarathonState, deployment: Deployment, now: nu
   return late?.app;
 }
 
+/** In milliseconds, the first deadline of the step at work; Infinity where it has none. */
+export const firstDeadlineMs = (state: MarathonState, deployment: Deployment): number =>
+  (deployment.steps[deployment.currentStep] ?? []).reduce(
+    (first, { app }) => Math.min(first, deadlineOf(state, deployment, app) * 1000 || first),
+    Number.POSITIVE_INFINITY,
+  );
+
 /** What does not end may be on a host that is dead. With this much more, Mesos has said so (after 90 s at most). */
 const verdictMs = 60_000;
 

@@ -6,7 +6,7 @@ import { tellChangedChecks } from "./agent-checks.ts";
 import { noteIllness } from "./backoff.ts";
 import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
 import type { Draft } from "./draft.ts";
-import { overdueApp } from "./fail-deployment.ts";
+import { firstDeadlineMs, overdueApp } from "./fail-deployment.ts";
 import { forApp } from "./for-app.ts";
 import { expungeIfDue } from "./handle-status.ts";
 import { resumeKill, retryKills, stopInstance } from "./kill.ts";
@@ -48,6 +48,7 @@ function lookAtDeployment(draft: Draft, deployment: Deployment): void {
   const mayNeedRoom = (app: string): boolean => deployment.reverts !== undefined && state.queue.has(app);
   for (const { app } of deployment.steps[deployment.currentStep] ?? [])
     if (hasToProveItself(state, state.apps.get(app)) || mayNeedRoom(app)) draft.dirty.add(app);
+  if (isClockStored(draft, deployment)) draft.putDeployment(deployment);
   const late = overdueApp(state, deployment, monotonic);
   if (late !== undefined) draft.dirty.add(late);
   else if (isToldOf(monotonic - deployment.since))
@@ -56,6 +57,15 @@ function lookAtDeployment(draft: Draft, deployment: Deployment): void {
       currentStep: stepJson(deployment.steps[deployment.currentStep] ?? []),
       waitsFor: waitingApps(state, deployment, draft),
     });
+}
+
+/** At each tenth of its deadline, but not within 5 s: the next leader goes on from the time that was stored last. */
+function isClockStored({ state, monotonic }: Draft, deployment: Deployment): boolean {
+  const [workedMs, everyMs] = [
+    monotonic - deployment.since,
+    Math.max(5_000, firstDeadlineMs(state, deployment) / 10),
+  ];
+  return deployment.pausedAfterMs === undefined && workedMs >= everyMs && workedMs % everyMs < tickMs;
 }
 
 /** A step that lasts tells what it waits for: after 10 s, after 20 s, after 40 s … */

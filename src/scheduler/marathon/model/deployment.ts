@@ -38,7 +38,7 @@ export interface Deployment {
   readonly since: number;
   /** The same as a date. Older deployments lack it. */
   readonly stepStartedAt?: number;
-  /** Set while no Mesos master is there: so long the step had taken, and nothing is added until one is back. */
+  /** Set while no Mesos master is there: so long the step had taken, and nothing is added until one is back. Always stored. */
   readonly pausedAfterMs?: number;
   /** How many new instances of an app have failed, where so many are the end. */
   readonly failures?: Readonly<Record<AppId, number>>;
