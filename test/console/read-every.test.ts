@@ -36,6 +36,14 @@ test("a slow daemon is asked for a tenth of its time", async () => {
   expect(asked()).toBe(2);
 });
 
+test("an answer that waits for the next leader is said to be late, and the page does not stand still after it", async () => {
+  const { heard, asked } = reading({ tookMs: 20_000 });
+  await pass(5_000);
+  expect(heard).toEqual([{ error: new Error("No answer yet: another leader may be taking over") }]);
+  await pass(25_000);
+  expect([heard.at(-1)?.value, asked()]).toEqual([1, 2]);
+});
+
 test("who wants it again while an answer is awaited gets another right behind it, and no two at once", async () => {
   const { reader, heard, asked } = reading({ tookMs: 500 });
   reader.read();

@@ -22,6 +22,10 @@ export interface Pace {
 
 /** Answers that take long are asked for less often: a page takes a tenth of a daemon's time at most. */
 const shareOfTime = 10;
+/** One that waited for the next leader tells nothing of the daemon's load. */
+const longestPauseMs = 10_000;
+/** What is shown is then said to be old. */
+const lateMs = 5_000;
 const hiddenFactor = 10;
 
 export function readEvery<T>(
@@ -41,14 +45,19 @@ export function readEvery<T>(
     isReading = true;
     clearTimeout(timer);
     const startedAt = performance.now();
+    timer = setTimeout(
+      () => tell({ error: new Error("No answer yet: another leader may be taking over") }),
+      lateMs,
+    );
     const heard = await ask().then(
       (value): Live<T> => ({ value, error: undefined, readAt: Date.now() }),
       (error: Error): Live<T> => ({ error }),
     );
+    clearTimeout(timer);
     isReading = false;
     if (isStopped) return;
     tell(heard);
-    const pause = Math.max(everyMs, shareOfTime * (performance.now() - startedAt));
+    const pause = Math.max(everyMs, Math.min(longestPauseMs, shareOfTime * (performance.now() - startedAt)));
     timer = setTimeout(() => void read(), isWantedAgain ? 0 : isHidden() ? pause * hiddenFactor : pause);
     isWantedAgain = false;
   };
