@@ -186,3 +186,14 @@ test("a merged log leaves out the half line that it begins in, and holds back no
     /^www.1 {2}\[lines may be missing.*\nwww.1 {2}begun anew\n$/,
   );
 });
+
+test("a merged log is read backwards to its beginning, each line once and whole", async () => {
+  const lines = Array.from({ length: 20_000 }, (_, index) => `line é ${index}\n`);
+  write("back", lines.join(""));
+  const merged = new MergedLog("back");
+  let { text } = await merged.read([sandbox]);
+  for (let clicks = 0; clicks < 9 && merged.hasEarlier; clicks += 1)
+    text = (await merged.readEarlier()).text + text;
+  expect(merged.hasEarlier).toBe(false);
+  expect(text).toBe(lines.map((line) => `www.1  ${line}`).join(""));
+});

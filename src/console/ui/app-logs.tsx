@@ -28,6 +28,9 @@ export function AppLogs({ app, framework, file }: AppLogsProps) {
   const log = useMergedLog(framework === undefined && followed.length > 0 ? undefined : sandboxes, file);
   return (
     <LogView log={log} name={file}>
+      <button type="button" disabled={log.readEarlier === undefined} onClick={log.readEarlier}>
+        Earlier
+      </button>
       <a class="button" href={linkToApp(app.id, { tab: "logs", file: other })}>
         {other}
       </a>
@@ -43,10 +46,16 @@ export function AppLogs({ app, framework, file }: AppLogsProps) {
 const everyMs = 1_000;
 /** So much is kept in the page. */
 const mostChars = 4 * 1024 * 1024;
-const nothing: ShownLog = { pieces: [], isRead: false };
+
+interface Log extends ShownLog {
+  /** Undefined: there is nothing earlier, or no room for it. */
+  readonly readEarlier?: (() => void) | undefined;
+}
+
+const nothing: Log = { pieces: [], isRead: false };
 
 /** `sandboxes`: undefined while it is not known where they are. */
-function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): ShownLog {
+function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): Log {
   const [log, setLog] = useState(nothing);
   const living = useRef(sandboxes);
   living.current = sandboxes;
@@ -55,7 +64,21 @@ function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): 
     const merged = new MergedLog(file);
     let timer: number | undefined;
     let isOver = false;
-    let end = 0;
+    let [begin, end] = [0, 0];
+    const earlier = (): Log["readEarlier"] =>
+      merged.hasEarlier && end - begin < mostChars ? () => void readEarlier() : undefined;
+    const readEarlier = async (): Promise<void> => {
+      const { text, error } = await merged.readEarlier();
+      if (isOver) return;
+      const piece = { text, start: begin - text.length, end: begin };
+      begin = piece.start;
+      setLog((log) => ({
+        ...log,
+        pieces: text === "" ? log.pieces : [piece, ...log.pieces],
+        error,
+        readEarlier: earlier(),
+      }));
+    };
     const follow = async (): Promise<void> => {
       const enough = new Promise((resolve) => setTimeout(resolve, everyMs));
       const asked = living.current;
@@ -66,9 +89,10 @@ function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): 
       end += text.length;
       const kept = end - mostChars;
       setLog(({ pieces }) => ({
-        pieces: text === "" ? pieces : [...pieces.filter((one) => one.start >= kept), { text, start, end }],
+        pieces: text === "" ? pieces : [...pieces.filter((one) => one.end > kept), { text, start, end }],
         error,
         isRead: asked !== undefined && !merged.isReading,
+        readEarlier: earlier(),
       }));
       timer = setTimeout(() => void follow(), everyMs);
     };

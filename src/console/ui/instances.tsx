@@ -1,5 +1,5 @@
 /** The instances of an app, those that ended too: where, how healthy, and the way to their logs. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { useActualUsage } from "./actual-usage.ts";
 import { isOfNow, type Mood } from "./app-state.ts";
 import { call } from "./call.ts";
@@ -46,10 +46,13 @@ export function Instances({ app, path, framework }: InstancesProps) {
   const tasks = app.tasks ?? [];
   const urlOf = useHostLinks(tasks.map(({ host }) => host));
   const usages = useActualUsage(tasks.map(({ slaveId }) => slaveId));
+  const list = useRef<HTMLDivElement>(null);
   const kill = async ({ id, host }: Task): Promise<void> => {
     const text = `${id} on ${host} will end, and another instance takes its place.`;
-    if (await ask({ title: `Kill this instance of ${app.id}?`, text, yes: "Kill it" }))
-      await act(() => call(`${path}/tasks/${encodeURIComponent(id)}`, "DELETE"));
+    if (!(await ask({ title: `Kill this instance of ${app.id}?`, text, yes: "Kill it" }))) return;
+    // The button goes with its instance, and would take the focus along.
+    list.current?.focus({ preventScroll: true });
+    await act(() => call(`${path}/tasks/${encodeURIComponent(id)}`, "DELETE"));
   };
   const columns = [
     { name: "Instance" },
@@ -77,11 +80,13 @@ export function Instances({ app, path, framework }: InstancesProps) {
   }));
   return (
     <>
-      {rows.length === 0 ? (
-        <Empty>No instance runs.</Empty>
-      ) : (
-        <Table label="Instances" columns={columns} rows={rows} />
-      )}
+      <div ref={list} tabIndex={-1}>
+        {rows.length === 0 ? (
+          <Empty>No instance runs.</Empty>
+        ) : (
+          <Table label="Instances" columns={columns} rows={rows} />
+        )}
+      </div>
       <EndedInstances app={app} framework={framework} />
     </>
   );

@@ -1,5 +1,5 @@
 /** What the instances of an app write, as one log: whole lines in the order in which they come, each with its instance. */
-import { mostAtOnce, type Piece, readNews, type Sandbox } from "./log.ts";
+import { mostAtOnce, type Piece, readNews, readPiece, type Sandbox } from "./log.ts";
 
 /** What stands before each line: what an id ends with. */
 const shortName = ({ task }: Sandbox): string => task.slice(-6);
@@ -16,6 +16,8 @@ interface Followed {
   readonly sandbox: Sandbox;
   /** The piece that was read last. */
   last?: Piece | undefined;
+  /** What stands before the first line that was handed on, from that byte of the file. */
+  before?: Omit<Piece, "end"> | undefined;
   /** A line without an end. */
   rest: string;
   /** Lines that were read and not yet handed on. */
@@ -42,6 +44,23 @@ export class MergedLog {
   /** An agent has not answered yet. */
   get isReading(): boolean {
     return this.#reading.size > 0;
+  }
+
+  get hasEarlier(): boolean {
+    return [...this.#followed.values()].some(({ before }) => before !== undefined);
+  }
+
+  /** A further piece of each instance, to stand before all that was handed on. */
+  async readEarlier(): Promise<News> {
+    let [text, error]: [string, Error | undefined] = ["", undefined];
+    for (const one of [...this.#followed.values()]) {
+      try {
+        text += await earlierLines(one, this.#file);
+      } catch (cause) {
+        error = errorOf(one, cause);
+      }
+    }
+    return { text, error };
   }
 
   /**
@@ -78,11 +97,34 @@ export class MergedLog {
         one.came += lines;
         one.error = undefined;
       } catch (cause) {
-        one.error = new Error(`${shortName(one.sandbox)}: ${(cause as Error).message}`);
+        one.error = errorOf(one, cause);
       }
     }
     this.#reading.delete(agent);
   }
+}
+
+const errorOf = ({ sandbox }: Followed, cause: unknown): Error =>
+  new Error(`${shortName(sandbox)}: ${(cause as Error).message}`);
+
+const named = (sandbox: Sandbox, lines: readonly string[]): string =>
+  lines.map((line) => `${shortName(sandbox)}  ${line}\n`).join("");
+
+const beforeOf = (start: number, lines: readonly string[]): Followed["before"] =>
+  start === 0 && lines.length === 0 ? undefined : { start, text: lines.map((line) => `${line}\n`).join("") };
+
+async function earlierLines(followed: Followed, file: string): Promise<string> {
+  const { sandbox, before } = followed;
+  if (before === undefined) return "";
+  const { start, text } =
+    before.start === 0
+      ? { start: 0, text: "" }
+      : await readPiece(sandbox, file, Math.max(0, before.start - mostAtOnce), before.start);
+  // Read twice at once, or the file was begun anew meanwhile.
+  if (followed.before !== before) return "";
+  const lines = `${text}${before.text}`.replace(/\n$/, "").split("\n");
+  followed.before = beforeOf(start, lines.splice(0, start > 0 ? 1 : 0));
+  return named(sandbox, lines);
 }
 
 async function newLines(followed: Followed, file: string): Promise<string> {
@@ -98,5 +140,8 @@ async function newLines(followed: Followed, file: string): Promise<string> {
   const isCut = isAnew && (first?.start ?? 0) > 0;
   const whole = isCut ? lines.slice(1) : lines;
   const told = last === undefined ? whole.slice(-mostBefore) : isAnew ? [gap, ...whole] : whole;
-  return told.map((line) => `${shortName(sandbox)}  ${line}\n`).join("");
+  if (last === undefined)
+    followed.before = beforeOf(first?.start ?? 0, lines.slice(0, lines.length - told.length));
+  else if (isAnew) followed.before = undefined;
+  return named(sandbox, told);
 }

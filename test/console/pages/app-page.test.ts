@@ -127,6 +127,9 @@ describe("what is done to an app", () => {
       "POST /v2/apps/shop/web/restart",
       "DELETE /v2/apps/shop/web/tasks/web.1",
     ]);
+    // The button goes with its instance: the keys go on at the list.
+    await once(() => expect(document.activeElement?.firstElementChild?.textContent).toContain("web.2"));
+    expect(document.activeElement?.getAttribute("tabindex")).toBe("-1");
   });
 
   test("it resumes with as many instances as it had when it last had some", async () => {
