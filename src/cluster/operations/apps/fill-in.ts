@@ -18,7 +18,7 @@ const reveal = (text: string): string => text.replaceAll(open, "{").replaceAll(c
 export function readFilledIn(text: string, file: string, environment: Environment, warn?: Warn): SourceNode {
   const errors = new ErrorCollector();
   const node = withRevealedErrors(() => parseYaml(disguise(text), file, warn, { keysAreText: true }));
-  const filled = fillNode(node, { environment, errors, own: new Set(), isShell: false });
+  const filled = fillNode(node, { environment, errors, own: new Set(), isShell: false, warn });
   errors.throwIfAny();
   return filled;
 }
@@ -44,7 +44,10 @@ interface Filling {
   readonly isShell: boolean;
   /** What stands here is a variable or a label. */
   readonly isText?: boolean;
+  /** What stands here is as Marathon told it: its `$` are the app's own. */
+  readonly isAnswer?: boolean;
   readonly errors: ErrorCollector;
+  readonly warn: Warn | undefined;
 }
 
 function fillNode(node: SourceNode, filling: Filling): SourceNode {
@@ -52,6 +55,15 @@ function fillNode(node: SourceNode, filling: Filling): SourceNode {
   if (node.kind === "scalar") return fillScalar({ ...node, span }, filling);
   if (node.kind === "list")
     return { ...node, span, items: node.items.map((item) => fillNode(item, filling)) };
+  if (
+    filling.isText !== true &&
+    filling.isAnswer !== true &&
+    node.entries.some(({ key }) => key.value === "versionInfo")
+  ) {
+    // To Marathon a version means "go back to it".
+    const entries = node.entries.filter(({ key }) => key.value !== "version");
+    return fillNode({ ...node, entries }, { ...filling, isAnswer: true });
+  }
   const own = node.entries.find(({ key }) => key.value === "env")?.value;
   const names = own?.kind === "map" ? own.entries.map(({ key }) => String(key.value)) : [];
   const within = { ...filling, own: new Set([...filling.own, ...names]) };
@@ -91,6 +103,12 @@ function fillScalar(node: ScalarNode, filling: Filling): ScalarNode {
     filling.errors.add(unfilled(node.span, "a vault value stands here", `a variable brings it: \${NAME}`));
   if (typeof node.value !== "string") return node;
   const text = reveal(node.value);
+  if (filling.isAnswer === true) {
+    const [found] = /\$\{[^}]*\}/.exec(text) ?? [];
+    const why = 'an app with "versionInfo" is taken as Marathon told it';
+    if (found !== undefined) filling.warn?.(`${found} is not filled in: ${why}`, node.span);
+    return { ...node, value: text };
+  }
   const filled = text.replaceAll(/\$\$|\$\{([^}]*)\}/g, (found, inner: string | undefined) =>
     inner === undefined ? "$" : (variable(inner, node.span, filling) ?? found),
   );

@@ -42,6 +42,18 @@ describe("what a file says", () => {
     ]);
   });
 
+  test("what app show --json told is taken as it is, without its version; a warning says that nothing is filled in", () => {
+    const app = { id: "/a", cmd: "echo $$ ${HOME}", env: { "${K}": "${NOPE}" } };
+    const shown = JSON.stringify({ ...app, version: "2026-01-01T00:00:00.000Z", versionInfo: {} });
+    const warnings: string[] = [];
+    const [said] = readAppFile(shown, "-", { HOME: "/root" }, (text) => warnings.push(text));
+    expect(said?.json).toEqual({ ...app, versionInfo: {} });
+    expect(warnings).toEqual(
+      ["${HOME}", "${K}", "${NOPE}"].map((one) => expect.stringContaining(`${one} is not filled in`)),
+    );
+    expect(jsonOf("id: a\nversion: v1")).toEqual([{ id: "a", version: "v1" }]);
+  });
+
   test("$$ is a $, and $PORT is the app's own shell's", () => {
     expect(jsonOf('id: a\ncmd: "serve $PORT $${HOST} $$"\n')).toEqual([
       { id: "a", cmd: "serve $PORT ${HOST} $" },
