@@ -162,7 +162,11 @@ describe("an app", () => {
   test("is restarted, and has no instance to end", async () => {
     expect(await app("restart", "/www")).toMatchObject({ code: 0, out: idleDone });
     expect((await app("kill", "www", "x")).errors).toMatch(/has no instance "x"[\s\S]*it has none at all/);
-    expect(await app("logs", "www")).toEqual({ code: 0, out: "", errors: "" });
+    expect(await app("logs", "www")).toEqual({
+      code: 0,
+      out: "",
+      errors: expect.stringContaining("No instance of /www runs"),
+    });
   });
 
   test("whose end is not waited out is not said to be open to commands", async () => {

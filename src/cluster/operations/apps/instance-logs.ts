@@ -3,6 +3,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { pause } from "../../../base/timers.ts";
 import type { App } from "../../../console/ui/marathon.ts";
 import type { HttpAnswer } from "../../../provisioning/host/question.ts";
+import { appOfInstance } from "../../../scheduler/marathon/model/instance.ts";
 import { appLogsOf, type Sandbox } from "../logs/app-logs.ts";
 import type { LogLine } from "../logs/log-line.ts";
 import { type Marathon, schemas } from "./marathon.ts";
@@ -17,7 +18,7 @@ export interface InstanceLogs {
   readonly print: (line: LogLine) => void;
   /** Hears which agent's files cannot be read. */
   readonly lost: (text: string) => void;
-  /** Hears of an agent that is waited for. */
+  /** Hears of an agent that is waited for, and that none is known. */
   readonly away?: (text: string) => void;
 }
 
@@ -32,6 +33,11 @@ export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs)
   const readers = new Map<string, Promise<void>>();
   let { app } = await marathon.ask(`/v2/apps${id}`, schemas.app, { action });
   const ranOn = app.tasks?.length ? [] : ((await formerAgents(marathon, id, action).catch(passedOver)) ?? []);
+  if (agentsOf(app).size + [...ranOn].length === 0)
+    wanted.away?.(
+      `No instance of ${id} runs, and none that ended is known: a new leader forgets them, and users of a group are not told.\n` +
+        `provision logs ${id} -i INVENTORY asks every agent.`,
+    );
   for (;;) {
     for (const [agent, host] of [...agentsOf(app), ...ranOn]) {
       if (readers.has(agent)) continue;
@@ -104,7 +110,7 @@ function agentsOf({ tasks = [], lastTaskFailure }: App): ReadonlyMap<string, str
   return new Map(all.filter(({ slaveId }) => slaveId !== "").map(({ slaveId, host }) => [slaveId, host]));
 }
 
-/** Where the last instances of an app ran that has none now. Marathon remembers their hosts, Mesos their agents. */
+/** Where the last instances of an app ran that has none now. Mesos remembers their agents; Marathon their hosts, if it led then. */
 async function formerAgents(
   marathon: Marathon,
   id: string,
@@ -115,11 +121,8 @@ async function formerAgents(
   const { tasks } = await marathon.ask("/ui/mesos/tasks?limit=1000&order=desc", schemas.mesosTasks, {
     action,
   });
-  const own = tasks.flatMap((task) => {
-    const host = hosts.get(task.id);
-    return host === undefined ? [] : [[task.slave_id, host] as const];
-  });
-  return new Map(own.slice(0, mostFormer));
+  const own = tasks.filter((task) => appOfInstance(task.id) === id).slice(0, mostFormer);
+  return new Map(own.map((task) => [task.slave_id, hosts.get(task.id) ?? task.slave_id]));
 }
 
 /** The last that an app's last failure wrote to stderr. Nothing where its agent or its sandbox is gone. */

@@ -14,6 +14,8 @@ let cluster: {
   files: Record<string, string>;
   agents: Record<string, 200 | 403 | "away">;
   leads: boolean;
+  /** As the leading master knows them. */
+  ended?: readonly object[];
 };
 
 function answerOf(url: URL): object | undefined {
@@ -31,6 +33,8 @@ function answerOf(url: URL): object | undefined {
 const marathon = {
   async ask(path: string) {
     if (!cluster.leads) throw away;
+    if (path.startsWith("/v2/history")) return { history: [] };
+    if (path.startsWith("/ui/mesos/tasks")) return { tasks: cluster.ended ?? [] };
     return path === "/v2/info" ? { frameworkId: "F" } : { app: structuredClone(cluster.app) };
   },
   async read(path: string) {
@@ -134,4 +138,19 @@ test("last words are five lines of what the failed instance wrote to stderr, and
   expect(await lastWords(marathon, cluster.app, signal)).toEqual([]);
   cluster.app = appWith([on("web.1", "A")], { lastTaskFailure: failed });
   expect(await lastWords(marathon, cluster.app, signal)).toEqual(["2", "3", "4", "5", "6"]);
+});
+
+test("of an app without instances a new Marathon has Mesos name the agents; where nobody knows them, that is said", async () => {
+  cluster.app = appWith([]);
+  cluster.files["/x/web.0/stdout"] = "bye\n";
+  const unknown = read(false);
+  await unknown.done;
+  expect(unknown.seen).toEqual([expect.stringMatching(/^No instance of \/web runs.*provision logs \/web/s)]);
+  cluster.ended = [
+    { id: "web.0", slave_id: "A" },
+    { id: "other.0", slave_id: "C" },
+  ];
+  const known = read(false);
+  await known.done;
+  expect(known.seen).toEqual(["A web.0 stdout: bye"]);
 });
