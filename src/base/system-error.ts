@@ -59,3 +59,9 @@ const actions: Readonly<Record<string, string>> = {
   scandir: "list the folder",
   uv_cwd: "tell the folder at hand (was it removed?)",
 };
+
+/** The other side answered a handshake of TLS in plain text. Node has one code for all that OpenSSL finds. */
+export const isNoTls = (error: unknown): boolean =>
+  hasCode(error, "EPROTO") &&
+  error instanceof Error &&
+  /wrong version number|packet length too long/.test(error.message);

@@ -1,6 +1,8 @@
 /** Which values of a task's arguments are secrets. */
+
 import type { z } from "zod";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { percentDecoded } from "../../base/percent-decoded.ts";
 import { argumentsOf } from "./arguments.ts";
 
 /** Values of a task that must be masked wherever text leaves the program: passwords, passphrases. */
@@ -17,15 +19,7 @@ export function secretsOf(schema: z.ZodType, args: unknown): readonly string[] {
 function urlPasswords(value: JsonValue | undefined): readonly string[] {
   if (typeof value !== "string" || !value.includes("://")) return [];
   const found = value.matchAll(/:\/\/[^\s/:@]*:([^\s/@]+)@/g);
-  return [...found].flatMap(([, password = ""]) => [password, decoded(password)]);
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  return [...found].flatMap(([, password = ""]) => [password, percentDecoded(password)]);
 }
 
 /** Values of headers whose names say that they are for one pair of eyes, without the scheme ("Bearer"). */

@@ -1,6 +1,8 @@
 /** What uri and get_url share: how a task's arguments become a request that the session sends from the host. */
+
 import { compact } from "../../base/compact.ts";
 import type { JsonObject } from "../../base/json.ts";
+import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { HttpAnswer, HttpQuestion, HttpRequest, PathQuestion } from "../host/question.ts";
 import type { Source } from "../host/step.ts";
 import type { ArgumentProblem } from "./argument-problem.ts";
@@ -148,8 +150,8 @@ export const bodyDigest = ({ body, file }: HttpAnswer, algorithm: DigestAlgorith
 
 function authorization(args: HttpArgs): Readonly<Record<string, string>> {
   const inUrl = URL.parse(args.url);
-  const user = args.url_username ?? decodeURIComponent(inUrl?.username ?? "");
-  const password = args.url_password ?? decodeURIComponent(inUrl?.password ?? "");
+  const user = args.url_username ?? percentDecoded(inUrl?.username ?? "");
+  const password = args.url_password ?? percentDecoded(inUrl?.password ?? "");
   if (user === "" && password === "") return {};
   return { Authorization: `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}` };
 }

@@ -1,4 +1,5 @@
 import type { z } from "zod";
+import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import type { ScriptAnswer } from "../host/question.ts";
@@ -68,7 +69,7 @@ function repoOf(given: GitArgs): { readonly address: string; readonly config: st
   if (given.repo.startsWith("/")) return { address: `file://${given.repo}`, config: "" };
   const url = /^https?:\/\//.test(given.repo) ? URL.parse(given.repo) : null;
   if (url === null || url.password === "") return { address: given.repo, config: "" };
-  const credentials = `${decodeURIComponent(url.username)}:${decodeURIComponent(url.password)}`;
+  const credentials = `${percentDecoded(url.username)}:${percentDecoded(url.password)}`;
   const header = `Authorization: Basic ${Buffer.from(credentials).toString("base64")}`;
   const address = given.repo.replace(/^(https?:\/\/)[^/@]*@/, "$1");
   return { address, config: `'http.${url.protocol}//${url.host}/.extraHeader=${header}'` };

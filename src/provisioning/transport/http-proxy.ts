@@ -1,5 +1,7 @@
 /** Proxies that a task's environment names: http_proxy, https_proxy, no_proxy. */
+
 import type { Duplex } from "node:stream";
+import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { Env } from "../host/step.ts";
 
 export interface HttpProxy {
@@ -18,7 +20,7 @@ export function proxyFor(url: URL, env: Env): HttpProxy | undefined {
   const proxy = URL.parse(given.includes("://") ? given : `http://${given}`);
   if (proxy?.protocol !== "http:")
     throw new Error("the environment names a proxy that is not http://HOST:PORT");
-  const credentials = `${decodeURIComponent(proxy.username)}:${decodeURIComponent(proxy.password)}`;
+  const credentials = `${percentDecoded(proxy.username)}:${percentDecoded(proxy.password)}`;
   return {
     host: proxy.hostname.replace(/^\[|\]$/g, ""),
     port: Number(proxy.port || defaultPort),

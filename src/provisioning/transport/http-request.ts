@@ -1,10 +1,12 @@
 /** One HTTP request over a socket that was dialled for it. */
+
 import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest, Agent as TlsAgent } from "node:https";
 import { isIP } from "node:net";
 import type { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
 import { createGunzip } from "node:zlib";
+import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { HttpAnswer, HttpRequest } from "../host/question.ts";
 import type { Ways } from "./dial.ts";
 import { type HttpProxy, proxyFor, tunnel } from "./http-proxy.ts";
@@ -76,7 +78,7 @@ function exchange({ url, request, socket, signal, proxy }: Exchange): Promise<An
     // The socket is ready, whatever kind of Duplex it is.
     agent.createConnection = () => socket as ReturnType<typeof agent.createConnection>;
     const credentials =
-      url.username === "" ? {} : { auth: decodeURIComponent(`${url.username}:${url.password}`) };
+      url.username === "" ? {} : { auth: percentDecoded(`${url.username}:${url.password}`) };
     const length = request.body ? { "content-length": String(request.body.length) } : {};
     const outgoing = send({
       agent,

@@ -2,6 +2,7 @@ import { Agent, request as httpRequest, type IncomingHttpHeaders, type IncomingM
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import { compact } from "../../base/compact.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
+import { percentDecoded } from "../../base/percent-decoded.ts";
 import { later } from "../../base/timers.ts";
 import { hostAddresses } from "../host-addresses.ts";
 import type { TlsPeers } from "../host-tls.ts";
@@ -83,6 +84,8 @@ function openOnce(options: CallOptions, ownConnection: boolean): Promise<Incomin
       agent,
       lookup: hostAddresses.lookup,
     };
+    // They are in a header by now, and Node would fail at a % in them.
+    Object.assign(url, { username: "", password: "" });
     const request = send(url, { ...about, ...(ownConnection ? options.tls?.options() : {}) });
     const fail = (message: string, cause?: unknown): void => {
       const Failure = request.reusedSocket && isReset(cause) ? StaleConnection : HttpCallError;
@@ -143,9 +146,7 @@ const methodOf = (options: CallOptions): string =>
 function headersOf(options: CallOptions, url: URL): Record<string, string> {
   const headers: Record<string, string> = { ...noPageHeaders, ...options.headers };
   const inUrl =
-    url.username === ""
-      ? undefined
-      : `${decodeURIComponent(url.username)}:${decodeURIComponent(url.password)}`;
+    url.username === "" ? undefined : `${percentDecoded(url.username)}:${percentDecoded(url.password)}`;
   const credentials = options.credentials ?? inUrl;
   if (credentials !== undefined) {
     headers.Authorization = `Basic ${Buffer.from(credentials).toString("base64")}`;

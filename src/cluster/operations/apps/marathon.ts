@@ -3,7 +3,7 @@ import { z } from "zod";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import { parseJson } from "../../../base/parse-json.ts";
-import { hasCode, isUnsigned } from "../../../base/system-error.ts";
+import { hasCode, isNoTls, isUnsigned } from "../../../base/system-error.ts";
 import { pause } from "../../../base/timers.ts";
 import type { App, QueueEntry } from "../../../console/ui/marathon.ts";
 import { warningsIn } from "../../../console/ui/warnings.ts";
@@ -172,7 +172,7 @@ export class MarathonRefused extends ProvisionError {
       fix: isLocked
         ? "wait for its end, or --force to put this one in its place"
         : status === 401
-          ? "put user and password into PROVISION_MARATHON_URL: http://USER:PASSWORD@HOST:8080"
+          ? "put user and password into PROVISION_MARATHON_URL, before the host: …//USER:PASSWORD@HOST:8080"
           : undefined,
     });
     this.status = status;
@@ -300,6 +300,11 @@ export class Marathon {
       });
     } catch (error) {
       if (!(error instanceof HttpCallError)) throw error;
+      if (isNoTls(error.cause)) {
+        const { host } = new URL(this.url);
+        const [state, fix] = [`${host} does not speak TLS`, `write http://${host}`];
+        throw new ProvisionError({ code: "connection-failed", action, state, fix });
+      }
       const lost = noMarathon(action, error.message, error.cause);
       throw isChange === true && error.sent && !this.#signal.aborted ? new OutcomeUnknown(lost) : lost;
     }

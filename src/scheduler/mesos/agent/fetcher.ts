@@ -3,6 +3,7 @@
  * from anywhere: only a process with the task's own rights writes, and for root's tasks one with no rights at all, whose
  * files are given to root in the end. So neither a link nor a device nor a setuid file gains anything.
  */
+
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { once } from "node:events";
 import { chown } from "node:fs/promises";
@@ -11,6 +12,7 @@ import type { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { fileURLToPath } from "node:url";
 import { hideUrlPasswords } from "../../../base/hide-url-passwords.ts";
+import { percentDecoded } from "../../../base/percent-decoded.ts";
 import { openCall } from "../../http/http-client.ts";
 import type { CommandUri } from "../protocol/task.ts";
 import { chores } from "./chores.ts";
@@ -136,7 +138,7 @@ function outputName({ value, output_file }: CommandUri): string {
 const lastSegment = (value: string): string => {
   if (!/^\w+:\/\//.test(value)) return basename(value);
   const { pathname, hostname } = new URL(value);
-  const last = basename(decodeURIComponent(pathname));
+  const last = basename(percentDecoded(pathname));
   return last === "" ? hostname : last;
 };
 

@@ -40,6 +40,11 @@ test("what is wrong with fields is kept apart, and who is not let in hears where
 const server = createServer({
   routes: [
     { method: "GET", path: "/v2/queue", handle: () => jsonResponse(200, { queue: [] }) },
+    {
+      method: "GET",
+      path: "/who",
+      handle: (request) => jsonResponse(200, request.header("authorization") ?? ""),
+    },
     { method: "GET", path: "/page", handle: () => textResponse(200, "<html>") },
     { method: "GET", path: "/bad", handle: () => jsonResponse(400, { message: "no" }) },
     { method: "DELETE", path: "/delay", handle: () => emptyResponse(204) },
@@ -52,6 +57,19 @@ beforeAll(async () => {
   marathon = new Marathon(`http://127.0.0.1:${port}//`, new AbortController().signal);
 });
 afterAll(() => server.close());
+
+test("https to a port without TLS is told in plain words", async () => {
+  const secure = new Marathon(marathon.url.replace("http:", "https:"), new AbortController().signal);
+  await expect(secure.ask("/v2/queue", schemas.queue, { action: "look" })).rejects.toMatchObject({
+    state: expect.stringMatching(/^127\.0\.0\.1:\d+ does not speak TLS$/),
+    fix: expect.stringContaining("http://"),
+  });
+});
+
+test("a % in a password that encodes nothing stands for itself", async () => {
+  const own = new Marathon(marathon.url.replace("//", "//ann:50%off%21@"), new AbortController().signal);
+  expect(await own.ask("/who", schemas.anything, { action: "look" })).toBe(`Basic ${btoa("ann:50%off!")}`);
+});
 
 test("an answer is taken if it has the shape that was asked for", async () => {
   const ask = { action: "look" };
