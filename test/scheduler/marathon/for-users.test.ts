@@ -149,3 +149,23 @@ test("whatever a handler reads, hears or asks for goes through the user's rights
   expect(ran).toEqual([removal("/team-a")]);
   expect(() => own.abdicate()).toThrow(ApiError);
 });
+
+test("who may not end a deployment by force is told so, and not advised to use force", async () => {
+  const world = shared();
+  const run = async (command: Command) => world.run(command);
+  const whole = { info: {}, state: () => world.state, run } as unknown as ApiContext;
+  const restart = (isForced: boolean) => {
+    const handleBy = (own: ApiContext) => async () => {
+      await own.run({ kind: "restartApp", id: "/team-a/www", force: isForced });
+      return textResponse(200, "");
+    };
+    const [route] = forUsers((own) => [{ method: "POST", path: "/", handle: handleBy(own) }], whole);
+    return route?.handle({ user: ann } as HttpRequest);
+  };
+  await expect(restart(false)).rejects.toMatchObject({ status: 409 });
+  const [id = ""] = world.state.deployments.keys();
+  await expect(restart(true)).rejects.toMatchObject({
+    status: 403,
+    message: expect.stringMatching(`^ann may not end by force .*apps of others.*${id}`),
+  });
+});

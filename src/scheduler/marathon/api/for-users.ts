@@ -8,7 +8,7 @@ import { groupsBefore } from "../core/change-groups.ts";
 import type { Command } from "../core/command.ts";
 import type { MarathonEvent } from "../core/draft.ts";
 import type { MarathonState } from "../core/state.ts";
-import { message } from "../model/api-error.ts";
+import { type ApiError, Locked, message } from "../model/api-error.ts";
 import type { AppId } from "../model/app.ts";
 import { affectedApps, type Deployment } from "../model/deployment.ts";
 import { appOfInstance } from "../model/instance.ts";
@@ -42,7 +42,16 @@ function contextFor(user: User, whole: ApiContext): ApiContext {
       views.set(state, view);
       return view;
     },
-    run: async (command) => await whole.run(permitted(command, user, whole.state())),
+    run: async (command) => {
+      const given = permitted(command, user, whole.state());
+      try {
+        return await whole.run(given);
+      } catch (error) {
+        // Its advice is force, which he has asked for.
+        if (error instanceof Locked && isForced(command) && !isForced(given)) throw notByForce(user, error);
+        throw error;
+      }
+    },
     hub: {
       publish: (event) => whole.hub.publish(event),
       publishArrival: (event) => whole.hub.publishArrival(event),
@@ -58,6 +67,15 @@ function contextFor(user: User, whole: ApiContext): ApiContext {
     },
   };
 }
+
+const isForced = (command: Command): boolean => "force" in command && command.force === true;
+
+const notByForce = ({ name }: User, { deployments }: Locked): ApiError =>
+  message(
+    403,
+    `${name} may not end by force a deployment that changes apps of others, too (${deployments.join(", ")}): ` +
+      "wait for its end, or ask somebody who may change them all",
+  );
 
 const seesAll = (user: User): boolean => sees(user, "/");
 

@@ -1,5 +1,5 @@
 /** The one way in which apps and groups change: definitions, their versions, and the deployment that carries it out. */
-import { invalidObject, locked, tooManyDeployments } from "../model/api-error.ts";
+import { invalidObject, Locked, tooManyDeployments } from "../model/api-error.ts";
 import {
   type AppDefinition,
   type AppId,
@@ -261,7 +261,7 @@ function withSpared(draft: Draft, change: RootChange): RootChange {
 function unlock(draft: Draft, change: RootChange, isAlone: boolean): void {
   const blocking = blockingOf(draft.state, change);
   if (blocking.size === 0) return;
-  if (!change.force) throw locked([...blocking].map(({ id }) => id));
+  if (!change.force) throw new Locked([...blocking].map(({ id }) => id));
   for (const deployment of blocking) {
     rememberStop(draft, deployment, { apps: change.apps, isAlone });
     cancelDeployment(draft, deployment);

@@ -47,13 +47,20 @@ export const unknownTask = (id: string): ApiError => message(404, `Task '${id}' 
 
 export const appExists = (id: string): ApiError => message(409, `An app with id [${id}] already exists.`);
 
-export const locked = (deployments: readonly string[]): ApiError =>
-  new ApiError(409, {
-    message:
-      "App is locked by one or more deployments. Override with the option '?force=true'. " +
-      "View details at '/v2/deployments/<DEPLOYMENT_ID>'.",
-    deployments: deployments.map((id) => ({ id })),
-  });
+/** Deployments have in hand what was to be changed. */
+export class Locked extends ApiError {
+  readonly deployments: readonly string[];
+
+  constructor(deployments: readonly string[]) {
+    super(409, {
+      message:
+        "App is locked by one or more deployments. Override with the option '?force=true'. " +
+        "View details at '/v2/deployments/<DEPLOYMENT_ID>'.",
+      deployments: deployments.map((id) => ({ id })),
+    });
+    this.deployments = deployments;
+  }
+}
 
 export const tooManyDeployments = (limit: number): ApiError =>
   message(403, `Too many deployments are running: the limit is ${limit}`);
