@@ -38,7 +38,8 @@ export const marathonRoute = ({ self, marathon, tls }: MarathonAround): Route =>
       // A certificate of ours would open what plain text does not, while a cluster changes over.
       tls: request.socket instanceof TLSSocket ? tls?.masters : undefined,
       viaHeader: "X-Console-Via",
-      self: self(),
+      // A leader that steps down sends it back to the next, which may be this one: from here to Marathon is no loop.
+      self: isThroughMaster ? self() : `${self()} (leader)`,
     };
     return asData(await proxyRequest(request, target));
   },

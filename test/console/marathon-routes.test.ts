@@ -1,6 +1,6 @@
 import { connect } from "node:net";
 import { afterEach, expect, test } from "vitest";
-import { marathonRoute } from "../../src/console/marathon-routes.ts";
+import { type MarathonAt, marathonRoute } from "../../src/console/marathon-routes.ts";
 import type { HostTls } from "../../src/scheduler/host-tls.ts";
 import { createServer, type HttpServer, type ServerOptions } from "../../src/scheduler/http/http-server.ts";
 import { Passwords } from "../../src/scheduler/http/passwords.ts";
@@ -96,4 +96,20 @@ test("whoever asks stays who he is, and one request stays one, whatever the call
     ["DELETE", "me", hidden],
     ["DELETE", "me", hidden],
   ]);
+});
+
+test("a request that comes back to a master, which has become the leader meanwhile, goes on to Marathon", async () => {
+  const port = await serve({
+    routes: [{ method: "GET", path: "/v2/apps", handle: () => jsonResponse(200, "apps") }],
+  });
+  const master = (at: number) => ({ host: "127.0.0.1", port: at, isThroughMaster: true });
+  const ways: MarathonAt[] = [];
+  const marathon = () => ways.shift();
+  const next = await serve({ routes: [marathonRoute({ self: () => "m1:5050", marathon })] });
+  const last = await serve({ routes: [marathonRoute({ self: () => "m2:5050", marathon })] });
+  const url = `http://127.0.0.1:${next}/ui/marathon/v2/apps`;
+  ways.push(master(last), master(next), { host: "127.0.0.1", port });
+  expect((await requestJson({ url })).json).toBe("apps");
+  ways.push(master(last), master(next), master(last));
+  expect((await requestJson({ url })).json).toEqual({ message: "Detected proxying loop." });
 });
