@@ -11,6 +11,19 @@ const stage = `
 stage() { reach "$1/."; w=; { [ -z "$2" ] && ours; } || { private; mkdir -m 1711 t && cd -P t && k=3; }; }`;
 
 /**
+ * inherit READ [direct]: what is new gets its group (setgid) and default ACL from the folder that it is made in. So where one
+ * that is there hands down something else than its staged parent, the staged one is made in it, privately, and then fetched.
+ * The command reads the next folder into n, parents first. With "direct", none behind a link: tar may replace that.
+ */
+const inherit = `
+bequest() { l=$(ls -ldn -- "$1/."); case \${l%% *} in *+) ;; ??????[sS]*) l=\${l#* * * }; l=\${l%% *};; *) l=;; esac; }
+inherit() ( exec 8<.; top=\${v%/*}; while eval "$1"; do name=\${n#./}; above=./$name
+case /$name/ in */../*) continue;; esac; [ -d "$top/$name" ] && [ ! -d "$above" ] || continue
+until [ -d "$above" ]; do above=\${above%/*}; done; bequest "$above"; staged=$l; bequest "$top/$name"; [ "$l" != "$staged" ] || continue
+(reach "$top/$name/." && { [ -z "$2" ] || [ "$PWD" = "$top/$name" ]; } && private && name=/proc/self/fd/8/$name &&
+mkdir -p t "\${name%/*}" && mv t "$name") 2>/dev/null; done; : )`;
+
+/**
  * settle COMMAND [REPLACES]: moves what was staged. The command is run in each folder that is there already, which has the
  * staged one as fd 6; where the command REPLACES holds of a staged folder x, it takes the place of a link, as with tar. Else
  * the link is followed as for any change, and x is staged again there: to another file system mv would copy, by names that
@@ -44,4 +57,4 @@ alone() ( next=$1; set --; while eval "$next"; do
   elif [ -d "./$n" ]; then [ ! -k "./$n" ] || exit 1; set -- "$@" "./$n"; fi
   [ $# -lt 200 ] || { firm "$@" || exit 1; set --; }; done; firm . "$@" )`;
 
-export const safeTreesSh = [safePathsSh, stage.trim(), settle.trim(), alone.trim()].join("\n");
+export const safeTreesSh = [safePathsSh, stage, inherit, settle, alone].map((text) => text.trim()).join("\n");

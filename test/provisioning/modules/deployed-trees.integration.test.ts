@@ -39,6 +39,43 @@ describe.skipIf(because(whyNotRoot))("a release that root puts into the folder o
   });
 
   test.each([
+    ["unarchive", "new.tar", { extra_opts: ["--no-same-owner"] }],
+    ["unarchive", "new.zip", {}],
+    ["copy", "new/", {}],
+  ])("%s of %s gives what is new the group of the folder that it lies in", async (module, src, more) => {
+    sh(`mkdir -p app/a/storage/plain new/a/storage/plain new/a/storage/fresh; chgrp 33 app/a/storage; chmod g+s app/a/storage
+cd new; touch a/f a/storage/f a/storage/plain/f a/storage/fresh/f; tar -cf ../new.tar $(find a -type f); python3 -m zipfile -c ../new.zip a`);
+    expect((await deploy(module, src, more)).fail).toBeUndefined();
+    expect(sh("cd app/a; find . -group 33 -o -name '.prov*' | sort")).toBe(
+      "./storage\n./storage/f\n./storage/fresh\n./storage/fresh/f\n",
+    );
+  });
+
+  test("takes setgid off a folder that the tar names without it, and is there the second time", async () => {
+    sh("mkdir app/lib new/lib; chmod g+s app/lib; touch -d @1 new/lib; tar -cf new.tar -C new lib");
+    await deploy("unarchive", "new.tar");
+    expect((await deploy("unarchive", "new.tar")).changed).toBe(false);
+  });
+
+  test("is there the second time behind a link that tar is told to keep", async () => {
+    sh("mkdir app/real new/lib; ln -s real app/lib; touch new/lib/a; tar -cf new.tar -C new lib");
+    const changes = async () =>
+      (await deploy("unarchive", "new.tar", { extra_opts: ["--keep-directory-symlink"] })).changed;
+    expect([await changes(), await changes()]).toEqual([true, false]);
+    sh("rm app/real/a");
+    expect(await changes()).toBe(true);
+  });
+
+  test("gets its modes with a few processes for each folder", async () => {
+    sh(`touch outside; chmod 600 outside; for n in $(seq 20); do mkdir app/$n; touch app/$n/same app/$n/.$n; done; ln -s ../outside app/same
+for name in stat chmod find ln mkdir rm rmdir; do
+  printf '#!/bin/sh\\necho >>${root}/calls; exec %s "$@"\\n' "$(command -v $name)" >counted/$name; done; chmod +x counted/*`);
+    await host.run("file", { path: `${root}/app`, recurse: true, mode: "0750" });
+    expect(sh("find app outside ! -type l ! -perm 750 -o -name '.prov*'")).toBe("outside\n");
+    expect(Number(sh("wc -l <calls"))).toBeLessThan(100);
+  });
+
+  test.each([
     ["unarchive", "new.tar"],
     ["unarchive", "new.zip"],
     ["copy", "new/"],

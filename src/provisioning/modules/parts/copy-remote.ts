@@ -174,7 +174,9 @@ const copyFolderSh = `${safeTreesSh}
 who=$3 shared= start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
 linked=$(cd -P -- "$2" && exec 8<. && cd -P "$from/." && find . -type d -exec sh -c 'for f do [ ! -L "/proc/self/fd/8/$f" ] || echo yes; done' sh {} +)
 (cd -P "$from/." && find . -type d) | (reach "$2/." && { [ ! -w . ] || alone 'IFS= read -r n'; }) 2>/dev/null || shared=yes
-stage "$2" "$linked$shared" && cp -R -P -- "$from/." . && exec 8<. || exit
+stage "$2" "$linked$shared" || exit
+[ -z "$w" ] || (cd -P "$from/." && find . -type d) | inherit 'IFS= read -r n'
+cp -R -P -- "$from/." . && exec 8<. || exit
 [ -z "$who" ] || (cd -P "$from/." && find . -exec sh -c 'cd -P /proc/self/fd/8/. && chown -h -- "$0" "$@"' "$who" {} +) || exit
 settle '[ -z "$who" ] || chown -- "$who" .'`;
 

@@ -51,18 +51,23 @@ reach "$1/."; exec "$2" -R -h -- "$3" .`;
 
 /**
  * $1 a folder, $2 chmod's word for all that is in it, then BITS=WANTED for folders. chmod goes by names, and follows links:
- * where others can put some, each folder is entered, and its files get a second name in a private one.
+ * where others can put some, each folder is entered, and its files get a second name in a private one, fd 8. One at the top
+ * serves all but those on another file system. It is told by what it is, not by its name, which others can change.
  */
 export const modeBelowSh = `${safePathsSh}
-word=$2; reach "$1/."; shift 2
-own() { for bits do [ "$(stat -c %a .)" != "\${bits%=*}" ] || chmod "\${bits#*=}" . || exit; done
+word=$2; reach "$1/."; shift 2; pairs=$*
+own() { for bits in $pairs; do [ "$(stat -c %a .)" != "\${bits%=*}" ] || chmod "\${bits#*=}" . || exit; done
 [ -z "$word" ] || chmod "$word" . || exit; }
-deep() { for x in ./*/ ./.[!.]*/ ./..?*/; do x=\${x%/}; [ -L "$x" ] || [ ! -d "$x" ] ||
-(h=\${PWD%/}/\${x#./}; cd -P "$x" && [ "$PWD" = "$h" ] && deep "$@") || exit; done
-if [ -n "$word" ]; then private
-find .. -maxdepth 1 ! -type d ! -type l -exec sh -c 'ln -- "$@" .' sh {} + &&
-find . ! -type d ! -type l -exec chmod "$word" -- {} + || exit; clean; fi; own "$@"; }
-ours && [ -z "$(find . -type d \\( ! -user 0 ! -user "$(id -u)" -o -perm -002 \\) | head -n 1)" ] || { deep "$@"; exit; }
+files() { [ $# != 0 ] || return 0
+if ln -f -- "$@" /proc/self/fd/8/ 2>/dev/null; then held "$@"
+else (private; exec 8<.; (cd -P .. && ln -- "$@" /proc/self/fd/8/) && held "$@"); fi; }
+held() { for x do shift; x=/proc/self/fd/8/$x; [ -L "$x" ] || set -- "$@" "$x"; done; [ $# = 0 ] || chmod "$word" -- "$@"; }
+deep() { set --; for name in ./* ./.[!.]* ./..?*; do if [ -L "$name" ]; then continue
+elif [ -d "$name" ]; then (h=\${PWD%/}/\${name#./}; cd -P "$name" && [ "$PWD" = "$h" ] &&
+{ [ . -ef /proc/self/fd/8 ] || { deep && own; }; }) || exit
+elif [ -n "$word" ] && [ -e "$name" ]; then set -- "$@" "$name"; [ $# -lt 200 ] || { files "$@" || exit; set --; }; fi; done; files "$@"; }
+ours && [ -z "$(find . -type d \\( ! -user 0 ! -user "$(id -u)" -o -perm -002 \\) | head -n 1)" ] ||
+{ private; (exec 8<.; cd -P .. && deep) || exit; clean; own; exit; }
 for bits do find . -type d -perm "\${bits%=*}" -exec chmod "\${bits#*=}" -- {} + || exit; done
 [ -z "$word" ] || find . ! -type l -exec chmod "$word" -- {} +`;
 

@@ -102,7 +102,10 @@ if [ -n "$escapes" ]; then
   { [ -z "$o" ] && [ "$(id -u)" = 0 ]; } || s="$s|Uid differs"
   { [ -z "$g" ] && [ "$(id -u)" = 0 ]; } || s="$s|Gid differs"
   { [ -z "$m" ] && [ "$(id -u)" = 0 ]; } || s="$s|Mode differs"
-  (cd -- "$d" && eval "LC_ALL=C tar $x"' -df "$f" "$@"') 2>&1 | grep -Ev "$s" | grep -q . && { echo verdict differs; exit 0; }
+  # tar -d does not heed that a link may stand for a folder.
+  unkept() { case $x in *--keep-directory-symlink*) while member; do n=$d/\${n%: File type differs}
+    [ -L "$n" ] && [ -d "$n" ] || echo differs; done;; *) cat;; esac; }
+  (cd -- "$d" && eval "LC_ALL=C tar $x"' -df "$f" "$@"') 2>&1 | grep -Ev "$s" | unkept | grep -q . && { echo verdict differs; exit 0; }
 else
   { [ $k = zip ] && (whole) 2>/dev/null; } || printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
     */) [ -d "$d/$n" ] || exit 1;;
@@ -144,7 +147,7 @@ case $archive in /*|-) ;; *) archive=$PWD/$archive;; esac; file=$archive
 if [ "$1" = unzip ]; then list='unzip -Z1' like=: replaces=
   command -v unzip >/dev/null || fail 'there is no unzip on the host: install the package unzip'
 else list='tar -tf' replaces='named "$x"'
-  like='! named /proc/self/fd/6/. || { chown "$(stat -c %u:%g /proc/self/fd/6/.)" . && chmod "$(stat -c %a /proc/self/fd/6/.)" .; }'; fi
+  like='! named /proc/self/fd/6/. || { chown "$(stat -c %u:%g /proc/self/fd/6/.)" . && chmod "$(stat -c 00%a /proc/self/fd/6/.)" .; }'; fi
 [ "$(id -u)" = 0 ] || like=:
 if [ -n "$own" ]; then
   [ -f "$archive" ] && exec 5<"$archive" && [ -O /proc/self/fd/5 ] || fail "$archive was changed meanwhile"
@@ -156,19 +159,18 @@ escapes=; [ "$1" = tar ] && ${isGnuSh} && escapes=1
 names() {
   [ -n "$extra" ] && ${isGnuSh} && eval "tar --show-transformed-names $extra -tf \\"\\$file\\" $which" 2>/dev/null || eval "$list \\"\\$file\\" $which"
 }
+folders() { names 2>/dev/null </dev/null | LC_ALL=C sed -n -e :a -e 's|/[^/]*$||p' -e ta | LC_ALL=C sort -u; }
+# What comes through a pipe is read twice: first for its names.
+spool() { [ "$file" != - ] || { file=$(mktemp ./.provision-archive-XXXXXXXX) && exec 5<"$file" 6>"$file" && rm -- "$file" &&
+  cat >&6 && exec 6>&- </proc/self/fd/5 && file=/proc/self/fd/5; } || exit 1; }
 reach "$to/."; w= shared=
-if [ -z "$place" ] && [ -w . ] && ours; then
-  # What comes through a pipe is read twice: first for its names.
-  [ "$archive" != - ] || { file=$(mktemp ./.provision-archive-XXXXXXXX) && exec 5<"$file" 6>"$file" && rm -- "$file" &&
-    cat >&6 && exec 6>&- </proc/self/fd/5 && file=/proc/self/fd/5; } || exit 1
-  names 2>/dev/null </dev/null | LC_ALL=C sed -n -e :a -e 's|/[^/]*$||p' -e ta | LC_ALL=C sort -u | alone member || shared=yes
-fi
+if [ -z "$place" ] && [ -w . ] && ours; then spool; folders | alone member || shared=yes; fi
 [ -n "$place" ] || stage . "$shared"; trap 'clean; drop' EXIT
 # In place the command, and chown after it, go through the links that stand there.
 [ -z "$place" ] || names | { while member; do
   case $n in */*) direct "./\${n%/*}" . || vet "./\${n%/*}" || exit 1;; esac
 done; } || exit 1
-[ -z "$w" ] || { exec 4<.. && : >../began; } || exit
+[ -z "$w" ] || { spool; exec 4<.. && : >../began && folders | inherit member "$replaces"; } || exit
 "$@" || exit 1
 [ -z "$w" ] || : >../ended
 # A folder that the archive names has its time from it. One that was made on the way says nothing of what is in its place.
