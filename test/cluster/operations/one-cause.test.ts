@@ -4,7 +4,7 @@ import type { ClusterReport } from "../../../src/cluster/operations/cluster-repo
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import type { Comparison } from "../../../src/cluster/operations/findings/drift.ts";
 import { withDetails } from "../../../src/scheduler/discovery/problem.ts";
-import { ago, type Changes, type Cluster, diagnosed, reportOf } from "./support/cluster.ts";
+import { ago, app, type Changes, type Cluster, diagnosed, reportOf } from "./support/cluster.ts";
 import { look, seconds, unit } from "./support/printed-look.ts";
 
 const type = (command: string, after = ""): string => `${command} ${after}`.trim();
@@ -219,5 +219,20 @@ test("a Marathon without apps beside the one that it was has lost its data, whic
   const frameworks = [true, false].map((isConnected) => ({ name: "marathon", hostname: "m1", isConnected }));
   expect(diagnosed({ mesos: { frameworks }, apps: [] })).toMatchObject([
     { kind: "data-lost", fix: expect.stringContaining("provision restore FILE") },
+  ]);
+});
+
+test("the tasks of a former Marathon are ended by its id, where the present one has apps", () => {
+  const frameworks = [true, false].map((isConnected, n) => ({
+    id: `f${n}`,
+    name: "marathon",
+    hostname: "m1",
+    isConnected,
+  }));
+  expect(diagnosed({ mesos: { frameworks }, apps: [app("/a")] })).toMatchObject([
+    {
+      kind: "framework-former",
+      fix: expect.stringContaining("/master/teardown method=POST body=frameworkId=f1 "),
+    },
   ]);
 });

@@ -1,6 +1,9 @@
 /** Leaders, agents and frameworks, as the masters see them themselves. */
+import { shellQuote } from "../../../base/shell-quote.ts";
+import { usualPorts } from "../../../scheduler/usual-ports.ts";
 import type { HostReport } from "../cluster-report.ts";
 import { type Cause, type Finding, there } from "../finding.ts";
+import { authorityCertificate, hostCertificate } from "../host-identity.ts";
 import { type AgentView, type LedMesos, unnamedLeader } from "../look/mesos-view.ts";
 import { type Around, ailmentsOf, detailed, isRunAtWork, isYoung } from "./around.ts";
 
@@ -181,21 +184,11 @@ function drainedFindings({ agents }: LedMesos, { report, type }: Around): readon
 function frameworkFindings({ frameworks }: LedMesos, around: Around): readonly Finding[] {
   const { report, type } = around;
   const marathons = frameworks.filter(({ name }) => name === "marathon");
-  // Marathon keeps its id in ZooKeeper. With a new one it is a stranger to the tasks that agents tell of.
-  const isForgotten =
-    new Set(marathons.map(({ isConnected }) => isConnected)).size === 2 &&
-    report.hosts.some(({ marathon }) => marathon?.led?.apps.length === 0);
-  if (isForgotten)
-    return [
-      {
-        kind: "data-lost",
-        weight: "outage",
-        subject: "marathon",
-        what: "ZooKeeper has lost its data: Marathon has no apps, and slaves still run the tasks that it had",
-        why: "no app is served, and none of those tasks is looked after",
-        fix: `${type("exec mesos_masters", "-b -- ls -l /var/backups/provision")}  # fetch the last one from before the loss, then: provision restore FILE`,
-      },
-    ];
+  // Marathon keeps its id in ZooKeeper. With another one it is a stranger to the tasks that agents tell of.
+  const former = marathons.some(({ isConnected }) => isConnected)
+    ? marathons.filter(({ isConnected }) => !isConnected)
+    : [];
+  if (former.length > 0) return former.map(({ id }) => formerMarathon(id, around));
   const isSettling = detailed(around).some(({ services }) =>
     services.some((each) => /^(marathon|mesos-master)$/.test(each.service) && isYoung(each, report.at)),
   );
@@ -220,4 +213,34 @@ function frameworkFindings({ frameworks }: LedMesos, around: Around): readonly F
         ...["host-cut", "packets-lost"].map((kind) => ({ kind })),
       ],
     }));
+}
+
+const keptBackups = "-b -- ls -l /var/backups/provision";
+
+function formerMarathon(id: string | undefined, { report, type }: Around): Finding {
+  if (report.hosts.some(({ marathon }) => marathon?.led?.apps.length === 0))
+    return {
+      kind: "data-lost",
+      weight: "outage",
+      subject: "marathon",
+      what: "ZooKeeper has lost its data: Marathon has no apps, and slaves still run the tasks that it had",
+      why: "no app is served, and none of those tasks is looked after",
+      fix: `${type("exec mesos_masters", keptBackups)}  # fetch the last one from before the loss, then: provision restore FILE`,
+    };
+  const { host = "", details, mesos } = report.hosts.find((each) => each.mesos?.led !== undefined) ?? {};
+  const port = /:(\d+)$/.exec(mesos?.leader ?? "")?.[1] ?? usualPorts.master;
+  const isLocked = details?.canSign !== undefined;
+  const request = [
+    `url=${isLocked ? "https" : "http"}://${details?.masterAddress ?? details?.address ?? host}:${port}/master/teardown`,
+    `method=POST body=frameworkId=${id ?? "ID"} use_proxy=false`,
+    ...(isLocked ? [`client_cert=${hostCertificate} ca_path=${authorityCertificate}`] : []),
+  ];
+  return {
+    kind: "framework-former",
+    weight: "failure",
+    subject: id,
+    what: "slaves run tasks of a former Marathon, from before ZooKeeper's data was lost or restored",
+    why: "they take room, and nobody serves them or looks after them",
+    fix: `${type(`task ${host}`, `-b -m uri -a ${shellQuote(request.join(" "))}`)}  # ends them; if their apps are missed: provision restore FILE instead`,
+  };
 }

@@ -21,6 +21,7 @@ export interface LedMesos {
   /** Known from before this leader's election, and not heard of since. */
   readonly awaited: readonly string[];
   readonly frameworks: readonly {
+    readonly id?: string | undefined;
     readonly name: string;
     readonly hostname: string;
     readonly isConnected: boolean;
@@ -65,6 +66,12 @@ const slavesSchema = z.object({
 const summarySchema = z.object({
   frameworks: z.array(
     z.object({
+      // A slave may have made it up, and it goes into a command that somebody types.
+      id: z
+        .string()
+        .regex(/^[\w-]+$/)
+        .optional()
+        .catch(undefined),
       name: z.string(),
       hostname: z.string().default(""),
       connected: z.boolean().optional(),
@@ -123,6 +130,7 @@ export async function askMesos(ask: Ask, toHere: (ms: number) => number): Promis
       })),
       awaited: known.recovered_slaves.map(({ hostname }) => hostname),
       frameworks: (readJsonAnswer(summarySchema, summary)?.frameworks ?? []).map((framework) => ({
+        id: framework.id,
         name: framework.name,
         hostname: framework.hostname,
         isConnected: framework.connected ?? framework.active,
