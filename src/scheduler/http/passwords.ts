@@ -125,17 +125,21 @@ export class Passwords {
   async #hash(digest: string, { name, password }: Credentials, address: string): Promise<User | undefined> {
     const network = networkOf(address);
     // Those before it may be right: a new leader hears from a whole team at once, all through one other Marathon.
-    while (this.#tries.get(network)?.isUndecided === true) await this.#hashing(() => undefined);
+    for (let last = this.#tries.get(network); last?.isUndecided === true; last = this.#tries.get(network)) {
+      await this.#hashing(() => undefined);
+      if (this.#tries.get(network) === last) throw mustWait(last.until);
+    }
     const tries = this.#countTry(network);
     const known = this.#known;
     const entry = Object.hasOwn(this.#users, name) ? this.#users[name] : undefined;
-    const isRight = await this.#hashing(() => isPassword(password, entry?.password ?? nobodys)).finally(
-      () => {
+    const isRight = await this.#hashing(async () => {
+      const fits = await isPassword(password, entry?.password ?? nobodys).finally(() => {
         tries.isUndecided = false;
-      },
-    );
+      });
+      if (fits) this.#tries.delete(network);
+      return fits;
+    });
     if (!isRight || entry === undefined) return undefined;
-    this.#tries.delete(network);
     const isStill = (): boolean => {
       this.#look();
       return isDeepStrictEqual(this.#users[name], entry);
