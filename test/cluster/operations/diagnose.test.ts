@@ -23,7 +23,7 @@ test("a cluster without its firewall is told to be open, in one finding", () => 
   }));
   const found = diagnose({ ...rest, hosts: open }, (command, after) => `${command} ${after}`);
   expect(found.map(({ kind, fix }) => [kind, fix])).toEqual([
-    ["cluster-open", "run --tags firewall -e cluster_access=closed"],
+    ["cluster-open", "run -e cluster_access=closed"],
   ]);
 });
 

@@ -32,6 +32,7 @@ const withoutWall = (around: Around): readonly Finding[] =>
       host,
       what: `ZooKeeper, Mesos and Marathon on ${there} answer everybody`,
       why: "whoever reaches their ports runs commands as root on every host",
-      fix: around.type("run", "--tags firewall -e cluster_access=closed"),
+      // Only a run of all roles locks the links again: the firewall alone would leave them in plain text.
+      fix: around.type("run", "-e cluster_access=closed"),
       after: [{ kind: "service-missing", host }],
     }));
