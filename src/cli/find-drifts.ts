@@ -32,7 +32,13 @@ export async function findDrifts(
   const stop = new AbortController();
   const signal = AbortSignal.any([io.signal, stop.signal]);
   let gap: Comparison["gap"] = "slow";
-  const running = check(prepared, { hosts, io, signal, budgetMs, emit: noteChanges(changes, failures) }).then(
+  const unlocked: string[] = [];
+  const note = noteChanges(changes, failures);
+  const emit = (event: EngineEvent): void => {
+    note(event);
+    if (event.type === "task-host" && isOverdue(event.result)) unlocked.push(event.host);
+  };
+  const running = check(prepared, { hosts, io, signal, budgetMs, emit }).then(
     ({ failedHosts: [host] }) => {
       if (signal.aborted) return;
       gap = host === undefined ? undefined : { failure: `${host}: ${failures.get(host) ?? "it failed"}` };
@@ -45,8 +51,13 @@ export async function findDrifts(
   );
   await atMost(budgetMs, running);
   stop.abort();
-  return { drifts: [...changes].map(([host, each]) => ({ host, paths: [...new Set(each)] })), gap };
+  const drifts = [...changes].map(([host, each]) => ({ host, paths: [...new Set(each)] }));
+  return { drifts, gap, unlocked: unlocked.length > 0 ? unlocked : undefined };
 }
+
+/** The role certificates alone knows whether links are meant to speak TLS, and can. */
+const isOverdue = ({ ansible_facts: facts }: JsonObject): boolean =>
+  isJsonObject(facts) && facts["certificates_overdue"] === true;
 
 interface Check {
   readonly hosts: readonly string[];

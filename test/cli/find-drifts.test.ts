@@ -106,6 +106,13 @@ test.each(["base", "firewall", "scheduler-runtime"])("what is tagged %s is not c
   expect(await driftsOf(`fail: {msg: compared}, tags: ${tag}`)).toEqual({ drifts: [] });
 });
 
+test.each([
+  [true, ["m1"]],
+  [false, undefined],
+])("the playbook says that locks are overdue: %s", async (isOverdue, hosts) => {
+  expect((await driftsOf(`set_fact: {certificates_overdue: "{{ ${isOverdue} }}"}`)).unlocked).toEqual(hosts);
+});
+
 test("comparing changes nothing, and names a file once", async () => {
   const path = join(folder, "absent");
   const { drifts } = await driftsOf(`copy: {dest: ${path}, content: a}}, {copy: {dest: ${path}, content: b}`);

@@ -538,6 +538,16 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
     expect(ran.stdout).toContain("a run without tags locks them");
   });
 
+  test.runIf(isLong)("the firewall alone does not close it, and the doctor says so", async () => {
+    expect((await siteRun("--tags", "firewall")).code).toBe(0);
+    const found = async (...more: string[]) => namesOf(await diagnosisOf([...inventoryArgs(), ...more]));
+    await vi.waitFor(
+      async () => expect(await found()).toContain("master1: cluster-open cluster_tls"),
+      settling,
+    );
+    expect(await found("-e", "cluster_tls=false")).not.toContain("master1: cluster-open cluster_tls");
+  });
+
   test("the next whole run closes a cluster that is open, and no task ends", async () => {
     await changeOver("closing the cluster");
     expect(await knocks()).toEqual(refused);

@@ -37,4 +37,6 @@
 - name: whether the links are locked
   set_fact:
     cluster_tls: "{{ certificates_wanted | bool and certificates_hindered_by == '' }}"
+    # `provision doctor` reads this: a whole run would lock them.
+    certificates_overdue: "{{ certificates_wanted | bool and not certificates_are_there | bool and certificates_too_old == '' }}"
   when: cluster_tls is not defined

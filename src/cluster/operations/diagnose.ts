@@ -29,7 +29,7 @@ import { quorumOf } from "./quorum.ts";
 export function diagnose(
   seen: ClusterReport,
   type: HowToType,
-  { drifts, gap, playbook }: Comparison = { drifts: [] },
+  { drifts, gap, playbook, unlocked = [] }: Comparison = { drifts: [] },
 ): readonly Diagnosis[] {
   const report = withoutFormerMasters(seen);
   const around: Around = { report, quorum: quorumOf(report), type };
@@ -38,7 +38,7 @@ export function diagnose(
     ...hostFindings(around),
     ...networkFindings(around),
     ...portFindings(around),
-    ...firewallFindings(around),
+    ...firewallFindings(around, unlocked),
     ...driftFindings(drifts, around),
     ...versionFindings(around),
     ...zooKeeperFindings(around),

@@ -27,6 +27,18 @@ test("a cluster without its firewall is told to be open, in one finding", () => 
   ]);
 });
 
+test("links in plain text that nobody wants are told of the masters, unless a run is at work or the firewall is gone too", () => {
+  const found = (report = reportOf({})) =>
+    diagnose(report, (command) => command, { drifts: [], unlocked: ["m1", "m2", "s1"] }).map(
+      ({ kind, subject, hosts }) => [kind, subject, hosts],
+    );
+  expect(found()).toEqual([["cluster-open", "cluster_tls", ["m1", "m2"]]]);
+  expect(found(reportOf({ hosts: { m1: { details: { isLocked: true } } } }))).toEqual([]);
+  const { hosts, ...rest } = reportOf({});
+  const bare = hosts.map((host) => ({ ...host, services: host.services.slice(0, -1) }));
+  expect(found({ ...rest, hosts: bare }).map(([, subject]) => subject)).toEqual([undefined]);
+});
+
 describe("no false alarm", () => {
   const young = { startedAt: ago(5) };
   const whole = reportOf({});

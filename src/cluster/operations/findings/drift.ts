@@ -13,6 +13,8 @@ export interface Drift {
 
 export interface Comparison {
   readonly drifts: readonly Drift[];
+  /** Hosts whose links are plain text, which nobody wants. */
+  readonly unlocked?: readonly string[] | undefined;
   /** What `provision run` runs, as notes of owed handlers name it. */
   readonly playbook?: string;
   /** Why they may not be all: it took too long, or what went wrong. */

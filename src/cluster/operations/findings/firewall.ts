@@ -1,10 +1,26 @@
 import { type Finding, there } from "../finding.ts";
-import { type Around, detailed } from "./around.ts";
+import { type Around, detailed, isRunAtWork } from "./around.ts";
 
-export const firewallFindings = (around: Around): readonly Finding[] => [
+export const firewallFindings = (around: Around, unlocked: readonly string[]): readonly Finding[] => [
   ...withoutWall(around),
   ...admittingAll(around),
+  ...(isRunAtWork(around.report) === true ? [] : withoutLocks(around, unlocked)),
 ];
+
+/** By the masters: a slave that is asked alone cannot tell whether their ZooKeeper knows TLS. */
+const withoutLocks = (around: Around, unlocked: readonly string[]): readonly Finding[] =>
+  detailed(around)
+    .filter(({ host }) => unlocked.includes(host) && around.report.ensemble.includes(host))
+    .filter(({ services }) => services.some(({ service }) => service === "firewall"))
+    .map(({ host }) => ({
+      kind: "cluster-open",
+      weight: "risk",
+      host,
+      subject: "cluster_tls",
+      what: `ZooKeeper, Mesos and Marathon on ${there} speak plain text, behind the firewall`,
+      why: "every user of the cluster's hosts, and every task in their network, runs commands as root on all of them",
+      fix: `${around.type("run")}  # for all hosts and roles; or say cluster_tls: false, if it is meant so`,
+    }));
 
 const admittingAll = (around: Around): readonly Finding[] =>
   detailed(around)
