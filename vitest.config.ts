@@ -8,8 +8,8 @@ interface Tier {
   readonly exclude?: string[];
   readonly testTimeout: number;
   /**
-   * Tiers run one after another in this order; files of one tier side by side. From 1: on two cores vitest has one
-   * worker, and then puts what stands at 0 behind all the rest.
+   * Tiers run one after another in this order; files of one tier side by side. From 1: with one worker vitest puts
+   * what stands at 0 behind all the rest.
    */
   readonly groupOrder: number;
 }
@@ -26,9 +26,10 @@ const tier = ({ name, include, exclude = [], testTimeout, groupOrder }: Tier) =>
     // Vitest waits a second, which a busy machine takes for anything.
     expect: { poll: { timeout: 30_000 } },
     sequence: { groupOrder },
-    ...(name === "rehearsal" ? { fileParallelism: false } : {}),
-    // They wait more than they work.
-    ...(groupOrder === 2 ? { maxWorkers: Math.max(2, availableParallelism()) } : {}),
+    // Vitest would keep a core for itself, which it hardly uses.
+    ...(name === "rehearsal"
+      ? { fileParallelism: false }
+      : { maxWorkers: Math.max(2, availableParallelism()) }),
   },
 });
 

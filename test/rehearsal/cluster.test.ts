@@ -526,13 +526,16 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
   const asStranger = async (): Promise<number> =>
     (await fetchText({ url: `http://${address("master1")}:8080/v2/apps`, timeoutMs: 15_000 })).status;
 
-  test("cluster_access: open takes firewall and locks away, which is told, and no task ends", async () => {
-    const ran = await changeOver("opening the cluster", "-e", "cluster_access=open");
-    expect(ran.stdout).toContain("cluster_access is open: whoever");
-    expect(await asStranger()).toBe(200);
-  });
+  test.runIf(isLong)(
+    "cluster_access: open takes firewall and locks away, which is told, and no task ends",
+    async () => {
+      const ran = await changeOver("opening the cluster", "-e", "cluster_access=open");
+      expect(ran.stdout).toContain("cluster_access is open: whoever");
+      expect(await asStranger()).toBe(200);
+    },
+  );
 
-  test("a run of some roles leaves the links as they are, and says so", async () => {
+  test.runIf(isLong)("a run of some roles leaves the links as they are, and says so", async () => {
     const ran = await siteRun("--tags", "haproxy,marathon");
     expect([ran.code, changesOf(ran)]).toEqual([0, []]);
     expect(ran.stdout).toContain("a run without tags locks them");
@@ -548,7 +551,7 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
     expect(await found("-e", "cluster_tls=false")).not.toContain("master1: cluster-open cluster_tls");
   });
 
-  test("the next whole run closes a cluster that is open, and no task ends", async () => {
+  test.runIf(isLong)("the next whole run closes a cluster that is open, and no task ends", async () => {
     await changeOver("closing the cluster");
     expect(await knocks()).toEqual(refused);
     expect(await answerOn("master1", 8080, "/v2/apps")).toMatch(/fine$/);
