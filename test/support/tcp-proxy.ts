@@ -28,12 +28,6 @@ export async function startTcpProxy(target: {
     socket.once("close", () => sockets.delete(socket));
     if (state === "silent") socket.pause();
   };
-  /** Their other side has ended while the line was silent. */
-  const orphans = new Set<Socket>();
-  const link = (from: Socket, to: Socket): void => {
-    from.on("data", (chunk) => void to.write(chunk));
-    from.once("close", () => (state === "silent" ? orphans.add(to) : to.destroy()));
-  };
   const server = createServer((inner) => {
     if (state === "cut") {
       inner.destroy();
@@ -64,8 +58,6 @@ export async function startTcpProxy(target: {
     },
     mend: () => {
       state = "open";
-      for (const socket of orphans) socket.destroy();
-      orphans.clear();
       for (const socket of sockets) socket.resume();
     },
     close: () => {
@@ -73,6 +65,11 @@ export async function startTcpProxy(target: {
       return new Promise((resolve) => server.close(() => resolve()));
     },
   };
+}
+
+function link(from: Socket, to: Socket): void {
+  from.on("data", (chunk) => void to.write(chunk));
+  from.once("close", () => to.destroy());
 }
 
 const listen = (server: Server): Promise<number> =>

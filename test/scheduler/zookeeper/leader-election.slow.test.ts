@@ -156,8 +156,6 @@ describe.skipIf(because(whyNoZooKeeper))("leader election on a real ZooKeeper", 
   test("a leader goes on when the server that it speaks to falls silent and the others do not", async () => {
     const { contest: running } = await contest(3, longSessionMs);
     const first = await running.leader();
-    // It leads on between two connections, and then there would be no line to silence.
-    await eventually("a connection", () => first.client.isConnected || undefined);
     for (const line of first.lines) if (line.isUsed) line.silence();
     await eventually(
       "the loss",
