@@ -8,16 +8,18 @@ import { connect as connectTls } from "node:tls";
 import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
 
 export class Reader {
-  readonly #socket: Socket;
+  readonly #dial: () => Socket;
+  /** From the first request on: a daemon ends a connection on which none comes. */
+  #socket: Socket | undefined;
 
   constructor(port: number, tls: TlsPeers | undefined) {
     const to = { host: "127.0.0.1", port };
-    this.#socket = (tls === undefined ? connect(to) : connectTls({ ...to, ...tls.options() })).setNoDelay();
-    this.#socket.setEncoding("latin1");
+    this.#dial = () => (tls === undefined ? connect(to) : connectTls({ ...to, ...tls.options() }));
   }
 
   /** Throws unless the answer is a 200 that tells its length. */
   async read(path: string): Promise<void> {
+    this.#socket ??= this.#dial().setNoDelay().setEncoding("latin1");
     this.#socket.write(`GET ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nAccept: application/json\r\n\r\n`);
     let [answer] = (await once(this.#socket, "data")) as [string];
     const [, length] = /^HTTP\/1\.1 200 .*?\r\ncontent-length: (\d+)\r\n/is.exec(answer) ?? [];
@@ -27,6 +29,6 @@ export class Reader {
   }
 
   close(): void {
-    this.#socket.destroy();
+    this.#socket?.destroy();
   }
 }
