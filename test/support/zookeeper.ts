@@ -162,7 +162,8 @@ async function prepareServer(plan: ServerPlan): Promise<ZooKeeperTestServer> {
     `${portSetting}Address=127.0.0.1`,
     ...(tls === undefined ? [] : tlsSettings(tls, plan.admitsSlaves)),
     ...(isChanging ? ["portUnification=true", "client.portUnification=true", "skipACL=yes"] : []),
-    "initLimit=50",
+    // A server that has chosen the wrong leader waits so many ticks before it votes again: that must fit into a start.
+    `initLimit=${Math.min(50, Math.ceil(startTimeoutMs / 3 / tickMs))}`,
     "syncLimit=10",
     "maxClientCnxns=0",
     "admin.enableServer=false",
@@ -197,10 +198,10 @@ async function prepareServer(plan: ServerPlan): Promise<ZooKeeperTestServer> {
     start: async () => {
       if (!isRunning()) child = launch(dir, javaOptions);
       await waitUntilServing(port, isChanging ? undefined : tls, async () => {
-        if (isRunning()) return;
-        throw new Error(
-          `ZooKeeper ${id} ended:\n${(await readFile(join(dir, "log"), "utf8")).slice(-2_000)}`,
-        );
+        if (!isRunning()) throw new Error("it has ended");
+      }).catch(async (cause: unknown) => {
+        const said = (await readFile(join(dir, "log"), "utf8")).slice(-2_000);
+        throw new Error(`ZooKeeper ${id} does not serve (${String(cause)}):\n${said}`, { cause });
       });
     },
   };
