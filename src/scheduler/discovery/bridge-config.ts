@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { z } from "zod";
 import { ProvisionError } from "../../base/errors.ts";
 import { parseJson } from "../../base/parse-json.ts";
+import { readHost } from "../host-names.ts";
 import { HostTls } from "../host-tls.ts";
 import type { RunningOptions } from "./daemon.ts";
-import { readHost } from "./label-values.ts";
 import { ownPorts } from "./plan-haproxy.ts";
 
 const port = z.int().min(1).max(65_535);

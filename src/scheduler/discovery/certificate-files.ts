@@ -2,7 +2,7 @@
 import { createHash, X509Certificate } from "node:crypto";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { readHost } from "./label-values.ts";
+import { readHost } from "../host-names.ts";
 
 /** HAProxy looks for them beside a certificate, by its name. */
 const besides = /[.](?:key|ocsp|issuer|sctl)$/;

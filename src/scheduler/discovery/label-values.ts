@@ -2,7 +2,6 @@
 import { lstatSync, realpathSync, statfsSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname } from "node:path";
-import { domainToASCII } from "node:url";
 import { isOurs } from "../../base/named-place.ts";
 
 export interface Paths {
@@ -17,7 +16,6 @@ export interface Auth {
   readonly passwordHash: string;
 }
 
-const hostPattern = /^(\*\.)?[a-z0-9]([a-z0-9_-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9_-]*[a-z0-9])?)*$/;
 const path = /^\/[\w/.~%@:-]{0,254}$/;
 const balance =
   /^(roundrobin|static-rr|leastconn|first|source|uri|random|hdr\([\w-]{1,64}\)|url_param [\w-]{1,64})$/;
@@ -75,14 +73,6 @@ export function readFile(value: string): string | undefined {
     // Links in a circle, or a path that is too long: no file, and no reason to serve nobody.
     return undefined;
   }
-}
-
-/** `Www.Example.com:80` → `www.example.com`, and names in other scripts as DNS has them. */
-export function readHost(value: string): string | undefined {
-  const name = value.toLowerCase().replace(/\.?(:\d{1,5})?$/, "");
-  const [, wildcard = "", rest = ""] = /^(\*\.)?(.*)$/s.exec(name) ?? [];
-  const host = wildcard + (/^[\0-\x7f]*$/.test(rest) ? rest : domainToASCII(rest));
-  return host.length <= 253 && hostPattern.test(host) ? host : undefined;
 }
 
 /** `/a /b`, and `-i` before them for any case. */

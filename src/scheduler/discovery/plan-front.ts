@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { firstLabelOf } from "../host-names.ts";
 import { type AppPort, backendName, isFirstOfApp } from "./app-ports.ts";
 import type { AppHost } from "./certificate-orders.ts";
 import type { FrontView, HaproxyOptions, Route } from "./haproxy-view.ts";
@@ -52,7 +53,7 @@ export function planFront(request: FrontRequest, problems: Problem[]): FrontPlan
   const below = (port: AppPort): AppHost[] =>
     acmeDomain === undefined || labels.get(labelRoute(port).condition)?.app !== port.app.id
       ? []
-      : [{ host: `${ownLabel(port)}.${acmeDomain}`, app: port.app.id }];
+      : [{ host: `${firstLabelOf(port.app.id)}.${acmeDomain}`, app: port.app.id }];
   const named = [
     ...hosts.map(({ host, app }) => ({ host, app })),
     ...ports.filter(isFirstOfApp).flatMap(below),
@@ -133,12 +134,8 @@ function covers({ wishes: first }: HostRoute, { wishes: second }: HostRoute): bo
 
 const labelCondition = (label = ""): string => `{ var(txn.label) -m str ${label} }`;
 
-/** First labels: `/www` is `www`, `/shop/web` is `web-shop` (the innermost name first); a dot counts as a dash. */
-const ownLabel = ({ app }: AppPort): string =>
-  app.id.slice(1).split("/").reverse().join("-").replaceAll(".", "-");
-
 const labelRoute = (port: AppPort): Route => ({
-  condition: labelCondition(ownLabel(port)),
+  condition: labelCondition(firstLabelOf(port.app.id)),
   backend: backendName(port),
   app: port.app.id,
 });

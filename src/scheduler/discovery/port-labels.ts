@@ -1,3 +1,4 @@
+import { readHost } from "../host-names.ts";
 import {
   type Auth,
   integer,
@@ -7,7 +8,6 @@ import {
   readBalance,
   readFile,
   readFlag,
-  readHost,
   readMode,
   readNetworks,
   readPath,

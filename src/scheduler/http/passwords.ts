@@ -158,7 +158,7 @@ export class Passwords {
     const isFull = this.#hashing.pendingCount >= mostWaiting;
     const tries = { count: count + 1, until: now + waitMs, unasked, isUndecided: waitMs > 0 && !isFull };
     this.#tries.set(network, tries);
-    if (isFull) throw mustWait(tries.until);
+    if (isFull) throw mustWait(tries.until, "Too many passwords are being tried");
     return tries;
   }
 
@@ -185,10 +185,10 @@ export class Passwords {
   }
 }
 
-const mustWait = (until: number): HttpError =>
+const mustWait = (until: number, why = "Too many wrong passwords came from your address"): HttpError =>
   new HttpError({
     status: 429,
-    message: "Too many wrong passwords came from your address: wait a moment",
+    message: `${why}: wait a moment`,
     headers: { "Retry-After": String(Math.max(1, Math.ceil((until - performance.now()) / 1000))) },
   });
 

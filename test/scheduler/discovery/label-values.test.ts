@@ -7,11 +7,11 @@ import {
   readAddress,
   readAuth,
   readFile,
-  readHost,
   readNetworks,
   readPaths,
 } from "../../../src/scheduler/discovery/label-values.ts";
 import type { Problem } from "../../../src/scheduler/discovery/problem.ts";
+import { readHost } from "../../../src/scheduler/host-names.ts";
 
 test.each([
   ["$6$abcdefgh$abcdefghijklmnopqrstuvwxyz", true],

@@ -108,6 +108,34 @@ test("nor is one that has changed what a group of others depends on", () => {
   expect(() => permitted(revert, ann, world.state)).toThrow("not /team-b");
 });
 
+const routed = (hosts: string) => ({ labels: { HAPROXY_1_VHOST: hosts, HAPROXY_1_PATH: "/login" } });
+const naming = (hosts: string): readonly Command[] => [
+  { kind: "createApp", update: { id: "/team-a/x", ...routed(hosts) }, force },
+  { kind: "updateApps", updates: [{ id: "/team-a/www", update: routed(hosts) }], ...many },
+  { kind: "changeGroup", id: "/team-a", ...group, update: { groups: [{ apps: [routed(hosts)] }] } },
+];
+test.each<[string, string, string | undefined]>([
+  ["that nobody has", "new.example.com", undefined],
+  ["of others", "new.example.com, B.Example.com.:80", "b.example.com"],
+  ["that others have by an app's id", "db-team-b.example.com", "db-team-b.example.com"],
+  ["that he has by an app's id", "www-team-a.example.com", undefined],
+  ["that an app of his was given", "both.example.com", undefined],
+  ["within a wildcard of others, which gets what nobody has", "x.b.example.com", undefined],
+  ["that is their wildcard", "*.b.example.com", "*.b.example.com"],
+])("a path of a host %s", (_, hosts, refused) => {
+  const world = new World();
+  const withHosts = (id: string, names: string) => ({ ...app(id), labels: { HAPROXY_0_VHOST: names } });
+  world.group("/team-a", { apps: [withHosts("www", "both.example.com")] });
+  world.group("/team-b", { apps: [withHosts("db", "b.example.com,both.example.com,*.b.example.com")] });
+  for (const command of naming(hosts)) {
+    const ask = (): Command => permitted(command, ann, world.state);
+    if (refused === undefined) expect(ask()).toEqual(command);
+    else
+      expect(ask).toThrow(`ann may not ask for the host ${refused}: it leads to an app outside of /team-a`);
+    expect(permitted(command, { ...ann, groups: ["/team-a", "/team-b"] }, world.state)).toEqual(command);
+  }
+});
+
 test("he hears of events that are about his apps alone", () => {
   const { events } = shared();
   const world = new World();
