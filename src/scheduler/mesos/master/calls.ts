@@ -136,6 +136,7 @@ function acknowledge(turn: Turn, framework: Framework, { acknowledge }: Call<"AC
       session: agent.session,
       command: { type: "ACKNOWLEDGE", framework_id: id(framework.id), task_id, uuid },
     });
+  if (task?.pending?.uuid === uuid) task.pending = undefined;
   if (task === undefined || task.unacknowledged !== uuid) return accepted;
   task.unacknowledged = undefined;
   const told = task.statuses.at(-1)?.state;

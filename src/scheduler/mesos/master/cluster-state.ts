@@ -37,6 +37,8 @@ export interface MesosTask {
   statuses: TaskStatus[];
   /** The terminal update that waits for the framework's acknowledgement, or any earlier one. */
   unacknowledged: string | undefined;
+  /** The update that its agent has sent to this leader and holds all later ones back for, until it is acknowledged. */
+  pending: TaskStatus | undefined;
   /** Asked for, and not yet seen to end: repeated when the agent comes back. */
   kill: { readonly policy: KillPolicy | undefined } | undefined;
 }

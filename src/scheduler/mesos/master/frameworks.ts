@@ -7,7 +7,7 @@ import { apart } from "./apart.ts";
 import type { Framework } from "./cluster-state.ts";
 import { offerToEveryone, removeOffersOfFramework } from "./offers.ts";
 import { Ring } from "./ring.ts";
-import { completeTask } from "./tasks.ts";
+import { completeTask, forFramework, tell } from "./tasks.ts";
 import { type Answer, accepted, type SubscribeCall, type Turn } from "./turn.ts";
 
 export function subscribe(turn: Turn, stream: string, call: SubscribeCall): Answer {
@@ -125,6 +125,10 @@ function failOver(turn: Turn, stream: string, framework: Framework, info: Framew
   framework.reregisteredAt = turn.date;
   framework.recovered = false;
   connect(turn, stream, framework);
+  // Their agents would repeat them only after pauses that grew while nobody listened, up to ten minutes.
+  for (const { pending } of framework.tasks.values())
+    if (pending !== undefined)
+      tell(turn, framework, { ...pending, state: forFramework(framework, pending.state) });
   act({ do: "log", text: `framework "${info.name}" (${framework.id}) subscribed again` });
 }
 

@@ -44,6 +44,7 @@ export function addTask(
     state,
     statuses: (statuses ?? []).slice(-maxStatuses),
     unacknowledged: statuses?.at(-1)?.uuid,
+    pending: undefined,
     kill: undefined,
   };
   if (!runsElsewhere(framework, task.id, agent)) framework.tasks.set(task.id, task);

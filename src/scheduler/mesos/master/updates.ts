@@ -30,7 +30,10 @@ function passOn(turn: Turn, agent: Agent, message: Extract<AgentMessage, { type:
     turn.act({ do: "log", text });
     return;
   }
-  if (task !== undefined) recordStatus(turn, task, status, latest_state);
+  if (task !== undefined) {
+    recordStatus(turn, task, status, latest_state);
+    task.pending = status;
+  }
   if (framework !== undefined)
     tell(turn, framework, { ...status, state: forFramework(framework, status.state) });
   else acknowledgeInStead(turn, agent, message);

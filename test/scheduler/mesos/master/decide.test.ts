@@ -309,6 +309,7 @@ describe("frameworks", () => {
 
   test("with one may come back in time, on a new stream that ends the old", () => {
     const stage = launched(partitionAware);
+    stage.acknowledge("f1", "M-0000", "M-S0", "t1", "u-TASK_RUNNING");
     stage.happen({ is: "stream-closed", stream: "f1" });
     stage.tick(59_000);
     stage.framework("f2", { ...partitionAware, id: id("M-0000") });

@@ -102,6 +102,20 @@ describe("tasks", () => {
     expect(agentOf(stage).tasks.size).toBe(0);
   });
 
+  test("a framework that comes back is told at once what it has not acknowledged, and nothing else", () => {
+    const stage = launched(partitionAware);
+    const comeBack = (stream: string) => {
+      stage.framework(stream, { ...partitionAware, id: id("M-0000") });
+      return statusesIn(stage.take(), stream);
+    };
+    expect(comeBack("f2")).toMatchObject([{ uuid: "u-TASK_RUNNING", agent_id: id("M-S0") }]);
+    stage.acknowledge("f2", "M-0000", "M-S0", "t1", "u-TASK_RUNNING");
+    expect(comeBack("f3")).toEqual([]);
+    stage.happen({ is: "stream-closed", stream: "f3" });
+    stage.update("a1", "M-0000", { taskId: "t1", healthy: true, uuid: "u-well" });
+    expect(comeBack("f4")).toMatchObject([{ uuid: "u-well", healthy: true }]);
+  });
+
   test("an acknowledgement that names another agent goes to none and ends nothing", () => {
     const stage = launched();
     stage.agent("b1");
