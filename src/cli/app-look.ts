@@ -56,7 +56,7 @@ export async function appLogs({ marathon, options, words, io }: AppCall): Promis
   if (options.has("follow")) io.endWithReader?.();
   await readInstanceLogs(marathon, {
     id,
-    lines: options.number("lines", 1) ?? usualLines,
+    lines: options.number("lines", 0) ?? usualLines,
     follow: options.has("follow"),
     signal: io.signal,
     print: (line) => io.stdout(lineText(line, colours)),

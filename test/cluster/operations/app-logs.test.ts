@@ -80,6 +80,7 @@ test("living instances are read, and the last that ended; of each the last lines
     "s1 shop_www.new stdout: b",
     "s1 shop_www.new stdout: c",
   ]);
+  expect(await linesOf({ lines: 0 })).toEqual([]);
   expect(await linesOf({ apps: ["/shop/www2"] })).toEqual(["s1 shop_www2.x stdout: of another app"]);
 });
 

@@ -27,7 +27,13 @@ export function readAppFile(
   const nodes = documents.map((document) => readFilledIn(document, file, environment, warn));
   // An empty list is no app either, as when a filter before us has found nothing.
   const itemsOf = (node: SourceNode) => (node.kind === "list" && node.items.length > 0 ? node.items : [node]);
-  return nodes.flatMap(itemsOf).map(readOne);
+  return nodes.flatMap(itemsOf).map(unwrapped).map(readOne);
+}
+
+/** `GET /v2/apps/ID` answers `{"app": …}`. */
+function unwrapped(node: SourceNode): SourceNode {
+  const [only, ...more] = node.kind === "map" ? node.entries : [];
+  return only?.key.value === "app" && more.length === 0 ? only.value : node;
 }
 
 /** What else stands there stays at its place. A text in quotes may look like a comment. */

@@ -169,15 +169,19 @@ export class MarathonRefused extends ProvisionError {
       action,
       state: isLocked ? `a deployment that is under way has ${namesOf(locked)} in hand` : said.join(": "),
       why: isLocked ? "one deployment at a time changes an app" : undefined,
-      fix: isLocked
-        ? "wait for its end, or --force to put this one in its place"
-        : status === 401
-          ? "put user and password into PROVISION_MARATHON_URL, before the host: …//USER:PASSWORD@HOST:8080"
-          : undefined,
+      fix: isLocked ? "wait for its end, or --force to put this one in its place" : fixOf(status, message),
     });
     this.status = status;
     this.violations = Array.isArray(details) ? details : [];
   }
+}
+
+function fixOf(status: number, message: string | undefined): string | undefined {
+  if (status === 401)
+    return "put user and password into PROVISION_MARATHON_URL, before the host: …//USER:PASSWORD@HOST:8080";
+  if (message === "URI not found")
+    return "see that the URL is Marathon's (port 8080), not that of Mesos (5050)";
+  return undefined;
 }
 
 const mostNamed = 5;

@@ -103,7 +103,8 @@ async function* readFurther(request: AppLogRequest, reading: Reading): AsyncGene
   const lines = (file.rest + came).split("\n");
   file.rest = lines.pop() ?? "";
   if (!request.follow && file.rest !== "") lines.push(file.rest);
-  for (const text of isFirst && request.lines !== undefined ? lines.slice(-request.lines) : lines)
+  const untold = isFirst && request.lines !== undefined ? Math.max(0, lines.length - request.lines) : 0;
+  for (const text of lines.slice(untold))
     yield { at: undefined, host: request.host, source: `${id} ${stream}`, text };
 }
 

@@ -54,6 +54,12 @@ describe("what a file says", () => {
     expect(jsonOf("id: a\nversion: v1")).toEqual([{ id: "a", version: "v1" }]);
   });
 
+  test("an app may stand in the envelope that GET puts around it", () => {
+    const app = { id: "/a", cmd: "echo $$", versionInfo: {} };
+    expect(jsonOf(JSON.stringify({ app: { ...app, version: "v1" } }))).toEqual([app]);
+    expect(jsonOf("app: {id: b}\nid: a")).toEqual([{ app: { id: "b" }, id: "a" }]);
+  });
+
   test("$$ is a $, and $PORT is the app's own shell's", () => {
     expect(jsonOf('id: a\ncmd: "serve $PORT $${HOST} $$"\n')).toEqual([
       { id: "a", cmd: "serve $PORT ${HOST} $" },

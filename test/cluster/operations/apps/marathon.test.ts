@@ -37,6 +37,11 @@ test("what is wrong with fields is kept apart, and who is not let in hears where
   expect(refused(401, "").fix).toContain("PROVISION_MARATHON_URL");
 });
 
+test("who asks a daemon of Mesos for apps hears that it may be the wrong port", () => {
+  expect(refused(404, { message: "URI not found" }).fix).toContain("8080");
+  expect(refused(404, { message: "App '/www' does not exist" }).fix).toBeUndefined();
+});
+
 const server = createServer({
   routes: [
     { method: "GET", path: "/v2/queue", handle: () => jsonResponse(200, { queue: [] }) },
