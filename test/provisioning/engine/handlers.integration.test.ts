@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { failures, inNewFolders, type PlaybookText, runText, shown } from "../../support/run-playbook.ts";
@@ -112,5 +112,34 @@ describe("handlers", () => {
     expect(shown(second)).toEqual(["a: before", "a: after"]);
     expect(failures(second)).toEqual([]);
     expect(read("handled")).toBe("ran\n");
+  });
+
+  test("a handler that is owed runs at a flush in its own role, and at none in a role before that", async () => {
+    mkdirSync(join(dir, "project"));
+    const name = `mended by role ${dir}`;
+    const files = {
+      "roles/first/tasks/main.yml": "- debug: {msg: first}",
+      "roles/flushing/tasks/main.yml": "- meta: flush_handlers",
+      "roles/own/tasks/main.yml": `- copy: {content: "{{ content }}", dest: "{{ d }}/configuration"}
+  notify: ${name}
+- meta: flush_handlers
+- shell: echo asked >> {{ d }}/handled`,
+      "roles/own/handlers/main.yml": `- name: ${name}
+  shell: sh {{ d }}/configuration && echo ran >> {{ d }}/handled`,
+    };
+    const exitCodeWith = async (content: string): Promise<number> => {
+      const text = {
+        files,
+        folder: join(dir, "project"),
+        extraVars: [`d=${dir}`, `content=${dir}/${content}`],
+      };
+      return (await run(play("  roles: [first, flushing, own]"), text)).summary.exitCode;
+    };
+    expect(await exitCodeWith("wrong")).toBe(2);
+    expect(await exitCodeWith("late")).toBe(2);
+    expect(read("configuration")).toBe(`${dir}/late`);
+    writeFileSync(join(dir, "late"), "true", { mode: 0o755 });
+    expect(await exitCodeWith("late")).toBe(0);
+    expect(read("handled")).toBe("ran\nasked\n");
   });
 });

@@ -34,14 +34,9 @@ export function showOwed(state: PlayState, host: HostState, machine: Machine): v
   state.run.emit({ type: "owed-handlers", host: host.name, handlers });
 }
 
-/**
- * Makes the owed handlers run at the next flush. Called after pre_tasks: a handler may fail because of a wrong
- * configuration, and these
- * tasks must have the chance to mend it first.
- */
-export function notifyOwed(host: HostState): void {
-  for (const handler of host.owedEarlier) host.notified.add(handler);
-  host.owedEarlier.clear();
+/** Makes those of these handlers that the host owes run at the next flush. */
+export function notifyOwed(host: HostState, handlers: readonly HandlerEntry[]): void {
+  for (const { handler } of handlers) if (host.owedEarlier.delete(handler)) host.notified.add(handler);
 }
 
 function actingAsRoot(state: PlayState, host: HostState, { handler, around }: HandlerEntry): ActingUser {

@@ -1,6 +1,7 @@
 /** The sections of a play in their order: pre_tasks, roles, tasks, post_tasks. Handlers run behind each of them. */
 import type { Statement } from "../../playbook/model.ts";
 import { notifyOwed } from "../handlers/owed-handlers.ts";
+import type { HandlerEntry } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { withoutRole } from "../state/roles-done.ts";
@@ -40,6 +41,17 @@ export const upcomingFrom = (sections: readonly Section[]): Upcoming | undefined
     undefined,
   );
 
+/**
+ * Which owed handlers may run once this section is done. One may have failed at a wrong setting that tasks to come mend, so
+ * it runs neither behind pre_tasks nor at a flush within a role before its own.
+ */
+function mayRunOwed(play: PlayState, sections: readonly Section[], index: number): readonly HandlerEntry[] {
+  if (index === 0) return [];
+  if (sections[index]?.flushAfter) return play.handlers;
+  const reached = sections.slice(0, index + 2).flatMap(({ around }) => around.roles.at(-1)?.role ?? []);
+  return play.handlers.filter(({ around }) => reached.some((role) => role === around.roles.at(-1)?.role));
+}
+
 export async function runSections(
   play: PlayState,
   sections: readonly Section[],
@@ -48,8 +60,8 @@ export async function runSections(
   for (const [index, { statements, around, flushAfter, once }] of sections.entries()) {
     const upcoming = upcomingFrom(sections.slice(index + 1));
     await runStatements(play, statements, { hosts: withoutRole(play, once, hosts), around, upcoming });
-    // pre_tasks may mend what an owed handler failed at.
-    if (index > 0) for (const host of hosts) notifyOwed(host);
+    const due = mayRunOwed(play, sections, index);
+    for (const host of hosts) notifyOwed(host, due);
     if (flushAfter)
       await flushHandlers(play, { hosts, upcoming, isLast: index === sections.length - 1 }, runStatements);
   }
