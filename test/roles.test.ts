@@ -601,6 +601,21 @@ describe("what the roles lay down", () => {
     expect(["3", "0"].map(isAsked)).toEqual([true, false]);
   });
 
+  test.each([
+    ["mesos-master", masters],
+    ["marathon", masters],
+    ["mesos-slave", slaves],
+  ])("%s is restarted before that, as it may have been given another port", (service, play) => {
+    const tasks = rolesOf(play).flatMap((role) => [...tasksOf(role.tasks)]);
+    const names = tasks.map((each) => textOf(each.name));
+    const flush = names[names.lastIndexOf(`${service} answers`) - 1] ?? "";
+    expect(flush).toContain("has read its files");
+    const registered = `${service.replace("-", "_")}_service`;
+    const runs = (NRestarts: string): boolean =>
+      runsWith(play, flush, { ...builtin, [registered]: { status: { NRestarts } } });
+    expect(["3", "0"].map(runs)).toEqual([true, false]);
+  });
+
   test("and of an HAProxy that had to be mended, though systemd counts no restart", () => {
     const vars = { haproxy_started: { status: { NRestarts: "0" } }, haproxy_mended: { changed: true } };
     expect(runsWith(slaves, "HAProxy stays up", { ...builtin, ...vars })).toBe(true);

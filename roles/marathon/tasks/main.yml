@@ -94,6 +94,11 @@
     state: started
   when: ansible_service_mgr != "systemd"
 
+# It is asked below, at the port that its files name now.
+- name: marathon has read its files, where systemd had to restart it
+  meta: flush_handlers
+  when: marathon_service.status.NRestarts | default(0) | int > 0
+
 # One that cannot work ends and is started again and again: it must not count as running.
 - import_tasks: answers.yml
   when: >-
