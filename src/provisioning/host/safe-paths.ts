@@ -23,12 +23,13 @@ gone() { tell "the directory $1 does not exist" "fix: a task before it: file: {p
 
 /**
  * firm FOLDER…: whether only root and this user can change names in them. If not, T is the first one in which others can,
- * and u the user who owns it, or "-" where that does not say who can. A user's own group, of the same number, is nobody else.
+ * and u the user who owns it, or "-" where that does not say who can. A user's own group is nobody else. It is told by
+ * his name: where a group was made before him, his number is that one's.
  */
 const firm = `
-firm() { a=; for a in $(stat -c %u:%g:%a -- "$@" 2>/dev/null); do T=$1 u=\${a%%:*} a=\${a#*:}; g=\${a%:*} a=\${a#*:}
+firm() { a=; for a in $(stat -c %u:%a -- "$@" 2>/dev/null); do T=$1 u=\${a%:*} a=\${a#*:}
 [ $u = 0 ] || [ $u = "\${y:=$(id -u)}" ] || return 1
-case $a in [1357]???) ;; *[2367]) u=-; return 1;; *[2367]?) [ $g = $u ] || { u=-; return 1; };; esac
+case $a in [1357]???) ;; *[2367]) u=-; return 1;; *[2367]?) g=$(stat -c %U:%G -- "$1"); [ "\${g%:*}" = "\${g#*:}" ] || { u=-; return 1; };; esac
 shift; done; [ -n "$a" ]; }`;
 
 /** The same of all folders that lead to this one. In a sticky folder others cannot change names, but add some. */

@@ -1,10 +1,11 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { gatherFactsScript, readGatheredFacts } from "../../../src/provisioning/host/facts-script.ts";
+import { safePathsSh } from "../../../src/provisioning/host/safe-paths.ts";
 import { readDumpSh, writeDumpSh } from "../../../src/provisioning/modules/parts/dump-file.ts";
 import { homeStep } from "../../../src/provisioning/modules/parts/user-plan.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
@@ -287,3 +288,17 @@ chown -R 4321 home/www; cd pack; touch -d 2020-01-01 named; tar -cf ../pack.tar 
     expect(sh("[ -f home/fifo ] && cat home/fifo; rm home/fifo")).toBe(`${key} \n`);
   });
 });
+
+// In Debian and Ubuntu the user man has the number 6, which is that of the group disk.
+test.skipIf(because(whyNotRoot)).each([
+  ["man", true],
+  ["disk", false],
+])(
+  "a link in the folder of man, in which the group %s may write, is taken for his own: %s",
+  (group, isHis) => {
+    sh(`chmod 755 .; install -d -o man -g ${group} -m 775 of-${group} data; ln -s ../data of-${group}`);
+    const script = `${safePathsSh}\nreach ${root}/of-${group}/data/file`;
+    const { stderr } = spawnSync("sh", ["-c", script], { uid: 6, cwd: root, encoding: "utf8" });
+    expect(stderr).toMatch(isHis ? /^$/ : /by a link that others can put into/);
+  },
+);
