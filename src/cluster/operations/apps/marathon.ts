@@ -152,6 +152,9 @@ export type PlannedApp = z.infer<typeof plannedAppSchema>;
 /** A change that Marathon took, and now carries out. */
 export type Started = z.infer<typeof startedSchema>;
 
+const inWords = ({ path, errors }: Violation): string =>
+  `${path === "/" ? "" : `${path} `}${errors.join(", ")}`;
+
 /** Marathon said no. */
 export class MarathonRefused extends ProvisionError {
   readonly status: number;
@@ -161,9 +164,8 @@ export class MarathonRefused extends ProvisionError {
   constructor(action: string, status: number, body: string, locked: readonly string[] = []) {
     const { message, details, deployments } = refusalIn(body);
     const isLocked = status === 409 && deployments !== undefined;
-    const said = [message ?? (body.slice(0, 300).trim() || `HTTP ${status}`), details].filter(
-      (part) => typeof part === "string",
-    );
+    const reasons = Array.isArray(details) ? details.map(inWords).join("; ") : details;
+    const said = [message ?? (body.slice(0, 300).trim() || `HTTP ${status}`), reasons].filter(Boolean);
     super({
       code: "marathon-refused",
       action,

@@ -28,10 +28,13 @@ test.each([
   expect(refused(502, body)).toMatchObject({ state, status: 502, violations: [] });
 });
 
-test("what is wrong with fields is kept apart, and who is not let in hears where the password goes", () => {
-  const details = [{ path: "/cpus", errors: ["error.min"] }];
+test("what is wrong with fields is told and kept, and who is not let in hears where the password goes", () => {
+  const details = [
+    { path: "/cpus", errors: ["error.min"] },
+    { path: "/", errors: ["only one instance"] },
+  ];
   expect(refused(422, { message: "not valid", details })).toMatchObject({
-    state: "not valid",
+    state: "not valid: /cpus error.min; only one instance",
     violations: details,
   });
   expect(refused(401, "").fix).toContain("PROVISION_MARATHON_URL");
