@@ -25,6 +25,12 @@
     state: directory
     mode: "0755"
 
+- import_tasks: ../../mesos-common/tasks/taken-back.yml
+  vars:
+    flags_folder: /etc/docker
+    flags_wanted: "{{ ['daemon.json'] if docker_daemon_config else [] }}"
+    flags_handler: restart docker
+
 - name: configuration
   copy:
     content: "{{ docker_daemon_config | to_nice_json }}\n"
