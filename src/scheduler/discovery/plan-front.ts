@@ -48,7 +48,8 @@ export function planFront(request: FrontRequest, problems: Problem[]): FrontPlan
     ...hosts.filter((route) => !isWildcard(route)),
     // An app that asks for all of a domain gets what no other app has.
     ...labelled.filter((route) => labels.get(route.condition) === route),
-    ...hosts.filter(isWildcard),
+    // The narrower domain first, whatever the weights: the wider one would take all of it.
+    ...hosts.filter(isWildcard).sort((a, b) => b.host.split(".").length - a.host.split(".").length),
   ];
   const below = (port: AppPort): AppHost[] =>
     acmeDomain === undefined || labels.get(labelRoute(port).condition)?.app !== port.app.id

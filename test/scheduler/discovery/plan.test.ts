@@ -295,3 +295,12 @@ test("a newcomer that is heavier does not take whole what another app has", () =
 test.each(["a b", 'a"b', "a:b", "a$b"])("the password %j makes no statistics page", (statsPassword) => {
   expect(plan([], { statsPassword })).toMatchObject({ view: { stats: null }, problems: [{}] });
 });
+
+test("the narrower of two wildcards comes first, whatever the other one weighs", () => {
+  const wide = app("/a", { VHOST: "*.example.com", PATH: "/api", BACKEND_WEIGHT: "9" });
+  const routes = plan([wide, app("/b", { VHOST: "*.shop.example.com" })]).view.front?.routes ?? [];
+  expect(routes.filter(({ condition }) => condition.includes("example")).map(({ app }) => app)).toEqual([
+    "/b",
+    "/a",
+  ]);
+});
