@@ -166,6 +166,15 @@ describe("service ports", () => {
     expect(portsOf(ports.assign(withPorts(asked), before)).map((port) => port.servicePort)).toEqual(got);
   });
 
+  test("one that a label names is given to nobody anew, and stays with who has it", () => {
+    const labels = { HAPROXY_0_PORT: "100", HAPROXY_1_PORT: "101" };
+    const before = withPorts([101]);
+    const ports = new ServicePorts([{ ...plain, labels }, before], range);
+    expect(ports.assign(withPorts([0, 0]), before).portDefinitions.map(({ port }) => port)).toEqual([
+      101, 102,
+    ]);
+  });
+
   test("those of an app that is gone are the next to be given", () => {
     const state = emptyState({ ...defaultSettings, ...range });
     const ports = ServicePorts.of(state);

@@ -9,6 +9,7 @@ import type { ApiContext } from "../../../src/scheduler/marathon/api/api-context
 import { forUsers, isAbout, permitted, viewOf } from "../../../src/scheduler/marathon/api/for-users.ts";
 import type { Command } from "../../../src/scheduler/marathon/core/command.ts";
 import { ApiError } from "../../../src/scheduler/marathon/model/api-error.ts";
+import { parseAppUpdate } from "../../../src/scheduler/marathon/model/parse-app.ts";
 import { World } from "./support/world.ts";
 
 const ann: User = { name: "ann", rights: "deploy", groups: ["/team-a"] };
@@ -134,6 +135,50 @@ test.each<[string, string, string | undefined]>([
       expect(ask).toThrow(`ann may not ask for the host ${refused}: it leads to an app outside of /team-a`);
     expect(permitted(command, { ...ann, groups: ["/team-a", "/team-b"] }, world.state)).toEqual(command);
   }
+});
+
+test.each<[string, JsonObject, boolean]>([
+  ["that nobody has", { ports: [0, 10_102] }, false],
+  ["that an app of his was given", { ports: [10_103] }, false],
+  ["of others", { ports: [10_101] }, true],
+  ["of others, in a definition", { portDefinitions: [{ port: 10_101 }] }, true],
+  ["of others, by a label", { labels: { HAPROXY_0_PORT: " 10101" } }, true],
+  ["that others have by a label", { ports: [10_104] }, true],
+  [
+    "of others, for a container",
+    {
+      container: {
+        docker: { image: "x", network: "BRIDGE", portMappings: [{ containerPort: 80, servicePort: 10_101 }] },
+      },
+    },
+    true,
+  ],
+])("a service port %s", (_, json, isRefused) => {
+  const world = new World();
+  world.create({ ...app("/team-a/www"), ports: [10_103] });
+  world.create({ ...app("/team-b/db"), ports: [0, 10_101, 10_103], labels: { HAPROXY_0_PORT: "10104" } });
+  const update = parseAppUpdate({ ...app("/team-a/x"), ...json }, []);
+  const ask = (): Command => permitted({ kind: "createApp", update, force }, ann, world.state);
+  if (isRefused)
+    expect(ask).toThrow(/^ann may not ask for the service port 1010[14]: it leads to an app outside/);
+  else expect(ask).not.toThrow();
+});
+
+test("no way back leads to a host that he gave up, once others have it", () => {
+  const world = new World();
+  world.create({ ...app("/team-a/www"), ...routed("was.example.com") });
+  const version = world.state.apps.get("/team-a/www")?.version ?? "";
+  world.update("/team-a/www", { labels: {}, cmd: "other" }, { force });
+  const [id = ""] = world.state.deployments.keys();
+  const ways: readonly Command[] = [
+    { kind: "updateApps", updates: [{ id: "/team-a/www", update: { version } }], ...many },
+    { kind: "changeGroup", id: "/team-a", ...group, update: { version } },
+    { kind: "revertDeployment", id, cancelOnly: false },
+  ];
+  for (const way of ways) expect(permitted(way, ann, world.state)).toEqual(way);
+  world.create({ ...app("/team-b/db"), ...routed("was.example.com") });
+  for (const way of ways) expect(() => permitted(way, ann, world.state)).toThrow("the host was.example.com");
+  expect(() => permitted({ kind: "revertDeployment", id, cancelOnly: true }, ann, world.state)).not.toThrow();
 });
 
 test("he hears of events that are about his apps alone", () => {

@@ -14,7 +14,7 @@ import { affectedApps, type Deployment } from "../model/deployment.ts";
 import { appOfInstance } from "../model/instance.ts";
 import { absoluteId, isWithin } from "../model/path-id.ts";
 import type { ApiContext } from "./api-context.ts";
-import { foreignHost } from "./foreign-hosts.ts";
+import { foreignAddress } from "./foreign-addresses.ts";
 
 export function forUsers(
   makeRoutes: (context: ApiContext) => readonly Route[],
@@ -146,12 +146,12 @@ export function permitted(command: Command, user: User, state: MarathonState): C
   const foreign = ids.find((id) => !sees(user, id));
   if (foreign !== undefined)
     throw message(403, `${user.name} may change what is within ${user.groups.join(", ")}, not ${foreign}`);
-  const host = foreignHost(command, state, (id) => sees(user, id));
-  if (host !== undefined)
+  const address = foreignAddress(command, state, (id) => sees(user, id));
+  if (address !== undefined)
     throw message(
       403,
-      `${user.name} may not ask for the host ${host}: it leads to an app outside of ${user.groups.join(", ")}. ` +
-        "Take another name, or ask somebody who may change both apps to set the label",
+      `${user.name} may not ask for ${address}: it leads to an app outside of ${user.groups.join(", ")}. ` +
+        "Take another one, or ask somebody who may change both apps to give it to yours",
     );
   // By force a deployment ends as a whole, with what it does for apps of others.
   const ends = deploymentsOf(state, ids);

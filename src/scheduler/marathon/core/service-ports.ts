@@ -7,10 +7,18 @@ type PortRange = Pick<Settings, "servicePortMin" | "servicePortMax">;
 /** By the apps that they are of: who posts hundreds, one after another, has them counted once. */
 const kept = new WeakMap<MarathonState["apps"], ServicePorts>();
 
+/** Those at which the proxies serve an app in the place of its service ports. */
+export const portsByLabel = ({ labels }: Pick<AppSpec, "labels">): readonly number[] =>
+  Object.entries(labels)
+    .filter(([name, value]) => /^HAPROXY_\d+_PORT$/.test(name) && /^\d+$/.test(value.trim()))
+    .map(([, value]) => Number(value));
+
 /** Which numbers are given away, while one request after another asks for some. */
 export class ServicePorts {
   /** How many ports of apps have a number: who says it himself may share it. */
   readonly #holders = new Map<number, number>();
+  /** And how many labels name it: it is given to nobody anew, and who has it keeps it. */
+  readonly #labels = new Map<number, number>();
   readonly #settings: PortRange;
   /** Below it nothing is free. */
   #lowest: number;
@@ -35,10 +43,12 @@ export class ServicePorts {
   }
 
   #count(app: AppSpec, by: 1 | -1): void {
-    for (const { servicePort: port } of portsOf(app)) {
-      this.#holders.set(port, (this.#holders.get(port) ?? 0) + by);
+    const add = (counts: Map<number, number>, port: number): void => {
+      counts.set(port, (counts.get(port) ?? 0) + by);
       if (by === -1 && port >= this.#settings.servicePortMin) this.#lowest = Math.min(this.#lowest, port);
-    }
+    };
+    for (const { servicePort } of portsOf(app)) add(this.#holders, servicePort);
+    for (const port of portsByLabel(app)) add(this.#labels, port);
   }
 
   /** The numbers that an app did not have before, and that others have too. */
@@ -72,7 +82,8 @@ export class ServicePorts {
 
   #lowestFree(): number {
     const { servicePortMax: max } = this.#settings;
-    while (this.#lowest <= max && !this.#isFree(this.#lowest)) this.#lowest += 1;
+    const isTaken = (port: number): boolean => !this.#isFree(port) || (this.#labels.get(port) ?? 0) > 0;
+    while (this.#lowest <= max && isTaken(this.#lowest)) this.#lowest += 1;
     return this.#lowest <= max ? this.#lowest : 0;
   }
 }
