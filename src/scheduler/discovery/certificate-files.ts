@@ -41,20 +41,21 @@ export async function withCertificateState(config: string): Promise<string> {
   return `${config.trimEnd()}\n\n# Certificates: ${hash.digest("hex").slice(0, 16)}\n`;
 }
 
-/** A host that a certificate is for, and until when. */
+/** A host that a certificate is for, from when, and until when. */
 export interface CertifiedHost {
   readonly host: string;
+  readonly startsAt: number;
   readonly endsAt: number;
 }
 
 /** Of the certificate in a file; none where there is none. */
 export async function hostsOf(file: string): Promise<readonly CertifiedHost[]> {
   try {
-    const { subjectAltName = "", validTo } = new X509Certificate(await readFile(file));
+    const { subjectAltName = "", validFrom, validTo } = new X509Certificate(await readFile(file));
     const names = [...subjectAltName.matchAll(/DNS:([^\s,"]+)/g)].map(([, name = ""]) => name);
     return names
       .flatMap((name) => readHost(name) ?? [])
-      .map((host) => ({ host, endsAt: Date.parse(validTo) }));
+      .map((host) => ({ host, startsAt: Date.parse(validFrom), endsAt: Date.parse(validTo) }));
   } catch {
     // HAProxy has the word on what it can load.
     return [];

@@ -30,6 +30,31 @@ test("a host counts as certified until the last of its certificates ends", async
   expect(certificates.front.certificates).toBe(given.join(" crt "));
 });
 
+test("a certificate that ends gives way to one that lasts, though no file changes", async () => {
+  const authority = new TestAuthority();
+  onTestFinished(() => authority.remove());
+  const [given, own] = [join(authority.folder, "given"), join(authority.folder, "own")];
+  mkdirSync(given);
+  for (const [name, names, days] of [
+    ["both", "DNS:b.example.com,DNS:example.org", 10],
+    ["new", "DNS:*.example.com", 20],
+    ["old", "DNS:a.example.com", 10],
+  ] as const)
+    copyFileSync(join(authority.certify({ role: "master", names, days }), "host.pem"), join(given, name));
+  let laterMs = 0;
+  const clock = { ...systemClock, now: () => systemClock.now() + laterMs };
+  const certificates = new FrontCertificates({ given: [given], own, clock });
+  const shownAfter = async (days: number): Promise<readonly string[]> => {
+    laterMs = days * 86_400_000;
+    await certificates.look();
+    return readdirSync(certificates.front.certificates ?? "");
+  };
+  expect(await shownAfter(0)).toEqual(["both", "new", "old"]);
+  expect(await shownAfter(9.98)).toEqual(["0-both", "0-new"]);
+  expect(await shownAfter(11)).toEqual(["0-new"]);
+  expect(await shownAfter(21)).toEqual(["both", "new", "old"]);
+});
+
 test("a certificate that HAProxy refuses costs none of the others", async () => {
   const authority = new TestAuthority();
   onTestFinished(() => authority.remove());

@@ -160,6 +160,6 @@ function renewal(path: string, type: Around["type"]): string {
     return `${type(`logs haproxy-bridge -l ${there}`)}  # says why it is not renewed`;
   if (path === authorityCertificate) return type("renew");
   return path.startsWith(`${givenCertificates}/`)
-    ? `put a new one among haproxy_certificate_files of the inventory, then ${type("run --tags haproxy")}`
+    ? `put a new one in its place among haproxy_certificate_files of the inventory, then ${type("run --tags haproxy")}`
     : "put a new one there; HAProxy has it within a minute";
 }
