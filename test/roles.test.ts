@@ -1061,6 +1061,38 @@ describe("an ensemble of ZooKeeper never loses what it holds by growing", () => 
   });
 });
 
+describe("servers that left the inventory must have ended before an ensemble goes on without them", () => {
+  const tasks = masters.roles.flatMap(({ role }) => [...tasksOf(role.tasks)]);
+
+  test.each([
+    { what: "nobody left", before: ["master1", "master2", "master3"], logs: [1, 1, 1], left: [] },
+    { what: "three become one", before: ["master1", "b", "c"], logs: [1], left: ["b", "c"] },
+    { what: "one is replaced", before: ["master1", "master2", "c"], logs: [1, 1, 0], left: ["c"] },
+    { what: "the same go by other names", before: ["a", "b", "c"], logs: [1, 1, 1], left: [] },
+  ])("$what", ({ before, logs, left }) => {
+    const links = before.map((host, n) => `server.${n + 1}=${host}:2888:3888\n`).join("");
+    const cluster = {
+      masters: logs.length,
+      slaves: 0,
+      vars: builtin,
+      serviceManager: "systemd",
+      logs,
+      links,
+    };
+    const context = contextOf(cluster, "master1", rolesOf(masters));
+    expect(evaluateCondition(`zookeeper_left == ${JSON.stringify(left)}`, masters.span, context)).toBe(true);
+  });
+
+  test("it is asked before zoo.cfg forgets them, so that the next run asks again", () => {
+    const asks = tasks.findIndex((task) =>
+      textOf(argument(task, "port")).includes("zookeeper_election_port"),
+    );
+    const writes = tasks.findIndex((task) => textOf(argument(task, "src")) === "zoo.cfg.hbs");
+    expect(asks).toBeGreaterThan(-1);
+    expect(asks).toBeLessThan(writes);
+  });
+});
+
 describe("a handler restarts a ZooKeeper server only where the others carry the quorum", () => {
   const guard = masters.roles
     .flatMap(({ role }) => [...tasksOf(role.handlers)])

@@ -11,6 +11,20 @@
   register: zookeeper_before
   failed_when: false
 
+# With another one of the old ensemble it could go on by itself. Asked while zoo.cfg still names it: the next run asks again.
+- name: who left the ensemble has ended
+  wait_for:
+    host: "{{ item }}"
+    port: "{{ zookeeper_election_port }}"
+    state: stopped
+    timeout: 5
+    msg: >-
+      {{ item }} is no master of this inventory any more, but its ZooKeeper runs: it could go on with a part of the others, and
+      what they agree on would be lost. Type there: systemctl disable --now zookeeper mesos-master marathon (or, before a host
+      leaves the inventory: provision decommission HOST), then run this again
+  loop: "{{ zookeeper_left }}"
+  any_errors_fatal: true
+
 # Without systemd the distribution's init script comes from zookeeperd; with it we bring a unit that restarts a crashed
 # server, and nothing is started before its configuration is right.
 - name: ZooKeeper is installed

@@ -1,18 +1,5 @@
 # Used by the handler and by `provision restart zookeeper`: one host at a time, until it is back in the quorum.
 
-# With another one of the old ensemble it could go on by itself.
-- name: who left the ensemble has ended
-  wait_for:
-    host: "{{ item }}"
-    port: "{{ zookeeper_election_port }}"
-    state: stopped
-    timeout: 5
-    msg: >-
-      {{ item }} is no master of this inventory any more, but its ZooKeeper runs: it could go on with a part of the others, and
-      what they agree on would be lost. Type there: systemctl disable --now zookeeper mesos-master marathon (or, before a host
-      leaves the inventory: provision decommission HOST), then run this again
-  loop: "{{ zookeeper_left }}"
-
 # The others must carry the quorum meanwhile. Each is asked on its own host: one that cannot be reached does not count.
 - name: which servers serve
   command:

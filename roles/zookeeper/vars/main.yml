@@ -13,10 +13,12 @@ zookeeper_absent: "{{ zookeeper_hosts | difference(ansible_play_hosts) }}"
 # New servers that wait: those with data are no majority of the new ensemble, and must be part of its first one.
 zookeeper_late: >-
   {{ zookeeper_new if zookeeper_settled and zookeeper_settled | length <= zookeeper_hosts | length // 2 else [] }}
-# Hosts that the last configuration named, and this one does not.
+zookeeper_former: >-
+  {{ (zookeeper_before | default({})).content | default("") | b64decode | regex_findall("server[.][0-9]+=([^:]+):") }}
+# Hosts that the last configuration named, and this one does not. Where as many have data as it named, they only go by other names.
 zookeeper_left: >-
-  {{ (zookeeper_before | default({})).content | default("") | b64decode | regex_findall("server\\.\\d+=([^:]+):")
-  | difference(zookeeper_server_list | map(attribute="host") | list) }}
+  {{ zookeeper_former | difference(zookeeper_server_list | map(attribute="host") | list)
+  if zookeeper_former | length > zookeeper_settled | length else [] }}
 # A single server is no ensemble: a server.1 line would make it wait for a quorum protocol that it does not need.
 zookeeper_servers: >-
   {{ [] if zookeeper_hosts | length == 1 else zookeeper_server_list }}
