@@ -92,6 +92,28 @@ describe("handlers", () => {
     expect(read("handled")).toBe("ran\n");
   });
 
+  test("only a host that came to the play is told that nobody defines what it owes", async () => {
+    mkdirSync(join(dir, "project"));
+    const name = `gone by test ${dir}`;
+    const text = {
+      folder: join(dir, "project"),
+      inventory: "a ansible_connection=local\nb ansible_connection=local\n",
+    };
+    const owing = `- hosts: a
+  gather_facts: false
+  tasks: [{command: "true", notify: ${name}}, {fail: {}}]
+  handlers: [{name: ${name}, debug: {}}]
+`;
+    const isTold = async (playbook: string): Promise<boolean> =>
+      JSON.stringify((await run(playbook, text)).events).includes("a still owes handler");
+    const first = (hosts: string, task: string): string => `- {hosts: ${hosts}, tasks: [${task}]}\n`;
+    await run(owing, text);
+    expect(await isTold(first("b", '{command: "true", delegate_to: a}'))).toBe(false);
+    expect(await isTold(first("all", "{fail: {}, when: inventory_hostname == 'a'}") + owing)).toBe(false);
+    expect(await isTold(first("a", '{command: "true"}'))).toBe(true);
+    await run(owing.replace(", {fail: {}}", ""), text);
+  });
+
   test("a handler that is owed runs after the task that mends what it failed of", async () => {
     mkdirSync(join(dir, "project"));
     const name = `mended by test ${dir}`;

@@ -49,6 +49,8 @@ function actingAsRoot(state: PlayState, host: HostState, { handler, around }: Ha
 export function reportOwed(run: RunState): void {
   const ran = new Set(run.request.playbooks.map(({ file }) => playbookKey(file)));
   for (const host of run.hosts()) {
+    // A host that was only delegated to, or that dropped out, never came to the play that defines them.
+    if (!host.tookPart || host.isLost) continue;
     for (const { playbook, role, handler } of host.foundNotes) {
       if (!ran.has(playbook)) continue;
       const name = role === "" ? handler : `${role} : ${handler}`;
