@@ -36,14 +36,15 @@ describe("what was not looked at", () => {
   });
 });
 
+const shut = (host: string, more = {}) => ({
+  host,
+  port: 5050,
+  service: "mesos-master",
+  isSilent: true,
+  ...more,
+});
+
 describe("between hosts", () => {
-  const shut = (host: string, more = {}) => ({
-    host,
-    port: 5050,
-    service: "mesos-master",
-    isSilent: true,
-    ...more,
-  });
   const rule = "nft delete rule inet f out handle 4 # \t\ttcp dport 5050 drop # handle 4";
 
   test.each([
@@ -155,6 +156,17 @@ describe("hosts that the inventory has, and the cluster has not", () => {
         : each,
     );
     expect(toldOf({ ...report, hosts })).toEqual([`service-missing ${bare.join()}: run`]);
+  });
+
+  test("a bare one, which the others do not let in yet", () => {
+    const shutPorts = ["m1", "m2"].flatMap((host) =>
+      ["zookeeper", "mesos-master", "marathon"].map((service) => shut(host, { service })),
+    );
+    const report = reportOf({ hosts: { m3: { details: { shutPorts } } } });
+    const hosts = report.hosts.map((each) =>
+      each.host === "m3" ? { ...each, services: [], zooKeeper: "none" as const } : each,
+    );
+    expect(toldOf({ ...report, hosts })).toEqual(["service-missing m3: run"]);
   });
 });
 

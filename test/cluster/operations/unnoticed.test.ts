@@ -32,7 +32,7 @@ test("a master that is a slave too makes nothing missing on the other masters", 
 });
 
 test.each([
-  ["0", [{ kind: "logs-lost", hosts: ["m1"] }]],
+  ["0", [{ kind: "logs-lost", hosts: ["m1"], fix: expect.stringContaining("systemd-journald.socket") }]],
   ["412", []],
   ["", []],
 ])("a journald whose process is said to be %j", (said, found) => {

@@ -21,7 +21,7 @@ const frozen = (around: Around): readonly Finding[] =>
 
 /** What a daemon writes to was closed with the journald that it began with. */
 const startAgain =
-  "sh -c 'systemctl unmask systemd-journald; systemctl restart systemd-journald'  # a daemon that stays silent after it needs a restart";
+  "sh -c 'systemctl unmask systemd-journald systemd-journald.socket systemd-journald-dev-log.socket; systemctl restart systemd-journald'  # a daemon that stays silent after it needs a restart";
 
 /** All runs on without journald, and the next fault leaves no word. */
 const stopped = (around: Around): readonly Finding[] =>

@@ -18,7 +18,9 @@ interface Barred {
 
 export function portFindings(around: Around): readonly Finding[] {
   const hosts = detailed(around);
-  const all = hosts.flatMap(({ host, details }) =>
+  // A bare host is let in by the run that brings its services.
+  const members = hosts.filter(({ services }) => services.length > 0);
+  const all = members.flatMap(({ host, details }) =>
     details.shutPorts
       .filter((port) => port.host !== host && listeningOn(port.host, around).includes(port.service))
       .map((port): Shut => ({ ...port, from: host })),
