@@ -31,6 +31,8 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   const isSearch = pattern !== undefined && !follow;
   const prepared = await prepareRun({ options, io, playbooks: () => [] });
   if (follow) io.endWithReader?.();
+  if (since !== undefined && named.apps.length > 0)
+    io.stderr("--since is for services: what apps write has no times, and is shown however old it is\n");
   const { inventory } = prepared;
   const patience = patienceOf(options);
   const { hosts, signal: connecting } = reach(prepared, named, { patience, io });

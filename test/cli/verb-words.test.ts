@@ -124,6 +124,12 @@ describe("logs", () => {
     expect(vi.mocked(readLogs).mock.lastCall?.[1].since).toBe(`@${Date.parse(meant) / 1000}`);
   });
 
+  test("--since says that it does not hold for apps", async () => {
+    having(["plum"]);
+    expect((await provision("logs -i c.ini /www --since 10m")).errors).toContain("--since is for services");
+    expect((await provision("logs -i c.ini marathon --since 10m")).errors).not.toContain("is for services");
+  });
+
   test("-n counts the lines that match, however long ago they were written", async () => {
     having(["plum", "pear", "apple"]);
     const { out } = await provision("logs -i c.ini marathon -n 1 --grep ^p");
