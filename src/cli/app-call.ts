@@ -8,5 +8,7 @@ export interface AppCall {
   readonly options: ParsedOptions;
   /** What stands after the verb. */
   readonly words: readonly string[];
+  /** `--timeout`: so long the end of a deployment is waited for. */
+  readonly seconds?: number | undefined;
   readonly io: CliIo;
 }

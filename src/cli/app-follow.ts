@@ -15,8 +15,7 @@ import type { AppCall } from "./app-call.ts";
 const usualSeconds = 600;
 
 export async function followToEnd(call: AppCall, what: Followed): Promise<number> {
-  const { marathon, options, io } = call;
-  const seconds = options.number("timeout", 1) ?? usualSeconds;
+  const { marathon, io, seconds = usualSeconds } = call;
   const say = (line: string): void => io.stdout(`${stripControls(line)}\n`);
   const until = performance.now() + seconds * 1000;
   const outcome = await follow(marathon, what, { timeoutMs: seconds * 1000, say, signal: io.signal });

@@ -122,10 +122,12 @@ export async function appCommand(argv: readonly string[], io: CliIo): Promise<nu
     return exitCodes.fine;
   }
   refuseWords(name, verb, words);
+  // Before anything is changed: the exit code of a mistake here says that nothing was.
+  const seconds = options.number("timeout", 1);
   const run = await verb.load();
   const { url, credentials, close } = await reach(options, io);
   try {
-    return await run({ marathon: new Marathon(url, io.signal, credentials), options, words, io });
+    return await run({ marathon: new Marathon(url, io.signal, credentials), options, words, seconds, io });
   } catch (error) {
     // The exit code of other errors says that nothing has changed.
     if (!(error instanceof OutcomeUnknown)) throw error;

@@ -183,6 +183,12 @@ describe("an app", () => {
     await app("destroy", "slow", "--force");
   });
 
+  test("is left as it is by a command whose --timeout cannot be read", async () => {
+    const before = await shown("www");
+    expect((await app("destroy", "www", "--timeout", "5m")).code).toBe(1);
+    expect(await shown("www")).toEqual(before);
+  });
+
   test("that finds no place is given up, locks itself, and gives way to force", async () => {
     const { code, errors } = await app("scale", "www", "1", "--timeout", "1");
     expect([code, errors]).toEqual([
