@@ -16,13 +16,15 @@ export interface WaitingLine {
 
 export const plainLine = (text: string): WaitingLine => ({ text, gist: text });
 
-/** A line for each app that it works on right now. */
+/** A line for each app that it works on right now. Those that are done stay in their step, so they come last. */
 export function waitingLines(
   deployment: Deployment,
   apps: readonly App[],
   queue: readonly Queued[],
 ): readonly WaitingLine[] {
-  const ids = [...new Set(deployment.currentActions.map(({ app }) => app))];
+  const current = new Set(deployment.currentActions.map(({ app }) => app));
+  const awaited = [...(deployment.waitsFor ?? []).map(({ app }) => app), ...queue.map(({ app }) => app.id)];
+  const ids = [...new Set([...awaited.filter((id) => current.has(id)), ...current])];
   const lines = ids.slice(0, mostShown).map((id): WaitingLine => {
     const app = apps.find((each) => each.id === id);
     const isStopping = deployment.currentActions.some(

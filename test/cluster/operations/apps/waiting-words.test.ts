@@ -130,6 +130,13 @@ describe("what a deployment waits for", () => {
     const many = deploymentOf("StopApplication", ..."abcdefg");
     expect(textsOf(many, [], []).slice(4)).toEqual(["e: its instances are ending", "and 2 more apps"]);
   });
+
+  test("of many apps first the one that is waited for", () => {
+    const many = deploymentOf("ScaleApplication", ..."abcdef", "/www");
+    const waitsFor = [{ app: "/www", reasons: ["s1: 1 CPU short"] }];
+    const apps = [..."abcdef", "/www"].map((id) => appOf({ id }));
+    expect(textsOf({ ...many, waitsFor }, apps, [])[0]).toBe("/www: 0 of 2 instances run; s1: 1 CPU short");
+  });
 });
 
 describe("how a deployment ended", () => {
