@@ -93,6 +93,21 @@ test("of a long file as much is read as an agent gives at once", async () => {
   expect(found.join("\n").length - found.length * "s1 long.1 stdout: ".length).toBe(65_535);
 });
 
+test("half a line is told once when its instance has ended", async () => {
+  const dying = instance("dies.1", "start\nfatal");
+  const next = instance("dies.2", "again\n");
+  state = { frameworks: [{ executors: [dying] }] };
+  const end = new AbortController();
+  const seen: string[] = [];
+  for await (const { text } of appLogsOf(request({ apps: ["/dies"], follow: true, signal: end.signal }))) {
+    seen.push(text);
+    state = { frameworks: [{ completed_executors: [dying], executors: [next] }] };
+    if (text === "again") appendFileSync(join(next.directory, "stdout"), "on\n");
+    if (text === "on") end.abort();
+  }
+  expect(seen).toEqual(["start", "fatal", "again", "on"]);
+});
+
 test("what comes is followed: half a line waits for its end, and a new instance is read from its start", async () => {
   const first = instance("shop_www.1", "old\nhal");
   state = { frameworks: [{ executors: [first] }] };

@@ -80,6 +80,7 @@ async function readAgent(
     return tasksOn(agent, app()).map((task) => ({
       id: task,
       directory: `/frameworks/${framework}/executors/${task}/runs/latest`,
+      hasEnded: task === app().lastTaskFailure?.taskId,
     }));
   };
   for await (const line of appLogsOf({ host, ask, apps: [id], lines, follow, signal, knownSandboxes }))

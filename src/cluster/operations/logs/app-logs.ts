@@ -25,7 +25,7 @@ export interface AppLogRequest {
   readonly knownSandboxes?: () => Promise<readonly Sandbox[]>;
 }
 
-export type Sandbox = z.infer<typeof executorSchema>;
+export type Sandbox = z.infer<typeof executorSchema> & { readonly hasEnded?: boolean };
 
 const executorSchema = z.object({ id: z.string(), directory: z.string() });
 const frameworkSchema = z.object({
@@ -59,9 +59,9 @@ export interface FileState {
 export async function* appLogsOf(request: AppLogRequest): AsyncGenerator<LogLine> {
   const { files = new Map<string, FileState>() } = request;
   for (let isFirst = files.size === 0; ; isFirst = false) {
-    for (const { id, directory } of await sandboxesOf(request))
+    for (const { id, directory, hasEnded = false } of await sandboxesOf(request))
       for (const stream of ["stdout", "stderr"])
-        yield* readFurther(request, { id, stream, path: `${directory}/${stream}`, files, isFirst });
+        yield* readFurther(request, { id, stream, path: `${directory}/${stream}`, files, isFirst, hasEnded });
     if (!request.follow) return;
     await pause(pollMs, request.signal);
     if (request.signal.aborted) return;
@@ -79,7 +79,7 @@ async function sandboxesOf({ ask, apps, knownSandboxes }: AppLogRequest): Promis
   const frameworks = [...state.completed_frameworks, ...state.frameworks];
   const ended = frameworks.flatMap((framework) => framework.completed_executors).filter(isMeant);
   const lastEnded = [...Map.groupBy(ended, ({ id }) => appOfInstance(id)).values()].flatMap((ofApp) =>
-    ofApp.slice(-keptEnded),
+    ofApp.slice(-keptEnded).map((sandbox) => ({ ...sandbox, hasEnded: true })),
   );
   return [...lastEnded, ...frameworks.flatMap(({ executors }) => executors).filter(isMeant)];
 }
@@ -91,18 +91,19 @@ interface Reading {
   readonly files: Map<string, FileState>;
   /** Of what is there at the start only the end is told. */
   readonly isFirst: boolean;
+  readonly hasEnded: boolean;
 }
 
 async function* readFurther(request: AppLogRequest, reading: Reading): AsyncGenerator<LogLine> {
-  const { id, stream, path, files, isFirst } = reading;
+  const { id, stream, path, files, isFirst, hasEnded } = reading;
   const size = await sizeOf(request, path);
   if (size === undefined) return;
   const file = files.get(path) ?? { offset: 0, rest: "" };
   files.set(path, file);
   const came = isFirst ? await readEnd(request, path, file, size) : await readNews(request, path, file, size);
   const lines = (file.rest + came).split("\n");
-  file.rest = lines.pop() ?? "";
-  if (!request.follow && file.rest !== "") lines.push(file.rest);
+  // Half a line waits for its end only while that can still come.
+  file.rest = (request.follow && !hasEnded) || lines.at(-1) === "" ? (lines.pop() ?? "") : "";
   const untold = isFirst && request.lines !== undefined ? Math.max(0, lines.length - request.lines) : 0;
   for (const text of lines.slice(untold))
     yield { at: undefined, host: request.host, source: `${id} ${stream}`, text };
