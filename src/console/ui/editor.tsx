@@ -136,7 +136,7 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
       onKeyDown={keys}
       onSubmit={(event) => {
         event.preventDefault();
-        void save(isLocked);
+        void save(false);
       }}
     >
       <div class="bar">
@@ -175,7 +175,15 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
           Somebody changed this app since this draft was begun. To save is to undo that change.
         </p>
       ) : null}
-      {refusal === undefined ? null : (
+      {refusal === undefined ? null : isLocked ? (
+        // Not in the place of Save, where a second click or Enter would end somebody's deployment.
+        <div role="alert" class="alert" id="refusal">
+          <p>A deployment that is under way keeps {id ?? "this app"}.</p>
+          <button type="button" disabled={isBusy} onClick={() => void save(true)}>
+            End the deployment under way and save
+          </button>
+        </div>
+      ) : (
         <Refused error={refusal} violations={violations} text={draft.text} show={show} />
       )}
       {isJson ? (
@@ -197,7 +205,7 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
           Cancel
         </a>
         <button type="submit" class="main" disabled={isBusy}>
-          {isLocked ? "End the deployment under way and save" : id === undefined ? "Create" : "Save"}
+          {id === undefined ? "Create" : "Save"}
         </button>
       </div>
     </form>

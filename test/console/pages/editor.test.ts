@@ -274,9 +274,15 @@ describe("an app that is edited", () => {
       answers: { ...ofWeb, "PUT /v2/apps/web?partialUpdate=false&force=false": locked },
     });
     await click("Save");
+    await sees("A deployment that is under way keeps /web.");
+    // A second click, or Enter in a field, is no consent.
+    await click("Save");
+    await once(() => expect(changes).toHaveLength(2));
+    await once(() => expect(document.querySelector("button:disabled")).toBeNull());
     await click("End the deployment under way and save");
     await once(() => expect(location.hash).toBe("#/app/web"));
     expect(changes.map((change) => change.split(" ")[1])).toEqual([
+      "/v2/apps/web?partialUpdate=false&force=false",
       "/v2/apps/web?partialUpdate=false&force=false",
       "/v2/apps/web?partialUpdate=false&force=true",
     ]);
