@@ -49,7 +49,10 @@ async function reasonOf(
   { seconds, ids, isRemoval }: Followed & { readonly seconds: number },
   { marathon, io }: AppCall,
 ): Promise<readonly string[]> {
-  const lacking = apps.find(({ tasksRunning, instances }) => tasksRunning < instances) ?? apps[0];
+  const lacking =
+    apps.find(({ tasksRunning, instances }) => tasksRunning < instances) ??
+    apps.find(({ waitsFor = [] }) => waitsFor.length > 0) ??
+    apps[0];
   const words =
     told?.trimEnd().split("\n") ??
     (lacking === undefined ? [] : await lastWords(marathon, lacking, io.signal));

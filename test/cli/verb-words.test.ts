@@ -209,6 +209,11 @@ describe("the end of a deployment", () => {
       /^Given up after 600 s: w\n.*\n {2}words of \/short\n.*rollback \/short /,
     ],
     [{ kind: "gaveUp", why: "w", apps: [] }, 2, /rollback \/first /],
+    [
+      { kind: "gaveUp", why: "w", apps: [apps[0], { ...apps[0], id: "/sick", waitsFor: ["404"] }] },
+      2,
+      /rollback \/sick /,
+    ],
   ])("%j", async (outcome, code, said) => {
     vi.mocked(follow).mockResolvedValue(part<Outcome>(outcome));
     vi.mocked(isOverInTime).mockResolvedValue(false);
