@@ -77,6 +77,8 @@ test("a refusal says why: in the daemon's words, or by its status", async () => 
   const details = [{ path: "/cpus", errors: ["got -2"] }];
   const invalid = new RequestRefused(422, JSON.stringify({ message: "Object is not valid", details }));
   expect([invalid.message, invalid.violations]).toEqual(["Object is not valid", details]);
+  const missing = JSON.stringify({ details: [{ path: "/id", errors: ["error.path.missing"] }] });
+  expect(new RequestRefused(400, missing).violations).toEqual([{ path: "/id", errors: ["it is missing"] }]);
   const broken = new RequestRefused(400, JSON.stringify({ message: "Invalid JSON", details: "at line 1" }));
   expect([broken.message, broken.violations]).toEqual(["Invalid JSON. at line 1", []]);
   expect([new RequestRefused(500, "").message, new RequestRefused(500, "null").message]).toEqual([

@@ -1,4 +1,5 @@
 /** Reads and writes by the daemon that served this page, and by it alone: one address is enough for all. */
+import { inPlainWords } from "./text.ts";
 import { warningsIn } from "./warnings.ts";
 
 export interface Violation {
@@ -26,7 +27,7 @@ export class RequestRefused extends Error {
     ];
     super(said.filter(Boolean).join(". ") || `The daemon answered ${status}`);
     this.status = status;
-    this.violations = violations;
+    this.violations = violations.map(({ path, errors }) => ({ path, errors: errors.map(inPlainWords) }));
     this.isLocked = status === 409 && deployments !== undefined;
   }
 }

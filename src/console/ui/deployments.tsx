@@ -78,7 +78,9 @@ const beginAnew = (which: string) => ({
 
 function DeploymentItem({ deployment, marathon }: { deployment: Deployment; marathon: string }) {
   const { act, ask } = useShell();
-  const { id, affectedApps, currentActions, currentStep, totalSteps } = deployment;
+  const { id, waitsFor = [], currentActions, currentStep, totalSteps } = deployment;
+  // Only some are named: first those that it waits for.
+  const affectedApps = [...new Set([...waitsFor.map(({ app }) => app), ...deployment.affectedApps])];
   const path = `${marathon}/v2/deployments/${encodeURIComponent(id)}`;
   const actions = currentActions.map(({ action }) => action.replace("Application", "").toLowerCase());
   const which = `${affectedApps.slice(0, 3).join(", ")}${affectedApps.length > 3 ? " and more" : ""}`;

@@ -135,7 +135,7 @@ function LastAnswer({
   const isLasting = !hasFailed && /^(MESOS_|COMMAND)/.test(check?.protocol ?? "");
   return (
     <div class="quiet">
-      {check?.path ?? check?.protocol ?? "a check"}{" "}
+      {(check?.protocol?.includes("HTTP") ? check.path : check?.protocol) ?? "a check"}{" "}
       {hasFailed ? "failed" : isLasting ? "has passed for" : "passed"} <Ago at={at} />
       {isLasting ? "" : " ago"}
       {hasFailed && lastFailureCause ? `: ${lastFailureCause}` : ""}

@@ -1,4 +1,4 @@
-/** Numbers, sizes and times as people read them. */
+/** Numbers, sizes, times and errors as people read them. */
 
 /** Mesos counts in thousandths: the least that an app can ask for is not shown as nothing. */
 export const number = (value: number): string =>
@@ -39,3 +39,16 @@ const names = new Intl.Collator("en", { numeric: true });
 
 /** For sorting names: `slave2` comes before `slave10`. */
 export const compareNames = (a: string, b: string): number => names.compare(a, b);
+
+const plainWords: Readonly<Record<string, string>> = {
+  "error.path.missing": "it is missing",
+  "error.expected.jsstring": "a text is expected: put it in quotes",
+  "error.expected.jsnumber": "a number is expected",
+  "error.expected.int": "a whole number is expected",
+  "error.expected.jsboolean": "true or false is expected",
+  "error.expected.jsarray": "a list is expected",
+  "error.expected.jsobject": "a map is expected",
+};
+
+/** Of what Marathon finds wrong with a field, some is said by the codes that its clients know. */
+export const inPlainWords = (error: string): string => plainWords[error] ?? error;

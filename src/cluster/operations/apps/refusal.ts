@@ -1,5 +1,6 @@
 /** What Marathon finds wrong with a definition, each at its line of the file. Pure. */
 import { ErrorCollector, type Span } from "../../../base/errors.ts";
+import { inPlainWords } from "../../../console/ui/text.ts";
 import type { SourceNode } from "../../../provisioning/source/node.ts";
 import { keyText } from "../../../provisioning/source/to-plain.ts";
 import { badApp } from "./app-file.ts";
@@ -10,16 +11,6 @@ export interface Violation {
   readonly errors: readonly string[];
 }
 
-const plainWords: Readonly<Record<string, string>> = {
-  "error.path.missing": "it is missing",
-  "error.expected.jsstring": "a text is expected: put it in quotes",
-  "error.expected.jsnumber": "a number is expected",
-  "error.expected.int": "a whole number is expected",
-  "error.expected.jsboolean": "true or false is expected",
-  "error.expected.jsarray": "a list is expected",
-  "error.expected.jsobject": "a map is expected",
-};
-
 /** Throws them all at once. */
 export function throwViolations(violations: readonly Violation[], node: SourceNode): void {
   const errors = new ErrorCollector();
@@ -27,7 +18,7 @@ export function throwViolations(violations: readonly Violation[], node: SourceNo
     for (const sentence of sentences) {
       const field = path.replace(/^\(\d+\)/, "").replace(/^\//, "");
       const where = field === "" ? "" : `${field}: `;
-      errors.add(badApp(placeOf(node, path), `${where}${plainWords[sentence] ?? sentence}`));
+      errors.add(badApp(placeOf(node, path), `${where}${inPlainWords(sentence)}`));
     }
   errors.throwIfAny();
 }
