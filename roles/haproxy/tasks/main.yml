@@ -143,6 +143,8 @@
     dest: /etc/haproxy/bridge.json
     # An address in haproxy_marathons may hold a password.
     mode: "0600"
+    # A bridge that cannot read it ends, and no app that moves is served any more.
+    validate: "{{ scheduler_runtime_home | quote }}/bin/haproxy-bridge --check --config=%s"
   diff: "{{ '@' not in haproxy_marathons | string }}"
   notify: restart haproxy-bridge
   when: haproxy_bridge != "none"

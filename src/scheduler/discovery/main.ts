@@ -8,11 +8,12 @@ import { runBridge } from "./daemon.ts";
 import { NoMarathon } from "./marathon-source.ts";
 import { problemLine } from "./problem.ts";
 
-const usage = `Usage: haproxy-bridge --config=/etc/haproxy/bridge.json [--once | --print]
+const usage = `Usage: haproxy-bridge --config=/etc/haproxy/bridge.json [--once | --print | --check]
 
 Keeps haproxy.cfg in step with Marathon: follows its events, and polls.
   --once    one round, for cron; exit code 1 if Marathon is away or haproxy refuses the configuration
   --print   prints what Marathon's answer makes, and changes nothing
+  --check   reads the configuration and ends; exit code 1 if it is wrong
 `;
 
 const log = (line: string): void => void process.stderr.write(`${logText(line)}\n`);
@@ -23,6 +24,7 @@ export async function bridgeMain(argv: readonly string[]): Promise<number> {
     return 0;
   }
   const options = { ...readBridgeConfig(configPathOf(argv)), log };
+  if (argv.includes("--check")) return 0;
   if (argv.includes("--print")) return await print(new Bridge(options));
   if (argv.includes("--once")) {
     const { outcome } = await new Bridge(options).sync();
@@ -48,7 +50,7 @@ async function print(bridge: Bridge): Promise<number> {
 }
 
 function configPathOf(argv: readonly string[]): string {
-  const known = /^--(config=.+|once|print)$/;
+  const known = /^--(config=.+|once|print|check)$/;
   const unknown = argv.find((word) => !known.test(word));
   const config = argv.find((word) => word.startsWith("--config="));
   if (unknown === undefined && config !== undefined) return config.slice("--config=".length);

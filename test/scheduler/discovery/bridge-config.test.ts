@@ -65,6 +65,13 @@ describe("bridge.json", () => {
     await expect(bridgeMain(argv)).rejects.toThrow("Cannot start haproxy-bridge");
   });
 
+  test("--check takes a configuration while Marathon is away, and refuses one without a scheme", async () => {
+    const check = async (marathon: string): Promise<number> =>
+      bridgeMain([`--config=${await write({ ...least, marathons: [marathon] })}`, "--check"]);
+    expect(await check("http://127.0.0.1:1")).toBe(0);
+    await expect(check("master1")).rejects.toThrow("marathons[0]");
+  });
+
   test("--once with Marathon away says so by its exit code", async () => {
     const path = await write({
       ...least,
