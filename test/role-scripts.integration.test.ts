@@ -117,8 +117,9 @@ test("a ZooKeeper restarts without its turn only where it shows an expired certi
   const authority = new TestAuthority();
   onTestFinished(() => authority.remove());
   const [{ block }] = parse(readFileSync(join(roles, "zookeeper/handlers/main.yml"), "utf8"));
-  const [asks, restarts] = block;
-  const [, sign = ""] = /is search\("(.+)"\)/.exec(restarts.when) ?? [];
+  const [asks] = block;
+  const { zookeeper_together } = parse(readFileSync(join(roles, "zookeeper/vars/main.yml"), "utf8"));
+  const [, sign = ""] = /is search\("(.+?)"\)/.exec(zookeeper_together) ?? [];
   const isExpired = async (days: number | undefined): Promise<boolean> => {
     const pem = days && readFileSync(join(authority.certify({ role: "master", days }), "host.pem"));
     const server = pem
@@ -130,6 +131,24 @@ test("a ZooKeeper restarts without its turn only where it shows an expired certi
     return (await promisify(execFile)("sh", ["-c", `${script}; true`])).stdout.includes(sign);
   };
   expect([await isExpired(-1), await isExpired(1), await isExpired(undefined)]).toEqual([true, false, false]);
+});
+
+test("ZooKeeper gets another folder only when its data is there, as it is after what the run says to type", () => {
+  const tasks = parse(readFileSync(join(roles, "zookeeper/tasks/main.yml"), "utf8"));
+  const { command } = tasks.find(({ name }: { name: string }) => name.startsWith("no data is left behind"));
+  const [before, now] = [join(folder, "before"), join(folder, "new one")];
+  const ask = () => spawnSync("sh", ["-c", command.argv[2], before, now], { encoding: "utf8" });
+  mkdirSync(join(before, "version-2"), { recursive: true });
+  expect(ask().status).toBe(0);
+  writeFileSync(join(before, "version-2/log.1"), "apps");
+  const { status, stderr } = ask();
+  expect(status).toBe(1);
+  execFileSync("sh", ["-c", stderr.split("systemctl stop zookeeper && ")[1] ?? "false"]);
+  expect(ask().status).toBe(0);
+  expect(readFileSync(join(now, "version-2/log.1"), "utf8")).toBe("apps");
+  mkdirSync(join(before, "version-2"));
+  writeFileSync(join(before, "version-2/log.1"), "apps, and later ones");
+  expect(ask().status).toBe(1);
 });
 
 test("a daemon that was started again, or is not there, does not count as one that stays", () => {

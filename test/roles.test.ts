@@ -63,6 +63,8 @@ function contextOf(cluster: Cluster, host: string, roles: readonly Role[]): Rend
     ansible_distribution_release: "noble",
     ansible_architecture: "x86_64",
     ansible_default_ipv4: { address: "10.0.0.1" },
+    mesos_zk_file: { checksum: "a" },
+    mesos_shared_file: { checksum: "b" },
     scheduler_runtimes: { x86_64: { version: "0123456789abcdef", archive: "/cache/runtime.tar.gz" } },
     ...(host.startsWith("master") ? hostVars(Number(host.slice("master".length)), cluster) : {}),
     ...cluster.vars,
@@ -614,6 +616,41 @@ describe("what the roles lay down", () => {
     const runs = (NRestarts: string): boolean =>
       runsWith(play, flush, { ...builtin, [registered]: { status: { NRestarts } } });
     expect(["3", "0"].map(runs)).toEqual([true, false]);
+  });
+
+  const zooCfg = (text: string): JsonObject => ({
+    zookeeper_before: { content: Buffer.from(text).toString("base64") },
+  });
+
+  test.each([
+    ["# Written by provision\ndataDir=/srv/zk\n", true],
+    ["# Written by provision\ndataDir=/var/lib/zookeeper\n", false],
+    ["# Written by provision\ndataDir=/srv/zk\nserver.1=master1:2888:3888\n", false],
+    ["dataDir=/tmp/zookeeper\n", false],
+  ])("the data of a single ZooKeeper is looked for where it was: %j", (text, looks) => {
+    expect(runsWith(masters, "no data is left behind in another folder", zooCfg(text))).toBe(looks);
+  });
+
+  test.each([
+    [{}, false],
+    [{ zookeeper_peer_port: 2889 }, true],
+    [{ zookeeper_election_port: 3889 }, true],
+    [{ zookeeper_election_port: 3889, ansible_play_hosts: ["master1"] }, false],
+  ])("all servers of ZooKeeper restart together for other ports among them: %j", (own, together) => {
+    const vars = { ...zooCfg("server.1=master1:2888:3888\n"), zookeeper_shown: {}, ...own };
+    const cluster = { masters: 3, slaves: 1, vars, serviceManager: "systemd" };
+    const context = contextOf(cluster, "master1", rolesOf(masters));
+    expect(evaluateCondition("zookeeper_together | bool", masters.span, context)).toBe(together);
+  });
+
+  test("a slave on a master restarts for the files that the masters' play has changed", () => {
+    const files = filesOf(
+      slaves,
+      { masters: 1, slaves: 1, vars: builtin, serviceManager: "systemd" },
+      "master1",
+    );
+    expect(files).toContain("/etc/mesos-slave/.shared 0600 restart mesos-slave");
+    expect(files).toContain("==> /etc/mesos-slave/.shared\na b\n");
   });
 
   test("and of an HAProxy that had to be mended, though systemd counts no restart", () => {

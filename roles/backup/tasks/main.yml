@@ -1,3 +1,10 @@
+- name: a backup is kept
+  assert:
+    that: backup_kept | int > 0
+    fail_msg: backup_kept is {{ backup_kept }}, so that all backups would be removed. It takes a number of 1 or more
+    quiet: true
+  when: backup_is_on
+
 - name: a place for backups
   file:
     path: "{{ backup_dir }}"

@@ -43,6 +43,7 @@
     # zk://user:password@…
     mode: "{{ '0640' if '@' in mesos_zk else '0644' }}"
   diff: "{{ '@' not in mesos_zk }}"
+  register: mesos_zk_file
   notify: mesos configuration changed
 
 - name: what all Mesos daemons share
@@ -50,4 +51,5 @@
     src: mesos.default.hbs
     dest: /etc/default/mesos
     mode: "0644"
+  register: mesos_shared_file
   notify: mesos configuration changed

@@ -53,6 +53,17 @@
     mode: "0644"
   notify: restart mesos-slave
 
+# On a master the masters' play has written those files, and no handler of this role was there to hear of it.
+- name: what it shares with the master beside it
+  copy:
+    content: "{{ mesos_zk_file.checksum }} {{ mesos_shared_file.checksum }}\n"
+    dest: /etc/mesos-slave/.shared
+    # mesos_zk may hold a password.
+    mode: "0600"
+  diff: false
+  notify: restart mesos-slave
+  when: inventory_hostname in groups["mesos_masters"]
+
 # Their own flags say it: variables of another play are not seen here, nor facts of hosts that the run leaves out.
 - name: where the masters are dialled
   shell: |
@@ -168,7 +179,14 @@
   loop: "{{ mesos_slave_neighbours | dict2items }}"
   loop_control:
     label: "{{ item.key }}"
+  register: mesos_slave_free_ports
   when: ansible_service_mgr == "systemd"
+
+# Those services have had their restart.
+- name: systemd knows of it
+  systemd:
+    daemon_reload: true
+  when: mesos_slave_free_ports is changed
 
 - name: unit
   template:

@@ -15,8 +15,8 @@
       check_mode: false
       when: zookeeper_tls
 
-    - name: servers with an expired certificate restart together
-      when: zookeeper_shown.stdout | default("") is search("will expire")
+    - name: servers that could not join the others restart together
+      when: zookeeper_together | bool
       block:
         - import_tasks: restart-now.yml
 
@@ -32,7 +32,7 @@
       rolling: 1
       when:
         - zookeeper_rank.stdout | default("") is not search("leader")
-        - zookeeper_shown.stdout | default("") is not search("will expire")
+        - not zookeeper_together | bool
       block:
         - import_tasks: restart.yml
 
@@ -40,6 +40,6 @@
       rolling: 1
       when:
         - zookeeper_rank.stdout | default("") is search("leader")
-        - zookeeper_shown.stdout | default("") is not search("will expire")
+        - not zookeeper_together | bool
       block:
         - import_tasks: restart.yml

@@ -1,15 +1,34 @@
+- name: which servers there were
+  slurp:
+    src: /etc/zookeeper/conf/zoo.cfg
+  register: zookeeper_before
+  failed_when: false
+
+# A server of an ensemble gets the data from the others. A single one would begin without any app, or with those of long ago.
+- name: no data is left behind in another folder
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        for log in "$0"/version-2/log.*; do
+          [ -e "$log" ] && ! cmp -s "$log" "$1/version-2/${log##*/}" || continue
+          echo "all apps are stored in $0, and would be gone with the zookeeper_data_dir $1. Move them, then run this again:" >&2
+          echo "systemctl stop zookeeper && mkdir -p '$1' && mv -T '$0/version-2' '$1/version-2'" >&2
+          exit 1
+        done
+      - "{{ zookeeper_single_data_dir }}"
+      - "{{ zookeeper_data_dir }}"
+  changed_when: false
+  check_mode: false
+  when: zookeeper_single_data_dir not in ["", zookeeper_data_dir]
+
 # Servers that start empty and are a majority elect one of their own, and those with data then throw theirs away.
 - name: whether this server has data
   find:
     paths: "{{ zookeeper_data_dir }}/version-2"
     patterns: log.*
   register: zookeeper_log
-
-- name: which servers there were
-  slurp:
-    src: /etc/zookeeper/conf/zoo.cfg
-  register: zookeeper_before
-  failed_when: false
 
 # With another one of the old ensemble it could go on by itself. Asked while zoo.cfg still names it: the next run asks again.
 - name: who left the ensemble has ended

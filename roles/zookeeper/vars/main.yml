@@ -19,6 +19,15 @@ zookeeper_former: >-
 zookeeper_left: >-
   {{ zookeeper_former | difference(zookeeper_server_list | map(attribute="host") | list)
   if zookeeper_former | length > zookeeper_settled | length else [] }}
+# No server joins those whose certificate has expired, or that listen at other ports than it knows.
+zookeeper_together: >-
+  {{ zookeeper_shown.stdout | default("") is search("will expire") or (zookeeper_absent | length == 0 and
+  (zookeeper_before | default({})).content | default("") | b64decode | regex_findall("server[.][0-9]+=[^:]+:([0-9]+:[0-9]+)")
+  | difference([zookeeper_peer_port ~ ":" ~ zookeeper_election_port]) | length > 0) }}
+# Where the last configuration of ours had the data, if it was that of a single server.
+zookeeper_single_data_dir: >-
+  {{ [(zookeeper_before | default({})).content | default("") | b64decode] | select("search", "^# Written by provision")
+  | reject("search", "^server[.]", multiline=true) | join | regex_findall("dataDir=(.*)") | first | default("") }}
 # A single server is no ensemble: a server.1 line would make it wait for a quorum protocol that it does not need.
 zookeeper_servers: >-
   {{ [] if zookeeper_hosts | length == 1 else zookeeper_server_list }}
