@@ -64,7 +64,8 @@ export const flagKinds = {
     example: "ONE,OTHER",
   } satisfies Kind<readonly string[]>,
   boolean: {
-    read: (text: string) => booleans[text.trim()],
+    // A role writes YAML's `true` as Jinja does: True.
+    read: (text: string) => booleans[text.trim().toLowerCase()],
     wanted: "true or false",
     example: "true",
   } satisfies Kind<boolean>,

@@ -27,6 +27,8 @@ describe("marathon's flags", () => {
   const callbacks = ["--event_subscriber=http_callback", "--http_endpoints=http://h:1/a,http://h:2"];
 
   test.each([
+    [["--checkpoint=False"], { framework: { checkpoint: false } }],
+    [["--checkpoint=True"], { framework: { checkpoint: true } }],
     [["--http_credentials=ann:a:b"], { httpCredentials: { user: "ann", password: "a:b" } }],
     [["--mesos_authentication_principal=p", "--mesos_authentication_secret=s"], { mesosCredentials: "p:s" }],
     [["--mesos_authentication_principal=p"], { mesosCredentials: undefined, framework: { principal: "p" } }],
