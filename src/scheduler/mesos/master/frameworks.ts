@@ -1,7 +1,7 @@
 /** Frameworks come, go away for a while, fail over, and leave for good. */
 
 import { type FrameworkInfo, isRole, rolesOf } from "../protocol/framework.ts";
-import { frameworkRemoved, otherPrincipal } from "../protocol/refusal-words.ts";
+import { frameworkRemoved } from "../protocol/refusal-words.ts";
 import { id, isUsableId } from "../protocol/wire.ts";
 import { apart } from "./apart.ts";
 import type { Framework } from "./cluster-state.ts";
@@ -43,11 +43,8 @@ function refuseSubscription(
     return "'framework_id' differs from 'subscribe.framework_info.id'";
   if (known !== undefined && !isUsableId(known)) return `Framework ID '${known}' contains invalid characters`;
   const framework = known === undefined ? undefined : state.frameworks.get(known);
-  const problem = problemOfRoles(state, info, framework);
-  if (problem !== undefined) return problem;
-  if (framework !== undefined && framework.info.principal !== info.principal && !framework.recovered)
-    return otherPrincipal;
-  return undefined;
+  // Unlike the original it takes another principal: none is proven or has rights here, and a Marathon that is given one would be shut out.
+  return problemOfRoles(state, info, framework);
 }
 
 /** Of all frameworks together. For each agent that has something to offer all of them are put in order. */

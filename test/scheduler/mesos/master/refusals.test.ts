@@ -36,10 +36,9 @@ test("offers that are named twice, or are of two agents, launch nothing and come
   }
 });
 
-test("a framework cannot come back as another principal", () => {
+test("a framework may come back as another principal, as a Marathon that is given one", () => {
   const { stage } = running({ principal: "ann", failover_timeout: 60 });
-  expect(stage.framework("f2", { id: id("M-0000"), principal: "bob" })).toMatchObject({ status: 400 });
-  expect(stage.framework("f2", { id: id("M-0000"), principal: "ann" }).status).toBeLessThan(300);
+  expect(stage.framework("f2", { id: id("M-0000"), principal: "bob" }).status).toBeLessThan(300);
 });
 
 test("a framework that tears itself down is gone, and its agent is told", () => {
