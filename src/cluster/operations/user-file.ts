@@ -1,6 +1,7 @@
 /**
  * The file of people who come by password, on all masters that can be reached. What was written last counts: a master that
- * was away gets it with the next change, or the next run.
+ * was away gets it with the next change, or the next run for all masters. A change needs most of them, so that one of those
+ * has the change before it.
  */
 import { type ErrorFields, ProvisionError } from "../../base/errors.ts";
 import type { ReachableHost } from "../../provisioning/engine/hosts-for-commands.ts";
@@ -49,11 +50,18 @@ export async function changeUsers(
       entered.map(async (one) => ({ master: one.master.name, said: await run(one, readScript) })),
     );
     const users = change(newestUsers(files));
-    if (users !== undefined)
-      await Promise.all(entered.map((one) => run(one, writeScript, formatUsers(users))));
-    return masters
+    const away = masters
       .map(({ name }) => name)
       .filter((name) => !entered.some(({ master }) => master.name === name));
+    if (users === undefined) return away;
+    if (away.length >= entered.length)
+      throw failed({
+        state: `${away.join(", ")} cannot be reached, and nobody was told`,
+        why: "it takes most of the masters: the others may not know who was removed, and would bring him back",
+        fix: "provision doctor",
+      });
+    await Promise.all(entered.map((one) => run(one, writeScript, formatUsers(users))));
+    return away;
   } finally {
     await Promise.all(entered.map(({ session }) => session.close()));
   }

@@ -89,14 +89,18 @@ describe("who comes by password", () => {
     expect(sessions.flatMap(({ scripts }) => scripts)).toHaveLength(1);
   });
 
-  test("is told to the others where one cannot be reached, and to nobody where none can", async () => {
-    const { hosts, sessions, files } = masters({ m1: ann });
+  test("is told to the others where one cannot be reached, and to nobody where most cannot", async () => {
+    const { hosts, sessions, files } = masters({ m1: ann, m3: ann });
     const off = new ProvisionError({
       code: "connection-refused",
       action: "connect",
       state: "nobody is there",
     });
     const lost = hostWith("m2", () => Promise.reject(off));
+    const half = [lost, ...hosts.slice(0, 1)];
+    await expect(changeUsers(half, none, add)).rejects.toThrow("m2 cannot be reached, and nobody was told");
+    expect(await changeUsers(half, none, () => undefined)).toEqual(["m2"]);
+    expect(files["m1"]).toBe(ann);
     expect(await changeUsers([lost, ...hosts], none, add)).toEqual(["m2"]);
     expect([files["m1"], sessions[0]?.isClosed]).toEqual([expect.stringContaining("bob deploy"), true]);
     await expect(changeUsers([lost], none, add)).rejects.toMatchObject({
