@@ -175,14 +175,14 @@ describe("service ports", () => {
     ]);
   });
 
-  test("those of an app that is gone are the next to be given", () => {
+  test("those of an app that is gone are the last to be given", () => {
     const state = emptyState({ ...defaultSettings, ...range });
     const ports = ServicePorts.of(state);
     const first = ports.assign(withPorts([0]), undefined);
     ports.assign(withPorts([0]), undefined);
     ports.keepFor(state, [first]);
     const next = ServicePorts.of(state).assign(withPorts([0, 0]), undefined);
-    expect(next.portDefinitions.map(({ port }) => port)).toEqual([100, 102]);
+    expect(next.portDefinitions.map(({ port }) => port)).toEqual([102, 100]);
     // That change came to nothing: it is not counted.
     expect(ServicePorts.of(state).assign(withPorts([0]), undefined).portDefinitions[0]?.port).toBe(100);
   });

@@ -1,7 +1,7 @@
 /** Whole definitions as people post them, through the API: test/cases/marathon/. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { soleLeadership } from "../../../src/scheduler/marathon/leadership.ts";
@@ -27,7 +27,8 @@ const cases = <T>(name: string): readonly T[] =>
 
 let marathon: RunningMarathon;
 
-beforeAll(async () => {
+// One for each case: service ports that an app had are not the next to be given.
+beforeEach(async () => {
   marathon = await runMarathon({
     bindIp: "127.0.0.1",
     port: 0,
@@ -39,7 +40,7 @@ beforeAll(async () => {
     log: () => undefined,
   });
 });
-afterAll(() => marathon.stop());
+afterEach(() => marathon.stop());
 
 const send = (method: string, path: string, body?: unknown): Promise<Response> =>
   fetch(`${marathon.url}${path}`, { method, body: body === undefined ? undefined : JSON.stringify(body) });

@@ -164,6 +164,19 @@ test.each<[string, JsonObject, boolean]>([
   else expect(ask).not.toThrow();
 });
 
+test("a port that he gave up is not given to others, so that he can go back", () => {
+  const world = new World();
+  const portsOf = (id: string) => world.state.apps.get(id)?.portDefinitions.map(({ port }) => port);
+  world.create({ ...app("/team-a/www"), ports: [0, 0] });
+  world.update("/team-a/www", { ports: [0] }, { force });
+  const [id = ""] = world.state.deployments.keys();
+  world.create({ ...app("/team-b/db"), ports: [0] });
+  expect(portsOf("/team-b/db")).toEqual([10_002]);
+  expect(() =>
+    permitted({ kind: "revertDeployment", id, cancelOnly: false }, ann, world.state),
+  ).not.toThrow();
+});
+
 test("no way back leads to a host that he gave up, once others have it", () => {
   const world = new World();
   world.create({ ...app("/team-a/www"), ...routed("was.example.com") });

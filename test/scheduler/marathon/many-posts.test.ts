@@ -4,7 +4,7 @@ import { statusOf, World } from "./support/world.ts";
 
 const app = (id: string, more: object = {}) => ({ id, cmd: "serve", cpus: 1, mem: 64, ...more });
 
-test("a service port is free again after a refusal, and after its app has gone or taken another", () => {
+test("a service port is free again after a refusal, and is kept for an app that has gone or taken another", () => {
   const world = new World();
   const portOf = (id: string): number | undefined => {
     world.create(app(id, { instances: 0 }));
@@ -15,7 +15,7 @@ test("a service port is free again after a refusal, and after its app has gone o
   expect(portOf("/c")).toBe(10_002);
   world.run({ kind: "deleteApp", id: "/a", force: true });
   world.update("/b", { ports: [20_000] });
-  expect([portOf("/d"), portOf("/e"), portOf("/f")]).toEqual([10_000, 10_001, 10_003]);
+  expect([portOf("/d"), portOf("/e"), portOf("/a")]).toEqual([10_003, 10_004, 10_000]);
 });
 
 test.each([

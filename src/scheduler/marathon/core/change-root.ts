@@ -280,7 +280,7 @@ function changeOf(
   const isOff = from?.instances === 0 && instancesOf(draft.state, id).size === 0;
   const unfinished = isOff && wanted?.spec.instances === 0 ? undefined : open.get(id);
   if (wanted === undefined) return from === undefined ? [] : [{ id, from, to: undefined, unfinished }];
-  const spec = ports.assign(wanted.spec, from);
+  const spec = ports.assign(wanted.spec, from, from ?? draft.state.versions.get(id)?.at(-1));
   if (portsOf(spec).some(({ servicePort }) => servicePort === 0))
     draft.warnings.push(`${id} has a port without a service port: all of them are given away`);
   const living = [...instancesOf(draft.state, id).values()].filter((instance) => isToLive(instance));

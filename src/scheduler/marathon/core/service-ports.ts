@@ -19,27 +19,37 @@ export class ServicePorts {
   readonly #holders = new Map<number, number>();
   /** And how many labels name it: it is given to nobody anew, and who has it keeps it. */
   readonly #labels = new Map<number, number>();
+  /** Those that apps had: given anew only when no others are left, as an app that goes back to a version asks for them again. */
+  readonly #former = new Set<number>();
   readonly #settings: PortRange;
   /** Below it nothing is free. */
   #lowest: number;
 
-  constructor(apps: Iterable<AppSpec>, settings: PortRange) {
+  constructor(apps: Iterable<AppSpec>, settings: PortRange, former: readonly AppSpec[] = []) {
     this.#settings = settings;
     this.#lowest = settings.servicePortMin;
     for (const app of apps) this.#count(app, 1);
+    for (const app of former) this.#remember(app);
   }
 
   /** The caller's own: if his change comes to nothing, the next one counts anew. */
-  static of({ apps, settings }: MarathonState): ServicePorts {
-    const found = kept.get(apps) ?? new ServicePorts(apps.values(), settings);
+  static of({ apps, settings, versions }: MarathonState): ServicePorts {
+    const found = kept.get(apps) ?? new ServicePorts(apps.values(), settings, [...versions.values()].flat());
     kept.delete(apps);
     return found;
   }
 
   /** Once the apps are what they were assigned, and those that are `gone` are gone. */
   keepFor({ apps }: MarathonState, gone: readonly AppSpec[]): void {
-    for (const app of gone) this.#count(app, -1);
+    for (const app of gone) {
+      this.#count(app, -1);
+      this.#remember(app);
+    }
     kept.set(apps, this);
+  }
+
+  #remember(app: AppSpec): void {
+    for (const { servicePort } of portsOf(app)) if (this.#isFree(servicePort)) this.#former.add(servicePort);
   }
 
   #count(app: AppSpec, by: 1 | -1): void {
@@ -65,26 +75,33 @@ export class ServicePorts {
 
   /**
    * Puts numbers where the app asks for any; ports that it had before at the same place stay. 0 stays where all numbers
-   * are given away: whoever took them must not keep others from running.
+   * are given away: whoever took them must not keep others from running. `last`: what it was when it was removed.
    */
-  assign<App extends AppSpec>(app: App, before: AppSpec | undefined): App {
-    const had = before === undefined ? [] : portsOf(before).map(({ servicePort }) => servicePort);
+  assign<App extends AppSpec>(app: App, before: AppSpec | undefined, last = before): App {
+    const had = last === undefined ? [] : portsOf(last).map(({ servicePort }) => servicePort);
     if (before !== undefined) this.#count(before, -1);
     this.#count(app, 1);
-    return withServicePorts(app, (wanted, index) => {
+    const assigned = withServicePorts(app, (wanted, index) => {
       if (wanted !== 0) return wanted;
       const old = had[index];
       const port = old !== undefined && (old === 0 || this.#isFree(old)) ? old : this.#lowestFree();
       this.#holders.set(port, 1);
       return port;
     });
+    if (before !== undefined) this.#remember(before);
+    return assigned;
   }
 
   #lowestFree(): number {
     const { servicePortMax: max } = this.#settings;
-    const isTaken = (port: number): boolean => !this.#isFree(port) || (this.#labels.get(port) ?? 0) > 0;
+    const isTaken = (port: number): boolean =>
+      !this.#isFree(port) || (this.#labels.get(port) ?? 0) > 0 || this.#former.has(port);
     while (this.#lowest <= max && isTaken(this.#lowest)) this.#lowest += 1;
-    return this.#lowest <= max ? this.#lowest : 0;
+    if (this.#lowest <= max) return this.#lowest;
+    if (this.#former.size === 0) return 0;
+    this.#former.clear();
+    this.#lowest = this.#settings.servicePortMin;
+    return this.#lowestFree();
   }
 }
 
