@@ -92,6 +92,24 @@ describe("handlers", () => {
     expect(read("handled")).toBe("ran\n");
   });
 
+  test("check mode leaves what is owed, also where a task after the flush notifies in vain", async () => {
+    mkdirSync(join(dir, "project"));
+    const name = `owed beyond a check ${dir}`;
+    const playbook = play(`  tasks:
+    - {copy: {content: x, dest: "{{ d }}/f"}, notify: ${name}}
+    - {fail: {}, when: fails is defined}
+- hosts: all
+  gather_facts: false
+  tasks:
+    - {copy: {content: x, dest: "{{ d }}/f"}, notify: ${name}}
+`).replaceAll("  tasks:", `  handlers: [{name: ${name}, shell: "echo ran >> {{ d }}/handled"}]\n  tasks:`);
+    const text = { folder: join(dir, "project") };
+    await run(playbook, { ...text, extraVars: [`d=${dir}`, "fails=true"] });
+    await run(playbook, { ...text, request: { check: true } });
+    await run(playbook, text);
+    expect(read("handled")).toBe("ran\n");
+  });
+
   test("only a host that came to the play is told that nobody defines what it owes", async () => {
     mkdirSync(join(dir, "project"));
     const name = `gone by test ${dir}`;

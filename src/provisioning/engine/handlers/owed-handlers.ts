@@ -25,6 +25,7 @@ export function showOwed(state: PlayState, host: HostState, machine: Machine): v
       actingUser: found.byRoot ? actingAsRoot(state, host, entry) : actingAsLogin,
       machine,
       isSure: true,
+      isOfEarlierRun: true,
     });
     joined.push(found);
   }

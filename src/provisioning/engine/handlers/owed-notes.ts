@@ -81,7 +81,8 @@ export async function forgetOwed(
   const byActingUser = new Map<string, WrittenNote[]>();
   for (const handler of handlers) {
     const written = host.writtenNotes.get(noteKey(noteOf(play, handler)));
-    if (written === undefined) continue;
+    // In check mode the handler has not really run, so what an earlier run owes stays owed.
+    if (written === undefined || (written.isOfEarlierRun && play.run.request.check)) continue;
     host.writtenNotes.delete(written.key);
     byActingUser.set(written.actingUser.key, [...(byActingUser.get(written.actingUser.key) ?? []), written]);
   }

@@ -28,4 +28,5 @@ export interface WrittenNote {
    * is needed, and it is removed in any case.
    */
   readonly isSure: boolean;
+  readonly isOfEarlierRun?: true;
 }
