@@ -3,6 +3,7 @@
 import { exitCodes } from "../base/exit-codes.ts";
 import { pause } from "../base/timers.ts";
 import type { ClusterReport } from "../cluster/operations/cluster-report.ts";
+import { withoutRetiredServices } from "../cluster/operations/moved-hosts.ts";
 import { statusText } from "../cluster/operations/status-text.ts";
 import { services as allServices, type Service } from "../cluster/services/services.ts";
 import { jsonLine } from "../provisioning/reporting/mask-secrets.ts";
@@ -30,7 +31,8 @@ export async function statusCommand({ services, options, io }: StatusRequest): P
   if (isWatching) io.endWithReader?.();
   for (;;) {
     const hosts = "mesos_masters:mesos_slaves";
-    const report = await gatherCluster(prepared, { hosts, services, depth: "status", patience, io }).catch(
+    const report = await gatherCluster(prepared, { hosts, services, depth: "status", patience, io }).then(
+      withoutRetiredServices,
       (error) => {
         const why = "the services run on the hosts of the groups mesos_masters and mesos_slaves";
         throw withoutPlace(error, "ask how the services fare", why);

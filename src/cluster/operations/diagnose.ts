@@ -23,6 +23,7 @@ import { serviceFindings } from "./findings/services.ts";
 import { unseenFindings } from "./findings/unseen.ts";
 import { versionFindings } from "./findings/versions.ts";
 import { zooKeeperFindings } from "./findings/zookeeper.ts";
+import { withoutRetiredServices } from "./moved-hosts.ts";
 import { quorumOf } from "./quorum.ts";
 
 /** Empty: all was looked at, and nothing is wrong. */
@@ -31,7 +32,7 @@ export function diagnose(
   type: HowToType,
   { drifts, gap, playbook, unlocked = [] }: Comparison = { drifts: [] },
 ): readonly Diagnosis[] {
-  const report = withoutFormerMasters(seen);
+  const report = withoutRetiredServices(withoutFormerMasters(seen));
   const around: Around = { report, quorum: quorumOf(report), type };
   const left = report.hosts.filter(hasLeft).map(({ host }) => host);
   const found = [

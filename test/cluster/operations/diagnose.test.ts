@@ -660,6 +660,18 @@ describe("services", () => {
     ]);
   });
 
+  test("a slave that was decommissioned and made a master does not miss its mesos-slave", () => {
+    const { hosts, ...rest } = reportOf({
+      hosts: { s1: { services: { "mesos-slave": { state: "inactive", enabled: false } } } },
+    });
+    const retired = hosts.find(({ host }) => host === "s1")?.services.filter(({ enabled }) => !enabled) ?? [];
+    const moved = reportOf({}).hosts.map((each) =>
+      each.host === "m2" ? { ...each, services: [...retired, ...each.services] } : each,
+    );
+    expect(retired).toHaveLength(1);
+    expect(diagnose({ ...rest, hosts: moved }, String)).toEqual([]);
+  });
+
   test("a master that is a slave too has the others miss nothing", () => {
     const { hosts, ...rest } = reportOf({ mesos: { agents: ["s1", "s2", "m2"].map((name) => agent(name)) } });
     const ofSlave = hosts.at(-1)?.services.slice(0, 2) ?? [];

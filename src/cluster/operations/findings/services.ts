@@ -3,6 +3,7 @@ import { services } from "../../services/services.ts";
 import type { ClusterReport, Rival, ServiceReport } from "../cluster-report.ts";
 import { type Cause, type Finding, listed, there } from "../finding.ts";
 import { certificatesFolder } from "../host-identity.ts";
+import { belongsOn } from "../moved-hosts.ts";
 import {
   type Around,
   ailmentsOf,
@@ -249,12 +250,6 @@ const purposeOf = (host: string, { ensemble, slaves }: ClusterReport): readonly 
   ...(ensemble.includes(host) ? ["mesos-master"] : []),
   ...(slaves.includes(host) ? ["mesos-slave"] : []),
 ];
-
-/** A peer may have more than its kind has: a master that is a slave too. */
-const belongsOn = (host: string, name: string, { ensemble, slaves }: ClusterReport): boolean =>
-  (services.find((each) => each.name === name)?.hosts.split(":") ?? []).some((group) =>
-    (group === "mesos_masters" ? ensemble : slaves).includes(host),
-  );
 
 /** What the host is there for, and what others of its kind have. */
 function missingServices(detailedHost: DetailedHost, around: Around): readonly Finding[] {
