@@ -83,7 +83,7 @@ function contextOf(cluster: Cluster, host: string, roles: readonly Role[]): Rend
       context: (name) => ({
         scope: {
           lookup: (key) => {
-            const value = hostVars(Number(name.replace(/\D/g, "")), cluster)[key];
+            const value = hostVars(Number(name.replace(/\D/g, "")), cluster)[key] ?? cluster.vars[key];
             return value === undefined ? undefined : data(value);
           },
           names: () => ["zoo_id", "zookeeper_log", "zookeeper_before"],
@@ -1105,12 +1105,18 @@ describe("servers that left the inventory must have ended before an ensemble goe
     { what: "nobody left", before: ["master1", "master2", "master3"], logs: [1, 1, 1], left: [] },
     { what: "three become one", before: ["master1", "b", "c"], logs: [1], left: ["b", "c"] },
     { what: "one is replaced", before: ["master1", "master2", "c"], logs: [1, 1, 0], left: ["c"] },
+    {
+      what: "one became a slave, for one with old data",
+      before: ["master1", "slave1"],
+      logs: [1, 1],
+      left: ["slave1"],
+    },
     { what: "the same go by other names", before: ["a", "b", "c"], logs: [1, 1, 1], left: [] },
   ])("$what", ({ before, logs, left }) => {
     const links = before.map((host, n) => `server.${n + 1}=${host}:2888:3888\n`).join("");
     const cluster = {
       masters: logs.length,
-      slaves: 0,
+      slaves: 1,
       vars: builtin,
       serviceManager: "systemd",
       logs,
@@ -1156,6 +1162,26 @@ describe("a handler restarts a ZooKeeper server only where the others carry the 
     const context = contextOf(cluster, "master1", rolesOf(masters));
     const isAsked = guard.when.every(({ expression, span }) => evaluateCondition(expression, span, context));
     expect(!isAsked || evaluateCondition(textOf(argument(guard, "that")), guard.span, context)).toBe(fine);
+  });
+
+  test.each([
+    { what: "that this run has started is waited for", changed: true, attempts: 1, isDone: false },
+    { what: "is not waited for without end", changed: true, attempts: 30, isDone: true },
+    { what: "that was down before is not waited for", changed: false, attempts: 1, isDone: true },
+  ])("a server $what", ({ changed, attempts, isDone }) => {
+    const asks = masters.roles
+      .flatMap(({ role }) => [...tasksOf(role.handlers)])
+      .find(({ register }) => register === "zookeeper_asked");
+    const vars = {
+      ...builtin,
+      item: "master2",
+      zookeeper_asked: { rc: 1, attempts },
+      zookeeper_service: { changed },
+    };
+    const cluster: Cluster = { masters: 3, slaves: 0, vars, serviceManager: "systemd" };
+    const context = contextOf(cluster, "master1", rolesOf(masters));
+    const until = asks?.until ?? [];
+    expect(until.every(({ expression, span }) => evaluateCondition(expression, span, context))).toBe(isDone);
   });
 });
 

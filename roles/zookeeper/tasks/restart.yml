@@ -1,12 +1,18 @@
 # Used by the handler and by `provision restart zookeeper`: one host at a time, until it is back in the quorum.
 
 # The others must carry the quorum meanwhile. Each is asked on its own host: one that cannot be reached does not count.
+# One that this run has started, as in the place of a dead master, is given the time to join.
 - name: which servers serve
   command:
     argv: "{{ zookeeper_status_command }}"
   delegate_to: "{{ item }}"
   loop: "{{ zookeeper_settled }}"
   register: zookeeper_asked
+  until: >-
+    zookeeper_asked.rc | default(0) == 0 or hostvars[item].zookeeper_service | default({}) is not changed
+    or zookeeper_asked.attempts | default(0) >= zookeeper_quorum_retries | int
+  retries: "{{ zookeeper_quorum_retries }}"
+  delay: "{{ zookeeper_quorum_delay_s }}"
   changed_when: false
   failed_when: false
   ignore_unreachable: true

@@ -15,10 +15,11 @@ zookeeper_late: >-
   {{ zookeeper_new if zookeeper_settled and zookeeper_settled | length <= zookeeper_hosts | length // 2 else [] }}
 zookeeper_former: >-
   {{ (zookeeper_before | default({})).content | default("") | b64decode | regex_findall("server[.][0-9]+=([^:]+):") }}
-# Hosts that the last configuration named, and this one does not. Where as many have data as it named, they only go by other names.
+# Hosts that the last configuration named, and this one does not. Where as many have data as it named, they only go by other names,
+# unless the inventory has them as slaves.
 zookeeper_left: >-
   {{ zookeeper_former | difference(zookeeper_server_list | map(attribute="host") | list)
-  if zookeeper_former | length > zookeeper_settled | length else [] }}
+  | intersect(zookeeper_former if zookeeper_former | length > zookeeper_settled | length else groups["mesos_slaves"] | default([]) | difference(zookeeper_hosts)) }}
 # No server joins those whose certificate has expired, or that listen at other ports than it knows.
 zookeeper_together: >-
   {{ zookeeper_shown.stdout | default("") is search("will expire") or (zookeeper_absent | length == 0 and
