@@ -63,11 +63,11 @@ export class FrontCertificates {
     return givenHosts.includes(host) || givenHosts.includes(wildcardOf(host));
   }
 
-  /** A host whose certificates have ended is as one without: browsers that are led to https get no further. */
+  /** A host whose certificates are not valid now is as one without: browsers that are led to https get no further. */
   get front(): FrontOptions {
     const { certificates, hosts } = this.#found;
     if (certificates === undefined) return {};
-    const valid = hosts.filter(({ endsAt }) => endsAt > this.#clock.now()).map(({ host }) => host);
+    const valid = hosts.filter((one) => isValid(one, this.#clock.now())).map(({ host }) => host);
     return { certificates, certifiedHosts: [...new Set(valid)].sort() };
   }
 

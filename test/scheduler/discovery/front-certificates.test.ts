@@ -8,7 +8,7 @@ import {
 } from "../../../src/scheduler/discovery/front-certificates.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 
-test("a host counts as certified until the last of its certificates ends", async () => {
+test("a host counts as certified while one of its certificates is valid", async () => {
   const authority = new TestAuthority();
   onTestFinished(() => authority.remove());
   const given = [
@@ -24,6 +24,7 @@ test("a host counts as certified until the last of its certificates ends", async
     laterMs = days * 86_400_000;
     return certificates.front.certifiedHosts;
   };
+  expect(after(-5)).toEqual([]);
   expect(after(0)).toEqual(["a.example.com", "b.example.com"]);
   expect(after(15)).toEqual(["b.example.com"]);
   expect(after(25)).toEqual([]);
