@@ -235,6 +235,13 @@
     enabled: false
   when: haproxy_bridge != "daemon" and haproxy_bridge_daemon.stat.exists
 
+# `provision doctor` would miss the daemon for as long as its unit is there.
+- name: nor its unit
+  file:
+    path: /etc/systemd/system/haproxy-bridge.service
+    state: absent
+  when: haproxy_bridge != "daemon" and haproxy_bridge_daemon.stat.exists
+
 - name: cron is installed
   apt:
     name: cron
