@@ -167,7 +167,7 @@ describe("status", () => {
   test.each<[object, number]>([
     [{}, 0],
     [{ zooKeeper: "none" }, 2],
-    [{ services: [...well.services, { state: "failed" }] }, 2],
+    [{ services: [...well.services, { service: "haproxy", state: "failed", enabled: true }] }, 2],
     [{ trouble: { kind: "silent" } }, 2],
     [{ trouble: { kind: "unreachable" } }, 4],
   ])("with one host of two that is %j ends with %d", async (other, code) => {

@@ -222,7 +222,7 @@ describe("instances", () => {
       instance("web.3"),
     ];
     const measured = { timestamp: 1, mem_rss_bytes: 3 * 1024 * 1024 };
-    const answers = answersFor(web({ tasks, healthChecks: [{ path: "/up" }] }), {
+    const answers = answersFor(web({ tasks, healthChecks: [{ protocol: "HTTP", path: "/up" }] }), {
       "/ui/mesos/agents/S1/monitor/statistics": [{ executor_id: "web.1", statistics: measured }],
     });
     await visit({ at, answers });
