@@ -33,10 +33,13 @@ export async function findDrifts(
   const signal = AbortSignal.any([io.signal, stop.signal]);
   let gap: Comparison["gap"] = "slow";
   const unlocked: string[] = [];
+  const staleUsers: string[] = [];
   const note = noteChanges(changes, failures);
   const emit = (event: EngineEvent): void => {
     note(event);
-    if (event.type === "task-host" && isOverdue(event.result)) unlocked.push(event.host);
+    if (event.type !== "task-host") return;
+    if (setsFact(event.result, "certificates_overdue")) unlocked.push(event.host);
+    if (setsFact(event.result, "certificates_users_stale")) staleUsers.push(event.host);
   };
   const running = check(prepared, { hosts, io, signal, budgetMs, emit }).then(
     ({ failedHosts: [host] }) => {
@@ -52,12 +55,13 @@ export async function findDrifts(
   await atMost(budgetMs, running);
   stop.abort();
   const drifts = [...changes].map(([host, each]) => ({ host, paths: [...new Set(each)] }));
-  return { drifts, gap, unlocked: unlocked.length > 0 ? unlocked : undefined };
+  const ifAny = (some: readonly string[]) => (some.length > 0 ? some : undefined);
+  return { drifts, gap, unlocked: ifAny(unlocked), staleUsers: ifAny(staleUsers) };
 }
 
-/** The role certificates alone knows whether links are meant to speak TLS, and can. */
-const isOverdue = ({ ansible_facts: facts }: JsonObject): boolean =>
-  isJsonObject(facts) && facts["certificates_overdue"] === true;
+/** The role certificates alone knows whether links are meant to speak TLS, and can; and which master's users count. */
+const setsFact = ({ ansible_facts: facts }: JsonObject, name: string): boolean =>
+  isJsonObject(facts) && facts[name] === true;
 
 interface Check {
   readonly hosts: readonly string[];

@@ -113,6 +113,10 @@ test.each([
   expect((await driftsOf(`set_fact: {certificates_overdue: "{{ ${isOverdue} }}"}`)).unlocked).toEqual(hosts);
 });
 
+test("the playbook says that a master has other users", async () => {
+  expect((await driftsOf("set_fact: {certificates_users_stale: true}")).staleUsers).toEqual(["m1"]);
+});
+
 test("comparing changes nothing, and names a file once", async () => {
   const path = join(folder, "absent");
   const { drifts } = await driftsOf(`copy: {dest: ${path}, content: a}}, {copy: {dest: ${path}, content: b}`);

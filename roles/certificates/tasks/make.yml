@@ -146,8 +146,15 @@
     content: "{{ certificates_people.content | b64decode }}"
     dest: "{{ certificates_dir }}/users"
     mode: "0640"
+  register: certificates_told
   no_log: true
   when: inventory_hostname in certificates_masters and certificates_people.content is defined
+
+# `provision doctor` reads this: of the task above it sees nothing.
+- name: this master had other users
+  set_fact:
+    certificates_users_stale: true
+  when: certificates_told is changed
 
 - name: whom the hosts trust
   command:

@@ -6,7 +6,7 @@ import type { Around } from "./findings/around.ts";
 import { backupFindings } from "./findings/backups.ts";
 import { certificateFindings } from "./findings/certificates.ts";
 import { containerFindings } from "./findings/containers.ts";
-import { type Comparison, driftFindings } from "./findings/drift.ts";
+import { type Comparison, driftFindings, staleUserFindings } from "./findings/drift.ts";
 import { firewallFindings } from "./findings/firewall.ts";
 import { formerMasterFindings, withoutFormerMasters } from "./findings/former-masters.ts";
 import { haproxyFindings } from "./findings/haproxy.ts";
@@ -30,7 +30,7 @@ import { quorumOf } from "./quorum.ts";
 export function diagnose(
   seen: ClusterReport,
   type: HowToType,
-  { drifts, gap, playbook, unlocked = [] }: Comparison = { drifts: [] },
+  { drifts, gap, playbook, unlocked = [], staleUsers = [] }: Comparison = { drifts: [] },
 ): readonly Diagnosis[] {
   const report = withoutRetiredServices(withoutFormerMasters(seen));
   const around: Around = { report, quorum: quorumOf(report), type };
@@ -41,6 +41,7 @@ export function diagnose(
     ...portFindings(around),
     ...firewallFindings(around, unlocked),
     ...driftFindings(drifts, around),
+    ...staleUserFindings(staleUsers, around),
     ...versionFindings(around),
     ...zooKeeperFindings(around),
     ...removedDataFindings(around),

@@ -15,6 +15,8 @@ export interface Comparison {
   readonly drifts: readonly Drift[];
   /** Hosts whose links are plain text, which nobody wants. */
   readonly unlocked?: readonly string[] | undefined;
+  /** Masters that missed a change of who comes by password. */
+  readonly staleUsers?: readonly string[] | undefined;
   /** What `provision run` runs, as notes of owed handlers name it. */
   readonly playbook?: string;
   /** Why they may not be all: it took too long, or what went wrong. */
@@ -66,6 +68,17 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
       );
     });
 }
+
+/** A run for such a master alone would not mend it: it has to see the others. */
+export const staleUserFindings = (hosts: readonly string[], around: Around): readonly Finding[] =>
+  hosts.map((host) => ({
+    kind: "users-stale",
+    weight: "risk",
+    host,
+    what: `who comes by password is not the same on ${there} as on the master that was told last`,
+    why: "somebody who was removed still gets in there, and somebody who was added does not",
+    fix: `${around.type("run", "--tags certificates")}  # for all masters`,
+  }));
 
 const ownerOf = (path: string, runs: readonly string[]): string | undefined =>
   services.find(
