@@ -9,4 +9,5 @@ export const unreadableCall = (problem: string): string =>
 export const saysUnreadableCall = (message: string): boolean =>
   /failed to (?:parse|convert|validate)/i.test(message);
 
+/** Only the original says so: our master takes another principal. */
 export const otherPrincipal = "Changing framework's principal is not allowed";
