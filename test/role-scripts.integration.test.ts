@@ -101,7 +101,7 @@ test("a server of ZooKeeper is asked for its part where zoo.cfg says that it lis
   const { port } = server.address() as AddressInfo;
   const config = (text: string): void => writeFileSync(join(folder, "zoo.cfg"), text);
   const { zookeeper_status_command: command } = parse(
-    readFileSync(join(roles, "zookeeper/vars/main.yml"), "utf8"),
+    readFileSync(join(roles, "zookeeper/vars/main/status.yml"), "utf8"),
   );
   const ask = (): Promise<string> =>
     runProgram("sh", ["-c", command[2].replaceAll("/etc/zookeeper/conf", folder), "sh", "none.pem"]);
@@ -118,8 +118,10 @@ test("a ZooKeeper restarts without its turn only where it shows an expired certi
   onTestFinished(() => authority.remove());
   const [{ block }] = parse(readFileSync(join(roles, "zookeeper/handlers/main.yml"), "utf8"));
   const [asks] = block;
-  const { zookeeper_together } = parse(readFileSync(join(roles, "zookeeper/vars/main.yml"), "utf8"));
-  const [, sign = ""] = /is search\("(.+?)"\)/.exec(zookeeper_together) ?? [];
+  const { zookeeper_has_expired } = parse(
+    readFileSync(join(roles, "zookeeper/vars/main/ensemble.yml"), "utf8"),
+  );
+  const [, sign = ""] = /is search\('(.+?)'\)/.exec(zookeeper_has_expired) ?? [];
   const isExpired = async (days: number | undefined): Promise<boolean> => {
     const pem = days && readFileSync(join(authority.certify({ role: "master", days }), "host.pem"));
     const server = pem

@@ -1,0 +1,47 @@
+# Who belongs to the ensemble, who comes and who goes.
+
+zookeeper_server_list: >-
+  {%- set servers = namespace(list=[]) -%}
+  {%- for host in zookeeper_hosts -%}
+  {%- set servers.list = servers.list + [{"id": hostvars[host].zoo_id, "host": hostvars[host].zookeeper_address | default(host)}] -%}
+  {%- endfor -%}
+  {{ servers.list }}
+# A single server is no ensemble: a server.1 line would make it wait for a quorum protocol that it does not need.
+zookeeper_servers: "{{ [] if zookeeper_hosts | length == 1 else zookeeper_server_list }}"
+zookeeper_absent: "{{ zookeeper_hosts | difference(ansible_play_hosts) }}"
+zookeeper_is_secret: "{{ zookeeper_extra_config | string is search('password', ignorecase=true) }}"
+
+# Servers without a transaction log. One that is not in this run counts as one with data.
+zookeeper_new: >-
+  {%- set new = namespace(list=[]) -%}
+  {%- for host in zookeeper_hosts -%}
+  {%- if (hostvars[host].zookeeper_log | default({})).matched | default(1) == 0 -%}
+  {%- set new.list = new.list + [host] -%}
+  {%- endif -%}
+  {%- endfor -%}
+  {{ new.list }}
+# The ensemble that serves now. Of fewer than three none can restart without a pause.
+zookeeper_settled: "{{ zookeeper_hosts | difference(zookeeper_new) }}"
+# New servers that wait: those with data are no majority of the new ensemble, and must be part of its first one.
+zookeeper_late: >-
+  {{ zookeeper_new if zookeeper_settled and zookeeper_settled | length <= zookeeper_hosts | length // 2 else [] }}
+
+# This server's zoo.cfg when the run began, and what it said.
+zookeeper_old_config: "{{ (zookeeper_before | default({})).content | default('') | b64decode }}"
+zookeeper_old_hosts: "{{ zookeeper_old_config | regex_findall('server[.][0-9]+=([^:]+):') }}"
+zookeeper_old_ports: "{{ zookeeper_old_config | regex_findall('server[.][0-9]+=[^:]+:([0-9]+:[0-9]+)') }}"
+# Empty unless it was ours, and that of a single server.
+zookeeper_single_data_dir: >-
+  {{ zookeeper_old_config | regex_findall("dataDir=(.*)") | first | default("")
+  if zookeeper_old_config is match("# Written by provision") and not zookeeper_old_hosts else "" }}
+
+zookeeper_unnamed: "{{ zookeeper_old_hosts | difference(zookeeper_server_list | map(attribute='host') | list) }}"
+# Where as many have data as were named, those that are named no more only go by other names, unless they are slaves now.
+zookeeper_left: >-
+  {{ zookeeper_unnamed if zookeeper_old_hosts | length > zookeeper_settled | length
+  else zookeeper_unnamed | intersect(groups["mesos_slaves"] | default([])) | difference(zookeeper_hosts) }}
+
+# No server joins those whose certificate has expired, or that listen at other ports than it knows: they restart together.
+zookeeper_has_expired: "{{ zookeeper_shown.stdout | default('') is search('will expire') }}"
+zookeeper_changes_ports: "{{ zookeeper_old_ports | difference([zookeeper_peer_port ~ ':' ~ zookeeper_election_port]) | length > 0 }}"
+zookeeper_together: "{{ zookeeper_has_expired | bool or (zookeeper_changes_ports | bool and not zookeeper_absent) }}"
