@@ -537,29 +537,54 @@ describe("what the roles lay down", () => {
     expect(text.slice(0, text.indexOf(start))).toContain("systemctl reset-failed");
   });
 
-  const ofRuntime = (name: string, vars: JsonObject): unknown => {
-    const roles = rolesOf(masters);
+  const ofRuntime = (name: string, vars: JsonObject, play = masters): unknown => {
+    const roles = rolesOf(play);
     const context = contextOf({ masters: 1, slaves: 1, vars, serviceManager: "systemd" }, "master1", roles);
     const found = roles.flatMap((role) => role.vars?.entries ?? []).find(({ key }) => key.value === name);
     return found && render(found.value, context);
   };
 
-  test.each<[string, (boolean | undefined)[], string]>([
+  test.each<[string, (boolean | "down" | "left out")[], string]>([
     ["nobody has one yet", [false, false, false], "master1"],
-    ["the first master is down", [undefined, true, true], "master2"],
+    ["nobody has one yet, and the first master is down", ["down", false, false], "master2"],
+    ["the first master is down", ["down", true, true], "master2"],
     ["the first master is new", [false, true, true], "master2"],
-    ["the run is for a new master alone", [false, undefined, undefined], "master2"],
+    ["the run is for a new master alone", [false, "left out", "left out"], "master2"],
   ])("the account at the authority, where %s", (_, have, holder) => {
     const names = have.map((_, at) => `master${at + 1}`);
     const seen = have.map(
-      (exists): JsonObject => (exists === undefined ? {} : { haproxy_acme_own: { stat: { exists } } }),
+      (exists): JsonObject => (typeof exists === "string" ? {} : { haproxy_acme_own: { stat: { exists } } }),
     );
     const vars = {
       groups: { mesos_masters: names },
       hostvars: Object.fromEntries(names.map((name, at) => [name, seen[at] ?? {}])),
-      ansible_play_hosts: names.filter((_, at) => have[at] !== undefined),
+      ansible_play_hosts: names.filter((_, at) => typeof have[at] === "boolean"),
+      ansible_play_hosts_all: names.filter((_, at) => have[at] !== "left out"),
     };
     expect(ofRuntime("haproxy_acme_holder", vars)).toBe(holder);
+  });
+
+  test.each<[string, JsonObject[], string]>([
+    ["all masters", [], "master1"],
+    [
+      "one that missed a change",
+      [
+        { item: "master2", stdout: "4\nours" },
+        { item: "master3", stdout: "9\nours" },
+      ],
+      "master3",
+    ],
+    ["the one that knows best", [{ item: "master2", stdout: "4\nours" }], "master1"],
+    ["one, while another is down", [{ item: "master2", unreachable: true }], "master1"],
+    ["one, while another is of another cluster", [{ item: "master2", stdout: "9\ntheirs" }], "master1"],
+  ])("who comes by password, in a run for %s", (_, results, informed) => {
+    const master1 = { certificates_users: { stat: { mtime: 5 } }, certificates_found: { stdout: "ours" } };
+    const vars = {
+      groups: { mesos_masters: ["master1", "master2", "master3"] },
+      hostvars: { master1, master2: {}, master3: {} },
+      certificates_users_elsewhere: { results },
+    };
+    expect(ofRuntime("certificates_informed", vars, every)).toBe(informed);
   });
 
   test.each([

@@ -142,7 +142,7 @@ async function change(
     if (away.length === 0) return exitCodes.fine;
     const sooner = "provision INVENTORY --tags certificates";
     io.stderr(
-      `${away.join(", ")} could not be told, and goes by what it knew until a run for all masters reaches it: ${sooner}\n`,
+      `${away.join(", ")} could not be told, and goes by what it knew until a run reaches it: ${sooner}\n`,
     );
     return exitCodes.hostUnreachable;
   });

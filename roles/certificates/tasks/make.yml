@@ -132,6 +132,27 @@
   register: certificates_users
   when: inventory_hostname in certificates_masters
 
+# A run for one master tells it what it missed. Each prints that time, and then of which cluster it is.
+- name: since when the masters know it that this run leaves out
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        stat -c %.6Y "$2" || exit 0
+        {{ lookup('file', 'look.sh') }}
+      - sh
+      - "{{ certificates_authority }}"
+      - "{{ certificates_dir }}/users"
+  delegate_to: "{{ item }}"
+  loop: "{{ certificates_left_out }}"
+  run_once: true
+  register: certificates_users_elsewhere
+  changed_when: false
+  check_mode: false
+  ignore_unreachable: true
+  when: certificates_signs | length > 0
+
 - name: who comes by password
   slurp:
     src: "{{ certificates_dir }}/users"

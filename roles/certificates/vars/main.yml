@@ -117,8 +117,10 @@ certificates_absent: "{{ (certificates_masters + groups['mesos_slaves'] | defaul
 certificates_informed: >-
   {%- set newest = namespace(host="", at=0) -%}
   {%- for host in certificates_masters -%}
-  {%- set at = ((hostvars[host].certificates_users | default({})).stat | default({})).mtime | default(0) -%}
-  {%- if at > newest.at and hostvars[host].certificates_found.stdout.split() == certificates_signs -%}
+  {%- set asked = certificates_users_elsewhere.results | default([]) | selectattr("item", "equalto", host) | first | default({}) -%}
+  {%- set words = asked.stdout | default("") | split -%}
+  {%- set at = words[0] | float if words else ((hostvars[host].certificates_users | default({})).stat | default({})).mtime | default(0) -%}
+  {%- if at > newest.at and (words[1:] if words else hostvars[host].certificates_found.stdout.split()) == certificates_signs -%}
   {%- set newest.host = host -%}
   {%- set newest.at = at -%}
   {%- endif -%}

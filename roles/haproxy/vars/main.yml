@@ -19,19 +19,14 @@ haproxy_acme_directory: >-
   "letsencrypt-staging": "https://acme-staging-v02.api.letsencrypt.org/directory"}.get(haproxy_acme, haproxy_acme) }}
 # Each authority has a place of its own: who leaves the staging one gets all certificates anew.
 haproxy_acme_dir: "/etc/haproxy/acme/{{ haproxy_acme_directory | regex_replace('^https?://', '') | regex_replace('[^a-zA-Z0-9.]+', '-') }}"
-# Whose account all get. The first master may be down, or new: so one that is seen to have it, else a master that was not asked
-# and may have it, else the first, which makes it.
+# Whose account all get. The first master may be down, or new: so one that is seen to have it, else a master that this run leaves
+# out and that may have it, else the first that is there, which makes it.
 haproxy_acme_holder: >-
-  {%- set hosts = namespace(having=[], unasked=[]) -%}
-  {%- for host in groups["mesos_masters"] + ansible_play_hosts -%}
-  {%- set own = (hostvars[host].haproxy_acme_own | default({})).stat | default({}) -%}
-  {%- if own.exists | default(false) -%}
-  {%- set hosts.having = hosts.having + [host] -%}
-  {%- elif not own and host in groups["mesos_masters"] -%}
-  {%- set hosts.unasked = hosts.unasked + [host] -%}
-  {%- endif -%}
+  {%- set having = namespace(list=[]) -%}
+  {%- for host in ansible_play_hosts if ((hostvars[host].haproxy_acme_own | default({})).stat | default({})).exists | default(false) -%}
+  {%- set having.list = having.list + [host] -%}
   {%- endfor -%}
-  {{ (hosts.having + hosts.unasked + groups["mesos_masters"]) | first }}
+  {{ (having.list + groups["mesos_masters"] | difference(ansible_play_hosts_all) + ansible_play_hosts) | first }}
 haproxy_acme_config:
   folder: "{{ haproxy_acme_dir }}"
   order:

@@ -1,6 +1,6 @@
 /**
  * The file of people who come by password, on all masters that can be reached. What was written last counts: a master that
- * was away gets it with the next change, or the next run for all masters. A change needs most of them, so that one of those
+ * was away gets it with the next change, or the next run that reaches it. A change needs most of them, so that one of those
  * has the change before it.
  */
 import { type ErrorFields, ProvisionError } from "../../base/errors.ts";

@@ -69,7 +69,6 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
     });
 }
 
-/** A run for such a master alone would not mend it: it has to see the others. */
 export const staleUserFindings = (hosts: readonly string[], around: Around): readonly Finding[] =>
   hosts.map((host) => ({
     kind: "users-stale",
@@ -77,7 +76,7 @@ export const staleUserFindings = (hosts: readonly string[], around: Around): rea
     host,
     what: `who comes by password is not the same on ${there} as on the master that was told last`,
     why: "somebody who was removed still gets in there, and somebody who was added does not",
-    fix: `${around.type("run", "--tags certificates")}  # for all masters`,
+    fix: around.type("run", "--tags certificates"),
   }));
 
 const ownerOf = (path: string, runs: readonly string[]): string | undefined =>
