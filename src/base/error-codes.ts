@@ -12,6 +12,7 @@ export const errorCodes = [
   "bad-keyword",
   "bad-play",
   "bad-role",
+  "bad-setting",
   "bad-ssh-config",
   "bad-task",
   "bad-usage",

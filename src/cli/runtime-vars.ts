@@ -6,7 +6,7 @@ import { ErrorCollector } from "../base/errors.ts";
 import type { JsonObject, JsonValue } from "../base/json.ts";
 import { type Cpu, installedNode, prepareRuntime, type Runtime } from "../cluster/runtime/prepare-runtime.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
-import { checkClusterMasters } from "./check-cluster-masters.ts";
+import { checkCluster } from "./check-cluster.ts";
 import type { CliIo } from "./io.ts";
 
 /** `uname -m` of a host → the CPU in npm's words. */
@@ -20,7 +20,7 @@ export async function runtimeVars(
   io: CliIo,
 ): Promise<Readonly<Record<string, JsonValue>>> {
   const errors = new ErrorCollector();
-  for (const error of checkClusterMasters(request)) errors.add(error);
+  for (const error of checkCluster(request, io.packageRoot)) errors.add(error);
   errors.throwIfAny();
   const runtimes: Record<string, JsonObject> = {};
   for (const [machine, cpu] of Object.entries(cpuOf)) {

@@ -126,6 +126,12 @@ const told: Partial<Record<ErrorCode, Omit<ErrorFields, "code">>> = {
     state: '"role" is no weight of a role',
     fix: "write it like --weights=role=2,other=0.5",
   },
+  "bad-setting": {
+    action: 'use marathon_http_port for "m1"',
+    state: "it is 80800",
+    span: place("cluster.ini", 5, 20, "marathon_http_port=80800", 5),
+    why: "it takes a port from 1 to 65535",
+  },
   "bad-ssh-config": {
     action: `connect to "${host}"`,
     state: '"a b" is no jump host',

@@ -1,0 +1,98 @@
+/**
+ * What the inventory and -e say of the roles' variables, held against settings.ts before any host is touched. Pure: the
+ * caller says how a host's variable is found.
+ */
+import { ProvisionError } from "../../base/errors.ts";
+import { isJsonObject, type JsonValue } from "../../base/json.ts";
+import type { FoundVariable } from "./check-masters.ts";
+import { isOpen, type Setting, settings } from "./settings.ts";
+
+export interface SettingsToCheck {
+  readonly masters: readonly string[];
+  readonly slaves: readonly string[];
+  /** Of the toolkit's roles in this run. Another role may mean something else by the names of the rest. */
+  readonly defaults: ReadonlyMap<string, JsonValue>;
+  variable(host: string, name: string): FoundVariable | undefined;
+}
+
+/** The roles look whether they are set. */
+const withoutDefault: ReadonlySet<string> = new Set(["cluster_tls", "zookeeper_address"]);
+
+interface Given extends FoundVariable {
+  readonly host: string;
+}
+
+/** One error a variable at most: a group's value is wrong for each of its hosts. */
+export function checkSettings({ masters, slaves, defaults, variable }: SettingsToCheck): ProvisionError[] {
+  const all = [...new Set([...masters, ...slaves])];
+  return Object.entries(settings).flatMap(([name, setting]) => {
+    if (!defaults.has(name) && !withoutDefault.has(name)) return [];
+    const hosts = setting.sharedBy === "masters" ? masters : all;
+    const given = hosts.flatMap((host) => {
+      const found = variable(host, name);
+      return found === undefined ? [] : [{ ...found, host }];
+    });
+    const unset = given.length < hosts.length ? hosts.find((host) => !variable(host, name)) : undefined;
+    const usual = unset === undefined ? [] : [{ host: unset, value: defaults.get(name) ?? null }];
+    return (
+      wrongValue(name, setting, given) ??
+      (setting.sharedBy && differing(name, [...given, ...usual])) ??
+      (setting.isOwn && repeated(name, given)) ??
+      []
+    );
+  });
+}
+
+function wrongValue(name: string, { accepts, wanted }: Setting, given: readonly Given[]) {
+  const wrong = given.find(({ value }) => !accepts(value));
+  if (wrong === undefined) return undefined;
+  return new ProvisionError({
+    code: "bad-setting",
+    action: `use ${name} for "${wrong.host}"`,
+    state: `it is ${shown(wrong.value)}`,
+    span: wrong.span,
+    why: `it takes ${wanted}`,
+  });
+}
+
+/** Flags and addresses may hold passwords, and stand in a vault. */
+function shown(value: JsonValue): string {
+  if (value === null) return "without a value";
+  if (isJsonObject(value)) return `a mapping of ${Object.keys(value).join(", ") || "nothing"}`;
+  const text = JSON.stringify(value);
+  if (/[:=@]/.test(text)) return Array.isArray(value) ? "a list with other items" : "a text of another form";
+  return typeof value === "string" ? `the text ${text}` : text;
+}
+
+const meaning = (value: JsonValue): string =>
+  String(value)
+    .replace(/^(?:true|yes|on|1)$/i, "true")
+    .replace(/^(?:false|no|off|0)$/i, "false");
+
+function differing(name: string, given: readonly Given[]) {
+  const [first, ...rest] = given.filter(({ value }) => !isOpen(value));
+  const other = first && rest.find(({ value }) => meaning(value) !== meaning(first.value));
+  if (first === undefined || other === undefined) return undefined;
+  return new ProvisionError({
+    code: "bad-setting",
+    action: `use ${name} for "${first.host}"`,
+    state: `"${other.host}" ${other.span === undefined ? "is not told of it" : "has another value"}`,
+    span: first.span,
+    why: "the hosts find each other only if all have the same",
+    fix: "write it once, under [all:vars] or in group_vars/all.yml",
+  });
+}
+
+function repeated(name: string, given: readonly Given[]) {
+  const known = given.filter(({ value }) => !isOpen(value));
+  const [first, other] = [...Map.groupBy(known, ({ value }) => value).values()].find((same) => same[1]) ?? [];
+  if (first === undefined || other === undefined) return undefined;
+  return new ProvisionError({
+    code: "bad-setting",
+    action: `use ${name} for "${other.host}"`,
+    state: `"${first.host}" has the same`,
+    span: other.span,
+    why: "it is the name by which the others reach one host",
+    fix: "write it behind each host in the inventory",
+  });
+}

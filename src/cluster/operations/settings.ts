@@ -1,0 +1,203 @@
+/**
+ * What each variable of the toolkit's roles takes. meta/argument_specs.yml cannot say it: Ansible's types know no ranges,
+ * let a text pass for a list, and are looked at when the roles before have restarted their daemons.
+ */
+import { isIP } from "node:net";
+import { isJsonObject, type JsonValue } from "../../base/json.ts";
+import { isTemplate } from "../../provisioning/vars/expressions/compile.ts";
+import { flagKinds } from "../../scheduler/flag-kinds.ts";
+
+export interface Setting {
+  readonly wanted: string;
+  readonly accepts: (value: JsonValue) => boolean;
+  /** Hosts that find each other by it, and so need the same value. */
+  readonly sharedBy?: "masters" | "all";
+  /** No two hosts can have the same value. */
+  readonly isOwn?: true;
+}
+
+/** What a template or a vault will say is not known before the run. */
+export const isOpen = (value: JsonValue): boolean =>
+  typeof value === "string" && (isTemplate(value) || value.startsWith("$ANSIBLE_VAULT;"));
+
+const kind = (wanted: string, accepts: Setting["accepts"]): Setting => ({
+  wanted,
+  accepts: (value) => isOpen(value) || accepts(value),
+});
+
+/** As text: INI files and -e give numbers and truth values so. */
+const scalar = (wanted: string, accepts: (text: string) => boolean): Setting =>
+  kind(wanted, (value) => typeof value !== "object" && accepts(String(value)));
+const matching = (wanted: string, pattern: RegExp): Setting => scalar(wanted, (text) => pattern.test(text));
+const oneOf = (...words: string[]): Setting => scalar(words.join(" or "), (text) => words.includes(text));
+const either = (one: Setting, other: Setting): Setting =>
+  kind(`${one.wanted}, or ${other.wanted}`, (value) => one.accepts(value) || other.accepts(value));
+const orEmpty = (setting: Setting): Setting =>
+  either(
+    setting,
+    kind('""', (value) => value === ""),
+  );
+
+const whole = (least: number): Setting =>
+  scalar(`a whole number, ${least} or more`, (text) => /^\d+$/.test(text) && Number(text) >= least);
+
+const listOf = ({ wanted, accepts }: Setting, least = 0): Setting =>
+  kind(
+    `a list in [brackets], each item ${wanted}`,
+    (value) => Array.isArray(value) && value.length >= least && value.every(accepts),
+  );
+
+const mapOf = (wanted: string, name: RegExp, { accepts }: Setting): Setting =>
+  kind(
+    `a mapping in {braces} of ${wanted}`,
+    (value) =>
+      isJsonObject(value) &&
+      Object.entries(value).every(([key, each]) => (isOpen(key) || name.test(key)) && accepts(each)),
+  );
+
+const line = matching("a line of text", /^.+$/);
+const anything = kind("any value", (value) => value !== null);
+/** To `| bool` every other word means false. */
+const truth = matching("true or false", /^(?:true|yes|on|1|false|no|off|0)$/i);
+const seconds = matching("a number of seconds", /^\d+(?:\.\d+)?$/);
+const duration = scalar(`${flagKinds.duration.wanted}, like 10secs`, (text) =>
+  Boolean(flagKinds.duration.read(text)),
+);
+const port = scalar("a port from 1 to 65535", (text) => /^[1-9]\d*$/.test(text) && Number(text) <= 65_535);
+const address = scalar("an IP address", (text) => isIP(text) !== 0);
+const host = scalar("a host's name or address", (text) => /^[\w.-]+$/.test(text) || isIP(text) !== 0);
+const url = matching("an address that begins with http:// or https://", /^https?:\/\/\S+$/);
+const zkUrl = matching("an address like zk://HOST:2181/PATH", /^zk:\/\/[^\s/]\S*\/\S+$/);
+const zkPath = matching("a path in ZooKeeper, like /NAME", /^(?:\/[^\s/]+)+$/);
+const flags = mapOf("flags, without dashes before them, and their values", /^\??\w[\w.-]*$/, anything);
+
+/** A run sets its mode and owner. */
+const folder = matching(
+  "the whole path of a folder of its own, like /srv/NAME",
+  /^(?!\/*(?:etc|home|opt|root|run|srv|tmp|usr|var|var\/lib|var\/tmp)?\/*$)\/.+$/,
+);
+/** ProtectHome and PrivateTmp of the units. */
+const seenFolder = kind(
+  `${folder.wanted}; not below /home, /root, /tmp or /var/tmp, which systemd hides from the service`,
+  (value) => folder.accepts(value) && !/^\/(?:home|root|tmp|var\/tmp)\//.test(String(value)),
+);
+
+export const settings: Readonly<Record<string, Setting>> = {
+  backup_dir: seenFolder,
+  backup_kept: whole(1),
+  backup_schedule: orEmpty(
+    matching("a time as systemd's OnCalendar, like daily", /^(?!(?:false|no|off|none|never)$).+$/i),
+  ),
+
+  base_package_lists_max_age_s: whole(0),
+
+  certificates_days: whole(1),
+  certificates_names: listOf(line),
+  certificates_renew_authority: truth,
+
+  cluster_access: oneOf("closed", "open"),
+  cluster_allow: either(line, listOf(line)),
+  cluster_tls: { ...truth, sharedBy: "all" },
+
+  docker_daemon_config: mapOf(
+    "what daemon.json holds",
+    /./,
+    kind("any value", () => true),
+  ),
+  docker_package: line,
+
+  firewall_master_ports: listOf(line),
+  firewall_slave_ports: listOf(line),
+
+  haproxy_acme: orEmpty(either(oneOf("letsencrypt", "letsencrypt-staging"), url)),
+  haproxy_acme_check: truth,
+  haproxy_acme_domain: orEmpty(host),
+  haproxy_acme_email: orEmpty(matching("a mail address", /^[^\s@]+@[^\s@]+$/)),
+  haproxy_acme_root: orEmpty(line),
+  haproxy_bridge: oneOf("daemon", "cron", "none"),
+  haproxy_certificate_files: either(line, listOf(line)),
+  haproxy_certificates: orEmpty(matching("a whole path on the hosts", /^\/.+$/)),
+  haproxy_front: truth,
+  haproxy_front_port: port,
+  haproxy_groups: listOf(line),
+  haproxy_marathon_port: port,
+  haproxy_marathons: listOf(url, 1),
+  haproxy_poll_interval_s: whole(1),
+  haproxy_publish: either(address, oneOf("*")),
+  haproxy_reserved_ports: listOf(port),
+  haproxy_stats_port: port,
+  haproxy_task_ports: listOf(listOf(port, 2)),
+  haproxy_template: orEmpty(line),
+
+  marathon_extra_flags: flags,
+  marathon_flags: flags,
+  marathon_health_delay_s: seconds,
+  marathon_health_retries: whole(0),
+  marathon_http_port: { ...port, sharedBy: "all" },
+  marathon_package: line,
+  marathon_zk: { ...zkUrl, sharedBy: "masters" },
+  marathon_zk_session_timeout_ms: whole(1),
+  marathon_zookeeper_path: { ...zkPath, sharedBy: "masters" },
+
+  mesos_allowed_hosts: listOf(matching("a name", /^[^\s"]+$/)),
+  mesos_cluster: orEmpty(line),
+  mesos_hostname: { ...host, isOwn: true },
+  mesos_ip: address,
+  mesos_log_dir: folder,
+  mesos_open_files: either(whole(256), oneOf("infinity")),
+  mesos_package: line,
+  mesos_quorum: whole(1),
+  mesos_repository: kind("lines of sources.list", (value) => typeof value === "string"),
+  mesos_repository_key_url: orEmpty(line),
+  mesos_zk: zkUrl,
+  mesos_zookeeper_hosts: listOf(host, 1),
+  mesos_zookeeper_path: { ...zkPath, sharedBy: "all" },
+  mesos_zookeeper_port: port,
+  mesos_zookeeper_servers: matching("servers like HOST:2181,HOST:2181", /^\S+$/),
+
+  mesos_master_extra_flags: flags,
+  mesos_master_flags: flags,
+  mesos_master_health_delay_s: seconds,
+  mesos_master_health_retries: whole(0),
+  // The slaves keep their containers from it.
+  mesos_master_port: { ...port, sharedBy: "all" },
+  mesos_master_work_dir: seenFolder,
+  mesos_master_zk_session_timeout: duration,
+
+  mesos_slave_attributes: mapOf("names and their values", /^[^./][^/]*$/, line),
+  mesos_slave_containerizers: matching(
+    "docker, mesos or docker,mesos",
+    /^(?:docker|mesos)(?:, *(?:docker|mesos))?$/,
+  ),
+  mesos_slave_executor_registration_timeout: duration,
+  mesos_slave_extra_flags: flags,
+  mesos_slave_flags: flags,
+  mesos_slave_health_delay_s: seconds,
+  mesos_slave_health_retries: whole(0),
+  mesos_slave_port: port,
+  mesos_slave_resources: orEmpty(matching('a text like "cpus:4;mem:8192"', /:/)),
+  mesos_slave_work_dir: folder,
+
+  scheduler_runtime: mapOf("version and archive", /./, anything),
+  scheduler_runtime_dir: seenFolder,
+  scheduler_runtime_home: seenFolder,
+  scheduler_source: oneOf("builtin", "package"),
+
+  zookeeper_address: { ...line, isOwn: true },
+  zookeeper_client_port: { ...port, sharedBy: "all" },
+  zookeeper_data_dir: seenFolder,
+  zookeeper_election_port: { ...port, sharedBy: "masters" },
+  zookeeper_extra_config: mapOf("names of zoo.cfg and their values", /^[^\s=]+$/, orEmpty(line)),
+  zookeeper_four_letter_words: listOf(matching("a word of four letters, or *", /^(?:[a-z]{4}|\*)$/)),
+  zookeeper_heap_mb: whole(32),
+  zookeeper_hosts: listOf(line, 1),
+  zookeeper_init_limit_ticks: whole(1),
+  zookeeper_max_client_connections: whole(0),
+  zookeeper_peer_port: { ...port, sharedBy: "masters" },
+  zookeeper_purge_interval_hours: whole(0),
+  zookeeper_quorum_delay_s: seconds,
+  zookeeper_quorum_retries: whole(0),
+  zookeeper_snapshots_kept: whole(1),
+  zookeeper_sync_limit_ticks: whole(1),
+  zookeeper_tick_time_ms: whole(1),
+};

@@ -1,0 +1,117 @@
+/** Wrong values of the roles' variables end a run of the toolkit's site before any host is asked. */
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { checkCluster } from "../../src/cli/check-cluster.ts";
+import { runCommandLine } from "../../src/cli/main.ts";
+import { parseOptions } from "../../src/cli/parse-options.ts";
+import { prepareRun } from "../../src/cli/prepare-run.ts";
+import { allRunOptions } from "../../src/cli/run-options.ts";
+import { settings } from "../../src/cluster/operations/settings.ts";
+import { parseYaml } from "../../src/provisioning/source/parse-yaml.ts";
+import { toPlain } from "../../src/provisioning/source/to-plain.ts";
+import { capturedIo } from "../support/captured-io.ts";
+
+const packageRoot = join(import.meta.dirname, "../..");
+const site = join(packageRoot, "site.yml");
+const dir = mkdtempSync(join(tmpdir(), "provision-settings-"));
+afterAll(() => rmSync(dir, { recursive: true, force: true }));
+const newIo = () => capturedIo({ env: { HOME: dir }, cwd: dir, packageRoot });
+
+function inventoryWith(lines: string): string {
+  const file = join(dir, "hosts.ini");
+  writeFileSync(file, `[mesos_masters]\nm1.invalid zoo_id=1\n[mesos_slaves]\ns1.invalid\n${lines}\n`);
+  return file;
+}
+
+const io = newIo();
+const prepare = (inventory: string, playbooks: Parameters<typeof prepareRun>[0]["playbooks"]) =>
+  prepareRun({ options: parseOptions(allRunOptions, []), io, inventory, playbooks });
+const { request, load } = await prepare(inventoryWith(""), (read) => [read(site)]);
+
+async function refusals(lines: string, playbooks = request.playbooks): Promise<string[]> {
+  const prepared = await prepare(inventoryWith(lines), () => playbooks);
+  return checkCluster(prepared.request, packageRoot).map(({ message }) => message);
+}
+
+test("each variable of a role says what it takes, and takes its default", () => {
+  const defaults = globSync(join(packageRoot, "roles/*/defaults/main.yml")).flatMap((file) =>
+    Object.entries(toPlain(parseYaml(readFileSync(file, "utf8"), file)) ?? {}),
+  );
+  const names = new Set([...defaults.map(([name]) => name), "cluster_tls", "zookeeper_address"]);
+  expect(Object.keys(settings).sort()).toEqual([...names].sort());
+  expect(defaults.filter(([name, value]) => !settings[name]?.accepts(value))).toEqual([]);
+});
+
+test("each is looked at in a run of the site", async () => {
+  const names = Object.keys(settings);
+  const found = await refusals(`[all:vars]\n${names.map((name) => `${name}=None`).join("\n")}`);
+  expect(found).toEqual(names.map((name) => `Cannot use ${name} for "m1.invalid": it is without a value`));
+});
+
+test.each([
+  ["mesos_allowed_hosts=proxy.example.com", 'the text "proxy.example.com"'],
+  ["cluster_tls=ture", 'the text "ture"'],
+  ["haproxy_bridge=deamon", 'the text "deamon"'],
+  ["marathon_http_port=80800", "80800"],
+  ["zookeeper_heap_mb=2g", 'the text "2g"'],
+  ["mesos_master_zk_session_timeout=8", "8"],
+  ["mesos_ip=eth1", 'the text "eth1"'],
+  ["mesos_zookeeper_path=mesos", 'the text "mesos"'],
+  ["backup_kept=0", "0"],
+  ["backup_schedule=False", "false"],
+  ["backup_dir=/home/backups", 'the text "/home/backups"'],
+  ["mesos_log_dir=/tmp", 'the text "/tmp"'],
+  ["zookeeper_data_dir=data", 'the text "data"'],
+  ["haproxy_task_ports=[31000, 32000]", "[31000,32000]"],
+  ["haproxy_reserved_ports=['{{ a }}', 'ssh']", '["{{ a }}","ssh"]'],
+  ["marathon_extra_flags={'--http_credentials': 'ann:secret'}", "a mapping of --http_credentials"],
+  ["marathon_extra_flags=http_credentials=ann:secret", "a text of another form"],
+])("%s is refused", async (line, value) => {
+  expect(await refusals(`[all:vars]\n${line}`)).toEqual([
+    `Cannot use ${line.split("=")[0]} for "m1.invalid": it is ${value}`,
+  ]);
+});
+
+test.each([
+  "[all:vars]\ncluster_tls=false\nhaproxy_front=No\nmarathon_http_port='8081'\nbackup_schedule=",
+  "[all:vars]\nmesos_allowed_hosts={{ names }}\nmesos_hostname={{ ansible_fqdn }}\ncluster_allow=10.8.0.0/16",
+  "[all:vars]\nmesos_slave_work_dir=/tmp/mesos\nmesos_slave_extra_flags={'?strict': True}",
+  "[mesos_masters:vars]\nmarathon_http_port=8080\nzookeeper_peer_port=2889\ncluster_tls=no\n[mesos_slaves:vars]\ncluster_tls=False",
+])("%j is taken", async (lines) => {
+  expect(await refusals(lines)).toEqual([]);
+});
+
+test.each([
+  "marathon_http_port=8081",
+  "mesos_master_port=5055",
+  "zookeeper_client_port=2182",
+  "cluster_tls=false",
+])("%s for the masters alone is refused: the slaves need it, too", async (line) => {
+  expect(await refusals(`[mesos_masters:vars]\n${line}`)).toEqual([
+    expect.stringContaining('"s1.invalid" is not told of it'),
+  ]);
+});
+
+test("one name for all hosts is refused", async () => {
+  expect(await refusals("[all:vars]\nmesos_hostname=mesos.example.com")).toEqual([
+    'Cannot use mesos_hostname for "s1.invalid": "m1.invalid" has the same',
+  ]);
+});
+
+test("somebody's own role may mean something else by a name", async () => {
+  mkdirSync(join(dir, "roles/backup/defaults"), { recursive: true });
+  writeFileSync(join(dir, "roles/backup/defaults/main.yml"), "backup_kept: 7d\n");
+  writeFileSync(join(dir, "own.yml"), "- hosts: all\n  roles: [marathon, backup]\n");
+  const found = await refusals("[all:vars]\nbackup_kept=30d\nmarathon_zk=m1", [load(join(dir, "own.yml"))]);
+  expect(found).toEqual([expect.stringContaining("marathon_zk")]);
+});
+
+test("the run ends with all that is wrong, and where it stands", async () => {
+  const own = newIo();
+  const inventory = inventoryWith("[all:vars]\nhaproxy_bridge=deamon");
+  expect(await runCommandLine([inventory, site, "-e", "mesos_slave_port=0"], own)).not.toBe(0);
+  expect(own.output()).toBe("");
+  expect(own.errors()).toMatch(/hosts\.ini:6.*daemon or cron or none.*mesos_slave_port/s);
+});
