@@ -21,6 +21,7 @@ import {
 } from "../src/provisioning/vars/render.ts";
 import type { RenderContext } from "../src/provisioning/vars/render-context.ts";
 import type { Scope, Variable } from "../src/provisioning/vars/variable.ts";
+import { parseDefaultFile } from "../src/scheduler/default-file.ts";
 import { hostOutcome } from "./provisioning/modules/answering-host.ts";
 
 const root = join(import.meta.dirname, "..");
@@ -948,6 +949,16 @@ describe("what the roles lay down", () => {
     expect(JSON.parse(config.slice(config.indexOf("{"), config.lastIndexOf("}") + 1)).certificates).toEqual(
       places,
     );
+  });
+
+  test("Marathon reads from its environment what its flags say, whatever a shell would make of it", () => {
+    const password = 'ann:pa$word "a" `b` \\c';
+    const vars = { ...builtin, marathon_extra_flags: { http_credentials: password, "?ha": true } };
+    const files = filesOf(masters, { masters: 1, slaves: 0, vars, serviceManager: "systemd" }, "master1");
+    const [, text = ""] = /==> \/etc\/default\/marathon\n(.*?)==> /s.exec(files) ?? [];
+    const read = new Map<string, string>();
+    parseDefaultFile("marathon", text, read);
+    expect(read.get("MARATHON_HTTP_CREDENTIALS")).toBe(password);
   });
 
   test("the bridge of a host that is no front misses no certificate", () => {
