@@ -38,8 +38,8 @@ haproxy_acme_check: true
 haproxy_reserved_ports:
   - 22
   - "{{ zookeeper_client_port | default(2181) }}"
-  - 2888
-  - 3888
+  - "{{ zookeeper_peer_port | default(2888) }}"
+  - "{{ zookeeper_election_port | default(3888) }}"
   - "{{ mesos_master_port | default(5050) }}"
   - "{{ mesos_slave_port | default(5051) }}"
   - "{{ haproxy_marathon_port }}"

@@ -149,6 +149,13 @@
   notify: restart haproxy-bridge
   when: haproxy_bridge != "none"
 
+# The bridge would keep the last haproxy.cfg for ever.
+- name: HAProxy takes what haproxy_template makes
+  command:
+    argv: ["{{ scheduler_runtime_home }}/bin/haproxy-bridge", --check, --config=/etc/haproxy/bridge.json]
+  changed_when: false
+  when: haproxy_bridge != "none" and haproxy_template != "" and not ansible_check_mode
+
 - name: no password for Marathon stays where none is needed
   file:
     path: "{{ haproxy_credentials_file }}"

@@ -132,6 +132,18 @@ export class Bridge {
     return await this.#render(await this.#source.apps(), await this.#look());
   }
 
+  /** What HAProxy has against the template's text, unless an app is to blame. Writes beside `config`. */
+  async refusalOfTemplate(): Promise<string | undefined> {
+    const apps = await this.#source.apps().catch((error: unknown) => {
+      if (error instanceof NoMarathon) return [];
+      throw error;
+    });
+    const ground = await this.#look();
+    const refusalWith = async (served: readonly ServedApp[]): Promise<string | undefined> =>
+      await checkConfig((await this.#render(served, ground)).text, this.#install);
+    return (await refusalWith(apps)) && (await refusalWith([]));
+  }
+
   async isHaproxyAlive(): Promise<boolean> {
     return (await askHaproxy(this.#current)) !== undefined;
   }

@@ -4,6 +4,7 @@ import { logText } from "../../base/log-text.ts";
 import { untilEnded } from "../run-daemon.ts";
 import { Bridge } from "./bridge.ts";
 import { readBridgeConfig } from "./bridge-config.ts";
+import { checkBridge } from "./check-bridge.ts";
 import { runBridge } from "./daemon.ts";
 import { NoMarathon } from "./marathon-source.ts";
 import { problemLine } from "./problem.ts";
@@ -13,7 +14,7 @@ const usage = `Usage: haproxy-bridge --config=/etc/haproxy/bridge.json [--once |
 Keeps haproxy.cfg in step with Marathon: follows its events, and polls.
   --once    one round, for cron; exit code 1 if Marathon is away or haproxy refuses the configuration
   --print   prints what Marathon's answer makes, and changes nothing
-  --check   reads the configuration and ends; exit code 1 if it is wrong
+  --check   reads the configuration, tries its template and ends; exit code 1 if one is wrong
 `;
 
 const log = (line: string): void => void process.stderr.write(`${logText(line)}\n`);
@@ -24,7 +25,10 @@ export async function bridgeMain(argv: readonly string[]): Promise<number> {
     return 0;
   }
   const options = { ...readBridgeConfig(configPathOf(argv)), log };
-  if (argv.includes("--check")) return 0;
+  if (argv.includes("--check")) {
+    await checkBridge(options);
+    return 0;
+  }
   if (argv.includes("--print")) return await print(new Bridge(options));
   if (argv.includes("--once")) {
     const { outcome } = await new Bridge(options).sync();

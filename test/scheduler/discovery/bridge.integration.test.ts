@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { describe, expect, test, vi } from "vitest";
 import type { JsonObject, JsonValue } from "../../../src/base/json.ts";
 import { Bridge } from "../../../src/scheduler/discovery/bridge.ts";
+import { checkBridge } from "../../../src/scheduler/discovery/check-bridge.ts";
+import { haproxyTemplate } from "../../../src/scheduler/discovery/haproxy-template.ts";
 import { askHaproxy } from "../../../src/scheduler/discovery/running-haproxy.ts";
 import { createServer as createHttpServer } from "../../../src/scheduler/http/http-server.ts";
 import { textResponse } from "../../../src/scheduler/http/response.ts";
@@ -39,6 +41,24 @@ describe.skipIf(because(whyNoHaproxy))("the bridge", () => {
     expect(await bridge.sync()).toEqual({ outcome: "unchanged" });
     expect(await ask(port)).toBe("neighbour");
     expect(await readdir(folder)).toEqual(["admin.sock", "haproxy.cfg", "haproxy.cfg.room", "haproxy.pid"]);
+  });
+
+  test.each([
+    ["no Handlebars", { template: "{{#each" }, "Cannot use haproxy_template: Parse error"],
+    ["a name that there is not", { template: "{{nothing}}" }, /haproxy_template.*"nothing"/],
+    ["a word that HAProxy does not know", { template: "global\n  maxcon 1\n" }, /haproxy_template.*maxcon/],
+    ["another node's address", { haproxy: { serviceAddress: "10.99.99.99" } }, /haproxy_publish.*no address/],
+  ])("--check refuses %s", async (_, wrong, told) => {
+    serve();
+    await expect(checkBridge({ ...options, ...wrong })).rejects.toThrow(told);
+  });
+
+  test("--check blames no template for an app that HAProxy refuses, and leaves its files alone", async () => {
+    serve(app("/bad", other, { labels: { HAPROXY_0_SSL_CERT: "/nonexistent" } }));
+    const before = await readdir(folder);
+    const own = { ...options.haproxy, serviceAddress: "127.0.0.1" };
+    await checkBridge({ ...options, haproxy: own, template: haproxyTemplate });
+    expect(await readdir(folder)).toEqual(before);
   });
 
   test("owner and mode stay, but others never read the password; somebody's own file is kept", async () => {

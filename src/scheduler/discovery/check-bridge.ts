@@ -1,0 +1,35 @@
+/** `--check`: settings that can be read, but with which a bridge would run and serve nothing. */
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ProvisionError } from "../../base/errors.ts";
+import { reasonOf } from "../../base/system-error.ts";
+import { Bridge, type BridgeOptions } from "./bridge.ts";
+import { findUnbindable } from "./unbindable.ts";
+
+export async function checkBridge(options: BridgeOptions): Promise<void> {
+  const { serviceAddress } = options.haproxy;
+  const [why] = (await findUnbindable(serviceAddress ? [`${serviceAddress}:0`] : [], undefined)).values();
+  if (why !== undefined)
+    throw new ProvisionError({
+      code: "bad-setting",
+      action: "listen at haproxy_publish",
+      state: why,
+      why: "it takes an address of each host; one that moves between hosts needs the sysctl ip_nonlocal_bind",
+    });
+  const refusal = options.template === undefined ? undefined : await refusalOfTemplate(options);
+  if (refusal !== undefined)
+    throw new ProvisionError({ code: "bad-setting", action: "use haproxy_template", state: refusal });
+}
+
+/** In a folder of its own: another bridge may be at work. */
+async function refusalOfTemplate(options: BridgeOptions): Promise<string | undefined> {
+  const folder = await mkdtemp(join(tmpdir(), "haproxy-bridge-"));
+  try {
+    return await new Bridge({ ...options, config: join(folder, "haproxy.cfg") }).refusalOfTemplate();
+  } catch (error) {
+    return reasonOf(error);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
