@@ -157,9 +157,9 @@ export interface SpooledBody {
 }
 /**
  * What a failure says in words, where it is told apart: nobody answered in time, nothing listens, the host's sshd carries
- * nothing, or no known authority has signed the server's certificate.
+ * nothing, no connection of this kind does, or no known authority has signed the server's certificate.
  */
-type FailedBy = "timeout" | "refusal" | "sshd" | "trust";
+type FailedBy = "timeout" | "refusal" | "sshd" | "connection" | "trust";
 export interface HttpAnswer {
   readonly status: number;
   /** The server's words beside the status: "Not Found". */

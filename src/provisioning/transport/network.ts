@@ -67,8 +67,8 @@ export const directNetwork: Network = networkOver(dialDirectly, dialSocketDirect
 
 export const forbiddenNetwork = (failure: string): Network => ({
   dial: () => Promise.reject(new Error(failure)),
-  http: async ({ url }) => noAnswer(url, { failure }, 0),
-  tcp: async () => ({ open: false, failure }),
+  http: async ({ url }) => noAnswer(url, { failure, failedBy: "connection" }, 0),
+  tcp: async () => ({ open: false, failure, failedBy: "connection" }),
 });
 
 const noAnswer = (url: string, failure: Failure, elapsedMs: number): HttpAnswer => ({

@@ -13,6 +13,7 @@ import type { Step } from "../../../src/provisioning/host/step.ts";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import type { FrameResult, Session } from "../../../src/provisioning/transport/session.ts";
 import { because } from "../../support/because.ts";
+import { runText } from "../../support/run-playbook.ts";
 import { ask, brief, localPlan, step, streaming } from "./sessions.ts";
 
 /** A host that has busybox and nothing else: no GNU tool can help out. */
@@ -179,3 +180,19 @@ describe.skipIf(because(!hasDocker && "Docker or busybox is missing"))(
     });
   },
 );
+
+test
+  .skipIf(!hasDocker)
+  .each([
+    "{uri: {url: 'http://127.0.0.1:1'}, register: said, until: said.status == 200, retries: 600, delay: 1}",
+    "{wait_for: {port: 1, timeout: 600}}",
+    "{wait_for: {port: 1, state: stopped}}",
+  ])("%s fails at once: docker exec reaches no port", async (task) => {
+  const { events } = await runText({
+    inventory: `${name} ansible_connection=docker\n`,
+    playbook: `- {hosts: all, gather_facts: false, tasks: [${task}]}\n`,
+  });
+  const ended = events.filter((event) => event.type === "task-host");
+  expect(ended).toMatchObject([{ status: "failed" }]);
+  expect(JSON.stringify(ended)).toContain("Cannot reach a port from the host: docker exec carries no TCP");
+});

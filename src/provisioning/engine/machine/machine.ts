@@ -5,7 +5,7 @@
 
 import { ProvisionError } from "../../../base/errors.ts";
 import type { HostFacts } from "../../host/host-facts.ts";
-import type { Answer, Answers, Question } from "../../host/question.ts";
+import type { Answer, Answers, HttpAnswer, Question, TcpAnswer } from "../../host/question.ts";
 import { namedLines } from "../../module-kit/answers.ts";
 import type { Frame, FrameResult, Session, Shell } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
@@ -349,8 +349,8 @@ export class Machine {
     const session = await this.session();
     this.#roundTrips++;
     if (question.of === "http")
-      return { of: "http", value: await this.#requests.send(session, question.request, actingUser) };
-    if (question.of === "tcp") return { of: "tcp", value: await session.tcp(question) };
+      return { of: "http", value: carried(await this.#requests.send(session, question.request, actingUser)) };
+    if (question.of === "tcp") return { of: "tcp", value: carried(await session.tcp(question)) };
     throw new Error(`a question of "${question.of}" was left unanswered`);
   }
 
@@ -391,4 +391,15 @@ export class Machine {
       return [];
     }
   }
+}
+
+/** It says nothing of the port: no retry would help, and wait_for would take it for closed. */
+function carried<T extends HttpAnswer | TcpAnswer>(answer: T): T {
+  if (answer.failedBy !== "connection") return answer;
+  throw new ProvisionError({
+    code: "bad-task",
+    action: "reach a port from the host",
+    state: answer.failure ?? "",
+    fix: "connect by ssh, or write delegate_to: localhost",
+  });
 }
