@@ -1,5 +1,5 @@
 /** The masters and the settings of a cluster's inventory, checked before any host is touched. */
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import type { ProvisionError } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
 import { checkMasters, type FoundVariable } from "../cluster/operations/check-masters.ts";
@@ -9,6 +9,7 @@ import { HostLayers } from "../provisioning/inventory/host-layers.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { keyText, toPlain } from "../provisioning/source/to-plain.ts";
 import type { Variable } from "../provisioning/vars/variable.ts";
+import { isOwnRole } from "./own-role.ts";
 
 export function checkCluster(
   { inventory, playbooks, extraVars, openVault, environment: { plugins } }: RunRequest,
@@ -37,7 +38,7 @@ const ownDefaults = (playbooks: RunRequest["playbooks"], packageRoot: string): M
   new Map(
     playbooks
       .flatMap(({ plays }) => plays.flatMap(({ roles }) => roles))
-      .filter(({ role }) => dirname(role.dir) === join(packageRoot, "roles"))
+      .filter(({ role }) => isOwnRole(role, packageRoot))
       .flatMap(({ role }) => role.defaults?.entries ?? [])
       .map(({ key, value }) => [keyText(key), toPlain(value)]),
   );

@@ -7,6 +7,7 @@ import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import { isChosen } from "../provisioning/engine/api/tag-choice.ts";
 import { type ListedPlay, type ListedTask, listPlays } from "../provisioning/engine/list-plays.ts";
 import type { CliIo } from "./io.ts";
+import { isOwnRole } from "./own-role.ts";
 
 const special: ReadonlySet<string> = new Set(["all", "tagged", "untagged", "always", "never"]);
 
@@ -16,9 +17,12 @@ export function checkTags(request: RunRequest, io: CliIo): void {
   const tasks = found.flatMap((play) => play.tasks);
   const known = new Set(found.flatMap((play) => play.tags));
   const isMissing = (tag: string): boolean => !special.has(tag) && !known.has(tag);
-  // Files that are included while the run goes may have further tags.
+  // Files that are included while the run goes may have further tags; those of the toolkit's roles have none.
   const isOpen = found.some((play) => play.isOpen);
-  const isIncluding = tasks.some(({ isInclude, tags }) => isInclude && isChosen(tags, request.tags));
+  const isIncluding = tasks.some(
+    ({ isInclude, role, tags }) =>
+      isInclude && !isOwnRole(role, io.packageRoot) && isChosen(tags, request.tags),
+  );
   const misspelt = only.find(isMissing);
   const isTold = misspelt !== undefined && !isOpen && !isIncluding;
   if (isTold) io.stderr(`${noSuchTag(misspelt, known)}\n`);

@@ -1,5 +1,5 @@
 /** What plays hold, without a host being asked: for listings, and to check --tags. */
-import type { Play, Statement } from "../playbook/model.ts";
+import type { Play, Role, Statement } from "../playbook/model.ts";
 import type { SourceNode } from "../source/node.ts";
 import { dataVariable, type Variable } from "../vars/variable.ts";
 import type { RunRequest } from "./api/run-request.ts";
@@ -17,6 +17,7 @@ export interface ListedTask {
   readonly tags: readonly string[];
   /** What an include brings is not known before the run. */
   readonly isInclude: boolean;
+  readonly role: Role | undefined;
 }
 
 export interface ListedPlaybook {
@@ -91,6 +92,7 @@ export class ListedPlay {
         title: titleOf(statement),
         tags: tagNames(this.#beforeHosts(), around, statement),
         isInclude: statement.kind !== "task",
+        role: statement.role,
       };
     });
   }
