@@ -3,6 +3,7 @@
  * else belongs to it. Nothing of the provisioning wing gets in here.
  */
 
+import { writeFile } from "node:fs/promises";
 import { errorText } from "../../base/error-text.ts";
 import { exit } from "../../base/exit.ts";
 import { endIfHung } from "../../scheduler/watchdog.ts";
@@ -31,6 +32,8 @@ async function main([name, ...argv]: readonly string[]): Promise<number> {
     process.stderr.write(`usage: daemons.mjs ${Object.keys(daemons).join(" | ")} [--flag=value …]\n`);
     return 1;
   }
+  // To ss and top every Node is "MainThread". process.title would take the arguments' place, too.
+  await writeFile("/proc/self/comm", name).catch(() => undefined);
   const run = await load();
   if (name !== "cluster-backup") endIfHung(name);
   return await run(argv, process.env);
