@@ -18,6 +18,7 @@
     src: provision-backup.service.hbs
     dest: /etc/systemd/system/provision-backup.service
     mode: "0644"
+  register: backup_unit
   when: backup_is_on
 
 - name: when a backup is made
@@ -25,6 +26,8 @@
     src: provision-backup.timer.hbs
     dest: /etc/systemd/system/provision-backup.timer
     mode: "0644"
+    validate: >-
+      sh -c 'systemd-analyze calendar "$(sed -n s/^OnCalendar=//p "$0")" || { echo backup_schedule is no time for systemd >&2; exit 1; }' %s
   register: backup_timer
   when: backup_is_on
 
@@ -33,6 +36,8 @@
     name: provision-backup.timer
     state: "{{ 'restarted' if backup_timer is changed else 'started' }}"
     enabled: true
+    # The timer holds on to the service as it was read.
+    daemon_reload: "{{ backup_unit is changed }}"
   when: backup_is_on
 
 - name: the timer, if there was one

@@ -36,6 +36,10 @@
     content: "{{ docker_daemon_config | to_nice_json }}\n"
     dest: /etc/docker/daemon.json
     mode: "0644"
+    # A Docker that does not come back has ended its containers. It can be asked since version 23.
+    validate: >-
+      sh -c 'dockerd --help | grep -q -e --validate || exit 0;
+      dockerd --validate --config-file "$0" || { echo Docker refuses docker_daemon_config >&2; exit 1; }' %s
   notify: restart docker
   when: docker_daemon_config | length > 0
 

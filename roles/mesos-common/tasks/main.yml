@@ -1,3 +1,18 @@
+# A daemon starts with any name, but nobody would find it, nor its tasks.
+- name: mesos_hostname leads somewhere
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        getent ahosts "$0" >/dev/null && exit 0
+        echo "mesos_hostname is $0, which this host cannot resolve: give it a name that all hosts know, or its address" >&2
+        exit 1
+      - "{{ mesos_hostname }}"
+  changed_when: false
+  check_mode: false
+  when: mesos_hostname != inventory_hostname
+
 - name: a place for the key of your repository
   file:
     path: /usr/share/keyrings

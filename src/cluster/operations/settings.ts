@@ -161,7 +161,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   mesos_master_health_retries: whole(0),
   // The slaves keep their containers from it.
   mesos_master_port: { ...port, sharedBy: "all" },
-  mesos_master_work_dir: seenFolder,
+  mesos_master_work_dir: folder,
   mesos_master_zk_session_timeout: duration,
 
   mesos_slave_attributes: mapOf("names and their values", /^[^./][^/]*$/, line),

@@ -1,0 +1,94 @@
+/**
+ * The roles' variables on a living cluster: set, wrong, and taken back. What can be refused without a host is in
+ * cli/settings.test.ts.
+ */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import type { JsonObject } from "../../src/base/json.ts";
+import { rehearse } from "../../src/cluster/rehearsal/library.ts";
+
+const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
+const settling = { timeout: 120_000, interval: 2_000 };
+
+describe.runIf(isLong)("one host that is master and slave", () => {
+  let folder = "";
+  let cluster: Awaited<ReturnType<typeof rehearse>>;
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), "provision-settings-"));
+    const inventory = join(folder, "inventory.ini");
+    writeFileSync(inventory, "[mesos_masters]\nm1 zoo_id=1\n[mesos_slaves]\nm1\n");
+    writeFileSync(join(folder, "broken.hbs"), "global\n  maxcon 1\n");
+    cluster = await rehearse({ name: `settings-${process.pid}`, inventory });
+  });
+  afterAll(async () => {
+    await cluster?.[Symbol.asyncDispose]();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  const run = (vars: JsonObject) => cluster.provision("run", "--plain", "-e", JSON.stringify(vars));
+  const shell = async (script: string) => (await cluster.shell("m1", script)).trim();
+  const expectWorking = () =>
+    expect
+      .poll(() => cluster.provision("app", "list").then(() => "answers", String), settling)
+      .toBe("answers");
+  const started = (unit: string) => shell(`systemctl show --value -p InvocationID ${unit}`);
+
+  test.each<{ vars: JsonObject; asks: string; shows: string }>([
+    {
+      vars: { mesos_master_extra_flags: { offer_timeout: "5mins" } },
+      asks: "ls /etc/mesos-master",
+      shows: "offer_timeout",
+    },
+    {
+      vars: { mesos_slave_extra_flags: { gc_delay: "1days" }, mesos_slave_attributes: { rack: "a" } },
+      asks: "ls -R /etc/mesos-slave",
+      shows: "rack",
+    },
+    {
+      vars: { marathon_extra_flags: { framework_name: 'a "b$c', "?ha": true } },
+      asks: "ls /etc/marathon/conf; cat /etc/default/marathon",
+      shows: "framework_name",
+    },
+    { vars: { marathon_http_port: 8081 }, asks: "ss -Hltnp 'sport = :8081'", shows: '"marathon"' },
+    {
+      vars: { backup_dir: "/srv/backups" },
+      asks: "systemctl show -p WorkingDirectory provision-backup",
+      shows: "/srv/backups",
+    },
+    {
+      vars: { docker_daemon_config: { labels: ["rack=a"] } },
+      asks: "docker info --format '{{.Labels}}'",
+      shows: "rack=a",
+    },
+  ])("$vars takes effect, and goes when it is taken back", async ({ vars, asks, shows }) => {
+    await run(vars);
+    expect(await shell(asks)).toContain(shows);
+    await run({});
+    expect(await shell(asks)).not.toContain(shows);
+    await expectWorking();
+  });
+
+  test.each<{ name: string; value: () => string; spares: string }>([
+    { name: "mesos_hostname", value: () => "nobody.invalid", spares: "mesos-master" },
+    { name: "haproxy_publish", value: () => "10.99.99.99", spares: "haproxy-bridge" },
+    { name: "haproxy_template", value: () => join(folder, "broken.hbs"), spares: "haproxy-bridge" },
+    { name: "backup_schedule", value: () => "nightly", spares: "provision-backup.timer" },
+  ])("a wrong $name is named, and $spares runs on", async ({ name, value, spares }) => {
+    const before = await started(spares);
+    await expect(run({ [name]: value() })).rejects.toThrow(new RegExp(`stderr:.*${name}`, "s"));
+    expect(await started(spares)).toBe(before);
+    await run({});
+    await expectWorking();
+  });
+
+  test.each(["mesos_master_extra_flags", "mesos_slave_extra_flags", "marathon_extra_flags"])(
+    "a flag in %s that the daemon does not know fails the run, and the next one heals",
+    async (name) => {
+      await expect(run({ [name]: { no_such_flag: 1 } })).rejects.toThrow("no_such_flag");
+      await run({});
+      await expectWorking();
+    },
+  );
+});
