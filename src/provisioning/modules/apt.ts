@@ -8,12 +8,14 @@ import { defineModule } from "../module-kit/define-module.ts";
 import type { Answered, Diff, ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import {
+  aptGet,
   aptStep,
   finishStep,
   holderOf,
   isUpdate,
   listsSh,
   simulated,
+  simulateRemovalSh,
   simulateSh,
   updateStep,
 } from "./parts/apt-command.ts";
@@ -132,8 +134,12 @@ function settled(args: AptArgs, { packages }: AptState): readonly string[] {
     .filter((name, index) => isMeant(name) && packages[index]?.installed === true);
 }
 
+const removesPatterns = (args: AptArgs): boolean =>
+  goalOf(args) === "absent" && !namesOf(args).every(isPlain);
+
 /** apt-get refuses to remove what it does not know, even beside what it does. */
 function needed(args: AptArgs, state: AptState, changes: readonly Change[]): AptArgs {
+  if (removesPatterns(args)) return { ...args, name: changes.map(({ name }) => name) };
   const kept = settled(args, state);
   if (simulates(args) && kept.length === 0) return args;
   const isNeeded = (given: string): boolean =>
@@ -160,7 +166,10 @@ function ask(args: AptArgs, context: ModuleContext) {
   const script = (sh: string, words: readonly string[] = []) => ({ of: "script", sh, args: words }) as const;
   return {
     lists: script(listsSh),
-    simulation: command && script(simulateSh, simulated(command)),
+    simulation:
+      command && removesPatterns(args)
+        ? script(simulateRemovalSh, [namesOf(args).join(" "), ...simulated(aptGet(["remove"], [], args))])
+        : command && script(simulateSh, simulated(command)),
     configFiles:
       args.purge && goal === "absent" ? script(configFilesSh, namesOf(args).map(plainName)) : undefined,
     archives: args.clean ? script(archivesSh) : args.autoclean ? script(oldArchivesSh) : undefined,
@@ -326,7 +335,14 @@ function planRefused(args: AptArgs, state: AptState, context: ModuleContext): Pl
   if (context.check && isStale(args, state, context) && command !== undefined) {
     return { steps: [aptStep(`install ${namesOf(args).join(", ")}`, command, args)], diffs: [] };
   }
-  return refuse(`apt-get refuses: ${state.refusals.map((line) => line.slice(3)).join("; ")}`);
+  const unknown = /^E: Unable to locate package (\S+)/m.exec(state.refusals.join("\n"))?.[1];
+  if (unknown === undefined)
+    return refuse(`apt-get refuses: ${state.refusals.map((line) => line.slice(3)).join("; ")}`);
+  return refuse(
+    /[*^]/.test(unknown)
+      ? `No package(s) matching '${unknown}' available`
+      : `No package matching '${unknown}' is available`,
+  );
 }
 
 function whyOf(args: AptArgs, changes: readonly Change[]): string {

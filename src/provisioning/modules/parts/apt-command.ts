@@ -49,10 +49,23 @@ export function aptGet(
     ...given(options.fail_on_autoremove, "--no-remove"),
     ...given(options.autoremove, "--auto-remove"),
     ...given(options.purge, "--purge"),
+    // Else a name that means nothing is tried as a regular expression, and "php5*" is all that has "php" in it.
+    ...given(
+      names.some((name) => /^[\w:-]*[.*+]/.test(name)),
+      "-o",
+      "APT::Cmd::Pattern-Only=true",
+    ),
     ...verb,
-    ...names,
+    ...names.map(anchored),
   ];
 }
+
+/** With Pattern-Only, apt-get knows `*` alone of a pattern's signs: one with `?` or `[` is told as a regular expression. */
+const anchored = (name: string): string =>
+  name.replace(/^[\w.+*-]*[?[][^:=/]*/, (pattern) => {
+    const expression = pattern.replace(/[.+]/g, "\\$&").replaceAll("*", ".*").replaceAll("?", ".");
+    return `^${expression.replaceAll("[!", "[^")}$`;
+  });
 
 const dpkgFlags = (options: AptOptions): readonly string[] =>
   options.dpkg_options
@@ -162,6 +175,15 @@ ${interruptedSh}`;
  * many they are: "1 upgraded, 0 newly installed, …".
  */
 export const simulateSh = `"$@" 2>&1 | grep -E '^(Inst |Remv |Purg |E: |[0-9]+ upgraded, )'; exit 0`;
+
+/**
+ * $1: names and patterns, then the command without them. apt-get refuses to remove anything if one of them means no
+ * package, so it hears only of those that dpkg has.
+ */
+export const simulateRemovalSh = `set -f; for name in $1; do case $name in *[=/]*) set -- "$@" "$name";;
+*) set -- "$@" $(dpkg-query -W -f='\${db:Status-Status} \${binary:Package}\\n' -- "$name" 2>/dev/null | sed '/^not-installed /d; s/.* //');;
+esac; done; shift
+${simulateSh}`;
 
 /** The same command line, only thought through: needs no lock and no root. */
 export const simulated = (argv: readonly string[]): readonly string[] => {
