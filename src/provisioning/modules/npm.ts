@@ -166,12 +166,12 @@ function plan(args: NpmArgs, state: NpmState, context: ModuleContext): Plan {
   const { packages } = state;
   if (args.state === "absent") return isThere(wanted ?? "", packages) ? run("uninstall") : nothing;
   const update = state.isOutdated ? ["update"] : [];
-  if (wanted === undefined) {
-    const isWhole = !isMade && [...packages.values()].every((version) => version !== undefined);
+  // Of a project that depends on nothing npm tells nothing: whether its own scripts have run, nobody can see.
+  const isWhole = packages.size > 0 && [...packages.values()].every((version) => version !== undefined);
+  if (wanted === undefined || isThere(wanted, packages)) {
     const verbs = [...given(!isWhole, "install"), ...update];
     return verbs.length === 0 ? nothing : run(...verbs);
   }
-  if (isThere(wanted, packages)) return update.length === 0 ? nothing : run(...update);
   // Whether a range, a tag, a folder or an address means what is there, only npm can tell.
   const isMissing =
     /^(?:@[\w.-]+\/)?\w[\w.-]*$/.test(nameIn(wanted)) && packages.get(nameIn(wanted)) === undefined;
