@@ -64,6 +64,8 @@ export interface Editor<Args extends EditArgs> {
   encodingOf?(args: Args): FileText["encoding"] | undefined;
   /** The result names the file, and tells its owner and mode. */
   readonly tellsPath?: boolean;
+  /** See Module. */
+  readonly hasOneDiff?: boolean;
   /** The regular expressions that `edit` matches. */
   patterns(args: Args): readonly (string | undefined)[];
   /** The new text; `undefined` is given for a file that is not there. */
@@ -79,6 +81,7 @@ export function defineEditor<Args extends EditArgs>(editor: Editor<Args>): AnyMo
       args: editor.args,
       example: editor.example,
       reads: "host",
+      hasOneDiff: editor.hasOneDiff,
       ask(args: Args, context) {
         const path = hostPath(args.path, context);
         return {

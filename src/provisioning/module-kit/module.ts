@@ -38,6 +38,8 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   readonly reads: "host" | "world";
   /** Acts each time (command, shell, script, raw, …), so the law "a second run has nothing to do" does not hold. */
   readonly alwaysActs?: boolean;
+  /** Registers its `diff` as a mapping, as Ansible's module does; others register a list. */
+  readonly hasOneDiff?: boolean;
   /** Its result says whether it has changed something, failed, or left its work out. */
   readonly judgesItself?: boolean;
   /** What it registers beside `msg` when its arguments are wrong. */

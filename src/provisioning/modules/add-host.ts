@@ -1,6 +1,6 @@
 import type { z } from "zod";
 import { compact } from "../../base/compact.ts";
-import type { JsonObject, JsonValue } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
 import { type ArgumentProblem, isMissing, issueOf } from "../module-kit/argument-problem.ts";
 import { anyArgs } from "../module-kit/arguments.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
@@ -15,8 +15,13 @@ const args: z.ZodType<JsonObject> = anyArgs.superRefine((given, context) => {
   if (typeof name !== "string" || name.trim() === "") {
     context.addIssue({ ...issueOf(hasNoName), path: ["name"] });
   }
+  if (isJsonObject(firstOf(given, groupKeys))) context.addIssue({ ...issueOf(hasNoList), path: ["groups"] });
 });
 
+const hasNoList: ArgumentProblem = {
+  message: "wants a list of names",
+  says: "Groups must be specified as a list.",
+};
 const hasNoName: ArgumentProblem = { ...isMissing, says: "name, host or hostname needs to be provided" };
 
 const asList = (value: JsonValue | undefined): readonly string[] => {

@@ -105,6 +105,7 @@ export default defineFlagged(
     name: "assemble",
     summary: "Puts a file together from the fragments in a folder.",
     args,
+    hasOneDiff: true,
     example:
       "- name: one file of many\n  assemble: {src: /etc/haproxy/conf.d, dest: /etc/haproxy/haproxy.cfg}\n",
     reads: "host",

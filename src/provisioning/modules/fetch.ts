@@ -23,6 +23,8 @@ function localPath(args: FetchArgs, { host, beside }: SourceContext): string {
 
 const notThere = "the remote file does not exist, not transferring, ignored";
 
+const whenMissing = "src and dest are required";
+
 const noFolders = "remote file is a directory, fetch cannot work on directories";
 
 /** What Ansible registers; whether to fetch at all is told by SHA-256. */
@@ -36,8 +38,11 @@ export default defineModule({
   summary: "Copies a file of the host to the controller.",
   args: defineArgs(
     {
-      src: path("The file on the host.", { required: true }),
-      dest: path("Folder of the controller; the file goes to dest/HOST/src.", { required: true }),
+      src: path("The file on the host.", { required: true, whenMissing }),
+      dest: path("Folder of the controller; the file goes to dest/HOST/src.", {
+        required: true,
+        whenMissing,
+      }),
       flat: flag("Put the file at dest itself (below it when dest ends with a slash).", { default: false }),
       fail_on_missing: flag("Fail when the host has no such file.", { default: true }),
       validate_checksum: flag("Of Ansible; a transfer that is not whole always fails, and leaves nothing.", {

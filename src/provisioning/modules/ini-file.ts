@@ -165,6 +165,7 @@ export default defineEditor<IniArgs>({
   name: "ini_file",
   summary: "Sets or removes options in an INI file.",
   args,
+  hasOneDiff: true,
   example:
     "- name: the office's clock\n  ini_file: {path: /etc/office.ini, section: clock, option: zone, value: UTC}\n",
   backupKey: "backup_file",

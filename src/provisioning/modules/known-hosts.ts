@@ -138,6 +138,10 @@ export default defineModule({
     if (given.state === "present" && shortKey(given).length === 0) {
       return refuse("key must have the form: HOST TYPE DATA");
     }
+    if (given.name.includes(",")) {
+      const msg = "Comma separated list of names is not supported.";
+      return refuse(told(`"${given.name}" names several hosts`, msg, { fix: "loop over them" }));
+    }
     const other = otherName(given);
     if (other !== undefined) {
       return refuse(

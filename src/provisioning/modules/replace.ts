@@ -79,6 +79,7 @@ export default defineEditor({
   name: "replace",
   summary: "Replaces all matches of a regular expression in a file.",
   args,
+  hasOneDiff: true,
   backupKey: "backup_file",
   example:
     "- name: the old name is gone\n  replace:\n    path: /etc/hosts\n    regexp: '(\\s+)old\\.example\\.com(\\s+.*)?$'\n    replace: '\\1new.example.com\\2'\n",

@@ -9,11 +9,12 @@ import { askGuards, guardArgs, readGuards, runResult } from "../module-kit/run-g
 import { splitWords } from "../module-kit/split-words.ts";
 
 /**
- * $1: the folder that ansible_remote_tmp names, or nothing. The script arrives on stdin, lives in a file only while it
+ * $1: the folder that ansible_remote_tmp names, or nothing. $2 and $3 stand before and behind the script, and are read
+ * by the shell, as with Ansible: variables, patterns, pipes. The script arrives on stdin, lives in a file only while it
  * runs, and its own stdin is empty. Where /tmp runs no programs (noexec), it lives elsewhere. Root takes no
  * folder of another user, who could put his own script in its place.
  */
-const runFile = (run: string): string => `t=$1 f=; shift
+const runSh = `t=$1 f=
 ${cleanUpSh('[ -z "$f" ] || rm -f -- "$f"')}
 for d in "$t" "\${TMPDIR:-/tmp}" /var/tmp "$HOME"; do
   [ -d "$d" ] && { [ -O "$d" ] || [ "$(id -u)" != 0 ]; } && f=$(mktemp "$d/tmp.XXXXXXXXXX" 2>/dev/null) && chmod 700 "$f" || continue
@@ -22,9 +23,10 @@ for d in "$t" "\${TMPDIR:-/tmp}" /var/tmp "$HOME"; do
 done
 [ -n "$f" ] || { echo 'no folder of the host takes programs: set ansible_remote_tmp to one that does' >&2; exit 1; }
 cat >"$f" || exit 1
-${run} </dev/null`;
-const runOwn = runFile('"$f" "$@"');
-const runWith = runFile('x=$1; shift; $x "$f" "$@"');
+sh -c "$2 \\"\\$0\\" $3" "$f" </dev/null`;
+
+const behindFirstWord = (cmd: string): string =>
+  cmd.trim().replace(/^(?:[^\s'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+\s*/s, "");
 
 const firstWord = (cmd: string): string => {
   const split = splitWords(cmd);
@@ -37,7 +39,7 @@ export default defineModule({
   summary: "Runs a script of the controller on the host.",
   args: defineArgs(
     {
-      cmd: text("The script, found as files are, and its arguments.", {
+      cmd: text("The script, found as files are, and its arguments, which the host's sh reads.", {
         required: true,
         aliases: ["free_form", "_raw_params"],
       }),
@@ -67,20 +69,18 @@ export default defineModule({
     if (source?.kind !== "file") {
       return refuse(`"${firstWord(args.cmd)}" is not a script: too large, or a folder`);
     }
-    const rest = split.words.slice(1);
     const folder = hostPath(String(context.call?.variable("ansible_remote_tmp") ?? ""), context);
-    const argv =
-      args.executable === undefined
-        ? ["sh", "-c", runOwn, "sh", folder, ...rest]
-        : ["sh", "-c", runWith, "sh", folder, args.executable, ...rest];
+    const cwd = args.chdir && hostPath(args.chdir, context);
     return {
       steps: [
         {
           do: "run",
           why: `run ${firstWord(args.cmd)}`,
-          argv,
+          argv: ["sh", "-c", runSh, "sh", folder, args.executable ?? "", behindFirstWord(args.cmd)],
           stdin: source.bytes,
-          cwd: args.chdir && hostPath(args.chdir, context),
+          cwd,
+          // Unlike a command, a script knows its folder by the name that the task gave, links and all.
+          env: cwd?.startsWith("/") ? { PWD: cwd } : undefined,
         },
       ],
       diffs: [],

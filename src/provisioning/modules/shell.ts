@@ -12,9 +12,6 @@ import {
   stdinOf,
 } from "../module-kit/run-guards.ts";
 
-/** Ansible joins lines that end with a backslash before it runs and registers them. */
-const withoutContinuations = (cmd: string): string => cmd.replace(/(^| )\\\n/g, "$1");
-
 export default defineModule({
   kind: "host",
   name: "shell",
@@ -50,6 +47,5 @@ export default defineModule({
       diffs: [],
     };
   },
-  result: (state, outcome, args, { check }) =>
-    runResult(withoutContinuations(args.cmd), args, state, outcome, check),
+  result: (state, outcome, args, { check }) => runResult(args.cmd, args, state, outcome, check),
 });

@@ -3,7 +3,7 @@ import { ProvisionError } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
 import { lastName } from "../source/full-names.ts";
 import type { MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.ts";
-import { splitKeyValues } from "../source/split-key-values.ts";
+import { splitKeyValues, withoutContinuations } from "../source/split-key-values.ts";
 import { type LoadContext, warnOf } from "./load-context.ts";
 import type { ModuleSearch, TaskArgs } from "./model.ts";
 import {
@@ -156,7 +156,8 @@ function readArgs(module: string, value: SourceNode, context: LoadContext): Task
 /** Never taken out of a command's text: `cmd=$1; …` is sh. */
 const commandItself: ReadonlySet<string> = new Set(["cmd", "argv", "free_form", "_raw_params"]);
 
-function splitText(module: string, text: string, value: ScalarNode, context: LoadContext): TaskArgs {
+function splitText(module: string, written: string, value: ScalarNode, context: LoadContext): TaskArgs {
+  const text = withoutContinuations(written);
   const { catalogue } = context.options;
   const takesText = catalogue.takesFreeForm(module);
   const names = catalogue.argumentNames(module);

@@ -25,7 +25,7 @@ const nestingDepth = 90;
 const number =
   /[-+]?[ \t]*(?:0[xX](?:_?[0-9a-fA-F])+|0[oO](?:_?[0-7])+|0[bB](?:_?[01])+|(?:\d(?:_?\d)*)?\.\d(?:_?\d)*(?:[eE][-+]?\d(?:_?\d)*)?|\d(?:_?\d)*\.?(?:[eE][-+]?\d(?:_?\d)*)?)(?![\w.])/y;
 const word = /(?:True|False|None)\b/y;
-const stringStart = /(?:[uU]|[rR])?("""|'''|"|')/y;
+const stringStart = /[uUrRbB]?("""|'''|"|')/y;
 const blank = /(?:[ \t\f]|\\\n)*(?:#[^\n]*)?/y;
 const blankInside = /(?:\s|\\\n|#[^\n]*(?:\n|$))*/y;
 

@@ -37,6 +37,27 @@ export function splitKeyValues(text: string, only?: ReadonlySet<string>): KeyVal
   return { pairs, rest: (rest + text.slice(restFrom)).trim() };
 }
 
+/**
+ * As Ansible reads arguments in one text: a backslash that stands alone, outside of quotes, is left out, and its line goes
+ * on with the next. YAML's `>` has mostly joined the lines by then, and a shell would take `\ ` for a blank of a word.
+ */
+export function withoutContinuations(text: string): string {
+  let quote: string | undefined;
+  const isKept = (word: string): boolean => {
+    if (word === "\\" && quote === undefined) return false;
+    for (const [char] of word.matchAll(/(?<!\\)["']/g)) quote = quote === char ? undefined : (quote ?? char);
+    return true;
+  };
+  const lines = text.split("\n").map((line, index, all) => {
+    const kept = line.split(" ").filter(isKept).join(" ");
+    const next = all[index + 1];
+    if (next === undefined) return kept;
+    return kept + (kept === line ? "\n" : /^\S/.test(next) ? " " : "");
+  });
+  // Ansible refuses a quote that is never closed; what is quoted then, only the shell knows.
+  return quote === undefined ? lines.join("") : text;
+}
+
 /** The same quote at both ends is taken off. */
 export function unquote(text: string): string {
   const quote = text[0];
@@ -77,7 +98,7 @@ function skipGroup(text: string, at: number, tokenStart: number): number | undef
   const char = text[at] as string;
   if (char === "\\") return Math.min(at + 2, text.length);
   if (closing[text.slice(at, at + 2)] !== undefined) return skipJinja(text, at);
-  const opensQuote = (char === '"' || char === "'") && (at === tokenStart || !/\w/.test(text[at - 1] ?? ""));
+  const opensQuote = char === '"' || (char === "'" && (at === tokenStart || !/\w/.test(text[at - 1] ?? "")));
   if (!opensQuote) return at + 1;
   for (let end = at + 1; end < text.length; ) {
     if (text[end] === char) return end + 1;
@@ -108,7 +129,7 @@ const simpleEscapes: Readonly<Record<string, string>> = {
 };
 
 /** As Ansible does it, even where it hurts: `regexp=\bword\b` looks for backspaces. */
-const decodeEscapes = (text: string): string =>
+export const decodeEscapes = (text: string): string =>
   text.replace(/\\(?:([abfnrtv\\"'])|x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4}))/g, (_, simple, hex, unicode) =>
     simple === undefined
       ? String.fromCharCode(Number.parseInt(hex ?? unicode, 16))

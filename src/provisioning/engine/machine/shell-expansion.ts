@@ -1,6 +1,6 @@
 /** What paths with ~ or $NAME in them mean to the users who act on a machine: each user's own shell is asked, once. */
-import { posix } from "node:path";
 import { decodeHostText } from "../../host/host-text.ts";
+import { joinPath } from "../../module-kit/host-path.ts";
 import { expandingWord } from "../../module-kit/split-words.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
@@ -36,7 +36,7 @@ export class ShellExpansion {
 
   /** Throws NotExpanded where the user's shell was not asked yet. */
   of(actingUser: ActingUser, path: string): string {
-    const found = posix.normalize(this.#expansionOf(actingUser, path));
+    const found = joinPath(this.#expansionOf(actingUser, path));
     return found.length > 1 ? found.replace(/\/$/, "") : found;
   }
 

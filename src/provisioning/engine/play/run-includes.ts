@@ -4,6 +4,7 @@
  */
 import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";
+import type { JsonObject } from "../../../base/json.ts";
 import type {
   IncludeRole,
   IncludeTasks,
@@ -215,17 +216,17 @@ async function inclusionsOf<Request>(
   const perHost = await Promise.all(
     (isOnce ? [first] : point.hosts).map(async (host) => {
       try {
-        const wanted = await withFacts(play, () =>
-          wantedBy(include, { play, host, around: point.around, task: include }, request),
+        const turns = await withFacts(play, () =>
+          turnsOf(include, { play, host, around: point.around, task: include }, request),
         );
-        const isSkipped = wanted === undefined || wanted.length === 0;
+        const wanted = turns.flatMap(({ vars, request }) =>
+          request === undefined ? [] : [{ vars, request }],
+        );
+        const isSkipped = wanted.length === 0;
         if (isSkipped && !play.run.startAtAndStep.waitsForStart) host.count("skipped");
         if (include.register !== undefined)
-          host.setVars.set(
-            include.register,
-            setVariable({ changed: false, ...(isSkipped ? { skipped: true } : { failed: false }) }),
-          );
-        return { host, wanted: wanted ?? [] };
+          host.setVars.set(include.register, setVariable(resultOf(include, turns)));
+        return { host, wanted };
       } catch (error) {
         // Tasks before --start-at-task were not run, so what depends on their results is no failure.
         if (play.run.startAtAndStep.waitsForStart && error instanceof ProvisionError)
@@ -256,29 +257,44 @@ async function inclusionsOf<Request>(
 
 const withoutSpans = (key: string, value: unknown): unknown => (key === "span" ? undefined : value);
 
-type Wanted<Request> = { readonly request: Request; readonly vars: ReadonlyMap<string, Variable> };
+/** The include, or one item of its loop. Without a request it is skipped. */
+type Turn<Request> = { readonly request: Request | undefined; readonly vars: ReadonlyMap<string, Variable> };
 
-/** Undefined if it is skipped. */
-async function wantedBy<Request>(
+function resultOf(include: Include, turns: readonly Turn<unknown>[]): JsonObject {
+  const status = (isSkipped: boolean) => ({
+    changed: false,
+    ...(isSkipped ? { skipped: true } : { failed: false }),
+  });
+  const whole = status(turns.every(({ request }) => request === undefined));
+  if (include.loop === undefined) return whole;
+  const results = turns.map(({ request, vars }) => ({
+    ...status(request === undefined),
+    ...(typeof request === "string" && { include: request }),
+    ...Object.fromEntries(
+      [...vars].flatMap(([name, each]) => (each.kind === "data" ? [[name, each.value]] : [])),
+    ),
+  }));
+  return { ...whole, results };
+}
+
+async function turnsOf<Request>(
   include: Include,
   point: HostPoint,
   request: (variables: TaskVariables) => Request,
-): Promise<readonly Wanted<Request>[] | undefined> {
+): Promise<readonly Turn<Request>[]> {
   const conditions = conditionsOf(point.around, include);
   const outer = variablesOf(point);
   if (include.loop === undefined) {
-    if (outer.firstUnmet(conditions) !== undefined) return undefined;
+    if (outer.firstUnmet(conditions) !== undefined) return [];
     return [{ request: request(outer), vars: new Map() }];
   }
-  const items = itemsUnlessSkipped(outer, include.loop, conditions);
-  if (items === undefined) return undefined;
-  const wanted: Wanted<Request>[] = [];
-  for (const index of items.keys()) {
-    const vars = loopVariables(outer.named(include.loop), items, index);
+  const { loop } = include;
+  const items = itemsUnlessSkipped(outer, loop, conditions) ?? [];
+  return items.map((_item, index) => {
+    const vars = loopVariables(outer.named(loop), items, index);
     const variables = variablesOf(point, vars);
-    if (variables.firstUnmet(conditions) === undefined) wanted.push({ request: request(variables), vars });
-  }
-  return wanted;
+    return { request: variables.firstUnmet(conditions) === undefined ? request(variables) : undefined, vars };
+  });
 }
 
 function roleRequest(include: IncludeRole, variables: TaskVariables): RoleRequest {

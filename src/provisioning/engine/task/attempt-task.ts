@@ -280,6 +280,7 @@ function outcomeOf(
     before,
     after,
   }));
+  const registered = (prepared.module.kind === "host" && prepared.module.hasOneDiff && diff[0]) || diff;
   const message = skipped ?? (failed ? undefined : messageOf(result));
   return {
     ...emptyOutcome,
@@ -288,7 +289,7 @@ function outcomeOf(
     skipped: isSkipped,
     wouldAct,
     unsure,
-    result: prepared.diff && diff.length > 0 && !("diff" in base) ? { ...base, diff } : base,
+    result: prepared.diff && diff.length > 0 && !("diff" in base) ? { ...base, diff: registered } : base,
     steps,
     writes,
     effects: learntFacts(result),

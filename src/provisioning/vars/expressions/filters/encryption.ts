@@ -15,7 +15,7 @@ const vault: Filter = (input, call) => {
     1,
   );
   const password = new TextEncoder().encode(textOf(secret, ""));
-  const given = textOf(salt, "");
+  const given = salt === undefined || salt === null ? "" : asText(salt);
   return encryptVault(
     new TextEncoder().encode(asText(input)),
     { id: textOf(id ?? oldId, usualId), password: () => password },

@@ -47,7 +47,7 @@ const sequence: Lookup = ({ terms, options }) =>
     return numbers(settings);
   });
 function sequenceSettings(term: string, given: Map<string, string>): Map<string, string> {
-  const short = /^(?:(0?x?[\da-f]+)-)?(0?x?[\da-f]+)(?:\/([-+]?\d+))?(?::(.*))?$/i.exec(term.trim());
+  const short = /^(?:(0?x?[\da-f]+)-)?(0?x?[\da-f]+)(?:\/([-+]?0?x?[\da-f]+))?(?::(.*))?$/i.exec(term.trim());
   if (short !== null) {
     const [, start, end, stride, format] = short;
     const parts: [string, string | undefined][] = [

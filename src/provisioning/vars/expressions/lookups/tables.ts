@@ -1,6 +1,6 @@
 /** The lookups ini and csvfile. */
 
-import { unquote } from "../../../source/split-key-values.ts";
+import { decodeEscapes, unquote } from "../../../source/split-key-values.ts";
 import { parseCsv } from "../csv.ts";
 import { nameFix } from "../fault.ts";
 import { exec, regexOf } from "../filters/regex.ts";
@@ -12,18 +12,40 @@ import { Fault, type Value } from "../value.ts";
 type ReadFile = (name: string) => string;
 
 /** `key section=s file=f.ini default=x`, or the same as arguments. */
-function settingsOf(term: Value, call: LookupCall): { key: string; settings: Map<string, Value> } {
+function settingsOf(
+  term: Value,
+  call: LookupCall,
+  decode = (text: string) => text,
+): { key: string; settings: Map<string, Value> } {
   const settings = new Map(call.options);
   const [key = "", ...rest] = str(term).split(/\s+(?=\w+=)/);
   for (const part of rest) {
     const at = part.indexOf("=");
-    settings.set(part.slice(0, at), unquote(part.slice(at + 1)));
+    settings.set(part.slice(0, at), unquote(decode(part.slice(at + 1))));
   }
   return { key, settings };
 }
 
+const iniSettings = [
+  "type",
+  "section",
+  "file",
+  "re",
+  "encoding",
+  "default",
+  "case_sensitive",
+  "allow_no_value",
+];
+
 export function readIni(term: Value, call: LookupCall, read: ReadFile): readonly Value[] {
   const { key, settings } = settingsOf(term, call);
+  const misplaced = /^(\w+)=/.exec(key)?.[1];
+  if (misplaced !== undefined)
+    throw new Fault(`"${key}" stands where ini wants the key to look for`, undefined, {
+      says: iniSettings.includes(misplaced)
+        ? `No key to lookup was provided as first term with in string inline options: ${key}`
+        : `${misplaced} is not a valid option.`,
+    });
   const properties = textOf(settings.get("type"), "ini") === "properties";
   const section = properties ? "" : textOf(settings.get("section"), "global");
   const sensitive = flagOf(settings.get("case_sensitive"), false);
@@ -35,9 +57,12 @@ export function readIni(term: Value, call: LookupCall, read: ReadFile): readonly
     return exec(pattern, name) !== null;
   };
   const file = textOf(settings.get("file"), "ansible.ini");
-  const sections = sectionsOf(read(file), fold);
+  const sections = sectionsOf(file, read(file), fold);
   const own = sections.get(section);
-  if (own === undefined) throw new Fault(`"${file}" has no section [${section}]`);
+  if (own === undefined)
+    throw new Fault(`"${file}" has no section [${section}]`, undefined, {
+      says: `No section '${section}' in ${file}`,
+    });
   const entries = new Map([...(sections.get("DEFAULT") ?? []), ...own]);
   const filled = (text: string, depth = 0): string =>
     depth > mostReferences || !flagOf(settings.get("interpolation"), true)
@@ -53,7 +78,11 @@ export function readIni(term: Value, call: LookupCall, read: ReadFile): readonly
 const mostReferences = 10;
 
 /** Lines that are indented deeper than their name go on with its value. What stands before all sections is in "". */
-function sectionsOf(text: string, fold: (name: string) => string): ReadonlyMap<string, Map<string, string>> {
+function sectionsOf(
+  file: string,
+  text: string,
+  fold: (name: string) => string,
+): ReadonlyMap<string, Map<string, string>> {
   let entries = new Map<string, string>();
   const sections = new Map([["", entries]]);
   let last: { readonly name: string; readonly indent: number } | undefined;
@@ -71,6 +100,8 @@ function sectionsOf(text: string, fold: (name: string) => string): ReadonlyMap<s
     } else {
       const [, name = "", value = ""] = /^([^=:]*)[=:]?(.*)$/s.exec(line) ?? [];
       last = { name: fold(name.trim()), indent };
+      if (entries.has(last.name))
+        throw new Fault(`Duplicate option in '${file}': ${last.name} stands twice in a section`);
       entries.set(last.name, value.trim());
     }
   }
@@ -80,7 +111,7 @@ function sectionsOf(text: string, fold: (name: string) => string): ReadonlyMap<s
 const csvSettings = ["file", "col", "keycol", "delimiter", "default", "encoding"];
 
 export function readCsv(term: Value, call: LookupCall, read: ReadFile): Value {
-  const { key, settings } = settingsOf(term, call);
+  const { key, settings } = settingsOf(term, call, decodeEscapes);
   if (/^(?:file|col|delimiter|default|encoding)=/.test(key))
     throw new Fault(`"${key}" stands where csvfile wants the key to look for`, undefined, {
       says: "Search key is required but was not found",
