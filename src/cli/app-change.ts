@@ -123,7 +123,7 @@ export async function killInstance({ marathon, words, io }: AppCall): Promise<nu
   const [name, part = ""] = words;
   const app = await existingApp(marathon, name);
   const ids = (app.tasks ?? []).map(({ id }) => id);
-  const meant = ids.includes(part) ? [part] : ids.filter((id) => id.includes(part));
+  const meant = ids.includes(part) ? [part] : ids.filter((id) => part !== "" && id.includes(part));
   const [id] = meant;
   if (id === undefined || meant.length > 1)
     throw notThere(

@@ -79,6 +79,14 @@ export function idOf(word: string, what: "an app" | "a group"): string {
   // Such a word would lead to another part of the interface, or by its "?" to another app.
   if (idErrors(id).length > 0)
     throw notThere(`find ${id}`, `"${word}" is no id of ${what}`, undefined, "provision app list names them");
+  // Of review/$BRANCH a variable that is not set leaves the group of all branches.
+  if (/\/(?:\/|$)/.test(word))
+    throw notThere(
+      `find ${word}`,
+      `"${word}" has an empty part`,
+      "a variable that is not set may stand there",
+      `if all of ${id} is meant, write that`,
+    );
   return id;
 }
 

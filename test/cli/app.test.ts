@@ -320,6 +320,8 @@ describe("a mistake is told with what to type:", () => {
     [["show", "od"], "write /odd"],
     [["destroy", "odd?x"], '"odd?x" is no id of an app'],
     [["destroy", ""], '"" is no id of an app'],
+    [["destroy", "review/", "--group"], '"review/" has an empty part'],
+    [["destroy", "review//db"], '"review//db" has an empty part'],
     [["show"], "provision app show APP"],
     [["scale", "odd"], "provision app scale APP N"],
     [["scale", "odd", "two"], "provision app scale odd 2"],
