@@ -25,7 +25,7 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   const named = namedLogs(options.rest);
   const pattern = patternOf(options.value("grep"));
   const since = sinceOf(options.value("since"));
-  const lines = options.number("lines", 1);
+  const lines = options.number("lines", 0);
   const follow = options.has("follow");
   // A pattern is looked for in a whole journal, and -n counts what it finds.
   const isSearch = pattern !== undefined && !follow;
@@ -58,7 +58,7 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
       source
         .splice(0)
         .filter(({ text }: LogLine) => pattern?.test(text) ?? true)
-        .slice(isSearch && lines !== undefined ? -lines : 0),
+        .filter((_, index, all) => !isSearch || lines === undefined || index >= all.length - lines),
     );
     isEmpty &&= found.every((source) => source.length === 0);
     io.stdout(
@@ -79,7 +79,7 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   const lost = await done;
   print();
   for (const { host, why } of lost) io.stderr(`${stripControls(`${host}: ${why}`)}\n`);
-  if (isEmpty && lost.length === 0 && pattern === undefined) io.stderr(noLines(named, since));
+  if (isEmpty && lost.length === 0 && pattern === undefined && lines !== 0) io.stderr(noLines(named, since));
   if (lost.some(({ isUnreachable }) => isUnreachable)) return exitCodes.hostUnreachable;
   return lost.length === 0 ? exitCodes.fine : exitCodes.hostFailed;
 }

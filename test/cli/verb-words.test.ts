@@ -99,6 +99,7 @@ describe("logs", () => {
   test.each<[string, object]>([
     ["marathon", { lines: 50, since: undefined, follow: false, slaves: ["s1"], apps: [] }],
     ["marathon /a -n 3", { lines: 3, apps: ["/a"], services: [{ name: "marathon" }] }],
+    ["marathon /a -n 0", { lines: 0 }],
     ["marathon /a --grep x", { lines: undefined, appLines: 10_000 }],
     ["marathon --since 10m", { lines: undefined, since: "-10min" }],
     ["marathon --since 2h", { since: "-2h" }],
@@ -135,6 +136,10 @@ describe("logs", () => {
     const { out } = await provision("logs -i c.ini marathon -n 1 --grep ^p");
     expect(vi.mocked(readLogs).mock.lastCall?.[1].lines).toBeUndefined();
     expect(out).toMatch(/^[^\n]* pear\n$/);
+    for (const more of ["", " --grep ^p"]) {
+      having(more === "" ? [] : ["plum"]);
+      expect(await provision(`logs -i c.ini marathon -n 0${more}`)).toEqual({ code: 0, out: "", errors: "" });
+    }
   });
 
   test("shows what matches, and explains silence only where nothing was filtered", async () => {
@@ -236,6 +241,7 @@ describe("the end of a deployment", () => {
       expect(ask.mock.lastCall).toMatchObject([`/v2/apps/a/tasks/${id}`, {}, { method: "DELETE" }]);
     }
     await expect(kill("1")).rejects.toThrow('"1" may mean 2 instances');
+    await expect(kill("")).rejects.toThrow('has no instance ""');
   });
 });
 
