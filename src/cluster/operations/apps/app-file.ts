@@ -56,6 +56,13 @@ function documentsIn(text: string): readonly string[] {
 function readOne(node: SourceNode): Said {
   const json = toPlain(node);
   if (!isJsonObject(json)) throw badApp(node.span, "here stands no app", "an app is a map: id, cmd, cpus, …");
+  if (typeof json["id"] === "number" || typeof json["id"] === "boolean")
+    throw badApp(
+      node.span,
+      'its "id" is no text',
+      "bare, it is a number or a truth value",
+      "put it in quotes",
+    );
   // Without an id a group would be all that there is, and replace it.
   if (typeof json["id"] !== "string" || json["id"] === "")
     throw badApp(node.span, 'it has no "id"', "an app or a group is known by its id", "id: /www");

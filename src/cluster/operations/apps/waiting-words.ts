@@ -116,6 +116,12 @@ export function shortfall(
       const reason = failure === undefined ? "" : `; the last failure: ${failure}`;
       return `${id}: ${app.tasksRunning} of ${plural(app.instances, "instance")} ${runs(app.tasksRunning)}${reason}`;
     }
+    // Not by the healthy ones alone: a new leader knows of none until it has checked them.
+    const { tasksHealthy, tasksUnhealthy, instances, waitsFor = [] } = app;
+    if (tasksUnhealthy > 0 && tasksHealthy < instances) {
+      const count = `${tasksUnhealthy} of ${plural(instances, "instance")}`;
+      return [`${id}: ${count} ${tasksUnhealthy === 1 ? "is" : "are"} unhealthy`, ...waitsFor].join("; ");
+    }
   }
   return undefined;
 }

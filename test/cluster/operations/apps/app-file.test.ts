@@ -140,6 +140,8 @@ describe("what a file says", () => {
 
   test("an app without an id, or named twice, is refused before anything is sent", () => {
     expect(errorsOf(() => read("cmd: x\n"))).toEqual(['1:1 it has no "id"']);
+    for (const id of ["2048", "off"])
+      expect(errorsOf(() => read(`id: ${id}\n`))).toEqual(['1:1 its "id" is no text']);
     expect(errorsOf(() => refuseTwice(read("- id: a\n- id: /a\n")))).toEqual(["2:3 /a is defined twice"]);
     expect(errorsOf(() => read("[]"))).toEqual(["1:1 here stands no app"]);
   });

@@ -150,6 +150,11 @@ describe("how a deployment ended", () => {
       "/www: 1 of 2 instances runs; the last failure: Command exited with status 3 (on s1)",
     );
   });
+  test("badly, when they run and fail their checks", () => {
+    const sick = appOf({ tasksHealthy: 1, tasksUnhealthy: 1, waitsFor: ["s1: the check / fails"] });
+    expect(ended(sick)).toBe("/www: 1 of 2 instances is unhealthy; s1: the check / fails");
+    expect(ended({ ...sick, tasksRunning: 3, tasksHealthy: 2 })).toBeUndefined();
+  });
   test("badly, when another took over", () => {
     expect(ended(appOf({ version: versions.later }))).toContain("changed again meanwhile");
   });
