@@ -40,11 +40,10 @@ export function AgentOrders({ id, marathon, isAway }: AgentOrdersProps) {
   const bringBack = (): Promise<void> => orderTasks("keep").finally(() => call(`${path}/reactivate`, "POST"));
   const drain = async (): Promise<void> => {
     const text =
-      "Nothing more starts on it, and each of its instances ends when another one serves elsewhere; before that, where its app's upgrade strategy allows none beyond their number.";
+      "Nothing more starts on it, and its instances move elsewhere as in an upgrade. Where an app's minimumHealthCapacity is below 1, some end before others serve in their place, even if there is no room for them.";
     if (!(await ask({ title: `Drain ${agent.hostname}?`, text, yes: "Drain it" }))) return;
     await act(async () => {
       await call(`${path}/deactivate`, "POST");
-      // Each serves until another one does in its place.
       await orderTasks("delete?replace=true");
     });
   };

@@ -145,7 +145,7 @@ function Actions({ app, path }: { app: App; path: string }) {
     if (await ask({ title: `Suspend ${app.id}?`, text, yes: "Suspend it" })) await scaleTo(0);
   };
   const destroy = async (): Promise<void> => {
-    const text = `Its ${plural(app.instances, "instance")} will end, and its versions are forgotten.`;
+    const text = `Its ${plural(app.instances, "instance")} will end, and the app is removed.`;
     if (!(await ask({ title: `Destroy ${app.id}?`, text, yes: "Destroy it" }))) return;
     if (await act(() => call(path, "DELETE"))) location.hash = linkTo(["apps"]);
   };

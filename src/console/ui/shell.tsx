@@ -41,6 +41,13 @@ interface Asked extends Question {
   readonly page: string;
 }
 
+/** Marathon shows a change as soon as it is decided, and answers once it is stored: without ZooKeeper that is never. */
+const unconfirmed: Problem = {
+  title: "This change is not confirmed yet.",
+  lines: ["The page may show it already, but it is lost if the cluster cannot store it."],
+};
+const patienceMs = 3_000;
+
 const pageNow = (): string => location.hash.replace(/\?.*/, "");
 
 export function ShellAround({ children }: { children: ComponentChildren }) {
@@ -49,6 +56,7 @@ export function ShellAround({ children }: { children: ComponentChildren }) {
   const shell = useMemo((): Shell => {
     const act = async (work: (force: boolean) => Promise<unknown>, force = false): Promise<boolean> => {
       const page = pageNow();
+      const late = setTimeout(() => setProblem(unconfirmed), patienceMs);
       try {
         await work(force);
         setProblem(undefined);
@@ -57,6 +65,7 @@ export function ShellAround({ children }: { children: ComponentChildren }) {
         setProblem({ ...problemOf(cause, () => void act(work, true)), page });
         return false;
       } finally {
+        clearTimeout(late);
         readAgain();
       }
     };

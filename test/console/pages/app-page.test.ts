@@ -158,7 +158,7 @@ describe("what is done to an app", () => {
   test("it is destroyed only after a question, and the list comes then", async () => {
     const { changes } = await visit({ at, answers: answersFor(web()) });
     await click("Destroy");
-    await sees("Its 2 instances will end, and its versions are forgotten.");
+    await sees("Its 2 instances will end, and the app is removed.");
     await click("Cancel");
     await misses("Its 2 instances will end");
     expect(changes).toEqual([]);
@@ -413,4 +413,21 @@ test("the keys go on at a refusal, and then where they were", async () => {
   await once(() => expect(document.activeElement?.id).toBe("problem"));
   await click("Dismiss");
   expect(document.activeElement).toBe(restart);
+});
+
+test("a change that gets no answer is said to be unconfirmed, until it gets one", async () => {
+  let answer = (_: object): void => {};
+  const late = () =>
+    new Promise((resolve) => {
+      answer = resolve;
+    });
+  await visit({ at, answers: answersFor(web(), { "POST /v2/apps/shop/web/restart": late }) });
+  const restart = await finds("Restart");
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  restart.click();
+  vi.runOnlyPendingTimers();
+  vi.useRealTimers();
+  await sees("not confirmed yet");
+  answer({});
+  await misses("not confirmed yet");
 });

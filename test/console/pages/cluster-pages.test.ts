@@ -266,6 +266,7 @@ describe("an agent", () => {
     const { changes } = await visitCluster(ofAgent, "#/agent/S1");
     await click("Drain");
     await sees("Drain slave1?");
+    await sees("minimumHealthCapacity is below 1");
     expect(changes).toEqual([]);
     await click("Drain it");
     await once(() =>
