@@ -72,23 +72,28 @@ describe.runIf(isLong)("one host that is master and slave", () => {
 
   test.each<{ name: string; value: () => string; spares: string }>([
     { name: "mesos_hostname", value: () => "nobody.invalid", spares: "mesos-master" },
+    { name: "mesos_zookeeper_port", value: () => "2199", spares: "mesos-master" },
+    { name: "marathon_zk", value: () => "zk://nobody.invalid:2181/marathon", spares: "marathon" },
+    { name: "haproxy_marathon_port", value: () => "8099", spares: "haproxy-bridge" },
     { name: "haproxy_publish", value: () => "10.99.99.99", spares: "haproxy-bridge" },
     { name: "haproxy_template", value: () => join(folder, "broken.hbs"), spares: "haproxy-bridge" },
     { name: "backup_schedule", value: () => "nightly", spares: "provision-backup.timer" },
   ])("a wrong $name is named, and $spares runs on", async ({ name, value, spares }) => {
     const before = await started(spares);
-    await expect(run({ [name]: value() })).rejects.toThrow(new RegExp(`stderr:.*${name}`, "s"));
+    await expect(run({ [name]: value() })).rejects.toThrow(new RegExp(`^\\S+ failed .*${name}`, "ms"));
     expect(await started(spares)).toBe(before);
     await run({});
     await expectWorking();
   });
 
-  test.each(["mesos_master_extra_flags", "mesos_slave_extra_flags", "marathon_extra_flags"])(
-    "a flag in %s that the daemon does not know fails the run, and the next one heals",
-    async (name) => {
-      await expect(run({ [name]: { no_such_flag: 1 } })).rejects.toThrow("no_such_flag");
-      await run({});
-      await expectWorking();
-    },
-  );
+  test.each([
+    "mesos_master_extra_flags",
+    "mesos_slave_extra_flags",
+    "marathon_extra_flags",
+    "docker_daemon_config",
+  ])("a flag in %s that the daemon does not know fails the run, and the next one heals", async (name) => {
+    await expect(run({ [name]: { no_such_flag: 1 } })).rejects.toThrow("no_such_flag");
+    await run({});
+    await expectWorking();
+  });
 });

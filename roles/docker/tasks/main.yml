@@ -63,10 +63,4 @@
         state: started
       register: docker_service
   rescue:
-    # systemctl only says where to look.
-    - name: why Docker does not start
-      command:
-        argv:
-          - sh
-          - -c
-          - journalctl -q -t dockerd -o cat -n 3 >&2; exit 1
+    - import_tasks: why-not.yml

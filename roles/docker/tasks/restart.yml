@@ -1,8 +1,11 @@
 # Used by the handler and by `provision restart docker`: one host at a time, until it answers.
-- name: restart docker
-  service:
-    name: docker
-    state: restarted
+- block:
+    - name: restart docker
+      service:
+        name: docker
+        state: restarted
+  rescue:
+    - import_tasks: why-not.yml
 
 - name: docker answers
   command: docker version

@@ -126,6 +126,13 @@
     haproxy_bridge != "none" and haproxy_front | bool and
     haproxy_bridge_before.content | default("") | b64decode is not search('"frontPort": ' ~ haproxy_front_port ~ ',')
 
+- import_tasks: ../../mesos-common/tasks/reachable.yml
+  vars:
+    reachable_name: haproxy_marathons (made of haproxy_marathon_port)
+    reachable_urls: "{{ haproxy_marathons }}"
+    reachable_own_port: "{{ marathon_http_port | default(8080) }}"
+  when: haproxy_bridge != "none"
+
 - name: the password that Marathon asks for
   copy:
     content: "{{ haproxy_credentials }}\n"

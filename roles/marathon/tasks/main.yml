@@ -1,3 +1,9 @@
+- import_tasks: ../../mesos-common/tasks/reachable.yml
+  vars:
+    reachable_name: marathon_zk
+    reachable_urls: ["{{ marathon_zk }}"]
+    reachable_own_port: "{{ zookeeper_client_port | default(2181) }}"
+
 - name: the marathon package
   apt:
     name: "{{ marathon_package }}"

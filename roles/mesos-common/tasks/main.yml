@@ -1,17 +1,26 @@
 # A daemon starts with any name, but nobody would find it, nor its tasks.
-- name: mesos_hostname leads somewhere
-  command:
-    argv:
-      - sh
-      - -c
-      - |
-        getent ahosts "$0" >/dev/null && exit 0
-        echo "mesos_hostname is $0, which this host cannot resolve: give it a name that all hosts know, or its address" >&2
-        exit 1
-      - "{{ mesos_hostname }}"
-  changed_when: false
-  check_mode: false
-  when: mesos_hostname != inventory_hostname
+- when: mesos_hostname != inventory_hostname
+  block:
+    - name: what mesos_hostname means here
+      getent:
+        database: ahosts
+        key: "{{ mesos_hostname }}"
+        fail_key: false
+      register: mesos_named
+
+    - name: mesos_hostname leads somewhere
+      assert:
+        that: mesos_named.ansible_facts.getent_ahosts.values() | select | list | length > 0
+        fail_msg: >-
+          mesos_hostname is {{ mesos_hostname }}, which {{ inventory_hostname }} cannot resolve: give it a name that all hosts
+          know, or its address
+        quiet: true
+
+- import_tasks: reachable.yml
+  vars:
+    reachable_name: mesos_zk (made of mesos_zookeeper_hosts and mesos_zookeeper_port)
+    reachable_urls: ["{{ mesos_zk }}"]
+    reachable_own_port: "{{ zookeeper_client_port | default(2181) }}"
 
 - name: a place for the key of your repository
   file:
