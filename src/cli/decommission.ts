@@ -1,8 +1,9 @@
 /** `provision decommission HOST…`: hosts leave the cluster, and nobody notices. */
 
 import { exitCodes } from "../base/exit-codes.ts";
+import type { HostReport } from "../cluster/operations/cluster-report.ts";
 import { planInterruption } from "../cluster/operations/restart-order.ts";
-import { type Service, services, staysOnLeaving } from "../cluster/services/services.ts";
+import { services, staysOnLeaving } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, withVars } from "./gather-cluster.ts";
@@ -47,12 +48,7 @@ export async function decommissionCommand(argv: readonly string[], io: CliIo): P
     playbooks: (load) => [load(clusterPlaybook(io, "decommission"))],
   });
   const hosts = matchPattern(options.rest, loaded.inventory, { isForGood: true });
-  const unitsOf = new Map(hosts.map((host) => [host, servicesOn(loaded, host).map(({ unit }) => unit)]));
-  const request = withVars(loaded.request, {
-    leaving: hosts.join(","),
-    leaving_units: Object.fromEntries(unitsOf),
-  });
-  const prepared = { ...loaded, request: { ...request, limit: hosts } };
+  const prepared = { ...loaded, request: { ...loaded.request, limit: hosts } };
   return await whileLocked(
     prepared,
     { what: `decommission ${hosts.join(" ")}`, options, io },
@@ -69,9 +65,27 @@ async function takeOut(
   { options, io }: { readonly options: ParsedOptions; readonly io: CliIo },
 ): Promise<number> {
   await refuseIfNeeded(prepared, hosts, { options, io });
-  const stop = (): Promise<number> => reportRun(prepared, options, io);
+  // A host may have been in the other group before, and still have its daemons.
+  const asked = {
+    hosts: hosts.join(","),
+    services,
+    depth: "services",
+    patience: patienceOf(options),
+    io,
+  } as const;
+  const found = (await gatherCluster(prepared, asked)).hosts;
+  const request = withVars(prepared.request, {
+    leaving: hosts.join(","),
+    leaving_units: Object.fromEntries(found.map((each) => [each.host, unitsOn(prepared, each)])),
+  });
+  const stop = (): Promise<number> => reportRun({ ...prepared, request }, options, io);
   if (prepared.request.check) return await stop();
-  const code = await withDrainedSlaves(prepared, io, { stop, afterwards: "gone" });
+  const running = found
+    .filter((each) =>
+      each.services.some(({ service, state }) => service === "mesos-slave" && state === "active"),
+    )
+    .map(({ host }) => host);
+  const code = await withDrainedSlaves(prepared, io, { stop, afterwards: "gone", running });
   if (code === exitCodes.fine) io.stderr(`${nextStep(prepared, hosts)}\n`);
   if (code === exitCodes.hostUnreachable) io.stderr(`${withoutReaching(prepared, hosts)}\n`);
   return code;
@@ -80,12 +94,16 @@ async function takeOut(
 const membersOf = ({ inventory }: Prepared, group: string): readonly string[] =>
   inventory.groups.has(group) ? matchPattern(group, inventory) : [];
 
-const servicesOn = (prepared: Prepared, host: string): readonly Service[] =>
-  services.filter(
-    ({ name, hosts }) =>
-      !staysOnLeaving.has(name) &&
-      hosts.split(":").some((group) => membersOf(prepared, group).includes(host)),
-  );
+function unitsOn(prepared: Prepared, { host, services: found }: HostReport): readonly string[] {
+  const has = (name: string): boolean => found.some(({ service }) => service === name);
+  const isOfGroup = (group: string): boolean => membersOf(prepared, group).includes(host);
+  // A ZooKeeper alone may be somebody's own.
+  const isLeftOver = (name: string): boolean => has(name) && (name !== "zookeeper" || has("mesos-master"));
+  return services
+    .filter(({ name }) => !staysOnLeaving.has(name))
+    .filter(({ name, hosts }) => hosts.split(":").some(isOfGroup) || isLeftOver(name))
+    .map(({ unit }) => unit);
+}
 
 /** The others must carry what ends here. */
 async function refuseIfNeeded(

@@ -20,6 +20,13 @@ const returnMs = 30_000;
 /** What slaves are to Mesos once `stop` has ended well. */
 type Afterwards = "offered" | "drained" | "gone";
 
+interface Stopping {
+  readonly stop: () => Promise<number>;
+  readonly afterwards: Afterwards;
+  /** Hosts that are meant and run mesos-slave, whatever the inventory says of them. */
+  readonly running?: readonly string[];
+}
+
 /**
  * Lets `stop` go on when nothing runs on the slaves any more, and tells Mesos afterwards what becomes of them. Who
  * stops all slaves means it: there is no elsewhere then.
@@ -27,11 +34,12 @@ type Afterwards = "offered" | "drained" | "gone";
 export async function withDrainedSlaves(
   prepared: Prepared,
   io: CliIo,
-  { stop, afterwards }: { readonly stop: () => Promise<number>; readonly afterwards: Afterwards },
+  { stop, afterwards, running = [] }: Stopping,
 ): Promise<number> {
-  const { slaves, hosts } = slavesOf(prepared);
+  const { slaves, hosts: listed } = slavesOf(prepared);
+  const hosts = [...new Set([...listed, ...running])];
   if (hosts.length === 0) return await stop();
-  if (hosts.length === slaves.length) {
+  if (listed.length === slaves.length) {
     io.stderr(`no slave is left to take over: ${tasksStay(afterwards !== "gone")}\n`);
     return await stop();
   }

@@ -28,6 +28,8 @@ const fresh = () => ({
   away: [] as string[],
   /** Decommissioned, and still in the inventory. */
   left: [] as string[],
+  /** Services that run on hosts. */
+  running: {} as Record<string, string[]>,
 });
 let world = fresh();
 beforeEach(() => {
@@ -84,7 +86,15 @@ vi.mock("../../src/cluster/operations/look/look-at-hosts.ts", () => ({
     return hosts.map(({ name }) =>
       world.left.includes(name)
         ? { host: name, services: ended }
-        : { host: name, zooKeeper: world.zooKeepers[name], services: [] },
+        : {
+            host: name,
+            zooKeeper: world.zooKeepers[name],
+            services: (world.running[name] ?? []).map((service) => ({
+              service,
+              state: "active",
+              enabled: true,
+            })),
+          },
     );
   },
 }));
@@ -157,6 +167,16 @@ describe("slaves", () => {
     const { code, errors } = await provision(words);
     const lock = `lock m1,m2,m3: ${words.split(" ").slice(0, 2).join(" ")}`;
     expect([code, world.done], errors).toEqual([runCode, [lock, ...done, "release"]]);
+  });
+
+  test("decommission ends the daemons of a host's former group, too: a former slave is drained", async () => {
+    world.running = { s2: ["zookeeper", "mesos-master", "docker"], m3: ["mesos-slave"] };
+    await provision("decommission s2 m3");
+    expect(world.done).toContain("drain s2,m3 at http://mesos");
+    expect(world.told["leaving_units"]).toEqual({
+      s2: ["zookeeper", "mesos-master", "mesos-slave", "haproxy", "haproxy-bridge"],
+      m3: ["zookeeper", "mesos-master", "marathon", "mesos-slave", "haproxy", "haproxy-bridge"],
+    });
   });
 
   test.each(["stop mesos-slave -l s2", "decommission s2"])(

@@ -27,6 +27,22 @@
         enabled: false
       when: backup_timer.stat.exists
 
+    - name: it takes no password of Marathon's with it
+      file:
+        path: "{{ item }}"
+        state: absent
+      loop:
+        - /etc/marathon/conf/http_credentials
+        - /etc/default/marathon
+        - /etc/haproxy/marathon-credentials
+      diff: false
+
+    - name: whether it was a master
+      stat:
+        path: /etc/provision/authority.pem
+        get_checksum: false
+      register: authority
+
     # Whoever gets the host or its disk next would be a master. The last masters keep the only copies that there are.
     - name: a master takes no key with it
       file:
@@ -40,6 +56,6 @@
         - /etc/provision/front
         - /etc/haproxy/acme
       diff: false
-      when: >-
-        inventory_hostname in groups["mesos_masters"] | default([])
-        and groups["mesos_masters"] | difference(leaving.split(",")) | length > 0
+      when:
+        - inventory_hostname in groups["mesos_masters"] | default([]) or authority.stat.exists
+        - groups["mesos_masters"] | default([]) | difference(leaving.split(",")) | length > 0
