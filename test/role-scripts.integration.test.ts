@@ -57,6 +57,15 @@ test("an authority is replaced in three steps, and who has not followed one is k
   expect(followed()).toEqual([false, true]);
 }, 240_000);
 
+test("an authority whose key is not its own is the oldest, and like no other", () => {
+  const authority = new TestAuthority();
+  onTestFinished(() => authority.remove());
+  const [, , good] = authority.look();
+  execFileSync("sed", ["-i", "3s/^./!/", join(authority.folder, "authority.pem")]);
+  const [[since, , one], [, , other]] = [authority.look(), authority.look()];
+  expect([since, new Set([good, one, other]).size]).toEqual(["0", 3]);
+});
+
 /** As systemd reads it. */
 const unitCommand = (): string => {
   const unit = readFileSync(join(roles, "backup/templates/provision-backup.service.hbs"), "utf8");

@@ -527,6 +527,7 @@ describe("what the roles lay down", () => {
     );
     const removed = removedBy(tasksOf(plays[0]?.tasks ?? []), context);
     expect(keys.filter((key) => removed.includes(key))).toEqual(taken);
+    expect(removed).toContain("/etc/marathon/conf/http_credentials");
   });
 
   test.each([
@@ -563,6 +564,22 @@ describe("what the roles lay down", () => {
       ansible_play_hosts_all: names.filter((_, at) => have[at] !== "left out"),
     };
     expect(ofRuntime("haproxy_acme_holder", vars)).toBe(holder);
+  });
+
+  test("a damaged key of that account does not replace the one that most have", () => {
+    const sums = { master1: "damaged", master2: "good", master3: "good" };
+    const names = Object.keys(sums);
+    const seen = Object.entries(sums).map(([name, checksum]) => [
+      name,
+      { haproxy_acme_own: { stat: { exists: true, checksum } } },
+    ]);
+    const vars = {
+      groups: { mesos_masters: names },
+      hostvars: Object.fromEntries(seen),
+      ansible_play_hosts: names,
+      ansible_play_hosts_all: names,
+    };
+    expect(ofRuntime("haproxy_acme_holder", vars)).toBe("master2");
   });
 
   test.each<[string, JsonObject[], string]>([

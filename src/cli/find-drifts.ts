@@ -60,8 +60,8 @@ export async function findDrifts(
 }
 
 /** The role certificates alone knows whether links are meant to speak TLS, and can; and which master's users count. */
-const setsFact = ({ ansible_facts: facts }: JsonObject, name: string): boolean =>
-  isJsonObject(facts) && facts[name] === true;
+const setsFact = (result: JsonObject, name: string): boolean => factsOf(result)[name] === true;
+const factsOf = ({ ansible_facts: facts }: JsonObject): JsonObject => (isJsonObject(facts) ? facts : {});
 
 interface Check {
   readonly hosts: readonly string[];
@@ -120,10 +120,13 @@ export function noteChanges(
     if (event.type !== "task-host") return;
     if (event.status === "failed" || event.status === "unreachable")
       failures.set(event.host, event.failure?.message ?? "a task failed");
-    if (event.status !== "would-change") return;
     const note = (what: string | undefined): void => {
       if (what !== undefined) changes.set(event.host, [...(changes.get(event.host) ?? []), what]);
     };
+    // Of a task with no_log nothing is told: the role names its file.
+    const hidden = factsOf(event.result)["hidden_file_changed"];
+    if (typeof hidden === "string") note(hidden);
+    if (event.status !== "would-change") return;
     // A timer is none of the services: nothing else tells that it is off.
     if (modules.get(event.id) === "systemd") note(idleTimerIn(event.result));
     if (!fileModules.has(modules.get(event.id) ?? "")) return;

@@ -117,6 +117,15 @@ test("the playbook says that a master has other users", async () => {
   expect((await driftsOf("set_fact: {certificates_users_stale: true}")).staleUsers).toEqual(["m1"]);
 });
 
+test("the playbook names a file that it writes under no_log", async () => {
+  const path = join(folder, "secret");
+  const write = `copy: {dest: ${path}, content: a}, no_log: true, register: written`;
+  const { drifts } = await driftsOf(
+    `${write}}, {set_fact: {hidden_file_changed: ${path}}, when: written is changed`,
+  );
+  expect(drifts).toEqual([{ host: "m1", paths: [path] }]);
+});
+
 test("comparing changes nothing, and names a file once", async () => {
   const path = join(folder, "absent");
   const { drifts } = await driftsOf(`copy: {dest: ${path}, content: a}}, {copy: {dest: ${path}, content: b}`);

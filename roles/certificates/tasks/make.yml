@@ -113,8 +113,7 @@
   no_log: true
   when: >-
     inventory_hostname in certificates_masters and inventory_hostname != certificates_signer
-    and (certificates_found.stdout == "" or certificates_found.stdout.split()[2] != certificates_signs[2] | default("")
-      or hostvars[certificates_signer].certificates_turned is changed)
+    and (certificates_found.stdout == "" or certificates_differs or hostvars[certificates_signer].certificates_turned is changed)
     and not ansible_check_mode
 
 - name: every master can sign
@@ -124,6 +123,19 @@
     mode: "0600"
   no_log: true
   when: certificates_copied.content is defined
+
+# `provision doctor` reads this: of a task with no_log it sees nothing.
+- name: this master had another authority
+  set_fact:
+    hidden_file_changed: "{{ certificates_authority }}"
+  when: certificates_found.stdout | default("") != "" and certificates_differs
+
+- name: root alone reads the authority
+  file:
+    path: "{{ certificates_authority }}"
+    owner: root
+    mode: "0600"
+  when: certificates_found.stdout | default("") != ""
 
 # `provision user` writes it to all masters that it reaches. What was written last counts: somebody may have been taken out.
 - name: since when this master knows who comes by password

@@ -56,6 +56,8 @@ certificates_signer: >-
   {{ said.host }}
 # What look.sh said there, word by word. None: there is no authority yet, or this run is not for masters.
 certificates_signs: "{{ ((hostvars[certificates_signer].certificates_found | default({})).stdout | default('')).split() }}"
+# Of a master that has an authority: it is not the one that signs.
+certificates_differs: "{{ certificates_found.stdout.split()[2] | default('') != certificates_signs[2] | default('') }}"
 # Masters that could not follow a new authority while they run.
 certificates_stranded: >-
   {%- set stranded = namespace(list=[]) -%}

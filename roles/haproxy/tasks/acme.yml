@@ -34,7 +34,6 @@
 - name: whether this front has the account
   stat:
     path: "{{ haproxy_acme_dir }}/account.pem"
-    get_checksum: false
   register: haproxy_acme_own
 
 # One for all fronts: an authority may ask any of them about what another one wants.
@@ -71,8 +70,15 @@
     content: "{{ haproxy_acme_account.content | b64decode }}"
     dest: "{{ haproxy_acme_dir }}/account.pem"
     mode: "0600"
+  register: haproxy_acme_written
   no_log: true
   when: haproxy_acme_account.content is defined
+
+# `provision doctor` reads this: of a task with no_log it sees nothing.
+- name: this front had another key
+  set_fact:
+    hidden_file_changed: "{{ haproxy_acme_dir }}/account.pem"
+  when: haproxy_acme_written is changed
 
 - name: the root of a private authority
   copy:

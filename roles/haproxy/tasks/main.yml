@@ -139,9 +139,16 @@
     dest: "{{ haproxy_credentials_file }}"
     mode: "0600"
   diff: false
+  register: haproxy_credentials_written
   no_log: true
   notify: restart haproxy-bridge
   when: haproxy_credentials != ""
+
+# `provision doctor` reads this: of a task with no_log it sees nothing.
+- name: the bridge had another password
+  set_fact:
+    hidden_file_changed: "{{ haproxy_credentials_file }}"
+  when: haproxy_credentials_written is changed
 
 - name: what the bridge does
   copy:

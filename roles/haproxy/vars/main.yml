@@ -19,14 +19,18 @@ haproxy_acme_directory: >-
   "letsencrypt-staging": "https://acme-staging-v02.api.letsencrypt.org/directory"}.get(haproxy_acme, haproxy_acme) }}
 # Each authority has a place of its own: who leaves the staging one gets all certificates anew.
 haproxy_acme_dir: "/etc/haproxy/acme/{{ haproxy_acme_directory | regex_replace('^https?://', '') | regex_replace('[^a-zA-Z0-9.]+', '-') }}"
-# Whose account all get. The first master may be down, or new: so one that is seen to have it, else a master that this run leaves
-# out and that may have it, else the first that is there, which makes it.
+# Whose account all get. The first master may be down, or new: so one that is seen to have it (the one that most have), else a
+# master that this run leaves out and that may have it, else the first that is there, which makes it.
 haproxy_acme_holder: >-
-  {%- set having = namespace(list=[]) -%}
+  {%- set having = namespace(list=[], sums=[], most=[]) -%}
   {%- for host in ansible_play_hosts if ((hostvars[host].haproxy_acme_own | default({})).stat | default({})).exists | default(false) -%}
   {%- set having.list = having.list + [host] -%}
+  {%- set having.sums = having.sums + [hostvars[host].haproxy_acme_own.stat.checksum | default("")] -%}
   {%- endfor -%}
-  {{ (having.list + groups["mesos_masters"] | difference(ansible_play_hosts_all) + ansible_play_hosts) | first }}
+  {%- for own in having.sums if 2 * having.sums | select("equalto", own) | list | length > having.sums | length -%}
+  {%- set having.most = [having.list[having.sums.index(own)]] -%}
+  {%- endfor -%}
+  {{ (having.most + having.list + groups["mesos_masters"] | difference(ansible_play_hosts_all) + ansible_play_hosts) | first }}
 haproxy_acme_config:
   folder: "{{ haproxy_acme_dir }}"
   order:

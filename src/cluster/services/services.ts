@@ -124,7 +124,11 @@ export const services: readonly Service[] = [
     role: "haproxy",
     restartTasks: "restart-bridge",
     health: { by: "command", argv: ["systemctl", "is-active", "haproxy-bridge"] },
-    configuration: ["/etc/haproxy/bridge.json", "/etc/haproxy/haproxy.cfg.hbs"],
+    configuration: [
+      "/etc/haproxy/bridge.json",
+      "/etc/haproxy/haproxy.cfg.hbs",
+      "/etc/haproxy/marathon-credentials",
+    ],
   },
   {
     name: "firewall",
