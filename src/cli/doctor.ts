@@ -2,9 +2,11 @@
 
 import { exitCodes } from "../base/exit-codes.ts";
 import { shellQuote } from "../base/shell-quote.ts";
+import { pause } from "../base/timers.ts";
 import { diagnose } from "../cluster/operations/diagnose.ts";
 import { diagnosisJson, diagnosisText, type HowToType } from "../cluster/operations/finding.ts";
 import { unseenIn } from "../cluster/operations/findings/unseen.ts";
+import { type SecondLook, withoutPastLoops } from "../cluster/operations/look/look-again.ts";
 import { services } from "../cluster/services/services.ts";
 import { playbookKey } from "../provisioning/engine/api/owed-notes-folder.ts";
 import { jsonLine, stripControls } from "../provisioning/reporting/mask-secrets.ts";
@@ -13,21 +15,24 @@ import { findDrifts } from "./find-drifts.ts";
 import { gatherCluster, withoutPlace } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
-import { patienceOf } from "./patience.ts";
-import { prepareRun } from "./prepare-run.ts";
+import { type Patience, patienceOf } from "./patience.ts";
+import { type Prepared, prepareRun } from "./prepare-run.ts";
 import { connectionOptions, inventoryOptions, variableOptions } from "./run-options.ts";
 
 export async function doctorCommand(options: ParsedOptions, io: CliIo): Promise<number> {
   const prepared = await prepareRun({ options, io, playbooks: () => [] });
   const patience = patienceOf(options);
   const hosts = "mesos_masters:mesos_slaves";
-  const report = await gatherCluster(prepared, { hosts, services, depth: "doctor", patience, io }).catch(
+  const seen = await gatherCluster(prepared, { hosts, services, depth: "doctor", patience, io }).catch(
     (error) => {
       const why = "the services run on the hosts of the groups mesos_masters and mesos_slaves";
       throw withoutPlace(error, "ask how the cluster fares", why);
     },
   );
-  const comparison = await findDrifts(prepared, report, { doneMs: patience.doneMs, io });
+  const [comparison, report] = await Promise.all([
+    findDrifts(prepared, seen, { doneMs: patience.doneMs, io }),
+    withoutPastLoops(seen, secondLook(prepared, patience, io)),
+  ]);
   const playbook = playbookKey(defaultPlaybook(io, prepared.inventory));
   const diagnoses = diagnose(report, howToType(options), { ...comparison, playbook });
   if (diagnoses[0]?.weight !== "unknown")
@@ -40,6 +45,29 @@ export async function doctorCommand(options: ParsedOptions, io: CliIo): Promise<
   }
   if (report.hosts.some(({ trouble }) => trouble?.kind === "unreachable")) return exitCodes.hostUnreachable;
   return diagnoses.length === 0 ? exitCodes.fine : exitCodes.hostFailed;
+}
+
+/** What is kept for it of the command's time. */
+const secondLookMs = 1_500;
+
+function secondLook(prepared: Prepared, { doneMs }: Patience, io: CliIo): SecondLook {
+  const { clock } = prepared.request.environment;
+  const leftMs = (): number => doneMs - performance.now();
+  return {
+    until: clock.now() + leftMs() - secondLookMs,
+    look: async (hosts, at) => {
+      await pause(at - clock.now(), io.signal);
+      const ms = Math.min(leftMs(), doneMs / 4);
+      const patience = { connectMs: ms, connectedMs: ms, toldMs: ms, doneMs };
+      return await gatherCluster(prepared, {
+        hosts: hosts.join(","),
+        services,
+        depth: "services",
+        patience,
+        io,
+      });
+    },
+  };
 }
 
 /** What commands that are printed do without. */

@@ -21,6 +21,7 @@ export interface HostReport {
   /** Why it said nothing, or not all. */
   readonly trouble?: Trouble | undefined;
   readonly services: readonly ServiceReport[];
+  /** This and the next two may be known of a master that cannot be reached, too: another one has asked. */
   readonly zooKeeper?: ZooKeeperMode | undefined;
   /** As its own master and its own Marathon see the cluster; undefined where none answers. */
   readonly mesos?: MesosView | undefined;
@@ -120,6 +121,8 @@ export interface HostDetails {
   readonly goneWorkDir?: string | undefined;
   /** Programs of our daemons whose mode keeps somebody from starting them. */
   readonly notExecutable?: readonly string[];
+  /** The first thing that is not there of what our daemons are started by; also where the host never had them. */
+  readonly goneRuntime?: string | undefined;
   /** What a service needs and the host has no more ("program runc", "user haproxy"), and the package that it is from. */
   readonly lostParts?: readonly { readonly service: string; readonly what: string; readonly from: string }[];
   /** How many processes wanted a CPU or a disk, on the average of the last minute. */

@@ -6,7 +6,7 @@ import type { Around } from "./findings/around.ts";
 import { backupFindings } from "./findings/backups.ts";
 import { certificateFindings } from "./findings/certificates.ts";
 import { containerFindings } from "./findings/containers.ts";
-import { type Comparison, driftFindings, staleUserFindings } from "./findings/drift.ts";
+import { type Comparison, driftFindings, staleUserFindings, underOneEdit } from "./findings/drift.ts";
 import { firewallFindings } from "./findings/firewall.ts";
 import { formerMasterFindings, withoutFormerMasters } from "./findings/former-masters.ts";
 import { haproxyFindings } from "./findings/haproxy.ts";
@@ -59,5 +59,5 @@ export function diagnose(
   ].filter(({ host }) => host === undefined || !left.includes(host));
   const all = [...leftFindings(around), ...found];
   // Beside a fault it would be a second finding for one cause: what is ill answers slowly, and fails a run.
-  return sortByCause(all.length > 0 ? all : unseenFindings(around, gap));
+  return underOneEdit(sortByCause(all.length > 0 ? all : unseenFindings(around, gap)), around);
 }

@@ -1,12 +1,14 @@
 /** Hosts that are looked at in the end: this machine, by its own sh, and those that say nothing. */
 import { arch } from "node:os";
-import { expect, test } from "vitest";
+import { Duplex, PassThrough, Readable } from "node:stream";
+import { expect, onTestFinished, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { lookAtHosts } from "../../../src/cluster/operations/look/look-at-hosts.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import type { Session } from "../../../src/provisioning/transport/session.ts";
 import { localPlan, shellSession } from "../../provisioning/transport/sessions.ts";
+import { ScriptedSession } from "./support/scripted-session.ts";
 
 const hostNamed = (name: string, connect: () => Promise<Session>) => ({
   name,
@@ -73,4 +75,36 @@ test("what cannot be reached and what says nothing are told apart", async () => 
     1_000,
   );
   expect(silent).toMatchObject({ host: "silent", trouble: { kind: "silent" } });
+});
+
+test("the daemons of a master that lets nobody log in are asked through another one", async () => {
+  const asked: string[] = [];
+  const { session } = new ScriptedSession(() => ({ stdout: "feedfeedfeedfeed\n" }));
+  const other: Session = {
+    ...session,
+    tcp: async () => ({ open: true, elapsedMs: 1 }),
+    dial: async (host) =>
+      Duplex.from({
+        readable: Readable.from([Buffer.from(host === "m1" ? "Mode: leader" : "")]),
+        writable: new PassThrough(),
+      }),
+    http: (request) => {
+      asked.push(request.url);
+      return local.http({ ...request, url: "http://127.0.0.1:1/" });
+    },
+  };
+  const local = await openSession(localPlan);
+  onTestFinished(() => local.close());
+  const refused = new ProvisionError({ code: "connection-refused", action: "connect", state: "no sshd" });
+  const [first] = await lookAtHosts({
+    hosts: [hostNamed("m1", () => Promise.reject(refused)), hostNamed("m2", async () => other)],
+    services,
+    masters: ["m1", "m2"],
+    depth: "status",
+    toldMs: 30_000,
+    now: Date.now,
+    signal: AbortSignal.timeout(30_000),
+  });
+  expect(first).toMatchObject({ trouble: { kind: "unreachable" }, zooKeeper: "leader" });
+  expect(asked).toEqual(expect.arrayContaining(["http://m1:5050/master/slaves", "http://m1:8080/v2/info"]));
 });

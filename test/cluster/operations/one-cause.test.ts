@@ -3,6 +3,8 @@ import { describe, expect, test } from "vitest";
 import type { ClusterReport } from "../../../src/cluster/operations/cluster-report.ts";
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import type { Comparison } from "../../../src/cluster/operations/findings/drift.ts";
+import { unseenIn } from "../../../src/cluster/operations/findings/unseen.ts";
+import { withoutPastLoops } from "../../../src/cluster/operations/look/look-again.ts";
 import { withDetails } from "../../../src/scheduler/discovery/problem.ts";
 import { ago, app, type Changes, type Cluster, diagnosed, reportOf } from "./support/cluster.ts";
 import { look, seconds, unit } from "./support/printed-look.ts";
@@ -211,10 +213,10 @@ test.each([
 });
 
 test.each([
-  ["is told with its beginning", 300, 2, ago(300), "ends again and again"],
-  ["did not begin with an accident of yesterday", 90_000, 2, undefined, "ends again and again"],
-  ["asks for no restart once the service runs", 300, 20, ago(300), "and runs now"],
-])("a loop %s", (_, first, last, since, what) => {
+  ["is told with its beginning", 300, 2, [ago(300)]],
+  ["did not begin with an accident of yesterday", 90_000, 2, [undefined]],
+  ["is over once the service has outlasted its turns", 300, 11, []],
+])("a loop %s", (_, first, last, since) => {
   const line = (each: number) => `${seconds(ago(each))}.000001 s1 systemd[1]: Scheduled restart job`;
   const { services } = look({
     units: unit("haproxy", { NRestarts: "100" }),
@@ -222,9 +224,96 @@ test.each([
     "first-restart haproxy.service": line(first),
   });
   const haproxy = { ...services[0], startedAt: ago(last) };
-  const [found] = diagnosed({ hosts: { s1: { services: { haproxy } } } });
-  expect([found?.since, found?.what]).toEqual([since, expect.stringContaining(what)]);
-  expect(found?.fix.includes("restart")).toBe(last < 10);
+  expect(diagnosed({ hosts: { s1: { services: { haproxy } } } }).map((each) => each.since)).toEqual(since);
+});
+
+test.each<[string, object, number, boolean]>([
+  ["has stayed", {}, 8, false],
+  ["has ended once more", { restarts: 4 }, 8, true],
+  ["has ended, and is not started again yet", { state: "activating" }, 8, true],
+  ["cannot be waited for", {}, 7, true],
+])("a daemon that came up two seconds ago, after three ends, and %s", async (_, then, leftS, isTold) => {
+  const marathon = { state: "starting", restarts: 3, startedAt: ago(2), restartedAt: [8, 5, 2].map(ago) };
+  const withIt = (more: object) =>
+    reportOf({ hosts: { m2: { services: { marathon: { ...marathon, ...more } } } } });
+  const report = await withoutPastLoops(withIt({}), {
+    until: ago(-leftS),
+    look: async (hosts, at) => {
+      expect([hosts, at]).toEqual([["m2"], ago(-8)]);
+      return withIt({ state: "active", ...then });
+    },
+  });
+  expect(toldOf(report)).toEqual(isTold ? [expect.stringMatching(/^service-crashing m2/)] : []);
+});
+
+test.each([
+  ["117", []],
+  ["", ["service-down s1: start mesos-slave -l s1"]],
+])("a service that does not run, with the job %j of systemd", (Job, findings) => {
+  const [slave = {}] = look({ units: unit("mesos-slave", { ActiveState: "inactive", Job }) }).services;
+  expect(told({ hosts: { s1: { services: { "mesos-slave": slave } } } })).toEqual(findings);
+});
+
+describe("a master that lets nobody log in", () => {
+  const whole = reportOf({
+    apps: [
+      app("/www", { running: 0, waiting: { since: ago(600), delayedMs: 0, rejections: [], offers: 0 } }),
+    ],
+  });
+  const withFirst = (heard: object): ClusterReport => ({
+    ...whole,
+    hosts: whole.hosts.with(0, {
+      host: "m1",
+      services: [],
+      trouble: { kind: "unreachable", said: "refused" },
+      ...heard,
+    }),
+  });
+
+  test("is in the quorum, and its apps are looked at, where another master heard its daemons", () => {
+    const { zooKeeper, mesos, marathon } = whole.hosts[0] ?? {};
+    const report = withFirst({ zooKeeper, mesos, marathon });
+    expect(diagnose(report, type).map(({ kind }) => kind)).toEqual(["app-waiting", "login-lost"]);
+    expect(unseenIn(report, undefined)).toEqual([]);
+  });
+
+  test("and leads, and was not heard: it is said that apps were not looked at", () => {
+    expect(unseenIn(withFirst({}), undefined)).toContain("Marathon did not tell of its apps");
+  });
+});
+
+test.each([
+  ["/opt/provision/0123456789abcdef/bin/node", [expect.stringMatching(/^program-deleted s1: .* run -l s1/)]],
+  ["/usr/sbin/mesos-slave", []],
+])("no /opt/provision/current, where %s runs", (program, findings) => {
+  const { goneRuntime } = look({ "runtime-gone": "/opt/provision/current" }).details;
+  const s1 = { services: { "mesos-slave": { program } }, details: { goneRuntime } };
+  expect(told({ hosts: { s1 } })).toEqual(findings);
+});
+
+describe("an inventory that was edited and not run", () => {
+  const drifts = [
+    ...masters.map((host) => ({ host, paths: ["/etc/zookeeper/conf/zoo.cfg", "/etc/default/marathon"] })),
+    { host: "s1", paths: ["/etc/mesos/masters"] },
+  ];
+
+  test("is one finding", () => {
+    expect(toldOf(reportOf({}), { drifts })).toEqual(["inventory-unrun m1,m2,m3,s1: run"]);
+  });
+
+  test("does not hide what somebody wrote on a host", () => {
+    const changedConfiguration = { path: "/etc/mesos/masters", at: ago(60) };
+    const report = reportOf({ hosts: { s1: { services: { "mesos-slave": { changedConfiguration } } } } });
+    expect(toldOf(report, { drifts })).toEqual([
+      "inventory-unrun m1,m2,m3: run",
+      "files-edited s1: run -l s1",
+    ]);
+  });
+});
+
+test("a key that masters copy from each other is mended by a run for all", () => {
+  const drifts = [{ host: "m2", paths: ["/etc/provision/authority.pem"] }];
+  expect(toldOf(reportOf({}), { drifts })).toEqual(["files-edited m2: run"]);
 });
 
 test("a Marathon without apps beside the one that it was has lost its data, which no restart brings back", () => {

@@ -1,7 +1,7 @@
 /** Files that a run of the playbook would write anew. */
 import { services } from "../../services/services.ts";
-import { type Finding, listed, there } from "../finding.ts";
-import { certificatesFolder } from "../host-identity.ts";
+import { type Diagnosis, type Finding, listed, there } from "../finding.ts";
+import { certificatesFolder, signingAuthority } from "../host-identity.ts";
 import { means } from "../look/read-services.ts";
 import { type Around, detailed, isBeingProvisioned } from "./around.ts";
 
@@ -45,7 +45,7 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
           subject,
           what: `${listed(own)} on ${there} ${own.length === 1 ? "is" : "are"} not as the inventory and the roles say`,
           why: "somebody edited the host, or the inventory and has not run it yet; the next run overwrites it",
-          fix: `${around.type("run", `-l ${there}`)}  # "plan" instead of "run" shows the difference`,
+          fix: `${around.type("run", own.some(isOfAllMasters) ? undefined : `-l ${there}`)}  # "plan" instead of "run" shows the difference`,
           after: [
             { kind: "service-missing", host: host.host },
             ...(own.every((path) => `${path}/`.startsWith(`${host.details.ensemble?.dataFolder}/`))
@@ -62,7 +62,9 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
               ? [{ kind: "haproxy-invalid", host: host.host }]
               : []),
             // Alone: its command mends no other file.
-            ...(own.length === 1 ? [{ kind: "identity-lost", host: host.host, subject: own[0] }] : []),
+            ...(own.length === 1 ? ["identity-lost", "authority-lost", "renewal-unfinished"] : []).map(
+              (kind) => ({ kind, host: host.host, subject: own[0] }),
+            ),
           ],
         }),
       );
@@ -78,6 +80,47 @@ export const staleUserFindings = (hosts: readonly string[], around: Around): rea
     why: "somebody who was removed still gets in there, and somebody who was added does not",
     fix: around.type("run", "--tags certificates"),
   }));
+
+/** Masters copy these from each other: a run for one alone would take its own for right. */
+const isOfAllMasters = (path: string): boolean => path === signingAuthority || path.endsWith("/account.pem");
+
+/** What an inventory that was edited and not run leaves behind. */
+const unrunKinds: ReadonlySet<string> = new Set(["files-edited", "service-missing", "master-former"]);
+
+/**
+ * One line of an inventory changes files of several services and hosts. What somebody wrote on a host stays a finding of its
+ * own: its service has not read it yet, or does not work with it.
+ */
+export function underOneEdit(
+  diagnoses: readonly Diagnosis[],
+  { report, type }: Around,
+): readonly Diagnosis[] {
+  const isByHand = ({ hosts, subject }: Diagnosis): boolean =>
+    report.hosts
+      .filter(({ host }) => hosts.includes(host))
+      .flatMap(({ services }) => services.filter(({ service }) => service === subject))
+      .some(
+        ({ state, changedConfiguration, isUnitStale }) =>
+          state !== "active" || changedConfiguration !== undefined || isUnitStale === true,
+      );
+  const parts = diagnoses.filter((each) => unrunKinds.has(each.kind) && !isByHand(each));
+  if (parts.length < 2 || !parts.some(({ kind }) => kind === "files-edited")) return diagnoses;
+  const hosts = report.hosts
+    .map(({ host }) => host)
+    .filter((host) => parts.some((part) => part.hosts.includes(host)));
+  // No run ends the daemons of a former master.
+  const before = parts.filter(({ kind }) => kind === "master-former").map(({ fix }) => `${fix} && `);
+  const whole: Diagnosis = {
+    kind: "inventory-unrun",
+    weight: "drift",
+    hosts,
+    what: `${listed(hosts)} ${hosts.length === 1 ? "is" : "are"} not as the inventory and the roles say`,
+    why: "most likely the inventory was edited and has not been run yet; if somebody edited the hosts, the next run overwrites it",
+    fix: `${before.join("")}${type("run")}  # "plan" instead of "run" shows the difference`,
+    follows: parts.flatMap(({ follows, ...part }) => [part, ...follows]),
+  };
+  return diagnoses.flatMap((each) => (each === parts[0] ? [whole] : parts.includes(each) ? [] : [each]));
+}
 
 const ownerOf = (path: string, runs: readonly string[]): string | undefined =>
   services.find(

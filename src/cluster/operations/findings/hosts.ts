@@ -33,7 +33,7 @@ function allUnreachable({ report, type }: Around): readonly Finding[] {
 }
 
 function troubleOf(
-  { host, trouble }: Around["report"]["hosts"][number],
+  { host, trouble, zooKeeper }: Around["report"]["hosts"][number],
   { report, quorum, type }: Around,
 ): readonly Finding[] {
   if (trouble === undefined) return [];
@@ -46,6 +46,17 @@ function troubleOf(
         what: `${there} does not say how it fares: ${trouble.said}`,
         why: "one can log in, and nothing is known of its services",
         fix: trouble.advice ?? type(`exec ${there}`, "-b -- systemctl --failed") + ifSlow(trouble, type),
+      },
+    ];
+  if (zooKeeper !== undefined)
+    return [
+      {
+        kind: "login-lost",
+        weight: "risk",
+        host,
+        what: `${there} runs and is in ZooKeeper's quorum, but lets nobody log in from here: ${trouble.said}`,
+        why: "no run reaches it, and nothing is known of its disks, files and HAProxy",
+        fix: `at its console: systemctl restart ssh  # ${type(`exec ${there}`, "-- true")} tells more of why`,
       },
     ];
   const isMaster = report.ensemble.includes(host);

@@ -12,7 +12,7 @@ import {
   isBeingProvisioned,
   isYoung,
 } from "./around.ts";
-import { isInLoop, loopBegan, seemsMended } from "./crash-loop.ts";
+import { isInLoop, loopBegan } from "./crash-loop.ts";
 
 export const serviceFindings = (around: Around): readonly Finding[] => [
   ...around.report.hosts
@@ -84,32 +84,20 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
   // Somebody may have written it by hand, and want it back; or has taken it away already.
   const aside = `-b -- sh -c 'cp -b ${culprit} /root/ && rm ${culprit} || test ! -e ${culprit}'`;
   const clear = culprit === undefined ? "" : `${type(`exec ${there}`, aside)} && `;
-  if (isInLoop(service, report.at)) {
-    const loop = {
-      ...common,
-      kind: "service-crashing",
-      weight: "failure",
-      since: loopBegan(service),
-      after: reasons(host, name),
-    } as const;
+  if (isInLoop(service, report.at))
     return [
-      seemsMended(service, report.at)
-        ? {
-            ...loop,
-            what: `${name} on ${there} ended again and again, and runs now`,
-            fix: `${type("doctor")}  # in a minute: if it stays, nothing is left to do`,
-          }
-        : {
-            ...loop,
-            what: `${name} on ${there} ends again and again${words}`,
-            fix: `${clear}${type("run", `-l ${there}`)} && ${restart}  # ${
-              advice === undefined
-                ? `${type(`logs ${name} -l ${there}`)} says why it ends`
-                : `it says: ${advice}`
-            }`,
-          },
+      {
+        ...common,
+        kind: "service-crashing",
+        weight: "failure",
+        since: loopBegan(service),
+        after: reasons(host, name),
+        what: `${name} on ${there} ends again and again${words}`,
+        fix: `${clear}${type("run", `-l ${there}`)} && ${restart}  # ${
+          advice === undefined ? `${type(`logs ${name} -l ${there}`)} says why it ends` : `it says: ${advice}`
+        }`,
+      },
     ];
-  }
   if (state === "active" || state === "starting" || state === "activating" || state === "reloading")
     return [];
   // Each restart passes through this, for seconds on a busy host.
@@ -307,7 +295,10 @@ function staleFindings(host: DetailedHost, service: ServiceReport, around: Aroun
         changed === undefined
           ? `${type(`exec ${there}`, "-b -- systemctl daemon-reload")} && ${restart}`
           : restart,
-      after: [{ kind: "files-edited", host: host.host, subject: name }],
+      after: [
+        { kind: "files-edited", host: host.host, subject: name },
+        { kind: "handlers-owed", host: host.host },
+      ],
     },
   ];
 }
@@ -344,7 +335,7 @@ const brokenRuntime =
 
 /** Linux says so of a program whose file is gone. A run brings the whole anew where it is missing. */
 function lostPrograms(
-  { host, services, details: { notExecutable = [] } }: DetailedHost,
+  { host, services, details: { notExecutable = [], goneRuntime } }: DetailedHost,
   around: Around,
 ): readonly Finding[] {
   const { type } = around;
@@ -360,9 +351,10 @@ function lostPrograms(
       brokenRuntime.test(service.said ?? "") &&
       (service.state !== "active" || isYoung(service, around.report.at)),
   );
-  const lost = services.filter(
-    (service) => service === broken || /^\/opt\/provision\/.* \(deleted\)$/.test(service.program ?? ""),
-  );
+  const isGone = ({ program = "" }: ServiceReport): boolean =>
+    /^\/opt\/provision\/[^/]+\/bin\//.test(program) &&
+    (goneRuntime !== undefined || program.endsWith(" (deleted)"));
+  const lost = services.filter((service) => service === broken || isGone(service));
   if (lost.length === 0) return [];
   // The command takes the program from under those that run, too.
   const restarted = services.filter(
@@ -376,7 +368,7 @@ function lostPrograms(
       host,
       what:
         broken === undefined
-          ? `the program of ${names} was deleted from the disk of ${there}`
+          ? `the program of ${names} was deleted from the disk of ${there}${goneRuntime === undefined ? "" : `: there is no ${goneRuntime}`}`
           : `the program of ${names} on ${there} cannot be started: ${broken.said}`,
       why,
       // Those that run have the deleted one, also when it is there again.

@@ -16,15 +16,18 @@ export const unseenIn = (report: Around["report"], gap: Comparison["gap"]): read
   ];
 };
 
-/** No leader was heard, and one that may be it runs and did not say. */
-function isUntold({ hosts, at }: Around["report"], name: "mesos-master" | "marathon"): boolean {
+/** No leader was heard, and one that may be it runs and did not say, or could not be asked. */
+function isUntold({ hosts, ensemble, at }: Around["report"], name: "mesos-master" | "marathon"): boolean {
   const views = hosts
     .filter(({ services }) =>
       services.some((each) => each.service === name && each.state === "active" && !isYoung(each, at)),
     )
     .map((host) => (name === "marathon" ? host.marathon : host.mesos));
   const isHeard = hosts.some((host) => (name === "marathon" ? host.marathon : host.mesos)?.led !== undefined);
-  return !isHeard && views.some((view) => view === undefined || "isUntold" in view);
+  const isAway =
+    views.some((view) => view?.leader !== undefined) &&
+    hosts.some(({ host, trouble }) => trouble !== undefined && ensemble.includes(host));
+  return !isHeard && (isAway || views.some((view) => view === undefined || "isUntold" in view));
 }
 
 export function unseenFindings({ report, type }: Around, gap: Comparison["gap"]): readonly Finding[] {

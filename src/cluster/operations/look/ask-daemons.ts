@@ -59,6 +59,35 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
   return { services, zooKeeper, mesos, marathon, shutPorts };
 }
 
+/** Within a cluster. A host that is off must not take the time of what is still to be looked at. */
+const connectShare = 1 / 3;
+
+/** What the daemons of another master tell this one, whose ports and passwords they share. Nothing where none answers. */
+export async function askOtherMaster(
+  session: Session,
+  look: HostLook,
+  { host, timeoutMs }: { readonly host: string; readonly timeoutMs: number },
+): Promise<Pick<HostReport, "zooKeeper" | "mesos" | "marathon">> {
+  const addresses = new Map([...look.addresses, ["mesos-master-ip", host]]);
+  const { failedBy } = await session.tcp({
+    host,
+    port: zooKeeperPort(look),
+    timeoutMs: timeoutMs * connectShare,
+  });
+  if (failedBy === "timeout") return {};
+  const ask = (service: string, port: number, credentials?: string): AskPath =>
+    askAt(session, urlOf(addresses, service, port), look.identity, { credentials, timeoutMs });
+  const [mode, mesos, marathon] = await Promise.all([
+    askZooKeeper(session, look, timeoutMs, host),
+    askMesos(ask("mesos-master", usualPorts.master), look.toHere),
+    askMarathon(ask("marathon", usualPorts.marathon, look.credentials), {
+      toHere: look.toHere,
+      hostname: host,
+    }),
+  ]);
+  return { zooKeeper: mode === "none" ? undefined : mode, mesos, marathon };
+}
+
 export type AskPath = (path: string, body?: string) => Promise<HttpAnswer>;
 
 interface Manner {
@@ -131,19 +160,20 @@ async function shutAt(session: Session, url: string, timeoutMs: number): Promise
 
 const modes: readonly ZooKeeperMode[] = ["leader", "follower", "observer", "standalone"];
 
+const zooKeeperPort = ({ addresses }: HostLook): number =>
+  Number(addresses.get("zookeeper") ?? usualPorts.zookeeper);
+
 /** By its word `srvr`. */
 async function askZooKeeper(
   session: Session,
-  { addresses, identity }: HostLook,
+  look: HostLook,
   timeoutMs: number,
+  host = "127.0.0.1",
 ): Promise<ZooKeeperMode> {
+  const { identity } = look;
   const signal = AbortSignal.timeout(timeoutMs);
   try {
-    const plain = await session.dial(
-      "127.0.0.1",
-      Number(addresses.get("zookeeper") ?? usualPorts.zookeeper),
-      signal,
-    );
+    const plain = await session.dial(host, zooKeeperPort(look), signal);
     const socket = identity === undefined ? plain : await secured(plain, identity, undefined, signal);
     const said = await converse(socket, "srvr", signal);
     return modes.find((mode) => said.includes(`Mode: ${mode}`)) ?? "none";

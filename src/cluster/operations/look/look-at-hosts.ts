@@ -8,9 +8,9 @@ import type { ReachableHost } from "../../../provisioning/engine/hosts-for-comma
 import type { FrameResult, Session } from "../../../provisioning/transport/session.ts";
 import type { Service } from "../../services/services.ts";
 import type { HostReport, Trouble } from "../cluster-report.ts";
-import { type Around, askDaemons, usualAnswerMs } from "./ask-daemons.ts";
+import { type Around, askDaemons, askOtherMaster, usualAnswerMs } from "./ask-daemons.ts";
 import { type Depth, lookScript } from "./look-script.ts";
-import { readLook } from "./read-look.ts";
+import { type HostLook, readLook } from "./read-look.ts";
 
 /** Of its time; what it has begun then has the rest. */
 const busyShare = 0.6;
@@ -33,33 +33,73 @@ export interface LookOptions {
   readonly signal: AbortSignal;
 }
 
-export function lookAtHosts(options: LookOptions): Promise<readonly HostReport[]> {
-  const deadline = performance.now() + options.toldMs;
-  return Promise.all(options.hosts.map((host) => lookAt(host, options, deadline)));
+interface Looking extends LookOptions {
+  readonly deadline: number;
 }
 
-async function lookAt(host: ReachableHost, options: LookOptions, deadline: number): Promise<HostReport> {
+interface Visit {
+  readonly report: HostReport;
+  /** Still open. */
+  readonly session?: Session;
+  readonly look?: HostLook;
+}
+
+export async function lookAtHosts(given: LookOptions): Promise<readonly HostReport[]> {
+  const options = { ...given, deadline: performance.now() + given.toldMs };
+  const visits = options.hosts.map((host) => ({
+    isMaster: options.masters.includes(host.name),
+    visit: lookAt(host, options),
+  }));
+  const ofMasters = Promise.all(visits.filter(({ isMaster }) => isMaster).map(({ visit }) => visit));
+  const heard = ofMasters.then((masters) => askThroughOthers(masters, options));
+  const reports = visits.map(async ({ isMaster, visit }) => {
+    const { report, session } = await visit;
+    try {
+      return isMaster ? { ...report, ...(await heard).get(report.host) } : report;
+    } finally {
+      await session?.close();
+    }
+  });
+  return (await Promise.all([Promise.all(reports), heard]))[0];
+}
+
+/** A master that lets nobody log in may serve, and lead, all the same. Restarts do not count on one. */
+async function askThroughOthers(
+  masters: readonly Visit[],
+  options: Looking,
+): Promise<ReadonlyMap<string, Partial<HostReport>>> {
+  const heard = new Map<string, Partial<HostReport>>();
+  const { session, look } = masters.find((each) => each.look !== undefined) ?? {};
+  if (session === undefined || look === undefined || options.depth === "services") return heard;
+  const asking = masters
+    .filter(({ report }) => report.trouble?.kind === "unreachable")
+    .map(async ({ report: { host } }) =>
+      heard.set(host, await askOtherMaster(session, look, { host, timeoutMs: answerMsOf(options) })),
+    );
+  await atMost(Math.max(1_000, options.deadline - performance.now()), Promise.all(asking));
+  return heard;
+}
+
+const answerMsOf = ({ toldMs }: LookOptions): number =>
+  Math.max(usualAnswerMs, Math.round(toldMs * answerShare));
+
+async function lookAt(host: ReachableHost, options: Looking): Promise<Visit> {
   const silent = { host: host.name, services: [] };
   let session: Session | undefined;
   try {
     session = await host.connect(options.signal);
   } catch (error) {
-    return { ...silent, trouble: troubleOf("unreachable", error) };
+    return { report: { ...silent, trouble: troubleOf("unreachable", error) } };
   }
   try {
-    return await question(session, host, { ...options, deadline });
+    return { session, ...(await question(session, host, options)) };
   } catch (error) {
-    return { ...silent, trouble: troubleOf("silent", error) };
-  } finally {
     await session.close();
+    return { report: { ...silent, trouble: troubleOf("silent", error) } };
   }
 }
 
-async function question(
-  session: Session,
-  host: ReachableHost,
-  options: LookOptions & { readonly deadline: number },
-): Promise<HostReport> {
+async function question(session: Session, host: ReachableHost, options: Looking): Promise<Visit> {
   const { services, masters, slaves = [], depth, now } = options;
   const isMaster = masters.includes(host.name);
   const slaveNames = slaves
@@ -76,16 +116,12 @@ async function question(
   );
   const [answer] = answers;
   if (answer === undefined || answer.timedOut)
-    return { host: host.name, services: [], trouble: slow(options.toldMs) };
+    return { report: { host: host.name, services: [], trouble: slow(options.toldMs) } };
   const look = readLook(answer.stdout, services, { sentAt, heardAt: now() });
-  const answerMs = Math.max(usualAnswerMs, Math.round(options.toldMs * answerShare));
-  const around: Around = { services, depth, masters, isMaster, now, answerMs };
+  const around: Around = { services, depth, masters, isMaster, now, answerMs: answerMsOf(options) };
   const { shutPorts, ...daemons } = await askDaemons(session, look, around);
-  return {
-    host: host.name,
-    ...daemons,
-    details: depth !== "services" ? { ...look.details, shutPorts } : undefined,
-  };
+  const details = depth !== "services" ? { ...look.details, shutPorts } : undefined;
+  return { report: { host: host.name, ...daemons, details }, look };
 }
 
 const slow = (ms: number): Trouble => ({

@@ -42,6 +42,7 @@ const unitProperties = [
   "Id",
   "LoadState",
   "ActiveState",
+  "Job",
   "UnitFileState",
   "NRestarts",
   "MainPID",
@@ -197,7 +198,10 @@ w=; read -r w 2>/dev/null </etc/mesos-slave/work_dir
 
 /** The comparison with the roles leaves the daemons' programs out. */
 const runtimeScript = `
-m not-executable; timeout 2 find /opt/provision/current/bin/ -type f ! -perm -111 2>/dev/null`;
+m not-executable; timeout 2 find /opt/provision/current/bin/ -type f ! -perm -111 2>/dev/null
+m runtime-gone; for each in "" /daemons.mjs /bin/node /bin/mesos-master /bin/marathon /bin/mesos-slave /bin/haproxy-bridge; do
+  [ -e /opt/provision/current$each ] || { echo /opt/provision/current$each; break; }
+done`;
 
 /** A program that no package knows was put there by somebody, who may have put it anywhere. */
 const packagedScript = (services: readonly Service[]): string =>

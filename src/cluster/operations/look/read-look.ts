@@ -84,6 +84,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       failedBackup: sections.get("backup-failed") && failedBackupIn(text("backup-failed"), toHere),
       goneWorkDir: text("work-dir-gone") || undefined,
       notExecutable: linesOf(text("not-executable")).filter((path) => /^\/[\w./-]+$/.test(path)),
+      goneRuntime: text("runtime-gone") || undefined,
       lostParts: lostPartsIn(text("unpackaged")),
       isJournaldFrozen: sections.get("journald-frozen") !== undefined,
       load: loadIn(text("load")),

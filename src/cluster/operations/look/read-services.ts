@@ -119,7 +119,9 @@ function reportOf(
     [...text(`${section} ${unitName}.service`).matchAll(/^(\d+)\.\d+ /gm)].map(([, seconds]) =>
       toHere(Number(seconds) * 1000),
     );
-  const state = unit.get("ActiveState") ?? "unknown";
+  // After a boot a unit waits for those before it.
+  const isQueued = unit.get("ActiveState") === "inactive" && /^[1-9]/.test(unit.get("Job") ?? "");
+  const state = isQueued ? "activating" : (unit.get("ActiveState") ?? "unknown");
   const startedAt = time("ExecMainStartTimestamp");
   const changed = changedSince(
     writtenIn(text("files"), configuration),
