@@ -107,3 +107,9 @@ test.each(["CERTIFICATE", "PRIVATE KEY"])(
     expect(identityIn(execFileSync("sh", ["-c", script]))).toBeDefined();
   },
 );
+
+test.each(["master", "slave"] as const)("a client as strict as Python 3.13 trusts a %s", (role) => {
+  const verify = ["verify", "-x509_strict", "-purpose", "sslserver", "-CAfile", "ca.pem", "host.pem"];
+  const said = execFileSync("openssl", verify, { cwd: other.certify({ role }), encoding: "utf8" });
+  expect(said).toBe("host.pem: OK\n");
+});

@@ -11,7 +11,9 @@ make() {
   openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1.key"
   cat "$1.key"
   for hosts in masters slaves; do
-    openssl req -x509 -new -sha256 -key "$1.key" -subj "/CN=$hosts of $(date +%s%N)" -days 7300
+    # Strict clients, as Python from 3.13 on, refuse an authority that does not say what its key is for.
+    openssl req -x509 -new -sha256 -key "$1.key" -subj "/CN=$hosts of $(date +%s%N)" -days 7300 \
+      -addext keyUsage=critical,keyCertSign,cRLSign
   done
   rm "$1.key"
 }
