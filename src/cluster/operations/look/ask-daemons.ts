@@ -2,10 +2,11 @@
 
 import type { Duplex } from "node:stream";
 import type { HttpAnswer } from "../../../provisioning/host/question.ts";
+import { ForwardingForbidden } from "../../../provisioning/transport/dial.ts";
 import type { Session } from "../../../provisioning/transport/session.ts";
 import { usualPorts } from "../../../scheduler/usual-ports.ts";
 import type { Service } from "../../services/services.ts";
-import type { HostReport, ServiceReport, ShutPort, ZooKeeperMode } from "../cluster-report.ts";
+import type { HostReport, ServiceReport, ShutPort, Trouble, ZooKeeperMode } from "../cluster-report.ts";
 import { basicAuthorization, type HostIdentity, secured } from "../host-identity.ts";
 import { urlOf } from "./addresses.ts";
 import type { Depth } from "./look-script.ts";
@@ -29,7 +30,7 @@ export interface Around {
   readonly answerMs: number;
 }
 
-type Answers = Pick<HostReport, "services" | "zooKeeper" | "mesos" | "marathon"> & {
+type Answers = Pick<HostReport, "trouble" | "services" | "zooKeeper" | "mesos" | "marathon"> & {
   readonly shutPorts: readonly ShutPort[];
 };
 
@@ -56,8 +57,15 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
       : undefined,
     around.depth === "doctor" ? findShutPorts(session, around) : [],
   ]);
-  return { services, zooKeeper, mesos, marathon, shutPorts };
+  const isForbidden = around.isMaster && zooKeeper === undefined;
+  return { ...(isForbidden && { trouble: noForwarding }), services, zooKeeper, mesos, marathon, shutPorts };
 }
+
+const noForwarding: Trouble = {
+  kind: "silent",
+  said: "its sshd forbids TCP forwarding, by which its daemons are asked",
+  advice: "allow it in its sshd_config: AllowTcpForwarding local, and no DisableForwarding",
+};
 
 /** Within a cluster. A host that is off must not take the time of what is still to be looked at. */
 const connectShare = 1 / 3;
@@ -163,13 +171,13 @@ const modes: readonly ZooKeeperMode[] = ["leader", "follower", "observer", "stan
 const zooKeeperPort = ({ addresses }: HostLook): number =>
   Number(addresses.get("zookeeper") ?? usualPorts.zookeeper);
 
-/** By its word `srvr`. */
+/** By its word `srvr`. Undefined: the host's sshd lets nobody ask. */
 async function askZooKeeper(
   session: Session,
   look: HostLook,
   timeoutMs: number,
   host = "127.0.0.1",
-): Promise<ZooKeeperMode> {
+): Promise<ZooKeeperMode | undefined> {
   const { identity } = look;
   const signal = AbortSignal.timeout(timeoutMs);
   try {
@@ -177,8 +185,8 @@ async function askZooKeeper(
     const socket = identity === undefined ? plain : await secured(plain, identity, undefined, signal);
     const said = await converse(socket, "srvr", signal);
     return modes.find((mode) => said.includes(`Mode: ${mode}`)) ?? "none";
-  } catch {
-    return "none";
+  } catch (error) {
+    return error instanceof ForwardingForbidden ? undefined : "none";
   }
 }
 
