@@ -51,7 +51,7 @@ export type Step =
        * for anew, as whoever owns the folder may have put another file there since. Absent: 0666 less the umask.
        */
       readonly replaces?: Pick<PathStat, "uid" | "gid" | "mode">;
-      /** A command with %s for the temporary file; a failure leaves the old file. */
+      /** Text of sh, with %s outside of quotes for the temporary file; a failure leaves the old file. */
       readonly validate?: string;
       /** Keep the old file beside it, Ansible's name: path.PID.DATE@TIME~ */
       readonly backup?: boolean;

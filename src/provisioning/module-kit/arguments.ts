@@ -48,6 +48,8 @@ interface Common {
   readonly doubt?: Doubt;
   /** Where it is required, and a module of Ansible has words of its own for that. */
   readonly whenMissing?: string;
+  /** An empty text is as if it was not given, as to Ansible's module: roles write `{{ x | default('') }}`. */
+  readonly emptyIsNone?: boolean;
 }
 /** A field is optional unless it is required or has a default. */
 export interface MakeField<T> {
@@ -87,7 +89,8 @@ export function field<T>(kind: string, read: Read<T>, choices?: readonly string[
     return z
       .unknown()
       .transform((given, context): T | undefined => {
-        const value = given === undefined ? options.default : (given as JsonValue);
+        const isNone = given === undefined || (given === "" && options.emptyIsNone);
+        const value = isNone ? options.default : (given as JsonValue);
         if (value === undefined) {
           const says = options.whenMissing ?? isMissing.says;
           if (info.required) context.issues.push({ ...issueOf({ ...isMissing, says }), input: given });
@@ -203,9 +206,8 @@ export const path: MakeField<string> = field("path", readPath);
 export const flag: MakeField<boolean> = field("bool", readFlag);
 export const whole: MakeField<number> = field("int", readWhole);
 export const decimal: MakeField<number> = field("number", readNumber);
-export const list: MakeField<readonly string[]> = field("list of text", (value) =>
-  readItems(value).map(readPlainText),
-);
+export const readList = (value: JsonValue): readonly string[] => readItems(value).map(readPlainText);
+export const list: MakeField<readonly string[]> = field("list of text", readList);
 export const wholes: MakeField<readonly number[]> = field("list of int", (value) =>
   readItems(value).map(readWhole),
 );
@@ -229,6 +231,7 @@ const isFlag = (value: JsonValue): boolean => /^(?:yes|no|true|false)$/i.test(St
 /** Many write `directory_mode: yes`, in the belief that it makes copy take folders. */
 export const directoryMode = (about: string): z.ZodType<Mode | undefined> =>
   field("mode", (value) => (isFlag(value) ? undefined : modeIn(value)))(about, {
+    emptyIsNone: true,
     doubt: (value) => (isFlag(value) ? 'has no effect: it wants a mode like "0755"' : doubtOfMode(value)),
   });
 

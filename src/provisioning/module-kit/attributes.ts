@@ -11,7 +11,7 @@ const selinux = (what: string) =>
 const ownershipArgs = {
   owner: text("Name or number of the user who shall own the file."),
   group: text("Name or number of the group that shall own the file."),
-  mode: mode('Permissions: "0644", or letters as for chmod: "u=rw,g=r,o=r".'),
+  mode: mode('Permissions: "0644", or letters as for chmod: "u=rw,g=r,o=r".', { emptyIsNone: true }),
 };
 export const attributeArgs = {
   ...ownershipArgs,

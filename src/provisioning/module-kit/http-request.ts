@@ -42,9 +42,13 @@ export const httpArgs = {
   }),
   decompress: flag("Unpack a compressed answer.", { default: true }),
   unix_socket: path("A socket of the host instead of TCP, reached as the user who logs in."),
-  client_cert: path("A certificate (PEM, of the host) to log in with; it may hold the key too."),
-  client_key: path("The certificate's key (PEM, of the host)."),
-  ca_path: path("Certificates (PEM, of the host) to check the server's with, instead of the usual ones."),
+  client_cert: path("A certificate (PEM, of the host) to log in with; it may hold the key too.", {
+    emptyIsNone: true,
+  }),
+  client_key: path("The certificate's key (PEM, of the host).", { emptyIsNone: true }),
+  ca_path: path("Certificates (PEM, of the host) to check the server's with, instead of the usual ones.", {
+    emptyIsNone: true,
+  }),
 };
 
 export interface HttpArgs {

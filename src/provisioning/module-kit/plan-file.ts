@@ -1,4 +1,6 @@
 /** From "this file shall hold these bytes and have these attributes" to steps: the end of copy, template and their kin. */
+import { ownEntry } from "../../base/own-entry.ts";
+import { shellQuote } from "../../base/shell-quote.ts";
 import type { PathAnswer, PathQuestion, PathStat } from "../host/question.ts";
 import type { Source, Step } from "../host/step.ts";
 import { flag, text } from "./arguments.ts";
@@ -6,10 +8,13 @@ import { attributeDiffs, planAttributes, statOf, type WantedAttributes, wantedMo
 import { shownContent } from "./file-text.ts";
 import type { Diff, ModuleResult, Outcome, Plan } from "./module.ts";
 import { refuse, told } from "./plan.ts";
+import { expandingWord, needsExpansion, splitWords } from "./split-words.ts";
 
 export const writeArgs = {
   backup: flag("Keep the old file beside the new one, with the time in its name.", { default: false }),
-  validate: text("A command that must accept the new file (%s) before it takes the old one's place."),
+  validate: text(
+    "A command that must accept the new file (%s) before it takes the old one's place. No shell reads it.",
+  ),
 };
 
 export interface FileGoal {
@@ -45,6 +50,8 @@ export function planFile(goal: FileGoal): Plan {
       ),
     );
   }
+  const validation = splitWords(goal.validate ?? "");
+  if ("refused" in validation) return refuse(`cannot read validate: ${validation.refused}`, validation.fix);
   if (stat?.type === "directory") {
     return refuse(`"${goal.path}" is a directory`);
   }
@@ -59,7 +66,7 @@ export function planFile(goal: FileGoal): Plan {
   }
   // What was written into keeps its attributes.
   const attributes = goal.unsafeWrites && stat ? planAttributes(goal.path, stat, goal.wanted).steps : [];
-  return { steps: [writeWhole(goal), ...attributes], diffs: contentDiffs(goal) };
+  return { steps: [writeWhole(goal, validation.words), ...attributes], diffs: contentDiffs(goal) };
 }
 
 /** What a new file takes its owner and mode from, unless the task names others. */
@@ -68,7 +75,18 @@ export function fileAt(answer: PathAnswer): PathStat | undefined {
   return stat?.type === "file" ? stat : undefined;
 }
 
-function writeWhole(goal: FileGoal): Step {
+/**
+ * A word of `validate` as sh, with each %s outside of quotes: `bash -c 'check %s'` gets the file too. A word with blanks
+ * is a script, whose variables are its own.
+ */
+function validationWord(word: string): string {
+  const quoted = needsExpansion(word) && !/\s/.test(word) ? expandingWord : shellQuote;
+  const signs: Readonly<Record<string, string>> = { "%s": "%s", "%%": "'%'" };
+  const parts = word.split(/(%[%s])/).filter((part) => part !== "");
+  return parts.map((part) => ownEntry(signs, part) ?? quoted(part)).join("") || "''";
+}
+
+function writeWhole(goal: FileGoal, validation: readonly string[]): Step {
   const stat = statOf(goal.current);
   const mode = wantedMode(goal.wanted.mode, stat?.type === "link" ? undefined : stat);
   return {
@@ -80,7 +98,7 @@ function writeWhole(goal: FileGoal): Step {
     group: goal.wanted.group,
     mode,
     replaces: fileAt(goal.current),
-    validate: goal.validate || undefined,
+    validate: validation.map(validationWord).join(" ") || undefined,
     backup: goal.backup,
     follow: goal.follow,
     intoOld: goal.unsafeWrites,

@@ -9,13 +9,17 @@ import type { Answered, ModuleContext, ModuleResult, Outcome } from "./module.ts
 import { runTimes, shownDelta } from "./run-times.ts";
 
 export const guardArgs = {
-  creates: path("A path (or a pattern with * and ?): the task does nothing when it exists."),
-  removes: path("A path (or a pattern with * and ?): the task does nothing unless it exists."),
+  creates: path("A path (or a pattern with * and ?): the task does nothing when it exists.", {
+    emptyIsNone: true,
+  }),
+  removes: path("A path (or a pattern with * and ?): the task does nothing unless it exists.", {
+    emptyIsNone: true,
+  }),
 };
 export const runArgs = {
   ...guardArgs,
   chdir: path("Folder to run in."),
-  stdin: text("Text for the standard input."),
+  stdin: text("Text for the standard input.", { emptyIsNone: true }),
   stdin_add_newline: flag("End stdin with a newline.", { default: true }),
   strip_empty_ends: flag("Take empty lines off the end of stdout and stderr in the result.", {
     default: true,

@@ -19,12 +19,14 @@ import { holdsKey, isInArmour, keyFingerprint, withKey } from "./parts/openpgp-k
 
 const args = defineArgs(
   {
-    id: text("The key's number: the last 8 or 16 digits, or the whole fingerprint."),
+    id: text("The key's number: the last 8 or 16 digits, or the whole fingerprint.", { emptyIsNone: true }),
     data: text("The key itself, in armour."),
     file: path("A file of the host with the key."),
     url: text("Where the key is fetched from."),
     keyserver: text("Where the key with that id is fetched from. Needs gpg on the host."),
-    keyring: path("The file that the key is kept in. Default: one of /etc/apt/trusted.gpg.d."),
+    keyring: path("The file that the key is kept in. Default: one of /etc/apt/trusted.gpg.d.", {
+      emptyIsNone: true,
+    }),
     state: choice(["present", "absent"])("Shall apt trust the key?", { default: "present" }),
     validate_certs: flag("Check the server's certificate.", { default: true }),
   },

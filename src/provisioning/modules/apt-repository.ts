@@ -23,7 +23,7 @@ import {
 const args = defineArgs({
   repo: text("The source, as a line of sources.list; on Ubuntu also ppa:OWNER/NAME.", { required: true }),
   state: choice(["present", "absent"])("Shall it be there?", { default: "present" }),
-  filename: text("Name of the file in sources.list.d, without .list."),
+  filename: text("Name of the file in sources.list.d, without .list.", { emptyIsNone: true }),
   mode: mode("Mode of the file."),
   update_cache: flag("Fetch the package lists after a change.", { default: true, aliases: ["update-cache"] }),
   update_cache_retries: whole("How often to try to fetch the lists.", { default: 5 }),

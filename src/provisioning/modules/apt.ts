@@ -65,7 +65,10 @@ const args = defineArgs(
     autoremove: flag("Remove packages that nothing needs any more.", { default: false }),
     autoclean: flag("Remove downloaded packages that the lists no longer offer.", { default: false }),
     clean: flag("Remove all downloaded packages.", { default: false }),
-    default_release: text("Release to take packages from.", { aliases: ["default-release"] }),
+    default_release: text("Release to take packages from.", {
+      emptyIsNone: true,
+      aliases: ["default-release"],
+    }),
     install_recommends: flag("Install what packages recommend. Default: as the host is set up.", {
       aliases: ["install-recommends"],
     }),

@@ -59,7 +59,7 @@ const args = defineArgs(
     follow: flag("Write through a link at dest instead of replacing it.", { default: false }),
     local_follow: flag("Copy what links of a folder lead to, not the links.", { default: true }),
     directory_mode: directoryMode("Mode of the folders that are made."),
-    checksum: text("SHA-1 that src must have."),
+    checksum: text("SHA-1 that src must have.", { emptyIsNone: true }),
     decrypt: flag("Open src when it is a vault file.", { default: true }),
     ...writeArgs,
     ...attributeArgs,

@@ -32,8 +32,9 @@ const args = defineArgs(
     insertbefore: text("env: put a new variable before this one."),
     user: text(
       "Whose table; with cron_file, who runs the job. Default: the acting user, root with cron_file.",
+      { emptyIsNone: true },
     ),
-    cron_file: path("A file of /etc/cron.d instead of a user's table."),
+    cron_file: path("A file of /etc/cron.d instead of a user's table.", { emptyIsNone: true }),
     backup: flag("Keep the old table: a file in /tmp, named in the result.", { default: false }),
   },
   {

@@ -43,7 +43,7 @@ const args = defineArgs(
     state: choice(states)(
       "What the path shall be. `file` only sets attributes of what is there. Default: what it is, else file.",
     ),
-    src: path("What a link leads to, or the file that a hard link shares."),
+    src: path("What a link leads to, or the file that a hard link shares.", { emptyIsNone: true }),
     recurse: flag("Set owner, group and mode of all that is in the folder too.", { default: false }),
     force: flag("Make a link although its target is missing, or a file stands in its place.", {
       default: false,

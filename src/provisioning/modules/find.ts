@@ -7,7 +7,18 @@ import { parseStat, statFormat } from "../host/path-stat.ts";
 import type { PathStat, ScriptAnswer } from "../host/question.ts";
 import { directSh, safeReadsSh, vetSh } from "../host/safe-paths.ts";
 import { recordsSaid } from "../module-kit/answers.ts";
-import { choice, defineArgs, flag, list, mode, refused, text, whole } from "../module-kit/arguments.ts";
+import {
+  choice,
+  defineArgs,
+  field,
+  flag,
+  list,
+  mode,
+  readList,
+  refused,
+  text,
+  whole,
+} from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { resolveMode } from "../module-kit/file-mode.ts";
 import { baseName, hostPath } from "../module-kit/host-path.ts";
@@ -19,10 +30,14 @@ import { pythonRegExp } from "../python/regexp.ts";
 
 const args = defineArgs({
   paths: list("Folders to look into.", { required: true, aliases: ["name", "path"] }),
-  patterns: list("Names must match one of these: *.log, or with use_regex regular expressions.", {
-    default: [],
-    aliases: ["pattern"],
-  }),
+  // An empty text is a pattern that no name matches. As no pattern it would find all, and what is found is often removed.
+  patterns: field("list of text", (value) => (value === "" ? [""] : readList(value)))(
+    "Names must match one of these: *.log, or with use_regex regular expressions.",
+    {
+      default: [],
+      aliases: ["pattern"],
+    },
+  ),
   excludes: list("Names must match none of these.", { default: [], aliases: ["exclude"] }),
   use_regex: flag("patterns and excludes are Python regular expressions.", { default: false }),
   contains: text("A regular expression that a line of the file must match from its start."),

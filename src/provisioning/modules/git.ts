@@ -21,7 +21,7 @@ const args = defineArgs(
     dest: path("Where the checkout lies. Needed unless clone is false."),
     version: text("A branch, a tag, a commit, or HEAD.", { default: "HEAD" }),
     remote: text("What the repository is called in the checkout.", { default: "origin" }),
-    refspec: text("What else to fetch."),
+    refspec: text("What else to fetch.", { emptyIsNone: true }),
     clone: flag("Clone when there is nothing yet.", { default: true }),
     update: flag("Fetch what is new.", { default: true }),
     force: flag("Throw away what was changed in the checkout.", { default: false }),
@@ -30,13 +30,13 @@ const args = defineArgs(
     bare: flag("No checkout, only the repository.", { default: false }),
     recursive: flag("Submodules too.", { default: true }),
     track_submodules: flag("Submodules follow their branches.", { default: false }),
-    reference: path("A repository of the host to borrow objects from."),
+    reference: path("A repository of the host to borrow objects from.", { emptyIsNone: true }),
     verify_commit: flag("The commit must have a good signature.", { default: false }),
     accept_hostkey: flag("Accept any host key.", { default: false }),
     accept_newhostkey: flag("Accept the key of a host that is not known yet.", { default: false }),
-    key_file: path("Private key to log in with."),
+    key_file: path("Private key to log in with.", { emptyIsNone: true }),
     ssh_opts: text("More options for ssh."),
-    executable: path("The git to use.", { default: "git" }),
+    executable: path("The git to use.", { emptyIsNone: true, default: "git" }),
     archive: refused("is not made here: command: git -C DEST archive --output FILE VERSION"),
     archive_prefix: refused("belongs to archive, which is not made here"),
     separate_git_dir: refused("is not possible: the repository lies in dest"),
@@ -96,6 +96,8 @@ interface GitState {
   readonly isOccupied: boolean;
   readonly head: string;
   readonly url: string;
+  /** Empty where HEAD is detached. */
+  readonly branch: string;
   readonly isDirty: boolean;
   /** Name → commit; undefined when the repository does not answer. */
   readonly refs: ReadonlyMap<string, string> | undefined;
@@ -117,6 +119,7 @@ function read(answer: ScriptAnswer): GitState {
     isOccupied: own.includes("occupied"),
     head: value("head"),
     url: value("url"),
+    branch: value("branch"),
     isDirty: own.includes("dirty"),
     refs: answer.code === 0 ? new Map(refs) : undefined,
     problem: textOf(answer.stderr).trim(),
@@ -146,8 +149,9 @@ interface Target {
   readonly ref?: string;
 }
 
-function targetOf(given: GitArgs, refs: ReadonlyMap<string, string>): Target | undefined {
-  const { version } = given;
+/** As with Ansible, HEAD of a checkout that is on a branch of the repository means that branch. */
+function targetOf(given: GitArgs, refs: ReadonlyMap<string, string>, current: string): Target | undefined {
+  const version = given.version === "HEAD" && refs.has(`refs/heads/${current}`) ? current : given.version;
   if (version === "HEAD") {
     const commit = refs.get("HEAD");
     const branch = [...refs].find(([name, id]) => id === commit && name.startsWith("refs/heads/"))?.[0];
@@ -206,7 +210,7 @@ function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
     );
   if (state.isThere && !given.update) return nothing;
   if (state.refs === undefined) return refuse(noAnswer(state, repoOf(given).address));
-  const target = targetOf(given, state.refs);
+  const target = targetOf(given, state.refs, state.branch);
   if (target === undefined)
     return refuse(
       told(
@@ -383,7 +387,7 @@ export default defineModule({
   read,
   plan,
   result(state, { failed }, given) {
-    const target = state.refs && targetOf(given, state.refs);
+    const target = state.refs && targetOf(given, state.refs, state.branch);
     // To Ansible a checkout that is missing is a change, also where it is not to be made.
     if (!failed && !state.isThere && !given.clone)
       return { changed: true, before: null, after: target?.commit ?? given.version };

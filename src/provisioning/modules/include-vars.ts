@@ -7,7 +7,7 @@ const args = defineArgs(
   {
     file: path("A file of variables, found as vars files are.", { aliases: ["free-form", "_raw_params"] }),
     dir: path("A folder whose files are read in alphabetical order."),
-    name: text("Put the variables below this one."),
+    name: text("Put the variables below this one.", { emptyIsNone: true }),
     depth: whole("How deep to look into the folder; 0 is without limit.", { default: 0 }),
     files_matching: text("Regular expression that the names of the folder's files must match."),
     ignore_files: list("Names that are left out.", { default: [] }),

@@ -13,7 +13,7 @@ const args = defineArgs(
       default: false,
     }),
     section: text("The section, without brackets. Without it: what stands before the first one."),
-    option: text("The option. Without it: the section as a whole."),
+    option: text("The option. Without it: the section as a whole.", { emptyIsNone: true }),
     value: text("Its value."),
     values: list("Its values, a line each."),
     state: choice(["present", "absent"])("Shall it be there?", { default: "present" }),

@@ -28,7 +28,9 @@ const args = defineArgs(
     }),
     firstmatch: flag("Take the first line that matches instead of the last.", { default: false }),
     insertafter: text("EOF, BOF or a regular expression: a new line goes after the last match."),
-    insertbefore: text("BOF or a regular expression: a new line goes before the last match."),
+    insertbefore: text("BOF or a regular expression: a new line goes before the last match.", {
+      emptyIsNone: true,
+    }),
   },
   {
     exclusive: [

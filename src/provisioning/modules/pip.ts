@@ -25,12 +25,14 @@ const args = defineArgs(
     name: list(
       "Packages, also with versions and extras (django[argon2]>=4,<5), folders and addresses of the host.",
     ),
-    version: text("Version of the one package: 4.2, or >=4."),
-    requirements: text("A file of the host that lists packages."),
+    version: text("Version of the one package: 4.2, or >=4.", { emptyIsNone: true }),
+    requirements: text("A file of the host that lists packages.", { emptyIsNone: true }),
     state: choice(["present", "latest", "absent", "forcereinstall"])("Shall they be there?", {
       default: "present",
     }),
-    virtualenv: path("A virtual environment to install into. It is made where it is missing."),
+    virtualenv: path("A virtual environment to install into. It is made where it is missing.", {
+      emptyIsNone: true,
+    }),
     virtualenv_command: path("What makes it. Default: virtualenv, or python3 -m venv where that is missing."),
     virtualenv_python: text("The Python that it gets, where virtualenv makes it."),
     virtualenv_site_packages: flag("It sees the packages of the system.", { default: false }),

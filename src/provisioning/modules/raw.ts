@@ -9,7 +9,7 @@ export default defineModule({
   args: defineArgs(
     {
       cmd: text("What shall be run.", { required: true, aliases: ["free_form", "_raw_params"] }),
-      executable: path("The shell.", { default: "/bin/sh" }),
+      executable: path("The shell.", { emptyIsNone: true, default: "/bin/sh" }),
     },
     { passesOver: true },
   ),

@@ -11,9 +11,10 @@ const args = defineArgs({
   ...editArgs,
   regexp: text("Python regular expression; ^ and $ match at every line.", { required: true }),
   replace: text("What each match becomes; may hold \\1 and \\g<name>.", { default: "" }),
-  after: text("Regular expression: only what follows its first match is changed."),
+  after: text("Regular expression: only what follows its first match is changed.", { emptyIsNone: true }),
   before: text(
     "Regular expression: only what stands before its match is changed: the last one, or with after the next.",
+    { emptyIsNone: true },
   ),
   encoding: choice(encodings)("The file's encoding. One that is not utf-8 is found to be latin-1.", {
     default: "utf-8",

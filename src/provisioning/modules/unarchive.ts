@@ -31,7 +31,7 @@ const args = defineArgs(
     dest: path("Folder of the host to unpack into. It must be there.", { required: true }),
     remote_src: flag("src is on the host already.", { default: false }),
     copy: flag("Old way to say `not remote_src`.", { default: true }),
-    creates: path("A path: the task does nothing when it exists."),
+    creates: path("A path: the task does nothing when it exists.", { emptyIsNone: true }),
     exclude: list("Members (patterns) to leave out.", { default: [] }),
     include: list("Members to unpack, and no others.", { default: [] }),
     extra_opts: list("More words for tar or unzip.", { default: [] }),

@@ -15,8 +15,8 @@ import {
 } from "../module-kit/arguments.ts";
 import { askAfter } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import { folderOf } from "../module-kit/host-path.ts";
-import type { Answered, Asking } from "../module-kit/module.ts";
+import { folderOf, hostPath } from "../module-kit/host-path.ts";
+import type { Answered, Asking, ModuleContext } from "../module-kit/module.ts";
 import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { keyFileOf, planUser, readShadow, type UserState } from "./parts/user-plan.ts";
 
@@ -125,6 +125,14 @@ function scriptOf(args: UserArgs): string {
 
 type UserArgs = z.infer<typeof args>;
 
+/** As with Ansible, `~` is the home of who acts, not of the user. */
+const withHostPaths = (args: UserArgs, context: ModuleContext): UserArgs => ({
+  ...args,
+  home: args.home && hostPath(args.home, context),
+  skeleton: args.skeleton && hostPath(args.skeleton, context),
+  ssh_key_file: args.ssh_key_file && hostPath(args.ssh_key_file, context),
+});
+
 function ask(args: UserArgs) {
   const groups = args.groups ?? [];
   const words = [args.name, args.group ?? "", args.home ?? "", keyFileOf(args), ...groups];
@@ -162,10 +170,11 @@ export default defineModule({
   example:
     "- name: who runs the deployments\n  user:\n    name: deploy\n    groups: [docker]\n    append: true\n    shell: /bin/bash\n",
   reads: "host",
-  ask,
+  ask: (args, context) => ask(withHostPaths(args, context)),
   read,
-  plan: (args, state) => planUser(args, state),
-  result(state, outcome, args) {
+  plan: (args, state, context) => planUser(withHostPaths(args, context), state),
+  result(state, outcome, given, context) {
+    const args = withHostPaths(given, context);
     if (args.state === "absent")
       return { name: args.name, state: "absent", remove: args.remove, force: args.force };
     const lines = linesOf(outcomeOutput(outcome).stdout);

@@ -117,7 +117,7 @@ describe("a path with ~ or $", () => {
     const paths = new ShellExpansion(shell);
     expect(["~", "~/a/../b/", "$HOME/c"].map((path) => paths.of(user("a"), path))).toEqual([
       "/h",
-      "/h/b",
+      "/h/a/../b",
       "/h/c",
     ]);
     for (const path of ["~ann", "~/$X", "$HOMES"])
@@ -130,6 +130,14 @@ describe("a path with ~ or $", () => {
     for (const who of [user("a"), user("a"), user("b")])
       expect(await paths.expanding(who, async () => paths.of(who, "$X"))).toBe("/said/x");
     expect(shell.run).toHaveBeenCalledTimes(2);
+  });
+
+  test("the home of a user who was not there is asked again", async () => {
+    const answers = ["~ann/x", "/home/ann/x"];
+    const run = async () => [ended(0, { stdout: Buffer.from(answers.shift() ?? "") })];
+    const paths = new ShellExpansion({ ...shell, run });
+    for (const wanted of ["~ann/x", "/home/ann/x", "/home/ann/x"])
+      expect(await paths.expanding(user("a"), async () => paths.of(user("a"), "~ann/x"))).toBe(wanted);
   });
 
   test("a path is asked by its name, and a user's number of id", async () => {

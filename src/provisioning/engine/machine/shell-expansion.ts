@@ -29,6 +29,8 @@ export class ShellExpansion {
   readonly #shell: ShellOfUser;
   /** By acting user and path. */
   readonly #known = new Map<string, string>();
+  /** Nothing is forgotten under a work, which would run again. */
+  #working = 0;
 
   constructor(shell: ShellOfUser) {
     this.#shell = shell;
@@ -54,14 +56,24 @@ export class ShellExpansion {
 
   /** Runs `work`, and runs it again whenever it has used a path that was not asked for yet. */
   async expanding<T>(actingUser: ActingUser, work: () => Promise<T>): Promise<T> {
-    for (;;) {
-      try {
-        return await work();
-      } catch (error) {
-        if (!(error instanceof NotExpanded)) throw error;
-        await this.#ask(actingUser, error.path);
+    this.#working++;
+    try {
+      for (;;) {
+        try {
+          return await work();
+        } catch (error) {
+          if (!(error instanceof NotExpanded)) throw error;
+          await this.#ask(actingUser, error.path);
+        }
       }
+    } finally {
+      if (--this.#working === 0) this.#forgetUnknownUsers();
     }
+  }
+
+  /** `~name` stays as it is where there is no such user, and a later task may make him. */
+  #forgetUnknownUsers(): void {
+    for (const [key, expansion] of this.#known) if (expansion.startsWith("~")) this.#known.delete(key);
   }
 
   async #ask(actingUser: ActingUser, path: string): Promise<void> {
