@@ -1,7 +1,10 @@
 /** "Did you mean": the candidate with the fewest edits, when it is near enough to be meant. */
-export function nearest(given: string, candidates: Iterable<string>): string | undefined {
+export function nearest(
+  given: string,
+  candidates: Iterable<string>,
+  allowed = Math.max(1, Math.floor(given.length / 3)),
+): string | undefined {
   const wanted = given.toLowerCase();
-  const allowed = Math.max(1, Math.floor(wanted.length / 3));
   let best: { readonly name: string; readonly distance: number } | undefined;
   for (const name of candidates) {
     // Each character too many is an edit: a stranger's text of megabytes is not gone through.

@@ -2,18 +2,21 @@
 import { dirname } from "node:path";
 import type { ProvisionError } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
+import { nearest } from "../base/nearest.ts";
 import { checkMasters, type FoundVariable } from "../cluster/operations/check-masters.ts";
 import { checkSettings } from "../cluster/operations/check-settings.ts";
+import { settings } from "../cluster/operations/settings.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import { HostLayers } from "../provisioning/inventory/host-layers.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { keyText, toPlain } from "../provisioning/source/to-plain.ts";
 import type { Variable } from "../provisioning/vars/variable.ts";
+import { type CliIo, warnOn } from "./io.ts";
 import { isOwnRole } from "./own-role.ts";
 
 export function checkCluster(
   { inventory, playbooks, extraVars, openVault, environment: { plugins } }: RunRequest,
-  packageRoot: string,
+  io: CliIo,
 ): ProvisionError[] {
   if (!inventory.groups.has("mesos_masters")) return [];
   const masters = matchPattern("mesos_masters", inventory);
@@ -28,9 +31,18 @@ export function checkCluster(
   );
   const variable = (host: string, name: string) =>
     plainVariable(extraVars.get(name) ?? vars.get(host)?.get(name));
+  const defaults = ownDefaults(playbooks, io.packageRoot);
+  const warn = warnOn(io);
+  // Only a warning: it may be a variable of somebody's own.
+  for (const [name, { origin }] of new Map(
+    [...vars.values(), extraVars].flatMap((own) => [...(own ?? [])]),
+  )) {
+    const meant = Object.hasOwn(settings, name) ? undefined : nearest(name, defaults.keys(), 1);
+    if (meant !== undefined) warn(`no role of the cluster reads ${name}: is ${meant} meant?`, origin.span);
+  }
   return [
     ...checkMasters({ masters, variable, placeOf: (host) => inventory.hosts.get(host)?.span }),
-    ...checkSettings({ masters, slaves, variable, defaults: ownDefaults(playbooks, packageRoot) }),
+    ...checkSettings({ masters, slaves, variable, defaults }),
   ];
 }
 

@@ -20,7 +20,7 @@ export async function runtimeVars(
   io: CliIo,
 ): Promise<Readonly<Record<string, JsonValue>>> {
   const errors = new ErrorCollector();
-  for (const error of checkCluster(request, io.packageRoot)) errors.add(error);
+  for (const error of checkCluster(request, io)) errors.add(error);
   errors.throwIfAny();
   const runtimes: Record<string, JsonObject> = {};
   for (const [machine, cpu] of Object.entries(cpuOf)) {

@@ -32,7 +32,7 @@ const { request, load } = await prepare(inventoryWith(""), (read) => [read(site)
 
 async function refusals(lines: string, playbooks = request.playbooks): Promise<string[]> {
   const prepared = await prepare(inventoryWith(lines), () => playbooks);
-  return checkCluster(prepared.request, packageRoot).map(({ message }) => message);
+  return checkCluster(prepared.request, io).map(({ message }) => message);
 }
 
 test("each variable of a role says what it takes, and takes its default", () => {
@@ -98,6 +98,16 @@ test("one name for all hosts is refused", async () => {
   expect(await refusals("[all:vars]\nmesos_hostname=mesos.example.com")).toEqual([
     'Cannot use mesos_hostname for "s1.invalid": "m1.invalid" has the same',
   ]);
+});
+
+test("a name that is one letter off is told once, with its place, and others are not", async () => {
+  const own = newIo();
+  const lines = "[all:vars]\nhaproxy_certificate_file=a.pem\nhaproxy_front=true\nhaproxy_frontend=x";
+  const prepared = await prepare(inventoryWith(lines), () => request.playbooks);
+  expect(checkCluster(prepared.request, own)).toEqual([]);
+  expect(own.errors()).toMatch(
+    /^warning: \S*hosts\.ini:6: .* haproxy_certificate_file: is haproxy_certificate_files meant\?\n$/,
+  );
 });
 
 test("somebody's own role may mean something else by a name", async () => {
