@@ -156,10 +156,10 @@ export interface SpooledBody {
   readonly digests: Readonly<Record<string, string>>;
 }
 /**
- * What a failure says in words, where it is told apart: nobody answered in time, nothing listens, the host's sshd carries
- * nothing, no connection of this kind does, or no known authority has signed the server's certificate.
+ * What a failure says in words, where it is told apart: nobody answered in time, nothing listens, the connection to the host
+ * leads to no port, or no known authority has signed the server's certificate.
  */
-type FailedBy = "timeout" | "refusal" | "sshd" | "connection" | "trust";
+type FailedBy = "timeout" | "refusal" | "connection" | "trust";
 export interface HttpAnswer {
   readonly status: number;
   /** The server's words beside the status: "Not Found". */

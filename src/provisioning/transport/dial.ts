@@ -7,12 +7,8 @@ export type Dial = (host: string, port: number, signal: AbortSignal) => Promise<
 
 export type DialSocket = (path: string, signal: AbortSignal) => Promise<Duplex>;
 
-/** The host's sshd opens no connections for others (AllowTcpForwarding). */
-export class ForwardingForbidden extends Error {
-  constructor() {
-    super("the host's sshd forbids TCP forwarding");
-  }
-}
+/** Nothing was tried, so nothing is known of the port: the host opens no connections for us. */
+export class NoWayOut extends Error {}
 
 export interface Ways {
   readonly dial: Dial;

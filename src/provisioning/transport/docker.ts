@@ -1,18 +1,23 @@
 /** `ansible_connection: docker`: a container of this machine's Docker, by `docker exec -i`. */
-import { BaseSession } from "./base-session.ts";
+import { BaseSession, type SessionParts } from "./base-session.ts";
+import { NoWayOut } from "./dial.ts";
 import { spawnChannel } from "./local-channel.ts";
-import { forbiddenNetwork } from "./network.ts";
+import { networkOver } from "./network.ts";
+import { dialByRelay } from "./relay.ts";
 import type { ConnectionPlan, Session } from "./session.ts";
 
 export async function openDockerSession(plan: ConnectionPlan): Promise<Session> {
   const login = plan.user === undefined ? [] : ["--user", plan.user];
+  const openChannel: SessionParts["openChannel"] = ({ command }) =>
+    spawnChannel("docker", ["exec", "-i", ...login, plan.host, "/bin/sh", "-c", command]);
   return new BaseSession({
     key: `docker:${plan.user ?? ""}@${plan.host}`,
     plan,
     loginUser: plan.user ?? "root",
-    openChannel: async ({ command }) =>
-      spawnChannel("docker", ["exec", "-i", ...login, plan.host, "/bin/sh", "-c", command]),
-    network: forbiddenNetwork("docker exec carries no TCP connections"),
+    openChannel,
+    network: networkOver(dialByRelay(openChannel, "docker exec carries no TCP connection"), (path) =>
+      Promise.reject(new NoWayOut(`docker exec does not lead to the socket ${path}`)),
+    ),
     close: async () => undefined,
   });
 }

@@ -5,7 +5,7 @@ import type { Duplex } from "node:stream";
 import { isUnsigned } from "../../base/system-error.ts";
 import type { HttpAnswer, HttpRequest, TcpAnswer } from "../host/question.ts";
 import type { Network } from "./base-session.ts";
-import { type Dial, type DialSocket, ForwardingForbidden, type Ways } from "./dial.ts";
+import { type Dial, type DialSocket, NoWayOut, type Ways } from "./dial.ts";
 import { limits } from "./limits.ts";
 import { listenTo } from "./listen.ts";
 
@@ -65,12 +65,6 @@ export function networkOver(dial: Dial, dialSocket: DialSocket): Network {
 
 export const directNetwork: Network = networkOver(dialDirectly, dialSocketDirectly);
 
-export const forbiddenNetwork = (failure: string): Network => ({
-  dial: () => Promise.reject(new Error(failure)),
-  http: async ({ url }) => noAnswer(url, { failure, failedBy: "connection" }, 0),
-  tcp: async () => ({ open: false, failure, failedBy: "connection" }),
-});
-
 const noAnswer = (url: string, failure: Failure, elapsedMs: number): HttpAnswer => ({
   status: -1,
   headers: {},
@@ -85,7 +79,7 @@ type Failure = Pick<TcpAnswer, "failure" | "failedBy">;
 function failureOf(error: unknown, timeoutMs: number): Failure {
   if (error instanceof Error && error.name === "TimeoutError")
     return { failure: `no answer within ${timeoutMs / 1000} s`, failedBy: "timeout" };
-  if (error instanceof ForwardingForbidden) return { failure: error.message, failedBy: "sshd" };
+  if (error instanceof NoWayOut) return { failure: error.message, failedBy: "connection" };
   const code = String((error as { code?: unknown } | null)?.code ?? error);
   const failure = error instanceof Error && error.message !== "" ? error.message : code;
   if (isUnsigned(error)) return { failure, failedBy: "trust" };

@@ -3,7 +3,7 @@
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Client } from "ssh2";
-import { ForwardingForbidden } from "./dial.ts";
+import { NoWayOut } from "./dial.ts";
 import { unlessAborted } from "./network.ts";
 import type { SshSettings } from "./ssh-settings.ts";
 
@@ -23,7 +23,7 @@ export function forward(
 /** ssh2 puts words of its own before those of the host. */
 const plainly = (error: Error & { readonly reason?: unknown }): Error =>
   error.reason === administrativelyProhibited
-    ? new ForwardingForbidden()
+    ? new NoWayOut("the host's sshd forwards no TCP connection")
     : new Error(error.message.replace(/^\(SSH\) Channel open failure: /, ""), { cause: error });
 
 export const forwardSocket = (client: Client, path: string, signal: AbortSignal): Promise<Duplex> =>

@@ -1,9 +1,11 @@
 /** `ansible_connection: ssh`: one connection, a channel for each shell and transfer. */
 import type { Client } from "ssh2";
 import { ProvisionError } from "../../base/errors.ts";
-import { BaseSession } from "./base-session.ts";
+import { BaseSession, type SessionParts } from "./base-session.ts";
+import { NoWayOut } from "./dial.ts";
 import { noPasswordTo } from "./host-key.ts";
 import { networkOver } from "./network.ts";
+import { dialByRelay } from "./relay.ts";
 import type { ConnectionPlan, Session } from "./session.ts";
 import { EarlyInput, leave } from "./ssh-ahead.ts";
 import { SshChannel } from "./ssh-channel.ts";
@@ -27,31 +29,36 @@ export async function openSshSession(plan: ConnectionPlan, signal?: AbortSignal)
   };
   client.on("error", (error) => end(error.message));
   client.on("close", () => end("the host hung up"));
+  const openChannel: SessionParts["openChannel"] = async ({ command, prompt }) => {
+    if (ended !== undefined) throw lost(plan, ended);
+    const connect = async (): Promise<Client> => {
+      const own = await connectSsh(settings, plan, signal);
+      if (prompt === undefined || !isUnsafe(own)) return own;
+      own.end();
+      throw noPasswordTo(settings);
+    };
+    if (prompt !== undefined && isUnsafe(client)) throw noPasswordTo(settings);
+    const channel = new SshChannel();
+    channels.add(channel);
+    execute({ client, early, channel, command, env }, (error) => {
+      if (!isRefused(error) || ended !== undefined) return channel.lost(error.message);
+      ownConnection(connect, { channel, command, env, further }).catch((cause: unknown) =>
+        channel.lost(`${error.message}, and in a connection of its own: ${String(cause)}`),
+      );
+    });
+    return channel;
+  };
   return new BaseSession({
     key: `ssh:${settings.user}@${settings.host}:${settings.port}${settings.jumps.map((jump) => `>${jump}`).join("")}`,
     plan,
     loginUser: settings.user,
-    openChannel: async ({ command, prompt }) => {
-      if (ended !== undefined) throw lost(plan, ended);
-      const connect = async (): Promise<Client> => {
-        const own = await connectSsh(settings, plan, signal);
-        if (prompt === undefined || !isUnsafe(own)) return own;
-        own.end();
-        throw noPasswordTo(settings);
-      };
-      if (prompt !== undefined && isUnsafe(client)) throw noPasswordTo(settings);
-      const channel = new SshChannel();
-      channels.add(channel);
-      execute({ client, early, channel, command, env }, (error) => {
-        if (!isRefused(error) || ended !== undefined) return channel.lost(error.message);
-        ownConnection(connect, { channel, command, env, further }).catch((cause: unknown) =>
-          channel.lost(`${error.message}, and in a connection of its own: ${String(cause)}`),
-        );
-      });
-      return channel;
-    },
+    openChannel,
     network: networkOver(
-      (host, port, abort) => forward(client, { host, port }, abort),
+      (host, port, abort) =>
+        forward(client, { host, port }, abort).catch((error: unknown) => {
+          if (!(error instanceof NoWayOut)) throw error;
+          return dialByRelay(openChannel, error.message)(host, port, abort);
+        }),
       (path, abort) => forwardSocket(client, path, abort),
     ),
     close: async () => {

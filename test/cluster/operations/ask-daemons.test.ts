@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { identityIn, identityOf } from "../../../src/cluster/operations/host-identity.ts";
 import { askDaemons } from "../../../src/cluster/operations/look/ask-daemons.ts";
 import { services } from "../../../src/cluster/services/services.ts";
-import { ForwardingForbidden } from "../../../src/provisioning/transport/dial.ts";
+import { NoWayOut } from "../../../src/provisioning/transport/dial.ts";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import type { Session } from "../../../src/provisioning/transport/session.ts";
 import { createServer } from "../../../src/scheduler/http/http-server.ts";
@@ -112,7 +112,7 @@ test.each([
 });
 
 test("a master whose sshd forbids forwarding says so, and its ZooKeeper does not count as apart", async () => {
-  const session = { dial: () => Promise.reject(new ForwardingForbidden()) } as unknown as Session;
+  const session = { dial: () => Promise.reject(new NoWayOut()) } as unknown as Session;
   const around = { services, masters: [], isMaster: true, now: () => now, answerMs: 3_000 };
   const answers = await askDaemons(session, { ...look({}), services: [] }, { ...around, depth: "status" });
   expect(answers).toMatchObject({

@@ -106,7 +106,7 @@ describe("the doctor", () => {
   const silent = { failedBy: "timeout" };
 
   test("finds the ports that a host needs and cannot reach, where sshd lets it look", async () => {
-    const tcp = { 2181: {}, 3888: silent, 5050: { failedBy: "sshd" } };
+    const tcp = { 2181: {}, 3888: silent, 5050: { failedBy: "connection" } };
     const refused = { host: "m", port: 2181, service: "zookeeper", isSilent: false };
     expect(await shutPorts(false, tcp)).toEqual([refused]);
     expect(await shutPorts(true, tcp)).toEqual([refused, { ...refused, port: 3888, isSilent: true }]);

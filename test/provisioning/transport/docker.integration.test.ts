@@ -187,7 +187,7 @@ test
     "{uri: {url: 'http://127.0.0.1:1'}, register: said, until: said.status == 200, retries: 600, delay: 1}",
     "{wait_for: {port: 1, timeout: 600}}",
     "{wait_for: {port: 1, state: stopped}}",
-  ])("%s fails at once: docker exec reaches no port", async (task) => {
+  ])("%s fails at once: without bash, docker exec reaches no port", async (task) => {
   const { events } = await runText({
     inventory: `${name} ansible_connection=docker\n`,
     playbook: `- {hosts: all, gather_facts: false, tasks: [${task}]}\n`,

@@ -1,8 +1,11 @@
-import { existsSync, readFileSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { describe, expect, test, vi } from "vitest";
+import { promisify } from "node:util";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { asRoot, folder, key, knownHosts, listen, open, opened, sshd, who, withSshd } from "./at-sshd.ts";
 import { ask, brief, options, step, streaming } from "./sessions.ts";
 import { startSshd } from "./sshd.ts";
@@ -169,18 +172,40 @@ describe("a session", () => {
     expect(brief(await (await other).exchange([ask("id -un")]))).toEqual(["0:daemon\n|"]);
   });
 
-  test("where forwarding is forbidden, tcp says so", async () => {
-    const closed = await startSshd([readFileSync(`${key}.pub`, "utf8")], ["AllowTcpForwarding no"]);
-    try {
-      const session = await open({ port: closed.port });
-      expect(await session.tcp({ host: "127.0.0.1", port: closed.port, timeoutMs: 10_000 })).toEqual({
-        open: false,
-        failure: "the host's sshd forbids TCP forwarding",
-        failedBy: "sshd",
-      });
-    } finally {
+  test("where sshd forwards nothing, the host's bash connects, and ends with each connection", async () => {
+    const rc = join(folder, "chatter.sh");
+    writeFileSync(rc, 'echo welcome; echo "tip: none" >&2; eval "$SSH_ORIGINAL_COMMAND"');
+    const settings = ["AllowTcpForwarding no", `ForceCommand sh ${rc}`];
+    const closed = await startSshd([readFileSync(`${key}.pub`, "utf8")], settings);
+    onTestFinished(async () => {
       for (const session of opened.splice(0)) await session.close();
       await closed.stop();
-    }
+    });
+    const echo = createHttpServer((request, response) => request.pipe(response));
+    const port = await listen(echo);
+    const session = await open({ port: closed.port });
+    const tcp = (to: number) => session.tcp({ host: "127.0.0.1", port: to, timeoutMs: 30_000 });
+    expect(await tcp(1)).toEqual({ open: false, failure: "Connection refused" });
+    // More than sshd has room for in one connection.
+    const many = await Promise.all(Array.from({ length: 12 }, () => tcp(port)));
+    expect(many).toEqual(Array.from({ length: 12 }, () => ({ open: true })));
+    const [greeting] = await once(
+      await session.dial("127.0.0.1", closed.port, AbortSignal.timeout(30_000)),
+      "data",
+    );
+    expect(String(greeting)).toMatch(/^SSH-2\.0-/);
+    const body = randomBytes(3_000_000);
+    const answer = await session.http({
+      url: `http://127.0.0.1:${port}/`,
+      method: "POST",
+      headers: {},
+      body,
+      timeoutMs: 30_000,
+      followRedirects: "none",
+      validateCerts: true,
+      maxBodyBytes: body.length,
+    });
+    expect(body.equals(answer.body)).toBe(true);
+    await expect.poll(() => promisify(echo.getConnections).call(echo)).toBe(0);
   });
 });

@@ -2,7 +2,7 @@
 
 import type { Duplex } from "node:stream";
 import type { HttpAnswer } from "../../../provisioning/host/question.ts";
-import { ForwardingForbidden } from "../../../provisioning/transport/dial.ts";
+import { NoWayOut } from "../../../provisioning/transport/dial.ts";
 import type { Session } from "../../../provisioning/transport/session.ts";
 import { usualPorts } from "../../../scheduler/usual-ports.ts";
 import type { Service } from "../../services/services.ts";
@@ -63,7 +63,7 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
 
 const noForwarding: Trouble = {
   kind: "silent",
-  said: "its sshd forbids TCP forwarding, by which its daemons are asked",
+  said: "its sshd forbids TCP forwarding, by which its daemons are asked, and it has no bash to do without",
   advice: "allow it in its sshd_config: AllowTcpForwarding local, and no DisableForwarding",
 };
 
@@ -147,7 +147,7 @@ async function withHealth(
     around.depth === "doctor" ? shutAt(session, url, around.answerMs) : undefined,
   ]);
   // 401: it wants a password, and so it is there.
-  if (answer.status === 200 || answer.status === 401 || answer.failedBy === "sshd") return report;
+  if (answer.status === 200 || answer.status === 401 || answer.failedBy === "connection") return report;
   const isYoung = report.startedAt !== undefined && around.now() - report.startedAt < startMs;
   return {
     ...report,
@@ -163,7 +163,7 @@ async function shutAt(session: Session, url: string, timeoutMs: number): Promise
   if (address === null) return undefined;
   const port = Number(address.port || 80);
   const { open, failedBy } = await session.tcp({ host: address.hostname, port, timeoutMs });
-  return open || failedBy === "sshd" ? undefined : { port, isSilent: failedBy === "timeout" };
+  return open || failedBy === "connection" ? undefined : { port, isSilent: failedBy === "timeout" };
 }
 
 const modes: readonly ZooKeeperMode[] = ["leader", "follower", "observer", "standalone"];
@@ -186,7 +186,7 @@ async function askZooKeeper(
     const said = await converse(socket, "srvr", signal);
     return modes.find((mode) => said.includes(`Mode: ${mode}`)) ?? "none";
   } catch (error) {
-    return error instanceof ForwardingForbidden ? undefined : "none";
+    return error instanceof NoWayOut ? undefined : "none";
   }
 }
 
@@ -223,7 +223,7 @@ async function findShutPorts(
       .filter(({ isOfMasters }) => isMaster || !isOfMasters)
       .map(async ({ port, service }): Promise<readonly ShutPort[]> => {
         const { open, failedBy } = await session.tcp({ host, port, timeoutMs });
-        if (open || failedBy === "sshd") return [];
+        if (open || failedBy === "connection") return [];
         return [{ host, port, service, isSilent: failedBy === "timeout" }];
       }),
   );

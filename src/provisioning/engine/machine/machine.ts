@@ -400,6 +400,6 @@ function carried<T extends HttpAnswer | TcpAnswer>(answer: T): T {
     code: "bad-task",
     action: "reach a port from the host",
     state: answer.failure ?? "",
-    fix: "connect by ssh, or write delegate_to: localhost",
+    fix: "install bash there, or write delegate_to: localhost",
   });
 }
