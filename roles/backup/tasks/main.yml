@@ -18,7 +18,7 @@
     src: provision-backup.service.hbs
     dest: /etc/systemd/system/provision-backup.service
     mode: "0644"
-  register: backup_unit
+  notify: systemd reads how a backup is made
   when: backup_is_on
 
 - name: when a backup is made
@@ -36,8 +36,6 @@
     name: provision-backup.timer
     state: "{{ 'restarted' if backup_timer is changed else 'started' }}"
     enabled: true
-    # The timer holds on to the service as it was read.
-    daemon_reload: "{{ backup_unit is changed }}"
   when: backup_is_on
 
 - name: the timer, if there was one

@@ -92,9 +92,4 @@
     src: haproxy-acme.service.hbs
     dest: /etc/systemd/system/haproxy-acme.service
     mode: "0644"
-  register: haproxy_acme_unit
-
-- name: systemd knows how
-  systemd:
-    daemon_reload: true
-  when: haproxy_acme_unit is changed
+  notify: systemd reads the units of the role haproxy

@@ -12,6 +12,7 @@
     dest: "{{ haproxy_sandbox_file }}"
     mode: "0644"
   register: haproxy_sandbox_laid
+  notify: systemd reads the units of the role haproxy
   when: haproxy_is_sandboxed
 
 - name: nobody knows what a haproxy.cfg of yours needs
@@ -19,6 +20,7 @@
     path: "{{ haproxy_sandbox_file }}"
     state: absent
   register: haproxy_sandbox_taken
+  notify: systemd reads the units of the role haproxy
   when: not haproxy_is_sandboxed
 
 # Of a folder that is new it does not say that it has to read it.

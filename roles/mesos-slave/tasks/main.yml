@@ -179,14 +179,8 @@
   loop: "{{ mesos_slave_neighbours | dict2items }}"
   loop_control:
     label: "{{ item.key }}"
-  register: mesos_slave_free_ports
+  notify: systemd reads what the services beside the slave do first
   when: ansible_service_mgr == "systemd"
-
-# Those services have had their restart.
-- name: systemd knows of it
-  systemd:
-    daemon_reload: true
-  when: mesos_slave_free_ports is changed
 
 - name: unit
   template:
