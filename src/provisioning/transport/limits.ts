@@ -12,6 +12,9 @@ export const limits = {
   lateWordsMs: 50,
   /** Channels kept for daemons that hold a step's output; sshd allows 10 a connection. */
   parkedShells: 3,
+  /** Connections that the host's bash passes on at a time, not counting those that are older than that. */
+  youngRelays: 6,
+  youngRelayMs: 500,
   /** From opening a channel to the shell's first word; sudo may ask a directory service. */
   shellOpenTimeoutMs: 30_000,
   /** What a login shell may say before ours speaks, and what is shown of it in errors. */

@@ -1,6 +1,8 @@
 /** A TCP connection that the host's bash opens and passes on: docker exec carries none, and a hardened sshd forwards none. */
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { Duplex } from "node:stream";
+import pLimit from "p-limit";
 import { shellWords } from "../../base/shell-quote.ts";
 import type { SessionParts } from "./base-session.ts";
 import type { Channel } from "./channel.ts";
@@ -25,9 +27,9 @@ const name = "provision-relay";
 const notFound = 127;
 
 /** `lack`: why there is no other way. Rejects with NoWayOut where the host has no bash. */
-export const dialByRelay =
-  (openChannel: SessionParts["openChannel"], lack: string): Dial =>
-  async (host, port, signal) => {
+export function dialByRelay(openChannel: SessionParts["openChannel"], lack: string): Dial {
+  const open: Dial = async (host, port, signal) => {
+    signal.throwIfAborted();
     const mark = randomUUID();
     const argv = ["env", "LC_ALL=C", "bash", "-c", relayBash, name, host, String(port), mark];
     const channel = await openChannel({ command: `exec ${shellWords(argv)}` });
@@ -38,6 +40,19 @@ export const dialByRelay =
       throw error;
     }
   };
+  // Each takes a channel, and one for which sshd has no room a login of its own: so short ones take turns.
+  const inTurn = pLimit(limits.youngRelays);
+  return (host, port, signal) => {
+    const { promise, resolve } = Promise.withResolvers<Duplex>();
+    void inTurn(async () => {
+      const opening = open(host, port, signal);
+      resolve(opening);
+      const ended = opening.then((socket) => once(socket, "close"));
+      await unlessAborted(ended, AbortSignal.timeout(limits.youngRelayMs)).catch(() => undefined);
+    });
+    return unlessAborted(promise, signal);
+  };
+}
 
 /** What comes before the mark is the chatter of a login. */
 function connected(channel: Channel, mark: string, lack: string): Promise<Duplex> {

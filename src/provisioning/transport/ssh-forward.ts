@@ -9,6 +9,7 @@ import type { SshSettings } from "./ssh-settings.ts";
 
 /** SSH_OPEN_ADMINISTRATIVELY_PROHIBITED, RFC 4254. */
 const administrativelyProhibited = 1;
+export const noForwarding = "the host's sshd forwards no TCP connection";
 
 export function forward(
   client: Client,
@@ -23,7 +24,7 @@ export function forward(
 /** ssh2 puts words of its own before those of the host. */
 const plainly = (error: Error & { readonly reason?: unknown }): Error =>
   error.reason === administrativelyProhibited
-    ? new NoWayOut("the host's sshd forwards no TCP connection")
+    ? new NoWayOut(noForwarding)
     : new Error(error.message.replace(/^\(SSH\) Channel open failure: /, ""), { cause: error });
 
 export const forwardSocket = (client: Client, path: string, signal: AbortSignal): Promise<Duplex> =>

@@ -10,7 +10,7 @@ import type { ConnectionPlan, Session } from "./session.ts";
 import { EarlyInput, leave } from "./ssh-ahead.ts";
 import { SshChannel } from "./ssh-channel.ts";
 import { connectSsh, isUnsafe } from "./ssh-client.ts";
-import { forward, forwardBack, forwardSocket } from "./ssh-forward.ts";
+import { forward, forwardBack, forwardSocket, noForwarding } from "./ssh-forward.ts";
 import { sshSettings } from "./ssh-settings.ts";
 
 export async function openSshSession(plan: ConnectionPlan, signal?: AbortSignal): Promise<Session> {
@@ -48,6 +48,7 @@ export async function openSshSession(plan: ConnectionPlan, signal?: AbortSignal)
     });
     return channel;
   };
+  const relay = dialByRelay(openChannel, noForwarding);
   return new BaseSession({
     key: `ssh:${settings.user}@${settings.host}:${settings.port}${settings.jumps.map((jump) => `>${jump}`).join("")}`,
     plan,
@@ -57,7 +58,7 @@ export async function openSshSession(plan: ConnectionPlan, signal?: AbortSignal)
       (host, port, abort) =>
         forward(client, { host, port }, abort).catch((error: unknown) => {
           if (!(error instanceof NoWayOut)) throw error;
-          return dialByRelay(openChannel, error.message)(host, port, abort);
+          return relay(host, port, abort);
         }),
       (path, abort) => forwardSocket(client, path, abort),
     ),
