@@ -202,7 +202,7 @@ export async function failedDeployments(marathon: Marathon): Promise<readonly Fa
 
 /** A Marathon that has no such question refuses it; one that is in trouble must not be taken for that. */
 function noAnswer(error: unknown): undefined {
-  if (error instanceof MarathonRefused && error.status < 500) return undefined;
+  if (error instanceof MarathonRefused && error.status < 500 && error.status !== 429) return undefined;
   throw error;
 }
 
@@ -211,7 +211,7 @@ export const failedAs = async (marathon: Marathon, id: string): Promise<FailedDe
   (await failedDeployments(marathon)).find((one) => one.id === id);
 
 const remedies: Readonly<Record<string, string>> = {
-  rollback: "it goes back to what it was",
+  rollback: "it is rolled back",
   suspend: "it is suspended",
   hold: "it stays as it is",
 };
@@ -219,13 +219,15 @@ const remedies: Readonly<Record<string, string>> = {
 const failureText = ({ reason, onFailure }: FailedDeployment): string =>
   `${reason}. What is done now: ${remedies[onFailure] ?? onFailure}`;
 
-/** A leader that changes is back in a moment, and its deployment goes on. */
+/**
+ * A leader that changes is back in a moment, and its deployment goes on. A proxy in front may say 404 or 429 meanwhile:
+ * that is no refusal of the change, which is made.
+ */
 function troubleIn(error: unknown, signal: AbortSignal): Look {
   const isPassing =
     signal.aborted ||
-    (error instanceof MarathonRefused
-      ? error.status >= 500
-      : error instanceof ProvisionError && error.code === "connection-failed");
+    error instanceof MarathonRefused ||
+    (error instanceof ProvisionError && error.code === "connection-failed");
   if (!isPassing) throw error;
   return { apps: [], lines: [plainLine(`Marathon does not answer: ${(error as ProvisionError).state}`)] };
 }

@@ -93,7 +93,7 @@ test("when the time is over, the reason is that of the app which lacks instances
 });
 
 test.each([
-  ["rollback", "it goes back to what it was", "back"],
+  ["rollback", "it is rolled back", "back"],
   ["hold", "it stays as it is", undefined],
 ])("a failure with %s says that %s", async (onFailure, words, remedy) => {
   const failed = ["other", "d"].map((id) => ({ id, appId: "/www", reason: `${id} failed`, onFailure }));
@@ -106,7 +106,8 @@ test.each([
 test.each([
   [refusal(500), true],
   [new ProvisionError({ code: "connection-failed", action: "ask", state: "cut" }), true],
-  [refusal(499), false],
+  [refusal(404), true],
+  [refusal(429), true],
   [new ProvisionError({ code: "bad-usage", action: "ask", state: "odd" }), false],
 ])("%s is waited out: %s", async (throws, passes) => {
   const moments = [{ throws }, {}];
@@ -118,9 +119,9 @@ test.each([
   expect([await isOver, seen.looks]).toEqual(passes ? [true, 2] : [throws, 1]);
 });
 
-test("a Marathon that is in trouble is not taken for one without failures", async () => {
-  await expect(failedDeployments(marathonOf([{ throws: refusal(500) }]).marathon)).rejects.toThrow(
-    "HTTP 500",
+test.each([500, 429])("a Marathon that answers %i is not taken for one without failures", async (status) => {
+  await expect(failedDeployments(marathonOf([{ throws: refusal(status) }]).marathon)).rejects.toThrow(
+    `HTTP ${status}`,
   );
 });
 

@@ -92,7 +92,7 @@ test("whoever stops looking hears no more; what is not done in time is given up 
   expect(said).toEqual([given.kind === "gaveUp" && given.why]);
 });
 
-test("a Marathon that is away may come back; one that refuses has nothing to follow", async () => {
+test("a Marathon that is away may come back, also where something else answers in its place", async () => {
   const started = { version: "", deploymentId: "none" };
   const away = new Marathon("http://127.0.0.1:1", AbortSignal.timeout(30_000));
   expect(await follow(away, { started, ids: ["/a"] }, how({ timeoutMs: 0 }))).toMatchObject({
@@ -100,7 +100,9 @@ test("a Marathon that is away may come back; one that refuses has nothing to fol
     why: expect.stringContaining("Marathon does not answer"),
   });
   const other = new Marathon(`${marathon.url}/nowhere`, AbortSignal.timeout(30_000));
-  await expect(follow(other, { started, ids: ["/a"] }, how())).rejects.toMatchObject({ status: 404 });
+  expect(await follow(other, { started, ids: ["/a"] }, how({ timeoutMs: 0 }))).toMatchObject({
+    kind: "gaveUp",
+  });
 });
 
 test("the first question waits for the next leader; later ones are for whoever asks to repeat", async () => {
