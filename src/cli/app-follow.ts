@@ -65,6 +65,6 @@ async function reasonOf(
   if (isRemoval === true)
     return [head, "The deployment goes on, until their agents say that they have ended."];
   const id = lacking?.id ?? ids[0];
-  const ways = `provision app rollback ${id} --force takes it back, provision app destroy ${id} --force ends it`;
+  const ways = `provision app rollback ${id} --force takes it back unless the app is new, provision app destroy ${id} --force ends it`;
   return [head, ...stderr, `The deployment goes on. ${ways}.`];
 }

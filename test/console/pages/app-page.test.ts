@@ -88,7 +88,7 @@ describe("the page of an app", () => {
     await visit({ at, answers });
     await sees("There is no app /shop/web.");
     await sees(
-      "The last deployment failed 30 s ago: it never was healthy. The app went back to what it was before.no such table",
+      "The last deployment failed 30 s ago: it never was healthy. The app was rolled back.no such table",
     );
   });
 

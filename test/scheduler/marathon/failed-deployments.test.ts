@@ -41,6 +41,17 @@ async function takeOver(world: World, store = new MemoryStore()): Promise<void> 
 }
 
 describe("a deadline", () => {
+  test("of a scale says how many instances the rollback keeps", () => {
+    const world = new World();
+    world.up({ ...app, instances: 1, ...strategy({ deadlineSeconds: 60 }) }, agents);
+    world.update("/www", { instances: 9 });
+    world.offer({ a1: { cpus: 1 } });
+    for (const one of world.living("/www")) world.status(one, "TASK_RUNNING");
+    world.wait(60_000);
+    expect(failed(world)[0]?.["reason"]).toMatch(/; what serves stays, so it has 3 in place of 1$/);
+    expect(world.living("/www")).toHaveLength(3);
+  });
+
   test("takes the app back to what it was, and its instances of then stay", () => {
     const { world, before } = changed({ deadlineSeconds: 60 });
     world.offer(agents);

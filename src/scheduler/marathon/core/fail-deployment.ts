@@ -175,7 +175,10 @@ export function failIfDue(draft: Draft, id: string): void {
   const refused =
     apps.size === 0 ? undefined : refusalOf(next, { apps, groups, force: false, reverts: deployment });
   const remedy = refused === undefined ? asked : "hold";
-  const why = refused === undefined ? "" : `; ${asked} is not possible: ${refused}`;
+  const had = (change && formerOf(draft.state, change))?.instances ?? 0;
+  const has = remedied.get(failure.app)?.spec.instances ?? 0;
+  const kept = has > had ? `; what serves stays, so it has ${has} in place of ${had}` : "";
+  const why = refused === undefined ? kept : `; ${asked} is not possible: ${refused}`;
   const told = { ...failure, reason: `${failure.reason.slice(0, maxReasonChars)}${why}`, remedy };
   cancelDeployment(draft, deployment, failureFieldsOf(told));
   if (refused === undefined) draft.absorb(next);
