@@ -275,6 +275,11 @@
     - /foo is not known and has no effect
     - /healthChecks(0)/gracePeriodSecond is not known and has no effect; did you mean
 
+- name: a variable and a label without a value
+  app: { id: /valueless, cmd: x, env: { E: null }, labels: { L: null } }
+  becomes: { instances: 1 }
+  warns: [/env/E has no value and is left out, /labels/L has no value and is left out]
+
 - name: misspelt fields that are false or empty, beside such that nobody knows
   app: { id: /typo, cmd: x, healthcheck: [], foo: [], bar: false, fetch: [{ uri: /a.tgz, extrct: false }] }
   becomes: { fetch: [{ extract: true }] }

@@ -126,8 +126,13 @@ export class JsonReader {
       const all = Object.entries(value);
       if (all.length > mostEntries) return this.refuse(path, tooManyEntries);
       const entries = all
-        .filter(([key, item]) => this.string(key, path) !== undefined && item !== null)
-        .map(([key, item]): [string, T | undefined] => [key, each(item, `${path}/${key}`)]);
+        .filter(([key]) => this.string(key, path) !== undefined)
+        .map(([key, item]): [string, T | undefined] => [
+          key,
+          item === null
+            ? this.warn(`${path}/${key}`, 'has no value and is left out; an empty one is written ""')
+            : each(item, `${path}/${key}`),
+        ]);
       return Object.fromEntries(entries.filter((entry): entry is [string, T] => entry[1] !== undefined));
     };
   }
