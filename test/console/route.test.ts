@@ -5,6 +5,11 @@ test.each([
   ["", [], {}],
   ["#/apps?search=a%20b", ["apps"], { search: "a b" }],
   ["#//app/shop%2Fweb/", ["app", "shop/web"], {}],
+  // Links to the original's interface.
+  ["#/deployments", ["apps"], { deployments: "open" }],
+  ["#/group/%2Fshop", ["apps"], { search: "/shop/" }],
+  ["#/group/%2Fshop%2F", ["apps"], { search: "/shop/" }],
+  ["#/apps/%2Fshop%2Fweb/configuration", ["app", "shop", "web"], { tab: "configuration" }],
   // Somebody's own percent sign.
   ["#/app/100%", ["app", "100%"], {}],
 ])("%j is the place %j %j", (hash, parts, query) => {

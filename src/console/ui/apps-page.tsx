@@ -75,7 +75,11 @@ export function AppsPage({ place, marathon }: { place: Place; marathon: string }
             state={state}
             choose={(word) => look({ state: word === state ? "" : word })}
           />
-          <FoldedDeployments all={deployments.value ?? []} marathon={marathon} />
+          <FoldedDeployments
+            isOpen={place.query.has("deployments")}
+            all={deployments.value ?? []}
+            marathon={marathon}
+          />
         </>
       )}
       {list.value === undefined ? null : rows.length === 0 ? (

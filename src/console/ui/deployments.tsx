@@ -26,8 +26,8 @@ export const Deployments = ({ all, marathon }: DeploymentsProps) => (
 );
 
 /** One line however many there are: the list below must not move under a click. */
-export const FoldedDeployments = ({ all, marathon }: DeploymentsProps) => (
-  <details>
+export const FoldedDeployments = ({ all, marathon, isOpen }: DeploymentsProps & { isOpen: boolean }) => (
+  <details open={isOpen}>
     <summary class={all.length === 0 ? "quiet" : ""}>
       {all.length === 0 ? "No deployment under way" : `${plural(all.length, "deployment")} under way`}
     </summary>
@@ -36,7 +36,7 @@ export const FoldedDeployments = ({ all, marathon }: DeploymentsProps) => (
 );
 
 const remedies = {
-  rollback: "The app went back to what it was before.",
+  rollback: "The app was rolled back.",
   hold: "The app stays as it is.",
   suspend: "The app was suspended.",
 } as const;

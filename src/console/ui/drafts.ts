@@ -10,12 +10,22 @@ export interface KeptDraft {
 
 const keyOf = (name: string): string => `draft ${name}`;
 
-export function keptDraft(name: string): KeptDraft | undefined {
-  const text = sessionStorage.getItem(keyOf(name));
-  return text === null ? undefined : (JSON.parse(text) as KeptDraft);
+/** A browser may deny its storage, or have no room in it: one can still edit then, only no draft is kept. */
+function withStorage<T>(work: (storage: Storage) => T): T | undefined {
+  try {
+    return work(sessionStorage);
+  } catch {
+    return undefined;
+  }
 }
 
-export const keepDraft = (name: string, draft: KeptDraft): void =>
-  sessionStorage.setItem(keyOf(name), JSON.stringify(draft));
+export const keptDraft = (name: string): KeptDraft | undefined =>
+  withStorage((storage) => {
+    const text = storage.getItem(keyOf(name));
+    return text === null ? undefined : (JSON.parse(text) as KeptDraft);
+  });
 
-export const forgetDraft = (name: string): void => sessionStorage.removeItem(keyOf(name));
+export const keepDraft = (name: string, draft: KeptDraft): void =>
+  withStorage((storage) => storage.setItem(keyOf(name), JSON.stringify(draft)));
+
+export const forgetDraft = (name: string): void => withStorage((storage) => storage.removeItem(keyOf(name)));

@@ -97,22 +97,24 @@ function textAt({ definition, change }: Draft, path: string) {
   };
 }
 
+/** Not of the type "number": there the wheel changes what was typed, and "512M" counts as empty, which is the default. */
 export function NumberField({ draft, path, label, hint }: FieldProps) {
   const value = valueAt(draft.definition, path);
   // "0." is on its way to a number, and must not be changed to one.
   const [typed, setTyped] = useState<string>();
   const set = (text: string): void => {
     setTyped(text);
-    draft.change(withValue(draft.definition, path, text === "" ? undefined : Number(text)));
+    // What is no number stays a text, which Marathon refuses.
+    const said = Number.isFinite(Number(text)) ? Number(text) : text;
+    draft.change(withValue(draft.definition, path, text.trim() === "" ? undefined : said));
   };
   return (
     <Labelled label={label} hint={hint} error={saidOf(draft, path)}>
       {(attributes) => (
         <input
           {...attributes}
-          type="number"
-          step="any"
-          value={typed ?? (typeof value === "number" ? value : "")}
+          inputMode="decimal"
+          value={typed ?? (typeof value === "number" || typeof value === "string" ? value : "")}
           onInput={(event) => set(event.currentTarget.value)}
           onBlur={() => setTyped(undefined)}
         />

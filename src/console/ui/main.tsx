@@ -71,7 +71,7 @@ function Page({ page, place }: { page: string; place: Place }) {
   const where = place.parts.join("/");
   switch (page) {
     case "apps":
-      // Links to the original's interface name an app by #/apps/%2Fid.
+      // Links to the original's interface may name an app by #/apps/id.
       if (place.parts.length > 1) return <AppPage key={where} place={place} marathon={marathon} />;
       return <AppsPage place={place} marathon={marathon} />;
     case "app":

@@ -8,13 +8,18 @@ export interface Place {
 
 export function placeOf(hash: string): Place {
   const [path = "", query = ""] = hash.replace(/^#/, "").split("?", 2);
-  return {
-    parts: path
-      .split("/")
-      .filter((part) => part !== "")
-      .map(decoded),
-    query: new URLSearchParams(query),
-  };
+  const parts = path
+    .split("/")
+    .filter((part) => part !== "")
+    .map(decoded);
+  return ofOriginal(parts) ?? { parts, query: new URLSearchParams(query) };
+}
+
+/** Where links to the original's interface lead. They have an id in one part: `#/apps/%2Fshop%2Fweb/configuration`. */
+function ofOriginal([page, id = "", tab = ""]: readonly string[]): Place | undefined {
+  if (page === "deployments") return placeOf(linkTo(["apps"], { deployments: "open" }));
+  if (page === "group") return placeOf(linkTo(["apps"], { search: id.replace(/\/?$/, "/") }));
+  return page === "apps" && id.startsWith("/") ? placeOf(linkToApp(id, { tab })) : undefined;
 }
 
 const decoded = (part: string): string => {

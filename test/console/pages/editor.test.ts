@@ -1,6 +1,6 @@
 // @vitest-environment happy-dom
 /** An app is written, as a form and as JSON. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { app } from "./answers.ts";
 import {
   ago,
@@ -58,6 +58,25 @@ describe("a new app", () => {
     const container = { docker: { image: "nginx" }, type: "DOCKER" };
     const definition = { id: "/shop/web", cpus: 0.1, mem: 32, instances: 3, container };
     expect(changes).toEqual([`POST /v2/apps ${JSON.stringify(definition)}`]);
+  });
+
+  test("keeps what is no number as it was typed, and does not take the default for it", async () => {
+    await visit({ at: "#/new", answers });
+    await fill("Memory of each, MB", "512M");
+    expect(await json()).toMatchObject({ mem: "512M" });
+    expect(await fieldValue("Memory of each, MB")).toBe("512M");
+  });
+
+  test("is created where the browser denies its storage", async () => {
+    await visit({ at: "#/apps", answers });
+    const denied = vi.spyOn(globalThis, "sessionStorage", "get").mockImplementation(() => {
+      throw new Error("denied");
+    });
+    onTestFinished(() => denied.mockRestore());
+    location.hash = "#/new";
+    await fill("Id", "/web");
+    await click("Create");
+    await once(() => expect(location.hash).toBe("#/app/web"));
   });
 
   test("is no container any more without an image", async () => {
