@@ -1,5 +1,5 @@
 /** The one place where errors become text: place, sentence, source line with a caret, why, fix. */
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { isAbsolute, relative } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { systemProblem } from "../../base/system-error.ts";
@@ -49,7 +49,8 @@ function formatOne(error: ProvisionError, options: FormatErrorOptions): string {
     error.span === undefined ? tag : `${colours.bold(clean(formatPlace(error.span, options.cwd)))}: ${tag}`,
     clean(error.message),
   ];
-  if (error.span !== undefined && raw !== undefined) lines.push(...excerpt(raw, error.span, clean, colours));
+  if (error.span !== undefined && raw !== undefined && !isDecrypted(error.span))
+    lines.push(...excerpt(raw, error.span, clean, colours));
   if (error.why !== undefined) lines.push(hanging("why", clean(error.why), colours));
   if (error.fix !== undefined) lines.push(hanging("fix", clean(error.fix), colours));
   for (const cause of causesOf(error)) lines.push(hanging("cause", clean(cause), colours));
@@ -89,6 +90,19 @@ function windowOf(text: string, span: Span): { text: string; column: number; len
 }
 
 const sourceLineOf = (span: Span): string | undefined => span.sourceLine ?? readLine(span.file, span.line);
+
+const vaultMark = "$ANSIBLE_VAULT;";
+
+/** No decrypted line of a vault is quoted: any of it may be a secret. A pipe is not read a second time. */
+export function isDecrypted({ file, sourceLine }: Span): boolean {
+  if (sourceLine === undefined || sourceLine.startsWith(vaultMark)) return false;
+  try {
+    return statSync(file).isFile() && readFileSync(file, "latin1").startsWith(vaultMark);
+  } catch {
+    // Places like --extra-vars are no files.
+    return false;
+  }
+}
 
 function readLine(file: string, line: number): string | undefined {
   try {

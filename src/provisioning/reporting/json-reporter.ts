@@ -1,5 +1,6 @@
 /** Newline-delimited JSON: one object an event, errors as their fields. */
 import { ProvisionError } from "../../base/errors.ts";
+import { isDecrypted } from "./format-error.ts";
 import { hideInQuotedLine } from "./hide-in-quoted-line.ts";
 import { maskSecrets, stripControls } from "./mask-secrets.ts";
 import type { Reporter, ReporterOptions } from "./reporter.ts";
@@ -23,7 +24,7 @@ const plainValue =
     return {
       code,
       message: hide(message),
-      span: { ...span, sourceLine: line },
+      span: { ...span, sourceLine: isDecrypted(span) ? undefined : line },
       why,
       fix: fix && hide(fix),
       also,
