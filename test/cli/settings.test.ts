@@ -78,6 +78,8 @@ test.each([
   "[all:vars]\ncluster_tls=false\nhaproxy_front=No\nmarathon_http_port='8081'\nbackup_schedule=",
   "[all:vars]\nmesos_allowed_hosts={{ names }}\nmesos_hostname={{ ansible_fqdn }}\ncluster_allow=10.8.0.0/16",
   "[all:vars]\nmesos_slave_work_dir=/tmp/mesos\nmesos_slave_extra_flags={'?strict': True}",
+  "[all:vars]\nmesos_master_extra_flags={'?quiet': None}\nmesos_ip=0.0.0.0\nmesos_slave_port=5050",
+  "[all:vars]\nmarathon_http_port=80\nhaproxy_front=no",
   "[mesos_masters:vars]\nmarathon_http_port=8080\nzookeeper_peer_port=2889\ncluster_tls=no\n[mesos_slaves:vars]\ncluster_tls=False",
 ])("%j is taken", async (lines) => {
   expect(await refusals(lines)).toEqual([]);
@@ -98,6 +100,33 @@ test("one name for all hosts is refused", async () => {
   expect(await refusals("[all:vars]\nmesos_hostname=mesos.example.com")).toEqual([
     'Cannot use mesos_hostname for "s1.invalid": "m1.invalid" has the same',
   ]);
+});
+
+test("one address for all hosts is refused: the other host would answer for a daemon that cannot start", async () => {
+  expect(await refusals("[all:vars]\nmesos_ip=10.0.0.1")).toEqual([
+    'Cannot use mesos_ip for "s1.invalid": "m1.invalid" has the same',
+  ]);
+});
+
+test.each([
+  ["marathon_http_port=80", "haproxy_front_port is 80"],
+  ["mesos_master_port=8080", "marathon_http_port is 8080"],
+  ["haproxy_front_port=2181", "zookeeper_client_port is 2181"],
+])("%s is refused: another daemon has that port", async (line, other) => {
+  expect(await refusals(`[all:vars]\n${line}`)).toEqual([
+    `Cannot use ${line.split("=")[0]} for "m1.invalid": ${other} as well`,
+  ]);
+});
+
+test("an error names the place in a vault, and does not quote its line", async () => {
+  writeFileSync(join(dir, "pw"), "pw\n");
+  writeFileSync(join(dir, "vault.yml"), "mesos_zk: ann:hunter2@m1\n");
+  const password = ["--vault-password-file", join(dir, "pw")];
+  expect(await runCommandLine(["vault", "encrypt", join(dir, "vault.yml"), ...password], newIo())).toBe(0);
+  const own = newIo();
+  await runCommandLine([inventoryWith(""), site, "-e", `@${join(dir, "vault.yml")}`, ...password], own);
+  expect(own.errors()).toContain("vault.yml:1:11: error[bad-setting]");
+  expect(own.errors()).not.toContain("hunter2");
 });
 
 test("a name that is one letter off is told once, with its place, and others are not", async () => {

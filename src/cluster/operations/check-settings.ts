@@ -23,9 +23,10 @@ interface Given extends FoundVariable {
 }
 
 /** One error a variable at most: a group's value is wrong for each of its hosts. */
-export function checkSettings({ masters, slaves, defaults, variable }: SettingsToCheck): ProvisionError[] {
+export function checkSettings(check: SettingsToCheck): ProvisionError[] {
+  const { masters, slaves, defaults, variable } = check;
   const all = [...new Set([...masters, ...slaves])];
-  return Object.entries(settings).flatMap(([name, setting]) => {
+  const wrong = Object.entries(settings).flatMap(([name, setting]) => {
     if (!defaults.has(name) && !withoutDefault.has(name)) return [];
     const hosts = setting.sharedBy === "masters" ? masters : all;
     const given = hosts.flatMap((host) => {
@@ -41,6 +42,48 @@ export function checkSettings({ masters, slaves, defaults, variable }: SettingsT
       []
     );
   });
+  return wrong.length > 0 ? wrong : all.flatMap((host) => portTakenTwice(host, check) ?? []).slice(0, 1);
+}
+
+const masterPorts = [
+  "zookeeper_client_port",
+  "zookeeper_peer_port",
+  "zookeeper_election_port",
+  "mesos_master_port",
+  "marathon_http_port",
+];
+
+/** The firewall closes a daemon's port before that daemon finds it taken: with the front's, no app would be reached. */
+function portTakenTwice(host: string, { masters, slaves, defaults, variable }: SettingsToCheck) {
+  const isMaster = masters.includes(host);
+  const hasFront =
+    meaning(variable(host, "haproxy_front")?.value ?? isMaster) === "true" &&
+    variable(host, "haproxy_bridge")?.value !== "none";
+  const ports = [
+    ...(isMaster ? masterPorts : []),
+    ...(slaves.includes(host) ? ["mesos_slave_port"] : []),
+    ...(hasFront ? ["haproxy_front_port"] : []),
+  ]
+    .filter((name) => defaults.has(name))
+    .map((name) => ({ name, found: variable(host, name) }))
+    .map(({ name, found }) => ({
+      name,
+      span: found?.span,
+      port: String(found?.value ?? defaults.get(name)),
+    }));
+  for (const { name, span, port } of ports) {
+    const other = ports.find((each) => each.name !== name && each.port === port);
+    if (span === undefined || other === undefined || isOpen(port)) continue;
+    return new ProvisionError({
+      code: "bad-setting",
+      action: `use ${name} for "${host}"`,
+      state: `${other.name} is ${port} as well`,
+      span,
+      why: "only one daemon of a host can listen on a port",
+      fix: "give one of the two another port",
+    });
+  }
+  return undefined;
 }
 
 function wrongValue(name: string, { accepts, wanted }: Setting, given: readonly Given[]) {
@@ -83,8 +126,13 @@ function differing(name: string, given: readonly Given[]) {
   });
 }
 
+/** Addresses that every host has. */
+const everybodys = /^(?:0\.0\.0\.0|127\.[\d.]+|::1?)$/;
+
 function repeated(name: string, given: readonly Given[]) {
-  const known = given.filter(({ value }) => !isOpen(value));
+  const known = given.filter(
+    ({ value }) => !isOpen(value) && !(name === "mesos_ip" && everybodys.test(String(value))),
+  );
   const [first, other] = [...Map.groupBy(known, ({ value }) => value).values()].find((same) => same[1]) ?? [];
   if (first === undefined || other === undefined) return undefined;
   return new ProvisionError({

@@ -69,7 +69,16 @@ const host = scalar("a host's name or address", (text) => /^[\w.-]+$/.test(text)
 const url = matching("an address that begins with http:// or https://", /^https?:\/\/\S+$/);
 const zkUrl = matching("an address like zk://HOST:2181/PATH", /^zk:\/\/[^\s/]\S*\/\S+$/);
 const zkPath = matching("a path in ZooKeeper, like /NAME", /^(?:\/[^\s/]+)+$/);
-const flags = mapOf("flags, without dashes before them, and their values", /^\??\w[\w.-]*$/, anything);
+const valuedFlags = mapOf("flags, without dashes before them, and their values", /^\??\w[\w.-]*$/, anything);
+/** `?name` is a switch, which needs no value. */
+const flags = kind(
+  valuedFlags.wanted,
+  (value) =>
+    isJsonObject(value) &&
+    Object.entries(value).every(([name, each]) =>
+      valuedFlags.accepts({ [name]: name.startsWith("?") ? "" : each }),
+    ),
+);
 
 /** A run sets its mode and owner. */
 const folder = matching(
@@ -142,7 +151,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   mesos_allowed_hosts: listOf(matching("a name", /^[^\s"]+$/)),
   mesos_cluster: orEmpty(line),
   mesos_hostname: { ...host, isOwn: true },
-  mesos_ip: address,
+  mesos_ip: { ...address, isOwn: true },
   mesos_log_dir: folder,
   mesos_open_files: either(whole(256), oneOf("infinity")),
   mesos_package: line,
