@@ -144,6 +144,17 @@ test("a ZooKeeper restarts without its turn only where it shows an expired certi
   expect([await isExpired(-1), await isExpired(1), await isExpired(undefined)]).toEqual([true, false, false]);
 });
 
+test("a daemon gets no mesos_ip that is not its host's", () => {
+  const tasks = parse(readFileSync(join(roles, "mesos-common/tasks/main.yml"), "utf8"));
+  const { command } = tasks.find(({ name }: { name?: string }) => name === "mesos_ip is this host's");
+  const ask = (ip: string) => spawnSync("sh", ["-c", command.argv[2], ip], { encoding: "utf8" });
+  expect(ask("127.0.1.1").status).toBe(0);
+  expect(ask("198.51.100.7")).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining("mesos_ip is 198.51.100.7"),
+  });
+});
+
 test("ZooKeeper gets another folder only when its data is there, as it is after what the run says to type", () => {
   const tasks = parse(readFileSync(join(roles, "zookeeper/tasks/main.yml"), "utf8"));
   const { command } = tasks.find(({ name }: { name: string }) => name.startsWith("no data is left behind"));

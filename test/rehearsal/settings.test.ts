@@ -72,6 +72,7 @@ describe.runIf(isLong)("one host that is master and slave", () => {
 
   test.each<{ name: string; value: () => string; spares: string }>([
     { name: "mesos_hostname", value: () => "nobody.invalid", spares: "mesos-master" },
+    { name: "mesos_ip", value: () => "10.99.99.99", spares: "mesos-master" },
     { name: "mesos_zookeeper_port", value: () => "2199", spares: "mesos-master" },
     { name: "marathon_zk", value: () => "zk://nobody.invalid:2181/marathon", spares: "marathon" },
     { name: "haproxy_marathon_port", value: () => "8099", spares: "haproxy-bridge" },
