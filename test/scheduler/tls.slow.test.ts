@@ -400,8 +400,14 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
       expect((await as("ann", followerPort, "DELETE", `/v2/apps/${app.id}?force=true`))[0]).toBe(200);
       await daemons[2]?.says(/audit .*"user":"ann".*"POST","path":"\/v2\/apps","about":"\/team-a\/noted"/);
       await daemons[3]?.says(/audit .*"POST","path":"\/v2\/apps","status":201,"passedTo":"[^"]+:\d+"/);
-      await as("ann", followerPort, "POST", "/v2/apps", { ...app, id: "team-b/refused" });
-      await daemons[2]?.says(/audit .*"about":"\/team-b\/refused","status":403}/);
+      // Only ten refusals a second are noted, and the test before may have used up those of this one.
+      await vi.waitFor(
+        async () => {
+          await as("ann", followerPort, "POST", "/v2/apps", { ...app, id: "team-b/refused" });
+          expect(daemons[2]?.output).toMatch(/audit .*"about":"\/team-b\/refused","status":403}/);
+        },
+        { timeout: 30_000, interval: 300 },
+      );
       await as("ann", followerPort, "POST", "/v2/tasks/delete", { ids: ["team-a_gone.1", "team-a_gone.2"] });
       await daemons[2]?.says(/audit .*"path":"\/v2\/tasks\/delete","about":"\/team-a\/gone","status"/);
     });
