@@ -310,6 +310,25 @@ describe("backoff", () => {
     },
   );
 
+  test.each(["hold", "suspend"] as const)(
+    "is forgotten when the same is sent again after %s",
+    (onFailure) => {
+      const world = new World();
+      const sent = {
+        ...app,
+        instances: 1,
+        backoffSeconds: 50,
+        upgradeStrategy: { maxFailures: 1, onFailure },
+      };
+      world.create(sent);
+      failing(world);
+      expect(world.state.deployments.size).toBe(0);
+      world.update("/www", sent);
+      world.offer({ a1: {} });
+      expect(world.living("/www")).toHaveLength(1);
+    },
+  );
+
   test("is forgotten by DELETE of the delay and by a new configuration", () => {
     const world = new World();
     world.create({ ...app, backoffSeconds: 50 });

@@ -19,6 +19,7 @@ import {
 import { type Instance, isToLive } from "../model/instance.ts";
 import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
 import { violation } from "../model/violation.ts";
+import { resetBackoff } from "./backoff.ts";
 import { groupsInTheWay, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
 import { moveResults } from "./changed-checks.ts";
 import type { CommandResult } from "./command.ts";
@@ -101,6 +102,8 @@ function deploy(draft: Draft, asked: RootChange): DeploymentRef {
     (one) =>
       change.apps.get(one.id)?.isAtRest !== true && !(isAlone && staysOff(draft.state, one, draft.monotonic)),
   );
+  // Else the deadline could pass without one try, and tell of a failure whose cause is long gone.
+  if (change.reverts === undefined) for (const { id } of toDo.filter(isTriedAgain)) resetBackoff(draft, id);
   const deployment = { ...newDeployment(draft, change, toDo, { version, waiting, gone }), ...removed };
   draft.tell("deployment_info", {
     ...deploymentInfoJson(draft.state, deployment),
@@ -111,6 +114,9 @@ function deploy(draft: Draft, asked: RootChange): DeploymentRef {
   else finishDeployment(draft, deployment, [...(change.groups?.keys() ?? []), ...change.apps.keys()]);
   return { deploymentId: deployment.id, version };
 }
+
+const isTriedAgain = ({ from, unfinished, hasLeftovers }: AppChange): boolean =>
+  unfinished !== undefined || hasLeftovers === true || from?.instances === 0;
 
 /** What a group needs, its apps need too, changed or not. */
 function membersOf(
