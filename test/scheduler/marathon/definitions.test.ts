@@ -73,6 +73,12 @@ test("who asks for a file to be cached is told that it is not", async () => {
   expect(warningsOf(posted)).toEqual([expect.stringContaining("/fetch(0)/cache has no effect")]);
 });
 
+test("warnings that find no room are counted", async () => {
+  const unknown = Object.fromEntries(Array.from({ length: 25 }, (_, index) => [`unknown${index}`, 1]));
+  const warnings = warningsOf(await send("POST", "/v2/apps", { id: "/wordy", cmd: "x", ...unknown }));
+  expect(warnings.slice(20)).toEqual([expect.stringContaining("5 more")]);
+});
+
 describe("definitions that are refused", () => {
   const named = cases<Refused>("refused.yml").map(
     (one) => [JSON.stringify(one.app).slice(0, 150), one] as const,

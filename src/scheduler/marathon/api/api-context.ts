@@ -108,7 +108,10 @@ export function warningHeaders(
   parsed: readonly string[],
   { warnings = [] }: CommandResult,
 ): Readonly<Record<string, readonly string[]>> {
-  const texts = [...parsed, ...warnings].slice(0, maxWarnings).map((text) => text.slice(0, maxWarningChars));
+  const all = [...parsed, ...warnings];
+  const texts = all.slice(0, maxWarnings).map((text) => text.slice(0, maxWarningChars));
+  if (all.length > maxWarnings)
+    texts.push(`and ${all.length - maxWarnings} more, told once these are mended`);
   if (texts.length === 0) return {};
   const quoted = (text: string) => text.replaceAll(/[^ -~]/g, "?").replaceAll(/["\\]/g, "\\$&");
   return { Warning: texts.map((text) => `299 marathon "${quoted(text)}"`) };
