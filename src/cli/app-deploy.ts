@@ -13,7 +13,7 @@ import {
   refuseOverlap,
   refuseTwice,
   type Said,
-  withInstances,
+  withDefaults,
 } from "../cluster/operations/apps/app-file.ts";
 import { compareHere, type SaidApp } from "../cluster/operations/apps/compare-here.ts";
 import { failedDeployments } from "../cluster/operations/apps/follow.ts";
@@ -47,7 +47,7 @@ export async function deployFiles(call: AppCall): Promise<number> {
     call,
     now.filter(({ id, instances }) => instances === 0 && ids.includes(id)),
   );
-  const all = said.map((one) => ({ ...one, json: withInstances(one, counts) }));
+  const all = said.map((one) => ({ ...one, json: withDefaults(one, counts) }));
   const apps = all.filter(({ kind }) => kind === "app");
   const groups = all.filter(({ kind }) => kind === "group");
   const changes = [...(apps.length === 0 ? [] : [appsChange(apps, now)]), ...groups.map(groupChange)];

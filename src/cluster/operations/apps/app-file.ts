@@ -99,18 +99,21 @@ function within(group: JsonObject, key: "apps" | "groups", base: string): Return
   });
 }
 
-/** With these numbers for apps that name none. */
-export function withInstances({ kind, id, json }: Named, counts: ReadonlyMap<string, number>): JsonObject {
+/** With these numbers for apps that name none. A group that names no dependencies has none: Marathon would keep the former. */
+export function withDefaults({ kind, id, json }: Named, counts: ReadonlyMap<string, number>): JsonObject {
   const instances = counts.get(id);
   if (kind === "app") return instances === undefined ? json : { instances, ...json };
   const members = (key: "apps" | "groups", kind: Named["kind"]): JsonObject => {
     const items = json[key];
     if (!Array.isArray(items)) return {};
     const filled = (one: JsonObject) =>
-      withInstances({ kind, id: absoluteId(String(one["id"] ?? ""), id), json: one }, counts);
+      withDefaults({ kind, id: absoluteId(String(one["id"] ?? ""), id), json: one }, counts);
     return { [key]: items.map((one) => (isJsonObject(one) ? filled(one) : one)) };
   };
-  return { ...json, ...members("apps", "app"), ...members("groups", "group") };
+  const lists = { ...members("apps", "app"), ...members("groups", "group") };
+  // One without lists only holds the place of what another file says.
+  if (Object.keys(lists).length === 0) return json;
+  return { ...json, dependencies: json["dependencies"] ?? [], ...lists };
 }
 
 /** Of two definitions of one app only one would count. */

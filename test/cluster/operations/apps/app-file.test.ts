@@ -6,6 +6,7 @@ import {
   readAppFile,
   refuseOverlap,
   refuseTwice,
+  withDefaults,
 } from "../../../../src/cluster/operations/apps/app-file.ts";
 import { throwViolations, warningAt } from "../../../../src/cluster/operations/apps/refusal.ts";
 
@@ -210,4 +211,19 @@ test("a group whose list is misspelt is not taken for an app", () => {
   expect(errorsOf(() => read("id: g\naps: []\n"))).toEqual(['2:1 "aps" is not known']);
   expect(errorsOf(() => read("id: g\ngroup: []\n"))).toEqual(['2:1 "group" is not known']);
   expect(errorsOf(() => read("id: a\ncmd: x\naps: []\n"))).toEqual([]);
+});
+
+test("a group no longer depends on what its file no longer names, unless the file leaves it to another", () => {
+  const groups = "[{id: a, apps: []}, {id: b, apps: [], dependencies: [../a]}, {id: elsewhere}]";
+  expect(read(`id: g\ngroups: ${groups}\n`).map((said) => withDefaults(said, new Map()))).toEqual([
+    {
+      id: "g",
+      dependencies: [],
+      groups: [
+        { id: "a", apps: [], dependencies: [] },
+        { id: "b", apps: [], dependencies: ["../a"] },
+        { id: "elsewhere" },
+      ],
+    },
+  ]);
 });
