@@ -24,12 +24,14 @@ gone() { tell "the directory $1 does not exist" "fix: a task before it: file: {p
 /**
  * firm FOLDER…: whether only root and this user can change names in them. If not, T is the first one in which others can,
  * and u the user who owns it, or "-" where that does not say who can. A user's own group is nobody else. It is told by
- * his name: where a group was made before him, his number is that one's.
+ * his name: where a group was made before him, his number is that one's. With an ACL, which ls shows as "+", the group's
+ * bits are those of whomever it names.
  */
 const firm = `
 firm() { a=; for a in $(stat -c %u:%a -- "$@" 2>/dev/null); do T=$1 u=\${a%:*} a=\${a#*:}
 [ $u = 0 ] || [ $u = "\${y:=$(id -u)}" ] || return 1
-case $a in [1357]???) ;; *[2367]) u=-; return 1;; *[2367]?) g=$(stat -c %U:%G -- "$1"); [ "\${g%:*}" = "\${g#*:}" ] || { u=-; return 1; };; esac
+case $a in [1357]???) ;; *[2367]) u=-; return 1;; *[2367]?) g=$(stat -c %U:%G -- "$1"); [ "\${g%:*}" = "\${g#*:}" ] &&
+case $(ls -ld -- "$1") in ??????????+*) false;; esac || { u=-; return 1; };; esac
 shift; done; [ -n "$a" ]; }`;
 
 /** The same of all folders that lead to this one. In a sticky folder others cannot change names, but add some. */
@@ -45,8 +47,14 @@ s=$PWD n=\${1##*/} d=\${1%/*}; d=\${d:-/}
 cd -P -- "$d" 2>/dev/null || fail "this user may not enter $d"
 if [ "$PWD" != "$d" ] || { [ -n "$2" ] && [ -L "./$n" ]; }; then case $1 in /*) ;; *) cd -P -- "$s";; esac && walk "$1" "$2"; fi; }`;
 
-/** The same where links are on the way: step by step, b being the first folder in which others could have put one. */
+/**
+ * The same where links are on the way: step by step, b being the first folder in which others could have put one, and o its
+ * user. The link of a third user (a web server's, among the uploads) does not get o's rights: `narrow` makes b the topmost
+ * folder on the way that is that user's, or else the one that holds his link.
+ */
 const walk = `
+narrow() { j=$(stat -c %u "./$n"); case $j in 0|"$o"|"$y") return;; esac; o=- x=$PWD c=
+while case $x in "\${b%/}"/?*) ;; *) false;; esac; do [ -n "$c" ] && [ "$(stat -c %u "$x")" != "$j" ] || c=$x; x=\${x%/*}; done; b=\${c:-$b}; }
 walk() { r=$1 i=0 b=; case $r in /*) cd /;; esac
 while :; do while case $r in /*|./*) ;; *) false;; esac; do r=\${r#*/}; done
 n=\${r%%/*}; m=\${r#"$n"}
@@ -54,6 +62,7 @@ if [ -L "./$n" ] && [ -n "$m$2" ]; then i=$((i+1)); [ $i -le 40 ] || fail "the s
 [ -n "$m" ] || d=
 if [ "$2" = read ] || [ "$2" = use ]; then aim "$1"; else [ -n "$b" ] || ours || { b=$T o=$u; }
 l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"; fi
+[ -z "$b" ] || [ "$o" = - ] || narrow
 r=\${l%?x}$m; case $r in /*) cd /;; esac
 elif [ -z "$m" ]; then break
 else h=\${PWD%/}/$n r=$m; [ -d "./$n" ] || gone "$h"

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import {
   chmodSync,
   chownSync,
+  lchownSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -27,6 +28,10 @@ type RunStep = Extract<Step, { do: "run" }>;
 type WriteStep = Extract<Step, { do: "write" }>;
 
 const user = 4321;
+/** What setfacl -m u:4321:rwx writes; most machines have no setfacl. */
+const letUserWrite = `import os, struct, sys
+entries = [(1, 7, -1), (2, 7, ${user}), (4, 5, -1), (16, 7, -1), (32, 5, -1)]
+os.setxattr(sys.argv[1], "system.posix_acl_access", struct.pack("<I" + "HHi" * 5, 2, *sum(entries, ())))`;
 let root = "";
 let home = "";
 beforeEach(() => {
@@ -131,6 +136,34 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
     expect(write(at("etc", "releases", "1", "f")).code).toBe(0);
     expect(write(at("etc", "link")).code).toBe(0);
     expect([read("home", "releases", "1", "f"), read("etc", "secret")]).toEqual(["new\n", "new\n"]);
+  });
+
+  test("a third user's link leads to nothing of the user in whose tree it is, but within what is his own", () => {
+    const third = user + 1;
+    const link = (to: string, ...names: string[]): string => {
+      symlinkSync(to, at("home", ...names));
+      lchownSync(at("home", ...names), third, third);
+      return at("home", ...names, "f");
+    };
+    for (const folder of ["cache", "uploads"]) mkdirSync(at("home", "site", folder), { recursive: true });
+    spawnSync("chown", ["-R", String(third), at("home", "site")]);
+    mkdirSync(at("srv"));
+    own(at("srv"));
+    expect(write(link("../../releases", "site", "uploads", "up")).stderr).toContain(
+      `others can put into ${at("home", "site")}:`,
+    );
+    expect(write(link(at("srv"), "out")).code).toBe(1);
+    expect([readdirSync(at("home", "releases")), readdirSync(at("srv"))]).toEqual([["1"], []]);
+    expect(write(link("../cache", "site", "uploads", "cache")).code).toBe(0);
+  });
+
+  // The ls of busybox does not show an ACL.
+  test.skipIf(argv[0] === "busybox")("root's folder is open to whom its ACL lets write", ({ skip }) => {
+    mkdirSync(at("www"));
+    skip(spawnSync("python3", ["-c", letUserWrite, at("www")]).status !== 0, "no ACL can be set here");
+    symlinkSync(at("etc"), at("www", "etc"));
+    expect(write(at("www", "etc", "secret")).stderr).toContain(`others can put into ${at("www")}:`);
+    expect(read("etc", "secret")).toBe("secret\n");
   });
 
   test("links in a circle, and into nothing, end", () => {
