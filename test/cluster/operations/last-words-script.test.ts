@@ -19,6 +19,21 @@ journalctl() { case $* in *MESSAGE_ID*) return ;; esac; echo 'Unable to load dat
   expect(stdout).toBe("Unable to load database\nended\n");
 });
 
+test("java's version is not lost behind its warnings of a full /tmp", () => {
+  const script = lookScript({ services, names: [], depth: "services", busyMs: 1_000 });
+  const words = script.slice(script.indexOf("for unit in $ill"));
+  const host = `m() { :; }
+ill=zookeeper.service
+timeout() { shift; "$@"; }
+journalctl() { :; }
+java() { printf '%s\\n' 'VM warning: Insufficient space' 23337 'Try another place' '' 'openjdk version "17"' >&2; }
+`;
+  const { stdout } = spawnSync("sh", ["-c", host + words.slice(0, words.indexOf("\ndone") + 5)], {
+    encoding: "utf8",
+  });
+  expect(stdout).toContain('openjdk version "17"');
+});
+
 test("what a slave says is not lost behind systemd's lines about its tasks", () => {
   const script = lookScript({ services, names: [], depth: "services", busyMs: 1_000 });
   const words = script.slice(script.indexOf("for unit in $ill"));

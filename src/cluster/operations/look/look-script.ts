@@ -142,7 +142,7 @@ m programs; set --; for p in $pids; do set -- "$@" /proc/$p/exe; done; [ $# = 0 
   [ -z "$group" ] || printf 'port=%s\\tpid=%s\\tusers=%s\\tgroup=%s\\n' "\${address##*:}" "$pid" "$users" "$group"
 done; }
 for unit in $ill; do
-  [ "$unit" != zookeeper.service ] || { m java; { timeout 3 java -version 2>&1; [ $? != 124 ] || echo late; } | head -n 3; }
+  [ "$unit" != zookeeper.service ] || { m java; { timeout 3 java -version 2>&1; [ $? != 124 ] || echo late; } | head -n 20; }
   # 5eb0…: what systemd says when it starts a unit again by itself.
   restarts() { timeout 2 journalctl -q --no-pager -o short-unix UNIT="$unit" MESSAGE_ID=5eb03494b6584870a536b337290809b3 "$@" 2>/dev/null; }
   m "restarts $unit"; restarts -n 3
