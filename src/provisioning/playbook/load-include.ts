@@ -292,7 +292,7 @@ function importRole(request: IncludeRequest): Block {
     },
     knowing(context, { taskVars: inherited.vars }),
   );
-  return { ...roleBlock(role, map.span, context, inherited), ...inherited, notify: notifyAt(map) };
+  return { ...roleBlock(role, map.span, context, inherited), notify: notifyAt(map) };
 }
 
 const loopedImport = (entry: MapEntry): ProvisionError =>

@@ -125,8 +125,11 @@ function validationOf(
 
 const plain: Inherited = { tags: [], when: [] };
 
+/** What a role is imported with. */
+type Import = Inherited & Pick<Block, "dependency">;
+
 /** Handlers see the variables that the role was imported with; its conditions are not theirs. */
-const handlerBracket = (role: Role, span: Span, inherited: Inherited): Block => ({
+const handlerBracket = (role: Role, span: Span, inherited: Import): Block => ({
   ...inherited,
   ...plain,
   kind: "block",
@@ -144,19 +147,16 @@ const handlerBracket = (role: Role, span: Span, inherited: Inherited): Block => 
 const useOf = ({ dir }: Role, { file, line, column }: Span): string => `${dir} ${file}:${line}:${column}`;
 
 /** A role that stands among tasks: what it depends on first, then its own tasks. Its handlers go to the play. */
-export function roleBlock(role: Role, span: Span, context: LoadContext, inherited: Inherited = plain): Block {
-  const dependencies = role.dependencies.map((invocation) => ({
-    ...roleBlock(invocation.role, invocation.span, context, inheritedOf(invocation)),
-    ...inheritedOf(invocation),
-    once: invocation.once,
-  }));
+export function roleBlock(role: Role, span: Span, context: LoadContext, inherited: Import): Block {
+  const dependencies = role.dependencies.map(({ kind: _kind, role, span, params, vars, once, ...keywords }) =>
+    roleBlock(role, span, context, { ...keywords, dependency: { params, vars, once } }),
+  );
   if (role.handlers.length > 0) context.addHandlers([handlerBracket(role, span, inherited)]);
   return {
+    ...inherited,
     kind: "block",
     name: "",
     span,
-    tags: [],
-    when: [],
     block: [...dependencies, ...role.tasks],
     rescue: [],
     always: [],
@@ -166,17 +166,6 @@ export function roleBlock(role: Role, span: Span, context: LoadContext, inherite
     use: useOf(role, span),
     isRole: true,
   };
-}
-
-function inheritedOf({
-  kind: _kind,
-  role: _role,
-  once: _once,
-  params,
-  span: _span,
-  ...inherited
-}: RoleInvocation) {
-  return params === undefined ? inherited : { ...inherited, vars: params };
 }
 
 function readPart(dir: string, part: string, name: string, context: LoadContext): SourceNode | undefined {

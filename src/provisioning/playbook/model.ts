@@ -143,8 +143,8 @@ export interface Block extends Inherited {
   readonly isRole?: true;
   /** Names this import of the role: its tasks and its handlers belong together. */
   readonly use?: string;
-  /** Of a role that the imported one depends on: see RoleInvocation.once. */
-  readonly once?: string;
+  /** Of a role that the imported one depends on: what meta/main.yml says beside its name. */
+  readonly dependency?: Pick<RoleInvocation, "params" | "vars" | "once">;
   /** Only around what include_tasks loads: handlers of the roles imported there, which now join the play's. */
   readonly handlers?: readonly Statement[];
 }

@@ -33,7 +33,7 @@ import type { HostState } from "../state/host-state.ts";
 import type { HostPoint, Point, RunStatements } from "../state/hosts-at-statement.ts";
 import { importedRoles } from "../state/imported-role-vars.ts";
 import type { PlayState } from "../state/play-state.ts";
-import { noteRole, withoutRole } from "../state/roles-done.ts";
+import { noteRole, noteRoleEnd, withoutRole } from "../state/roles-done.ts";
 import {
   conditionsOf,
   enter,
@@ -124,6 +124,7 @@ async function enterRoleOf(work: IncludeWork, invocation: RoleInvocation, point:
   const around = enterRole(point.around, invocation);
   await joinHandlers(play, invocation.role.handlers, around);
   await enterStatements(work, invocation.role.tasks, { ...point, around });
+  noteRoleEnd(play, invocation.once, point.hosts);
 }
 
 async function enterStatements(

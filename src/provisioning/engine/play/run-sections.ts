@@ -4,7 +4,7 @@ import { notifyOwed } from "../handlers/owed-handlers.ts";
 import type { HandlerEntry } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
-import { withoutRole } from "../state/roles-done.ts";
+import { noteRoleEnd, withoutRole } from "../state/roles-done.ts";
 import { enterRole, type StatementContext } from "../state/statement-context.ts";
 import type { Upcoming } from "../state/upcoming-statements.ts";
 import { flushHandlers } from "./flush-handlers.ts";
@@ -60,6 +60,7 @@ export async function runSections(
   for (const [index, { statements, around, flushAfter, once }] of sections.entries()) {
     const upcoming = upcomingFrom(sections.slice(index + 1));
     await runStatements(play, statements, { hosts: withoutRole(play, once, hosts), around, upcoming });
+    noteRoleEnd(play, once, hosts);
     const due = mayRunOwed(play, sections, index);
     for (const host of hosts) notifyOwed(host, due);
     if (flushAfter)

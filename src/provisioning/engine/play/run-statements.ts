@@ -10,7 +10,7 @@ import { forgiveFatal } from "../state/halt-play.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { Point } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
-import { hasLeftRole, withoutRole } from "../state/roles-done.ts";
+import { hasLeftRole, noteRoleEnd, withoutRole } from "../state/roles-done.ts";
 import { enterBlock } from "../state/statement-context.ts";
 import { runTask } from "../task/run-task.ts";
 import { applyLimits } from "./failure-limits.ts";
@@ -51,7 +51,7 @@ const isUnreached = ({ stop }: HostState): boolean => stop?.why === "unreachable
 function runStatement(play: PlayState, statement: Statement, point: Point): Promise<void> {
   switch (statement.kind) {
     case "block":
-      return runBlock(play, statement, { ...point, hosts: withoutRole(play, statement.once, point.hosts) });
+      return runBlock(play, statement, { ...point, hosts: withoutRole(play, statement.dependency?.once, point.hosts) });
     case "include-tasks":
       return runIncludedTasks({ play, include: statement, runStatements }, point);
     case "include-role":
@@ -89,6 +89,14 @@ async function runOnce(play: PlayState, block: Block, { hosts, around, upcoming 
     await runRescue(play, block, { hosts: failed, around: outer, upcoming: always });
   }
   if (block.always.length > 0) await runAlways(play, block, { hosts, around: outer, upcoming });
+  noteRoleEnd(play, block.dependency?.once, hosts);
+}
+
+/** The variables that say what has failed, for the rescue and for each `always` on the way to it. */
+function setFailureVariables({ stop, setVars }: HostState): void {
+  if (stop?.why !== "failed") return;
+  setVars.set("ansible_failed_result", setVariable(stop.result));
+  setVars.set("ansible_failed_task", setVariable({ name: "", action: "", ...stop.task?.() }));
 }
 
 async function runRescue(play: PlayState, block: Block, point: Point): Promise<void> {
@@ -101,13 +109,10 @@ async function runRescue(play: PlayState, block: Block, point: Point): Promise<v
     if (isOutside && host.stop?.why === "failed" && results.has(host.stop.result)) host.stop = undefined;
   }
   for (const host of hosts) {
-    const { stop } = host;
-    host.stop = undefined;
-    if (stop?.why !== "failed") continue;
+    setFailureVariables(host);
     // A handler's failure was noted as final. If the handler was flushed in this block, the rescue takes that back.
-    play.run.failures.delete(host.name);
-    host.setVars.set("ansible_failed_result", setVariable(stop.result));
-    host.setVars.set("ansible_failed_task", setVariable({ name: "", action: "", ...stop.task?.() }));
+    if (host.stop?.why === "failed") play.run.failures.delete(host.name);
+    host.stop = undefined;
   }
   forgiveFatal(play);
   await runStatements(play, block.rescue, point);
@@ -119,6 +124,7 @@ async function runAlways(play: PlayState, block: Block, point: Point): Promise<v
   const clearings = new Map(point.hosts.map((host) => [host, host.clearings]));
   for (const host of point.hosts) {
     if (!isRescuable(host.stop) || host.stop === undefined) continue;
+    if (point.around.rescuable) setFailureVariables(host);
     before.set(host, host.stop);
     host.stop = undefined;
   }

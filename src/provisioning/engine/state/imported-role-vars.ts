@@ -28,7 +28,8 @@ export const importedRolesOf = ({
 
 function collect(statement: Statement, found: RoleInUse[]): void {
   if (statement.kind !== "block") return;
-  const { role, vars } = statement;
-  if (statement.isRole === true && role !== undefined) found.push({ role, params: undefined, vars });
   for (const inner of [...statement.block, ...statement.rescue, ...statement.always]) collect(inner, found);
+  // Behind those that it imports or depends on, so that its variables win over theirs.
+  const { role, dependency, vars = dependency?.vars } = statement;
+  if (statement.isRole === true && role !== undefined) found.push({ role, params: undefined, vars });
 }

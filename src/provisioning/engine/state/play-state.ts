@@ -29,8 +29,8 @@ export interface PlayState extends PlayStart {
   handlers: readonly HandlerEntry[];
   /** Roles whose vars and defaults the whole play sees. */
   readonly publicRoles: RoleInUse[];
-  /** Which hosts did something in a role, by RoleInvocation.once. */
-  readonly rolesDone: Map<string, Set<HostState>>;
+  /** How far hosts have come in a role, by RoleInvocation.once. */
+  readonly roleStates: Map<string, Map<HostState, "begun" | "done">>;
   /** meta: end_role */
   readonly endedRoles: { readonly role: Role | undefined; readonly hosts: ReadonlySet<HostState> }[];
   /** Variables of vars_files by host: the files' names may be templates. */
@@ -50,7 +50,7 @@ export const startPlayState = (start: PlayStart): PlayState => ({
   ...start,
   handlers: [],
   publicRoles: [],
-  rolesDone: new Map(),
+  roleStates: new Map(),
   endedRoles: [],
   varsFiles: new Map(),
   lackVarsFiles: new Set(),

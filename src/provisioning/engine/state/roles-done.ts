@@ -4,11 +4,21 @@ import type { HostState } from "./host-state.ts";
 import type { PlayState } from "./play-state.ts";
 import type { StatementContext } from "./statement-context.ts";
 
+/** The host has done a task of the role around it. */
 export function noteRole(play: PlayState, { roles }: StatementContext, host: HostState): void {
   const once = roles.at(-1)?.once;
   if (once === undefined) return;
-  const done = play.rolesDone.get(once) ?? new Set();
-  play.rolesDone.set(once, done.add(host));
+  const states = play.roleStates.get(once) ?? new Map<HostState, "begun" | "done">();
+  if (!states.has(host)) play.roleStates.set(once, states.set(host, "begun"));
+}
+
+/**
+ * A role is done where a host has reached its end, and has not skipped all of it. A task alone does not say so: it may be
+ * a handler that ran before the role, and the next one may fail into a rescue that needs the role again.
+ */
+export function noteRoleEnd(play: PlayState, once: string | undefined, hosts: readonly HostState[]): void {
+  const states = once === undefined ? undefined : play.roleStates.get(once);
+  for (const host of hosts) if (host.isActive && states?.has(host)) states.set(host, "done");
 }
 
 /** Hosts that have not been through this role. */
@@ -17,8 +27,8 @@ export function withoutRole(
   once: string | undefined,
   hosts: readonly HostState[],
 ): readonly HostState[] {
-  const done = once === undefined ? undefined : play.rolesDone.get(once);
-  return done === undefined ? hosts : hosts.filter((host) => !done.has(host));
+  const states = once === undefined ? undefined : play.roleStates.get(once);
+  return states === undefined ? hosts : hosts.filter((host) => states.get(host) !== "done");
 }
 
 /** meta: end_role */
