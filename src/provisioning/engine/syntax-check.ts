@@ -14,15 +14,16 @@ import { doubtsOf } from "../module-kit/argument-doubts.ts";
 import { areForAnsible } from "../module-kit/argument-problem.ts";
 import type { AnyModule } from "../module-kit/module.ts";
 import { isNameNotKnownYet } from "../playbook/import-names.ts";
-import type {
-  Condition,
-  IncludeRole,
-  IncludeTasks,
-  Inherited,
-  Play,
-  Role,
-  Statement,
-  Task,
+import {
+  type Condition,
+  handlersOfImport,
+  type IncludeRole,
+  type IncludeTasks,
+  type Inherited,
+  type Play,
+  type Role,
+  type Statement,
+  type Task,
 } from "../playbook/model.ts";
 import type { SourceNode } from "../source/node.ts";
 import { toPlain } from "../source/to-plain.ts";
@@ -131,6 +132,7 @@ class Checker {
       if (statement.kind === "block") {
         this.#variables([statement.dependency?.params, statement.dependency?.vars]);
         this.statements([...statement.block, ...statement.rescue, ...statement.always]);
+        this.statements(handlersOfImport(statement));
         continue;
       }
       this.#nodes([statement.name, statement.loop?.over, statement.loop?.label]);

@@ -70,8 +70,6 @@ export interface LoadContext {
   readonly importing: readonly string[];
   /** Roles already read in this load, by folder and part names: one object each, however often it is used. */
   readonly roles: Map<string, Role>;
-  /** Handlers of statically imported roles belong to the play. */
-  readonly addHandlers: (handlers: readonly Statement[]) => void;
 }
 
 export const freshContext = (
@@ -91,7 +89,6 @@ export const freshContext = (
   names: { parts: { extraVars: options.extraVars }, use: { happened: false } },
   importing: [file],
   roles: new Map(),
-  addHandlers: () => undefined,
 });
 
 /** Of a slip that Ansible passes over, so that playbooks with it run. */

@@ -148,40 +148,19 @@ function includeTasks(request: IncludeRequest): IncludeTasks {
     file: needed(args, "file", entry),
     listen: readListen(map, context.inHandlers),
     load: (path, item) => {
-      const handlers: Statement[] = [];
       const errors = new ErrorCollector();
       const inner = {
         ...knowingItem(knowing(context, { taskVars: vars }), item),
         errors,
         // At its turn a file may include itself, as long as a condition ends that.
         importing: [],
-        addHandlers: (more: readonly Statement[]) => handlers.push(...more),
       };
       const statements = readTaskFile({ path, entry, context: inner });
       errors.throwIfAny();
-      return handlers.length === 0 ? statements : [bracket(statements, handlers, request)];
+      return statements;
     },
   };
 }
-
-const bracket = (
-  block: readonly Statement[],
-  handlers: readonly Statement[],
-  { map, context }: IncludeRequest,
-): Block => ({
-  kind: "block",
-  tags: [],
-  when: [],
-  name: "",
-  span: map.span,
-  block,
-  rescue: [],
-  always: [],
-  handlers,
-  notify: [],
-  listen: [],
-  role: context.role,
-});
 
 function includeRole(request: IncludeRequest): IncludeRole {
   const { map, entry, context } = request;
@@ -199,13 +178,11 @@ function includeRole(request: IncludeRequest): IncludeRole {
     allowDuplicates: truthAt(args, "allow_duplicates"),
     load: ({ role, ...from }, item) => {
       const errors = new ErrorCollector();
-      const handlers: Statement[] = [];
-      const addHandlers = (more: readonly Statement[]) => handlers.push(...more);
       const seeing = knowingItem(knowing(context, { taskVars: readInherited(map, context).vars }), item);
-      const inner = { ...seeing, errors, importing: [], addHandlers };
+      const inner = { ...seeing, errors, importing: [] };
       const loaded = loadRole({ name: role, span: entry.key.span, from, validates }, inner);
       errors.throwIfAny();
-      return { kind: "role", tags: [], when: [], role: loaded, params: undefined, span: map.span, handlers };
+      return { kind: "role", tags: [], when: [], role: loaded, params: undefined, span: map.span };
     },
   };
 }
@@ -292,7 +269,7 @@ function importRole(request: IncludeRequest): Block {
     },
     knowing(context, { taskVars: inherited.vars }),
   );
-  return { ...roleBlock(role, map.span, context, inherited), notify: notifyAt(map) };
+  return { ...roleBlock(role, map.span, inherited), notify: notifyAt(map) };
 }
 
 const loopedImport = (entry: MapEntry): ProvisionError =>

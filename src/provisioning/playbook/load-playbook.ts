@@ -16,7 +16,7 @@ import { loadHandlers } from "./load-handlers.ts";
 import { loadPrompts } from "./load-prompts.ts";
 import { loadInvocation } from "./load-role.ts";
 import { loadStatements } from "./load-statements.ts";
-import type { Play, Playbook, RoleInvocation, Statement } from "./model.ts";
+import type { Play, Playbook, RoleInvocation } from "./model.ts";
 import { inheritedKeywords, isInherited, readInherited } from "./read-inherited.ts";
 import {
   checkChoice,
@@ -211,7 +211,6 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
   errors.attempt(() => checkChoice("order", nodeAt(map, "order"), orders));
   const inherited = readInherited(map, outer);
   checkModuleDefaults(inherited.moduleDefaults, outer);
-  const importedHandlers: Statement[] = [];
   const named = nodeAt(map, "collections");
   const around = collectionAround(outer.playbookDir);
   const varsFiles = severalAt(map, "vars_files");
@@ -224,14 +223,13 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
       ...(named === undefined ? [] : readNames("collections", named)),
       ...(around === undefined ? [] : [around.name]),
     ],
-    addHandlers: (handlers) => importedHandlers.push(...handlers),
   };
   const statements = (key: string) => loadStatements(key, nodeAt(map, key), context);
   const name = nameAt(map);
   const hosts = hostsOf(map);
   const user = nodeAt(map, "user");
-  const play = {
-    kind: "play" as const,
+  return {
+    kind: "play",
     remoteUser: user,
     ...inherited,
     name: name === undefined ? plainText(hosts) : readText("name", name),
@@ -247,11 +245,9 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
     roles: expandRoles(map, context),
     tasks: statements("tasks"),
     postTasks: statements("post_tasks"),
+    handlers: loadHandlers("handlers", nodeAt(map, "handlers"), context),
     baseDir: context.playbookDir,
   };
-  const handlers = loadHandlers("handlers", nodeAt(map, "handlers"), context);
-  // Of one name the last one counts: that of an imported role.
-  return { ...play, handlers: [...handlers, ...importedHandlers] };
 }
 
 /** Files of variables whose names are known already; what is wrong with one is told when the play runs. */

@@ -9,7 +9,7 @@ import { importedName, knowing } from "./import-names.ts";
 import { validationTask } from "./load-argument-specs.ts";
 import { findYaml, isFile, isFolder, type LoadContext, readYamlFile } from "./load-context.ts";
 import { loadHandlers } from "./load-handlers.ts";
-import type { Block, Inherited, Role, RoleInvocation, Statement } from "./model.ts";
+import type { Block, Inherited, Role, RoleInvocation } from "./model.ts";
 import { isInherited, readInherited } from "./read-inherited.ts";
 import {
   keyOf,
@@ -51,7 +51,6 @@ export function loadRole(request: RoleRequest, outer: LoadContext): Role {
   // With other variables it may import something else.
   if (use.happened) outer.names.use.happened = true;
   else outer.roles.set(key, role);
-  if (role.importedHandlers.length > 0) outer.addHandlers(role.importedHandlers);
   return role;
 }
 
@@ -86,19 +85,11 @@ function readRole(
     vars: partMap(dir, "vars", from.varsFrom, outer),
     tasks: [],
     handlers: [],
-    importedHandlers: [],
     dependencies: [],
     allowDuplicates: flagOf(meta, "allow_duplicates"),
   };
-  const importedHandlers: Statement[] = [];
   const seen = knowing(outer, { roleVars: role.vars, roleDefaults: role.defaults });
-  const context: LoadContext = {
-    ...seen,
-    role,
-    collections,
-    importing: [...outer.importing, self],
-    addHandlers: (more) => importedHandlers.push(...more),
-  };
+  const context: LoadContext = { ...seen, role, collections, importing: [...outer.importing, self] };
   const dependencies = dependenciesOf(meta, context);
   // Statements name their role, so the role is filled in place.
   const tasks = loadPart("tasks", { name: from.tasksFrom, span }, context);
@@ -106,7 +97,6 @@ function readRole(
   return Object.assign(role, {
     tasks: validation === undefined ? tasks : [validation, ...tasks],
     handlers: loadPart("handlers", { name: from.handlersFrom, span }, context),
-    importedHandlers,
     dependencies,
   });
 }
@@ -123,35 +113,13 @@ function validationOf(
   );
 }
 
-const plain: Inherited = { tags: [], when: [] };
-
-/** What a role is imported with. */
-type Import = Inherited & Pick<Block, "dependency">;
-
-/** Handlers see the variables that the role was imported with; its conditions are not theirs. */
-const handlerBracket = (role: Role, span: Span, inherited: Import): Block => ({
-  ...inherited,
-  ...plain,
-  kind: "block",
-  name: "",
-  span,
-  block: role.handlers,
-  rescue: [],
-  always: [],
-  notify: [],
-  listen: [],
-  role,
-  use: useOf(role, span),
-});
-
 const useOf = ({ dir }: Role, { file, line, column }: Span): string => `${dir} ${file}:${line}:${column}`;
 
-/** A role that stands among tasks: what it depends on first, then its own tasks. Its handlers go to the play. */
-export function roleBlock(role: Role, span: Span, context: LoadContext, inherited: Import): Block {
+/** A role that stands among tasks: what it depends on first, then its own tasks. */
+export function roleBlock(role: Role, span: Span, inherited: Inherited & Pick<Block, "dependency">): Block {
   const dependencies = role.dependencies.map(({ kind: _kind, role, span, params, vars, once, ...keywords }) =>
-    roleBlock(role, span, context, { ...keywords, dependency: { params, vars, once } }),
+    roleBlock(role, span, { ...keywords, dependency: { params, vars, once } }),
   );
-  if (role.handlers.length > 0) context.addHandlers([handlerBracket(role, span, inherited)]);
   return {
     ...inherited,
     kind: "block",

@@ -112,8 +112,6 @@ export interface Role {
   readonly vars: MapNode | undefined;
   readonly tasks: readonly Statement[];
   readonly handlers: readonly Statement[];
-  /** Of the roles that its tasks import: whoever uses this role has them too. */
-  readonly importedHandlers: readonly Statement[];
   /** Already loaded, outermost first. `allowDuplicates` decides whether a second one runs again. */
   readonly dependencies: readonly RoleInvocation[];
   readonly allowDuplicates: boolean;
@@ -139,15 +137,17 @@ export interface Block extends Inherited {
   /** Only on handlers: a block may be a handler, notified by its name or a topic. */
   readonly listen: readonly string[];
   readonly role: Role | undefined;
-  /** Made by import_role: the whole play sees the role's vars and defaults. */
+  /** Made by import_role: the whole play sees the role's vars and defaults, and has its handlers. */
   readonly isRole?: true;
   /** Names this import of the role: its tasks and its handlers belong together. */
   readonly use?: string;
   /** Of a role that the imported one depends on: what meta/main.yml says beside its name. */
   readonly dependency?: Pick<RoleInvocation, "params" | "vars" | "once">;
-  /** Only around what include_tasks loads: handlers of the roles imported there, which now join the play's. */
-  readonly handlers?: readonly Statement[];
 }
+
+/** The handlers that a block brings to the play: those of the role that it imports. */
+export const handlersOfImport = ({ isRole, role }: Block): readonly Statement[] =>
+  (isRole && role?.handlers) || [];
 
 export interface Task extends Inherited, MayFail {
   readonly kind: "task";
@@ -249,7 +249,6 @@ export interface IncludeRole extends Inherited, MayFail {
   readonly register: string | undefined;
   readonly role: Role | undefined;
   readonly baseDir: string;
-  /** `handlers`: of the roles that it imports. */
   load(
     request: {
       readonly role: string;
@@ -259,7 +258,7 @@ export interface IncludeRole extends Inherited, MayFail {
       readonly handlersFrom?: string;
     },
     item?: Layer,
-  ): RoleInvocation & { readonly handlers: readonly Statement[] };
+  ): RoleInvocation;
 }
 
 interface ForeignCatalogue {

@@ -17,18 +17,12 @@ export const signatureOf = ({ role, params, vars, when, tags }: Signed, named: s
     (key, value) => (key === "span" ? undefined : value),
   );
 
-/** What a role depends on, in its place: what the role inherits and is given counts for them too. */
+/** What a role depends on, in its place: its tags and conditions are theirs, all else they have by `within`. */
 export function dependenciesOf(invocation: RoleInvocation): readonly RoleInvocation[] {
   return invocation.role.dependencies.map((dependency) => ({
     ...dependency,
     tags: [...invocation.tags, ...dependency.tags],
     when: [...invocation.when, ...dependency.when],
     within: [...(invocation.within ?? []), invocation],
-    ...inheritedBecome(invocation, dependency),
   }));
 }
-
-const inheritedBecome = (outer: RoleInvocation, inner: RoleInvocation): Partial<RoleInvocation> =>
-  outer.become !== undefined && inner.become === undefined
-    ? { become: outer.become, becomeUser: outer.becomeUser }
-    : {};

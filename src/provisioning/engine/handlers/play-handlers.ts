@@ -1,16 +1,38 @@
 /** The handlers of a play. A role that is used with several sets of variables has a handler for each. */
-import type { Statement } from "../../playbook/model.ts";
+import { handlersOfImport, type Statement } from "../../playbook/model.ts";
 import { writtenName } from "../scope/task-titles.ts";
 import type { HandlerEntry } from "../state/handler-types.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { enterBlock, enterRole, type StatementContext } from "../state/statement-context.ts";
 
-/** Handlers of roles come first, then the play's own: of one name the last one counts. */
+/** Of one name the last one counts: those of `roles:` come first, then the play's own, then those of imported roles. */
 export function handlersOf({ play, around }: PlayState): readonly HandlerEntry[] {
   const own: StatementContext = { ...around, handlers: true };
-  const ofRoles = play.roles.flatMap((role) => flatHandlers(role.role.handlers, enterRole(own, role)));
-  return withEntries([], [...ofRoles, ...flatHandlers(play.handlers, own)]);
+  return withEntries(
+    [],
+    [
+      ...play.roles.flatMap((role) => flatHandlers(role.role.handlers, enterRole(own, role))),
+      ...flatHandlers(play.handlers, own),
+      ...importedHandlers(play.preTasks, around),
+      ...play.roles.flatMap((role) => importedHandlers(role.role.tasks, enterRole(around, role))),
+      ...importedHandlers([...play.tasks, ...play.postTasks, ...play.handlers], around),
+    ],
+  );
 }
+
+/** Of the roles that import_role brings among these statements. They inherit from all that stands around the import. */
+export const importedHandlers = (
+  statements: readonly Statement[],
+  around: StatementContext,
+): readonly HandlerEntry[] =>
+  statements.flatMap((statement) => {
+    if (statement.kind !== "block") return [];
+    const inner = enterBlock(around, statement);
+    return [
+      ...importedHandlers([...statement.block, ...statement.rescue, ...statement.always], inner),
+      ...flatHandlers(handlersOfImport(statement), aroundHandlers(inner)),
+    ];
+  });
 
 /**
  * A nameless block (import_tasks) is only a bracket around its handlers. A named one is a handler itself: "restart x"
@@ -22,22 +44,15 @@ export function flatHandlers(
 ): readonly HandlerEntry[] {
   return statements.flatMap((statement): readonly HandlerEntry[] => {
     if (statement.kind === "include-role") return [];
-    const own = withRole(around, statement);
-    if (statement.kind !== "block") return [{ handler: statement, around: own }];
+    if (statement.kind !== "block") return [{ handler: statement, around }];
     const inner = flatHandlers(statement.block, enterBlock(around, statement));
     if (statement.name === "" && statement.listen.length === 0) return inner;
     const others = inner.filter(({ handler }) => writtenName(handler) !== statement.name);
-    return [{ handler: statement, around: own }, ...others];
+    return [{ handler: statement, around }, ...others];
   });
 }
 
-/** A handler of an imported role stands in the play's list and still belongs to its role. */
-function withRole(around: StatementContext, { role }: Statement): StatementContext {
-  if (role === undefined || around.roles.some((each) => each.role === role)) return around;
-  return { ...around, roles: [...around.roles, { role, params: undefined }] };
-}
-
-/** StatementContext of an included role's handlers: its variables count for them, its conditions do not. */
+/** What stands around the handlers of an included or imported role: variables and keywords count for them, conditions do not. */
 export const aroundHandlers = (around: StatementContext): StatementContext => ({
   ...around,
   chain: around.chain.map(({ tags: _tags, when: _when, ...inherited }) => ({

@@ -1,5 +1,11 @@
 /** Modules that statements use. They are loaded before the statements run, so that asking ahead need not wait. */
-import { modulesOfTask, type Play, type Statement, type Task } from "../../playbook/model.ts";
+import {
+  handlersOfImport,
+  modulesOfTask,
+  type Play,
+  type Statement,
+  type Task,
+} from "../../playbook/model.ts";
 import type { RunState } from "../state/run-state.ts";
 
 function* tasksIn(statements: readonly Statement[]): Generator<Task> {
@@ -9,6 +15,7 @@ function* tasksIn(statements: readonly Statement[]): Generator<Task> {
       yield* tasksIn(statement.block);
       yield* tasksIn(statement.rescue);
       yield* tasksIn(statement.always);
+      yield* tasksIn(handlersOfImport(statement));
     }
   }
 }

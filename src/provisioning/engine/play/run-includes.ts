@@ -22,7 +22,7 @@ import { omitPlaceholder } from "../../vars/render.ts";
 import { setVariable, type Variable } from "../../vars/variable.ts";
 import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
-import { aroundHandlers, flatHandlers, withEntries } from "../handlers/play-handlers.ts";
+import { aroundHandlers, flatHandlers, importedHandlers, withEntries } from "../handlers/play-handlers.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { itemsUnlessSkipped } from "../scope/loop-items.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
@@ -106,7 +106,6 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     if (takers.length === 0) continue;
     const around = innerContext(include, point.around, vars);
     if (request.public) play.publicRoles.push(invocation);
-    await joinHandlers(play, invocation.handlers, around);
     await enterRoleOf(work, { ...invocation, once }, { ...point, hosts: takers, around });
   }
 }
@@ -122,8 +121,12 @@ async function enterRoleOf(work: IncludeWork, invocation: RoleInvocation, point:
     if (hosts.length > 0) await enterRoleOf(work, dependency, { ...point, hosts });
   }
   const around = enterRole(point.around, invocation);
-  await joinHandlers(play, invocation.role.handlers, around);
-  await enterStatements(work, invocation.role.tasks, { ...point, around });
+  const { handlers, tasks } = invocation.role;
+  await play.run.loadModules(modulesIn(handlers));
+  // Of one name the last one counts: its own.
+  const brought = [...importedHandlers(tasks, around), ...flatHandlers(handlers, aroundHandlers(around))];
+  play.handlers = withEntries(play.handlers, brought);
+  await enterStatements(work, tasks, { ...point, around });
   noteRoleEnd(play, invocation.once, point.hosts);
 }
 
@@ -146,18 +149,8 @@ async function enterStatements(
   await play.run.loadModules(modulesIn(statements));
   play.publicRoles.push(...importedRoles(statements));
   if (tryLoad(work, hosts, () => checkTags(play, around, statements)) === undefined) return;
-  const ofImportedRoles = statements.flatMap((each) => (each.kind === "block" ? (each.handlers ?? []) : []));
-  await joinHandlers(play, ofImportedRoles, around);
+  play.handlers = withEntries(play.handlers, importedHandlers(statements, around));
   await work.runStatements(play, statements, point);
-}
-
-async function joinHandlers(
-  play: PlayState,
-  handlers: readonly Statement[],
-  around: StatementContext,
-): Promise<void> {
-  await play.run.loadModules(modulesIn(handlers));
-  play.handlers = withEntries(play.handlers, flatHandlers(handlers, aroundHandlers(around)));
 }
 
 /** If it cannot be read, the hosts that wanted it have failed. */

@@ -51,7 +51,10 @@ const isUnreached = ({ stop }: HostState): boolean => stop?.why === "unreachable
 function runStatement(play: PlayState, statement: Statement, point: Point): Promise<void> {
   switch (statement.kind) {
     case "block":
-      return runBlock(play, statement, { ...point, hosts: withoutRole(play, statement.dependency?.once, point.hosts) });
+      return runBlock(play, statement, {
+        ...point,
+        hosts: withoutRole(play, statement.dependency?.once, point.hosts),
+      });
     case "include-tasks":
       return runIncludedTasks({ play, include: statement, runStatements }, point);
     case "include-role":

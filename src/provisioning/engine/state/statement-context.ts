@@ -57,7 +57,13 @@ export const enterRole = (
   around: StatementContext,
   { kind: _kind, role, params, vars, once, within = [], span: _span, ...inherited }: RoleInvocation,
 ): StatementContext => ({
-  ...enter(around, inherited),
+  ...around,
+  // Keywords of the roles that depend on it count, too. It has their tags and conditions already.
+  chain: [
+    ...around.chain,
+    ...within.map((each) => ({ ...each, vars: undefined, tags: [], when: [] })),
+    inherited,
+  ],
   roles: [
     ...around.roles,
     ...within.map((each) => ({ ...each, isDependent: true as const })),
