@@ -130,7 +130,7 @@ class Checker {
       if (statement.role !== undefined) this.roleDirs.add(statement.role.dir);
       this.#inherited(statement);
       if (statement.kind === "block") {
-        this.#variables([statement.dependency?.params, statement.dependency?.vars]);
+        this.#variables([statement.invocation?.params, statement.invocation?.vars]);
         this.statements([...statement.block, ...statement.rescue, ...statement.always]);
         this.statements(handlersOfImport(statement));
         continue;

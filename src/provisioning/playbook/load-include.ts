@@ -29,6 +29,7 @@ import {
   unknownKeyword,
   wrongShape,
 } from "./read-values.ts";
+import { signatureOf } from "./role-dependencies.ts";
 
 /** `include:` is the spelling before Ansible 2.4; it is dynamic when it loops, as it was. */
 export const isIncludeKeyword = (key: string): boolean =>
@@ -155,12 +156,16 @@ function includeTasks(request: IncludeRequest): IncludeTasks {
         // At its turn a file may include itself, as long as a condition ends that.
         importing: [],
       };
-      const statements = readTaskFile({ path, entry, context: inner });
+      const statements = readTaskFile({ path: inRoleTasks(path, context) ?? path, entry, context: inner });
       errors.throwIfAny();
       return statements;
     },
   };
 }
+
+/** As in Ansible, an include takes a file of the role's tasks/ before one of the subfolder that it stands in. An import does not. */
+const inRoleTasks = (path: string, { role, inHandlers }: LoadContext): string | undefined =>
+  role === undefined || inHandlers ? undefined : [resolve(role.dir, "tasks", path)].find(isFile);
 
 function includeRole(request: IncludeRequest): IncludeRole {
   const { map, entry, context } = request;
@@ -269,7 +274,11 @@ function importRole(request: IncludeRequest): Block {
     },
     knowing(context, { taskVars: inherited.vars }),
   );
-  return { ...roleBlock(role, map.span, inherited), notify: notifyAt(map) };
+  const { vars, when, tags } = inherited;
+  const once = isFlag(args, "allow_duplicates", true)
+    ? undefined
+    : JSON.stringify([from("tasks_from"), signatureOf({ role, params: undefined, vars, when, tags }, "")]);
+  return { ...roleBlock(role, map.span, { ...inherited, invocation: { once } }), notify: notifyAt(map) };
 }
 
 const loopedImport = (entry: MapEntry): ProvisionError =>

@@ -116,9 +116,9 @@ function validationOf(
 const useOf = ({ dir }: Role, { file, line, column }: Span): string => `${dir} ${file}:${line}:${column}`;
 
 /** A role that stands among tasks: what it depends on first, then its own tasks. */
-export function roleBlock(role: Role, span: Span, inherited: Inherited & Pick<Block, "dependency">): Block {
+export function roleBlock(role: Role, span: Span, inherited: Inherited & Pick<Block, "invocation">): Block {
   const dependencies = role.dependencies.map(({ kind: _kind, role, span, params, vars, once, ...keywords }) =>
-    roleBlock(role, span, { ...keywords, dependency: { params, vars, once } }),
+    roleBlock(role, span, { ...keywords, invocation: { params, vars, once } }),
   );
   return {
     ...inherited,

@@ -141,8 +141,8 @@ export interface Block extends Inherited {
   readonly isRole?: true;
   /** Names this import of the role: its tasks and its handlers belong together. */
   readonly use?: string;
-  /** Of a role that the imported one depends on: what meta/main.yml says beside its name. */
-  readonly dependency?: Pick<RoleInvocation, "params" | "vars" | "once">;
+  /** Of an imported role and those that it depends on. Only these have parameters and vars of their own. */
+  readonly invocation?: Partial<Pick<RoleInvocation, "params" | "vars" | "once">>;
 }
 
 /** The handlers that a block brings to the play: those of the role that it imports. */

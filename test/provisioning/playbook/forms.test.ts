@@ -6,7 +6,13 @@ import { afterAll, describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { catalogue } from "../../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
-import type { IncludeTasks, Play, Task } from "../../../src/provisioning/playbook/model.ts";
+import {
+  type Block,
+  handlersOfImport,
+  type IncludeTasks,
+  type Play,
+  type Task,
+} from "../../../src/provisioning/playbook/model.ts";
 import type { SourceNode } from "../../../src/provisioning/source/node.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 
@@ -212,7 +218,7 @@ describe("a role", () => {
 
   test("that is imported takes each part from the file that is named", () => {
     const from = "tasks_from: t.yml, vars_from: v.yml, defaults_from: d, handlers_from: h";
-    const { tasks, handlers } = playOf(`tasks: [{import_role: {name: r, ${from}}, notify: n}]`, {
+    const { tasks } = playOf(`tasks: [{import_role: {name: r, ${from}}, notify: n}]`, {
       "roles/r/tasks/t.yml": says("t"),
       "roles/r/vars/v.yml": "v: 1",
       "roles/r/defaults/d.yml": "d: 1",
@@ -220,11 +226,11 @@ describe("a role", () => {
     });
     const [block] = tasks;
     const role = block?.kind === "block" ? block.role : undefined;
-    expect(plain([block, role?.vars, role?.defaults, handlers])).toMatchObject([
+    expect(plain([block, role?.vars, role?.defaults, role?.handlers])).toMatchObject([
       { block: [{ name: "t" }], notify: ["n"] },
       { v: 1 },
       { d: 1 },
-      [{ block: [{ name: "h" }] }],
+      [{ name: "h" }],
     ]);
   });
 
@@ -266,7 +272,9 @@ describe("a role", () => {
       "bad.yml": "[{ping: , whn: 1}]",
       "roles/r/handlers/main.yml": says("h"),
     }).tasks[0] as IncludeTasks;
-    expect(plain(include.load("a.yml"))).toMatchObject([{ handlers: [{ block: [{ name: "h" }] }] }]);
+    expect(plain((include.load("a.yml") as Block[]).flatMap(handlersOfImport))).toMatchObject([
+      { name: "h" },
+    ]);
     expect(() => include.load("bad.yml")).toThrow('"whn"');
   });
 });

@@ -5,7 +5,13 @@ import { afterAll, describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { catalogue } from "../../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
-import type { Block, Play, Statement, Task } from "../../../src/provisioning/playbook/model.ts";
+import {
+  type Block,
+  handlersOfImport,
+  type Play,
+  type Statement,
+  type Task,
+} from "../../../src/provisioning/playbook/model.ts";
 import { readInherited } from "../../../src/provisioning/playbook/read-inherited.ts";
 import type { MapNode } from "../../../src/provisioning/source/node.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
@@ -110,14 +116,10 @@ describe("what is imported", () => {
     expect(plain(blockAt(10).vars)).toEqual({ v: 1 });
   });
 
-  test("brings its handlers into the play, after the play's own", () => {
-    const names = (each: Statement): unknown[] =>
-      each.kind === "block"
-        ? each.block.flatMap(names)
-        : each.kind === "task" && each.name
-          ? [toPlain(each.name)]
-          : [];
-    expect(old.handlers.flatMap(names)).toEqual(["restart", "common handler"]);
+  test("brings its handlers along, which are not among the play's own", () => {
+    const names = (handlers: readonly Statement[]) => handlers.map((each) => plain((each as Task).name));
+    expect(names(old.handlers)).toEqual(["restart"]);
+    expect(names(handlersOfImport(blockAt(10)))).toEqual(["common handler"]);
     expect(old.handlers[0]).toMatchObject({ listen: ["topic", "other topic"], rolling: { value: 1 } });
   });
 });
@@ -130,14 +132,6 @@ describe("what is included", () => {
     expect(messages(include.load("part.yml"))).toEqual([{ msg: "{{ who }}" }]);
     expect(() => include.load("nowhere.yml")).toThrow(ProvisionError);
     expect(old.tasks[4]?.kind).toBe("include-tasks");
-  });
-
-  test("brings the handlers of roles that it imports", () => {
-    const include = old.tasks[5];
-    if (include?.kind !== "include-tasks") throw new Error("no include");
-    expect(include.load("imports-role.yml")).toMatchObject([
-      { kind: "block", handlers: [{ kind: "block", block: [{ kind: "task" }] }] },
-    ]);
   });
 
   test("may be a role whose name is a variable", () => {

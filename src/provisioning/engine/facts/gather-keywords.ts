@@ -1,6 +1,9 @@
 /** gather_subset, gather_timeout and fact_path of a play, and the user who gathers, for facts that no task gathers. */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import type { Play } from "../../playbook/model.ts";
+import { nodeAt } from "../../playbook/read-values.ts";
+import type { SourceNode } from "../../source/node.ts";
 import { limits } from "../api/run-limits.ts";
 import { type ActingUser, actingAsLogin, actingUserOf } from "../machine/acting-user.ts";
 import { becomeOf } from "../scope/become.ts";
@@ -15,7 +18,11 @@ import { covers, refuseUnknown } from "./gather-facts.ts";
 
 export function readGatherKeywords(state: PlayState): void {
   const { play, batch, run } = state;
-  const { gatherSubset, gatherTimeout, factPath } = play;
+  const {
+    gatherSubset = setupDefault(play, "gather_subset"),
+    gatherTimeout = setupDefault(play, "gather_timeout"),
+    factPath = setupDefault(play, "fact_path"),
+  } = play;
   for (const host of batch) {
     const variables = hostVariables(state, host);
     const subset = gatherSubset === undefined ? [] : namesIn(variables.value(gatherSubset));
@@ -38,6 +45,13 @@ export function readGatherKeywords(state: PlayState): void {
     if (isByAnother || isOld || !covers(host.factKinds, subset)) host.factKinds = undefined;
   }
 }
+
+/** The play's module_defaults for setup count for the facts that it gathers by itself, too. */
+const setupDefault = ({ moduleDefaults }: Play, argument: string): SourceNode | undefined =>
+  moduleDefaults?.entries
+    .filter(({ key }) => /^(ansible\.(builtin|legacy)\.)?(setup|gather_facts)$/.test(String(key.value)))
+    .flatMap(({ value }) => (value.kind === "map" ? (nodeAt(value, argument) ?? []) : []))
+    .at(-1);
 
 const ofUser = /^(user_\w+|(real|effective)_(user|group)_id|env)$/;
 

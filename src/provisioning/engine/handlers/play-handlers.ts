@@ -12,7 +12,7 @@ export function handlersOf({ play, around }: PlayState): readonly HandlerEntry[]
     [],
     [
       ...play.roles.flatMap((role) => flatHandlers(role.role.handlers, enterRole(own, role))),
-      ...flatHandlers(play.handlers, own),
+      ...flatHandlers(play.handlers, aroundHandlers(around)),
       ...importedHandlers(play.preTasks, around),
       ...play.roles.flatMap((role) => importedHandlers(role.role.tasks, enterRole(around, role))),
       ...importedHandlers([...play.tasks, ...play.postTasks, ...play.handlers], around),
@@ -52,7 +52,7 @@ export function flatHandlers(
   });
 }
 
-/** What stands around the handlers of an included or imported role: variables and keywords count for them, conditions do not. */
+/** Of the play, the includes and the imports around handlers, variables and keywords count for them; conditions do not. */
 export const aroundHandlers = (around: StatementContext): StatementContext => ({
   ...around,
   chain: around.chain.map(({ tags: _tags, when: _when, ...inherited }) => ({

@@ -53,7 +53,7 @@ function runStatement(play: PlayState, statement: Statement, point: Point): Prom
     case "block":
       return runBlock(play, statement, {
         ...point,
-        hosts: withoutRole(play, statement.dependency?.once, point.hosts),
+        hosts: withoutRole(play, statement.invocation?.once, point.hosts),
       });
     case "include-tasks":
       return runIncludedTasks({ play, include: statement, runStatements }, point);
@@ -92,7 +92,7 @@ async function runOnce(play: PlayState, block: Block, { hosts, around, upcoming 
     await runRescue(play, block, { hosts: failed, around: outer, upcoming: always });
   }
   if (block.always.length > 0) await runAlways(play, block, { hosts, around: outer, upcoming });
-  noteRoleEnd(play, block.dependency?.once, hosts);
+  noteRoleEnd(play, block.invocation?.once, hosts);
 }
 
 /** The variables that say what has failed, for the rescue and for each `always` on the way to it. */

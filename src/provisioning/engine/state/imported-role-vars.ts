@@ -30,6 +30,6 @@ function collect(statement: Statement, found: RoleInUse[]): void {
   if (statement.kind !== "block") return;
   for (const inner of [...statement.block, ...statement.rescue, ...statement.always]) collect(inner, found);
   // Behind those that it imports or depends on, so that its variables win over theirs.
-  const { role, dependency, vars = dependency?.vars } = statement;
+  const { role, invocation, vars = invocation?.vars } = statement;
   if (statement.isRole === true && role !== undefined) found.push({ role, params: undefined, vars });
 }

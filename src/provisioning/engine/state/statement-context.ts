@@ -44,7 +44,7 @@ export const enterBlock = (around: StatementContext, block: Block): StatementCon
   roles:
     block.role === undefined || block.role === around.roles.at(-1)?.role
       ? around.roles
-      : [...around.roles, { role: block.role, params: undefined, ...block.dependency, use: block.use }],
+      : [...around.roles, { role: block.role, params: undefined, ...block.invocation, use: block.use }],
   includeParams:
     block.varsAreParams === true
       ? [...around.includeParams, layerOf(block.vars, "include params")]

@@ -1,1 +1,0 @@
-- import_role: name=common
