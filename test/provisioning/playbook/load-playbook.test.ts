@@ -117,7 +117,8 @@ describe("what is imported", () => {
   });
 
   test("brings its handlers along, which are not among the play's own", () => {
-    const names = (handlers: readonly Statement[]) => handlers.map((each) => plain((each as Task).name));
+    const names = (handlers: readonly Statement[]) =>
+      (handlers as Task[]).map(({ name }) => name && toPlain(name));
     expect(names(old.handlers)).toEqual(["restart"]);
     expect(names(handlersOfImport(blockAt(10)))).toEqual(["common handler"]);
     expect(old.handlers[0]).toMatchObject({ listen: ["topic", "other topic"], rolling: { value: 1 } });
