@@ -117,12 +117,12 @@ export class LeaderTunnel {
     }
   }
 
-  /** Every master is tried once, those that are connected to first. */
+  /** Masters that are connected to are tried first, and anew at last: a connection may have ended unseen. */
   async #dialLeader(): Promise<Duplex> {
     const { masters, service } = this.#options;
     const known = masters.filter(({ name }) => this.#ways.has(name));
-    const troubles: string[] = [];
-    for (const master of [...known, ...masters.filter((each) => !known.includes(each))]) {
+    const troubles = new Map<string, string>();
+    for (const master of [...known, ...masters.filter((each) => !known.includes(each)), ...known]) {
       const way = this.#enter(master);
       try {
         const session = await way.session;
@@ -133,12 +133,12 @@ export class LeaderTunnel {
         this.#say(`${service.name} is led by ${host}`);
         return socket;
       } catch (error) {
-        troubles.push(`${master.name}: ${messageOf(error)}`);
+        troubles.set(master.name, `${master.name}: ${messageOf(error)}`);
         await this.#leave(way);
       }
     }
     throw new Error(
-      `No way leads to ${service.name}. ${troubles.join("; ") || "No master is among the hosts"}`,
+      `No way leads to ${service.name}. ${[...troubles.values()].join("; ") || "No master is among the hosts"}`,
     );
   }
 

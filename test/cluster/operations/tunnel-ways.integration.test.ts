@@ -12,11 +12,18 @@ afterEach(() => vi.restoreAllMocks());
 
 async function opened({ leaderHangsUp = true } = {}) {
   const dialled: Duplex[] = [];
-  const world = { leader: "m2", away: new Set<string>(), ms: 0, course: [] as string[] };
+  const world = {
+    leader: "m2",
+    away: new Set<string>(),
+    cut: new Set<string>(),
+    ms: 0,
+    course: [] as string[],
+  };
   vi.spyOn(performance, "now").mockImplementation(() => world.ms);
   const master = (name: string): WayIn => {
     const does = (what: string): void => {
       world.course.push(`${name} ${what}`);
+      if (world.cut.delete(name)) throw new Error("Not connected");
       if (world.away.has(name)) throw new Error("it is away");
     };
     const exchange = async ([frame]: readonly Frame[]) => {
@@ -103,9 +110,18 @@ test("a master that goes is left for another, which is kept; without any the vis
     "m2 dials m2:8080",
     "m2 is left",
     "m1 is connected to",
+    "m2 is connected to",
     `says: ${why}`,
     `HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${why}\n`,
   ]);
+});
+
+test("the only master, whose connection has ended, is connected to again for the same visitor", async () => {
+  const { world, visit } = await opened();
+  await visit();
+  world.away.add("m2");
+  world.cut.add("m1");
+  expect((await visit()).at(-1)).toBe("here is m2");
 });
 
 test("a visitor who goes takes the connection to the leader along", async () => {
