@@ -67,6 +67,9 @@ test.each([
   ["haproxy_task_ports=[31000, 32000]", "[31000,32000]"],
   ["haproxy_reserved_ports=['{{ a }}', 'ssh']", '["{{ a }}","ssh"]'],
   ["marathon_extra_flags={'--http_credentials': 'ann:secret'}", "a mapping of --http_credentials"],
+  ["marathon_extra_flags={'http_port': 8081}", "a mapping of http_port"],
+  ["mesos_master_extra_flags={'port': 5055}", "a mapping of port"],
+  ["mesos_slave_extra_flags={'port': 5052}", "a mapping of port"],
   ["marathon_extra_flags=http_credentials=ann:secret", "a text of another form"],
 ])("%s is refused", async (line, value) => {
   expect(await refusals(`[all:vars]\n${line}`)).toEqual([
@@ -90,6 +93,7 @@ test.each([
   "mesos_master_port=5055",
   "zookeeper_client_port=2182",
   "cluster_tls=false",
+  "cluster_access=open",
 ])("%s for the masters alone is refused: the slaves need it, too", async (line) => {
   expect(await refusals(`[mesos_masters:vars]\n${line}`)).toEqual([
     expect.stringContaining('"s1.invalid" is not told of it'),

@@ -80,6 +80,13 @@ const flags = kind(
     ),
 );
 
+/** The firewall and the other hosts go by the variable: they would not hear of a port that is only a flag. */
+const flagsBut = (flag: string, variable: string): Setting =>
+  kind(
+    `${flags.wanted}; not ${flag}, for which there is ${variable}`,
+    (value) => flags.accepts(value) && !(isJsonObject(value) && flag in value),
+  );
+
 /** A run sets its mode and owner. */
 const folder = matching(
   "the whole path of a folder of its own, like /srv/NAME",
@@ -104,7 +111,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   certificates_names: listOf(line),
   certificates_renew_authority: truth,
 
-  cluster_access: oneOf("closed", "open"),
+  cluster_access: { ...oneOf("closed", "open"), sharedBy: "all" },
   cluster_allow: either(line, listOf(line)),
   cluster_tls: { ...truth, sharedBy: "all" },
 
@@ -138,7 +145,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   haproxy_task_ports: listOf(listOf(port, 2)),
   haproxy_template: orEmpty(line),
 
-  marathon_extra_flags: flags,
+  marathon_extra_flags: flagsBut("http_port", "marathon_http_port"),
   marathon_flags: flags,
   marathon_health_delay_s: seconds,
   marathon_health_retries: whole(0),
@@ -164,7 +171,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   mesos_zookeeper_port: port,
   mesos_zookeeper_servers: matching("servers like HOST:2181,HOST:2181", /^\S+$/),
 
-  mesos_master_extra_flags: flags,
+  mesos_master_extra_flags: flagsBut("port", "mesos_master_port"),
   mesos_master_flags: flags,
   mesos_master_health_delay_s: seconds,
   mesos_master_health_retries: whole(0),
@@ -179,7 +186,7 @@ export const settings: Readonly<Record<string, Setting>> = {
     /^(?:docker|mesos)(?:, *(?:docker|mesos))?$/,
   ),
   mesos_slave_executor_registration_timeout: duration,
-  mesos_slave_extra_flags: flags,
+  mesos_slave_extra_flags: flagsBut("port", "mesos_slave_port"),
   mesos_slave_flags: flags,
   mesos_slave_health_delay_s: seconds,
   mesos_slave_health_retries: whole(0),
