@@ -516,16 +516,18 @@ describe("what the roles lay down", () => {
 
   test.each([
     ["master1,slave1", keys],
+    ["slave1", keys],
     ["master1,master2,master3", []],
   ])("of %s, which are decommissioned, the first gives up %j", (leaving, taken) => {
     const file = join(root, "src/cluster/operations/playbooks/decommission.yml");
     const { plays } = loadPlaybook(file, { catalogue, rolesPath: [] });
     const context = contextOf(
       { masters: 3, slaves: 1, vars: { leaving }, serviceManager: "systemd" },
-      "master1",
+      leaving.replace(/,.*/, ""),
       [],
     );
     const removed = removedBy(tasksOf(plays[0]?.tasks ?? []), context);
+    expect(removed.includes("/etc/provision/tls/host.pem")).toBe(taken.length > 0);
     expect(keys.filter((key) => removed.includes(key))).toEqual(taken);
     expect(removed).toContain("/etc/marathon/conf/http_credentials");
   });

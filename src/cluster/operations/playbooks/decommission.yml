@@ -37,14 +37,9 @@
         - /etc/haproxy/marathon-credentials
       diff: false
 
-    - name: whether it was a master
-      stat:
-        path: /etc/provision/authority.pem
-        get_checksum: false
-      register: authority
-
-    # Whoever gets the host or its disk next would be a master. The last masters keep the only copies that there are.
-    - name: a master takes no key with it
+    # Whoever gets the host or its disk next would be a master, or a slave that is sent apps and their
+    # variables. The last masters keep the only copies that there are.
+    - name: it takes no key with it
       file:
         path: "{{ item }}"
         state: absent
@@ -56,6 +51,4 @@
         - /etc/provision/front
         - /etc/haproxy/acme
       diff: false
-      when:
-        - inventory_hostname in groups["mesos_masters"] | default([]) or authority.stat.exists
-        - groups["mesos_masters"] | default([]) | difference(leaving.split(",")) | length > 0
+      when: groups["mesos_masters"] | default([]) | difference(leaving.split(",")) | length > 0
