@@ -156,7 +156,7 @@ function giveUp(outcome: TaskOutcome, attempts: number, task: Task): TaskOutcome
   return { ...outcome, failed: true, failure: { message }, result: inVain };
 }
 
-/** changed_when and failed_when see the result under the name that the task registers. */
+/** changed_when and failed_when see the result under the name that the task registers, the second as the first has left it. */
 function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome): TaskOutcome {
   const { task } = work;
   if (outcome.unreachable || outcome.skipped) return outcome;
@@ -167,33 +167,30 @@ function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome):
   }
   if (outcome.wouldAct && task.register !== undefined && Object.keys(outcome.result).length <= 2)
     return outcome;
-  const seen = variablesWithResult(work, variables, outcome.result);
+  const holds = (conditions: readonly Condition[], result: JsonObject): boolean =>
+    variablesWithResult(work, variables, result).firstUnmet(conditions) === undefined;
   let { changed, failed, failure } = outcome;
   try {
-    if (task.failedWhen !== undefined) failed = seen.firstUnmet(task.failedWhen) === undefined;
+    if (task.changedWhen !== undefined) changed = holds(task.changedWhen, outcome.result);
   } catch (error) {
-    return unjudged(work, outcome, "failed_when_result", error);
+    return unjudged(work, outcome, "changed_when_result", error);
+  }
+  const result = { ...outcome.result, changed };
+  try {
+    if (task.failedWhen !== undefined) failed = holds(task.failedWhen, result);
+  } catch (error) {
+    return unjudged(work, { ...outcome, changed, result }, "failed_when_result", error);
   }
   if (task.failedWhen !== undefined && failed)
     failure ??= {
       message: `failed_when: ${task.failedWhen.map(({ expression }) => expression).join(" and ")}`,
     };
-  try {
-    if (task.changedWhen !== undefined) changed = seen.firstUnmet(task.changedWhen) === undefined;
-  } catch (error) {
-    return unjudged(work, outcome, "changed_when_result", error);
-  }
   return {
     ...outcome,
     changed,
     failed,
     failure: failed ? failure : undefined,
-    result: {
-      ...outcome.result,
-      changed,
-      failed,
-      ...(task.failedWhen && { failed_when_result: failed }),
-    },
+    result: { ...result, failed, ...(task.failedWhen && { failed_when_result: failed }) },
   };
 }
 

@@ -52,13 +52,13 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
   const done = new Map<number, DoneItem>();
   const mayBeDone = new Map<number, LostSteps>();
   const bulks = { areOff: false };
+  /** As in Ansible, an item sees the result of the last one that ran: so `when` can leave out all that follow. */
+  let before: JsonObject | undefined;
   for (const [index, item] of items.entries()) {
     // After an interrupt, items that were done ahead of their turn are still told.
     if (play.run.isInterrupted && !done.has(index)) break;
     if (index > 0 && loop.pause !== undefined) await play.run.pause(Number(outer().value(loop.pause)) * 1000);
     const vars = loopVariables(named, items, index);
-    // As in Ansible, an item sees the result of the one before it.
-    const before = outcomes.at(-1)?.outcome.result;
     const seen =
       task.register === undefined || before === undefined
         ? vars
@@ -76,6 +76,7 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
     const { label, outcome } = labelled(work, item, currentVariables(), toldAsInterrupted(work, ran));
     const ended = { item, label, vars: valuesOf(vars), outcome };
     outcomes.push(ended);
+    if (!outcome.skipped) before = outcome.result;
     work.onItem(ended);
     // A delegate that cannot be reached says nothing of the next item's.
     if (outcome.unreachable && keyword(work.around, task, "delegateTo") === undefined) break;
