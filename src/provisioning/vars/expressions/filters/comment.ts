@@ -1,6 +1,5 @@
 /** `text | comment(style, …)`: text as a comment of some language. */
 import { ownEntry } from "../../../../base/own-entry.ts";
-import { splitLines } from "../../../python/split-lines.ts";
 import { asText, type Filter, textOf, wholeOf } from "../runtime.ts";
 import { Fault } from "../value.ts";
 
@@ -29,11 +28,16 @@ export const comment: Filter = (input, call) => {
   const end = textOf(given.end, style.end ?? "");
   const prefix = textOf(given.prefix, decoration.trimEnd());
   const postfix = textOf(given.postfix, decoration.trimEnd());
-  const edge = (mark: string, count: number): string[] => Array.from({ length: count }, () => mark.trimEnd());
-  const body = splitLines(asText(input)).map((line) => (decoration + line).trimEnd());
+  const edge = (mark: string, count: number): string[] => Array.from({ length: count }, () => mark);
+  // As in Ansible, byte for byte: an empty line loses the decoration's blank, unless it is the last.
+  const body = asText(input)
+    .split(newline)
+    .map((line, index, all) =>
+      line === "" && index < all.length - 1 ? decoration.trimEnd() : decoration + line,
+    );
   const lines = [
     ...(beginning === "" ? [] : [beginning]),
-    ...(prefix === "" ? [] : edge(prefix, wholeOf(given.prefix_count, 1))),
+    ...(prefix === "" ? [] : edge(prefix === newline ? "" : prefix, wholeOf(given.prefix_count, 1))),
     ...body,
     ...edge(postfix, wholeOf(given.postfix_count, 1)),
     ...(end === "" ? [] : [end]),

@@ -175,8 +175,7 @@ const flatten: Filter = (input, call) => {
       return isList(item) ? (left >= 1 ? walk(item, left - 1) : [item]) : [item];
     });
   };
-  if (!isList(input)) throw new Fault(`flatten wants a list, and ${aTypeName(input)} was given`);
-  return walk(input, depth);
+  return walk(iterate(input), depth);
 };
 
 const batch: Filter = (input, call) => {
