@@ -37,3 +37,10 @@
   tasks:
     - import_role: {name: zookeeper, tasks_from: lock}
       tags: zookeeper
+
+- name: every host, once all daemons are ready
+  hosts: mesos_masters:mesos_slaves
+  become: true
+  gather_facts: false
+  tasks:
+    - import_role: {name: firewall, tasks_from: former-ports}

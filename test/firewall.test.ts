@@ -161,3 +161,30 @@ test("names by which members may reach each other are asked for", () => {
   if (names === undefined) throw new Error("the role has no firewall_names");
   expect(render(names, context)).toBe("m1,m1.example.com,10.1.0.1,m1,m1,s1,s1,s1,s1,s1,");
 });
+
+test("a port that a daemon is moved from stays closed beside the new one, for strangers and for containers", () => {
+  const rules = (own: string, all: string) => [
+    `    tcp dport { ${own} } jump members_only`,
+    `    ip daddr @members tcp dport { ${all} } jump members_only`,
+  ];
+  const closed = (registered: JsonObject): JsonValue[] => {
+    const context = contextOf({ hosts: { m1: {}, s1: {} }, chosen: ["s1"], alive: ["s1"] });
+    const now: JsonObject = {
+      ...registered,
+      inventory_hostname: "s1",
+      firewall_master_ports: [8081],
+      firewall_slave_ports: ["5052"],
+    };
+    const lookup = (name: string) => (now[name] === undefined ? context.scope.lookup(name) : data(now[name]));
+    return (role.vars?.entries ?? [])
+      .filter(({ key }) => /^firewall_(input|forward)_ports$/.test(String(key.value)))
+      .map(({ value }) => render(value, { ...context, scope: { ...context.scope, lookup } }));
+  };
+  const present = [["5052"], [8081, "5052"]];
+  expect(closed({})).toEqual(present);
+  expect(closed(before(...rules("5052", "8081, 5052")))).toEqual(present);
+  expect(closed(before(...rules("5051", "8080, 5051")))).toEqual([
+    ["5052", "5051"],
+    [8081, "5052", "8080", "5051"],
+  ]);
+});

@@ -23,12 +23,11 @@
   loop: "{{ firewall_names.split(',') | select | unique if inventory_hostname in firewall_resolvers else [] }}"
   register: firewall_named
 
-- name: who was let in before
+- name: who was let in before, and what was closed
   slurp:
     src: "{{ firewall_file }}"
   register: firewall_before
   failed_when: false
-  when: firewall_silent | length > 0
 
 - name: who is let in
   set_fact:

@@ -11,6 +11,14 @@ firewall_own_ports: >-
   {{ (firewall_master_ports if inventory_hostname in firewall_masters or firewall_daemons | difference(["mesos-slave.service"]) else [])
   | union(firewall_slave_ports if inventory_hostname in firewall_slaves or "mesos-slave.service" in firewall_daemons else []) }}
 firewall_ports: "{{ firewall_master_ports | union(firewall_slave_ports) }}"
+# A daemon whose port is changed listens on the former one until it restarts: that stays closed up to former-ports.yml.
+firewall_closed_before: >-
+  {{ (firewall_before | default({})).content | default("") | b64decode | regex_findall("tcp dport [{] ([0-9, ]+) [}]")
+  | map("split", ", ") | list }}
+firewall_former_own_ports: "{{ firewall_closed_before[0] | default([]) | difference(firewall_own_ports | map('string') | list) }}"
+firewall_former_ports: "{{ firewall_closed_before[1] | default([]) | difference(firewall_ports | map('string') | list) }}"
+firewall_input_ports: "{{ firewall_own_ports + firewall_former_own_ports }}"
+firewall_forward_ports: "{{ firewall_ports + firewall_former_ports }}"
 firewall_allowed: "{{ [cluster_allow] | flatten | ipv4 }}"
 firewall_allowed6: "{{ [cluster_allow] | flatten | ipv6 }}"
 firewall_everybody: "{{ (firewall_allowed + firewall_allowed6) | select('search', '/0+$') | list }}"
