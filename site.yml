@@ -44,3 +44,4 @@
   gather_facts: false
   tasks:
     - import_role: {name: firewall, tasks_from: former-ports}
+      tags: firewall

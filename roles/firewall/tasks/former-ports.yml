@@ -11,4 +11,5 @@
   notify: load the firewall
   when:
     - firewall_former_own_ports + firewall_former_ports
-    - not firewall_silent and not ansible_skip_tags
+    - not firewall_silent
+    - '"all" in ansible_run_tags and not ansible_skip_tags'
