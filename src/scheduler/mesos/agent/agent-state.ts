@@ -53,6 +53,8 @@ export interface AgentTask {
   /** The deadline is by the clock of one process: the next one has none until it has set its own. */
   kill: { deadline: number | undefined; hard: boolean } | undefined;
   healthy: boolean | undefined;
+  /** Not checkpointed: why it is being ended for what it holds of the disk. */
+  evicted?: string;
   /** What has taken the place of the health check in `info`. */
   checkChange?: CheckChange | undefined;
 }

@@ -204,7 +204,7 @@ export class Checkpoint {
 const isPresent = <T>(value: T | undefined): value is T => value !== undefined;
 
 /** What of a task outlives the process. */
-export function storedTask({ retryAt: _at, retryMs: _ms, kill, ...kept }: AgentTask): object {
+export function storedTask({ retryAt: _at, retryMs: _ms, evicted: _why, kill, ...kept }: AgentTask): object {
   return { ...kept, wasKilled: kill !== undefined };
 }
 

@@ -69,7 +69,17 @@ function observe(
       source: "SOURCE_EXECUTOR",
     });
   } else if (event.is === "health") beHealthy(turn, task, event);
-  else end(turn, task, event.ending);
+  else if (event.is === "evict") evict(turn, task, event.why);
+  else if (task.evicted === undefined || event.ending.exitCode === 0) end(turn, task, event.ending);
+  else end(turn, task, { problem: task.evicted, reason: "REASON_CONTAINER_LIMITATION_DISK" });
+}
+
+/** Without a grace period, in which it would go on writing. */
+function evict({ act }: AgentTurn, task: AgentTask, why: string): void {
+  if (task.evicted === undefined)
+    act({ do: "log", text: `task ${task.info.task_id.value} is ended: ${why}` });
+  task.evicted = why;
+  act({ do: "stop", task, hard: true, graceMs: 0 });
 }
 
 function beHealthy(

@@ -2,7 +2,7 @@
 import { statfs } from "node:fs/promises";
 import { every } from "../../../base/timers.ts";
 
-const mb = 1024 * 1024;
+export const mb = 1024 * 1024;
 export const usualReserveBytes = 64 * mb;
 const pollMs = 250;
 
@@ -11,12 +11,43 @@ class DiskFull extends Error {
 }
 
 /** The least that a file takes. */
-const fileBytes = 4096;
+export const fileBytes = 4096;
 
-/** A disk runs out of files, too, though all of them are empty. Some file systems do not count them. */
-export async function freeBytes(path: string): Promise<number> {
-  const { bavail, bsize, files, ffree } = await statfs(path);
-  return Math.min(bavail * bsize, files === 0 ? Number.POSITIVE_INFINITY : ffree * fileBytes);
+/** A disk runs out of files, too, though all of them are empty. They are told in bytes here, to be comparable. */
+export interface Room {
+  readonly bytes: number;
+  readonly files: number;
+}
+
+export interface Disk {
+  readonly size: Room;
+  readonly free: Room;
+}
+
+export async function lookAtDisk(path: string): Promise<Disk> {
+  const { blocks, bfree, bavail, bsize, files, ffree } = await statfs(path);
+  // Some file systems do not count their files.
+  const inBytes = (count: number): number => (files === 0 ? Number.POSITIVE_INFINITY : count * fileBytes);
+  return {
+    size: { bytes: (blocks - bfree + bavail) * bsize, files: inBytes(files) },
+    free: { bytes: bavail * bsize, files: inBytes(ffree) },
+  };
+}
+
+export const leastOf = ({ bytes, files }: Room): number => Math.min(bytes, files);
+export const freeBytes = async (path: string): Promise<number> => leastOf((await lookAtDisk(path)).free);
+
+export interface Shortage {
+  readonly of: keyof Room;
+  readonly free: number;
+}
+
+/** Nearly full: a twentieth is left, of a large disk a gigabyte. A task writes that between two looks. */
+export function shortageOf({ size, free }: Disk, reserveBytes: number): Shortage | undefined {
+  const isShort = (of: keyof Room): boolean =>
+    free[of] < Math.max(reserveBytes, Math.min(size[of] / 20, 1024 * mb));
+  const [of] = (["bytes", "files"] as const).filter(isShort).sort((a, b) => free[a] - free[b]);
+  return of && { of, free: free[of] };
 }
 
 /** What a program is told that it has no room at all; a little is always left over. */

@@ -1,8 +1,9 @@
-/** Looks at the disk of the work folder: old sandboxes are removed in time, and at once when it is full. */
+/** Looks at the disk of the work folder: old sandboxes are removed in time, at once when it is nearly full, and then who fills it. */
 import { every, type Timer } from "../../../base/timers.ts";
 import type { Log } from "../daemon/coordination.ts";
 import type { Checkpoint } from "./checkpoint.ts";
-import { freeBytes } from "./disk-space.ts";
+import { leastOf, lookAtDisk, mb, shortageOf } from "./disk-space.ts";
+import type { Evictor } from "./eviction.ts";
 
 export interface DiskWatchOptions {
   readonly workDir: string;
@@ -11,20 +12,23 @@ export interface DiskWatchOptions {
   readonly checkpoint: Checkpoint;
   /** One sweep. Never rejects. */
   readonly collect: () => Promise<void>;
+  readonly evictor: Pick<Evictor, "note" | "evictOne">;
   readonly log: Log;
 }
 
 const lookEveryMs = 5_000;
 const looksBetweenSweeps = 12;
-const mb = 1024 * 1024;
 
-export function watchDisk({ workDir, reserveBytes, checkpoint, collect, log }: DiskWatchOptions): Timer {
+export function watchDisk(options: DiskWatchOptions): Timer {
+  const { workDir, reserveBytes, checkpoint, collect, evictor, log } = options;
   let looks = 0;
   let wasFull = false;
   let isLooking = false;
   let lastTrouble = "";
   const look = async (): Promise<void> => {
-    const free = await freeBytes(workDir);
+    const disk = await lookAtDisk(workDir);
+    evictor.note(disk);
+    const free = leastOf(disk.free);
     const isFull = free < reserveBytes;
     if (isFull && !wasFull)
       log(
@@ -32,9 +36,11 @@ export function watchDisk({ workDir, reserveBytes, checkpoint, collect, log }: D
       );
     if (!isFull && wasFull) log(`the disk of ${workDir} has room again: ${Math.floor(free / mb)} MB`);
     wasFull = isFull;
-    if (isFull || looks++ % looksBetweenSweeps === 0) await collect();
+    const isShort = shortageOf(disk, reserveBytes) !== undefined;
+    if (isShort || looks++ % looksBetweenSweeps === 0) await collect();
     checkpoint.checkWritable();
     if (!isFull) checkpoint.takeRoom();
+    if (isShort && (await evictor.evictOne())) await collect();
     lastTrouble = "";
   };
   return every(lookEveryMs, () => {

@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import { systemClock } from "../../../base/clock.ts";
 import { makeFolder } from "../../../base/make-folder.ts";
+import type { Timer } from "../../../base/timers.ts";
 import { ownAddress } from "../../../console/proxied.ts";
 import { HttpError } from "../../http/http-error.ts";
 import { createServer } from "../../http/http-server.ts";
@@ -16,14 +17,16 @@ import { AgentDaemon } from "./agent-daemon.ts";
 import type { AgentOptions } from "./agent-options.ts";
 import { checkCompatible, detectResources } from "./agent-resources.ts";
 import { agentRoutes } from "./agent-routes.ts";
-import { type AgentTask, defaultAgentSettings } from "./agent-state.ts";
+import { type AgentTask, defaultAgentSettings, keyOf } from "./agent-state.ts";
 import { openCgroups } from "./cgroups.ts";
 import { type AgentIdentity, Checkpoint, type Recovered } from "./checkpoint.ts";
 import { openContainerizers } from "./containerizers.ts";
-import { usualReserveBytes } from "./disk-space.ts";
+import { type Disk, lookAtDisk, usualReserveBytes } from "./disk-space.ts";
 import { watchDisk } from "./disk-watch.ts";
+import { Evictor } from "./eviction.ts";
 import { collectGarbage, usualGarbage } from "./garbage.ts";
 import { takeBackPorts } from "./stolen-ports.ts";
+import { releaseLogs } from "./task-logs.ts";
 
 export interface RunningAgent extends RunningDaemon {
   readonly port: number;
@@ -121,13 +124,7 @@ export async function runAgent(options: AgentOptions): Promise<RunningAgent> {
     firstBackoffMs: options.registrationBackoffMs ?? 1_000,
   });
   daemon.start(recovered);
-  const disk = watchDisk({
-    workDir,
-    reserveBytes: options.diskReserveBytes ?? usualReserveBytes,
-    checkpoint: before.checkpoint,
-    collect: () => collectGarbage(garbageOptions(options, workDir, running())),
-    log,
-  });
+  const disk = keepRoom(options, before, daemon);
   const stopping = new AbortController();
   void removeOrphans(
     (id) => tasksOf(running()).some(({ containerId }) => containerId === id),
@@ -156,6 +153,7 @@ const notYet = (): never => {
 interface Before {
   readonly workDir: string;
   readonly checkpoint: Checkpoint;
+  readonly disk: Disk;
   readonly recovered: Recovered;
   readonly resources: Resources;
   readonly attributes: Attribute[];
@@ -180,16 +178,37 @@ async function prepare(options: AgentOptions): Promise<Before> {
       resources.equals(offered.resources) && JSON.stringify(attributes) === JSON.stringify(past.attributes);
     if (!isSame) checkpoint.keepIdentity({ ...identity, agentId: past.agentId });
   }
-  return { workDir, checkpoint, recovered, resources, attributes, identity };
+  return { workDir, checkpoint, disk: await lookAtDisk(workDir), recovered, resources, attributes, identity };
 }
 
 const tasksOf = (daemon: AgentDaemon): readonly AgentTask[] => [...daemon.state.tasks.values()];
 
-const garbageOptions = (options: AgentOptions, workDir: string, daemon: AgentDaemon) => ({
-  workDir,
-  gcDelayMs: options.gcDelayMs ?? usualGarbage.gcDelayMs,
-  headroom: options.gcDiskHeadroom ?? usualGarbage.headroom,
-  reserveBytes: options.diskReserveBytes ?? usualReserveBytes,
-  inUse: () => new Set(tasksOf(daemon).map(({ directory }) => directory)),
-  log: options.log,
-});
+function keepRoom(options: AgentOptions, { workDir, checkpoint, disk }: Before, daemon: AgentDaemon): Timer {
+  const { log, diskReserveBytes: reserveBytes = usualReserveBytes } = options;
+  const tasks = () => tasksOf(daemon);
+  const evictor = new Evictor(
+    {
+      workDir,
+      reserveBytes,
+      tasks,
+      foldersOf: ({ directory, containerId }) => [directory, checkpoint.runFolder(containerId)],
+      evict: ({ task, why }) =>
+        daemon.tell({ is: "evict", key: keyOf(task), containerId: task.containerId, why }),
+    },
+    disk,
+  );
+  // An end need not be acknowledged for that: nobody does so while ZooKeeper waits for room on this disk.
+  const collect = async (): Promise<void> => {
+    for (const { state, containerId } of tasks())
+      if (isTerminal(state)) await releaseLogs(checkpoint.runFolder(containerId));
+    await collectGarbage({
+      workDir,
+      gcDelayMs: options.gcDelayMs ?? usualGarbage.gcDelayMs,
+      headroom: options.gcDiskHeadroom ?? usualGarbage.headroom,
+      reserveBytes,
+      inUse: () => new Set(tasks().flatMap(({ state, directory }) => (isTerminal(state) ? [] : [directory]))),
+      log,
+    });
+  };
+  return watchDisk({ workDir, reserveBytes, checkpoint, collect, evictor, log });
+}

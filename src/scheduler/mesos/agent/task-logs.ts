@@ -6,7 +6,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants, existsSync } from "node:fs";
-import { appendFile, chown, type FileHandle, link, open, rm, stat, unlink } from "node:fs/promises";
+import { appendFile, chown, type FileHandle, link, open, readdir, rm, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { SharedFolder } from "../../../base/shared-folder.ts";
@@ -127,6 +127,12 @@ async function showIn({ runFolder, sandbox }: LogPlace, name: Stream): Promise<v
     if (!hasCode(error, "EXDEV")) throw error;
     throw new Error("meta and slaves in the agent's work_dir must lie on one file system");
   });
+}
+
+/** Of a task that has ended. Its sandbox has the last names of its logs then, and their room is freed with it. Never rejects. */
+export async function releaseLogs(runFolder: string): Promise<void> {
+  for (const name of await readdir(runFolder).catch(() => []))
+    if (/^std(out|err)(\.\d+)?$/.test(name)) await unlink(join(runFolder, name)).catch(() => undefined);
 }
 
 const patienceMs = 2_000;

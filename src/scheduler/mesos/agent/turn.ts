@@ -43,6 +43,7 @@ export type AgentEvent =
       readonly containerStatus: TaskStatus["container_status"];
     }
   | { readonly is: "ended"; readonly key: string; readonly containerId: string; readonly ending: Ending }
+  | { readonly is: "evict"; readonly key: string; readonly containerId: string; readonly why: string }
   | {
       readonly is: "health";
       readonly key: string;

@@ -3,9 +3,17 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { HeldRoom } from "../../../../src/scheduler/held-room.ts";
+import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import type { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
-import { freeBytes, isFull, keepingReserve } from "../../../../src/scheduler/mesos/agent/disk-space.ts";
+import {
+  freeBytes,
+  isFull,
+  keepingReserve,
+  shortageOf,
+} from "../../../../src/scheduler/mesos/agent/disk-space.ts";
 import { watchDisk } from "../../../../src/scheduler/mesos/agent/disk-watch.ts";
+import { chooseEviction } from "../../../../src/scheduler/mesos/agent/eviction.ts";
+import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { inNewFolders } from "../../../support/run-playbook.ts";
 
 const { statfs } = vi.hoisted(() => ({ statfs: vi.fn() }));
@@ -13,7 +21,8 @@ vi.mock("node:fs/promises", async (original) => ({ ...(await original<object>())
 
 const mb = 1024 * 1024;
 const has = (bytes: number, more = {}) =>
-  statfs.mockResolvedValue({ bavail: bytes / 2, bsize: 2, files: 0, ffree: 0, ...more });
+  statfs.mockResolvedValue({ blocks: 0, bfree: 0, bavail: bytes / 2, bsize: 2, files: 0, ffree: 0, ...more });
+const evictor = { note: () => undefined, evictOne: async () => false };
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
 let folder = "";
@@ -73,7 +82,7 @@ test("old sandboxes are swept once a minute, and at each look while the disk is 
   };
   const checkpoint = { takeRoom, checkWritable: () => undefined } as unknown as Checkpoint;
   has(10 * mb);
-  watchDisk({ workDir: "/w", reserveBytes: 10 * mb, checkpoint, collect, log: note });
+  watchDisk({ workDir: "/w", reserveBytes: 10 * mb, checkpoint, collect, evictor, log: note });
   await pass(70_000);
   has(2 * mb);
   sweepMs = 7_000;
@@ -108,6 +117,7 @@ test("a disk that turns read-only is told once, and again after it was well", as
     reserveBytes: mb,
     checkpoint,
     collect: async () => undefined,
+    evictor,
     log,
   });
   await vi.advanceTimersByTimeAsync(20_000);
@@ -117,4 +127,62 @@ test("a disk that turns read-only is told once, and again after it was well", as
   watch.stop();
   vi.useRealTimers();
   expect(log).toHaveBeenCalledTimes(2);
+});
+
+test.each([
+  [10_000, 500, false],
+  [10_000, 499, true],
+  [1_000_000, 1_024, false],
+  [1_000_000, 1_023, true],
+  [200, 63, true],
+])("a disk of %i MB with %i MB free is nearly full: %s", (size, free, isShort) => {
+  const room = (megabytes: number) => ({ bytes: megabytes * mb, files: Number.POSITIVE_INFINITY });
+  expect(shortageOf({ size: room(size), free: room(free) }, 64 * mb) !== undefined).toBe(isShort);
+});
+
+/** In MB: what it holds, what it asked for, and the most that was free since it began. */
+type Held = readonly [number, number, number];
+test.each<[string, number, Held[], number | undefined]>([
+  [
+    "who is furthest over, not who holds most",
+    0,
+    [
+      [6_000, 5_900, 9_000],
+      [3_000, 0, 3_000],
+    ],
+    1,
+  ],
+  [
+    "the largest of many that filled it together",
+    0,
+    [
+      [999, 0, 4_000],
+      [1_002, 0, 4_000],
+      [999, 0, 4_000],
+      [1_000, 0, 4_000],
+    ],
+    1,
+  ],
+  [
+    "who took the rest of a disk that others had mostly filled before",
+    0,
+    [
+      [1, 0, 90_000],
+      [900, 0, 900],
+    ],
+    1,
+  ],
+  ["nobody where somebody else took more", 0, [[4_000, 0, 9_000]], undefined],
+  ["nobody who keeps to what it asked for", 0, [[9_000, 9_000, 9_000]], undefined],
+  ["nobody who began on a full disk", 0, [[10, 0, 10]], undefined],
+  ["nobody who began on a nearly full one, and left much of the rest", 400, [[200, 0, 600]], undefined],
+  ["nobody of none", 0, [], undefined],
+])("evicted is %s", (_who, free, all, chosen) => {
+  const holders = all.map(([held, asked, mostFree]) => ({
+    task: { info: { resources: parseResources(`disk:${asked}`).toWire() } } as AgentTask,
+    held: held * mb,
+    mostFree: mostFree * mb,
+  }));
+  const eviction = chooseEviction(holders, { of: "bytes", free: free * mb }, 64 * mb);
+  expect(eviction && holders.findIndex(({ task }) => task === eviction.task)).toBe(chosen);
 });

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { freeBytes } from "../../../../src/scheduler/mesos/agent/disk-space.ts";
 import { because } from "../../../support/because.ts";
 import { StageCluster, sandboxOf } from "../stage-cluster.ts";
 import { TestFramework } from "../test-framework.ts";
@@ -91,6 +92,42 @@ describe.skipIf(because(problem))("on a full disk", () => {
       framework.launch({ id: "next", command: { value: "true" } });
       await framework.state("next", "TASK_FINISHED");
       expect(cluster.lines.some((line) => line.includes(`the disk of ${workDir()} is full`))).toBe(true);
+    },
+  );
+
+  test.each([
+    [
+      "its log",
+      "cat /dev/zero >>stdout; rm stdout",
+      /held \d\d MB, it asked for 5 MB of disk, .* room for \d+ MB more$/,
+    ],
+    ["empty files", "while true >$((i += 1)); do :; done", /held 5\d{3} files, it asked for 5 MB of disk/],
+  ])(
+    "a task that fills it with %s and lives on is ended, and there is room though nobody acknowledges",
+    async (_what, fill, numbers) => {
+      framework.launch(
+        { id: "steady", command: { value: "head -c 9M /dev/zero >kept; ln -s / root; sleep 600" } },
+        {
+          id: "greedy",
+          needs: "cpus:0.1;mem:256;disk:5",
+          command: { value: `until test -e go; do sleep 0.1; done; ${fill}; sleep 600` },
+        },
+      );
+      for (const id of ["steady", "greedy"]) await framework.state(id, "TASK_RUNNING");
+      const [agent] = cluster.agents;
+      if (agent === undefined) throw new Error("no agent");
+      const [steady, greedy] = [await sandboxOf(agent, "steady"), await sandboxOf(agent, "greedy")];
+      framework.acknowledges = false;
+      writeFileSync(join(greedy, "go"), "");
+      expect(await framework.state("greedy", "TASK_FAILED")).toMatchObject({
+        reason: "REASON_CONTAINER_LIMITATION_DISK",
+        message: expect.stringMatching(numbers),
+      });
+      await expect.poll(() => freeBytes(workDir()), { timeout: 40_000 }).toBeGreaterThan(20 * 1024 * 1024);
+      expect([framework.statesOf("steady").at(-1), existsSync(join(steady, "kept"))]).toEqual([
+        "TASK_RUNNING",
+        true,
+      ]);
     },
   );
 

@@ -1,0 +1,141 @@
+/**
+ * Which task has to go when the disk is nearly full, as its host's ZooKeeper may need that disk too. Most apps ask for no
+ * `disk` at all, so to be over it is not enough: it must be tasks that took the room.
+ */
+import { pause } from "../../../base/timers.ts";
+import { Resources } from "../protocol/resources.ts";
+import type { AgentTask } from "./agent-state.ts";
+import { type Disk, fileBytes, lookAtDisk, mb, type Room, type Shortage, shortageOf } from "./disk-space.ts";
+import { lastLine, runTool } from "./run-tool.ts";
+
+export interface Holder {
+  readonly task: AgentTask;
+  /** In the measure of what the disk is short of, as the next. */
+  readonly held: number;
+  /** The most that was free since the task began. */
+  readonly mostFree: number;
+}
+
+interface Eviction {
+  readonly task: AgentTask;
+  readonly why: string;
+}
+
+export interface EvictorOptions {
+  readonly workDir: string;
+  readonly reserveBytes: number;
+  readonly tasks: () => readonly AgentTask[];
+  /** Its sandbox, and where its logs are. */
+  readonly foldersOf: (task: AgentTask) => readonly string[];
+  readonly evict: (eviction: Eviction) => void;
+}
+
+/** Time for a task to die, so that its sandbox can go with the same look. */
+const patienceMs = 3_000;
+const pollMs = 50;
+
+export class Evictor {
+  readonly #options: EvictorOptions;
+  readonly #mostFree = new WeakMap<AgentTask, Room>();
+  #freeBefore: Room;
+
+  /** Of tasks that are there already nothing is known: the disk may have been empty when they began. */
+  constructor(options: EvictorOptions, disk: Disk) {
+    this.#options = options;
+    this.#freeBefore = disk.free;
+    for (const task of options.tasks()) this.#mostFree.set(task, disk.size);
+  }
+
+  note({ free }: Disk): void {
+    for (const task of this.#options.tasks()) {
+      const { bytes, files } = this.#mostFree.get(task) ?? this.#freeBefore;
+      this.#mostFree.set(task, { bytes: Math.max(bytes, free.bytes), files: Math.max(files, free.files) });
+    }
+    this.#freeBefore = free;
+  }
+
+  /** One task at most. False: none was ended. */
+  async evictOne(): Promise<boolean> {
+    const { workDir, reserveBytes, tasks, foldersOf, evict } = this.#options;
+    const shortage = async () => shortageOf(await lookAtDisk(workDir), reserveBytes);
+    const of = (await shortage())?.of;
+    if (of === undefined) return false;
+    const sizes = await measure(tasks().filter(isRunning), foldersOf, of);
+    // That has taken its time.
+    const now = await shortage();
+    if (now?.of !== of) return false;
+    const holders = [...sizes].map(([task, held]) => ({
+      task,
+      held,
+      mostFree: (this.#mostFree.get(task) ?? this.#freeBefore)[of],
+    }));
+    const eviction = chooseEviction(holders, now, reserveBytes);
+    if (eviction === undefined) return false;
+    evict(eviction);
+    for (let waitedMs = 0; waitedMs < patienceMs && isRunning(eviction.task); waitedMs += pollMs)
+      await pause(pollMs);
+    return true;
+  }
+}
+
+const isRunning = ({ state }: AgentTask): boolean => state === "TASK_RUNNING" || state === "TASK_KILLING";
+
+/** So many times less than something is little beside it. */
+const little = 10;
+
+export function chooseEviction(
+  holders: readonly Holder[],
+  { of, free }: Shortage,
+  reserveBytes: number,
+): Eviction | undefined {
+  const ranked = holders
+    .map((holder) => ({ ...holder, over: holder.held - askedMb(holder.task) * mb }))
+    .sort((a, b) => b.over - a.over);
+  const [worst] = ranked;
+  if (worst === undefined) return undefined;
+  const suspects = ranked.filter(({ over }) => over * little >= worst.over);
+  const theirs = suspects.reduce((sum, { over }) => sum + over, 0);
+  const taken = Math.max(...suspects.map(({ mostFree }) => mostFree)) - free;
+  const othersTookMore = theirs < taken / 2;
+  // Who began on a disk that was nearly full already took all that was taken since, however modest it is.
+  const isModest = theirs < Math.max(reserveBytes, free * little);
+  if (othersTookMore || isModest) return undefined;
+  const shown = (bytes: number): string =>
+    of === "bytes" ? `${Math.floor(bytes / mb)} MB` : `${Math.floor(bytes / fileBytes)} files`;
+  return {
+    task: worst.task,
+    why:
+      `Disk limit exceeded: its sandbox held ${shown(worst.held)}, it asked for ${askedMb(worst.task)} MB of disk, ` +
+      `and the agent's disk had room for ${shown(free)} more`,
+  };
+}
+
+const askedMb = ({ info }: AgentTask): number => Resources.fromWire(info.resources).scalar("disk");
+
+/** Millions of files take minutes. */
+const measureMs = 600_000;
+/** Few enough for one command line. */
+const tasksAtOnce = 200;
+
+/**
+ * What each task holds in its folders. du follows no link, enters no other file system, and counts a file of two names once.
+ * It fails over files that vanish meanwhile, and tells of the others all the same.
+ */
+async function measure(
+  tasks: readonly AgentTask[],
+  foldersOf: (task: AgentTask) => readonly string[],
+  of: keyof Room,
+): Promise<ReadonlyMap<AgentTask, number>> {
+  const [option, unit] = of === "bytes" ? ["--block-size=1", 1] : ["--inodes", fileBytes];
+  const sizes = new Map<string, number>();
+  for (let from = 0; from < tasks.length; from += tasksAtOnce) {
+    const folders = tasks.slice(from, from + tasksAtOnce).flatMap(foldersOf);
+    const said = await runTool("du", ["-sx0", option, "--", ...folders], { timeoutMs: measureMs });
+    if (said.stdout === "") throw new Error(`du: ${lastLine(said.stderr)}`);
+    for (const [, size, folder = ""] of said.stdout.matchAll(/(\d+)\t([^\0]*)\0/g))
+      sizes.set(folder, Number(size) * unit);
+  }
+  const heldBy = (task: AgentTask): number =>
+    foldersOf(task).reduce((sum, folder) => sum + (sizes.get(folder) ?? 0), 0);
+  return new Map(tasks.map((task) => [task, heldBy(task)]));
+}
