@@ -117,9 +117,10 @@
     container:
       type: DOCKER
       docker: { image: "a b", parameters: [{ key: --net, value: host }] }
-      volumes: [{ containerPath: "", hostPath: "/a:/b", mode: RW }]
+      volumes: [{ containerPath: "", hostPath: "/a:/b", mode: RW }, { containerPath: /up, hostPath: ../../.., mode: RO }]
   errors:
     /container/docker/image: is not the name of a Docker image
     /container/docker/parameters(0)/key: is not the name of an option of docker run
     /container/volumes(0)/containerPath: must not be empty
     /container/volumes(0)/hostPath: must not contain a colon
+    /container/volumes(1)/hostPath: must not contain ".." unless it is absolute

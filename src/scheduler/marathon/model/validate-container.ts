@@ -48,7 +48,12 @@ function volumeViolations({ containerPath, hostPath }: Volume, path: string): re
     if (text === "") return ["must not be empty"];
     return text.includes(":") ? ["must not contain a colon"] : [];
   };
+  const leadsOut = !hostPath.startsWith("/") && hostPath.split("/").includes("..");
   return [
+    ...violations(
+      `${path}/hostPath`,
+      leadsOut ? ['must not contain ".." unless it is absolute: it is a path in the sandbox'] : [],
+    ),
     ...violations(`${path}/containerPath`, errorsOf(containerPath)),
     ...violations(`${path}/hostPath`, errorsOf(hostPath)),
   ];
