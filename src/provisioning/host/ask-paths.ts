@@ -32,6 +32,9 @@ interface PathPlan {
   readonly stat: readonly Chunk[];
   readonly statFollowed: readonly Chunk[];
   readonly hash: readonly Chunk[];
+  /** Hashed only up to the length `longest`. */
+  readonly shortHash: readonly Chunk[];
+  readonly longest: number;
   readonly content: readonly Chunk[];
   readonly link: readonly Chunk[];
 }
@@ -68,12 +71,25 @@ function planPaths(questions: readonly PathQuestion[]): PathPlan {
     ...new Set(asked.filter(({ wants }) => wants.has(want)).map(({ name }) => name)),
   ];
   const sources = new Set(wanting("source"));
+  const whole = new Set(
+    questions.flatMap(({ path, want, longest }) =>
+      want.includes("hash") && longest === undefined ? [nameOf(path)] : [],
+    ),
+  );
   const named = (follow: boolean): string[] =>
     asked.filter((entry) => entry.follow === follow).map(({ name }) => name);
   return {
     stat: chunksOf("s", named(false)),
     statFollowed: chunksOf("S", named(true)),
-    hash: chunksOf("h", wanting("hash")),
+    hash: chunksOf(
+      "h",
+      wanting("hash").filter((name) => whole.has(name)),
+    ),
+    shortHash: chunksOf(
+      "b",
+      wanting("hash").filter((name) => !whole.has(name)),
+    ),
+    longest: questions.reduce((most, { longest = 0 }) => Math.max(most, longest), 0),
     content: [
       ...chunksOf(
         "c",
@@ -129,6 +145,14 @@ L() { k=$1; shift; i=0; l= a=; for p do [ -L "$p" ] && l="$l $i"; i=$((i+1)); [ 
 i=0; for p do [ -L "$p" ] && { m "$k single $i"; readlink -- "$p"; }; i=$((i+1)); done; }
 `.trim();
 
+/** HB hands those files to H or H1 that are worth reading. One `stat` tells that of all, unless one of them is too long. */
+const shortHashFunctions = `
+HL() { for s in $(stat -Lc %s -- "$@" 2>/dev/null); do [ "$s" -le $z ] || return 0; done; return 1; }
+HB() { z=$1 h=$2 k=$3; shift 3; for w in all each; do l= i=0; for p do i=$((i+1))
+[ -f "$p" ] && { [ -s "$p" ] || [ ! -L "$p" ]; } && { [ $w = all ] || ! HL "$p"; } && l="$l \\"\\\${$i}\\""; done
+[ -n "$l" ] || { m $k; return; }; [ $w = all ] && eval "HL $l" || { eval "$h $k $l"; return; }; done; }
+`.trim();
+
 /** CT reads what has a link on its way, and sources. Sent only where a content is asked for. */
 const takingFunctions = `${directSh}
 CT() { m "t$1"; e=$(exec 2>&1; y=; CS; take "$2"; exec head -c ${limits.contentBytes + 1} <&5 >&3) || { m "d$1"; printf %s "$e"; }; } 3>&1
@@ -138,6 +162,7 @@ CS() { ${safeReadsSh}
 export function pathScript(questions: readonly PathQuestion[]): string {
   const plan = planPaths(questions);
   const lines = plan.content.length === 0 ? [functions] : [functions, takingFunctions];
+  if (plan.shortHash.length > 0) lines.push(shortHashFunctions);
   let current: readonly string[] | undefined;
   const emit = (chunk: Chunk, call: string): void => {
     if (!current || !sameNames(current, chunk.names)) lines.push(`set -- ${shellWords(chunk.names)}`);
@@ -145,7 +170,9 @@ export function pathScript(questions: readonly PathQuestion[]): string {
     lines.push(`${call} "$@"`);
   };
   for (const chunk of plan.stat) emit(chunk, `S ${chunk.id} ''`);
-  for (const chunk of plan.hash) emit(chunk, `${isPlain(chunk.names[0] ?? "") ? "H" : "H1"} ${chunk.id}`);
+  const hashing = ({ id, names }: Chunk): string => `${isPlain(names[0] ?? "") ? "H" : "H1"} ${id}`;
+  for (const chunk of plan.hash) emit(chunk, hashing(chunk));
+  for (const chunk of plan.shortHash) emit(chunk, `HB ${plan.longest} ${hashing(chunk)}`);
   for (const chunk of plan.content) emit(chunk, `C ${chunk.id}`);
   for (const chunk of plan.link) emit(chunk, `L ${chunk.id}`);
   for (const chunk of plan.statFollowed) emit(chunk, `S ${chunk.id} ${shellQuote("-L")}`);
@@ -154,6 +181,8 @@ export function pathScript(questions: readonly PathQuestion[]): string {
 
 const sameNames = (a: readonly string[], b: readonly string[]): boolean =>
   a === b || (a.length === b.length && a.every((name, i) => name === b[i]));
+
+const sha256OfNothing = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
 export function readPaths(
   sections: Sections,
@@ -165,24 +194,26 @@ export function readPaths(
   const refused = new Set<string>();
   for (const chunk of plan.stat) readStats(sections, chunk, false, stats, refused);
   for (const chunk of plan.statFollowed) readStats(sections, chunk, true, stats, refused);
-  const hashes = new Map(plan.hash.flatMap((chunk) => readHashes(sections, chunk)));
+  const hashes = new Map([...plan.hash, ...plan.shortHash].flatMap((chunk) => readHashes(sections, chunk)));
   const contents = new Map(plan.content.flatMap((chunk) => readContents(sections, chunk)));
   const doubts = new Map(plan.content.flatMap((chunk) => readTaken(sections, chunk, "d")));
   for (const [name, content] of plan.content.flatMap((chunk) => readTaken(sections, chunk, "t")))
     if (!doubts.has(name)) contents.set(name, content);
   const links = new Map(plan.link.flatMap((chunk) => readLinks(sections, chunk)));
-  return ({ path, follow = false, want }) => {
+  return ({ path, follow = false, want, longest }) => {
     const name = nameOf(path);
     const stat = stats.get(keyOf(name, follow)) ?? ({ exists: false } as const);
     const isFile = stat.exists && stat.type === "file";
-    const sha256 = isFile && want.includes("hash") ? hashes.get(name) : undefined;
+    const isHashed = isFile && want.includes("hash") && stat.size <= (longest ?? stat.size);
+    const unread = isFile && longest !== undefined && stat.size === 0 ? sha256OfNothing : undefined;
+    const sha256 = isHashed ? (hashes.get(name) ?? unread) : undefined;
     const content = want.includes("content") ? contents.get(name) : undefined;
     const doubt = want.includes("content") ? doubts.get(name) : undefined;
     const linkTarget = want.includes("link") ? links.get(name) : undefined;
     const tooLarge = content !== undefined && content.length > limits.contentBytes;
     const denied =
       refused.has(keyOf(name, follow)) ||
-      (isFile && want.includes("hash") && sha256 === undefined) ||
+      (isHashed && sha256 === undefined) ||
       (isFile && want.includes("content") && content === undefined);
     return {
       stat,

@@ -7,6 +7,11 @@ export type Question =
       readonly want: readonly ("stat" | "hash" | "content" | "source" | "link")[];
       /** Look through symbolic links for stat and hash. Default false. */
       readonly follow?: boolean;
+      /**
+       * The hash is only compared with that of so many bytes, or fewer. A longer file may get none, and what says that it is
+       * empty is believed behind a link: whoever can write there may have put terabytes of holes, or a link into /proc.
+       */
+      readonly longest?: number | undefined;
     }
   | {
       readonly of: "package";

@@ -7,7 +7,7 @@ import type { Mode } from "./file-mode.ts";
 import { baseName, foldersAbove, hostPath, joinPath } from "./host-path.ts";
 import type { Answered, ModuleContext, ModuleResult, Outcome, Plan, SourceAnswer } from "./module.ts";
 import { nothing, refuse, told } from "./plan.ts";
-import { backupResult, fileQuestion, planFile } from "./plan-file.ts";
+import { backupResult, destQuestion, planFile } from "./plan-file.ts";
 
 export interface CopyGoal extends WantedAttributes {
   readonly dest: string;
@@ -42,6 +42,9 @@ export const sourceOf = (answer: SourceAnswer | undefined): Source | undefined =
 const sha256Of = (source: Source): string =>
   "bytes" in source ? digestOf(source.bytes, "sha256") : source.sha256;
 
+export const sizeOf = (source: Source | undefined): number =>
+  source === undefined ? 0 : "bytes" in source ? source.bytes.length : source.sizeBytes;
+
 const isFolderPath = (dest: string): boolean => dest.endsWith("/");
 
 /** The folders that a path with a slash at its end may lack: where they are made they are whose the file is. */
@@ -53,13 +56,13 @@ function newPlaces(goal: CopyGoal, context: ModuleContext): readonly string[] {
     : foldersAbove(joinPath(hostPath(dest, context), fileName));
 }
 
-export function askCopy(goal: CopyGoal, context: ModuleContext) {
+export function askCopy(goal: CopyGoal, sizeBytes: number, context: ModuleContext) {
   const dest = hostPath(goal.dest, context);
   const options = { diff: context.diff, follow: goal.follow };
   const { fileName } = goal;
   return {
-    dest: fileQuestion(dest, options),
-    inside: fileName === undefined ? undefined : fileQuestion(joinPath(dest, fileName), options),
+    dest: destQuestion(dest, sizeBytes, options),
+    inside: fileName === undefined ? undefined : destQuestion(joinPath(dest, fileName), sizeBytes, options),
     followed: fileName === undefined ? undefined : askAfter(dest),
     folders: newPlaces(goal, context).map((path) => askAfter(path)),
   };

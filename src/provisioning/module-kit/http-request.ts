@@ -15,7 +15,7 @@ import type { Answered, ModuleContext } from "./module.ts";
 /** What a task may register. */
 const maxBodyBytes = 256 * 1024 * 1024;
 /** A file goes through a file of the controller, not through its memory. */
-const maxFileBytes = 64 * 1024 ** 3;
+export const maxFileBytes = 64 * 1024 ** 3;
 const spoolAboveBytes = 4 * 1024 * 1024;
 
 export const httpArgs = {

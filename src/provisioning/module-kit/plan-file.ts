@@ -40,6 +40,19 @@ export const fileQuestion = (path: string, options: { diff: boolean; follow?: bo
   follow: options.follow,
 });
 
+/** So much is hashed in a moment, and tasks that write small files to one place have the same question. */
+const alwaysHashedBytes = 64 * 1024 * 1024;
+
+/** The same of a place that is to be written, with `sizeBytes` at most: a size that differs needs no checksum. */
+export const destQuestion = (
+  path: string,
+  sizeBytes: number,
+  options: { diff: boolean; follow?: boolean },
+): PathQuestion => ({
+  ...fileQuestion(path, options),
+  longest: Math.max(sizeBytes, alwaysHashedBytes),
+});
+
 export function planFile(goal: FileGoal): Plan {
   const stat = statOf(goal.current);
   if (goal.validate && !goal.validate.includes("%s")) {

@@ -13,7 +13,7 @@ import { hostPath } from "../module-kit/host-path.ts";
 import type { Fragment, ModuleContext, Plan } from "../module-kit/module.ts";
 import { readNamedFiles } from "../module-kit/named-files.ts";
 import { refuse, told } from "../module-kit/plan.ts";
-import { backupResult, fileQuestion, planFile, writeArgs } from "../module-kit/plan-file.ts";
+import { backupResult, destQuestion, planFile, writeArgs } from "../module-kit/plan-file.ts";
 import { pythonRegExp } from "../python/regexp.ts";
 
 const args = defineArgs({
@@ -99,6 +99,9 @@ function assembledResult(given: AssembleArgs, state: AssembleState): JsonObject 
   return { size: bytes.length, checksum: digestOf(bytes, "sha1"), md5sum: digestOf(bytes, "md5") };
 }
 
+/** What is put together in memory is no longer. */
+const mostBytes = 4 * 1024 ** 3;
+
 export default defineFlagged(
   {
     kind: "host",
@@ -116,7 +119,7 @@ export default defineFlagged(
       fragments: given.remote_src
         ? { of: "script", sh: fragmentsSh, args: [hostPath(given.src, context)] }
         : undefined,
-      dest: fileQuestion(hostPath(given.dest, context), { diff: context.diff, follow: true }),
+      dest: destQuestion(hostPath(given.dest, context), mostBytes, { diff: context.diff, follow: true }),
     }),
     read({ fragments, dest }, _given, context): AssembleState {
       const source = context.sources.src;

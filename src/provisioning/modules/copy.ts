@@ -22,6 +22,7 @@ import {
   finalPath,
   planCopy,
   readCopy,
+  sizeOf,
   sourceOf,
 } from "../module-kit/copy-file.ts";
 import { digestOf } from "../module-kit/digest.ts";
@@ -123,7 +124,9 @@ function ask(args: CopyArgs, context: ModuleContext) {
   const { src } = args;
   if (args.remote_src && src !== undefined) return { remote: askRemote({ ...args, src }, context) };
   const tree = treeGoal(args, context);
-  return tree === undefined ? { file: askCopy(goalOf(args, context), context) } : { tree: askTree(tree) };
+  return tree === undefined
+    ? { file: askCopy(goalOf(args, context), sizeOf(fileSource(args, context)), context) }
+    : { tree: askTree(tree) };
 }
 
 function read(answers: Answered<ReturnType<typeof ask>>): State {

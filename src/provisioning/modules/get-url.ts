@@ -25,6 +25,7 @@ import {
   type ClientFiles,
   headerOf,
   httpArgs,
+  maxFileBytes,
   nameInUrl,
   nameOfBody,
   requestOf,
@@ -35,7 +36,7 @@ import {
 } from "../module-kit/http-request.ts";
 import type { Answered, ModuleContext, ModuleResult, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
-import { backupResult, fileQuestion, planFile } from "../module-kit/plan-file.ts";
+import { backupResult, destQuestion, planFile } from "../module-kit/plan-file.ts";
 import { askFile, fileAnswer, hostSource, pathInAddress, textAnswer } from "./parts/file-address.ts";
 
 interface Checksum {
@@ -97,7 +98,8 @@ interface GetState {
 }
 
 const isAddress = (value: string): boolean => /^(?:https?|file):\/\//.test(value);
-const digestSh = `say() { if [ -f "$2" ] && command -v "$0" >/dev/null; then echo "$1 $("$0" <"$2" | cut -d' ' -f1)"; fi; }
+const digestSh = `say() { n=$(stat -Lc %s -- "$2" 2>/dev/null) || n=${maxFileBytes}
+if [ -f "$2" ] && [ -r "$2" ] && [ "$n" -le ${maxFileBytes} ] && command -v "$0" >/dev/null; then echo "$1 $(head -c "$n" <"$2" | "$0" | cut -d' ' -f1)"; fi; }
 say dest "$1"; say inside "$2"`;
 const fileName = (given: GetArgs): string => nameInUrl(given.url);
 const placesOf = (given: GetArgs, context: ModuleContext): readonly string[] => {
@@ -108,13 +110,14 @@ const placesOf = (given: GetArgs, context: ModuleContext): readonly string[] => 
 /** Round 0 looks at the host, round 1 asks the server: with a checksum that fits, nothing leaves the host. */
 function ask(given: GetArgs, context: ModuleContext, known: GetState | undefined) {
   const renamed = renamedTo(given, context, known);
-  if (renamed !== undefined) return { renamed: fileQuestion(renamed, { diff: false, follow: true }) };
+  if (renamed !== undefined)
+    return { renamed: destQuestion(renamed, maxFileBytes, { diff: false, follow: true }) };
   const [dest = "", inside = ""] = placesOf(given, context);
   const checksum = readChecksum(given.checksum);
   const program = `${checksum?.algorithm ?? "sha1"}sum`;
   const local = {
-    dest: fileQuestion(dest, { diff: false, follow: true }),
-    inside: fileQuestion(inside, { diff: false, follow: true }),
+    dest: destQuestion(dest, maxFileBytes, { diff: false, follow: true }),
+    inside: destQuestion(inside, maxFileBytes, { diff: false, follow: true }),
     digests: { of: "script", sh: digestSh.replaceAll("$0", program), args: [dest, inside] },
   } as const;
   if (context.round === 0) return { local, client: askClient(given, context) };

@@ -12,6 +12,7 @@ import {
   finalPath,
   planCopy,
   readCopy,
+  sizeOf,
   sourceOf,
 } from "../module-kit/copy-file.ts";
 import { encodeText } from "../module-kit/encode-text.ts";
@@ -97,7 +98,7 @@ export default defineFlagged(
     sources: (args) => ({
       src: { from: "template", path: args.src, syntax: syntaxOf(args), dest: args.dest },
     }),
-    ask: (args, context) => askCopy(goalOf(args, context), context),
+    ask: (args, context) => askCopy(goalOf(args, context), sizeOf(encodedSource(args, context)), context),
     read: readCopy,
     plan(args, state, context) {
       const source = encodedSource(args, context);

@@ -1,6 +1,6 @@
 import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
-import type { HttpAnswer, PathAnswer, PathQuestion, ScriptAnswer, ScriptQuestion } from "../host/question.ts";
+import type { HttpAnswer, PathAnswer, ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import { type NamedLines, namedLines, textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, list, path, refused, whole } from "../module-kit/arguments.ts";
 import { askAfter, attributeArgs, pathAfter, planAttributes, statOf } from "../module-kit/attributes.ts";
@@ -11,6 +11,7 @@ import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import { bodySource, download } from "../module-kit/http-request.ts";
 import type { ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
+import { destQuestion } from "../module-kit/plan-file.ts";
 import { fnmatch } from "../python/fnmatch.ts";
 import { type ArchiveEntry, kindOfArchive, listArchive, listZip } from "./parts/archive-listing.ts";
 import {
@@ -116,12 +117,8 @@ function ask(given: UnarchiveArgs, context: ModuleContext) {
   return {
     dest: askAfter(dest),
     creates: creates === undefined ? undefined : askAfter(hostPath(creates, context), false),
-    places: (members ?? []).map(
-      ({ path }): PathQuestion => ({
-        of: "path",
-        path: joinPath(dest, path),
-        want: ["stat", "hash", "link"],
-      }),
+    places: (members ?? []).map(({ path, sizeBytes = 0 }) =>
+      destQuestion(joinPath(dest, path), sizeBytes, { diff: false }),
     ),
     fetched: isAddress(given) && context.round === 1 ? archiveAt(given.src, given) : undefined,
     compared:

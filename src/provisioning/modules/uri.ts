@@ -17,6 +17,7 @@ import {
   headerOf,
   headerResult,
   httpArgs,
+  maxFileBytes,
   nameInUrl,
   requestOf,
   shownUrl,
@@ -26,7 +27,7 @@ import {
 } from "../module-kit/http-request.ts";
 import type { Answered, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
-import { fileQuestion, planFile } from "../module-kit/plan-file.ts";
+import { destQuestion, planFile } from "../module-kit/plan-file.ts";
 import { askGuards, guardArgs, type Needless, readGuards } from "../module-kit/run-guards.ts";
 import { reprData } from "../python/repr.ts";
 import { multipart } from "./parts/multipart.ts";
@@ -163,8 +164,9 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
   const [dest, inside] = given.dest === undefined ? [] : placesOf(given, context);
   return {
     answer: { of: "http", request } as const,
-    dest: dest === undefined ? undefined : fileQuestion(dest, { diff: false, follow: true }),
-    inside: inside === undefined ? undefined : fileQuestion(inside, { diff: false, follow: true }),
+    dest: dest === undefined ? undefined : destQuestion(dest, maxFileBytes, { diff: false, follow: true }),
+    inside:
+      inside === undefined ? undefined : destQuestion(inside, maxFileBytes, { diff: false, follow: true }),
   };
 }
 

@@ -1,4 +1,15 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
@@ -119,4 +130,77 @@ describe("a large file", () => {
     await vi.waitFor(() => expect(placed()).toEqual([]), { timeout: 5_000 });
     expect(existsSync(join(dir, "to/f"))).toBe(false);
   });
+});
+
+describe("what would take hours to read", () => {
+  beforeEach(() => {
+    writeFileSync(join(dir, "to/holes"), "");
+    truncateSync(join(dir, "to/holes"), 1024 ** 4);
+    symlinkSync("/proc/self/pagemap", join(dir, "to/endless"));
+  });
+  const run = (tasks: string) => runText({ playbook: play(tasks), extraVars: [`d=${dir}`] });
+
+  test("is replaced unread, and the files beside it are compared as ever", async () => {
+    mkdirSync(join(dir, "tree"));
+    for (const name of ["holes", "endless", "empty", "odd\nname"])
+      writeFileSync(join(dir, "tree", name), name === "empty" ? "" : name);
+    writeFileSync(join(dir, "to/odd\nname"), "odd\nname");
+    const copy = '    - {name: tree, copy: {src: "{{ d }}/tree/", dest: "{{ d }}/to"}}\n';
+    expect(outcomes(await run(copy + copy))).toEqual(["tree a changed", "tree a ok"]);
+    for (const name of ["holes", "endless"]) expect(readFileSync(join(dir, "to", name), "utf8")).toBe(name);
+  });
+
+  test("is compared where the source is as long", async () => {
+    for (const name of ["source", "to/holes"]) truncateSync(join(dir, name), 0);
+    for (const name of ["source", "to/holes"]) truncateSync(join(dir, name), 64 * 1024 * 1024 + 1);
+    const ran = await run(`    - {name: same, copy: {src: "{{ d }}/source", dest: "{{ d }}/to/holes"}}
+    - {name: link, copy: {content: new, dest: "{{ d }}/to/endless"}}
+`);
+    expect(outcomes(ran)).toEqual(["same a ok", "link a changed"]);
+  });
+
+  test("is ended by the task's timeout, as is a wait and a server that says nothing", async () => {
+    await using silent = createServer((socket) => socket.resume().on("error", () => undefined)).listen(
+      0,
+      "127.0.0.1",
+    );
+    await once(silent, "listening");
+    const { port } = silent.address() as AddressInfo;
+    const waits = [
+      'stat: {path: "{{ d }}/to/holes"}',
+      "pause: {minutes: 9}",
+      'wait_for: {path: "{{ d }}/never"}',
+      `uri: {url: "http://127.0.0.1:${port}/", timeout: 600}`,
+    ];
+    const ran = await run(
+      waits
+        .map(
+          (task) =>
+            `    - {${task}, timeout: 1, ignore_errors: true, register: r}\n    - debug: {msg: "{{ r.msg }}"}\n`,
+        )
+        .join(""),
+    );
+    expect(shown(ran)).toEqual(
+      ["stat", "pause", "wait_for", "uri"].map(
+        (name) => `a: The ${name} action failed to execute in the expected time frame (1) and was terminated`,
+      ),
+    );
+  });
+});
+
+test("a full disk is told as that", async () => {
+  const full = (frame: Frame): Frame => ({
+    ...frame,
+    script: frame.script.replace('2>&1 >"./$n")', () => "2>&1 >/dev/full)"),
+  });
+  const ran = await runText({
+    playbook: play('    - copy: {content: new, dest: "{{ d }}/to/f"}\n'),
+    extraVars: [`d=${dir}`],
+    openSession: async (plan, signal) =>
+      withShells(await openSession(plan, signal), (shell) => ({
+        user: shell.user,
+        exchange: (frames) => shell.exchange(frames.map(full)),
+      })),
+  });
+  expect(failures(ran)).toEqual([expect.stringContaining(`Cannot write ${dir}/to/f: the disk is full`)]);
 });

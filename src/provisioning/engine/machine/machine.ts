@@ -30,6 +30,7 @@ import { RoundTripTime } from "./round-trip-time.ts";
 import { runSteps } from "./run-steps.ts";
 import { ShellExpansion } from "./shell-expansion.ts";
 import { isLostConnection } from "./steps-after-lost-reply.ts";
+import { byDeadline, DeadlinePassed, msUntil } from "./task-deadline.ts";
 import { actualUser, baseFor, knownHome } from "./user-identity.ts";
 import { UserShells } from "./user-shells.ts";
 
@@ -280,15 +281,20 @@ export class Machine {
 
   /** The engine's own scripts, and behind them the questions as one script. `own` are the results of the former. */
   async #exchangeQuestions(
-    { before = [], actingUser }: Message,
+    { before = [], actingUser, deadline }: Message,
     { questions, epoch, isAhead, timing }: Asking,
   ): Promise<{ readonly own: readonly FrameResult[]; readonly heard: Heard }> {
     const shell = await this.shells.of(actingUser);
-    const timeoutMs = isAhead ? limits.aheadQuestionTimeoutMs : limits.questionTimeoutMs;
+    // Where a question of a later task hangs, this one must have time left to ask alone.
+    const timeoutMs = isAhead
+      ? Math.min(limits.aheadQuestionTimeoutMs, msUntil(deadline) / 2)
+      : Math.min(limits.questionTimeoutMs, msUntil(deadline));
     const asking =
       questions.length === 0 ? [] : [questionFrame(questions, { env: actingUser.env, timeoutMs })];
     const atMs = this.#options.now();
     const results = await this.exchange(shell, [...before, ...asking], timing);
+    if (!isAhead && timeoutMs < limits.questionTimeoutMs && results[before.length]?.timedOut === true)
+      throw new DeadlinePassed();
     const answers = answersOf(questions, results[before.length], isAhead);
     return {
       own: results.slice(0, before.length),
@@ -339,18 +345,26 @@ export class Machine {
     }
     return Promise.all(
       message.own.map(
-        (question) =>
-          byQuestion.get(JSON.stringify(question)) ?? this.#unframed(question, message.actingUser),
+        (question) => byQuestion.get(JSON.stringify(question)) ?? this.#unframed(question, message),
       ),
     );
   }
 
-  async #unframed(question: Question, actingUser: ActingUser): Promise<Answer> {
+  async #unframed(question: Question, { actingUser, deadline }: Message): Promise<Answer> {
     const session = await this.session();
     this.#roundTrips++;
-    if (question.of === "http")
-      return { of: "http", value: carried(await this.#requests.send(session, question.request, actingUser)) };
-    if (question.of === "tcp") return { of: "tcp", value: carried(await session.tcp(question)) };
+    if (question.of === "http") {
+      const answer = await byDeadline(deadline, question.request, (request) =>
+        this.#requests.send(session, request, actingUser),
+      );
+      return { of: "http", value: carried(answer) };
+    }
+    if (question.of === "tcp") {
+      const { listen: asked } = question;
+      const listen = asked && { ...asked, forMs: Math.min(asked.forMs, msUntil(deadline)) };
+      const answer = await byDeadline(deadline, { ...question, listen }, (request) => session.tcp(request));
+      return { of: "tcp", value: carried(answer) };
+    }
     throw new Error(`a question of "${question.of}" was left unanswered`);
   }
 

@@ -24,6 +24,8 @@ export interface Message {
   /** Questions of what follows: they may fail in silence (rule: silent ahead). */
   readonly ahead: readonly QuestionBy[];
   readonly stepTimeoutMs: number;
+  /** By when its own questions must be answered. */
+  readonly deadline?: number | undefined;
   /** Where rsync is started. Absent: on the controller. */
   readonly rsyncFrom?: (() => Promise<Session>) | undefined;
   /** Loop items whose steps run behind these. */

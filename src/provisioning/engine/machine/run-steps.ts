@@ -24,6 +24,7 @@ import {
   type StepGroup,
   segmentsOf,
 } from "./steps-to-scripts.ts";
+import { DeadlinePassed, msUntil } from "./task-deadline.ts";
 
 /** The connection of the machine that the steps are for. */
 interface Connection {
@@ -232,10 +233,11 @@ async function reconnect(
   done: Done,
 ): Promise<StepResult> {
   await connection.dropSession();
-  await sleep(step.delayMs);
+  await sleep(Math.min(step.delayMs, msUntil(message.deadline)));
   const deadline = performance.now() + step.timeoutMs;
   let last = "";
   do {
+    if (performance.now() >= (message.deadline ?? Number.POSITIVE_INFINITY)) throw new DeadlinePassed();
     try {
       const session = await connection.session();
       const shell = await session.shell(message.actingUser.become);

@@ -190,6 +190,8 @@ class Search {
     if (prepared.target !== host || prepared.module.kind === "controller") return "go on";
     const module = prepared.module as Module<unknown, unknown>;
     if (module.reads === "world") return "go on";
+    // A question that hangs would have more time now than its task gives it.
+    if ((prepared.timeoutMs ?? limits.stepTimeoutMs) < limits.aheadQuestionTimeoutMs) return "go on";
     const context = moduleContext(point, prepared, this.#from.machine, variables);
     const questions = module.ask(prepared.args, { ...context, round: 0, elapsedMs: 0 });
     const actingUser = actingUserOfTask(prepared);

@@ -152,6 +152,9 @@ export function forgotten(play: PlayState, outcome: TaskOutcome, job: TaskJob, g
   return { ...rest, changed: true, failed: false, skipped: false, result };
 }
 
+export const outOfTimeWords = (task: string, seconds: number): string =>
+  `The ${task} action failed to execute in the expected time frame (${seconds}) and was terminated`;
+
 /** The result of a task that was ended after `seconds` (of `async` or `timeout`). It tells of no change. */
 export function outOfTime(
   ended: ModuleOutcome,
@@ -161,7 +164,7 @@ export function outOfTime(
 ): ModuleOutcome {
   const msg = isJob
     ? `async task did not complete within the requested time - ${seconds}s`
-    : `The ${task} action failed to execute in the expected time frame (${seconds}) and was terminated`;
+    : outOfTimeWords(task, seconds);
   return { ...ended, changed: false, result: { changed: false, failed: true, msg } };
 }
 

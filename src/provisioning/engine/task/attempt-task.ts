@@ -22,6 +22,7 @@ import {
   forgotten,
   jobOf,
   outOfTime,
+  outOfTimeWords,
   type TaskJob,
   withAnswer,
   withJob,
@@ -91,6 +92,12 @@ async function runOnController(
     if (ran.failed) return ran;
     ended = ended.onHost.goOn(ran.result);
   }
+  const { timeoutMs = Number.POSITIVE_INFINITY } = prepared;
+  if (ended.effects?.some((each) => each.effect === "pause" && (each.seconds ?? 0) * 1000 > timeoutMs)) {
+    await work.play.run.pause(timeoutMs);
+    const msg = outOfTimeWords(task.action, timeoutMs / 1000);
+    ended = { failed: true, result: { msg } };
+  }
   const changed = ended.changed ?? false;
   const failed = ended.failed ?? false;
   const message = messageOf(ended.result);
@@ -132,14 +139,16 @@ async function runOnMachine(
   const context = moduleContext(work, prepared, machine, variables);
   const module = prepared.module as Module<unknown, unknown>;
   const isDetached = job?.isDetached === true;
-  const { startsOn } = prepared;
+  const { startsOn, timeoutMs } = prepared;
+  const stepTimeoutMs = job === undefined ? (timeoutMs ?? limits.stepTimeoutMs) : job.seconds * 1000;
   const messages = new HostMessages({
     work,
     machine,
     actingUser: actingUserOfTask(prepared),
     readsHost: module.reads === "host",
     notified,
-    stepTimeoutMs: job === undefined ? prepared.stepTimeoutMs : job.seconds * 1000,
+    stepTimeoutMs,
+    deadline: job === undefined && timeoutMs !== undefined ? performance.now() + timeoutMs : undefined,
     loop,
     job,
     rsyncFrom: startsOn && (() => sessionOf(work, startsOn, variables)),
@@ -162,11 +171,10 @@ async function runOnMachine(
   const run = () => machine.paths.expanding(actingUserOfTask(prepared), () => runModule(request, messages));
   const changed = changedThing(module, prepared.args);
   const ran = await (changed === undefined ? run() : machine.answers.machine.fileMutex.run(changed, run));
-  const stepSeconds = job?.seconds ?? prepared.stepTimeoutMs / 1000;
   const ended = isDetached
     ? ran
     : ran.timedOut && ran.failed
-      ? outOfTime(ran, work.task.action, stepSeconds, job !== undefined)
+      ? outOfTime(ran, work.task.action, stepTimeoutMs / 1000, job !== undefined)
       : module.judgesItself === true
         ? asItSays(ran, prepared.check)
         : withAnswer(ran, prepared);
@@ -213,7 +221,8 @@ async function machineOf(
     return machine;
   };
   if (prepared.module.name !== "wait_for_connection") return connect();
-  const { timeout } = prepared.args as { readonly timeout: number };
+  const own = (prepared.args as { readonly timeout: number }).timeout;
+  const timeout = Math.min(own, (prepared.timeoutMs ?? Number.POSITIVE_INFINITY) / 1000);
   const deadline = play.run.clock.monotonic() + timeout * 1000;
   for (;;) {
     try {

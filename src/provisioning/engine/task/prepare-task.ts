@@ -16,7 +16,6 @@ import { lastName } from "../../source/full-names.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import { omitPlaceholder } from "../../vars/expressions/globals.ts";
 import { isTrue } from "../../vars/is-true.ts";
-import { limits } from "../api/run-limits.ts";
 import { type ActingUser, actingUserOf } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { becomeOf } from "../scope/become.ts";
@@ -47,7 +46,8 @@ export interface PreparedTask {
   readonly noLog: boolean;
   readonly environment: Env;
   readonly become: Become | null;
-  readonly stepTimeoutMs: number;
+  /** Of the keyword `timeout`, if it has one. */
+  readonly timeoutMs: number | undefined;
 }
 
 export function prepareTask(point: TaskPoint, variables: TaskVariables): PreparedTask {
@@ -74,7 +74,7 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
     noLog: flag("noLog", false),
     environment: environmentOf(point, variables),
     become: becomeOf(point, variables, target),
-    stepTimeoutMs: seconds > 0 ? seconds * 1000 : limits.stepTimeoutMs,
+    timeoutMs: seconds > 0 ? seconds * 1000 : undefined,
   };
 }
 

@@ -18,6 +18,7 @@ import {
   type LostSteps,
   nobodyKnows,
 } from "../machine/steps-after-lost-reply.ts";
+import { DeadlinePassed } from "../machine/task-deadline.ts";
 import { failureResult, failureWords, stepFailure, type Taken, takenSteps } from "./step-failure.ts";
 
 export interface ModuleRequest {
@@ -75,7 +76,7 @@ export interface ModuleOutcome {
   /** Steps were planned and, in check mode, not taken. */
   readonly wouldAct: boolean;
   readonly acted: boolean;
-  /** The last step was ended because its time was over. */
+  /** It, or its last step, was ended because its time was over. */
   readonly timedOut: boolean;
   readonly result: JsonObject;
   readonly steps: readonly string[];
@@ -124,6 +125,16 @@ class ModuleRun {
   }
 
   async outcome(): Promise<ModuleOutcome> {
+    try {
+      return await this.#rounds();
+    } catch (error) {
+      if (!(error instanceof DeadlinePassed)) throw error;
+      const failure = { message: "it was ended: the time that its timeout gives it is over" };
+      return { ...this.#outcome(this.#context(), undefined, failure), timedOut: true };
+    }
+  }
+
+  async #rounds(): Promise<ModuleOutcome> {
     for (let rounds = 0; rounds < limits.planRounds; ) {
       const context = this.#context();
       const plan = await this.#decide(context);

@@ -11,6 +11,7 @@ import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { Reply } from "../machine/message-types.ts";
 import { isLostConnection } from "../machine/steps-after-lost-reply.ts";
+import { DeadlinePassed, msUntil } from "../machine/task-deadline.ts";
 import type { Handler } from "../state/handler-types.ts";
 import { questionsAhead } from "./ask-ahead.ts";
 import type { TaskJob } from "./async-jobs.ts";
@@ -28,6 +29,7 @@ export interface TaskAttempt {
   /** Handlers that are notified if something changes. */
   readonly notified: readonly Handler[];
   readonly stepTimeoutMs: number;
+  readonly deadline: number | undefined;
   readonly loop: LoopProgress | undefined;
   readonly job: TaskJob | undefined;
   /** Where rsync is started, if not on the controller. */
@@ -68,9 +70,16 @@ export class HostMessages implements ModuleHost {
   }
 
   async #ask(questions: readonly Question[]): Promise<Answers> {
-    const { machine, actingUser, stepTimeoutMs } = this.#attempt;
+    const { machine, actingUser, stepTimeoutMs, deadline } = this.#attempt;
     const ahead = this.#questionsAhead(false, undefined);
-    const reply = await machine.send({ actingUser, steps: [], own: questions, ahead, stepTimeoutMs });
+    const reply = await machine.send({
+      actingUser,
+      steps: [],
+      own: questions,
+      ahead,
+      stepTimeoutMs,
+      deadline,
+    });
     this.#noteTiming(reply);
     return reply.own;
   }
@@ -98,7 +107,7 @@ export class HostMessages implements ModuleHost {
   }
 
   #sendSteps({ steps, asked, questions }: Action, bulk: NotifyingBulk | undefined): Promise<Reply> {
-    const { machine, actingUser, notified, stepTimeoutMs, rsyncFrom } = this.#attempt;
+    const { machine, actingUser, notified, stepTimeoutMs, deadline, rsyncFrom } = this.#attempt;
     return machine.send({
       actingUser,
       before: this.#notes.framesFor([...notified, ...(bulk?.notified ?? [])]),
@@ -108,6 +117,8 @@ export class HostMessages implements ModuleHost {
       own: [...questions, ...(bulk?.items ?? []).flatMap(({ after }) => after)],
       ahead: this.#questionsAhead(true, bulk),
       stepTimeoutMs,
+      // The time of the items behind is not this one's.
+      deadline: bulk === undefined ? deadline : undefined,
       rsyncFrom,
     });
   }
@@ -154,15 +165,17 @@ export class HostMessages implements ModuleHost {
 
   /** Tells once what is waited for. */
   async wait(ms: number, what: string | undefined): Promise<void> {
-    const { work } = this.#attempt;
+    const { work, deadline } = this.#attempt;
     const { run } = work.play;
     if (what !== undefined && !this.#waitedFor.has(what)) {
       this.#waitedFor.add(what);
       work.onStep(`waits for ${what}`);
       run.warn(`${work.host.name} waits for ${what}`, `${work.task.span.file}:${work.task.span.line}`);
     }
-    await sleep(ms);
+    const leftMs = msUntil(deadline);
+    await sleep(Math.min(ms, leftMs));
     run.machines.expire();
+    if (leftMs <= ms) throw new DeadlinePassed();
   }
 }
 

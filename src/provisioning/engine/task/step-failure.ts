@@ -22,8 +22,12 @@ export function stepFailure({ step, result }: Taken): ShownFailure {
   const isSecret = step.do === "run" && step.secret === true;
   const message = `Cannot ${step.why}`;
   if (isSecret) return { message: `${message}: its output is hidden`, code: result.code };
+  // Of a command of the user nobody knows what it has printed that for.
+  const isOurs = step.do === "write" || (step.do === "run" && step.touches !== undefined && !step.isTold);
+  const isFull = isOurs && /No space left on device/i.test(lastLines(result.stderr));
   return {
-    message,
+    message: isFull ? `${message}: the disk is full` : message,
+    ...(isFull ? { fix: "make room on the host: df -h and df -i show which disk it is" } : {}),
     code: result.code,
     ...(step.do === "run" ? { argv: step.argv } : {}),
     stderr: lastLines(result.stderr),

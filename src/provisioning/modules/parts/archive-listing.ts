@@ -10,6 +10,7 @@ export interface ArchiveEntry {
   readonly mode: number | undefined;
   /** Of a file. */
   readonly sha256?: string;
+  readonly sizeBytes?: number;
   readonly target?: string;
 }
 
@@ -169,7 +170,7 @@ function entryOf(
     path,
     type,
     mode: own.mode,
-    ...(type === "file" ? { sha256: digestOf(body, "sha256") } : {}),
+    ...(type === "file" ? { sha256: digestOf(body, "sha256"), sizeBytes: body.length } : {}),
     ...(type === "link" ? { target: link } : {}),
   };
 }

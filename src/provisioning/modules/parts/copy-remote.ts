@@ -86,7 +86,8 @@ export function askRemote(args: RemoteArgs, context: ModuleContext) {
     differs: compare(dest),
     insideDiffers: compare(inside),
     sha1: { of: "script", sh: '[ -f "$1" ] && sha1sum <"$1" | cut -c1-40', args: [src] },
-    file: askCopy(goalOf(args), context),
+    // How long src is comes with the same answer.
+    file: askCopy(goalOf(args), Number.MAX_SAFE_INTEGER, context),
   } satisfies Asking;
 }
 

@@ -13,7 +13,7 @@ import type { Mode } from "../../module-kit/file-mode.ts";
 import { foldersAbove, joinPath } from "../../module-kit/host-path.ts";
 import type { Answered, Diff, Plan, TreeEntry } from "../../module-kit/module.ts";
 import { nothing, refuse } from "../../module-kit/plan.ts";
-import { fileQuestion, planFile } from "../../module-kit/plan-file.ts";
+import { destQuestion, planFile } from "../../module-kit/plan-file.ts";
 
 export interface TreeGoal {
   /** Where the entries go below. */
@@ -31,7 +31,9 @@ export interface TreeGoal {
 export const askTree = (goal: TreeGoal) => ({
   root: askAfter(goal.root),
   above: goal.directoryMode === undefined ? [] : foldersAbove(goal.root).map((path) => askAfter(path)),
-  entries: goal.entries.map(({ path }) => fileQuestion(joinPath(goal.root, path), { diff: goal.diff })),
+  entries: goal.entries.map(({ path, entry }) =>
+    destQuestion(joinPath(goal.root, path), entry.type === "file" ? entry.sizeBytes : 0, { diff: goal.diff }),
+  ),
 });
 
 export type TreeState = Answered<ReturnType<typeof askTree>>;
