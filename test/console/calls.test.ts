@@ -27,6 +27,7 @@ const daemon = createServer({
     { method: "*", path: "/between", handle: () => textResponse(502, "Could not reach m1") },
     { method: "GET", path: "/login", handle: () => textResponse(200, "<!DOCTYPE html><form>") },
     { method: "GET", path: "/gateway", handle: () => textResponse(504, "<html><h1>Timeout</h1></html>") },
+    { method: "GET", path: "/lost-leader", handle: () => new Promise(() => undefined) },
     { method: "GET", path: "/busy", handle: () => textResponse(503, "not now") },
     {
       method: "GET",
@@ -57,6 +58,14 @@ const write = (name: string, content: string | Buffer): void => writeFileSync(jo
 test("the pages of a proxy in between are not shown as markup", async () => {
   await expect(call("/login")).rejects.toThrow("A web page answered");
   await expect(call("/gateway")).rejects.toThrow(/^The daemon answered 504$/);
+});
+
+test("a question to a leader whose host is lost is given up, so that the next one can be asked", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  const asked = call("/lost-leader");
+  vi.advanceTimersByTime(15_000);
+  vi.useRealTimers();
+  await expect(asked).rejects.toThrow("The leader does not answer");
 });
 
 test("what is sent is JSON, and what comes too, if anything does", async () => {

@@ -64,3 +64,9 @@ test("an error is told, and asking goes on; after the end nothing is told", asyn
   await pass(60_000);
   expect([ended.asked(), ended.heard]).toEqual([1, []]);
 });
+
+test("a question that was given up is followed by the next at the usual pace: another leader may be there", async () => {
+  const { asked } = reading({ tookMs: 15_000, fails: true });
+  await pass(16_000);
+  expect(asked()).toBe(2);
+});

@@ -52,6 +52,8 @@ function bodyOf(text: string): ErrorBody {
 
 /** A browser has six connections to one address: agents that are silent must not keep them. */
 const agentPatienceMs = 10_000;
+/** A question that was passed on to a leader whose host is lost is never answered. After so long another one leads. */
+const leaderPatienceMs = 15_000;
 
 /**
  * `T` is what this path answers, as the daemon's own documentation has it. `warn` hears what the daemon took and has no
@@ -63,7 +65,11 @@ export async function call<T>(
   body?: unknown,
   warn?: (texts: readonly string[]) => void,
 ): Promise<T> {
-  const signal = path.startsWith("/ui/mesos/agents/") ? AbortSignal.timeout(agentPatienceMs) : undefined;
+  const isOfAgent = path.startsWith("/ui/mesos/agents/");
+  // Only the beginning of an answer has to come in time: a long one may take a slow line longer.
+  const late = new AbortController();
+  const timer = method === "GET" ? setTimeout(() => late.abort(), leaderPatienceMs) : undefined;
+  const signal = isOfAgent ? AbortSignal.timeout(agentPatienceMs) : late.signal;
   const answer = await fetch(path, {
     signal,
     method,
@@ -73,11 +79,12 @@ export async function call<T>(
       ...(body === undefined ? {} : { "Content-Type": "application/json" }),
     },
     body: body === undefined ? undefined : JSON.stringify(body),
-  }).catch(() => {
-    throw new Error(
-      `The ${signal?.aborted === true ? "agent" : "daemon that served this page"} does not answer`,
-    );
-  });
+  })
+    .catch(() => {
+      const silent = isOfAgent ? "agent" : "leader";
+      throw new Error(`The ${signal.aborted ? silent : "daemon that served this page"} does not answer`);
+    })
+    .finally(() => clearTimeout(timer));
   const text = await answer.text();
   if (!answer.ok) {
     const refused = new RequestRefused(answer.status, text);

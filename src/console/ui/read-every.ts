@@ -57,7 +57,8 @@ export function readEvery<T>(
     isReading = false;
     if (isStopped) return;
     tell(heard);
-    const pause = Math.max(everyMs, Math.min(longestPauseMs, shareOfTime * (performance.now() - startedAt)));
+    const tookMs = heard.error === undefined ? performance.now() - startedAt : 0;
+    const pause = Math.max(everyMs, Math.min(longestPauseMs, shareOfTime * tookMs));
     timer = setTimeout(() => void read(), isWantedAgain ? 0 : isHidden() ? pause * hiddenFactor : pause);
     isWantedAgain = false;
   };
