@@ -32,6 +32,7 @@ export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs)
   const action = `read the logs of ${id}`;
   const readers = new Map<string, Promise<void>>();
   let { app } = await marathon.ask(`/v2/apps${id}`, schemas.app, { action });
+  const framework = await frameworkOf(marathon, id);
   const ranOn = app.tasks?.length ? [] : ((await formerAgents(marathon, id, action).catch(passedOver)) ?? []);
   if (agentsOf(app).size + [...ranOn].length === 0)
     wanted.away?.(
@@ -41,9 +42,16 @@ export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs)
   for (;;) {
     for (const [agent, host] of [...agentsOf(app), ...ranOn]) {
       if (readers.has(agent)) continue;
-      const reader = readAgent(marathon, { agent, host, app: () => app }, wanted).catch((error: unknown) => {
-        if (!signal.aborted) lost(`${host}: ${error instanceof Error ? error.message : String(error)}`);
-      });
+      const reader = readAgent(marathon, { agent, host, framework, app: () => app }, wanted).catch(
+        (error: unknown) => {
+          if (signal.aborted) return;
+          const { tasks = [] } = app;
+          // The last failure names its agent long after that is gone.
+          if (tasks.length > 0 && tasks.every(({ slaveId }) => slaveId !== agent))
+            wanted.away?.(`${host}: what ended there cannot be read, as its agent is away or gone`);
+          else lost(`${host}: ${error instanceof Error ? error.message : String(error)}`);
+        },
+      );
       readers.set(agent, reader);
     }
     if (!follow || signal.aborted) break;
@@ -59,9 +67,19 @@ function passedOver(error: unknown): undefined {
   if (!(error instanceof ProvisionError)) throw error;
 }
 
+const frameworkOf = async (marathon: Marathon, id: string): Promise<string | null> =>
+  (await marathon.ask("/v2/info", schemas.frameworkId, { action: `read the logs of ${id}` })).frameworkId;
+
+interface Source {
+  readonly agent: string;
+  readonly host: string;
+  readonly framework: string | null;
+  readonly app: () => App;
+}
+
 async function readAgent(
   marathon: Marathon,
-  { agent, host, app }: { readonly agent: string; readonly host: string; readonly app: () => App },
+  { agent, host, framework, app }: Source,
   { id, lines, follow, signal, print, away }: Omit<InstanceLogs, "lost">,
 ): Promise<void> {
   const ask = async (path: string): Promise<HttpAnswer> => {
@@ -73,17 +91,22 @@ async function readAgent(
       await pause(lookMs, signal);
     }
   };
-  let framework: string | null = null;
-  const knownSandboxes = async (): Promise<readonly Sandbox[]> => {
-    framework ??= (await marathon.ask("/v2/info", schemas.frameworkId, { action: `read the logs of ${id}` }))
-      .frameworkId;
-    return tasksOn(agent, app()).map((task) => ({
+  const knownSandboxes = async (): Promise<readonly Sandbox[]> =>
+    tasksOn(agent, app()).map((task) => ({
       id: task,
       directory: `/frameworks/${framework}/executors/${task}/runs/latest`,
       hasEnded: task === app().lastTaskFailure?.taskId,
     }));
-  };
-  for await (const line of appLogsOf({ host, ask, apps: [id], lines, follow, signal, knownSandboxes }))
+  for await (const line of appLogsOf({
+    host,
+    ask,
+    apps: [id],
+    framework,
+    lines,
+    follow,
+    signal,
+    knownSandboxes,
+  }))
     print(line);
 }
 
@@ -143,8 +166,9 @@ export async function lastWords(
     print: ({ source, text }) => source === `${failure.taskId} stderr` && found.push(text),
   };
   // No other agent is asked: there may be hundreds, and one that hangs.
-  await readAgent(marathon, { agent: failure.slaveId, host: failure.host, app: () => app }, wanted).catch(
-    () => undefined,
-  );
+  const { slaveId: agent, host } = failure;
+  await frameworkOf(marathon, app.id)
+    .then((framework) => readAgent(marathon, { agent, host, framework, app: () => app }, wanted))
+    .catch(() => undefined);
   return found;
 }

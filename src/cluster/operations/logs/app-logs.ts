@@ -15,6 +15,8 @@ export interface AppLogRequest {
   readonly ask: (path: string) => Promise<HttpAnswer>;
   /** "/shop/www", or a group: "/shop". */
   readonly apps: readonly string[];
+  /** Only this one's tasks: another Marathon of the cluster may have apps of the same names. */
+  readonly framework?: string | null;
   /** Of each file, its last ones; undefined for as much as is read at once. */
   readonly lines: number | undefined;
   readonly follow: boolean;
@@ -29,6 +31,7 @@ export type Sandbox = z.infer<typeof executorSchema> & { readonly hasEnded?: boo
 
 const executorSchema = z.object({ id: z.string(), directory: z.string() });
 const frameworkSchema = z.object({
+  id: z.string().optional(),
   executors: z.array(executorSchema).default([]),
   completed_executors: z.array(executorSchema).default([]),
 });
@@ -68,7 +71,12 @@ export async function* appLogsOf(request: AppLogRequest): AsyncGenerator<LogLine
   }
 }
 
-async function sandboxesOf({ ask, apps, knownSandboxes }: AppLogRequest): Promise<readonly Sandbox[]> {
+async function sandboxesOf({
+  ask,
+  apps,
+  framework,
+  knownSandboxes,
+}: AppLogRequest): Promise<readonly Sandbox[]> {
   const answer = await ask("/state");
   if (answer.status === 403 && knownSandboxes !== undefined) return await knownSandboxes();
   const state = readJsonAnswer(stateSchema, answer);
@@ -76,8 +84,10 @@ async function sandboxesOf({ ask, apps, knownSandboxes }: AppLogRequest): Promis
     throw new Error(`mesos-slave does not answer: ${answer.failure ?? `HTTP ${answer.status}`}`);
   const isMeant = ({ id }: Sandbox): boolean =>
     apps.some((app) => `${appOfInstance(id)}/`.startsWith(app.replace(/\/?$/, "/")));
-  const frameworks = [...state.completed_frameworks, ...state.frameworks];
-  const ended = frameworks.flatMap((framework) => framework.completed_executors).filter(isMeant);
+  const frameworks = [...state.completed_frameworks, ...state.frameworks].filter(
+    ({ id }) => !framework || id === framework,
+  );
+  const ended = frameworks.flatMap((each) => each.completed_executors).filter(isMeant);
   const lastEnded = [...Map.groupBy(ended, ({ id }) => appOfInstance(id)).values()].flatMap((ofApp) =>
     ofApp.slice(-keptEnded).map((sandbox) => ({ ...sandbox, hasEnded: true })),
   );

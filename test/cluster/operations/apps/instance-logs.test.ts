@@ -22,7 +22,8 @@ function answerOf(url: URL): object | undefined {
   const agent = url.pathname.split("/")[4];
   if (url.pathname.endsWith("/state")) {
     const all = [...(cluster.app.tasks ?? []), failed].filter(({ slaveId }) => slaveId === agent);
-    return { frameworks: [{ executors: all.map(({ id }) => ({ id, directory: `/x/${id}` })) }] };
+    const own = { id: "F", executors: all.map(({ id }) => ({ id, directory: `/x/${id}` })) };
+    return { frameworks: [own, { id: "G", executors: [{ id: "web.9", directory: "/other/web.9" }] }] };
   }
   const text = cluster.files[url.searchParams.get("path") ?? ""];
   const offset = Number(url.searchParams.get("offset"));
@@ -89,6 +90,24 @@ test("the last lines of each instance are told, and an agent that is away is nam
     "host-A web.1 stdout: 2",
     "host-A web.1 stdout: 3",
     "lost host-B: mesos-slave does not answer: it is away",
+  ]);
+});
+
+test("an app of the same name in another Marathon is not read", async () => {
+  cluster.files["/other/web.9/stdout"] = "staging\n";
+  const { seen, done } = read(false);
+  await done;
+  expect(seen).toEqual(["host-A web.1 stdout: 2", "host-A web.1 stdout: 3"]);
+});
+
+test("an agent that is gone, where only the last failure was, is no loss", async () => {
+  cluster.app = appWith([on("web.2", "B")], { lastTaskFailure: failed });
+  cluster.agents["A"] = "away";
+  const { seen, done } = read(false);
+  await done;
+  expect(seen.toSorted()).toEqual([
+    "host-A: what ended there cannot be read, as its agent is away or gone",
+    "host-B web.2 stderr: b",
   ]);
 });
 
