@@ -61,15 +61,15 @@ export function AgentOrders({ id, marathon, isAway }: AgentOrdersProps) {
         <button type="button" onClick={() => void act(bringBack)}>
           Bring back
         </button>
-      ) : (
-        <button
-          type="button"
-          title="Nothing more starts on it, and its instances go elsewhere"
-          onClick={() => void drain()}
-        >
-          Drain
-        </button>
-      )}
+      ) : null}
+      {/* Marathon may have been away the first time, or another one has instances here too. */}
+      <button
+        type="button"
+        title="Nothing more starts on it, and its instances go elsewhere"
+        onClick={() => void drain()}
+      >
+        {agent.deactivated === true ? "Drain again" : "Drain"}
+      </button>
       <button type="button" class="danger" onClick={() => void markGone()}>
         Mark gone
       </button>

@@ -277,6 +277,14 @@ describe("an agent", () => {
     );
   });
 
+  test("whose instances were not told to move is drained again, without being offered in between", async () => {
+    const drained = { slaves: [agent("S1", { hostname: "slave1", deactivated: true })] };
+    const { changes } = await visitCluster({ ...ofAgent, "/ui/mesos/slaves": drained }, "#/agent/S1");
+    await click("Drain again");
+    await click("Drain it");
+    await once(() => expect(changes.at(-1)).toContain('delete?replace=true {"ids":["web.1"]}'));
+  });
+
   test("that is drained is brought back, and is marked gone only after a question", async () => {
     const drained = { slaves: [agent("S1", { hostname: "slave1", deactivated: true })] };
     const { changes } = await visitCluster({ ...ofAgent, "/ui/mesos/slaves": drained }, "#/agent/S1");
