@@ -326,3 +326,14 @@ describe("kept definitions", () => {
     expect([...draft.state.forgotten.keys()]).toEqual(["/r102", "/r100"]);
   });
 });
+
+test("a port keeps its service port by its name, when another is put before it", () => {
+  const named = (...names: readonly string[]): AppDefinition => ({
+    ...plain,
+    portDefinitions: names.map((name) => ({ name, port: 0, protocol: "tcp", labels: {} })),
+  });
+  const ports = new ServicePorts([], { ...defaultSettings, servicePortMin: 10_000 });
+  const before = ports.assign(named("http", "admin"), undefined);
+  const after = ports.assign(named("metrics", "http", "admin"), before);
+  expect(portsOf(after).map(({ servicePort }) => servicePort)).toEqual([10_002, 10_000, 10_001]);
+});

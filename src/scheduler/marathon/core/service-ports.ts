@@ -74,20 +74,25 @@ export class ServicePorts {
   #isFree = (port: number): boolean => (this.#holders.get(port) ?? 0) === 0;
 
   /**
-   * Puts numbers where the app asks for any; ports that it had before at the same place stay. 0 stays where all numbers
-   * are given away: whoever took them must not keep others from running. `last`: what it was when it was removed.
+   * Puts numbers where the app asks for any; ports that it had before stay, by their names, else by their places.
+   * 0 stays where all numbers are given away: whoever took them must not keep others from running. `last`: what it was
+   * when it was removed.
    */
   assign<App extends AppSpec>(app: App, before: AppSpec | undefined, last = before): App {
-    const had = last === undefined ? [] : portsOf(last).map(({ servicePort }) => servicePort);
+    const had = formerPorts(app, last);
     if (before !== undefined) this.#count(before, -1);
     this.#count(app, 1);
-    const assigned = withServicePorts(app, (wanted, index) => {
-      if (wanted !== 0) return wanted;
-      const old = had[index];
-      const port = old !== undefined && (old === 0 || this.#isFree(old)) ? old : this.#lowestFree();
+    const take = (port: number): number => {
       this.#holders.set(port, 1);
       return port;
+    };
+    // Those that stay come first, or a new port before them would get one of their numbers.
+    const staying = portsOf(app).map(({ servicePort: wanted }, index) => {
+      if (wanted !== 0) return wanted;
+      const old = had[index];
+      return old !== undefined && (old === 0 || this.#isFree(old)) ? take(old) : undefined;
     });
+    const assigned = withServicePorts(app, (index) => staying[index] ?? take(this.#lowestFree()));
     if (before !== undefined) this.#remember(before);
     return assigned;
   }
@@ -105,14 +110,20 @@ export class ServicePorts {
   }
 }
 
-function withServicePorts<App extends AppSpec>(
-  app: App,
-  choose: (port: number, index: number) => number,
-): App {
+/** For each port of `app`, the number that it had. */
+function formerPorts(app: AppSpec, last: AppSpec | undefined): readonly (number | undefined)[] {
+  const before = last === undefined ? [] : portsOf(last);
+  const named = portsOf(app).map(({ name }) => (name ? before.find((one) => one.name === name) : undefined));
+  return named.map(
+    (same, index) => (same ?? (named.includes(before[index]) ? undefined : before[index]))?.servicePort,
+  );
+}
+
+function withServicePorts<App extends AppSpec>(app: App, choose: (index: number) => number): App {
   if (usesHostNetwork(app)) {
     const portDefinitions = app.portDefinitions.map((definition, index) => ({
       ...definition,
-      port: choose(definition.port, index),
+      port: choose(index),
     }));
     return { ...app, portDefinitions };
   }
@@ -120,7 +131,7 @@ function withServicePorts<App extends AppSpec>(
   if (container?.portMappings === undefined) return app;
   const portMappings = container.portMappings.map((mapping, index) => ({
     ...mapping,
-    servicePort: choose(mapping.servicePort, index),
+    servicePort: choose(index),
   }));
   return { ...app, container: { ...container, portMappings } };
 }
