@@ -18,12 +18,15 @@ interface AppFormProps {
 }
 
 export function AppForm({ draft, isNew }: AppFormProps) {
+  const { args } = draft.definition;
+  const hasArgs = Array.isArray(args) && args.length > 0;
+  const hint = hasArgs ? `none beside args, which JSON changes: ${JSON.stringify(args)}` : "run by /bin/sh";
   return (
     <>
       <fieldset>
         <legend>General</legend>
         <TextField draft={draft} path="/id" label="Id" hint="/group/name" isFixed={!isNew} />
-        <CommandField draft={draft} path="/cmd" hint="run by /bin/sh" />
+        <CommandField draft={draft} path="/cmd" hint={hint} />
         <NumberField draft={draft} path="/instances" label="Instances" />
         <NumberField draft={draft} path="/cpus" label="CPUs of each" />
         <NumberField draft={draft} path="/mem" label="Memory of each, MB" />

@@ -44,23 +44,24 @@ export const viewsOf = (apps: readonly App[], queue: readonly QueueEntry[]): rea
   return apps.map((app) => ({ app, state: stateOf(app, waiting.get(app.id)) }));
 };
 
-/** `hosts`: where each app runs; only needed by a search for a host. */
-export function rowsOf(
-  views: readonly AppView[],
-  wanted: Wanted,
-  hosts: ReadonlyMap<string, ReadonlySet<string>> = new Map(),
-): readonly Row[] {
-  const terms = wanted.search.toLowerCase().split(/\s+/).filter(Boolean);
-  const found = views.filter(
-    ({ app, state }) =>
-      (wanted.state === "" || state.word === wanted.state) && terms.every((term) => fits(app, term, hosts)),
+/** Where each app runs; only needed by a search for a host. */
+type Hosts = ReadonlyMap<string, ReadonlySet<string>>;
+
+export function searched(views: readonly AppView[], search: string, hosts: Hosts): readonly AppView[] {
+  const terms = search.toLowerCase().split(/\s+/).filter(Boolean);
+  return views.filter(({ app }) => terms.every((term) => fits(app, term, hosts)));
+}
+
+export function rowsOf(views: readonly AppView[], wanted: Wanted, hosts: Hosts = new Map()): readonly Row[] {
+  const found = searched(views, wanted.search, hosts).filter(
+    ({ state }) => wanted.state === "" || state.word === wanted.state,
   );
-  const isTree = terms.length === 0 && wanted.state === "" && wanted.order === "name";
+  const isTree = wanted.search.trim() === "" && wanted.state === "" && wanted.order === "name";
   const sorted = found.toSorted(orders[wanted.order]);
   return isTree ? treeOf(sorted, wanted.closed) : sorted.map((view) => ({ kind: "app", depth: 0, ...view }));
 }
 
-function fits(app: App, term: string, hosts: ReadonlyMap<string, ReadonlySet<string>>): boolean {
+function fits(app: App, term: string, hosts: Hosts): boolean {
   if (app.id.toLowerCase().includes(term) || app.ports.map(String).includes(term)) return true;
   if (term.startsWith("host:"))
     return [...(hosts.get(app.id) ?? [])].some((host) => host.toLowerCase().includes(term.slice(5)));

@@ -1,6 +1,6 @@
 /** All apps: what is wrong first, then the tree of groups. */
 import { useMemo, useState } from "preact/hooks";
-import { type Order, type Row, rowsOf, totalsOf, viewsOf } from "./app-list.ts";
+import { type Order, type Row, rowsOf, searched, totalsOf, viewsOf } from "./app-list.ts";
 import { words } from "./app-state.ts";
 import { FoldedDeployments } from "./deployments.tsx";
 import { Empty, Id, Lost, Meter, State } from "./kit.tsx";
@@ -71,7 +71,7 @@ export function AppsPage({ place, marathon }: { place: Place; marathon: string }
       {list.value === undefined ? null : (
         <>
           <Figures
-            views={views}
+            views={searched(views, search, hosts)}
             state={state}
             choose={(word) => look({ state: word === state ? "" : word })}
           />
@@ -113,7 +113,7 @@ interface FiguresProps {
   readonly choose: (word: string) => void;
 }
 
-/** Counts by state, which are filters too, and what all apps take together. */
+/** Counts by state, which are filters too, and what the apps that were searched for take together. */
 function Figures({ views, state, choose }: FiguresProps) {
   const totals = totalsOf(views);
   return (

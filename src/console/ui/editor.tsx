@@ -108,7 +108,9 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
         id === undefined
           ? [force ? "?force=true" : "", "POST"]
           : [`${idInPath(id)}?partialUpdate=false&force=${force}`, "PUT"];
-      await call(`${marathon}/v2/apps${path}`, method, parsed.definition, (warnings) =>
+      // A whole definition without a number would mean one instance.
+      const instances = parsed.definition.instances ?? known?.instances;
+      await call(`${marathon}/v2/apps${path}`, method, { ...parsed.definition, instances }, (warnings) =>
         tell("It is saved, but not all of it:", warnings),
       );
       forgetDraft(name);

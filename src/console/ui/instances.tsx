@@ -100,7 +100,8 @@ function TaskState({ task, app }: { task: Task; app: App }) {
   const failed = results.find(({ alive }) => !alive);
   const isRunning = task.state === "TASK_RUNNING";
   // One of an older version may have other checks than the app has now.
-  const isAwaited = isRunning && isOfNow(app, task) && results.length < app.healthChecks.length;
+  const isUnchecked = isOfNow(app, task) && results.length < app.healthChecks.length;
+  const isAwaited = isRunning && (isUnchecked || results.some(({ lastSuccess }) => lastSuccess === null));
   const passed = isAwaited
     ? "not healthy yet"
     : isRunning && results.length > 0

@@ -83,6 +83,7 @@ describe("the list of apps", () => {
     await rows("Apps", [["/shop/web", ...web.slice(1)]]);
     await fill(search, "nowhere");
     await sees("No app fits.");
+    await sees("0 apps, 0 of 0 instances");
   });
 
   test("shows those of one state, until the same button is pressed again", async () => {

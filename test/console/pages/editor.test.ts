@@ -203,6 +203,18 @@ describe("an app that is edited", () => {
   const ofWeb = { ...answers, "/v2/apps/web": { app: web } };
   const at = "#/edit/web";
 
+  test("keeps its number of instances where the field is emptied, and tells of its args", async () => {
+    const many = app("/web", { instances: 7, version: ago(100) });
+    const { changes } = await visit({
+      at,
+      answers: { ...answers, "/v2/apps/web": { app: { ...many, args: ["sleep", "9"] } } },
+    });
+    await sees('["sleep","9"]');
+    await fill("Instances", "");
+    await click("Save");
+    await once(() => expect(changes[0]).toContain('"instances":7'));
+  });
+
   test("is saved as a whole, by Ctrl-Enter too, and Escape goes back to it", async () => {
     const { changes } = await visit({ at, answers: ofWeb });
     expect(await fieldValue("Memory of each, MB")).toBe("128");

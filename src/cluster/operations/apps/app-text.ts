@@ -61,7 +61,9 @@ export function showText(app: App, view: AppsView, stderr: readonly string[] = [
       state !== "TASK_RUNNING" || results.length === 0
         ? state.replace("TASK_", "").toLowerCase()
         : results.every(({ alive }) => alive)
-          ? "healthy"
+          ? results.some(({ lastSuccess }) => lastSuccess === null)
+            ? "not healthy yet"
+            : "healthy"
           : "unhealthy",
       [host, ...ports].join(":"),
       duration(view.now - Date.parse(startedAt ?? stagedAt)),

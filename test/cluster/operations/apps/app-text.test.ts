@@ -54,8 +54,14 @@ test.each([
   ["TASK_RUNNING", [], "running"],
   ["TASK_RUNNING", [true], "healthy"],
   ["TASK_RUNNING", [true, false], "unhealthy"],
+  ["TASK_RUNNING", [true, "never passed"], "not healthy yet"],
 ])("an instance in %s whose checks say %j is shown as %s", (state, results, word) => {
-  const healthCheckResults = results.map((alive) => ({ alive, lastFailure: null, lastFailureCause: null }));
+  const healthCheckResults = results.map((said) => ({
+    alive: said !== false,
+    lastSuccess: said === true ? "2026-01-02T00:00:00Z" : null,
+    lastFailure: null,
+    lastFailureCause: null,
+  }));
   const tasks = [
     {
       id: "i",
