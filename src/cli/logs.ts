@@ -4,12 +4,13 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { nearest } from "../base/nearest.ts";
 import { pause } from "../base/timers.ts";
 import { inTime, type LogLine, lineText } from "../cluster/operations/logs/log-line.ts";
+import { marathonFramework } from "../cluster/operations/logs/marathon-framework.ts";
 import { type LogRequest, readLogs } from "../cluster/operations/logs/read-logs.ts";
 import { services } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { palette } from "../provisioning/reporting/colour.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
-import { type Reachable, reachAsRoot, withoutPlace } from "./gather-cluster.ts";
+import { mastersAsRoot, type Reachable, reachAsRoot, withoutPlace } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type ParsedOptions } from "./parse-options.ts";
 import { type Patience, patienceOf } from "./patience.ts";
@@ -35,9 +36,11 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
     io.stderr("--since is for services: what apps write has no times, and is shown however old it is\n");
   const { inventory } = prepared;
   const patience = patienceOf(options);
+  const framework = named.apps.length === 0 ? null : await frameworkOf(prepared, io);
   const { hosts, signal: connecting } = reach(prepared, named, { patience, io });
   const logs = readLogs(hosts, {
     ...named,
+    framework,
     since,
     follow,
     connecting,
@@ -85,6 +88,15 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
 }
 
 type Named = Pick<LogRequest, "services" | "apps">;
+
+async function frameworkOf({ request, inventory }: Prepared, io: CliIo): Promise<string | null> {
+  if (!inventory.groups.has("mesos_masters") || matchPattern("mesos_masters", inventory).length === 0)
+    return null;
+  const framework = await marathonFramework(mastersAsRoot(request, io), io.signal);
+  if (framework === null && !io.signal.aborted)
+    io.stderr("Marathon does not answer: if another one has apps of the same names, those are read too\n");
+  return framework;
+}
 
 /** An instance whose image cannot be pulled never writes a line: silence would look like health. */
 function noLines({ apps: [app] }: Named, since: string | undefined): string {

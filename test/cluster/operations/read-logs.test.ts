@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { pause } from "../../../src/base/timers.ts";
+import { marathonFramework } from "../../../src/cluster/operations/logs/marathon-framework.ts";
 import { type LogRequest, readLogs } from "../../../src/cluster/operations/logs/read-logs.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 import type { ReachableHost } from "../../../src/provisioning/engine/hosts-for-commands.ts";
@@ -21,6 +22,7 @@ const request: LogRequest = {
   since: undefined,
   follow: false,
   slaves: [],
+  framework: null,
   connecting: new AbortController().signal,
   signal: new AbortController().signal,
   silentMs: 20,
@@ -37,6 +39,45 @@ test("who follows it ends it all the same", async () => {
   const { done } = readLogs([silent], { ...request, follow: true, signal: user.signal });
   user.abort();
   expect(await done).toEqual([]);
+});
+
+describe("apps", () => {
+  const ofFramework = (id: string) => ({ id, executors: [{ id: `web.${id}`, directory: `/${id}` }] });
+  const answers: Readonly<Record<string, object>> = {
+    "8080/v2/info": { frameworkId: "F" },
+    "5051/state": { frameworks: [ofFramework("F"), ofFramework("G")] },
+  };
+  const session = {
+    shell: async () => ({ exchange: async () => [{ code: 1, stdout: Buffer.from("") }] }),
+    http: async ({ url }: { url: string }) => {
+      const { port, pathname, searchParams } = new URL(url);
+      const size = /std(out|err)$/.test(searchParams.get("path") ?? "") ? 2 : 0;
+      const file =
+        searchParams.get("offset") === "-1" ? { data: "", offset: size } : { data: "x\n", offset: 0 };
+      return {
+        status: 200,
+        headers: {},
+        body: Buffer.from(JSON.stringify(answers[port + pathname] ?? file)),
+      };
+    },
+    close: async () => undefined,
+  } as unknown as Session;
+  const host = { ...silent, connect: async () => session };
+  const hanging = { ...silent, connect: () => new Promise<Session>(() => undefined) };
+
+  test("are those of the masters' Marathon, which any of them names", async () => {
+    const framework = await marathonFramework([hanging, host], request.signal);
+    const wanted = { services: [], apps: ["/web"], slaves: ["m1"], silentMs: 30_000, framework };
+    const { done, sources } = readLogs([host], { ...request, ...wanted });
+    expect(await done).toEqual([]);
+    expect(sources.flat().map(({ source }) => source)).toEqual(["web.F stdout", "web.F stderr"]);
+  });
+
+  test("do not depend on a Marathon that answers", async () => {
+    const away = { ...silent, connect: () => Promise.reject(new Error("away")) };
+    expect(await marathonFramework([away], request.signal)).toBeNull();
+    expect(await marathonFramework([hanging], AbortSignal.timeout(1))).toBeNull();
+  });
 });
 
 describe("over time", () => {

@@ -17,6 +17,8 @@ export interface LogRequest {
   readonly services: readonly Service[];
   /** "/shop/www" */
   readonly apps: readonly string[];
+  /** Whose apps. Null: anybody's. */
+  readonly framework: string | null;
   /** The last ones of each host, or file. Undefined: all since `since`. */
   readonly lines: number | undefined;
   /** Of each file, where that is another number. */
@@ -148,6 +150,7 @@ async function readHost(session: Session, reading: Reading): Promise<void> {
             host: host.name,
             ask: askAt(session, agent, identity),
             apps,
+            framework: request.framework,
             lines: request.appLines ?? request.lines,
             follow,
             signal,
