@@ -1,6 +1,6 @@
 /** What stands around every page: where one is, what went wrong, and what is asked before something is lost. */
 import { type ComponentChildren, createContext } from "preact";
-import { useContext, useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useContext, useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { RequestRefused } from "./call.ts";
 import { readAgain } from "./live.ts";
 import { placeOf } from "./route.ts";
@@ -107,16 +107,20 @@ function ProblemNote({ problem, close }: { problem: Problem; close: () => void }
   const note = useRef<HTMLDivElement>(null);
   const origin = useRef<Element | null>(null);
   // From the button that was refused, what helps is one Tab away. Who is in a field stays there.
-  useEffect(() => {
+  useLayoutEffect(() => {
     const { activeElement } = document;
-    if (page === undefined || activeElement?.matches("input, select, textarea, #problem *")) return;
+    if (page === undefined || note.current?.contains(activeElement)) return;
     origin.current = activeElement;
-    note.current?.focus();
+    if (!activeElement?.matches("input, select, textarea")) note.current?.focus();
   }, [problem]);
-  const dismiss = (): void => {
-    if (origin.current instanceof HTMLElement) origin.current.focus();
-    close();
-  };
+  // Dismissed, or done by force: the note would take the focus along.
+  useLayoutEffect(
+    () => () => {
+      if (note.current?.contains(document.activeElement) && origin.current instanceof HTMLElement)
+        origin.current.focus();
+    },
+    [],
+  );
   return (
     <div role="alert" class="alert" id="problem" tabIndex={-1} ref={note}>
       <p>{title}</p>
@@ -133,7 +137,7 @@ function ProblemNote({ problem, close }: { problem: Problem; close: () => void }
           End that deployment and do it
         </button>
       )}
-      <button type="button" onClick={dismiss}>
+      <button type="button" onClick={close}>
         Dismiss
       </button>
     </div>

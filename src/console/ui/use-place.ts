@@ -31,7 +31,13 @@ export function useScrolling(page: string): void {
   }, [page]);
 }
 
-/** The link that led to a page went with the page before: the keys go on at the beginning of the new one. */
+/** By page: where the link leads that had the focus last. */
+const lastLinks = new Map<string, string>();
+
+/**
+ * The link that led to a page went with the page before: the keys go on at the beginning of the new one, or at the link
+ * by which that was left.
+ */
 export function useFocusOnArrival(page: string): void {
   const before = useRef(page);
   useLayoutEffect(() => {
@@ -41,5 +47,19 @@ export function useFocusOnArrival(page: string): void {
       main.focus({ preventScroll: true });
     }
     before.current = page;
+    const note = ({ target }: FocusEvent): void => {
+      if (target instanceof HTMLAnchorElement && target.closest("main")) lastLinks.set(page, target.href);
+    };
+    addEventListener("focusin", note);
+    return () => removeEventListener("focusin", note);
+  }, [page]);
+  useEffect(() => {
+    // A long list draws the rows that are in view only now.
+    const drawn = setTimeout(() => {
+      if (!document.activeElement?.matches("main")) return;
+      const links = [...document.querySelectorAll<HTMLAnchorElement>("main a")];
+      links.findLast(({ href }) => href === lastLinks.get(page))?.focus({ preventScroll: true });
+    });
+    return () => clearTimeout(drawn);
   }, [page]);
 }

@@ -415,6 +415,20 @@ test("the keys go on at a refusal, and then where they were", async () => {
   expect(document.activeElement).toBe(restart);
 });
 
+test.each(["Restart", "Instances"])("after force the keys go on at %s, where they were", async (name) => {
+  const locked = new Refusal(409, { message: "App is locked", deployments: [{ id: "d" }] });
+  const path = "POST /v2/apps/shop/web/restart";
+  await visit({ at, answers: answersFor(web(), { [path]: locked, [`${path}?force=true`]: {} }) });
+  const origin = await finds(name);
+  origin.focus();
+  await click("Restart");
+  const force = await finds("End that deployment and do it");
+  force.focus();
+  force.click();
+  await misses("A deployment that is under way");
+  expect(document.activeElement === origin).toBe(true);
+});
+
 test("a change that gets no answer is said to be unconfirmed, until it gets one", async () => {
   let answer = (_: object): void => {};
   const late = () =>

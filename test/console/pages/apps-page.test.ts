@@ -109,6 +109,15 @@ describe("the list of apps", () => {
     expect(document.activeElement?.textContent).toBe("/shop/jobs");
   });
 
+  test("has the keys go on at the row by which it was left", async () => {
+    await visit({ at: "#/apps?order=mem", answers });
+    (await finds("/shop/web")).focus();
+    location.hash = "#/app/shop/web";
+    await sees("There is no app /shop/web.");
+    location.hash = "#/apps?order=mem";
+    await once(() => expect(document.activeElement?.textContent).toBe("/shop/web"));
+  });
+
   test("says that there are none yet, and that nobody leads", async () => {
     const info = { leader: null, frameworkId: null, version: "1.2" };
     await visit({ answers: { ...answers, "/v2/apps": { apps: [] }, "/v2/info": info } });
