@@ -65,6 +65,20 @@ test("what has been given away in the same moment is gone", () => {
   expect(words(world)).toEqual(["s1.local: an instance is starting since 0 s", "s1.local: 0.5 CPUs short"]);
 });
 
+test.each([
+  [{}, ""],
+  [{ container: { docker: { image: "nginx" } } }, ", then its image if need be"],
+])("an instance that its agent has begun with is told with what it fetches, less secrets", (more, image) => {
+  const world = new World();
+  world.create({ ...app, ...more, uris: ["https://me:secret@files/a.tgz?token=secret", "/srv/b.zip"] });
+  world.offer({ s1: {} });
+  expect(words(world)).toEqual(["s1.local: an instance is starting since 0 s"]);
+  for (const one of world.instances("/www")) world.status(one, "TASK_STARTING");
+  expect(words(world)).toEqual([
+    `s1.local: an instance is starting since 0 s: it fetches https://…@files/a.tgz, /srv/b.zip${image}`,
+  ]);
+});
+
 test("a check that fails is told with its answer and for how long, also while it does not count yet", () => {
   const world = new World();
   world.create({ ...app, healthChecks: [{ protocol: "HTTP", path: "/up", gracePeriodSeconds: 300 }] });

@@ -4,6 +4,7 @@
  */
 
 import type { Moment } from "../../../base/clock.ts";
+import { hideUrlPasswords } from "../../../base/hide-url-passwords.ts";
 import {
   type AppDefinition,
   type AppId,
@@ -181,7 +182,10 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
   if (condition === "unreachable") return told((since) => `cannot be reached ${since}`);
   if (isLyingThere(instance, now))
     return told((since) => `an instance waits ${since} for the agent, which is busy or silent`);
-  if (condition !== "running") return told((since) => `an instance is starting ${since}`);
+  if (condition !== "running") {
+    const fetches = condition === "starting" ? fetchesText(rulesFor(state, instance)) : "";
+    return told((since) => `an instance is starting ${since}${fetches}`);
+  }
   const { healthChecks = [], readinessChecks: [readiness] = [] } = rulesFor(state, instance) ?? {};
   const { complaint, health = [] } = checksOf(state, instance) ?? {};
   if (complaint !== undefined) {
@@ -206,6 +210,14 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
   if (open !== undefined) return told(() => `the check ${checkName(open)} has not passed yet`);
   if (readiness !== undefined) return told(() => `not ready yet, says ${readiness.path}`);
   return told((since) => `an instance runs ${since}, and counts when it has done so for a while`);
+}
+
+/** An agent says "starting" before it fetches, and "running" after. The query of a download is mostly its key. */
+function fetchesText(app: AppDefinition | undefined): string {
+  if (app === undefined || app.fetch.length === 0) return "";
+  const uris = app.fetch.map(({ uri }) => hideUrlPasswords(uri).replace(/\?.*/s, "").slice(0, 200));
+  const image = app.container?.docker === undefined ? "" : ", then its image if need be";
+  return `: it fetches ${atMost(uris).join(", ")}${image}`;
 }
 
 /** Those that ask for no page have a path all the same. */
