@@ -32,6 +32,7 @@ import type { SourceNode } from "../provisioning/source/node.ts";
 import { readableText } from "../provisioning/source/readable-text.ts";
 import { ApiError } from "../scheduler/marathon/model/api-error.ts";
 import { commonStart } from "../scheduler/marathon/model/path-id.ts";
+import { cyclicDependencies } from "../scheduler/marathon/model/violation.ts";
 import type { AppCall } from "./app-call.ts";
 import { followToEnd } from "./app-follow.ts";
 import type { CliIo } from "./io.ts";
@@ -50,13 +51,15 @@ export async function deployFiles(call: AppCall): Promise<number> {
   const all = said.map((one) => ({ ...one, json: withDefaults(one, counts) }));
   const apps = all.filter(({ kind }) => kind === "app");
   const groups = all.filter(({ kind }) => kind === "group");
-  const changes = [...(apps.length === 0 ? [] : [appsChange(apps, now)]), ...groups.map(groupChange)];
+  const changes = [...(apps.length === 0 ? [] : [appsChange(apps, now)]), ...groups.map(groupChange)].map(
+    (change, index) => ({ ...change, isLater: index > 0 }),
+  );
   if (options.has("dry-run")) return await showPlan(call, changes);
   // A mistake in the last file is found before the first has changed anything. Its warnings come when it is sent.
   for (const change of changes.slice(1))
     await planOf({ ...call, io: { ...io, stderr: () => undefined } }, change);
   for (const [index, change] of changes.entries()) {
-    const code = await carryOut(call, change, index > 0);
+    const code = await carryOut(call, change);
     if (code === exitCodes.fine) continue;
     const rest = changes.slice(index + 1).map(({ group }) => group);
     if (rest.length > 0) io.stderr(`${stripControls(`Not deployed after that: ${rest.join(", ")}`)}\n`);
@@ -66,10 +69,10 @@ export async function deployFiles(call: AppCall): Promise<number> {
 }
 
 /** Once something has changed, an error must not end us with the code that says that nothing has. */
-async function carryOut(call: AppCall, change: Change, hasChanged: boolean): Promise<number> {
+async function carryOut(call: AppCall, change: Change): Promise<number> {
   const { io } = call;
   const started = await send(call, change).catch((error: unknown) => {
-    if (!hasChanged || io.signal.aborted) throw error;
+    if (!change.isLater || io.signal.aborted) throw error;
     io.stderr(`${formatAnyError(error, io)}\nWhat came before that is deployed.\n`);
   });
   return started === undefined ? exitCodes.hostFailed : await followToEnd(call, { started, ids: change.ids });
@@ -129,6 +132,8 @@ interface Change {
   readonly apps: readonly SaidApp[];
   /** All else in it goes. */
   readonly group?: string;
+  /** It comes after another, but is planned against the apps as they are now. */
+  readonly isLater?: boolean;
 }
 
 /** A file says all of an app but how often it runs, which whoever scales it need not write there. */
@@ -174,7 +179,7 @@ interface Put<T> {
 
 async function put<T>(
   { marathon, io }: AppCall,
-  { body, ids, node }: Change,
+  { body, ids, node, isLater }: Change,
   { path, schema, verb }: Put<T>,
 ): Promise<T> {
   const warn = (text: string): void => io.stderr(`warning: ${stripControls(warningAt(node, text))}\n`);
@@ -187,17 +192,23 @@ async function put<T>(
       warn,
     });
   } catch (error) {
-    if (error instanceof MarathonRefused) throwViolations(error.violations, node);
+    const mayPass = verb === "plan" && isLater && isCycle(error);
+    if (error instanceof MarathonRefused && !mayPass) throwViolations(error.violations, node);
     throw error;
   }
 }
 
-/** Undefined: this Marathon does not tell. */
-async function planOf(call: AppCall, change: Change): Promise<readonly PlannedApp[] | undefined> {
+const isCycle = (error: unknown): boolean =>
+  error instanceof MarathonRefused &&
+  error.violations.some(({ errors }) => errors.includes(cyclicDependencies));
+
+/** Undefined: this Marathon does not tell. "cycle": one that the changes before it may undo. */
+async function planOf(call: AppCall, change: Change): Promise<readonly PlannedApp[] | "cycle" | undefined> {
   try {
     return (await put(call, change, { path: change.planPath, schema: schemas.plan, verb: "plan" })).changes;
   } catch (error) {
     if (error instanceof MarathonRefused && error.status === 404) return undefined;
+    if (isCycle(error)) return "cycle";
     throw error;
   }
 }
@@ -205,6 +216,12 @@ async function planOf(call: AppCall, change: Change): Promise<readonly PlannedAp
 async function showPlan(call: AppCall, changes: readonly Change[]): Promise<number> {
   for (const change of changes) {
     const shown = (await planOf(call, change)) ?? (await planHere(call, change));
+    if (shown === "cycle") {
+      const why =
+        "its dependencies make a cycle, and it will be refused unless a deployment before it undoes that";
+      call.io.stderr(`warning: ${stripControls(`${change.group} has no plan: ${why}`)}\n`);
+      continue;
+    }
     call.io.stdout(`${stripControls(planLines(shown).join("\n") || `${change.group}: no app changes`)}\n`);
   }
   return exitCodes.fine;

@@ -270,6 +270,27 @@ test("a dry run refuses an id that a group has, as the real one does", async () 
   );
 });
 
+test("a dry run refuses a cycle, but for one that a deployment before it may undo", async () => {
+  const needs = (id: string, other = ""): string =>
+    `{id: ${id}, cmd: x, instances: 0, healthChecks: [{protocol: TCP}], dependencies: [${other}]}`;
+  file("ring.yml", `[${needs("/ring/a", "/ring/b")}, ${needs("/ring/b", "/ring/a")}]`);
+  file("rings.yml", `{id: /ring, apps: [${needs("a", "/ring/b")}, ${needs("b", "/ring/a")}]}`);
+  for (const name of ["ring.yml", "rings.yml"])
+    expect(await app("deploy", name, "--dry-run")).toMatchObject({
+      code: 1,
+      errors: expect.stringContaining("cyclic dependencies"),
+    });
+  file("head.yml", needs("/head", "/tail/a"));
+  await app("deploy", "head.yml");
+  file("head.yml", needs("/head"));
+  file("tail.yml", `{id: /tail, apps: [${needs("a", "/head")}]}`);
+  expect(await app("deploy", "head.yml", "tail.yml", "--dry-run")).toMatchObject({
+    code: 0,
+    errors: expect.stringContaining("/tail has no plan: its dependencies make a cycle"),
+  });
+  expect(await app("deploy", "head.yml", "tail.yml")).toMatchObject({ code: 0, errors: "" });
+});
+
 test("groups that are not sent after a failure are named", async () => {
   file("both.yml", "- {id: /first, apps: [{id: a, cmd: x}]}\n- {id: /second, apps: [{id: a, cmd: x}]}\n");
   const { errors } = await app("deploy", "both.yml", "--timeout", "1");

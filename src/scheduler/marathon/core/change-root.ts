@@ -18,12 +18,12 @@ import {
 } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
-import { violation } from "../model/violation.ts";
+import { cyclicDependencies, violation } from "../model/violation.ts";
 import { resetBackoff } from "./backoff.ts";
 import { groupsInTheWay, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
 import { moveResults } from "./changed-checks.ts";
 import type { CommandResult } from "./command.ts";
-import { hasCycle, refuseThicket } from "./dependencies.ts";
+import { type Definitions, hasCycle, refuseThicket } from "./dependencies.ts";
 import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
 import { type AppChange, cancelDeployment, finishDeployment, planSteps, stepClock } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
@@ -93,11 +93,7 @@ function deploy(draft: Draft, asked: RootChange): DeploymentRef {
       );
   const added = [...changes.flatMap(({ id, from }) => (from === undefined ? [id] : [])), ...groups.keys()];
   if (added.length > 0) refuseSharedIds(draft.state, commonStart(added));
-  const looked = [...changes, ...membersOf(draft.state, change.groups)];
-  refuseThicket(looked, draft.state.groups);
-  if (hasCycle(draft.state, looked)) {
-    throw invalidObject([violation("/", "Dependency graph has cyclic dependencies.")]);
-  }
+  refuseBadDependencies(draft.state, changes, change.groups);
   const toDo = changes.filter(
     (one) =>
       change.apps.get(one.id)?.isAtRest !== true && !(isAlone && staysOff(draft.state, one, draft.monotonic)),
@@ -118,9 +114,20 @@ function deploy(draft: Draft, asked: RootChange): DeploymentRef {
 const isTriedAgain = ({ from, unfinished, hasLeftovers }: AppChange): boolean =>
   unfinished !== undefined || hasLeftovers === true || from?.instances === 0;
 
+/** `after`: with the changes made. */
+function refuseBadDependencies(
+  after: Definitions,
+  changes: readonly AppChange[],
+  groups: RootChange["groups"],
+): void {
+  const looked = [...changes, ...membersOf(after, groups)];
+  refuseThicket(looked, after.groups);
+  if (hasCycle(after, looked)) throw invalidObject([violation("/", cyclicDependencies)]);
+}
+
 /** What a group needs, its apps need too, changed or not. */
 function membersOf(
-  { apps }: MarathonState,
+  { apps }: Pick<MarathonState, "apps">,
   groups: RootChange["groups"] = new Map(),
 ): readonly { readonly to: AppDefinition }[] {
   const needing = [...groups].flatMap(([id, group]) => ((group?.dependencies.length ?? 0) > 0 ? [id] : []));
@@ -145,7 +152,6 @@ export function dryRun(
     ports: ServicePorts.of(draft.state),
     unfinished: unfinishedOf(draft.state, change.apps.keys(), draft.monotonic),
   });
-  refuseThicket(changes, groups);
   const apps = new Map(draft.state.apps);
   for (const { id, to } of changes) {
     if (to === undefined) apps.delete(id);
@@ -154,6 +160,7 @@ export function dryRun(
   // A group that holds an app is found by that app; an empty one would give way.
   const added = changes.flatMap(({ id, from }) => (from === undefined ? [id] : []));
   if (added.length > 0) refuseSharedIds({ apps, groups: new Map() }, commonStart(added));
+  refuseBadDependencies({ apps, groups }, changes, change.groups);
   // What is scaled within a release that goes on needs no step of its own.
   const releases = [...releasesScaledBy(draft.state, { ...change, force: true }).values()];
   const own = changes.filter(({ id }) => !releases.some((numbers) => numbers.has(id)));

@@ -92,9 +92,13 @@ export function levelsOf<T extends Change>(
 
 const placesOf = ({ id }: Change): readonly AppId[] => [root, ...ancestorsOf(id), id];
 
+export interface Definitions extends Pick<MarathonState, "apps"> {
+  readonly groups: ReadonlyMap<AppId, GroupSpec>;
+}
+
 /** Whether an app that changes needs itself, or others that do, over however many others. */
 export function hasCycle(
-  state: Pick<MarathonState, "apps" | "groups">,
+  state: Definitions,
   changes: readonly { readonly to: AppDefinition | undefined }[],
 ): boolean {
   const members = new Map<AppId, readonly AppDefinition[]>();

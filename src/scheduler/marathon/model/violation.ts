@@ -15,3 +15,5 @@ export const below = (path: string, { path: inner, errors }: Violation): Violati
 
 export const repeated = (values: readonly (string | number)[]): boolean =>
   new Set(values).size !== values.length;
+
+export const cyclicDependencies = "Dependency graph has cyclic dependencies.";
