@@ -49,12 +49,26 @@ journalctl() { case $* in *MESSAGE_ID*) ;; *_SYSTEMD_UNIT*) echo 'error[port-in-
   expect(stdout).toBe("error[port-in-use]: Cannot listen\n");
 });
 
+function listenersOf(depth: "services" | "doctor"): string {
+  const script = lookScript({ services, names: [], depth, busyMs: 1_000 });
+  return script.slice(script.indexOf("# A doctor asks in any case"), script.indexOf("for unit in $ill"));
+}
+
+test.each([
+  ["doctor", "haproxy.service", "listeners\n"],
+  ["doctor", "", "listeners\n"],
+  ["services", "haproxy.service", "listeners\n"],
+  ["services", "", ""],
+] as const)("a look for %s, where %j is ill, asks who listens: %j", (depth, ill, said) => {
+  const host = `m() { echo "$1"; }; timeout() { :; }; ill=${ill}\n`;
+  expect(spawnSync("sh", ["-c", host + listenersOf(depth)], { encoding: "utf8" }).stdout).toBe(said);
+});
+
 test.each([
   ["v2", ["0::/system.slice/haproxy.service"], 0],
   ["v1", ["13:hugetlb:/", "9:name=systemd:/system.slice/haproxy.service", "0::/"], 1],
 ])("the unit of who listens on a port is found under cgroup %s", (_version, lines, wanted) => {
-  const script = lookScript({ services, names: [], depth: "services", busyMs: 1_000 });
-  const listeners = script.slice(script.indexOf('[ -z "$ill'), script.indexOf("for unit in $ill"));
+  const listeners = listenersOf("services");
   const host = `m() { :; }
 ill=haproxy.service
 timeout() { echo 'LISTEN 0 9 *:80 *:* users:(("haproxy",pid=7,fd=3))'; }

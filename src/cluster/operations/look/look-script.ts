@@ -135,7 +135,7 @@ for p in $pids; do
 done
 m programs; set --; for p in $pids; do set -- "$@" /proc/$p/exe; done; [ $# = 0 ] || stat -c %N "$@" 2>/dev/null
 # A doctor asks in any case: HAProxy runs on without a port that another program has.
-[ -z "$ill${depth === "doctor" ? "always" : ""}" ] || { m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
+${depth === "doctor" ? "" : '[ -z "$ill" ] || '}{ m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
   pid=\${users#*pid=}; pid=\${pid%%,*}
   # Under cgroup v1 each controller has a line, and not all of them name the unit.
   group=; while read -r line; do case $line in *:name=systemd:* | 0::*) group=\${group:-$line} ;; esac; done 2>/dev/null </proc/$pid/cgroup
