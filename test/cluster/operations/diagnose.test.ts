@@ -620,7 +620,7 @@ describe("services", () => {
 
   test("an app that fails by itself is no consequence of a slave that is gone", () => {
     const lastFailure = { at: ago(20), host: "s2", state: "TASK_FAILED", message: "exit 3" };
-    const ended = [1, 2, 3].map((seconds) => ({ app: "/www", at: ago(seconds) }));
+    const ended = [20, 40, 60].map((seconds) => ({ app: "/www", at: ago(seconds) }));
     const apps = [app("/www", { lastFailure })];
     expect(wrong({ hosts: { s1: "off" }, apps, mesos: { ended } })).toEqual([
       "host-unreachable s1",
@@ -995,6 +995,17 @@ describe("Mesos and Marathon", () => {
   test("an app that flaps is found between two of its ends", () => {
     const ended = [10, 40, 70].map((seconds) => ({ app: "/www", at: ago(seconds) }));
     expect(wrong({ apps: [app("/www")], mesos: { ended } })).toEqual(["app-failing /www"]);
+  });
+
+  test("instances that ended together have ended once", () => {
+    const ended = [40, 41, 41, 43].map((seconds) => ({ app: "/www", at: ago(seconds) }));
+    expect(wrong({ apps: [app("/www")], mesos: { ended } })).toEqual([]);
+  });
+
+  test("what slaves report as ended when they come back, one after another, is not the app's fault", () => {
+    const ended = [100, 200, 300].map((seconds) => ({ app: "/www", at: ago(seconds) }));
+    const agents = [agent("s1", { registeredAt: ago(99) }), agent("s2", { registeredAt: ago(202) })];
+    expect(wrong({ apps: [app("/www")], mesos: { ended, agents } })).toEqual([]);
   });
 
   test("apps that wait follow from the slave that is off", () => {

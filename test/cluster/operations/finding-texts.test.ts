@@ -185,11 +185,11 @@ const clusters: Readonly<Record<string, Cluster>> = {
   }),
   "an app ends again and again": {
     ...www({}),
-    mesos: { ended: [1, 2, 10 * minute - 1].map((seconds) => ({ app: "/www", at: ago(seconds) })) },
+    mesos: { ended: [1, 20, 10 * minute - 1].map((seconds) => ({ app: "/www", at: ago(seconds) })) },
   },
   "an app ended twice of late": {
     ...www({}),
-    mesos: { ended: [1, 2, 10 * minute].map((seconds) => ({ app: "/www", at: ago(seconds) })) },
+    mesos: { ended: [1, 20, 10 * minute].map((seconds) => ({ app: "/www", at: ago(seconds) })) },
   },
   "an app is unhealthy": www({ unhealthy: 1 }),
   "an app is deployed for long": www({ deployingSince: ago(10 * minute + 1) }),

@@ -12,9 +12,16 @@ const recentMs = 10 * 60_000;
 const longDeploymentMs = 10 * 60_000;
 /** So many ends in that time are no accident. */
 const flapping = 3;
+/** What happens within so long has one cause. */
+const togetherMs = 10_000;
 
 export function appFindings(around: Around): readonly Finding[] {
-  const ended = around.report.hosts.flatMap(({ mesos }) => mesos?.led?.ended ?? []);
+  const led = around.report.hosts.flatMap(({ mesos }) => mesos?.led ?? []);
+  const returns = led.flatMap(({ agents }) => agents.map(({ registeredAt }) => registeredAt));
+  // A slave that is back from a reboot reports all that ran there as failed.
+  const ended = led
+    .flatMap((each) => each.ended)
+    .filter(({ at }) => !returns.some((back) => Math.abs(at - back) < togetherMs));
   const isRecent = ({ at }: { readonly at: number }): boolean => around.report.at - at < recentMs;
   return around.report.hosts.flatMap(({ marathon }) => [
     ...(marathon?.led?.unreadable ?? []).map((id) => unreadable(id, around)),
@@ -34,6 +41,14 @@ const unreadable = (id: string, { type }: Around): Finding => ({
   fix: `${type("logs marathon", "--grep 'passed over'")}  # names the node and what is wrong; then deploy the app again`,
 });
 
+/** Instances that end together, as with their Docker, have ended once. */
+function occasionsOf(ends: readonly number[]): number {
+  const firsts: number[] = [];
+  for (const at of ends.toSorted((a, b) => a - b))
+    if (at - (firsts.at(-1) ?? Number.NEGATIVE_INFINITY) >= togetherMs) firsts.push(at);
+  return firsts.length;
+}
+
 /** The first that fits: an app's failure is why it waits. */
 function findingOf(app: AppView, ends: readonly number[], around: Around): Finding | undefined {
   const { report, type } = around;
@@ -49,7 +64,7 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
   const isFailing = lastFailure !== undefined && age(lastFailure.at) < recentMs && running < wanted;
   const logs = type(`logs ${id}`);
   const said = lastFailure === undefined ? "" : `: ${lastFailure.message || lastFailure.state}`;
-  if (ends.length >= flapping || (isFailing && (waiting?.delayedMs ?? 0) > 0))
+  if (occasionsOf(ends) >= flapping || (isFailing && (waiting?.delayedMs ?? 0) > 0))
     return {
       ...common,
       after: [
