@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { encodeBackup } from "../../../src/scheduler/marathon/backup/backup-file.ts";
 import { backupMain } from "../../../src/scheduler/marathon/backup/main.ts";
+import { ZooKeeperClient } from "../../../src/scheduler/zookeeper/zookeeper-client.ts";
+import { ZooKeeperError } from "../../../src/scheduler/zookeeper/zookeeper-error.ts";
 
 let held: Set<string>;
 let written: string[];
@@ -64,4 +66,10 @@ test("one that stays is named, and nothing is written", async () => {
   await vi.advanceTimersByTimeAsync(31_000);
   expect(await ended).toMatchObject({ code: "still-needed", state: expect.stringContaining("m2:8080") });
   expect(written).toEqual([]);
+});
+
+test("a ZooKeeper without its quorum is told in words, and is no defect with a stack", async () => {
+  const silent = new ZooKeeperError({ reason: "Timeout", action: "connect", state: "no server answered" });
+  vi.spyOn(ZooKeeperClient, "connect").mockRejectedValue(silent);
+  await expect(restore()).rejects.toMatchObject({ code: "connection-timeout", state: "no server answered" });
 });

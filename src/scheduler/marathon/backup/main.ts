@@ -11,6 +11,7 @@ import { type DaemonEnvironment, logToStderr } from "../../run-daemon.ts";
 import { closedWords } from "../../store.ts";
 import { readTree, type TreeNodes, writeTree } from "../../zookeeper/tree.ts";
 import { ZooKeeperClient } from "../../zookeeper/zookeeper-client.ts";
+import { isUnavailable } from "../../zookeeper/zookeeper-error.ts";
 import { readZooKeeperFlag } from "../../zookeeper/zookeeper-flag.ts";
 import { ZooKeeperStore } from "../../zookeeper/zookeeper-store.ts";
 import { emptyState } from "../core/state.ts";
@@ -30,7 +31,8 @@ export async function backupMain(argv: readonly string[], env: DaemonEnvironment
     return await backUpOrRestore(argv, env, (line) => heard.push(line));
   } catch (error) {
     for (const line of heard) logToStderr(line);
-    throw error;
+    if (!isUnavailable(error)) throw error;
+    throw new ProvisionError({ code: "connection-timeout", action: error.action, state: error.state });
   }
 }
 
