@@ -246,6 +246,12 @@ describe("a service", () => {
       "cannot bind socket (Address already in use) for [0.0.0.0:443]",
       { port: 443, pid: 15, program: "nc", unit: undefined },
     ],
+    [
+      "zookeeper",
+      "java.net.BindException: Address already in use",
+      { port: 443, pid: 15, program: "nc", unit: undefined },
+    ],
+    ["zookeeper", "java.io.IOException: No space left on device", undefined],
     ["marathon", "error[bad-flag]: Cannot listen on 10.0.0.1:8080: only root may", undefined],
   ])("of %s that says %j tells who has its port", (name, said, rival) => {
     const listeners = [
@@ -254,7 +260,7 @@ describe("a service", () => {
       'port=443\tpid=15\tusers=users:(("nc",pid=15,fd=3))\tgroup=0::/system.slice/ssh.service',
       'port=8080\tpid=13\tusers=users:(("python3",pid=13,fd=3))\tgroup=0::/user.slice/user-0.slice/session-1.scope',
     ].join("\n");
-    const sections = { [`words ${name}.service`]: said, listeners };
+    const sections = { [`words ${name}.service`]: said, listeners, address: "zookeeper=443" };
     expect(reportOf(name, { ActiveState: "failed" }, sections)?.rival).toEqual(rival);
   });
 

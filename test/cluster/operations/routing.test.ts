@@ -50,3 +50,13 @@ test("who has a port that HAProxy does without is named, with the command that f
     },
   ]);
 });
+
+test("that the bridge cannot load a configuration follows from who took HAProxy's port", () => {
+  const { routing } = look({
+    routing: JSON.stringify({ problems: [{ what: "it was not loaded" }] }),
+  }).details;
+  const haproxy = { state: "activating", rival: { port: 80, pid: 12, program: "haproxy", unit: undefined } };
+  expect(diagnosed({ hosts: { m1: { services: { haproxy }, details: { routing } } } })).toMatchObject([
+    { kind: "port-taken", follows: [{ kind: "not-routed" }] },
+  ]);
+});

@@ -80,9 +80,10 @@ function problemFindings(around: Around): readonly Finding[] {
     const app = same[0]?.problem.app;
     const logs = type(`logs haproxy-bridge -l ${names[0]}`);
     const fix = app === undefined ? logs : `change or delete the app "${app}"`;
+    const isOfPorts = app === undefined || same[0]?.problem.port !== undefined;
     const after = names.flatMap((host) => [
       { kind: "files-edited", host, subject: "haproxy-bridge" },
-      ...(same[0]?.problem.port === undefined ? [] : [{ kind: "port-taken", host, subject: "haproxy" }]),
+      ...(isOfPorts ? [{ kind: "port-taken", host, subject: "haproxy" }] : []),
       // What is no fault of an app may be that the bridge gets no answer.
       ...(app === undefined ? [...withoutAnswer(host), ...withoutMarathon(around)] : []),
       ...["service-down", "service-hung", "haproxy-invalid"].map((kind) => ({

@@ -4,6 +4,7 @@ import { lastErrorIn } from "../../../base/error-text.ts";
 import { namedFields } from "../../../base/named-fields.ts";
 import type { Service } from "../../services/services.ts";
 import type { ServiceReport } from "../cluster-report.ts";
+import { settingsIn } from "./addresses.ts";
 
 export interface Reading {
   readonly text: (section: string) => string;
@@ -139,7 +140,10 @@ function reportOf(
       ? "its process was stopped (SIGSTOP), and does nothing"
       : lastWords(text(`words ${unitName}.service`)),
     isHalted: isStopped,
-    rival: rivalIn(takenPorts(text(`words ${unitName}.service`)), text("listeners")),
+    rival: rivalIn(
+      takenPorts(text(`words ${unitName}.service`), settingsIn(text("address")).get(name)),
+      text("listeners"),
+    ),
     advice: lastErrorIn(text(`words ${unitName}.service`))?.fix,
     badFile: badFileIn(text(`words ${unitName}.service`)),
     enabled: unit.get("UnitFileState") === "enabled",
@@ -221,11 +225,12 @@ function badFileIn(words: string): string | undefined {
 /** HAProxy says "[0.0.0.0:80]", ZooKeeper "binding to port 0.0.0.0/0.0.0.0:2181". */
 const soughtByOthers = /(?:\[|binding to port )[^ \]]*:(\d+)/g;
 
-/** The ports that a service could not get. */
-function takenPorts(words: string): readonly (string | undefined)[] {
+/** The ports that a service could not get. ZooKeeper names none where it logs warnings and errors alone. */
+function takenPorts(words: string, configured: string | undefined): readonly (string | undefined)[] {
   const own = lastErrorIn(words)?.port;
   if (own !== undefined) return [String(own)];
-  return /in use/i.test(words) ? [...words.matchAll(soughtByOthers)].map(([, port]) => port) : [];
+  if (!/in use/i.test(words)) return [];
+  return [...[...words.matchAll(soughtByOthers)].map(([, port]) => port), configured];
 }
 
 /** What people start by them may stay in their unit. Who ends that to free a port locks everybody out, or ends all jobs. */
