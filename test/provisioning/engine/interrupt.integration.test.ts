@@ -86,6 +86,26 @@ describe("an interrupted run", () => {
     expect((await running).summary.exitCode).toBe(130);
   });
 
+  test("still owes a handler that it has ended before its work", async () => {
+    const body = "block: [{name: first, debug: {}}, {shell: 'echo ran >> {{ d }}/handled'}]";
+    const text = {
+      playbook: `${play('    - {copy: {content: x, dest: "{{ d }}/f"}, notify: restart}\n')}  handlers: [{name: restart, ${body}}]\n`,
+      extraVars: [`d=${dir}`],
+      folder: dir,
+    };
+    const stop = new AbortController();
+    await runText({
+      ...text,
+      signal: stop.signal,
+      onEvent: (event) => {
+        if (event.type === "task-start" && event.task === "first") stop.abort();
+      },
+    });
+    expect(existsSync(join(dir, "handled"))).toBe(false);
+    await runText(text);
+    expect(readFileSync(join(dir, "handled"), "utf8")).toBe("ran\n");
+  });
+
   test("does not wait for a host that only waits itself", async () => {
     const stop = new AbortController();
     const ran = await runText({

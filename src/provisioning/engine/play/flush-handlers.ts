@@ -105,7 +105,9 @@ async function onePass(
     for (const host of due) {
       // A handler that has notified itself does not run again.
       host.notified.delete(handler);
-      if (host.stop === undefined) ran.set(host, [...(ran.get(host) ?? []), handler]);
+      // An interrupt may have come before the handler's work without failing the host: it is still owed.
+      if (host.stop === undefined && !play.run.isInterrupted)
+        ran.set(host, [...(ran.get(host) ?? []), handler]);
     }
   }
   if (!play.run.request.check)
