@@ -11,6 +11,17 @@ export interface Fault {
 }
 
 export const faults: readonly Fault[] = [
+  {
+    host: "master1",
+    make: [
+      "systemctl stop haproxy",
+      "printf '[Service]\\nExecStart=/usr/sbin/haproxy -db -f /etc/haproxy/haproxy.cfg\\n' >/etc/systemd/system/by-hand.service",
+      "systemctl start by-hand",
+      "until ss -Hltn | grep -q ':80 '; do sleep 0.1; done",
+      "systemctl start haproxy || true",
+    ].join("; "),
+    found: "master1: port-taken haproxy",
+  },
   { host: "master2", make: "systemctl stop haproxy", found: "master2: service-down haproxy" },
   {
     host: "master2",
