@@ -1,6 +1,7 @@
 /** The name of a module that is not built in → its file. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, parse } from "node:path";
+import { statPath } from "../../base/stat-path.ts";
 import type { ForeignPlaces } from "./places.ts";
 import { routeIn } from "./routing.ts";
 
@@ -85,9 +86,23 @@ export function findBeside(
   return undefined;
 }
 
-/** A role may bring modules and plugins for others: those of all that lie beside it count as well. */
-export const rolesBeside = (near: readonly string[]): readonly string[] =>
-  [...near.map((folder) => join(folder, "roles")), ...near.map(dirname)].flatMap(foldersWithCode);
+/**
+ * A role may bring modules and plugins for others: those of all that lie beside it count as well. Not what lies beside the
+ * playbook's folder, the last of `near`: that is another project.
+ */
+export function rolesBeside(near: readonly string[]): readonly string[] {
+  const parents = new Set([
+    ...near.map((folder) => join(folder, "roles")),
+    ...near.slice(0, -1).map(dirname),
+  ]);
+  const found = [...parents].flatMap(foldersWithCode);
+  if (found.length === 0) return found;
+  // Beside a role in /tmp anybody could put a module that replaces a built-in one.
+  const trusted = new Set([0, process.getuid?.(), ...near.map(ownerOf)]);
+  return found.filter((folder) => trusted.has(ownerOf(folder)));
+}
+
+const ownerOf = (path: string): number => statPath(path)?.uid ?? 0;
 
 const codeFolder = /^(?:library|module_utils|\w+_plugins)$/;
 

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -33,6 +33,10 @@ const files = {
   "shared/acme/tools/plugins/modules/new.py": "",
   "shared/acme/tools/plugins/modules/cloud/vm.py": "",
   "shared/acme/tools/plugins/action/new.py": "",
+  "other-project/library/theirs.py": "",
+  "roles/app/tasks/main.yml": "",
+  "roles/base/library/of_base.py": "",
+  "roles/planted/library/planted.py": "",
   "library/own.py": "",
   "library/single.sh": "",
   "ansible/modules/core.py": "",
@@ -112,3 +116,21 @@ test("a group of module_defaults has its modules, and the groups that it takes i
     undefined,
   ]);
 });
+
+const findFromRole = (name: string) =>
+  findModule(name, { near: [join(root, "roles/app"), join(root, "play")], collections: [] }, places);
+
+test("modules of the roles beside a role count, those of the project beside the playbook's do not", () => {
+  expect(findFromRole("of_base")).toMatchObject({
+    found: { file: join(root, "roles/base/library/of_base.py") },
+  });
+  expect([findFromRole("theirs"), find("theirs")]).toEqual([undefined, undefined]);
+});
+
+test.runIf(process.getuid?.() === 0)(
+  "nor do those of a folder that another user has put beside a role",
+  () => {
+    chownSync(join(root, "roles/planted"), 4242, 4242);
+    expect(findFromRole("planted")).toBeUndefined();
+  },
+);
