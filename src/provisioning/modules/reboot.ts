@@ -7,8 +7,8 @@ import { refuse } from "../module-kit/plan.ts";
 const rebootSh = `PATH=$PATH:$1
 nohup sh -c 'sleep "$1"; if [ -n "$2" ]; then $2; elif [ -d /run/systemd/system ]; then systemctl reboot --message="$3"; else shutdown -r now "$3" || reboot; fi' sh "$2" "$3" "$4" >/dev/null 2>&1 </dev/null &`;
 
-/** Up again only when the kernel has another boot than the one we sent down, and the test succeeds. */
-const newBootSh = `[ "$(sh -c "$1" 2>/dev/null)" != "$2" ] && sh -c "$3"`;
+/** Up again only when it tells of another boot than the one we sent down (silence is none), and the test succeeds. */
+const newBootSh = `b=$(sh -c "$1" 2>/dev/null); [ -n "$b" ] && [ "$b" != "$2" ] && sh -c "$3"`;
 
 /** The kernel's boot, and when its first process began: a container that starts anew keeps the kernel. */
 const bootSh = "cat /proc/sys/kernel/random/boot_id; sed 's/.*) //' /proc/1/stat | cut -d ' ' -f 20";

@@ -52,3 +52,10 @@ test("an archive that is unpacked belongs to whom the task becomes, who is not t
   expect([failures(ran), outcomes(ran)]).toEqual([[], ["t a changed"]]);
   expect(readdirSync(join(dir, "packed"))).toEqual(["source"]);
 });
+
+test("reboot: a host that tells of no boot at all is not back", async () => {
+  writeFileSync(join(dir, "silent"), "1\n");
+  const args = `reboot_command: "rm {{ d }}/silent", boot_time_command: "cat {{ d }}/silent", reboot_timeout: 3`;
+  const playbook = `- {hosts: all, gather_facts: false, tasks: [{name: t, reboot: {${args}}}]}\n`;
+  expect(outcomes(await runText({ playbook, extraVars: [`d=${dir}`] }))).toEqual(["t a failed"]);
+});
