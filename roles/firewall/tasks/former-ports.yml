@@ -1,4 +1,4 @@
-# For the end of a run. Only one of all roles on all hosts has moved every daemon to its present port.
+# For the end of a run. Only a run of all roles on all hosts has moved every daemon to its present port.
 - name: ports that the daemons have left are closed no more
   template:
     src: firewall.nft.hbs

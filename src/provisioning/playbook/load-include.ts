@@ -275,9 +275,12 @@ function importRole(request: IncludeRequest): Block {
     knowing(context, { taskVars: inherited.vars }),
   );
   const { vars, when, tags } = inherited;
-  const once = isFlag(args, "allow_duplicates", true)
-    ? undefined
-    : JSON.stringify([from("tasks_from"), signatureOf({ role, params: undefined, vars, when, tags }, "")]);
+  // A template is not read here, and leaves duplicates allowed.
+  const allows = nodeAt(args, "allow_duplicates");
+  const isOnce = allows?.kind === "scalar" && /^(?:no|false)$/i.test(String(allows.value));
+  const once = isOnce
+    ? JSON.stringify([from("tasks_from"), signatureOf({ role, params: undefined, vars, when, tags }, "")])
+    : undefined;
   return { ...roleBlock(role, map.span, { ...inherited, invocation: { once } }), notify: notifyAt(map) };
 }
 

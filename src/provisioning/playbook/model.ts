@@ -141,7 +141,7 @@ export interface Block extends Inherited {
   readonly isRole?: true;
   /** Names this import of the role: its tasks and its handlers belong together. */
   readonly use?: string;
-  /** Of an imported role and those that it depends on. Only these have parameters and vars of their own. */
+  /** Of an imported role, `once` alone. Of one that it depends on, also what meta/main.yml says beside its name. */
   readonly invocation?: Partial<Pick<RoleInvocation, "params" | "vars" | "once">>;
 }
 
