@@ -1,6 +1,7 @@
 /**
  * Who asks, by the password or token of his request. A right one is hashed once and then known by a digest; wrong ones
  * wait, each longer than the last, and are hashed one after another: they cost the daemon next to nothing.
+ * The same wrong one again is no guess, but a client whose password was replaced: it counts once.
  */
 import { createHmac, randomBytes } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
@@ -40,6 +41,7 @@ const lookAgainMs = 1_000;
 const freeTries = 5;
 const longestWaitMs = 10_000;
 const mostAddresses = 10_000;
+const mostWrong = 10_000;
 const mostWaiting = 100;
 /** More than clients with old passwords try behind one router. */
 const mostUnasked = 64;
@@ -56,6 +58,8 @@ export class Passwords {
   readonly #admin: { readonly digest: string; readonly user: User } | undefined;
   /** Those whose password was right, by a digest of both. */
   #known = new Map<string, User>();
+  /** Digests of what was hashed and is wrong, by the file as it is now. */
+  #wrong = new Set<string>();
   #users: UserFile = {};
   #version = "";
   #lookedAt = Number.NEGATIVE_INFINITY;
@@ -97,6 +101,8 @@ export class Passwords {
       if (tries.unasked.size >= mostUnasked) throw mustWait(tries.until);
       if (known === undefined) tries.unasked.add(digest);
     }
+    // Only now: what others have tried in vain must be no easier to guess than what is right.
+    if (this.#wrong.has(digest)) throw this.wanted();
     const user = known ?? (await this.#hashOnce(digest, given, request.remoteAddress));
     if (user === undefined) throw this.wanted();
     return user;
@@ -130,7 +136,7 @@ export class Passwords {
       if (this.#tries.get(network) === last) throw mustWait(last.until);
     }
     const tries = this.#countTry(network);
-    const known = this.#known;
+    const [known, wrong] = [this.#known, this.#wrong];
     const entry = Object.hasOwn(this.#users, name) ? this.#users[name] : undefined;
     const isRight = await this.#hashing(async () => {
       const fits = await isPassword(password, entry?.password ?? nobodys).finally(() => {
@@ -139,7 +145,11 @@ export class Passwords {
       if (fits) this.#tries.delete(network);
       return fits;
     });
-    if (!isRight || entry === undefined) return undefined;
+    if (!isRight || entry === undefined) {
+      if (wrong.size >= mostWrong) wrong.clear();
+      wrong.add(digest);
+      return undefined;
+    }
     const isStill = (): boolean => {
       this.#look();
       return isDeepStrictEqual(this.#users[name], entry);
@@ -178,6 +188,7 @@ export class Passwords {
       // What cannot be read now is read again; what is wrong in it is told once.
       this.#version = version;
       this.#users = parseUsers(text);
+      this.#wrong = new Set();
       this.#known = new Map([...this.#known].filter(([, { isStill }]) => isStill?.() === true));
     } catch (error) {
       log(`who comes by password stays as it was, as "${file}" cannot be read: ${reasonOf(error)}`);

@@ -157,6 +157,28 @@ test("a team that comes at once from one address is let in, and of as many guess
   expect(await allWith("wrong")).toEqual([401, 401, 401, 401, 401, 401, 429, 429, 429]);
 });
 
+test("an old password that comes again and again counts once, and is right as soon as it is given back", async () => {
+  write({ ann: { ...ann, password: await hashPassword("new") } });
+  const now = vi.spyOn(performance, "now").mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const passwords = new Passwords({ realm: "test", file, log: expect.fail });
+  for (let left = 100; left > 0; left--) expect(await statusOf(passwords, basic("ann:s:cret.1"))).toBe(401);
+  expect(await statusOf(passwords, basic("ann:new"))).toBe("ann");
+  write({ ann });
+  now.mockReturnValue(2_000);
+  expect(await statusOf(passwords, basic("ann:s:cret.1"))).toBe("ann");
+});
+
+test("who guesses on cannot tell what others have tried in vain", async () => {
+  write({ ann });
+  const now = vi.spyOn(performance, "now").mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const passwords = new Passwords({ realm: "test", file, log: expect.fail });
+  expect(await statusOf(passwords, basic("ann:old"), "10.0.0.2")).toBe(401);
+  await Promise.all(Array.from({ length: 100 }, (_, index) => statusOf(passwords, basic(`ann:${index}`))));
+  expect(await statusOf(passwords, basic("ann:old"))).toBe(429);
+});
+
 test("from the sixth wrong password on, the wait doubles from a second up to ten", async () => {
   vi.mocked(isPassword).mockClear().mockResolvedValue(false);
   const now = vi.spyOn(performance, "now").mockReturnValue(0);
@@ -165,8 +187,11 @@ test("from the sixth wrong password on, the wait doubles from a second up to ten
     vi.mocked(isPassword).mockReset();
   });
   const passwords = new Passwords({ realm: "", admin: { user: "a", password: "b" }, log: expect.fail });
+  let guesses = 0;
   const guess = () =>
-    passwords.check(asked(basic("a:c"))).catch((error: HttpError) => error.headers?.["Retry-After"]);
+    passwords
+      .check(asked(basic(`a:${guesses++}`)))
+      .catch((error: HttpError) => error.headers?.["Retry-After"]);
   const waits: number[] = [];
   for (let left = 17; left > 0; left--) {
     const seconds = await guess();
