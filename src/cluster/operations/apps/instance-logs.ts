@@ -6,7 +6,7 @@ import type { HttpAnswer } from "../../../provisioning/host/question.ts";
 import { appOfInstance } from "../../../scheduler/marathon/model/instance.ts";
 import { appLogsOf, type Sandbox } from "../logs/app-logs.ts";
 import type { LogLine } from "../logs/log-line.ts";
-import { type Marathon, schemas } from "./marathon.ts";
+import { type Marathon, MarathonRefused, schemas } from "./marathon.ts";
 import { failureOf } from "./waiting-words.ts";
 
 export interface InstanceLogs {
@@ -26,9 +26,11 @@ const lookMs = 2_000;
 /** Of an app without instances: the agents of so many that ended are asked. */
 const mostFormer = 20;
 
-/** With `follow` until the signal, on agents that get an instance meanwhile too. */
+/** With `follow` until the signal or until the password is refused, on agents that get an instance meanwhile too. */
 export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs): Promise<void> {
-  const { id, follow, signal, lost } = wanted;
+  const { id, follow, lost } = wanted;
+  const shutOut = new AbortController();
+  const signal = AbortSignal.any([wanted.signal, shutOut.signal]);
   const action = `read the logs of ${id}`;
   const readers = new Map<string, Promise<void>>();
   let { app } = await marathon.ask(`/v2/apps${id}`, schemas.app, { action });
@@ -42,26 +44,42 @@ export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs)
   for (;;) {
     for (const [agent, host] of [...agentsOf(app), ...ranOn]) {
       if (readers.has(agent)) continue;
-      const reader = readAgent(marathon, { agent, host, framework, app: () => app }, wanted).catch(
-        (error: unknown) => {
-          if (signal.aborted) return;
-          const { tasks = [] } = app;
-          // The last failure names its agent long after that is gone.
-          if (tasks.length > 0 && tasks.every(({ slaveId }) => slaveId !== agent))
-            wanted.away?.(`${host}: what ended there cannot be read, as its agent is away or gone`);
-          else lost(`${host}: ${error instanceof Error ? error.message : String(error)}`);
-        },
-      );
+      const reader = readAgent(
+        marathon,
+        { agent, host, framework, app: () => app },
+        { ...wanted, signal },
+      ).catch((error: unknown) => {
+        if (isShutOut(error)) shutOut.abort();
+        if (signal.aborted) return;
+        const { tasks = [] } = app;
+        // The last failure names its agent long after that is gone.
+        if (tasks.length > 0 && tasks.every(({ slaveId }) => slaveId !== agent))
+          wanted.away?.(`${host}: what ended there cannot be read, as its agent is away or gone`);
+        else lost(`${host}: ${error instanceof Error ? error.message : String(error)}`);
+      });
       readers.set(agent, reader);
     }
     if (!follow || signal.aborted) break;
     await pause(lookMs, signal);
     // While another Marathon takes the lead, what is known is read on.
-    const again = await marathon.ask(`/v2/apps${id}`, schemas.app, { action }).catch(passedOver);
+    const again = await marathon.ask(`/v2/apps${id}`, schemas.app, { action }).catch((error: unknown) => {
+      if (isShutOut(error)) shutOut.abort();
+      return passedOver(error);
+    });
     app = again?.app ?? app;
   }
   await Promise.all(readers.values());
+  if (shutOut.signal.aborted)
+    throw new ProvisionError({
+      code: "marathon-refused",
+      action,
+      state: "Marathon no longer takes the password that this command began with",
+      why: "it was replaced, or its user was removed",
+      fix: "run the command again, with the new password if --url or PROVISION_MARATHON_URL holds one",
+    });
 }
+
+const isShutOut = (error: unknown): boolean => error instanceof MarathonRefused && error.status === 401;
 
 function passedOver(error: unknown): undefined {
   if (!(error instanceof ProvisionError)) throw error;
@@ -85,6 +103,12 @@ async function readAgent(
   const ask = async (path: string): Promise<HttpAnswer> => {
     for (let tries = 1; ; tries++) {
       const answer = await askAgent(marathon, agent, path);
+      // Marathon's own refusal looks like one that it passes on from the agent.
+      if (answer.status === 401)
+        await frameworkOf(marathon, id).catch((error: unknown) => {
+          if (isShutOut(error)) throw error;
+          passedOver(error);
+        });
       // An agent that is away may come back.
       if ([200, 403].includes(answer.status) || path !== "/state" || !follow || signal.aborted) return answer;
       if (tries === 1) away?.(`${host} cannot be read right now: its lines come when it is back`);

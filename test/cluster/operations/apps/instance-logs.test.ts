@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../../../src/base/errors.ts";
 import { lastWords, readInstanceLogs } from "../../../../src/cluster/operations/apps/instance-logs.ts";
-import type { Marathon } from "../../../../src/cluster/operations/apps/marathon.ts";
+import { type Marathon, MarathonRefused } from "../../../../src/cluster/operations/apps/marathon.ts";
 import type { App } from "../../../../src/console/ui/marathon.ts";
 
 const on = (id: string, slaveId: string) => ({ id, taskId: id, slaveId, host: `host-${slaveId}` });
@@ -12,8 +12,9 @@ const failed = { ...on("web.0", "A"), state: "TASK_FAILED", message: "exit 1", t
 let cluster: {
   app: App;
   files: Record<string, string>;
-  agents: Record<string, 200 | 403 | "away">;
+  agents: Record<string, 200 | 401 | 403 | "away">;
   leads: boolean;
+  isPasswordReplaced?: boolean;
   /** As the leading master knows them. */
   ended?: readonly object[];
 };
@@ -34,6 +35,7 @@ function answerOf(url: URL): object | undefined {
 const marathon = {
   async ask(path: string) {
     if (!cluster.leads) throw away;
+    if (cluster.isPasswordReplaced) throw new MarathonRefused("ask", 401, "");
     if (path.startsWith("/v2/history")) return { history: [] };
     if (path.startsWith("/ui/mesos/tasks")) return { tasks: cluster.ended ?? [] };
     return path === "/v2/info" ? { frameworkId: "F" } : { app: structuredClone(cluster.app) };
@@ -42,6 +44,7 @@ const marathon = {
     const url = new URL(path, "http://marathon");
     const status = cluster.agents[url.pathname.split("/")[4] ?? ""];
     if (status === "away") throw away;
+    if (status === 401) return { status, bytes: Buffer.alloc(0) };
     if (status === 403 && path.endsWith("/state")) return { status, bytes: Buffer.alloc(0) };
     const answer = answerOf(url);
     return { status: answer === undefined ? 404 : 200, bytes: Buffer.from(JSON.stringify(answer ?? {})) };
@@ -149,6 +152,31 @@ test("following goes on without a leader, waits for an agent, and takes up new o
   stop.abort();
   await done;
   expect(seen).toEqual([]);
+});
+
+test.each([
+  ["an instance", [on("web.1", "A")]],
+  ["no instance", []],
+])("following an app with %s ends when the password is replaced, and blames no agent", async (_, tasks) => {
+  cluster.app = appWith(tasks);
+  const { seen, done } = read(true);
+  const ended = vi.fn();
+  done.catch(ended);
+  await vi.advanceTimersByTimeAsync(0);
+  seen.length = 0;
+  Object.assign(cluster, { isPasswordReplaced: true, agents: { A: 401 } });
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(seen).toEqual([]);
+  expect(ended.mock.calls).toMatchObject([[{ state: expect.stringContaining("password") }]]);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test("an agent that alone wants another password does not end the reading of the others", async () => {
+  cluster.app = appWith([on("web.1", "A"), on("web.2", "B")]);
+  cluster.agents["A"] = 401;
+  const { seen, done } = read(false);
+  await done;
+  expect(seen.toSorted()).toEqual(["host-B web.2 stderr: b", expect.stringMatching(/^lost host-A.*401/)]);
 });
 
 test("last words are five lines of what the failed instance wrote to stderr, and none without a failure", async () => {
