@@ -216,10 +216,9 @@ export function endingOf(found: Inspected): Ending {
   const exit = exitOfCode(found.exitCode);
   if (!found.hasStarted) return notRun(found.problem, exit);
   if (found.isOutOfMemory) return { ...exit, ...memoryExceeded };
-  // The engine may hear of the lack of memory only after it has noted the end.
-  return exit.signal === "Killed"
-    ? { ...exit, guess: "perhaps it took more memory than it asked for" }
-    : exit;
+  // The engine may hear of the lack of memory only after it has noted the end. Who else killed, it never says.
+  const guess = "perhaps for lack of memory, by docker kill or docker rm -f, or as Docker itself was ended";
+  return exit.signal === "Killed" ? { ...exit, guess } : exit;
 }
 
 const notRun = (reason: string, exit: Exit): Ending => ({

@@ -39,7 +39,7 @@ test.each([
   [
     "was killed",
     `running=false started=${begun} pid=0 code=137 oom=false`,
-    { signal: "Killed", guess: expect.stringContaining("memory") },
+    { signal: "Killed", guess: expect.stringMatching(/memory.*docker rm -f.*Docker/) },
   ],
   [
     "had no memory",
