@@ -2,7 +2,7 @@
 
 import { dirname, resolve } from "node:path";
 import { exitCodes } from "../base/exit-codes.ts";
-import { writeNamedFile } from "../base/named-place.ts";
+import { holdFolder, writeNamedFile } from "../base/named-place.ts";
 import { readFault, refuseFault, withSmallDisks } from "../cluster/rehearsal/fault.ts";
 import type { RehearsalRequest } from "../cluster/rehearsal/rehearse.ts";
 import { rehearsedHosts } from "../cluster/rehearsal/rehearsed-hosts.ts";
@@ -43,6 +43,10 @@ export async function rehearseCommand(argv: readonly string[], io: CliIo): Promi
     showHelp(io, "provision rehearse [INVENTORY] [--keep]", { specs });
     return exitCodes.fine;
   }
+  const junit = options.value("junit");
+  const report = junit === undefined ? undefined : resolve(io.cwd, junit);
+  // Before sudo: a folder of root's in his workspace could not be cleared by the user.
+  if (report !== undefined) holdFolder(dirname(report), 0o777)[Symbol.dispose]();
   if (await needsRoot()) return await throughSudo(["rehearse", ...argv], io);
   const say = timedSay(io);
   const { usualName } = await import("../cluster/rehearsal/taken-names.ts");
@@ -61,11 +65,12 @@ export async function rehearseCommand(argv: readonly string[], io: CliIo): Promi
   const { rehearse } = await import("../cluster/rehearsal/rehearse.ts");
   const steps = new StepLog();
   const request = await requestOf(options, io, { id, say, steps });
-  const junit = options.value("junit");
+  // What cannot be written is found now, and not after minutes.
+  if (report !== undefined) writeNamedFile(report, "");
   try {
     await rehearse(request);
   } finally {
-    if (junit !== undefined) writeNamedFile(resolve(io.cwd, junit), steps.junit("provision rehearse"));
+    if (report !== undefined) writeNamedFile(report, steps.junit("provision rehearse"));
   }
   say("the rehearsal held");
   return exitCodes.fine;
