@@ -72,7 +72,7 @@ export async function rehearseCommand(argv: readonly string[], io: CliIo): Promi
   } finally {
     if (report !== undefined) writeNamedFile(report, steps.junit("provision rehearse"));
   }
-  say("the rehearsal held");
+  say(["the rehearsal held", ...steps.skipped.map((name) => `not checked: ${name}`)].join("; "));
   return exitCodes.fine;
 }
 
@@ -129,6 +129,10 @@ async function requestOf(
     faults,
     checks: options.all("check").map(readCheck),
     step: (name, work) => steps.run(name, work),
+    skip: (name, why) => {
+      say(`not checked: ${name}: ${why}`);
+      steps.skip(name, why);
+    },
     playbook,
     base: options.value("base"),
     keep: options.has("keep"),

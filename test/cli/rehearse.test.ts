@@ -166,6 +166,28 @@ test("--keep leaves the hosts, and says how to remove them", async () => {
   expect(world.done).not.toContain("remove");
 });
 
+test("the folder of the report is made", async () => {
+  expect((await rehearse("--junit", "out/sub/r.xml")).code).toBe(0);
+  expect(readFileSync(join(dir, "out/sub/r.xml"), "utf8")).toContain('name="add a slave"');
+});
+
+test.each(["hosts.ini/r.xml", "."])("a report that cannot be written to %s starts nothing", async (file) => {
+  const { code, errors } = await rehearse("--junit", file);
+  expect([code === 0, errors, world.done]).toEqual([false, expect.stringContaining(dir), []]);
+});
+
+test("a fault that spares no master is told as not checked, also at the end and in the report", async () => {
+  const { code, out } = await rehearse("--fault", "cut:m1,m2", "--fault", "kill:m1", "--junit", "report.xml");
+  expect(code).toBe(0);
+  expect(out).toMatch(/not checked: apps answer during cut:m1,m2: it hits every master/);
+  expect(out).toMatch(/the rehearsal held; not checked: apps answer during cut:m1,m2\n$/);
+  const report = readFileSync(join(dir, "report.xml"), "utf8");
+  expect(report).toContain('skipped="1"');
+  expect(report).toMatch(/name="apps answer during cut:m1,m2"[^>]*><skipped message="it hits every master/);
+  expect(report).toMatch(/name="apps answer after cut:m1,m2" time="[\d.]+"\/>/);
+  expect(report).toMatch(/name="kill:m1" time="[\d.]+"\/>/);
+});
+
 test("--prepare starts no host", async () => {
   await rehearse("--prepare");
   expect(world.done).toEqual(["engine", "hello on host:1"]);

@@ -36,6 +36,8 @@ export interface RehearsalRequest {
   readonly say: Say;
   /** Runs a part of the rehearsal and notes how it went. */
   readonly step: <T>(name: string, work: () => Promise<T>) => Promise<T>;
+  /** Tells of a part that cannot be checked with these hosts. */
+  readonly skip: (name: string, why: string) => void;
   readonly runPlaybook: RunPlaybook;
   /** `provision restart SERVICE` with these inventories. */
   readonly restart: (service: string, inventories: readonly string[]) => Promise<number>;
@@ -217,14 +219,23 @@ async function seeSeveralInstances({ say }: RehearsalRequest, master: string): P
 
 /** Names are routed by the masters' proxies. */
 async function runFaults(request: RehearsalRequest, hosts: RehearsalHosts): Promise<void> {
-  const { checks, faults, masters, say, step } = request;
+  const { checks, faults, masters, say, skip, step } = request;
   const urls = [new URL("http://www.example.com/"), ...checks];
   const through = (master: string | undefined): Watched => ({ proxy: addressOf(hosts, master), urls, say });
   if (checks.length > 0) await step(`see ${checks.join(", ")}`, () => allAnswer(through(masters[0])));
   for (const fault of faults) {
     const spared = masters.find((name) => !fault.hosts.includes(name));
-    await step(fault.text, async () => {
-      say(`${fault.text}: what do users of the apps see?`);
+    if (spared === undefined)
+      skip(
+        `apps answer during ${fault.text}`,
+        "it hits every master, and apps are asked for through one that is spared",
+      );
+    await step(spared === undefined ? `apps answer after ${fault.text}` : fault.text, async () => {
+      say(
+        spared === undefined
+          ? `${fault.text}: it is taken back at once; do the apps answer afterwards?`
+          : `${fault.text}: what do users of the apps see?`,
+      );
       await hosts.whileHit(fault, async () => {
         if (spared !== undefined) await watchApps(fault.text, through(spared));
       });

@@ -3,6 +3,7 @@ interface Step {
   readonly name: string;
   readonly seconds: number;
   readonly failure?: string | undefined;
+  readonly whySkipped?: string;
 }
 
 export class StepLog {
@@ -23,12 +24,21 @@ export class StepLog {
     }
   }
 
+  skip(name: string, why: string): void {
+    this.#steps.push({ name, seconds: 0, whySkipped: why });
+  }
+
+  get skipped(): readonly string[] {
+    return this.#steps.filter(({ whySkipped }) => whySkipped !== undefined).map(({ name }) => name);
+  }
+
   junit(suite: string): string {
     const failures = this.#steps.filter(({ failure }) => failure !== undefined).length;
     const total = this.#steps.reduce((sum, { seconds }) => sum + seconds, 0);
-    const head = `name="${escaped(suite)}" tests="${this.#steps.length}" failures="${failures}" time="${total.toFixed(3)}"`;
-    const cases = this.#steps.map(({ name, seconds, failure }) => {
+    const head = `name="${escaped(suite)}" tests="${this.#steps.length}" failures="${failures}" skipped="${this.skipped.length}" time="${total.toFixed(3)}"`;
+    const cases = this.#steps.map(({ name, seconds, failure, whySkipped }) => {
       const start = `  <testcase classname="${escaped(suite)}" name="${escaped(name)}" time="${seconds.toFixed(3)}"`;
+      if (whySkipped !== undefined) return `${start}><skipped message="${escaped(whySkipped)}"/></testcase>`;
       return failure === undefined
         ? `${start}/>`
         : `${start}><failure message="${escaped(failure)}"/></testcase>`;

@@ -60,7 +60,7 @@ test("the report has each step, and what it failed of", async () => {
   await expect(failing).rejects.toThrow("no");
   const text = steps.junit("rehearsal").replaceAll(/time="[\d.]+"/g, 'time=""');
   expect(text.split("\n").slice(1)).toEqual([
-    '<testsuite name="rehearsal" tests="2" failures="1" time="">',
+    '<testsuite name="rehearsal" tests="2" failures="1" skipped="0" time="">',
     '  <testcase classname="rehearsal" name="a &lt; b" time=""/>',
     '  <testcase classname="rehearsal" name="c" time=""><failure message="no &quot;d&quot;&#10;at all"/></testcase>',
     "</testsuite>",
