@@ -9,7 +9,7 @@ import { type LogRequest, readLogs } from "../cluster/operations/logs/read-logs.
 import { services } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { palette } from "../provisioning/reporting/colour.ts";
-import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
+import { jsonLine, stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { mastersAsRoot, type Reachable, reachAsRoot, withoutPlace } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type ParsedOptions } from "./parse-options.ts";
@@ -54,7 +54,7 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
       ? undefined
       : (lines ?? (since === undefined && pattern === undefined ? usualLines : undefined)),
   });
-  const colours = palette(io.colour);
+  const colours = palette(io.colour && !options.has("no-color"));
   let isEmpty = true;
   const print = (): void => {
     const found = logs.sources.map((source) =>
@@ -66,7 +66,7 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
     isEmpty &&= found.every((source) => source.length === 0);
     io.stdout(
       inTime(found)
-        .map((line) => lineText(line, colours))
+        .map((line) => (options.has("json") ? lineJson(line) : lineText(line, colours)))
         .join(""),
     );
   };
@@ -86,6 +86,9 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   if (lost.some(({ isUnreachable }) => isUnreachable)) return exitCodes.hostUnreachable;
   return lost.length === 0 ? exitCodes.fine : exitCodes.hostFailed;
 }
+
+const lineJson = ({ at, host, source, text }: LogLine): string =>
+  jsonLine({ at: at === undefined ? null : new Date(at).toISOString(), host, source, text });
 
 type Named = Pick<LogRequest, "services" | "apps">;
 

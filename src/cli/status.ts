@@ -46,7 +46,7 @@ export async function statusCommand({ services, options, io }: StatusRequest): P
         services,
         isWhole,
         columns: io.columns,
-        colour: io.colour,
+        colour: io.colour && !options.has("no-color"),
         isTTY: io.isTTY,
         rows: isWatching ? io.rows : undefined,
       });

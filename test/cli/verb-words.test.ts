@@ -17,6 +17,7 @@ import { failedAs, follow, isOverInTime, type Outcome } from "../../src/cluster/
 import { readLogs } from "../../src/cluster/operations/logs/read-logs.ts";
 import type { RunRequest } from "../../src/provisioning/engine/api/run-request.ts";
 import { toPlain } from "../../src/provisioning/source/to-plain.ts";
+import { reportOf } from "../cluster/operations/support/cluster.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
 
@@ -125,6 +126,30 @@ describe("logs", () => {
     expect(vi.mocked(readLogs).mock.lastCall?.[1].since).toBe(`@${Date.parse(meant) / 1000}`);
   });
 
+  test("--no-color holds on a terminal", async () => {
+    const isColoured = async (more: string) => {
+      having(["plum"]);
+      return (await provision(`logs -i c.ini marathon${more}`, newIo({ colour: true }))).out.includes(
+        "\u001b",
+      );
+    };
+    expect([await isColoured(""), await isColoured(" --no-color")]).toEqual([true, false]);
+  });
+
+  test("--json is an object a line", async () => {
+    having(["plum", "a\nb"]);
+    const { out } = await provision("logs -i c.ini marathon --json");
+    expect(
+      out
+        .trimEnd()
+        .split("\n")
+        .map((line) => JSON.parse(line)),
+    ).toEqual([
+      { at: "1970-01-01T00:00:00.000Z", host: "m1", source: "marathon", text: "plum" },
+      { at: "1970-01-01T00:00:00.001Z", host: "m1", source: "marathon", text: "a\nb" },
+    ]);
+  });
+
   test("--since says that it does not hold for apps", async () => {
     having(["plum"]);
     expect((await provision("logs -i c.ini /www --since 10m")).errors).toContain("--since is for services");
@@ -178,6 +203,13 @@ describe("status", () => {
   ])("with one host of two that is %j ends with %d", async (other, code) => {
     reporting(well, { ...well, ...other });
     expect((await provision("status -i c.ini --json")).code).toBe(code);
+  });
+
+  test("--no-color holds on a terminal", async () => {
+    vi.mocked(gatherCluster).mockResolvedValue(reportOf({}));
+    const isColoured = async (more: string) =>
+      (await provision(`status -i c.ini${more}`, newIo({ colour: true }))).out.includes("\u001b");
+    expect([await isColoured(""), await isColoured(" --no-color")]).toEqual([true, false]);
   });
 
   test("gives programs the leaders' views, and times as dates", async () => {
