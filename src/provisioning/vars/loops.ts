@@ -34,7 +34,7 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
   const renderer = new Renderer(context);
   const expand = (): readonly JsonValue[] => {
     const written = form.endsWith("first_found") ? withoutUndefined(over, renderer) : over;
-    const value = bareVariable(over, renderer) ?? renderer.renderNode(written);
+    const value = bareVariable(loop, renderer) ?? renderer.renderNode(written);
     if (form === "loop" || (form === "list" && isMapping(value))) return itemsOf(value, form, over.span);
     const terms = isList(value)
       ? value
@@ -71,8 +71,8 @@ function withoutUndefined(node: SourceNode, renderer: Renderer): SourceNode {
   return { ...node, items: node.items.filter(isDefined).map((item) => withoutUndefined(item, renderer)) };
 }
 
-/** `with_items` and `with_flattened` go through the keys of a mapping, as Python does. */
-const keysOnly: ReadonlySet<string> = new Set(["items", "flattened"]);
+/** These go through the keys of a mapping, as Python does. */
+const keysOnly: ReadonlySet<string> = new Set(["items", "flattened", "nested", "cartesian", "together"]);
 
 function itemsOf(value: Value, form: string, span: Span): readonly JsonValue[] {
   if (value instanceof Undefined) throw value.fault();
@@ -94,9 +94,12 @@ function itemsOf(value: Value, form: string, span: Span): readonly JsonValue[] {
   });
 }
 
-/** Old playbooks name a variable without braces: `with_items: users`. */
-function bareVariable(over: SourceNode, renderer: Renderer): Value | undefined {
+/**
+ * Old playbooks name a variable without braces: `with_items: users`. In newer ones `with_items: nginx` is that word, also
+ * where settings go by it.
+ */
+function bareVariable({ form, over }: LoopSource, renderer: Renderer): Value | undefined {
   if (over.kind !== "scalar" || typeof over.value !== "string" || !isPlainName(over.value)) return undefined;
   const value = renderer.variable(over.value);
-  return value === undefined || value instanceof Undefined || typeof value === "string" ? undefined : value;
+  return value !== undefined && (form === "dict" ? isMapping(value) : isList(value)) ? value : undefined;
 }

@@ -273,6 +273,6 @@ export const controllerLookups: Readonly<Record<string, Lookup>> = {
   ini: (call) =>
     call.terms.flatMap((term) => readIni(term, call, (name) => readText(wanted(call, name, "files"), call))),
   csvfile: (call) =>
-    call.terms.map((term) => readCsv(term, call, (name) => readText(wanted(call, name, "files"), call))),
+    call.terms.flatMap((term) => readCsv(term, call, (name) => readText(wanted(call, name, "files"), call))),
   url,
 };

@@ -15,20 +15,25 @@ import {
   isMapping,
   mappingEntries,
   mappingGet,
+  mappingKeys,
+  Tuple,
   tuple,
   type Value,
 } from "../value.ts";
 
+/** The pairs of `zip` and `items()` stay pairs. */
 const flattened = (terms: readonly Value[]): Value[] =>
-  terms.flatMap((term) => (isList(term) ? flattened(term) : [term]));
-const listsOf = (terms: readonly Value[]): Value[][] =>
-  terms.map((term) => (isList(term) ? [...term] : [term]));
+  terms.flatMap((term) => (isList(term) && !(term instanceof Tuple) ? flattened(term) : [term]));
+const flattenedOnce = (terms: readonly Value[]): Value[] =>
+  terms.flatMap((term) => (isList(term) ? [...term] : [term]));
+/** To go through a mapping is to go through its keys, as in Python. */
+const listsOf = (terms: readonly Value[]): (readonly Value[])[] =>
+  terms.map((term) => (isList(term) ? term : isMapping(term) ? mappingKeys(term) : [term]));
 
-const items: Lookup = ({ terms }) => terms.flatMap((term) => (isList(term) ? [...term] : [term]));
+const items: Lookup = ({ terms }) => flattenedOnce(terms);
 
-const dict: Lookup = ({ terms }) => {
-  const all = terms.flatMap((term) => (isList(term) ? [...term] : [term]));
-  return all.flatMap((term) => {
+const dict: Lookup = ({ terms }) =>
+  flattenedOnce(terms).flatMap((term) => {
     if (!isMapping(term)) throw new Fault(`with_dict expects a dict, and ${aTypeName(term)} was given`);
     return mappingEntries(term).map(([key, value]) =>
       Dict.of([
@@ -37,7 +42,6 @@ const dict: Lookup = ({ terms }) => {
       ]),
     );
   });
-};
 
 /** `start=1 end=4 stride=1 format=%02d`, `1-4/2:node%d`, or count=N. */
 const sequence: Lookup = ({ terms, options }) =>
@@ -99,13 +103,16 @@ const together: Lookup = ({ terms }) => {
   const lists = listsOf(terms);
   if (lists.length === 0) throw new Fault("with_together requires at least one element in each list");
   const size = Math.max(...lists.map((list) => list.length));
-  return Array.from({ length: size }, (_, index) => lists.map((list) => list[index] ?? null));
+  return Array.from({ length: size }, (_, index) => flattenedOnce(lists.map((list) => list[index] ?? null)));
 };
 
 const nested: Lookup = ({ terms }) => {
   const lists = listsOf(terms);
   if (lists.length === 0) throw new Fault("with_nested requires at least one element in the nested list");
-  return product(lists).map((row) => row.flatMap((item) => (isList(item) ? [...item] : [item])));
+  // Ansible flattens a row with each list that it adds, and once more at the end.
+  return product(lists).map((row) =>
+    flattenedOnce(row.reduce<Value[]>((begun, item) => flattenedOnce([begun, item]), [])),
+  );
 };
 
 /** The list itself is taken out of the item, as Ansible's lookup does (its filter does not). */
