@@ -44,7 +44,7 @@ const args = defineArgs({
   read_whole_file: flag("contains may span lines.", { default: false }),
   file_type: choice(["file", "directory", "link", "any"])("What to find.", { default: "file" }),
   recurse: flag("Look into folders below too.", { default: false }),
-  depth: whole("How deep to look."),
+  depth: whole("How deep to look; 0 is without limit."),
   follow: flag("Follow links.", { default: false }),
   hidden: flag("Find names with a dot in front too.", { default: false }),
   age: text("Only older than this (2d, 3w, 10m, 60s); with a minus: younger."),
@@ -243,8 +243,8 @@ export default defineModule({
   reads: "host",
   readOnly: true,
   ask(given, context) {
-    const depth = given.recurse ? (given.depth === undefined ? "" : String(given.depth)) : "1";
-    const below = given.recurse && given.depth !== undefined ? String(given.depth + 1) : "";
+    const depth = given.recurse ? String(given.depth || "") : "1";
+    const below = given.recurse && given.depth ? String(given.depth + 1) : "";
     const patterns = containsPatterns(given);
     const flags = [
       depth,

@@ -64,6 +64,7 @@ test.each<[JsonObject, string[], boolean]>([
   [{ depth: 3 }, ["1", "", "-H", ""], false],
   [{ recurse: true, follow: true }, ["", "", "-L", ""], false],
   [{ recurse: true, depth: 3 }, ["3", "4", "-H", ""], false],
+  [{ recurse: true, depth: 0 }, ["", "", "-H", ""], false],
   [{ contains: "a|b" }, ["1", "", "-H", "(*UCP)^(?:a|b)"], true],
   [{ contains: "a\nb$", read_whole_file: true }, ["1", "", "-H", "(*UCP)a\\nb\\Z"], true],
   [{ get_checksum: true }, ["1", "", "-H", ""], true],
