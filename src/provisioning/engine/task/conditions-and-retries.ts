@@ -5,6 +5,7 @@
 
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
+import type { Effect } from "../../module-kit/module.ts";
 import type { Condition, Task } from "../../playbook/model.ts";
 import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
@@ -72,7 +73,7 @@ async function attempted(
   const { play } = work;
   const attempt = () =>
     attemptTask(work, currentVariables(), loop)
-      .then((made) => withVarsRead(work, currentVariables, made))
+      .then((made) => withFindings(work, currentVariables, made))
       .catch((error: unknown) => failureToJudge(work, error));
   const found = await withFacts(play, attempt);
   // changed_when and failed_when may look at it.
@@ -84,13 +85,17 @@ async function attempted(
   );
 }
 
-/** The result of include_vars is only known when its files have been read, so that comes before it is judged. */
-async function withVarsRead(
+const findings: ReadonlySet<Effect["effect"]> = new Set(["load-vars", "gather-facts", "add-facts"]);
+
+/** Files of variables are read and facts are noted before the task is judged: it is they that failed_when asks about. */
+async function withFindings(
   work: HostTask,
   variables: CurrentVariables,
   outcome: TaskOutcome,
 ): Promise<TaskOutcome> {
-  if (outcome.effects[0]?.effect !== "load-vars") return outcome;
+  const { effects, failed, skipped } = outcome;
+  if (failed || skipped || effects.length === 0) return outcome;
+  if (!effects.every(({ effect }) => findings.has(effect))) return outcome;
   return { ...(await applyEffects(work, outcome, variables())), effects: [] };
 }
 
@@ -167,8 +172,11 @@ function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome):
   }
   if (outcome.wouldAct && task.register !== undefined && Object.keys(outcome.result).length <= 2)
     return outcome;
+  // What set_fact sets is seen here, and is kept only if the task is not judged to have failed.
+  const [effect] = outcome.effects;
+  const withOwn = () => (effect?.effect === "set-facts" ? variables.withData(effect.facts) : variables);
   const holds = (conditions: readonly Condition[], result: JsonObject): boolean =>
-    variablesWithResult(work, variables, result).firstUnmet(conditions) === undefined;
+    variablesWithResult(work, withOwn(), result).firstUnmet(conditions) === undefined;
   let { changed, failed, failure } = outcome;
   try {
     if (task.changedWhen !== undefined) changed = holds(task.changedWhen, outcome.result);
