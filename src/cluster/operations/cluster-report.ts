@@ -71,6 +71,8 @@ export interface ServiceReport {
   readonly openFiles?: { readonly used: number; readonly limit: number } | undefined;
   /** What it reads at its start and was written after that. */
   readonly changedConfiguration?: { readonly path: string; readonly at: number } | undefined;
+  /** Why it would not start with those files. */
+  readonly refusal?: { readonly said: string; readonly badFile: string | undefined } | undefined;
   /** Its unit was changed, and systemd has not read it. */
   readonly isUnitStale?: boolean;
   /** The unit that it needs, where that is what is wrong. */

@@ -19,7 +19,7 @@ import { portFindings } from "./findings/ports.ts";
 import { removedDataFindings } from "./findings/removed-data.ts";
 import { routingFindings } from "./findings/routing.ts";
 import { owedFindings } from "./findings/runs.ts";
-import { serviceFindings } from "./findings/services.ts";
+import { serviceFindings, withRefusals } from "./findings/services.ts";
 import { unseenFindings } from "./findings/unseen.ts";
 import { versionFindings } from "./findings/versions.ts";
 import { zooKeeperFindings } from "./findings/zookeeper.ts";
@@ -35,7 +35,7 @@ export function diagnose(
   const report = withoutRetiredServices(withoutFormerMasters(seen));
   const around: Around = { report, quorum: quorumOf(report), type };
   const left = report.hosts.filter(hasLeft).map(({ host }) => host);
-  const found = [
+  const each = [
     ...hostFindings(around),
     ...networkFindings(around),
     ...portFindings(around),
@@ -56,7 +56,8 @@ export function diagnose(
     ...backupFindings(around),
     ...journalFindings(around),
     ...owedFindings(around, playbook),
-  ].filter(({ host }) => host === undefined || !left.includes(host));
+  ];
+  const found = withRefusals(each, around).filter(({ host }) => host === undefined || !left.includes(host));
   const all = [...leftFindings(around), ...found];
   // Beside a fault it would be a second finding for one cause: what is ill answers slowly, and fails a run.
   return underOneEdit(sortByCause(all.length > 0 ? all : unseenFindings(around, gap)), around);

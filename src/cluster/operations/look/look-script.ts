@@ -23,6 +23,7 @@ import {
 import { addressScript } from "./addresses.ts";
 import { containersScript } from "./containers.ts";
 import { haproxyScript } from "./haproxy-script.ts";
+import { refusalsScript } from "./refusals.ts";
 
 /** How much is wanted: services, for restarts; what stands around them, too; or all that a doctor looks at. */
 export type Depth = "services" | "status" | "doctor";
@@ -71,6 +72,7 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
       certificateCopyScript,
       authorityScript,
       filesScript(services),
+      refusalsScript(services),
       resourcesScript,
       networkScript,
       killsScript,

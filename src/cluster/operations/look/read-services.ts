@@ -5,6 +5,7 @@ import { namedFields } from "../../../base/named-fields.ts";
 import type { Service } from "../../services/services.ts";
 import type { ServiceReport } from "../cluster-report.ts";
 import { settingsIn } from "./addresses.ts";
+import { refusalIn } from "./refusals.ts";
 
 export interface Reading {
   readonly text: (section: string) => string;
@@ -156,6 +157,7 @@ function reportOf(
     openFiles: process?.openFiles,
     changedConfiguration:
       state === "active" && changed !== undefined ? { ...changed, at: toHere(changed.at) } : undefined,
+    refusal: refusalIn(text(`refusal ${name}`)),
     isUnitStale: unit.get("NeedDaemonReload") === "yes",
     dropIns: unit.get("DropInPaths")?.split(" ").filter(isByHand),
   };
