@@ -41,7 +41,7 @@ export async function backupCommand(argv: readonly string[], io: CliIo): Promise
       "name a new file, or none; an inventory stands behind -i",
     );
   const { request } = await prepareRun({ options, io, playbooks: () => [] });
-  const { bytes, said } = await backupFrom(mastersAsRoot(request, io), io.signal);
+  const { bytes, said } = await backupFrom(mastersAsRoot(request, io), io);
   const backup = decodeBackup(bytes, file);
   replaceFile(file, bytes, { cwd: io.cwd, mode: 0o600 });
   io.stderr(said);
@@ -66,14 +66,16 @@ interface Taken {
   readonly said: string;
 }
 
-/** Of the first master that can say it. */
-async function backupFrom(masters: readonly ReachableHost[], signal: AbortSignal): Promise<Taken> {
+/** Of the first master that can say it. Each may take half a minute to fail, so that is told as it happens. */
+async function backupFrom(masters: readonly ReachableHost[], io: CliIo): Promise<Taken> {
   const reasons: string[] = [];
   for (const master of masters) {
+    const last = reasons.at(-1);
+    if (last !== undefined) io.stderr(`${stripControls(last)}\nasking ${master.name} instead\n`);
     try {
-      return await backupOf(master, signal);
+      return await backupOf(master, io.signal);
     } catch (error) {
-      signal.throwIfAborted();
+      io.signal.throwIfAborted();
       if (!(error instanceof ProvisionError)) throw error;
       reasons.push(`${master.name}: ${error.state}`);
     }

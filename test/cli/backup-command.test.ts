@@ -52,7 +52,8 @@ test("it is taken from the first master that can give it, for its owner alone, u
   const io = capturedIo({ cwd });
   expect(await backupCommand([], io)).toBe(0);
   const name = "provision-2026-01-02-030405.backup";
-  expect([io.output(), io.errors()]).toEqual([`${name}: 1 app, as of ${at.toISOString()}\n`, "no agents\n"]);
+  expect(io.output()).toBe(`${name}: 1 app, as of ${at.toISOString()}\n`);
+  expect(io.errors()).toBe("m0: off\nasking m1 instead\nm1: no quorum\nasking m2 instead\nno agents\n");
   expect([readFileSync(join(cwd, name)), statSync(join(cwd, name)).mode & 0o777]).toEqual([bytes, 0o600]);
   expect(course).toEqual(["m1 folder='/srv/a b'", "m1 is left", "m2 folder=/opt/provision", "m2 is left"]);
 });
