@@ -28,18 +28,26 @@ export interface FoundModule {
 
 export type Search = { readonly found: FoundModule } | { readonly gone: string } | undefined;
 
-export function findModule(name: string, search: ModuleSearch, usual: ForeignPlaces): Search {
+/** By a folder of roles, those of them that bring code. Kept for a run: to look anew for each task takes seconds. */
+export type RolesWithCode = Map<string, readonly string[]>;
+
+export function findModule(
+  name: string,
+  search: ModuleSearch,
+  usual: ForeignPlaces,
+  seen: RolesWithCode = new Map(),
+): Search {
   const { near, collections } = search;
   const places = withNear(usual, near);
   if (!/^\w+(\.\w+)*$/.test(name)) return undefined;
   if (name.includes(".")) return findByFullName(name, places);
   const action = [
-    ...[...near, ...rolesBeside(near)].map((each) => join(each, "action_plugins")),
+    ...[...near, ...rolesBeside(near, seen)].map((each) => join(each, "action_plugins")),
     ...places.actionPlugins,
   ]
     .map((folder) => join(folder, `${name}.py`))
     .find((file) => existsSync(file));
-  const beside = findBeside(name, search, usual);
+  const beside = findBeside(name, search, usual, seen);
   if (beside === undefined && action !== undefined)
     return { found: { name, file: action, pythonName: "", moduleUtils: [], places, companion: action } };
   if (beside !== undefined) return { found: beside };
@@ -66,9 +74,10 @@ export function findBeside(
   name: string,
   { near }: ModuleSearch,
   usual: ForeignPlaces,
+  seen: RolesWithCode,
 ): FoundModule | undefined {
   if (!/^\w+$/.test(name)) return undefined;
-  const folders = [...new Set([...near, ...rolesBeside(near)])];
+  const folders = [...new Set([...near, ...rolesBeside(near, seen)])];
   for (const folder of folders) {
     const file = fileIn(join(folder, "library"), name);
     if (file === undefined) continue;
@@ -90,12 +99,13 @@ export function findBeside(
  * A role may bring modules and plugins for others: those of all that lie beside it count as well. Not what lies beside the
  * playbook's folder, the last of `near`: that is another project.
  */
-export function rolesBeside(near: readonly string[]): readonly string[] {
+export function rolesBeside(near: readonly string[], seen: RolesWithCode): readonly string[] {
   const parents = new Set([
     ...near.map((folder) => join(folder, "roles")),
     ...near.slice(0, -1).map(dirname),
   ]);
-  const found = [...parents].flatMap(foldersWithCode);
+  for (const parent of parents) if (!seen.has(parent)) seen.set(parent, foldersWithCode(parent));
+  const found = [...parents].flatMap((parent) => seen.get(parent) ?? []);
   if (found.length === 0) return found;
   // Beside a role in /tmp anybody could put a module that replaces a built-in one.
   const trusted = new Set([0, process.getuid?.(), ...near.map(ownerOf)]);

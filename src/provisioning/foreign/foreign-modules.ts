@@ -2,7 +2,14 @@
 import { readFileSync } from "node:fs";
 import type { AnyModule } from "../module-kit/module.ts";
 import { isAction } from "./companions.ts";
-import { type FoundModule, findBeside, findModule, type ModuleSearch, withNear } from "./find-module.ts";
+import {
+  type FoundModule,
+  findBeside,
+  findModule,
+  type ModuleSearch,
+  type RolesWithCode,
+  withNear,
+} from "./find-module.ts";
 import { isInGroup, modulesOfGroup } from "./module-groups.ts";
 import type { ForeignPlaces } from "./places.ts";
 
@@ -13,6 +20,7 @@ export class ForeignModules {
   readonly #known = new Map<string, Known>();
   readonly #loaded = new Map<string, Promise<AnyModule>>();
   readonly #groups = new Map<string, readonly string[] | undefined>();
+  readonly #roles: RolesWithCode = new Map();
 
   constructor(places: ForeignPlaces) {
     this.#places = places;
@@ -20,12 +28,12 @@ export class ForeignModules {
 
   /** A file of `library/` counts before what is built in. */
   beside = (name: string, search: ModuleSearch): string | undefined => {
-    const found = findBeside(name, search, this.#places);
+    const found = findBeside(name, search, this.#places, this.#roles);
     return found && this.#note(found);
   };
 
   find = (name: string, search: ModuleSearch): string | undefined => {
-    const found = findModule(name, search, this.#places);
+    const found = findModule(name, search, this.#places, this.#roles);
     if (found === undefined) return undefined;
     if ("found" in found) return this.#note(found.found);
     return this.miss(name, found.gone);

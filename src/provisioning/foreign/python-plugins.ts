@@ -7,7 +7,7 @@ import { basename, join } from "node:path";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { type JsonObject, pythonJson } from "../../base/json.ts";
 import type { PluginAnswer, PluginCall, PluginKind, Plugins, VariablesWanted } from "../vars/plugins.ts";
-import { rolesBeside } from "./find-module.ts";
+import { type RolesWithCode, rolesBeside } from "./find-module.ts";
 import type { ForeignPlaces } from "./places.ts";
 import { pluginProgram as program } from "./plugin-program.ts";
 import { routeIn } from "./routing.ts";
@@ -58,6 +58,7 @@ interface Process {
 
 export class PythonPlugins implements Plugins {
   readonly #places: ForeignPlaces;
+  readonly #roles: RolesWithCode = new Map();
   readonly #own: Record<PluginKind, Map<string, ReadonlySet<string>>> = {
     filter: new Map(),
     test: new Map(),
@@ -141,7 +142,7 @@ export class PythonPlugins implements Plugins {
   }
 
   #folders(near: readonly string[]): readonly string[] {
-    return [...new Set([...near, ...rolesBeside(near)])];
+    return [...new Set([...near, ...rolesBeside(near, this.#roles)])];
   }
 
   #collections(near: readonly string[]): readonly string[] {

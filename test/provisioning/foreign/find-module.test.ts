@@ -2,7 +2,12 @@ import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { ansibleVersion, findModule } from "../../../src/provisioning/foreign/find-module.ts";
+import {
+  ansibleVersion,
+  findModule,
+  type RolesWithCode,
+  rolesBeside,
+} from "../../../src/provisioning/foreign/find-module.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
 import { groupIn } from "../../../src/provisioning/foreign/routing.ts";
 
@@ -134,3 +139,13 @@ test.runIf(process.getuid?.() === 0)(
     expect(findFromRole("planted")).toBeUndefined();
   },
 );
+
+test("a folder of roles is listed once, however many tasks ask", () => {
+  const seen: RolesWithCode = new Map();
+  const near = [join(root, "roles/app"), join(root, "play")];
+  rolesBeside(near, seen);
+  const listed = seen.get(join(root, "roles"));
+  expect(listed).toContain(join(root, "roles/base"));
+  rolesBeside(near, seen);
+  expect(seen.get(join(root, "roles"))).toBe(listed);
+});
