@@ -244,4 +244,10 @@ describe.skipIf(because(whyNoZooKeeper))("beside a ZooKeeper", () => {
     await letIn.says("listening");
     expect(await letIn.stop()).toEqual({ code: 0, signal: null });
   });
+
+  test("marathon ends with 1 where it may not make its folder", async () => {
+    const refused = start("marathon", { zk: `bob:secret@${zookeeper.connectString}/locked/missing` });
+    expect(await refused.ended).toEqual({ code: 1, signal: null });
+    expect(refused.output).toContain("error[zookeeper-refused]: Cannot create /locked/missing");
+  });
 });

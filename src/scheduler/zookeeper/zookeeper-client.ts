@@ -198,10 +198,10 @@ export class ZooKeeperClient {
 
   /** Makes the persistent node and those above it, as far as they are missing. */
   async createRecursive(path: string): Promise<void> {
-    await this.#createWithParents(this.#full(path), true);
+    await this.#createWithParents(this.#full(path));
   }
 
-  async #createWithParents(full: string, isLast: boolean): Promise<void> {
+  async #createWithParents(full: string): Promise<void> {
     if (full === "/" || full === "") return;
     const request = requests.create({
       op: "create",
@@ -217,12 +217,11 @@ export class ZooKeeperClient {
         decode: (reader) => reader.string(),
       });
     } catch (error) {
-      // Without the right to create here, an existing node shows as NoAuth in some versions; the last one decides.
-      if (isZooKeeperError(error, "NodeExists") || (!isLast && isZooKeeperError(error, "NoAuth"))) return;
+      if (isZooKeeperError(error, "NodeExists")) return;
       if (!isZooKeeperError(error, "NoNode")) throw error;
       // Most have their parents: those are looked after only where they are missing.
-      await this.#createWithParents(full.slice(0, full.lastIndexOf("/")), false);
-      await this.#createWithParents(full, isLast);
+      await this.#createWithParents(full.slice(0, full.lastIndexOf("/")));
+      await this.#createWithParents(full);
     }
   }
 

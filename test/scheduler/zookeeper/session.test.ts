@@ -313,8 +313,9 @@ describe("a client", () => {
 
   test.each([
     [[nodeExists], "/a/b", undefined],
-    [[noNode, noAuth], "/a/b /a /a/b", undefined],
-    [[noNode, noAuth, noAuth], "/a/b /a /a/b", "NoAuth"],
+    [[noNode, nodeExists], "/a/b /a /a/b", undefined],
+    [[noNode, nodeExists, noAuth], "/a/b /a /a/b", "NoAuth"],
+    [[noNode, noAuth, noNode], "/a/b /a", "NoAuth"],
     [[noAuth], "/a/b", "NoAuth"],
   ])("that makes a path and hears %j tries %s, and fails by %s", async (errors, tried, reason) => {
     const sent = answering(...errors);
