@@ -33,6 +33,8 @@ ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his;
     ["copy", { src: `${home}/file`, dest: `${home}/out`, remote_src: true }],
     ["copy", { src: `${home}/etc/`, dest: `${home}/folder`, remote_src: true }],
     ["unarchive", { src: `${home}/secret.tar`, dest: `${home}/parts`, remote_src: true }],
+    ["unarchive", { src: `${home}/secret.tar`, dest: `${root}/etc`, remote_src: true, mode: "0600" }],
+    ["unarchive", { src: `${home}/secret`, dest: `${home}/parts`, remote_src: true }],
     ["slurp", { src: `${home}/secret` }],
     ["slurp", { src: `${home}/etc/secret` }],
     ["slurp", { src: `${home}/roots-to-his` }],

@@ -1,6 +1,6 @@
 /** The sh behind unarchive: comparing an archive with a folder, and unpacking it. */
 import { shellWords } from "../../../base/shell-quote.ts";
-import { directSh, takeSh, vetSh } from "../../host/safe-paths.ts";
+import { directSh, safeReadsSh, takeSh, vetSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Source, Step } from "../../host/step.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
@@ -78,11 +78,12 @@ each() { printf '%s\\n' "$files" | tr '\\n' '\\0' | xargs -0 "$@"; }
  */
 export const compareSh = `${memberSh}
 ${wholeSh}
-f=$1 d=$2 o=$3 g=$4 m=$5 x=$6 z=$7; shift 7; w=; [ "$1" != --list ] || { w=1; shift; }
-[ -f "$f" ] || { echo verdict missing; exit 0; }
-[ -r "$f" ] || { echo verdict unreadable; exit 0; }
+${safeReadsSh}
+[ -f "$1" ] || { echo verdict missing; exit 0; }
+[ -r "$1" ] || { echo verdict unreadable; exit 0; }
 # To unzip the archive's name is a pattern, and to tar one with a colon is of another host.
-exec 5<"$f"; f=/proc/self/fd/5
+take "$1"; f=/proc/self/fd/5
+d=$2 o=$3 g=$4 m=$5 x=$6 z=$7; shift 7; w=; [ "$1" != --list ] || { w=1; shift; }
 k=tar; case $(head -c 2 -- "$f") in PK) k=zip;; esac; echo "kind $k"
 echo "packed $(head -c 4 -- "$f" | od -An -tx1 | tr -d ' \\n')"
 if [ $k = zip ]; then
