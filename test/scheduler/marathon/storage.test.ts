@@ -160,6 +160,37 @@ describe("storage", () => {
     }
   });
 
+  test.each([true, false])(
+    "an app that could not be read is deleted (posted again: %s)",
+    async (isPosted) => {
+      const store = await storeWith("/apps/odd", "junk");
+      const world = new World();
+      world.state = (await load(store)).state;
+      world.send({ type: "subscribed", frameworkId: "fw", master: "m:5050" });
+      if (isPosted) world.create({ id: "odd", cmd: "x", instances: 2 });
+      world.run({ kind: "deleteApp", id: "/odd", force: true });
+      expect(world.living("/odd")).toEqual([]);
+      world.killAll("/odd");
+      expect(world.state.deploying.has("/odd")).toBe(false);
+      await store.commit(operationsOf(world.writes));
+      const { log, state } = await load(store);
+      expect([log, state.instances.has("/odd")]).toEqual([[], false]);
+    },
+  );
+
+  test("the way back from a deployment does not end an app that cannot be read", async () => {
+    const world = new World();
+    world.up({ id: "odd", cmd: "x", instances: 2 }, { a1: {} });
+    world.update("/odd", { cmd: "y" });
+    const store = new MemoryStore();
+    await store.commit(operationsOf(world.writes));
+    const versions = [...store.values.keys()].filter((key) => key.startsWith("/versions/odd/"));
+    await store.commit(versions.map((key) => ({ op: "put", key, value: Buffer.from("junk") })));
+    world.state = (await load(store)).state;
+    world.run({ kind: "revertDeployment", id: world.state.deploying.get("/odd") ?? "", cancelOnly: false });
+    expect(world.living("/odd")).toHaveLength(2);
+  });
+
   test.each(["/versions/odd", "/instances/odd"])(
     "an app of which %s is closed is left alone, and the others come up",
     async (folder) => {

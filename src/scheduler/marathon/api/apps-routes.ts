@@ -84,9 +84,7 @@ function listApps({ state, clock }: ApiContext, { query }: HttpRequest): HttpRes
       (id === undefined || contains(app.id, id)) &&
       matches(app.labels),
   );
-  const unreadable = query.all("embed").includes("unreadable")
-    ? { unreadable: [...now.unreadable].filter((each) => isLeftAlone(now, each)) }
-    : {};
+  const unreadable = query.all("embed").includes("unreadable") ? { unreadable: [...now.unreadable] } : {};
   const isForProxy = query.get("view") === "routing";
   const waitsOf = query.all("embed").includes("apps.waitsFor")
     ? waitsInList(now, momentOf(clock))

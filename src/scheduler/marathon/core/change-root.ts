@@ -34,7 +34,7 @@ import type { RootChange, WantedApp } from "./root-change.ts";
 import { isOnlyNumber, releasesScaledBy, scaledRelease } from "./scale-meanwhile.ts";
 import { ServicePorts } from "./service-ports.ts";
 import { sparedApps } from "./spared.ts";
-import { type GroupSpec, instancesOf, type MarathonState } from "./state.ts";
+import { type GroupSpec, instancesOf, isLeftAlone, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 import { type Unfinished, unfinishedOf } from "./unfinished.ts";
 import { rememberStop, staysOff } from "./unstarted.ts";
@@ -292,7 +292,9 @@ function changeOf(
   // What is off and stays off has nothing to finish.
   const isOff = from?.instances === 0 && instancesOf(draft.state, id).size === 0;
   const unfinished = isOff && wanted?.spec.instances === 0 ? undefined : open.get(id);
-  if (wanted === undefined) return from === undefined ? [] : [{ id, from, to: undefined, unfinished }];
+  // The way back may take an app for a new one only because its former definition cannot be read.
+  const isThere = from !== undefined || (isLeftAlone(draft.state, id) && !isBack);
+  if (wanted === undefined) return isThere ? [{ id, from, to: undefined, unfinished }] : [];
   const spec = ports.assign(wanted.spec, from, from ?? draft.state.versions.get(id)?.at(-1));
   if (portsOf(spec).some(({ servicePort }) => servicePort === 0))
     draft.warnings.push(`${id} has a port without a service port: all of them are given away`);
@@ -359,7 +361,9 @@ function stamped(
 
 function applyChange(draft: Draft, { id, from, to }: AppChange, version: Version): void {
   draft.dirty.add(id);
-  if (from === to) return;
+  if (isLeftAlone(draft.state, id))
+    draft.patch({ unreadable: new Set([...draft.state.unreadable].filter((other) => other !== id)) });
+  else if (from === to) return;
   if (from !== undefined && to !== undefined) moveResults(draft, to);
   draft.set("apps", id, to);
   draft.writes.push({ kind: "app", id, version: to?.version });

@@ -16,7 +16,7 @@ import { keepInstance, replaceInstance, stopInstance } from "./kill.ts";
 import type { WantedApp } from "./root-change.ts";
 import { baseOf, sparedApps } from "./spared.ts";
 import { specOf } from "./spec-of.ts";
-import { definitionOf, instanceById } from "./state.ts";
+import { definitionOf, instanceById, isLeftAlone } from "./state.ts";
 import { rememberStop } from "./unstarted.ts";
 
 type CommandOf<Kind extends Command["kind"]> = Extract<Command, { kind: Kind }>;
@@ -28,7 +28,7 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
     case "updateApps":
       return updateApps(draft, command);
     case "deleteApp":
-      existing(draft, command.id);
+      if (!isLeftAlone(draft.state, command.id)) existing(draft, command.id);
       return deleteApp(draft, command);
     case "restartApp": {
       const wanted = { spec: existing(draft, command.id), restart: "always" as const };

@@ -154,7 +154,7 @@ export interface MarathonState {
   /** The newest version ever given: versions rise. */
   readonly lastVersion: Version;
   readonly apps: ReadonlyMap<AppId, AppDefinition>;
-  /** Apps whose definition cannot be read from the store: nothing is started or ended for them. */
+  /** Apps whose definition cannot be read from the store: nothing is started or ended for them, until they are posted again or deleted. */
   readonly unreadable: ReadonlySet<AppId>;
   /** Since when apps are gone that can still come back with their group. */
   readonly removed: ReadonlyMap<AppId, Version>;
@@ -219,8 +219,7 @@ export const emptyState = (settings: Settings = defaultSettings): MarathonState 
 });
 
 /** Its definition cannot be read: whether it wants more or fewer instances is not known. */
-export const isLeftAlone = ({ apps, unreadable }: MarathonState, appId: AppId): boolean =>
-  unreadable.has(appId) && !apps.has(appId);
+export const isLeftAlone = ({ unreadable }: MarathonState, appId: AppId): boolean => unreadable.has(appId);
 
 const none: ReadonlyMap<InstanceId, Instance> = new Map();
 export const instancesOf = (

@@ -232,7 +232,9 @@ function currentApps(
       continue;
     }
     unreadable.add(id);
-    log(`app ${id} cannot be read from the store: its instances are left alone until it is posted again`);
+    log(
+      `app ${id} cannot be read from the store: its instances are left alone until it is posted again or deleted`,
+    );
   }
   return { apps, unreadable };
 }
