@@ -43,9 +43,7 @@ const daemon = createServer({
 });
 beforeAll(async () => {
   const { port } = await daemon.listen(0, "127.0.0.1");
-  // A browser takes paths for those of the page's own address.
-  const { fetch } = globalThis;
-  vi.stubGlobal("fetch", (path: string, init: RequestInit) => fetch(`http://127.0.0.1:${port}${path}`, init));
+  vi.stubGlobal("location", new URL(`http://ann:secret@127.0.0.1:${port}/ui/`));
 });
 afterAll(async () => {
   vi.unstubAllGlobals();

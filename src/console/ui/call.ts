@@ -70,7 +70,8 @@ export async function call<T>(
   const late = new AbortController();
   const timer = method === "GET" ? setTimeout(() => late.abort(), leaderPatienceMs) : undefined;
   const signal = isOfAgent ? AbortSignal.timeout(agentPatienceMs) : late.signal;
-  const answer = await fetch(path, {
+  // A bare path would take user and password from the address of the page, and fetch refuses a URL that has them.
+  const answer = await fetch(`${location.origin}${path}`, {
     signal,
     method,
     cache: "no-store",

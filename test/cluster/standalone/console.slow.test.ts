@@ -62,6 +62,18 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
     ).toEqual(["7", "Restart"]);
   });
 
+  test("an address with user and password in it opens a console that reads, searches and changes", async () => {
+    await post({ id: "/bookmarked", instances: 0 });
+    const page = await browser.open(`${cluster.marathon.url.replace("//", "//ann:secret@")}/ui/`);
+    await page.sees("bookmarked");
+    await page.fill("Search apps by id, label or host", "bookm");
+    await expect.poll(() => page.run("location.hash")).toContain("search=bookm");
+    await page.click("/bookmarked");
+    await page.click("Destroy");
+    await page.click("Destroy it");
+    await page.until((text) => text.includes("New app") && !text.includes("bookmarked"));
+  });
+
   test("a text that is selected stays so, and a count that was emptied scales nothing", async () => {
     await post({ id: "/still" });
     const page = await open("/app/still");

@@ -37,7 +37,8 @@ export interface Visitor {
 
 export async function visit({ server = "marathon", at = "", answers }: Visit): Promise<Visitor> {
   const visitor = { changes: [] as string[], reads: [] as string[] };
-  const answer = async (path: string, { method = "GET", body }: RequestInit = {}): Promise<Response> => {
+  const answer = async (url: string, { method = "GET", body }: RequestInit = {}): Promise<Response> => {
+    const path = url.slice(location.origin.length);
     const [bare = "", query = ""] = path.split("?", 2);
     if (method === "GET") visitor.reads.push(path);
     else visitor.changes.push([method, path, body].filter(Boolean).join(" "));
