@@ -222,6 +222,27 @@ test("a group is one deployment, which ends what its file no longer names", asyn
   expect((await app("show", "/shop/db")).errors).toContain("there is no app /shop/db");
 });
 
+test("a plan says what waits for what, and nobody waits for what stays as it is", async () => {
+  const member = (id: string, ...dependencies: string[]) => ({ id, cmd: "x", instances: 0, dependencies });
+  const plan = async (json: object): Promise<readonly string[]> => {
+    file("order.json", JSON.stringify(json));
+    return (await app("deploy", "order.json", "--dry-run")).out.match(/^\/.*/gm) ?? [];
+  };
+  await fetch(`${marathon.url}/v2/apps`, { method: "POST", body: JSON.stringify(member("/order/dns")) });
+  const apps = [member("/order/www", "/order/db", "/order/dns"), member("/order/db"), member("/order/dns")];
+  const lines = [
+    "/order/www: new, 0 instances will start; waits for /order/db",
+    "/order/db: new, 0 instances will start",
+    "/order/dns: stays as it is",
+  ];
+  expect(await plan(apps)).toEqual(lines);
+  const groups = [{ id: "jobs", dependencies: ["/order"], apps: [member("mail")] }];
+  expect(await plan({ id: "/order", apps, groups })).toEqual(
+    expect.arrayContaining([...lines, "/order/jobs/mail: new, 0 instances will start; waits for /order"]),
+  );
+  await app("destroy", "order", "--group");
+});
+
 test("a group is destroyed by who says that it is one, and nothing beside it", async () => {
   file("three.yml", ["old/a", "old/in/b", "older"].map((id) => `id: ${id}\n${idle}`).join("---\n"));
   await app("deploy", "three.yml");

@@ -4,6 +4,7 @@
  */
 import type { JsonObject } from "../../../base/json.ts";
 import { definitionOf } from "../../../console/ui/definition.ts";
+import { awaitedBy } from "../../../scheduler/marathon/core/dependencies.ts";
 import type { AppChange } from "../../../scheduler/marathon/core/deployments.ts";
 import { type PlannedApp, planApps } from "../../../scheduler/marathon/core/plan-words.ts";
 import { ServicePorts } from "../../../scheduler/marathon/core/service-ports.ts";
@@ -47,7 +48,11 @@ export function compareHere(
     return [{ id, from: dated(from, earlier), to: dated(to, restarts ? later : earlier) }];
   });
   const ended = gone.map((app) => ({ id: app.id, from: dated(specOfShown(app), earlier), to: undefined }));
-  return planApps([...changes, ...ended], [...gone.map(({ id }) => id), ...named]);
+  return planApps(
+    [...changes, ...ended],
+    [...gone.map(({ id }) => id), ...named],
+    awaitedBy(changes, new Map()),
+  );
 }
 
 const specOfShown = (app: App): AppSpec => specOf(app.id, definitionOf(app) as JsonObject);

@@ -23,7 +23,7 @@ import { resetBackoff } from "./backoff.ts";
 import { groupsInTheWay, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
 import { moveResults } from "./changed-checks.ts";
 import type { CommandResult } from "./command.ts";
-import { type Definitions, hasCycle, refuseThicket } from "./dependencies.ts";
+import { awaitedBy, type Definitions, hasCycle, refuseThicket } from "./dependencies.ts";
 import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
 import { type AppChange, cancelDeployment, finishDeployment, planSteps, stepClock } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
@@ -164,7 +164,10 @@ export function dryRun(
   // What is scaled within a release that goes on needs no step of its own.
   const releases = [...releasesScaledBy(draft.state, { ...change, force: true }).values()];
   const own = changes.filter(({ id }) => !releases.some((numbers) => numbers.has(id)));
-  return { steps: planSteps(own, groups), plan: planApps(changes, change.apps.keys()) };
+  return {
+    steps: planSteps(own, groups),
+    plan: planApps(changes, change.apps.keys(), awaitedBy(own, groups)),
+  };
 }
 
 /** What all apps of one change are given. */

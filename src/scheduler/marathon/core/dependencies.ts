@@ -47,19 +47,13 @@ export function levelsOf<T extends Change>(
 ): readonly (readonly T[])[] {
   const order = new Map(changes.map((change, index) => [change, index]));
   const left = new Set(changes);
-  /** How many that are left lie in a place, which is an app or a group. */
-  const counts = new Map<AppId, number>();
-  for (const place of changes.flatMap(placesOf)) counts.set(place, (counts.get(place) ?? 0) + 1);
+  /** Of those that are left. */
+  const counts = countsOf(changes);
   /** Who waits for a place to be empty, and for how many such places each does. */
   const waiting = new Map<AppId, T[]>();
   const missing = new Map<T, number>();
-  /** Nobody waits for himself. */
-  const isEmptyFor = ({ id }: T, place: AppId): boolean =>
-    (counts.get(place) ?? 0) === (isWithin(id, place) ? 1 : 0);
   for (const change of changes) {
-    const places = [...new Set(dependenciesOf(change.to, groups))].filter(
-      (place) => !isEmptyFor(change, place),
-    );
+    const places = awaited(change, groups, counts);
     missing.set(change, places.length);
     for (const place of places) {
       const others = waiting.get(place);
@@ -79,7 +73,7 @@ export function levelsOf<T extends Change>(
       counts.set(place, count);
       if (count > 1) continue;
       for (const change of waiting.get(place) ?? []) {
-        if (!isEmptyFor(change, place)) continue;
+        if (!isEmptyFor(change, place, counts)) continue;
         const others = (missing.get(change) ?? 0) - 1;
         missing.set(change, others);
         if (others === 0) free.push(change);
@@ -89,6 +83,32 @@ export function levelsOf<T extends Change>(
   }
   return levels;
 }
+
+/** Of what each app needs, the apps and groups in which the same deployment has something to do first. */
+export function awaitedBy(
+  changes: readonly Change[],
+  groups: ReadonlyMap<AppId, GroupSpec>,
+): ReadonlyMap<AppId, readonly AppId[]> {
+  const staying = changes.filter(({ to }) => to !== undefined);
+  const counts = countsOf(staying);
+  return new Map(staying.map((change) => [change.id, awaited(change, groups, counts)]));
+}
+
+/** How many lie in a place, which is an app or a group. */
+function countsOf(changes: readonly Change[]): Map<AppId, number> {
+  const counts = new Map<AppId, number>();
+  for (const place of changes.flatMap(placesOf)) counts.set(place, (counts.get(place) ?? 0) + 1);
+  return counts;
+}
+
+type Counts = ReadonlyMap<AppId, number>;
+
+const awaited = (change: Change, groups: ReadonlyMap<AppId, GroupSpec>, counts: Counts): readonly AppId[] =>
+  [...new Set(dependenciesOf(change.to, groups))].filter((place) => !isEmptyFor(change, place, counts));
+
+/** Nobody waits for himself. */
+const isEmptyFor = ({ id }: Change, place: AppId, counts: Counts): boolean =>
+  (counts.get(place) ?? 0) === (isWithin(id, place) ? 1 : 0);
 
 const placesOf = ({ id }: Change): readonly AppId[] => [root, ...ancestorsOf(id), id];
 

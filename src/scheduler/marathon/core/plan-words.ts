@@ -14,12 +14,18 @@ export interface PlannedApp {
   readonly values: readonly ValueChange[];
 }
 
-/** `named`: all apps that the request is about, those too that stay as they are. */
-export function planApps(changes: readonly AppChange[], named: Iterable<AppId>): readonly PlannedApp[] {
+/** `named`: all apps that the request is about, those too that stay as they are. `awaited`: what each waits for. */
+export function planApps(
+  changes: readonly AppChange[],
+  named: Iterable<AppId>,
+  awaited: ReadonlyMap<AppId, readonly AppId[]>,
+): readonly PlannedApp[] {
   const byId = new Map(changes.map((change) => [change.id, change]));
   return [...named].map((app) => {
     const change = byId.get(app);
-    return { app, effect: effectOf(change), values: valuesOf(change) };
+    const first = awaited.get(app) ?? [];
+    const order = first.length === 0 ? "" : `; waits for ${first.join(", ")}`;
+    return { app, effect: `${effectOf(change)}${order}`, values: valuesOf(change) };
   });
 }
 
