@@ -126,8 +126,11 @@ export async function appCommand(argv: readonly string[], io: CliIo): Promise<nu
   const seconds = options.number("timeout", 1);
   const run = await verb.load();
   const { url, credentials, close } = await reach(options, io);
+  const marathon = new Marathon(url, io.signal, credentials, () =>
+    io.stderr("Marathon does not answer yet, perhaps its leader is changing: waiting for it.\n"),
+  );
   try {
-    return await run({ marathon: new Marathon(url, io.signal, credentials), options, words, seconds, io });
+    return await run({ marathon, options, words, seconds, io });
   } catch (error) {
     // The exit code of other errors says that nothing has changed.
     if (!(error instanceof OutcomeUnknown)) throw error;

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { runCommandLine } from "../../src/cli/main.ts";
 import type { Route } from "../../src/scheduler/http/http-server.ts";
 import { createServer } from "../../src/scheduler/http/http-server.ts";
@@ -348,6 +348,26 @@ test.each([
   });
   expect((await behind(lost, ["deploy", "lost.yml", "--dry-run"])).code).toBe(method === "PUT" ? 1 : 0);
 });
+
+test.each([
+  ["GET", "/v2/deployments", []],
+  ["PUT", "/v2/apps", { version: "", deploymentId: "none" }],
+] as const)(
+  "a late answer to %s %s is waited for aloud, and not asked for twice",
+  async (method, path, json) => {
+    file("slow.yml", `id: slow\n${idle}`);
+    await app("deploy", "slow.yml");
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"], shouldAdvanceTime: true });
+    onTestFinished(() => void vi.useRealTimers());
+    const handle = vi.fn(() => {
+      vi.advanceTimersByTime(4_000);
+      return jsonResponse(200, json);
+    });
+    const { errors } = await behind({ method, path, handle }, ["deploy", "slow.yml"]);
+    expect(errors.match(/^Marathon does not answer yet.*waiting for it\.$/gm)).toHaveLength(1);
+    expect(handle).toHaveBeenCalledOnce();
+  },
+);
 
 test("the console's address names its Marathon", async () => {
   for (const rest of ["/ui/", "/ui/#/app/www", "/v2", "/"])

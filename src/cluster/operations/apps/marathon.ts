@@ -4,7 +4,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import { parseJson } from "../../../base/parse-json.ts";
 import { hasCode, isNoTls, isUnsigned } from "../../../base/system-error.ts";
-import { pause } from "../../../base/timers.ts";
+import { later, pause } from "../../../base/timers.ts";
 import type { App, QueueEntry } from "../../../console/ui/marathon.ts";
 import { warningsIn } from "../../../console/ui/warnings.ts";
 import { type Answer, HttpCallError, requestBytes } from "../../../scheduler/http/http-client.ts";
@@ -226,22 +226,39 @@ export interface Ask {
   readonly warn?: (text: string) => void;
 }
 
+/** A leader that is frozen or cut off refuses nothing: a request to it stays open until its time is over. */
+const silentMs = 4_000;
+
 export class Marathon {
   readonly url: string;
   /** Of the door, which learns them by the first request. */
   readonly credentials: (() => string | undefined) | undefined;
   readonly #signal: AbortSignal;
+  readonly #onSilence: (() => void) | undefined;
   #hasAnswered = false;
+  #isSilent = false;
 
-  constructor(url: string, signal: AbortSignal, credentials?: () => string | undefined) {
+  /** `onSilence` hears that an answer is some seconds late, once until the next one comes. The request stays as it is. */
+  constructor(
+    url: string,
+    signal: AbortSignal,
+    credentials?: () => string | undefined,
+    onSilence?: () => void,
+  ) {
     // People copy the console's address from the browser, or from what provision open has printed.
     this.url = url.replace(/(?<=[^/])(?:\/ui|\/v2)?\/*(?:#.*)?$/, "");
     this.#signal = signal;
     this.credentials = credentials;
+    this.#onSilence = onSilence;
   }
 
   async ask<T>(path: string, schema: z.ZodType<T>, ask: Ask): Promise<T> {
-    const { status, headers, bytes } = await this.#callLeader(path, ask);
+    const late = later(silentMs, () => {
+      if (!this.#isSilent) this.#onSilence?.();
+      this.#isSilent = true;
+    });
+    const { status, headers, bytes } = await this.#callLeader(path, ask).finally(() => late.stop());
+    this.#isSilent = false;
     const body = bytes.toString("utf8");
     if (status >= 400) {
       const refused = new MarathonRefused(ask.action, status, body, await this.#lockedBy(body, ask));
