@@ -295,7 +295,7 @@ function callMember(object: Value, name: string, given: CallArgs, evaluation: Ev
     if (made !== undefined) return made;
     const member = object.attribute(name);
     if (member !== undefined) return callValue(member, given);
-    if (object.keys() === undefined) throw new Fault(`a ${object.typeName} has no method "${name}"`);
+    if (!object.hasKeys) throw new Fault(`a ${object.typeName} has no method "${name}"`);
   }
   const made = callMethod(object, { name, ...given, runtime: evaluation.runtime });
   return methodsThatHandOn.has(name) ? made : own(made);

@@ -130,6 +130,7 @@ class AllVariables extends PyObject {
     if (node.kind === "list") return node.items.map(member);
     return Dict.of(node.entries.map(({ key, value }) => [key.value, member(value)] as const));
   }
+  override readonly hasKeys = true;
   override keys(): readonly string[] {
     return [...this.#renderer.context.scope.names()];
   }
@@ -153,6 +154,7 @@ class HostVariables extends PyObject {
     const other = this.#renderer.host(name);
     return other === undefined ? undefined : new AllVariables(other);
   }
+  override readonly hasKeys = true;
   override keys(): readonly string[] {
     return [...(this.#renderer.context.hosts?.names() ?? [])];
   }

@@ -61,7 +61,7 @@ function scalarText(value: Value, ascii: boolean): string | undefined {
   if (typeof value === "number") return Number.isInteger(value) ? String(value) : jsonFloat(value);
   if (value instanceof Float) return jsonFloat(value.value);
   if (value instanceof Undefined) throw value.fault();
-  if (value instanceof PyObject && value.keys() === undefined) return jsonString(value.jsonText(), ascii);
+  if (value instanceof PyObject && !value.hasKeys) return jsonString(value.jsonText(), ascii);
   return undefined;
 }
 const jsonFloat = (value: number): string =>

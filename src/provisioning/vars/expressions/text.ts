@@ -17,7 +17,7 @@ export function repr(value: Value): string {
   if (typeof value === "number") return Number.isInteger(value) ? value.toString() : reprFloat(value);
   if (value instanceof Float) return reprFloat(value.value);
   if (isList(value)) return reprList(value);
-  if (value instanceof PyObject && value.keys() === undefined) return value.text();
+  if (value instanceof PyObject && !value.hasKeys) return value.text();
   const members = mappingEntries(value);
   spendOn(members.length);
   const entries = members.map(([key, member]) => `${repr(key)}: ${repr(member)}`);

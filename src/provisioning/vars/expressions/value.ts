@@ -47,6 +47,8 @@ export const tuple = (...items: readonly Value[]): Tuple => {
 /** Something with behaviour: loop, namespace, a macro, a date, hostvars. Reaches nothing but what it hands out. */
 export abstract class PyObject {
   abstract readonly typeName: string;
+  /** It behaves as a mapping. Asking `keys()` for that would list all variables of a host. */
+  readonly hasKeys: boolean = false;
   /** `object.name`; undefined when there is no such thing. */
   attribute(_name: string): Value | undefined {
     return undefined;
@@ -221,7 +223,7 @@ const isData = (value: Value): value is JsonObject =>
   !(value instanceof Undefined);
 export type Mapping = Dict | JsonObject | PyObject;
 export const isMapping = (value: Value): value is Mapping =>
-  value instanceof Dict || isData(value) || (value instanceof PyObject && value.keys() !== undefined);
+  value instanceof Dict || isData(value) || (value instanceof PyObject && value.hasKeys);
 
 /** An own member of a mapping, never anything inherited. JSON objects answer to whole numbers as to their digits. */
 export function mappingGet(map: Mapping, key: Value): Value | undefined {

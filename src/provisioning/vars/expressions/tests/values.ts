@@ -104,7 +104,7 @@ export const valueTests: Readonly<Record<string, Test>> = {
   iterable: isIterable,
   sequence: isSequence,
   list: (input) => isList(input) && !(input instanceof Tuple),
-  callable: (input) => input instanceof PyObject && input.keys() === undefined,
+  callable: (input) => input instanceof PyObject && !input.hasKeys,
   sameas: (input, call) => input === other(call),
   escaped: () => false,
   odd: (input) => leaves(input, "odd", 2, 1),
