@@ -69,6 +69,7 @@
     dest: "{{ firewall_file }}"
     mode: "0644"
     validate: nft -c -f %s
+  register: firewall_written
   notify: load the firewall
 
 - name: unit
@@ -88,6 +89,23 @@
     name: provision-firewall
     state: started
   register: firewall_service
+
+# nft lists rules in other words than the file has: so it loads that into a network of its own, which ends with the
+# command. `provision doctor` asks the same.
+- name: whether the kernel has other rules
+  shell: >-
+    meant=$(timeout 2 unshare --net sh -c 'nft -f {{ firewall_file }} && nft list table inet provision') &&
+    [ "$meant" != "$(nft list table inet provision)" ] && echo differs || true
+  register: firewall_compared
+  check_mode: false
+  changed_when: false
+  when: firewall_written is not changed and firewall_service is not changed
+
+- name: the kernel has these rules and no others
+  systemd:
+    name: provision-firewall
+    state: reloaded
+  when: firewall_compared.stdout | default("") == "differs"
 
 # Before a ZooKeeper restarts that has a new one to find.
 - name: everybody lets in who is new

@@ -112,6 +112,8 @@ export interface HostDetails {
   readonly refusingRules: readonly string[];
   /** Its firewall lets in 0.0.0.0/0 or ::/0. */
   readonly admitsAll?: true | undefined;
+  /** The kernel's table is not what the firewall's file makes. */
+  readonly isFirewallEdited?: true | undefined;
   readonly fileSystems: readonly FileSystem[];
   /** What the kernel killed for want of memory in the last day. */
   readonly kills: readonly { readonly at: number; readonly what: string }[];

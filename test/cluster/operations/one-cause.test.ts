@@ -57,6 +57,14 @@ describe("between hosts", () => {
     expect(told({ hosts: { s1: { details } } })).toEqual([said]);
   });
 
+  test("a port that is shut where the firewall's table was edited follows from that", () => {
+    const hosts = {
+      s1: { details: { shutPorts: [shut("m2")] } },
+      m2: { details: { isFirewallEdited: true as const } },
+    };
+    expect(told({ hosts })).toEqual(["firewall-edited m2: run --tags firewall -l m2"]);
+  });
+
   test("the way to ZooKeeper is missed by masters, and by slaves only in plain text", () => {
     const shutPorts = [shut("m2", { service: "zookeeper", port: 2181 })];
     const certificates = [

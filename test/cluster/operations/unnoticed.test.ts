@@ -184,6 +184,18 @@ test("a firewall that lets in everybody is told", () => {
   expect(diagnosed({ hosts: { m1: { details: { admitsAll } } } })).toMatchObject([{ kind: "cluster-open" }]);
 });
 
+test("rules in the kernel that are not the file's are told, unless the firewall is stopped", () => {
+  const told = (said: string, state = "active") => {
+    const { isFirewallEdited } = look({ "firewall-edited": said }).details;
+    return diagnosed({ hosts: { m1: { details: { isFirewallEdited }, services: { firewall: { state } } } } });
+  };
+  expect(told("differs")).toMatchObject([
+    { kind: "firewall-edited", fix: "provision run --tags firewall -l m1" },
+  ]);
+  expect(told("")).toEqual([]);
+  expect(told("differs", "inactive")).toMatchObject([{ kind: "service-down", follows: [] }]);
+});
+
 test("an agent that the inventory lacks is told, where all slaves are found among the agents", () => {
   const told = (agents: readonly ReturnType<typeof agent>[]) =>
     diagnosed({ hosts: { s2: { details: { address: "10.0.0.2" } } }, mesos: { agents } })

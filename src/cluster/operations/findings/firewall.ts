@@ -1,9 +1,10 @@
 import { type Finding, there } from "../finding.ts";
-import { type Around, detailed, isRunAtWork } from "./around.ts";
+import { type Around, detailed, isBeingProvisioned, isRunAtWork } from "./around.ts";
 
 export const firewallFindings = (around: Around, unlocked: readonly string[]): readonly Finding[] => [
   ...withoutWall(around),
   ...admittingAll(around),
+  ...edited(around),
   ...(isRunAtWork(around.report) === true ? [] : withoutLocks(around, unlocked)),
 ];
 
@@ -35,6 +36,24 @@ const admittingAll = (around: Around): readonly Finding[] =>
       what: `the firewall on ${there} lets in everybody`,
       why: "it keeps no stranger from ZooKeeper, Mesos and Marathon",
       fix: `take 0.0.0.0/0 and ::/0 out of cluster_allow, then ${around.type("run", "--tags firewall")}`,
+    }));
+
+/** A firewall that does not run has no table, and a finding of its own. */
+const edited = (around: Around): readonly Finding[] =>
+  detailed(around)
+    .filter((host) => host.details.isFirewallEdited && !isBeingProvisioned(host, around))
+    .filter(({ services }) =>
+      services.some(({ service, state }) => service === "firewall" && state === "active"),
+    )
+    .map(({ host }) => ({
+      kind: "firewall-edited",
+      weight: "risk",
+      host,
+      what: `the rules of the table inet provision on ${there} are not those of /etc/provision/firewall.nft`,
+      why: "they may let strangers reach ZooKeeper, Mesos and Marathon, or shut out hosts of the cluster",
+      // Not a restart, which leaves a moment without rules; nor a reload, as it may be the file that was edited.
+      fix: around.type("run", `--tags firewall -l ${there}`),
+      after: [{ kind: "service-hung", host, subject: "firewall" }],
     }));
 
 /** Hosts whose daemons answer everybody: the role firewall was told so, or never ran there. */

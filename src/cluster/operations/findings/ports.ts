@@ -167,7 +167,7 @@ function cutOff(same: readonly Shut[], around: Around): readonly Barred[] {
     fix:
       (rule && mendRule(rule, around)) ??
       `${around.type(`exec ${from.join(",")}`, `-- ip route get ${address}`)}  # shows the way; a firewall may stand in it`,
-    after: namesOf(host, from),
+    after: causesOf(host, from),
   };
   return [{ finding, from, rule }];
 }
@@ -196,12 +196,13 @@ function shutPort(same: readonly Shut[], around: Around): readonly Barred[] {
     fix:
       (rule && mendRule(rule, around)) ??
       `${around.type(`exec ${host}`, "-b -- nft list ruleset")}  # shows its firewall; another may stand between the hosts`,
-    after: namesOf(host, from),
+    after: causesOf(host, from),
   };
   return [{ finding, from, rule }];
 }
 
-const namesOf = (host: string, from: readonly string[]): readonly Cause[] => [
+const causesOf = (host: string, from: readonly string[]): readonly Cause[] => [
+  { kind: "firewall-edited", host },
   ...from.map((each) => ({ kind: "name-apart", host: each, subject: host })),
   ...["names-slow", "names-lost"].flatMap((kind) => from.map((each) => ({ kind, host: each }))),
 ];

@@ -270,6 +270,11 @@ printf '%s\\n' "$disks" | while read -r used inodes free place; do
   esac
 done
 m admits-all; grep -E '^add element inet provision allowed6? .*/0[ ,]' /etc/provision/firewall.nft 2>/dev/null
+# As the role firewall compares them: the file is loaded into a network of its own, which ends with the command.
+m firewall-edited; {
+  meant=$(timeout 2 unshare --net sh -c 'nft -f /etc/provision/firewall.nft && nft list table inet provision') &&
+  [ "$meant" != "$(nft list table inet provision)" ] && echo differs
+} 2>/dev/null
 m rules
 { iptables-save; ip route; } 2>/dev/null | grep -iE '^-A .* (drop|reject)|^:INPUT DROP|^(blackhole|unreachable|prohibit) '
 nft -n -a list ruleset 2>/dev/null | awk '

@@ -71,6 +71,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
         [...text("packages").matchAll(/^(\S+) (\S+)$/gm)].map(([, name, version]) => [name, version]),
       ),
       memory: memoryIn(text("memory")),
+      isFirewallEdited: text("firewall-edited") === "" ? undefined : true,
       admitsAll: text("admits-all") === "" ? undefined : true,
       refusingRules: linesOf(text("rules")),
       fileSystems: readFileSystems(text),
