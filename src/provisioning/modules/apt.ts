@@ -1,37 +1,27 @@
 import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
-import type { PackageAnswer, ScriptAnswer } from "../host/question.ts";
+import type { PackageAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { linesOf, linesSaid, namedLines, outcomeOutput } from "../module-kit/answers.ts";
+import { linesOf, outcomeOutput } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import type { Answered, Diff, ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
+import type { Diff, ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
-import {
-  aptGet,
-  aptStep,
-  finishStep,
-  holderOf,
-  isUpdate,
-  listsSh,
-  simulated,
-  simulateRemovalSh,
-  simulateSh,
-  updateStep,
-} from "./parts/apt-command.ts";
-import { askDeb, type DebKnown, planDeb, readDeb } from "./parts/apt-deb.ts";
+import { aptStep, finishStep, isUpdate, updateStep } from "./parts/apt-command.ts";
+import { planDeb } from "./parts/apt-deb.ts";
 import {
   goalOf,
   isPlain,
-  keepsNames,
   mainCommand,
   namesOf,
   plainName,
   plainVersion,
+  removesPatterns,
   simulates,
   upgradeOf,
   upgradesAll,
 } from "./parts/apt-request.ts";
+import { type AptState, askApt, readApt } from "./parts/apt-state.ts";
 
 const args = defineArgs(
   {
@@ -104,31 +94,6 @@ const args = defineArgs(
 );
 type AptArgs = z.infer<typeof args>;
 
-interface AptState {
-  readonly lists: number;
-  readonly fetchedAt: number;
-  /** Since the round before. */
-  readonly isRenewed: boolean;
-  readonly packages: readonly PackageAnswer[];
-  /** Lines of apt-get -s, where the package database alone does not tell. */
-  readonly simulation: readonly string[];
-  /** "1 upgraded, 0 newly installed, …" */
-  readonly summary: string | undefined;
-  /** Why apt-get would not do it. */
-  readonly refusals: readonly string[];
-  readonly configFiles: readonly string[];
-  readonly archives: number;
-  /** Virtual packages that installed ones stand for. */
-  readonly provided: ReadonlySet<string>;
-  /** What came as somebody's dependency, and would go with it. */
-  readonly automatic: ReadonlySet<string>;
-  readonly deb: DebKnown | undefined;
-  /** Who holds dpkg's lock or apt's. */
-  readonly holder: string | undefined;
-  /** A dpkg was killed half way. */
-  readonly isInterrupted: boolean;
-}
-
 /** What is there and may stay: beside a version (tool=1.*) apt-get would upgrade it. */
 function settled(args: AptArgs, { packages }: AptState): readonly string[] {
   const isMeant = (name: string) => goalOf(args) === "present" && plainVersion(name) === undefined;
@@ -136,9 +101,6 @@ function settled(args: AptArgs, { packages }: AptState): readonly string[] {
     .filter(isPlain)
     .filter((name, index) => isMeant(name) && packages[index]?.installed === true);
 }
-
-const removesPatterns = (args: AptArgs): boolean =>
-  goalOf(args) === "absent" && !namesOf(args).every(isPlain);
 
 /** apt-get refuses to remove what it does not know, even beside what it does. */
 function needed(args: AptArgs, state: AptState, changes: readonly Change[]): AptArgs {
@@ -148,71 +110,6 @@ function needed(args: AptArgs, state: AptState, changes: readonly Change[]): Apt
   const isNeeded = (given: string): boolean =>
     simulates(args) ? !kept.includes(given) : changes.some(({ name }) => name === plainName(given));
   return { ...args, name: namesOf(args).filter(isNeeded) };
-}
-
-const configFilesSh = `dpkg-query -W -f='\${db:Status-Status} \${Package}\\n' "$@" 2>/dev/null | sed -n 's/^config-files //p'`;
-/** The same for every task, so that one message asks it once. */
-const providesSh = `dpkg-query -W -f='\${db:Status-Status} \${Provides}\\n' 2>/dev/null |
-sed -n 's/^installed \\(.\\)/\\1/p' | tr ',' '\\n' | sed 's/^ *//; s/[ :].*//' | sort -u`;
-
-/** The same for every task, too. `apt-mark showauto` says this as well, but reads all package lists for it. */
-const automaticSh = `sed -n '/^Package: /{s///;h;}; /^Auto-Installed: 1/{g;p;}' /var/lib/apt/extended_states 2>/dev/null`;
-
-/** How many downloaded packages there are, and how many of them autoclean would remove. */
-const archivesSh =
-  'n=0; for f in /var/cache/apt/archives/*.deb; do [ -e "$f" ] && n=$((n+1)); done; echo "$n"';
-const oldArchivesSh = "apt-get -s -o Debug::NoLocking=true autoclean 2>/dev/null | grep -c '^Del'; exit 0";
-
-function ask(args: AptArgs, context: ModuleContext) {
-  const command = simulates(args) ? mainCommand(args) : undefined;
-  const goal = goalOf(args);
-  const script = (sh: string, words: readonly string[] = []) => ({ of: "script", sh, args: words }) as const;
-  return {
-    lists: script(listsSh),
-    simulation:
-      command && removesPatterns(args)
-        ? script(simulateRemovalSh, [namesOf(args).join(" "), ...simulated(aptGet(["remove"], [], args))])
-        : command && script(simulateSh, simulated(command)),
-    configFiles:
-      args.purge && goal === "absent" ? script(configFilesSh, namesOf(args).map(plainName)) : undefined,
-    archives: args.clean ? script(archivesSh) : args.autoclean ? script(oldArchivesSh) : undefined,
-    provided: goal === "absent" ? undefined : script(providesSh),
-    deb: askDeb(args, context),
-    automatic: keepsNames(args) ? script(automaticSh) : undefined,
-    packages: namesOf(args)
-      .filter(isPlain)
-      .map((name) => ({ of: "package", name: plainName(name), wantCandidate: goal === "latest" }) as const),
-  };
-}
-
-const isRefusal = (line: string): boolean => line.startsWith("E: ");
-
-function read(
-  answers: Answered<ReturnType<typeof ask>>,
-  args: AptArgs,
-  _context: ModuleContext,
-  known: AptState | undefined,
-): AptState {
-  const said = (answer: ScriptAnswer | undefined) => (answer === undefined ? [] : linesSaid(answer));
-  const lists = answers.lists && namedLines(answers.lists);
-  const fetchedAt = Number(lists?.one("fetched") ?? 0);
-  const simulation = said(answers.simulation);
-  return {
-    holder: holderOf(said(answers.lists)),
-    isInterrupted: lists?.has("interrupted") ?? false,
-    lists: Number(lists?.one("lists") ?? 0),
-    fetchedAt,
-    isRenewed: known !== undefined && known.fetchedAt !== fetchedAt,
-    simulation: simulation.filter((line) => /^[A-Z]/.test(line) && !isRefusal(line)),
-    summary: simulation.find((line) => /^\d/.test(line)),
-    refusals: simulation.filter(isRefusal),
-    configFiles: said(answers.configFiles),
-    archives: Number(said(answers.archives)[0] ?? "0"),
-    provided: new Set(said(answers.provided)),
-    automatic: new Set(said(answers.automatic)),
-    deb: args.deb === undefined ? undefined : readDeb(answers.deb),
-    packages: answers.packages,
-  };
 }
 
 interface Change {
@@ -398,8 +295,8 @@ export default defineModule({
   example:
     "- name: ZooKeeper and its service\n  apt:\n    name: [zookeeper, zookeeperd]\n    update_cache: true\n    cache_valid_time: 3600\n",
   reads: "host",
-  ask,
-  read,
+  ask: (args, context) => askApt(args, context),
+  read: (answers, args, _context, known: AptState | undefined) => readApt(answers, args, known),
   plan,
   result(state, outcome, args) {
     const updated = outcome.steps.some(({ step }) => isUpdate(step));

@@ -2,8 +2,6 @@
 import { services } from "../../services/services.ts";
 import type { ClusterReport, Rival, ServiceReport } from "../cluster-report.ts";
 import { type Cause, type Finding, listed, there } from "../finding.ts";
-import { certificatesFolder } from "../host-identity.ts";
-import { flagsTrial } from "../look/refusals.ts";
 import { belongsOn } from "../moved-hosts.ts";
 import {
   type Around,
@@ -14,6 +12,8 @@ import {
   isYoung,
 } from "./around.ts";
 import { isInLoop, loopBegan } from "./crash-loop.ts";
+import { losses, lossOf } from "./losses.ts";
+import { aside, culpritOf } from "./refusals.ts";
 
 export const serviceFindings = (around: Around): readonly Finding[] => [
   ...around.report.hosts
@@ -36,82 +36,7 @@ export const serviceFindings = (around: Around): readonly Finding[] => [
   ]),
 ];
 
-/** What its users lose. */
-const losses: Readonly<Record<string, string>> = {
-  zookeeper: "masters agree by ZooKeeper's quorum, which has one server less",
-  "mesos-master": "there is one master less to take over",
-  marathon: "there is one Marathon less to take over",
-  "mesos-slave": "nothing new is started on the host, and what runs there is given up after a while",
-  docker: "containers of apps cannot be started there",
-  firewall: "whoever reaches the ports of ZooKeeper, Mesos and Marathon runs commands as root",
-  haproxy: "nobody reaches an app through this host",
-  "haproxy-bridge": "this host's HAProxy does not hear where apps run",
-};
-
-const lossesOfAll: Readonly<Record<string, string>> = {
-  "mesos-master": "no master is left: no task is started anywhere",
-  marathon: "no Marathon is left: no app is started or replaced",
-};
-
-function lossOf(name: string, { ensemble, hosts }: ClusterReport): string {
-  const isOff = (master: string): boolean =>
-    hosts
-      .find(({ host }) => host === master)
-      ?.services.some(
-        ({ service, state }) => service === name && /^(inactive|failed|masked)$/.test(state),
-      ) === true;
-  return (
-    (ensemble.every(isOff) ? lossesOfAll[name] : undefined) ?? losses[name] ?? "it is part of the cluster"
-  );
-}
-
 const unitOf = (service: string): string => services.find(({ name }) => name === service)?.unit ?? service;
-
-/** A file that its daemon cannot use. Where it belongs to a role, a run writes it anew. */
-function culpritOf(badFile = ""): string | undefined {
-  // It comes from a host's log, and goes into a command that somebody types.
-  if (!/^\/(?:etc|var\/log)\/[\w./-]+$/.test(badFile)) return undefined;
-  // A run mends these where they lie, and the host's other daemons need them meanwhile.
-  return badFile.startsWith(certificatesFolder) ? undefined : badFile;
-}
-
-/** Somebody may have written it by hand, and want it back; or has taken it away already. */
-const aside = (file: string): string =>
-  `-b -- sh -c 'cp -b ${file} /root/ && rm ${file} || test ! -e ${file}'`;
-
-/** A service that runs on what it read once must not be restarted into files that it refuses, whatever else ails it. */
-export function withRefusals(findings: readonly Finding[], around: Around): readonly Finding[] {
-  const { report, type } = around;
-  let all = findings;
-  for (const { host, services } of detailed(around).filter((each) => !isBeingProvisioned(each, around)))
-    for (const service of services) {
-      const { service: name, refusal } = service;
-      if (refusal === undefined || isInLoop(service, report.at)) continue;
-      const culprit = culpritOf(refusal.badFile);
-      const mend = (on: string): string =>
-        culprit === undefined
-          ? type(`exec ${on}`, `-b -- ${flagsTrial(name)}`)
-          : `${type(`exec ${on}`, aside(culprit))} && ${type("run", `-l ${on}`)}`;
-      const refused: Finding = {
-        kind: "configuration-refused",
-        weight: "risk",
-        host,
-        subject: name,
-        what: `${name} on ${there} runs, and would not start again: ${refusal.said}`,
-        why: `after a restart or a reboot ${lossOf(name, report)}`,
-        fix: `${mend(there)}  # ${culprit === undefined ? "it fails until the file is mended by hand" : "or mend the file by hand"}`,
-      };
-      const guarded = (finding: Finding): Finding => {
-        if ((finding.host ?? host) !== host) return finding;
-        if (finding.subject === name && ["service-stale", "files-edited"].includes(finding.kind))
-          return { ...finding, after: [{ kind: refused.kind, host, subject: name }] };
-        const restarts = `${finding.fix} `.includes(` restart ${name} `);
-        return restarts ? { ...finding, fix: `${mend(host)} && ${finding.fix}` } : finding;
-      };
-      all = [...all.map(guarded), refused];
-    }
-  return all;
-}
 
 function notServing(host: string, service: ServiceReport, { report, type }: Around): readonly Finding[] {
   const { service: name, state, said, advice, since, waitsFor, isHalted } = service;

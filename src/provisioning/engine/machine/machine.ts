@@ -5,7 +5,7 @@
 
 import { ProvisionError } from "../../../base/errors.ts";
 import type { HostFacts } from "../../host/host-facts.ts";
-import type { Answer, Answers, HttpAnswer, Question, TcpAnswer } from "../../host/question.ts";
+import type { Answer, Answers, Question } from "../../host/question.ts";
 import { namedLines } from "../../module-kit/answers.ts";
 import type { Frame, FrameResult, Session, Shell } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
@@ -24,13 +24,14 @@ import {
   type Timing,
 } from "./message-types.ts";
 import { mayHaveMounted, networkMountsScript, readNetworkMounts } from "./network-mounts.ts";
+import { askNetwork } from "./network-questions.ts";
 import { answersOf, isFramed, questionFrame } from "./question-frames.ts";
 import { ReconnectingSession } from "./reconnecting-session.ts";
 import { RoundTripTime } from "./round-trip-time.ts";
 import { runSteps } from "./run-steps.ts";
 import { ShellExpansion } from "./shell-expansion.ts";
 import { isLostConnection } from "./steps-after-lost-reply.ts";
-import { byDeadline, DeadlinePassed, msUntil } from "./task-deadline.ts";
+import { DeadlinePassed, msUntil } from "./task-deadline.ts";
 import { actualUser, baseFor, knownHome } from "./user-identity.ts";
 import { UserShells } from "./user-shells.ts";
 
@@ -350,22 +351,10 @@ export class Machine {
     );
   }
 
-  async #unframed(question: Question, { actingUser, deadline }: Message): Promise<Answer> {
+  async #unframed(question: Question, message: Message): Promise<Answer> {
     const session = await this.session();
     this.#roundTrips++;
-    if (question.of === "http") {
-      const answer = await byDeadline(deadline, question.request, (request) =>
-        this.#requests.send(session, request, actingUser),
-      );
-      return { of: "http", value: carried(answer) };
-    }
-    if (question.of === "tcp") {
-      const { listen: asked } = question;
-      const listen = asked && { ...asked, forMs: Math.min(asked.forMs, msUntil(deadline)) };
-      const answer = await byDeadline(deadline, { ...question, listen }, (request) => session.tcp(request));
-      return { of: "tcp", value: carried(answer) };
-    }
-    throw new Error(`a question of "${question.of}" was left unanswered`);
+    return askNetwork(question, message, { session, requests: this.#requests });
   }
 
   /**
@@ -405,15 +394,4 @@ export class Machine {
       return [];
     }
   }
-}
-
-/** It says nothing of the port: no retry would help, and wait_for would take it for closed. */
-function carried<T extends HttpAnswer | TcpAnswer>(answer: T): T {
-  if (answer.failedBy !== "connection") return answer;
-  throw new ProvisionError({
-    code: "bad-task",
-    action: "reach a port from the host",
-    state: answer.failure ?? "",
-    fix: "install bash there, or write delegate_to: localhost",
-  });
 }

@@ -7,7 +7,7 @@ interface Named {
 }
 
 /** Of the task's arguments what says which packages are meant. */
-interface AptRequest extends Named, AptOptions {
+export interface AptRequest extends Named, AptOptions {
   readonly upgrade: "no" | "yes" | "safe" | "full" | "dist";
 }
 
@@ -36,6 +36,9 @@ function needsSimulation(args: AptRequest): boolean {
   if (goal === "build-dep" || goal === "fixed" || args.only_upgrade) return true;
   return !namesOf(args).every(isPlain) || (goal === "latest" && args.default_release !== undefined);
 }
+
+export const removesPatterns = (args: AptRequest): boolean =>
+  goalOf(args) === "absent" && !namesOf(args).every(isPlain);
 
 export const keepsNames = (args: AptRequest): boolean =>
   namesOf(args).length > 0 && (goalOf(args) === "present" || goalOf(args) === "latest");

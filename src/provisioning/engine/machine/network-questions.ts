@@ -1,0 +1,38 @@
+/** Questions that no script answers: HTTP requests and TCP connections, which the session makes from the host. */
+import { ProvisionError } from "../../../base/errors.ts";
+import type { Answer, HttpAnswer, Question, TcpAnswer } from "../../host/question.ts";
+import type { Session } from "../../transport/session.ts";
+import type { HostRequests } from "./http-from-host.ts";
+import type { Message } from "./message-types.ts";
+import { byDeadline, msUntil } from "./task-deadline.ts";
+
+export async function askNetwork(
+  question: Question,
+  { actingUser, deadline }: Message,
+  { session, requests }: { readonly session: Session; readonly requests: HostRequests },
+): Promise<Answer> {
+  if (question.of === "http") {
+    const answer = await byDeadline(deadline, question.request, (request) =>
+      requests.send(session, request, actingUser),
+    );
+    return { of: "http", value: carried(answer) };
+  }
+  if (question.of === "tcp") {
+    const { listen: asked } = question;
+    const listen = asked && { ...asked, forMs: Math.min(asked.forMs, msUntil(deadline)) };
+    const answer = await byDeadline(deadline, { ...question, listen }, (request) => session.tcp(request));
+    return { of: "tcp", value: carried(answer) };
+  }
+  throw new Error(`a question of "${question.of}" was left unanswered`);
+}
+
+/** It says nothing of the port: no retry would help, and wait_for would take it for closed. */
+function carried<T extends HttpAnswer | TcpAnswer>(answer: T): T {
+  if (answer.failedBy !== "connection") return answer;
+  throw new ProvisionError({
+    code: "bad-task",
+    action: "reach a port from the host",
+    state: answer.failure ?? "",
+    fix: "install bash there, or write delegate_to: localhost",
+  });
+}

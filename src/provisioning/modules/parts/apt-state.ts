@@ -1,0 +1,112 @@
+/** What apt asks a host about its packages, and what it reads in the answers. */
+import type { PackageAnswer, ScriptAnswer } from "../../host/question.ts";
+import { linesSaid, namedLines } from "../../module-kit/answers.ts";
+import type { Answered, ModuleContext } from "../../module-kit/module.ts";
+import { aptGet, holderOf, listsSh, simulated, simulateRemovalSh, simulateSh } from "./apt-command.ts";
+import { askDeb, type DebKnown, readDeb } from "./apt-deb.ts";
+import {
+  type AptRequest,
+  goalOf,
+  isPlain,
+  keepsNames,
+  mainCommand,
+  namesOf,
+  plainName,
+  removesPatterns,
+  simulates,
+} from "./apt-request.ts";
+
+interface Asked extends AptRequest {
+  readonly deb?: string | undefined;
+  readonly clean: boolean;
+  readonly autoclean: boolean;
+}
+
+export interface AptState {
+  readonly lists: number;
+  readonly fetchedAt: number;
+  /** Since the round before. */
+  readonly isRenewed: boolean;
+  readonly packages: readonly PackageAnswer[];
+  /** Lines of apt-get -s, where the package database alone does not tell. */
+  readonly simulation: readonly string[];
+  /** "1 upgraded, 0 newly installed, …" */
+  readonly summary: string | undefined;
+  /** Why apt-get would not do it. */
+  readonly refusals: readonly string[];
+  readonly configFiles: readonly string[];
+  readonly archives: number;
+  /** Virtual packages that installed ones stand for. */
+  readonly provided: ReadonlySet<string>;
+  /** What came as somebody's dependency, and would go with it. */
+  readonly automatic: ReadonlySet<string>;
+  readonly deb: DebKnown | undefined;
+  /** Who holds dpkg's lock or apt's. */
+  readonly holder: string | undefined;
+  /** A dpkg was killed half way. */
+  readonly isInterrupted: boolean;
+}
+
+const configFilesSh = `dpkg-query -W -f='\${db:Status-Status} \${Package}\\n' "$@" 2>/dev/null | sed -n 's/^config-files //p'`;
+/** The same for every task, so that one message asks it once. */
+const providesSh = `dpkg-query -W -f='\${db:Status-Status} \${Provides}\\n' 2>/dev/null |
+sed -n 's/^installed \\(.\\)/\\1/p' | tr ',' '\\n' | sed 's/^ *//; s/[ :].*//' | sort -u`;
+
+/** The same for every task, too. `apt-mark showauto` says this as well, but reads all package lists for it. */
+const automaticSh = `sed -n '/^Package: /{s///;h;}; /^Auto-Installed: 1/{g;p;}' /var/lib/apt/extended_states 2>/dev/null`;
+
+/** How many downloaded packages there are, and how many of them autoclean would remove. */
+const archivesSh =
+  'n=0; for f in /var/cache/apt/archives/*.deb; do [ -e "$f" ] && n=$((n+1)); done; echo "$n"';
+const oldArchivesSh = "apt-get -s -o Debug::NoLocking=true autoclean 2>/dev/null | grep -c '^Del'; exit 0";
+
+export function askApt(args: Asked, context: ModuleContext) {
+  const command = simulates(args) ? mainCommand(args) : undefined;
+  const goal = goalOf(args);
+  const script = (sh: string, words: readonly string[] = []) => ({ of: "script", sh, args: words }) as const;
+  return {
+    lists: script(listsSh),
+    simulation:
+      command && removesPatterns(args)
+        ? script(simulateRemovalSh, [namesOf(args).join(" "), ...simulated(aptGet(["remove"], [], args))])
+        : command && script(simulateSh, simulated(command)),
+    configFiles:
+      args.purge && goal === "absent" ? script(configFilesSh, namesOf(args).map(plainName)) : undefined,
+    archives: args.clean ? script(archivesSh) : args.autoclean ? script(oldArchivesSh) : undefined,
+    provided: goal === "absent" ? undefined : script(providesSh),
+    deb: askDeb(args, context),
+    automatic: keepsNames(args) ? script(automaticSh) : undefined,
+    packages: namesOf(args)
+      .filter(isPlain)
+      .map((name) => ({ of: "package", name: plainName(name), wantCandidate: goal === "latest" }) as const),
+  };
+}
+
+const isRefusal = (line: string): boolean => line.startsWith("E: ");
+
+export function readApt(
+  answers: Answered<ReturnType<typeof askApt>>,
+  args: Asked,
+  known: AptState | undefined,
+): AptState {
+  const said = (answer: ScriptAnswer | undefined) => (answer === undefined ? [] : linesSaid(answer));
+  const lists = answers.lists && namedLines(answers.lists);
+  const fetchedAt = Number(lists?.one("fetched") ?? 0);
+  const simulation = said(answers.simulation);
+  return {
+    holder: holderOf(said(answers.lists)),
+    isInterrupted: lists?.has("interrupted") ?? false,
+    lists: Number(lists?.one("lists") ?? 0),
+    fetchedAt,
+    isRenewed: known !== undefined && known.fetchedAt !== fetchedAt,
+    simulation: simulation.filter((line) => /^[A-Z]/.test(line) && !isRefusal(line)),
+    summary: simulation.find((line) => /^\d/.test(line)),
+    refusals: simulation.filter(isRefusal),
+    configFiles: said(answers.configFiles),
+    archives: Number(said(answers.archives)[0] ?? "0"),
+    provided: new Set(said(answers.provided)),
+    automatic: new Set(said(answers.automatic)),
+    deb: args.deb === undefined ? undefined : readDeb(answers.deb),
+    packages: answers.packages,
+  };
+}
