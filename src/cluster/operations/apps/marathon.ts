@@ -228,6 +228,8 @@ export interface Ask {
 
 /** A leader that is frozen or cut off refuses nothing: a request to it stays open until its time is over. */
 const silentMs = 4_000;
+/** From then on it is asked who leads: how long such a question may take, and the pause after it. */
+const leaderLook = { mostMs: 2_000, pauseMs: 500 };
 
 export class Marathon {
   readonly url: string;
@@ -237,8 +239,12 @@ export class Marathon {
   readonly #onSilence: (() => void) | undefined;
   #hasAnswered = false;
   #isSilent = false;
+  /** As the last answer named it. */
+  #leader: string | undefined;
+  /** One for all questions that are late. */
+  #look: Promise<unknown> | undefined;
 
-  /** `onSilence` hears that an answer is some seconds late, once until the next one comes. The request stays as it is. */
+  /** `onSilence` hears that an answer is some seconds late, once until the next one comes. */
   constructor(
     url: string,
     signal: AbortSignal,
@@ -307,20 +313,55 @@ export class Marathon {
 
   async #call(path: string, ask: Ask): Promise<Answer> {
     const given = this.credentials?.();
-    const answer = await this.#callOnce(path, ask);
-    return answer.status === 401 && this.credentials?.() !== given ? await this.#callOnce(path, ask) : answer;
+    const call = () =>
+      (ask.method ?? "GET") === "GET" ? this.#question(path, ask) : this.#callOnce(path, ask);
+    const answer = await call();
+    return answer.status === 401 && this.credentials?.() !== given ? await call() : answer;
   }
 
-  async #callOnce(path: string, { action, method = "GET", body, isChange }: Ask): Promise<Answer> {
+  /** One that is late is put anew as soon as another leader answers. Never a change: the silent one may have stored it. */
+  async #question(path: string, ask: Ask): Promise<Answer> {
+    for (;;) {
+      const over = new AbortController();
+      const signal = AbortSignal.any([this.#signal, over.signal]);
+      const call = this.#callOnce(path, ask, signal);
+      const answer = await Promise.race([call, this.#untilNextLeader(signal)]).finally(() => over.abort());
+      if (answer !== undefined || this.#signal.aborted) return await call;
+    }
+  }
+
+  async #untilNextLeader(signal: AbortSignal): Promise<undefined> {
+    const asked = this.#leader;
+    await pause(silentMs, signal);
+    while (!signal.aborted && this.#leader === asked) {
+      this.#look ??= this.#lookForLeader();
+      await this.#look;
+      if (this.#leader === asked) await pause(leaderLook.pauseMs, signal);
+    }
+  }
+
+  async #lookForLeader(): Promise<void> {
+    const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(leaderLook.mostMs)]);
+    await this.#callOnce("/v2/leader", { action: "ask who leads" }, signal).catch(() => undefined);
+    this.#look = undefined;
+  }
+
+  async #callOnce(
+    path: string,
+    { action, method = "GET", body, isChange }: Ask,
+    signal = this.#signal,
+  ): Promise<Answer> {
     try {
-      return await requestBytes({
+      const answer = await requestBytes({
         url: `${this.url}${path}`,
         method,
         credentials: this.credentials?.(),
         headers: { Accept: "application/json", "Content-Type": "application/json" },
-        signal: this.#signal,
+        signal,
         body: body === undefined ? undefined : JSON.stringify(body),
       });
+      this.#leader = answer.headers["x-marathon-leader"]?.toString() ?? this.#leader;
+      return answer;
     } catch (error) {
       if (!(error instanceof HttpCallError)) throw error;
       if (isNoTls(error.cause)) {

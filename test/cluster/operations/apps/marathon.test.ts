@@ -1,5 +1,5 @@
 /** What the command line makes of Marathon's answers. */
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { Marathon, MarathonRefused, schemas } from "../../../../src/cluster/operations/apps/marathon.ts";
 import { createServer } from "../../../../src/scheduler/http/http-server.ts";
 import { emptyResponse, jsonResponse, textResponse } from "../../../../src/scheduler/http/response.ts";
@@ -89,4 +89,35 @@ test("an answer is taken if it has the shape that was asked for", async () => {
       state: "what answers there is no Marathon",
       fix: expect.stringContaining("--url"),
     });
+});
+
+test.each([
+  ["GET", "m2", "m2"],
+  ["GET", "m1", "m1, late"],
+  ["POST", "m2", "m1, late"],
+] as const)("a %s that m1 is silent to, while %s leads, is answered by %s", async (method, next, said) => {
+  let leader = "m1";
+  const late = Promise.withResolvers<string>();
+  const handle = vi.fn(async () => jsonResponse(200, leader === "m1" ? await late.promise : leader));
+  const follower = createServer({
+    routes: [
+      { method: "GET", path: "/v2/leader", handle: () => jsonResponse(200, { leader }) },
+      { method, path: "/slow", handle },
+    ],
+    headers: () => ({ "X-Marathon-Leader": leader }),
+    limits: { closeGraceMs: 50 },
+  });
+  const { port } = await follower.listen(0, "127.0.0.1");
+  onTestFinished(() => follower.close());
+  const own = new Marathon(`http://127.0.0.1:${port}`, new AbortController().signal);
+  await own.read("/v2/leader");
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const answer = own.ask("/slow", schemas.anything, { action: "ask", method });
+  await vi.waitUntil(() => handle.mock.calls.length > 0);
+  leader = next;
+  for (let ms = 0; ms < 8_000; ms += 100) await vi.advanceTimersByTimeAsync(100);
+  late.resolve("m1, late");
+  expect(await answer).toBe(said);
+  expect(handle).toHaveBeenCalledTimes(said === "m2" ? 2 : 1);
 });
