@@ -69,7 +69,8 @@ export async function addressOfAgent(
   const url = `${originOf(master, tls)}/slaves?slave_id=${encodeURIComponent(id)}`;
   const { json } = await requestJson({ url, tls, timeoutMs: lookupTimeoutMs }).catch((cause: unknown) => {
     const message = `The Mesos master ${master.host}:${master.port} does not answer`;
-    throw new HttpError({ status: 502, message, cause });
+    // 502 would say that it is the agent.
+    throw new HttpError({ status: 503, message, cause });
   });
   const address = addressOf(json, id);
   if (address !== undefined) return address;

@@ -93,11 +93,14 @@ describe("through the daemon that serves the console", () => {
   test.each([
     [undefined, 503],
     [{ host: "127.0.0.1", port: 1 }, 502],
-  ])("with the leader %j all is answered with %i", async (leader, status) => {
-    const ask = await served(() => leader);
-    const answers = [await ask("state"), await ask("agents/S1/state"), await ask("agents/S1/gone", "POST")];
-    expect(answers.map((answer) => answer.status)).toEqual([status, status, status]);
-  });
+  ])(
+    "with the leader %j all is answered with %i, but an agent is never blamed by 502",
+    async (leader, status) => {
+      const ask = await served(() => leader);
+      const answers = [await ask("state"), await ask("agents/S1/state"), await ask("agents/S1/gone", "POST")];
+      expect(answers.map((answer) => answer.status)).toEqual([status, 503, status]);
+    },
+  );
 });
 
 test("a daemon that listens everywhere reaches itself by loopback", () => {

@@ -23,6 +23,10 @@ export interface InstanceLogs {
 }
 
 const lookMs = 2_000;
+/** A new Mesos master knows an agent only once that has come to it. */
+const looksAfterLeader = 5;
+const leaderLost =
+  "The leading Marathon or Mesos master does not answer: the lines come when one leads again";
 /** Of an app without instances: the agents of so many that ended are asked. */
 const mostFormer = 20;
 
@@ -33,6 +37,7 @@ export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs)
   const signal = AbortSignal.any([wanted.signal, shutOut.signal]);
   const action = `read the logs of ${id}`;
   const readers = new Map<string, Promise<void>>();
+  const leaderless = new Set<string>();
   let { app } = await marathon.ask(`/v2/apps${id}`, schemas.app, { action });
   const framework = await frameworkOf(marathon, id);
   const ranOn = app.tasks?.length ? [] : ((await formerAgents(marathon, id, action).catch(passedOver)) ?? []);
@@ -46,7 +51,7 @@ export async function readInstanceLogs(marathon: Marathon, wanted: InstanceLogs)
       if (readers.has(agent)) continue;
       const reader = readAgent(
         marathon,
-        { agent, host, framework, app: () => app },
+        { agent, host, framework, app: () => app, leaderless },
         { ...wanted, signal },
       ).catch((error: unknown) => {
         if (isShutOut(error)) shutOut.abort();
@@ -93,14 +98,17 @@ interface Source {
   readonly host: string;
   readonly framework: string | null;
   readonly app: () => App;
+  /** The agents that cannot be read for want of a leader: that is said once for them all. */
+  readonly leaderless?: Set<string>;
 }
 
 async function readAgent(
   marathon: Marathon,
-  { agent, host, framework, app }: Source,
+  { agent, host, framework, app, leaderless = new Set() }: Source,
   { id, lines, follow, signal, print, away }: Omit<InstanceLogs, "lost">,
 ): Promise<void> {
   const ask = async (path: string): Promise<HttpAnswer> => {
+    let blamedAt = 1;
     for (let tries = 1; ; tries++) {
       const answer = await askAgent(marathon, agent, path);
       // Marathon's own refusal looks like one that it passes on from the agent.
@@ -110,8 +118,16 @@ async function readAgent(
           passedOver(error);
         });
       // An agent that is away may come back.
-      if ([200, 403].includes(answer.status) || path !== "/state" || !follow || signal.aborted) return answer;
-      if (tries === 1) away?.(`${host} cannot be read right now: its lines come when it is back`);
+      if ([200, 403].includes(answer.status) || path !== "/state" || !follow || signal.aborted) {
+        leaderless.delete(agent);
+        return answer;
+      }
+      if (await isLeaderLost(marathon, answer, id)) {
+        if (leaderless.size === 0 && !signal.aborted) away?.(leaderLost);
+        leaderless.add(agent);
+        blamedAt = tries + looksAfterLeader;
+      } else leaderless.delete(agent);
+      if (tries === blamedAt) away?.(`${host} cannot be read right now: its lines come when it is back`);
       await pause(lookMs, signal);
     }
   };
@@ -132,6 +148,12 @@ async function readAgent(
     knownSandboxes,
   }))
     print(line);
+}
+
+/** Silence and 502 come of a lost agent too: then Marathon answers other questions. */
+async function isLeaderLost(marathon: Marathon, { status }: HttpAnswer, id: string): Promise<boolean> {
+  if (status !== -1 && status !== 502) return status === 503;
+  return (await frameworkOf(marathon.within(lookMs), id).catch(passedOver)) === undefined;
 }
 
 /** The last that failed, and those that run. */

@@ -12,7 +12,7 @@ const failed = { ...on("web.0", "A"), state: "TASK_FAILED", message: "exit 1", t
 let cluster: {
   app: App;
   files: Record<string, string>;
-  agents: Record<string, 200 | 401 | 403 | "away">;
+  agents: Record<string, 200 | 401 | 403 | 404 | 503 | "away">;
   leads: boolean;
   isPasswordReplaced?: boolean;
   /** As the leading master knows them. */
@@ -33,6 +33,7 @@ function answerOf(url: URL): object | undefined {
 }
 
 const marathon = {
+  within: () => marathon,
   async ask(path: string) {
     if (!cluster.leads) throw away;
     if (cluster.isPasswordReplaced) throw new MarathonRefused("ask", 401, "");
@@ -44,7 +45,7 @@ const marathon = {
     const url = new URL(path, "http://marathon");
     const status = cluster.agents[url.pathname.split("/")[4] ?? ""];
     if (status === "away") throw away;
-    if (status === 401) return { status, bytes: Buffer.alloc(0) };
+    if (status === 401 || status === 404 || status === 503) return { status, bytes: Buffer.alloc(0) };
     if (status === 403 && path.endsWith("/state")) return { status, bytes: Buffer.alloc(0) };
     const answer = answerOf(url);
     return { status: answer === undefined ? 404 : 200, bytes: Buffer.from(JSON.stringify(answer ?? {})) };
@@ -153,6 +154,33 @@ test("following goes on without a leader, waits for an agent, and takes up new o
   await done;
   expect(seen).toEqual([]);
 });
+
+test.each([
+  ["Marathon", "away", false],
+  ["Mesos master", 503, true],
+] as const)(
+  "a lost %s is told once, and only an agent that stays away after it",
+  async (_, status, leads) => {
+    cluster.app = appWith([on("web.1", "A"), on("web.2", "B")]);
+    const { seen, stop, done } = read(true);
+    const after = async (ms: number, changed: Partial<typeof cluster>) => {
+      Object.assign(cluster, changed);
+      await vi.advanceTimersByTimeAsync(ms);
+      return seen.splice(0);
+    };
+    await after(0, {});
+    expect(await after(30_000, { leads, agents: { A: status, B: status } })).toEqual([
+      expect.stringMatching(/^The leading Marathon or Mesos master does not answer/),
+    ]);
+    expect(await after(4_000, { leads: true, agents: { A: 404, B: 404 } })).toEqual([]);
+    expect(await after(30_000, { agents: { A: 200, B: 404 } })).toEqual([
+      "host-B cannot be read right now: its lines come when it is back",
+    ]);
+    expect(await after(4_000, { leads, agents: { A: status, B: status } })).toHaveLength(1);
+    stop.abort();
+    await done;
+  },
+);
 
 test.each([
   ["an instance", [on("web.1", "A")]],
