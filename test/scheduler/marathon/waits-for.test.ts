@@ -79,6 +79,23 @@ test.each([
   ]);
 });
 
+test("an image is told for as long as its agent pulls it", () => {
+  const world = new World();
+  world.create({ ...app, container: { docker: { image: "nginx:1" } } });
+  world.offer({ s1: {} });
+  const after = (ms: number, more: object) => {
+    for (const one of world.instances("/www")) world.status(one, "TASK_STARTING", more);
+    world.wait(ms);
+    return words(world);
+  };
+  const pulls = { message: "Pulling its image" };
+  after(5_000, {});
+  expect(after(30_000, pulls)).toEqual(["s1.local: pulling nginx:1 since 30 s"]);
+  after(0, { reason: "REASON_RECONCILIATION", message: "Reconciliation: Latest task state" });
+  expect(after(10_000, pulls)).toEqual(["s1.local: pulling nginx:1 since 40 s"]);
+  expect(after(0, { message: "Pulled its image" })).toEqual(["s1.local: an instance is starting since 45 s"]);
+});
+
 test("a check that fails is told with its answer and for how long, also while it does not count yet", () => {
   const world = new World();
   world.create({ ...app, healthChecks: [{ protocol: "HTTP", path: "/up", gracePeriodSeconds: 300 }] });

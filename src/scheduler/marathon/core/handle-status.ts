@@ -2,14 +2,14 @@
 import type { JsonObject } from "../../../base/json.ts";
 import { markIn } from "../../mesos/protocol/check-change.ts";
 import type { TaskStatus } from "../../mesos/protocol/task.ts";
-import { agentRestarted, isTerminal } from "../../mesos/protocol/task.ts";
+import { agentRestarted, isTerminal, pullMessages } from "../../mesos/protocol/task.ts";
 import { appOfInstance, type Condition, type Instance, isToLive } from "../model/instance.ts";
 import { increaseBackoff, noteIllness } from "./backoff.ts";
 import type { Draft } from "./draft.ts";
 import { countFailure } from "./fail-deployment.ts";
 import { agentComplaint, agentHealth } from "./handle-checks.ts";
 import { killCall } from "./kill.ts";
-import { rulesFor } from "./readiness.ts";
+import { checksOf, rulesFor } from "./readiness.ts";
 import { instanceById, isLeftAlone } from "./state.ts";
 import { tellChange } from "./tell-change.ts";
 
@@ -94,12 +94,20 @@ function handleLiving(draft: Draft, before: Instance, condition: Condition, stat
     draft.putInstance(after);
     if (after.condition !== before.condition) tellChange(draft, after, after.condition);
   }
+  if (next === "starting") notePull(draft, after, status);
   agentHealth(draft, after, status);
   // It lived through our asking, or came back from behind a partition.
   if (!isToLive(after) && condition !== "killing" && !draft.state.kills.has(after.id)) {
     draft.set("kills", after.id, { since: draft.monotonic, attempts: 1, nextAt: draft.monotonic });
     draft.dirty.add(after.appId);
   }
+}
+
+function notePull(draft: Draft, instance: Instance, { message }: TaskStatus): void {
+  if (message !== pullMessages.begun && message !== pullMessages.done) return;
+  const checks = checksOf(draft.state, instance) ?? { health: [] };
+  const pullsSince = message === pullMessages.begun ? (checks.pullsSince ?? draft.monotonic) : undefined;
+  draft.putChecks(instance, { ...checks, pullsSince });
 }
 
 const order: readonly Condition[] = ["launching", "staging", "starting", "running", "killing"];

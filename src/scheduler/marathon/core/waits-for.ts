@@ -182,12 +182,16 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
   if (condition === "unreachable") return told((since) => `cannot be reached ${since}`);
   if (isLyingThere(instance, now))
     return told((since) => `an instance waits ${since} for the agent, which is busy or silent`);
+  const { complaint, health = [], pullsSince } = checksOf(state, instance) ?? {};
+  if (condition === "starting" && pullsSince !== undefined) {
+    const image = rulesFor(state, instance)?.container?.docker?.image ?? "its image";
+    return told((since) => `pulling ${image} ${since}`, pullsSince);
+  }
   if (condition !== "running") {
     const fetches = condition === "starting" ? fetchesText(rulesFor(state, instance)) : "";
     return told((since) => `an instance is starting ${since}${fetches}`);
   }
   const { healthChecks = [], readinessChecks: [readiness] = [] } = rulesFor(state, instance) ?? {};
-  const { complaint, health = [] } = checksOf(state, instance) ?? {};
   if (complaint !== undefined) {
     const name = checkName(healthChecks[complaint.check]);
     const cause = complaint.cause === "" ? "" : `: ${complaint.cause}`;

@@ -228,6 +228,7 @@ export class AgentDaemon {
   #observe(task: AgentTask): ContainerObserver {
     const about = { key: keyOf(task), containerId: task.containerId };
     return {
+      pulling: (isUnderWay) => this.tell({ is: "pull", ...about, isUnderWay }),
       spawned: (process) => {
         this.tell({ is: "process", ...about, process });
         this.#mustBeWritten(taskName(task));

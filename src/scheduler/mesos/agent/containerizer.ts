@@ -6,6 +6,8 @@ import type { CheckLimits } from "./run-check.ts";
 import type { Ending } from "./turn.ts";
 
 export interface ContainerObserver {
+  /** The pull of its image begins, or has succeeded. */
+  readonly pulling: (isUnderWay: boolean) => void;
   /** Has written the process down when it returns, and the task begins; throws where that was not possible. */
   spawned(process: RunningProcess): void;
   started(containerStatus: TaskStatus["container_status"]): void;

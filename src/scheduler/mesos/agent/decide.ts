@@ -10,7 +10,7 @@ import type { AgentCommand } from "../protocol/agent-link.ts";
 import { decodeCheckChange } from "../protocol/check-change.ts";
 import { forEngine } from "../protocol/engine-container.ts";
 import { hasCapability } from "../protocol/framework.ts";
-import { isTerminal, type KillPolicy, shownOf, taskKey } from "../protocol/task.ts";
+import { isTerminal, type KillPolicy, pullMessages, shownOf, taskKey } from "../protocol/task.ts";
 import { nanosecondsToMs } from "../protocol/wire.ts";
 import { type AgentState, type AgentTask, keyOf } from "./agent-state.ts";
 import type { Verdict } from "./health-check.ts";
@@ -68,6 +68,9 @@ function observe(
       container_status: event.containerStatus,
       source: "SOURCE_EXECUTOR",
     });
+  } else if (event.is === "pull") {
+    const message = event.isUnderWay ? pullMessages.begun : pullMessages.done;
+    report(turn, task, { state: "TASK_STARTING", message, source: "SOURCE_EXECUTOR" });
   } else if (event.is === "health") beHealthy(turn, task, event);
   else if (event.is === "evict") evict(turn, task, event.why);
   else if (task.evicted === undefined || event.ending.exitCode === 0) end(turn, task, event.ending);

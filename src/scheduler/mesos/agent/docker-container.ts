@@ -16,13 +16,12 @@ import { Resources } from "../protocol/resources.ts";
 import type { ContainerInfo } from "../protocol/task.ts";
 import type { AgentTask } from "./agent-state.ts";
 import { type ContainerSurroundings, memoryExceeded, stageSandbox } from "./command-container.ts";
+import { dockerCheck } from "./docker-check.ts";
 import {
   containerName,
   type DockerRun,
   dockerRunArgv,
-  execWords,
   steersClient,
-  variableArgs,
   variablesAmong,
   variablesFile,
 } from "./docker-command.ts";
@@ -59,16 +58,13 @@ export function dockerWays(around: ContainerSurroundings, options: DockerOptions
       return await prepare(preparation, engine, { ...options, loggingDriver });
     },
     confine: () => undefined,
-    beside(task, _framework, command) {
-      const env = variablesOf(command);
-      return {
-        argv: [docker, "exec", ...variableArgs(env), containerName(task.containerId), ...execWords(command)],
-        directory: task.directory,
-        env: clientEnvironment(env),
-        account: undefined,
-        confine: () => undefined,
-      };
-    },
+    beside: (task, _framework, command) => ({
+      ...dockerCheck(docker, task.containerId, command),
+      directory: task.directory,
+      env: clientEnvironment(variablesOf(command)),
+      account: undefined,
+      confine: () => undefined,
+    }),
     awaitStart: (task, signal) => awaitContainer(task, engine, signal),
     async salvage(task, signal) {
       const found = await watchToEnd(task, engine, signal);
@@ -113,6 +109,7 @@ async function prepare(
     runFolder,
     signal,
     env: clientEnvironment({}),
+    onPull: preparation.onPull,
   });
   for (const { host_path } of info.container?.volumes ?? []) await checkVolume(directory, host_path);
   const env = {

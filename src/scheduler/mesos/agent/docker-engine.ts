@@ -23,6 +23,8 @@ export interface Inspected {
   readonly isRunning: boolean;
   /** Whether its command ever ran. */
   readonly hasStarted: boolean;
+  /** Of one that was restarted: a date between its last two runs. */
+  readonly restartedAt: number | undefined;
   readonly pid: number;
   readonly exitCode: number;
   readonly isOutOfMemory: boolean;
@@ -32,7 +34,7 @@ export interface Inspected {
 }
 
 const inspectFormat =
-  "running={{.State.Running}} started={{.State.StartedAt}} pid={{.State.Pid}} code={{.State.ExitCode}} oom={{.State.OOMKilled}} {{range .NetworkSettings.Networks}}ip={{.IPAddress}} {{end}}\n{{.State.Error}}";
+  "running={{.State.Running}} started={{.State.StartedAt}} finished={{.State.FinishedAt}} pid={{.State.Pid}} code={{.State.ExitCode}} oom={{.State.OOMKilled}} {{range .NetworkSettings.Networks}}ip={{.IPAddress}} {{end}}\n{{.State.Error}}";
 const never = "0001-01-01T00:00:00Z";
 const pollMs = 200;
 const engineRetryMs = 1_000;
@@ -62,9 +64,12 @@ export function parseInspected(text: string): Inspected {
   const [facts = "", ...problem] = text.split("\n");
   const all = (name: string): readonly string[] => facts.match(new RegExp(`(?<=\\b${name}=)\\S+`, "g")) ?? [];
   const one = (name: string): string | undefined => all(name)[0];
+  const [started, finished] = [Date.parse(one("started") ?? ""), Date.parse(one("finished") ?? "")];
   return {
     isRunning: one("running") === "true",
     hasStarted: one("started") !== never,
+    // The engine may date a run's first line before its start, and its last one after its end.
+    restartedAt: finished > 0 && finished < started ? (finished + started) / 2 : undefined,
     pid: Number(one("pid")),
     exitCode: Number(one("code")),
     isOutOfMemory: one("oom") === "true",
@@ -105,7 +110,7 @@ export async function watchToEnd(
     const found = await inspectContainer(task, engine, signal);
     if (found?.isRunning !== true || signal.aborted) return found;
     if (task.kill?.hard === true) await runTool(engine.docker, ["kill", name], { signal });
-    const logs = await followLogs(task, engine);
+    const logs = await followLogs(task, engine, found.restartedAt);
     await runTool(engine.docker, ["wait", name], { signal, timeoutMs: dayMs });
     if (!signal.aborted && logs.exitCode === null) await atMost(lastLinesMs, once(logs, "exit"));
     logs.kill();
@@ -113,8 +118,12 @@ export async function watchToEnd(
   }
 }
 
-/** From where its logs end. */
-async function followLogs(task: AgentTask, { docker, around }: Engine): Promise<ChildProcess> {
+/** From where its logs end. A file's clock is coarse, and dates the last line before the engine does: a restart tells better. */
+async function followLogs(
+  task: AgentTask,
+  { docker, around }: Engine,
+  restartedAt = 0,
+): Promise<ChildProcess> {
   const runFolder = around.runFolder(task.containerId);
   await logsWritten(runFolder);
   const written = await Promise.all(["stdout", "stderr"].map((name) => lastWritten(join(runFolder, name))));
@@ -122,7 +131,7 @@ async function followLogs(task: AgentTask, { docker, around }: Engine): Promise<
   const [stdout, stderr] = await openTaskLogs(place);
   await using _stdout = stdout;
   await using _stderr = stderr;
-  const since = String(Math.max(...written) / 1000);
+  const since = String(Math.max(restartedAt, ...written) / 1000);
   await processTurn();
   const child = spawn(docker, ["logs", "-f", "--since", since, containerName(task.containerId)], {
     stdio: ["ignore", stdout.fd, stderr.fd],

@@ -24,6 +24,7 @@ export interface Pulling {
   /** The client's own. */
   readonly env: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
+  readonly onPull: (isUnderWay: boolean) => void;
 }
 
 export async function makeImageReady(task: AgentTask, pulling: Pulling): Promise<void> {
@@ -35,6 +36,7 @@ export async function makeImageReady(task: AgentTask, pulling: Pulling): Promise
     if (exitCode === 0) return;
   }
   const config = await takeCredentials(task.directory, pulling);
+  pulling.onPull(true);
   const pulled = await runTool(docker, ["pull", image], {
     signal,
     timeoutMs: pullTimeoutMs,
@@ -42,6 +44,7 @@ export async function makeImageReady(task: AgentTask, pulling: Pulling): Promise
   });
   if (pulled.exitCode !== 0)
     throw new Error(`Failed to run 'docker pull ${image}': ${lastLine(pulled.stderr)}`);
+  pulling.onPull(false);
 }
 
 const maxConfigBytes = 1024 * 1024;

@@ -116,15 +116,36 @@ export function killOrphans(leader: RunningProcess): void {
   if (leader.bootId === thisBoot()) killLeftBy(leader.pid);
 }
 
-/** Kills those whose environment began with one of these `NAME=value`: it goes along into a session of their own. */
+export function signalOne(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch {
+    // It has ended meanwhile, or become another user's.
+  }
+}
+
+/** Those whose environment began with one of these `NAME=value`: it goes along into a session of their own. */
+export const markedBy = (marks: ReadonlySet<string>): readonly number[] =>
+  allPids()
+    .filter((pid) =>
+      readProc(`/proc/${pid}/environ`)
+        ?.split("\0")
+        .some((variable) => marks.has(variable)),
+    )
+    .map(Number);
+
 export function killMarked(marks: ReadonlySet<string>): void {
-  for (const pid of allPids()) {
-    const variables = readProc(`/proc/${pid}/environ`)?.split("\0") ?? [];
-    try {
-      if (variables.some((variable) => marks.has(variable))) process.kill(Number(pid), "SIGKILL");
-    } catch {
-      // It has ended meanwhile, or become another user's.
-    }
+  for (const pid of markedBy(marks)) signalOne(pid, "SIGKILL");
+}
+
+/** Of all its threads, and those that have ended and are not buried yet. Some kernels do not tell. */
+export function childrenOf(pid: number): readonly number[] {
+  try {
+    return readdirSync(`/proc/${pid}/task`)
+      .flatMap((thread) => readProc(`/proc/${pid}/task/${thread}/children`)?.match(/\d+/g) ?? [])
+      .map(Number);
+  } catch {
+    return [];
   }
 }
 

@@ -14,6 +14,8 @@ export interface CheckCommand {
   readonly account: { readonly uid: number; readonly gid: number } | undefined;
   /** Puts the process under the limits of its task. */
   readonly confine: (pid: number) => void;
+  /** Of one that is cut short: ends what it has started outside of its process group. */
+  readonly endRest?: () => Promise<void>;
 }
 
 export interface CheckLimits {
@@ -56,8 +58,10 @@ export async function runCheck(command: CheckCommand, limits: CheckLimits): Prom
     child.stdin.on("error", () => undefined).end("\n");
   }
   const code = await inTime(exit, limits);
-  if (isRunning(child)) signalGroup(child.pid, "SIGKILL");
-  else killLeftBy(child.pid);
+  if (isRunning(child)) {
+    signalGroup(child.pid, "SIGKILL");
+    await command.endRest?.();
+  } else killLeftBy(child.pid);
   return code;
 }
 

@@ -24,6 +24,7 @@ export interface Preparation {
   readonly task: AgentTask;
   readonly framework: FrameworkInfo;
   readonly signal: AbortSignal;
+  readonly onPull: ContainerObserver["pulling"];
 }
 
 export interface ContainerWays {
@@ -131,7 +132,7 @@ export class RunContainers implements Containerizer {
     course: Course,
   ): Promise<Ending> {
     const { signal } = course.preparing;
-    const command = await this.#ways.prepare({ task, framework, signal });
+    const command = await this.#ways.prepare({ task, framework, signal, onPull: observer.pulling });
     signal.throwIfAborted();
     const supervised = await this.#starts.pass(task.frameworkId, task.info.name, async () => {
       signal.throwIfAborted();

@@ -42,6 +42,7 @@ export type AgentEvent =
       readonly containerId: string;
       readonly containerStatus: TaskStatus["container_status"];
     }
+  | { readonly is: "pull"; readonly key: string; readonly containerId: string; readonly isUnderWay: boolean }
   | { readonly is: "ended"; readonly key: string; readonly containerId: string; readonly ending: Ending }
   | { readonly is: "evict"; readonly key: string; readonly containerId: string; readonly why: string }
   | {

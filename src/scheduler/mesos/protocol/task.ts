@@ -289,3 +289,6 @@ export const taskKey = (frameworkId: string, taskId: string): string => `${frame
 
 /** The message of an update that only repeats a state, as Mesos words it. Marathon's events carry no reason to tell it by. */
 export const repeatedStateMessage = "Reconciliation: Latest task state";
+
+/** Of further updates TASK_STARTING. An original agent sends none. */
+export const pullMessages = { begun: "Pulling its image", done: "Pulled its image" } as const;

@@ -63,6 +63,7 @@ describe("a container", () => {
       ...more,
     } as unknown as ContainerWays);
     const observer = {
+      pulling: () => undefined,
       spawned: saying("spawned"),
       started: saying("started"),
       ended: (end: object) => said.push(end),

@@ -38,7 +38,11 @@ test("a kind that is there for the tasks of before alone begins no other", async
   const shared = { workDir: "/nowhere", kindsLeft: ["docker"] } as unknown as Shared;
   const { docker } = openContainerizers({} as AgentOptions, shared).containerizers;
   const ending = await new Promise((ended) =>
-    docker?.start({} as AgentTask, { name: "", user: "" }, { spawned: vi.fn(), started: vi.fn(), ended }),
+    docker?.start(
+      {} as AgentTask,
+      { name: "", user: "" },
+      { pulling: vi.fn(), spawned: vi.fn(), started: vi.fn(), ended },
+    ),
   );
   expect(ending).toMatchObject({ problem: expect.stringContaining("no containerizer for docker") });
 });

@@ -43,6 +43,8 @@ const options: DockerOptions = {
 const signal = new AbortController().signal;
 const framework = { name: "f", user: "root" };
 
+const onPull = vi.fn();
+
 const taskOf = (info: Partial<TaskInfo> = {}, more: Partial<AgentTask> = {}): AgentTask =>
   ({
     frameworkId: "F",
@@ -61,7 +63,7 @@ const taskOf = (info: Partial<TaskInfo> = {}, more: Partial<AgentTask> = {}): Ag
   }) as unknown as AgentTask;
 const prepare = (task: AgentTask, more: Partial<DockerOptions> = {}) => {
   rmSync(sandbox, { recursive: true, force: true });
-  return dockerWays(around, { ...options, ...more }).prepare({ task, framework, signal });
+  return dockerWays(around, { ...options, ...more }).prepare({ task, framework, signal, onPull });
 };
 
 const has = '"image inspect -f {{.Id}} "*) ;;';
@@ -78,6 +80,7 @@ beforeEach(() => {
   fetched = () => {};
   docker.answer(has);
   docker.forget();
+  onPull.mockClear();
 });
 afterAll(() => {
   docker.remove();
@@ -88,6 +91,7 @@ test("an image that is there is not pulled, unless the task asks for the newest"
   await prepare(taskOf());
   expect(docker.told.filter((line) => line.startsWith("pull"))).toEqual([]);
   await prepare(taskOf({ container: { type: "DOCKER", docker: { image: "img", force_pull_image: true } } }));
+  expect(onPull.mock.calls).toEqual([[true], [false]]);
   expect(docker.told).toContain("pull img");
 });
 
@@ -199,6 +203,16 @@ test("one that outlives its client is followed to its end", async () => {
   expect(readFileSync(join(sandbox, "stdout"), "utf8")).toBe("more\n");
 });
 
+test("after docker restart its log goes on between the two runs, whatever the clock of the file says", async () => {
+  const times = "started=2100-01-01T00:00:02.000000001Z finished=2100-01-01T00:00:00.000000001Z";
+  docker.answer(
+    `"container inspect "*) [ -e '${folder}/again' ] || printf 'running=true '; echo ${times} code=4;;`,
+    `"logs "*) touch '${folder}/again';;`,
+  );
+  await dockerWays(around, options).explain(taskOf(), { exitCode: 143 }, signal);
+  expect(docker.told).toContain(`logs -f --since ${Date.parse("2100-01-01T00:00:01Z") / 1000} mesos-c1`);
+});
+
 test("a client that never came to a container tells why", async () => {
   const { explain } = dockerWays(around, options);
   docker.answer('"container inspect "*) echo "No such container" >&2; exit 1;;');
@@ -229,7 +243,9 @@ test("it is stopped with the time it was given, then killed, then removed with i
 test("a check of its health runs inside it, with its variables", () => {
   const command = { value: "probe", environment: { variables: [{ name: "PORT", value: "1" }] } };
   const { argv, env, directory } = dockerWays(around, options).beside(taskOf(), framework, command);
-  expect(argv.slice(1)).toEqual(["exec", "-e", "PORT", "mesos-c1", "/bin/sh", "-c", "probe"]);
+  expect(argv.slice(1).join(" ")).toMatch(
+    /^exec -e PORT -e PROVISION_CHECK=\S+ mesos-c1 \/bin\/sh -c trap .* ALRM; probe$/,
+  );
   expect([env["PORT"], directory]).toEqual(["1", sandbox]);
 });
 

@@ -180,6 +180,30 @@ describe.skipIf(because(problem))("a Docker task", () => {
     await framework.until(() => isHealthy("t1") && isHealthy("t2"), 40_000);
   });
 
+  test("keeps no process of a check that took too long, nor a zombie, though its first one buries nobody", async () => {
+    const hangs =
+      "busybox sleep 1001 & (busybox sleep 1002; :) | busybox cat; until busybox sleep 1003; do :; done";
+    const listsProcesses = "cd /proc; echo $$ [0-9]* >$MESOS_SANDBOX/left";
+    const value = `if test -e /seen; then ${listsProcesses}; else : >/seen; ${hangs}; fi`;
+    framework.launch({
+      id: "t1",
+      container: bridge,
+      command: { value: "exec busybox sleep 1000" },
+      health_check: {
+        type: "COMMAND",
+        command: { value },
+        delay_seconds: 0,
+        interval_seconds: 600,
+        timeout_seconds: 3,
+        grace_period_seconds: 600,
+      },
+    });
+    await framework.until(() => framework.statuses.some(({ healthy }) => healthy === true), 40_000);
+    const [agent] = cluster.agents;
+    if (agent === undefined) throw new Error("no agent");
+    expect(readFileSync(join(await sandboxOf(agent, "t1"), "left"), "utf8")).toMatch(/^(\d+) 1 \1\n$/);
+  });
+
   test.each([
     ["an unknown parameter", { parameters: [{ key: "nosuch", value: "1" }] }, {}, "unknown flag: --nosuch"],
     [
@@ -289,6 +313,9 @@ describe.skipIf(because(problem))("a Docker task", () => {
     });
     expect((await framework.state("t1", "TASK_FAILED", 40_000)).message).toContain(
       "Failed to run 'docker pull localhost:1/no/such'",
+    );
+    expect(framework.statuses).toContainEqual(
+      expect.objectContaining({ state: "TASK_STARTING", message: "Pulling its image" }),
     );
   });
 });

@@ -83,6 +83,7 @@ describe("an image", () => {
       env: { A: "1" },
       signal,
       logins,
+      onPull: () => undefined,
     });
   }
 
