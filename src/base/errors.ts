@@ -19,6 +19,8 @@ export interface Span {
 export interface Obstacle {
   /** Without this file it would get further. */
   readonly file?: string | undefined;
+  /** The flag whose value is refused, by somebody who does not know where that was said. */
+  readonly flag?: string | undefined;
   /** Somebody else has this port. */
   readonly port?: number | undefined;
 }

@@ -18,6 +18,8 @@ export interface DaemonConfiguration<Flags extends FlagSet> {
   readonly texts: Readonly<Record<string, string>>;
   /** The same as values. */
   readonly shown: JsonObject;
+  /** Of each flag that was said in a file, that file. */
+  readonly files: ReadonlyMap<string, string | undefined>;
   readonly warnings: readonly string[];
   readonly wantsHelp: boolean;
   readonly wantsVersion: boolean;
@@ -45,6 +47,7 @@ export function readDaemonConfiguration<Flags extends FlagSet>(
     values: values as FlagValues<Flags>,
     texts,
     shown: Object.fromEntries(shown),
+    files: new Map([...settings].map(([flag, setting]) => [flag, obstacleOf(setting).file])),
     warnings,
     wantsHelp: sources.argv.includes("--help"),
     wantsVersion: sources.argv.includes("--version"),

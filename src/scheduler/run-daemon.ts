@@ -5,11 +5,12 @@
  */
 import { setFlagsFromString } from "node:v8";
 import { errorText } from "../base/error-text.ts";
+import { ProvisionError } from "../base/errors.ts";
 import { hideUrlPasswords } from "../base/hide-url-passwords.ts";
 import { logText } from "../base/log-text.ts";
 import { atMost } from "../base/timers.ts";
 import { type DaemonConfiguration, daemonHelp, readDaemonConfiguration } from "./daemon-configuration.ts";
-import type { DaemonSpec, FlagSet } from "./daemon-spec.ts";
+import type { DaemonSpec, FlagSet, FlagValues } from "./daemon-spec.ts";
 import { hostError } from "./host-error.ts";
 
 export type DaemonEnvironment = Readonly<Record<string, string | undefined>>;
@@ -26,6 +27,8 @@ export interface Daemon<Flags extends FlagSet> {
   readonly version: string;
   readonly argv: readonly string[];
   readonly env: DaemonEnvironment;
+  /** Throws for values that are of the right kind and cannot be used. Opens nothing: `--version` runs it too, for doctor. */
+  readonly check: (values: FlagValues<Flags>) => void;
   readonly start: (flags: DaemonConfiguration<Flags>, around: DaemonProcess) => Promise<void>;
 }
 
@@ -36,6 +39,7 @@ export const logToStderr = (line: string): void => void process.stderr.write(log
 export async function runDaemon<Flags extends FlagSet>(daemon: Daemon<Flags>): Promise<number> {
   const { spec, version, argv, env, start } = daemon;
   const flags = readDaemonConfiguration(spec, { argv, env, etc: env.PROVISION_ETC ?? "/etc" });
+  if (!flags.wantsHelp) checkValues(daemon, flags);
   if (flags.wantsHelp) process.stdout.write(daemonHelp(spec));
   else if (flags.wantsVersion)
     process.stdout.write(`${spec.name.replace("-", " ")} ${version} (provision)\n`);
@@ -45,6 +49,22 @@ export async function runDaemon<Flags extends FlagSet>(daemon: Daemon<Flags>): P
   // Left alone, V8 lets garbage grow to three times what is in use where a host has memory: it is the tasks' memory.
   setFlagsFromString("--heap-growing-percent=50");
   return await untilEnded(spec.name, (around) => start(flags, around));
+}
+
+function checkValues<Flags extends FlagSet>(
+  { check }: Daemon<Flags>,
+  { values, files }: DaemonConfiguration<Flags>,
+): void {
+  try {
+    check(values);
+  } catch (error) {
+    if (!(error instanceof ProvisionError) || error.obstacle?.flag === undefined) throw error;
+    throw new ProvisionError({
+      ...error,
+      cause: error.cause,
+      obstacle: { file: files.get(error.obstacle.flag) },
+    });
+  }
 }
 
 /** Everybody on the host can list processes with their arguments. */

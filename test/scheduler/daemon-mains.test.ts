@@ -1,7 +1,7 @@
 /** How flags put a daemon together, and what is closed at its end. The daemons and ZooKeeper are played. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { lockFolder } from "../../src/scheduler/lock-folder.ts";
@@ -222,3 +222,35 @@ test.each([
   ]);
   expect(runMaster).not.toHaveBeenCalled();
 });
+
+const mains = { "mesos-master": masterMain, "mesos-slave": agentMain, "marathon/conf": marathonMain };
+
+test.each([
+  ["mesos-master", "weights", "a=0"],
+  ["mesos-master", "max_agent_ping_timeouts", "0"],
+  ["mesos-master", "zk", "zk://"],
+  ["mesos-master", "hostname", "a b"],
+  ["mesos-master", "advertise_ip", "0.0.0.0"],
+  ["mesos-slave", "isolation", "namespaces/pid"],
+  ["mesos-slave", "resources", "cpus:many"],
+  ["mesos-slave", "executor_environment_variables", "{"],
+  ["mesos-slave", "container_logger", "other"],
+  ["mesos-slave", "master", "zk://"],
+  ["mesos-slave", "masters", "m:0"],
+  ["marathon/conf", "mesos_role", "a b"],
+  ["marathon/conf", "zk", "zk://"],
+  ["marathon/conf", "master", "a b"],
+] as const)(
+  "--version refuses, as a start would, %s/%s with %j, and names the file",
+  async (folder, flag, value) => {
+    const etc = mkdtempSync(join(dir, "etc-"));
+    const file = join(etc, folder, flag);
+    mkdirSync(dirname(file), { recursive: true });
+    expect(await mains[folder](["--version"], { PROVISION_ETC: etc })).toBe(0);
+    writeFileSync(file, value);
+    await expect(mains[folder](["--version"], { PROVISION_ETC: etc })).rejects.toMatchObject({
+      code: "bad-flag",
+      obstacle: { file },
+    });
+  },
+);

@@ -34,8 +34,13 @@ export const marathonMain = (argv: readonly string[], env: DaemonEnvironment): P
     version: marathonVersion,
     argv,
     env,
+    check: (values) => {
+      readZooKeeperFlag("zk", values.zk);
+      optionsOf(values, {});
+      if (values.master.startsWith("zk://")) readZooKeeperFlag("master", values.master);
+      else detectorOf(values.master).close();
+    },
     start: async ({ values, shown }, around) => {
-      // All that may be refused comes before anything is opened.
       const address = readZooKeeperFlag("zk", values.zk);
       const options = optionsOf(values, shown);
       const tls = HostTls.in(values.tls_dir);
@@ -196,7 +201,13 @@ function httpCredentialsOf({ http_credentials: text, http_realm: realm }: Flags)
 }
 
 const badFlag = (flag: string, state: string, fix: string): ProvisionError =>
-  new ProvisionError({ code: "bad-flag", action: `read flag "${flag}" of marathon`, state, fix });
+  new ProvisionError({
+    code: "bad-flag",
+    action: `read flag "${flag}" of marathon`,
+    obstacle: { flag },
+    state,
+    fix,
+  });
 
 export function detectorOf(master: string, tls?: HostTls): MasterDetector {
   if (master.startsWith("zk://"))
@@ -206,6 +217,7 @@ export function detectorOf(master: string, tls?: HostTls): MasterDetector {
     throw new ProvisionError({
       code: "bad-flag",
       action: 'read flag "master" of marathon',
+      obstacle: { flag: "master" },
       state: `"${master}" is no address`,
       why: "zk://host:port,…/path, or host:port of a master",
     });

@@ -10,6 +10,7 @@ export function readZooKeeperFlag(flag: string, text: string): ZooKeeperAddress 
     throw new ProvisionError({
       code: "bad-flag",
       action: `read flag "${flag}"`,
+      obstacle: { flag },
       state: cause.message,
       fix: `write it like --${flag}=zk://host1:2181,host2:2181/mesos`,
     });

@@ -76,4 +76,11 @@ function bytesOf(text: string, key: string): number {
 }
 
 const refused = (flag: string, state: string, fix: string, cause?: unknown): ProvisionError =>
-  new ProvisionError({ code: "bad-flag", action: `read flag "${flag}"`, state, fix, cause });
+  new ProvisionError({
+    code: "bad-flag",
+    action: `read flag "${flag}"`,
+    obstacle: { flag },
+    state,
+    fix,
+    cause,
+  });

@@ -9,7 +9,7 @@ import type { FlagValues } from "../../daemon-spec.ts";
 import { HostTls, type TlsPeers } from "../../host-tls.ts";
 import { lockFolder } from "../../lock-folder.ts";
 import { makeOwnFolder } from "../../own-folder.ts";
-import { type DaemonEnvironment, runDaemon } from "../../run-daemon.ts";
+import { type DaemonEnvironment, logToStderr, runDaemon } from "../../run-daemon.ts";
 import { ZooKeeperClient } from "../../zookeeper/zookeeper-client.ts";
 import { readZooKeeperFlag } from "../../zookeeper/zookeeper-flag.ts";
 import { addressesOf, fixedMasterInfo } from "../daemon/addresses.ts";
@@ -35,6 +35,11 @@ export const agentMain = (argv: readonly string[], env: DaemonEnvironment): Prom
     version: mesosVersion,
     argv,
     env,
+    check: (values) => {
+      optionsOf(values);
+      if (values.master !== undefined || values.masters !== undefined)
+        leadersOf(values, undefined, logToStderr);
+    },
     start: async ({ values, texts }, { onEnd }) => {
       const options = optionsOf(values);
       const { log, path } = openLog("mesos-slave", values.log_dir);
@@ -160,6 +165,7 @@ function checked(
     throw new ProvisionError({
       code: "bad-flag",
       action: `read flag "${flag}" of mesos-slave`,
+      obstacle: { flag },
       state: cause.message,
       cause,
     });
@@ -172,6 +178,7 @@ function oneOf<const Choice extends string>(flag: string, value: string, choices
   throw new ProvisionError({
     code: "bad-flag",
     action: `read flag "${flag}"`,
+    obstacle: { flag },
     state: `"${value}" is none of ${choices.join(", ")}`,
     fix: `write it like --${flag}=${choices[0] ?? ""}`,
   });
@@ -212,6 +219,7 @@ function jsonOf<T>(flag: string, text: string, schema: z.ZodType<T>, example: st
     throw new ProvisionError({
       code: "bad-flag",
       action: `read flag "${flag}"`,
+      obstacle: { flag },
       state: "it is no JSON object of the right kind",
       fix: `write it like --${flag}=${example}`,
       cause,

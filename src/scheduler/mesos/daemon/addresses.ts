@@ -62,10 +62,12 @@ export interface Addresses {
 export function addressesOf(flags: FlagValues<typeof addressFlags>): Addresses {
   checkHostFlag("hostname", flags.hostname);
   checkHostFlag("advertise_ip", flags.advertise_ip);
+  const flag = flags.advertise_port === 0 ? "advertise_port" : "advertise_ip";
   if (flags.advertise_port === 0 || isEverywhere(flags.advertise_ip))
     throw new ProvisionError({
       code: "bad-flag",
-      action: `start with --${flags.advertise_port === 0 ? "advertise_port" : "advertise_ip"}`,
+      action: `start with --${flag}`,
+      obstacle: { flag },
       state: "nobody can dial that",
       fix: "leave it out, or say where others reach this daemon",
     });
@@ -94,6 +96,7 @@ export function fixedMasterInfo(text: string, flag = "master"): MasterInfo {
     throw new ProvisionError({
       code: "bad-flag",
       action: `read flag "${flag}"`,
+      obstacle: { flag },
       state: `"${text}" is no address of a master`,
       fix: `write it like --master=zk://host1:2181,host2:2181/mesos or --${flag}=host:5050`,
     });

@@ -31,6 +31,11 @@ export const masterMain = (argv: readonly string[], env: DaemonEnvironment): Pro
     version: mesosVersion,
     argv,
     env,
+    check: (values) => {
+      settingsOf(values);
+      addressesOf(values);
+      if (values.zk !== undefined) readZooKeeperFlag("zk", values.zk);
+    },
     start: async ({ values, texts }, { onEnd }) => {
       const settings = settingsOf(values);
       const { log, path } = openLog("mesos-master", values.log_dir);
@@ -93,6 +98,7 @@ function aboveZero(flags: Flags, name: "agent_ping_timeout" | "max_agent_ping_ti
   throw new ProvisionError({
     code: "bad-flag",
     action: `read flag "${name}"`,
+    obstacle: { flag: name },
     state: "with 0 no agent could ever answer in time",
     fix: "leave it out, or say more than 0",
   });
@@ -106,6 +112,7 @@ function weightsOf(text: string): Record<string, number> {
       throw new ProvisionError({
         code: "bad-flag",
         action: 'read flag "weights"',
+        obstacle: { flag: "weights" },
         state: `"${part}" is no weight of a role`,
         fix: "write it like --weights=role=2,other=0.5",
       });

@@ -16,6 +16,7 @@ export function checkHostFlag(flag: "hostname" | "advertise_ip", text: string | 
   throw new ProvisionError({
     code: "bad-flag",
     action: `start with --${flag}`,
+    obstacle: { flag },
     state: `${JSON.stringify(text)} is no name or address of a host`,
     why: "others dial it, and it stands in their logs and links",
     fix: `--${flag}=${flag === "hostname" ? "host1.example.com" : "10.0.0.5"}`,
