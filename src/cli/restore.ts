@@ -1,9 +1,12 @@
 /** `provision restore FILE`: what a backup holds takes the place of what the cluster and its apps have in ZooKeeper. */
 import { resolve } from "node:path";
+import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
+import { quorumOf } from "../cluster/operations/quorum.ts";
+import { services } from "../cluster/services/services.ts";
 import { decodeBackup, describeBackup } from "../scheduler/marathon/backup/backup-file.ts";
 import { findBackupProgram } from "./backup.ts";
-import { clusterPlaybook, withVars } from "./gather-cluster.ts";
+import { clusterPlaybook, gatherCluster, withVars } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, parseOptions } from "./parse-options.ts";
 import { patienceOf } from "./patience.ts";
@@ -17,7 +20,7 @@ import {
   variableOptions,
 } from "./run-options.ts";
 import { showHelp } from "./show-help.ts";
-import { sparingLeft } from "./spare-left.ts";
+import { withoutLeft } from "./spare-left.ts";
 import { readFileBytes } from "./vault-files.ts";
 import { whileLocked } from "./while-locked.ts";
 
@@ -56,7 +59,22 @@ export async function restoreCommand(argv: readonly string[], io: CliIo): Promis
   return await whileLocked(prepared, { what: action, options, io }, async ({ taken, io }) => {
     await taken;
     const patience = patienceOf(options);
-    const staying = await sparingLeft(prepared, { action, hosts: "mesos_masters", patience, io });
+    const report = await gatherCluster(prepared, {
+      hosts: "mesos_masters",
+      services,
+      depth: "services",
+      patience,
+      io,
+    });
+    const staying = withoutLeft(prepared, report, { action, io });
+    if (quorumOf(report).stands === false)
+      throw new ProvisionError({
+        code: "zookeeper-refused",
+        action,
+        state: "ZooKeeper has no quorum",
+        why: "a backup is written into a ZooKeeper that serves, and brings none back; nothing was changed",
+        fix: "provision doctor says how it comes back; then type the same again",
+      });
     const request = withVars(staying.request, {
       backup_file: resolve(io.cwd, file),
       find_backup_program: findBackupProgram,

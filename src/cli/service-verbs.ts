@@ -3,6 +3,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { planInterruption } from "../cluster/operations/restart-order.ts";
 import { type Service, services, staysOnLeaving } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
+import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { offerStarted, slavesOf, withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, groupsThere, withoutPlace, withVars } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
@@ -58,7 +59,8 @@ async function act(run: VerbRun, asTyped: Prepared): Promise<number> {
       return await spareContainers({ ...prepared, request }, run);
     if (service.name === "mesos-slave" && verb === "stop" && !options.has("now"))
       return await withDrainedSlaves(prepared, io, { stop: play, afterwards: "offered" });
-    const code = await play();
+    const played = await play();
+    const code = played === exitCodes.fine && verb !== "stop" ? await checkPorts(run, prepared) : played;
     const runsTasks = service.name === "mesos-slave" || service.name === "docker";
     if (runsTasks && verb === "start" && code === exitCodes.fine) await offerStarted(prepared, io);
     return code;
@@ -66,6 +68,27 @@ async function act(run: VerbRun, asTyped: Prepared): Promise<number> {
     const why = `${service.name} runs on the hosts of the group ${service.hosts}`;
     throw withoutPlace(error, action, why);
   }
+}
+
+/** systemd calls a unit started before it listens, and a daemon that somebody started by hand answers in its place. */
+async function checkPorts({ service, options, io }: VerbRun, prepared: Prepared): Promise<number> {
+  const { hosts } = await gatherCluster(prepared, {
+    hosts: service.hosts,
+    services: [service],
+    depth: "services",
+    patience: patienceOf(options),
+    io,
+  });
+  const taken = hosts.flatMap(({ host, services }) =>
+    services.flatMap(({ state, rival }) =>
+      state !== "activating" || rival === undefined || rival.unit === service.unit
+        ? []
+        : `${service.name} cannot listen on port ${rival.port} of ${host}: ${stripControls(rival.unit ?? rival.program)} (process ${rival.pid}) does\n`,
+    ),
+  );
+  if (taken.length === 0) return exitCodes.fine;
+  io.stderr(`${taken.join("")}  fix: provision doctor names the command that ends it\n`);
+  return exitCodes.hostFailed;
 }
 
 /** Containers end with their engine. For a restart one slave after another is drained, and takes tasks again after it. */

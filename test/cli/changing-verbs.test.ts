@@ -11,6 +11,7 @@ import { type Prepared, prepareRun } from "../../src/cli/prepare-run.ts";
 import { inventoryOptions } from "../../src/cli/run-options.ts";
 import { runtimeVars } from "../../src/cli/runtime-vars.ts";
 import { showAdminPassword } from "../../src/cli/user.ts";
+import type { Rival } from "../../src/cluster/operations/cluster-report.ts";
 import type { UserFile } from "../../src/scheduler/http/users.ts";
 import { encodeBackup } from "../../src/scheduler/marathon/backup/backup-file.ts";
 import { capturedIo } from "../support/captured-io.ts";
@@ -30,6 +31,8 @@ const fresh = () => ({
   left: [] as string[],
   /** Services that run on hosts. */
   running: {} as Record<string, string[]>,
+  /** Who has the port of a host's services. */
+  rivals: {} as Record<string, Rival>,
 });
 let world = fresh();
 beforeEach(() => {
@@ -91,7 +94,8 @@ vi.mock("../../src/cluster/operations/look/look-at-hosts.ts", () => ({
             zooKeeper: world.zooKeepers[name],
             services: (world.running[name] ?? []).map((service) => ({
               service,
-              state: "active",
+              state: name in world.rivals ? "activating" : "active",
+              rival: world.rivals[name],
               enabled: true,
             })),
           },
@@ -219,6 +223,27 @@ describe("masters", () => {
   test.each(["stop zookeeper -l m1", "decommission m1"])("%s never costs the quorum", async (words) => {
     world.zooKeepers["m3"] = "none";
     expect((await provision(words)).errors).toContain("error[still-needed]");
+    expect(world.done.slice(1)).toEqual(["release"]);
+  });
+
+  test.each(["start", "restart"])("%s fails where another process has the port", async (verb) => {
+    world.running = { m1: ["marathon"], m2: ["marathon"], m3: ["marathon"] };
+    world.rivals = { m2: { port: 8080, pid: 13, program: "marathon", unit: undefined } };
+    expect(await provision(`${verb} marathon`)).toMatchObject({
+      code: 2,
+      errors: expect.stringContaining(
+        "marathon cannot listen on port 8080 of m2: marathon (process 13) does",
+      ),
+    });
+    expect((await provision(`${verb} marathon -l m1`)).code).toBe(0);
+  });
+
+  test("a restore stops nothing while ZooKeeper has no quorum", async () => {
+    world.zooKeepers = { m1: "none", m2: "none", m3: "none" };
+    expect(await provision("restore empty.backup")).toMatchObject({
+      code: 1,
+      errors: expect.stringMatching(/ZooKeeper has no quorum.*fix: provision doctor/s),
+    });
     expect(world.done.slice(1)).toEqual(["release"]);
   });
 

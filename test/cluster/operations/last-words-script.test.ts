@@ -2,7 +2,7 @@
 
 import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { lookScript } from "../../../src/cluster/operations/look/look-script.ts";
+import { type Depth, lookScript } from "../../../src/cluster/operations/look/look-script.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 
 test("what a server says is not lost behind the places of Java's traces", () => {
@@ -49,20 +49,20 @@ journalctl() { case $* in *MESSAGE_ID*) ;; *_SYSTEMD_UNIT*) echo 'error[port-in-
   expect(stdout).toBe("error[port-in-use]: Cannot listen\n");
 });
 
-function listenersOf(depth: "services" | "doctor"): string {
+function listenersOf(depth: Depth): string {
   const script = lookScript({ services, names: [], depth, busyMs: 1_000 });
-  return script.slice(script.indexOf("# A doctor asks in any case"), script.indexOf("for unit in $ill"));
+  return script.slice(script.indexOf("\nm listeners"), script.indexOf("for unit in $ill"));
 }
 
-test.each([
-  ["doctor", "haproxy.service", "listeners\n"],
-  ["doctor", "", "listeners\n"],
-  ["services", "haproxy.service", "listeners\n"],
-  ["services", "", ""],
-] as const)("a look for %s, where %j is ill, asks who listens: %j", (depth, ill, said) => {
-  const host = `m() { echo "$1"; }; timeout() { :; }; ill=${ill}\n`;
-  expect(spawnSync("sh", ["-c", host + listenersOf(depth)], { encoding: "utf8" }).stdout).toBe(said);
-});
+test.each(["services", "status", "doctor"] as const)(
+  "a look for %s asks who listens though no unit is ill",
+  (depth) => {
+    const host = `m() { echo "$1"; }; timeout() { :; }; ill=\n`;
+    expect(spawnSync("sh", ["-c", host + listenersOf(depth)], { encoding: "utf8" }).stdout).toBe(
+      "listeners\n",
+    );
+  },
+);
 
 test.each([
   ["v2", ["0::/system.slice/haproxy.service"], 0],

@@ -264,6 +264,26 @@ describe("a service", () => {
     expect(reportOf(name, { ActiveState: "failed" }, sections)?.rival).toEqual(rival);
   });
 
+  const stray = [13, "user.slice/session-1.scope"] as const;
+  test.each([
+    ["marathon", "active", [stray], "activating", 13],
+    ["zookeeper", "active", [stray], "activating", 13],
+    // It ends at the lock of its folder, and says nothing of a port.
+    ["mesos-slave", "activating", [stray], "activating", 13],
+    ["marathon", "inactive", [stray], "inactive", undefined],
+    ["marathon", "active", [], "active", undefined],
+    // The other one listens at another address.
+    ["marathon", "active", [stray, [7, "elsewhere"]], "active", undefined],
+    ["mesos-slave", "active", [[8, "system.slice/mesos-slave.service/daemon"]], "active", undefined],
+  ] as const)("%s, %s, whose port %j have, is %s", (name, ActiveState, holders, state, rival) => {
+    const listeners = holders
+      .map(([pid, group]) => `port=99\tpid=${pid}\tusers=users:(("x",pid=${pid},fd=3))\tgroup=0::/${group}`)
+      .join("\n");
+    const address = "zookeeper=99\nmesos-slave=99\nmarathon-http_port=99";
+    const report = reportOf(name, { ActiveState }, { listeners, address });
+    expect([report?.state, report?.rival?.pid]).toEqual([state, rival]);
+  });
+
   test("whose worker was stopped is hung also while it reloads", () => {
     const processes = "pid=7\tstates=ST\tnewest=1\tused=1\tlimit=9";
     expect(reportOf("haproxy", { ActiveState: "reloading" }, { processes })).toMatchObject({

@@ -19,9 +19,12 @@ export const settingsIn = (text: string): Addresses =>
     [...text.matchAll(/^([^=\n]+)=(.*)$/gm)].map(([, name = "", value = ""]) => [name.trim(), value.trim()]),
   );
 
+export const portOf = (addresses: Addresses, service: string): string | undefined =>
+  addresses.get(service === "marathon" ? "marathon-http_port" : service);
+
 /** Marathon listens everywhere, and so at the master's address too. */
 export function urlOf(addresses: Addresses, service: string, usualPort: number): string {
   const owner = service === "mesos-slave" ? service : "mesos-master";
   const address = addresses.get(`${owner}-ip`) ?? addresses.get("ip") ?? "127.0.0.1";
-  return `http://${address}:${addresses.get(service === "marathon" ? "marathon-http_port" : service) ?? usualPort}`;
+  return `http://${address}:${portOf(addresses, service) ?? usualPort}`;
 }

@@ -57,7 +57,7 @@ const unitProperties = [
 export function lookScript({ services, names, slaveNames = [], depth, busyMs }: LookRequest): string {
   const parts = [
     `PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"\n${sectionPrologue(newNonce())}${clockScript}`,
-    unitsScript(services, depth),
+    unitsScript(services),
     `m address\n${addressScript}\nm identity\n${identityScript}`,
     `m credentials\n${credentialsScript(marathonCredentials)}`,
   ];
@@ -92,9 +92,9 @@ end() { m then; date +%s.%N; m end; exit 0; }`;
 
 /**
  * Of each process: its id, its state and those of its children (T: somebody stopped it), when the newest of them began,
- * its open files and how many it may have. Of units that are not well: their last words, and who listens on which port.
+ * its open files and how many it may have. Who listens on which port. Of units that are not well: their last words.
  */
-const unitsScript = (services: readonly Service[], depth: Depth): string => `
+const unitsScript = (services: readonly Service[]): string => `
 u=$(TZ=UTC timeout 4 systemctl show --property=${unitProperties} ${shellWords(services.flatMap(({ unit, needs = [] }) => [unit].concat(needs)))})
 # What it had said when its time was over is not all of them.
 [ $? != 124 ] || u=
@@ -136,13 +136,13 @@ for p in $pids; do
   printf 'pid=%s\\tstates=%s\\tnewest=%s\\tused=%s\\tlimit=%s\\n' $p "$states" $newest $# "$limit"
 done
 m programs; set --; for p in $pids; do set -- "$@" /proc/$p/exe; done; [ $# = 0 ] || stat -c %N "$@" 2>/dev/null
-# A doctor asks in any case: HAProxy runs on without a port that another program has.
-${depth === "doctor" ? "" : '[ -z "$ill" ] || '}{ m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
+# Also where all seem well: HAProxy runs on without a port that another program has, and a unit is active until it finds that out.
+m listeners; timeout 2 ss -Hltnp 2>/dev/null | while read -r a b c address d users; do
   pid=\${users#*pid=}; pid=\${pid%%,*}
   # Under cgroup v1 each controller has a line, and not all of them name the unit.
   group=; while read -r line; do case $line in *:name=systemd:* | 0::*) group=\${group:-$line} ;; esac; done 2>/dev/null </proc/$pid/cgroup
   [ -z "$group" ] || printf 'port=%s\\tpid=%s\\tusers=%s\\tgroup=%s\\n' "\${address##*:}" "$pid" "$users" "$group"
-done; }
+done
 for unit in $ill; do
   [ "$unit" != zookeeper.service ] || { m java; { timeout 3 java -version 2>&1; [ $? != 124 ] || echo late; } | head -n 20; }
   # 5eb0…: what systemd says when it starts a unit again by itself.

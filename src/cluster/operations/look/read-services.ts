@@ -4,7 +4,7 @@ import { lastErrorIn } from "../../../base/error-text.ts";
 import { namedFields } from "../../../base/named-fields.ts";
 import type { Service } from "../../services/services.ts";
 import type { ServiceReport } from "../cluster-report.ts";
-import { settingsIn } from "./addresses.ts";
+import { portOf, settingsIn } from "./addresses.ts";
 import { refusalIn } from "./refusals.ts";
 
 export interface Reading {
@@ -123,7 +123,10 @@ function reportOf(
     );
   // After a boot a unit waits for those before it.
   const isQueued = unit.get("ActiveState") === "inactive" && /^[1-9]/.test(unit.get("Job") ?? "");
-  const state = isQueued ? "activating" : (unit.get("ActiveState") ?? "unknown");
+  const port = portOf(settingsIn(text("address")), name);
+  const stranger = strangerAt(port, unit, text("listeners"));
+  // Between two ends a unit is active, and whoever has its port would answer for it.
+  const state = isQueued || stranger !== undefined ? "activating" : (unit.get("ActiveState") ?? "unknown");
   const startedAt = time("ExecMainStartTimestamp");
   const changed = changedSince(
     writtenIn(text("files"), configuration),
@@ -141,10 +144,7 @@ function reportOf(
       ? "its process was stopped (SIGSTOP), and does nothing"
       : lastWords(text(`words ${unitName}.service`)),
     isHalted: isStopped,
-    rival: rivalIn(
-      takenPorts(text(`words ${unitName}.service`), settingsIn(text("address")).get(name)),
-      text("listeners"),
-    ),
+    rival: stranger ?? rivalIn(takenPorts(text(`words ${unitName}.service`), port), text("listeners")),
     advice: lastErrorIn(text(`words ${unitName}.service`))?.fix,
     badFile: badFileIn(text(`words ${unitName}.service`)),
     enabled: unit.get("UnitFileState") === "enabled",
@@ -233,6 +233,23 @@ function takenPorts(words: string, configured: string | undefined): readonly (st
   if (own !== undefined) return [String(own)];
   if (!/in use/i.test(words)) return [];
   return [...[...words.matchAll(soughtByOthers)].map(([, port]) => port), configured];
+}
+
+/** Who has the port of a unit that is to run, if none of its own processes listens there. */
+function strangerAt(
+  port: string | undefined,
+  unit: ReadonlyMap<string, string>,
+  listeners: string,
+): ServiceReport["rival"] {
+  if (port === undefined || !/^activ(?:e|ating)$/.test(unit.get("ActiveState") ?? "")) return undefined;
+  const hasIt = listeners
+    .split("\n")
+    .map((line) => namedFields(line))
+    .filter((listener) => listener["port"] === port)
+    .some(
+      ({ pid, group = "" }) => pid === unit.get("MainPID") || group.split("/").includes(unit.get("Id") ?? ""),
+    );
+  return hasIt ? undefined : rivalIn([port], listeners);
 }
 
 /** What people start by them may stay in their unit. Who ends that to free a port locks everybody out, or ends all jobs. */
