@@ -101,3 +101,18 @@ for name in stat chown chgrp chmod cmp ls unzip; do
     expect(sh("diff -r new app; find app/lib ! -user 4321 -o ! -group 4321")).toBe("");
   });
 });
+
+test.skipIf(because(whyNotRoot))(
+  "what `creates` looks for is not there while tar is at work, so that no later run takes half a tree for whole",
+  async () => {
+    sh(
+      "rm -rf ./*; mkdir -p app new/tool; head -c 100000 /dev/zero >new/tool/big; tar -cf new.tar -C new tool",
+    );
+    const look = `--checkpoint-action=exec=ls ${root}/app >>${root}/seen`;
+    await deploy("unarchive", "new.tar", {
+      creates: `${root}/app/tool`,
+      extra_opts: ["--checkpoint=5", look],
+    });
+    expect([sh("cat seen"), sh("ls -A app app/tool")]).toEqual(["", "app:\ntool\n\napp/tool:\nbig\n"]);
+  },
+);

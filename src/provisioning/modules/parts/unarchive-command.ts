@@ -17,6 +17,7 @@ export interface ExtractArgs {
   readonly include: readonly string[];
   readonly extra_opts: readonly string[];
   readonly keep_newer: boolean;
+  readonly creates?: string | undefined;
 }
 
 /** A name that the same archive always has, so that what an interrupted run left is replaced and removed by the next. */
@@ -133,7 +134,7 @@ done; } && echo verdict same || echo verdict differs`;
 
 /**
  * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 "ours" when the archive is to be taken away, $7 "in place" when
- * the command looks at what is there, $8 more words for GNU tar, $9 which members, then the command that unpacks; these members then get the attributes. An archive of
+ * the command looks at what is there or "at once" when half a tree must never be seen, $8 more words for GNU tar, $9 which members, then the command that unpacks; these members then get the attributes. An archive of
  * ours is still the one that we brought if it belongs to us.
  */
 const unpackSh = `${safeTreesSh}
@@ -164,9 +165,11 @@ folders() { names 2>/dev/null </dev/null | LC_ALL=C sed -n -e :a -e 's|/[^/]*$||
 # What comes through a pipe is read twice: first for its names.
 spool() { [ "$file" != - ] || { file=$(mktemp ./.provision-archive-XXXXXXXX) && exec 5<"$file" 6>"$file" && rm -- "$file" &&
   cat >&6 && exec 6>&- </proc/self/fd/5 && file=/proc/self/fd/5; } || exit 1; }
-reach "$to/."; w= shared=
-if [ -z "$place" ] && [ -w . ] && ours; then spool; folders | alone member || shared=yes; fi
-[ -n "$place" ] || stage . "$shared"; trap 'clean; drop' EXIT
+reach "$to/."; w= staged=
+# Only root can move a folder that may not be written to.
+[ "$place" != "at once" ] || { place=; [ "$(id -u)" != 0 ] || staged=yes; }
+if [ -z "$place$staged" ] && [ -w . ] && ours; then spool; folders | alone member || staged=yes; fi
+[ -n "$place" ] || stage . "$staged"; trap 'clean; drop' EXIT
 # In place the command, and chown after it, go through the links that stand there.
 [ -z "$place" ] || names | { while member; do
   case $n in */*) direct "./\${n%/*}" . || vet "./\${n%/*}" || exit 1;; esac
@@ -199,6 +202,10 @@ const heedsOld = ({ keep_newer, extra_opts }: ExtractArgs): boolean =>
   extra_opts.some((word) =>
     /^(-\w*[BkUnuf]\w*|--(backup|suffix|keep|skip|over|no-over|unlink|recursive).*)$/.test(word),
   );
+
+/** With `creates` the next run would take for whole what an interrupted one has begun, or a killed one still unpacks. */
+const placeOf = (given: ExtractArgs): string =>
+  heedsOld(given) ? "in place" : given.creates === undefined ? "" : "at once";
 
 interface Extraction {
   readonly given: ExtractArgs;
@@ -261,7 +268,7 @@ export function extractSteps({ given, dest, kind, from }: Extraction): readonly 
   const unpack = (file: string, isOurs: boolean, command: readonly string[]) => {
     const extra = kind === "zip" ? "" : extraWords(given.extra_opts);
     const which = membersWords(given, kind);
-    const how = [owner, group, mode, isOurs ? "ours" : "", heedsOld(given) ? "in place" : "", extra, which];
+    const how = [owner, group, mode, isOurs ? "ours" : "", placeOf(given), extra, which];
     return { do: "run" as const, why, argv: ["sh", "-c", unpackSh, "sh", file, dest, ...how, ...command] };
   };
   if ("bytes" in from && kind !== "zip" && `${owner}${group}${mode}` === "") {
