@@ -26,8 +26,8 @@ export type Question =
       readonly of: "script";
       readonly sh: string;
       readonly args: readonly string[];
-      /** The answer hangs on another machine as well: it is never asked ahead. */
-      readonly world?: true;
+      /** Never asked ahead: the answer hangs on another machine as well, or may cost too much to be thrown away. */
+      readonly atItsTurn?: true;
     }
   /** Asked through the session's own TCP forwarding, never by a program on the host. World only. */
   | ({ readonly of: "tcp" } & TcpRequest)

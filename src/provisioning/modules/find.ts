@@ -256,7 +256,9 @@ export default defineModule({
     ];
     const paths = given.paths.map((path) => hostPath(path, context));
     const opensFiles = given.contains !== undefined || given.get_checksum;
-    return { of: "script", sh: opensFiles ? eachSh + findSh : findSh, args: [...flags, ...paths] };
+    const sh = opensFiles ? eachSh + findSh : findSh;
+    // A whole tree may be the whole disk: asked ahead, it would be walked anew behind each change before this task.
+    return { of: "script", sh, args: [...flags, ...paths], ...(depth === "" && { atItsTurn: true }) };
   },
   read,
   plan: (_given, { chosen }) => ("refused" in chosen ? refuse(chosen) : nothing),

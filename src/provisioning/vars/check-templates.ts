@@ -66,7 +66,7 @@ export function checkCondition(
   span: Span,
   mayHave = nobodyHas,
 ): ProvisionError[] {
-  if (typeof expression === "boolean") return [];
+  if (typeof expression === "boolean" || expression === "") return [];
   const text = withoutBraces(expression);
   const body = (): readonly Statement[] => [{ type: "output", expression: compileExpression(text), at: 0 }];
   return checked(body, (fault) => locate(span, expression, fault.at), shown(expression), mayHave);

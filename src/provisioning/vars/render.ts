@@ -71,7 +71,7 @@ export const evaluateCondition = (
 
 /** A condition among the arguments of a task, which are written as `args` and have been rendered. */
 export const evaluateArgument = (text: string, args: SourceNode, context: RenderContext): boolean =>
-  run(context, (renderer) => renderedHolds(renderer, text, args), args.span);
+  text === "" || run(context, (renderer) => renderedHolds(renderer, text, args), args.span);
 
 /** The same for an expression: `var` of `debug`. */
 export const valueOfArgument = (text: string, args: SourceNode, context: RenderContext): JsonValue =>

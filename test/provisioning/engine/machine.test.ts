@@ -56,7 +56,7 @@ test("an answer that hangs on another machine as well is asked for at its turn (
   });
   const question = { of: "script", sh: "psql", args: [] } as const;
   expect(
-    [question, { ...question, world: true } as const].map((each) => machine.isAskedAtItsTurn(each)),
+    [question, { ...question, atItsTurn: true } as const].map((each) => machine.isAskedAtItsTurn(each)),
   ).toEqual([false, true]);
 });
 

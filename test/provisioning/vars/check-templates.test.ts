@@ -21,6 +21,7 @@ describe("a check without values", () => {
   test("reads conditions and template files", () => {
     expect(checkCondition("a == 'b' and c is nothing", span)).toHaveLength(1);
     expect(checkCondition("a == '{{ b }}'", span)).toEqual([]);
+    expect(checkCondition("", span)).toEqual([]);
     expect(checkTemplateFile("x.j2", "a\n{% if x %}\n").map(({ state }) => state)).toEqual([
       '"endif" is missing',
     ]);

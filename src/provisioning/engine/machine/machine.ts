@@ -171,7 +171,7 @@ export class Machine {
   }
 
   isAskedAtItsTurn(question: Question): boolean {
-    if (!isFramed(question) || (question.of === "script" && question.world === true)) return true;
+    if (!isFramed(question) || (question.of === "script" && question.atItsTurn === true)) return true;
     if (question.of !== "path") return false;
     const { path } = question;
     return this.answers.machine.networkMounts.some((mount) => path === mount || path.startsWith(`${mount}/`));

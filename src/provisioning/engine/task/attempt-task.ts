@@ -58,7 +58,8 @@ export async function attemptTask(
       : await runOnMachine(work, prepared, { variables, loop, notified, job });
   for (const { message, fix, span } of unknown)
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
-  const outcome = work.task.register === undefined ? ended : withWarnings(ended, doubts);
+  const marked = { ...ended, isProbe: prepared.isProbe };
+  const outcome = work.task.register === undefined ? marked : withWarnings(marked, doubts);
   return prepared.delegatedTo === undefined ? outcome : { ...outcome, delegatedTo: prepared.delegatedTo };
 }
 
@@ -176,7 +177,7 @@ async function runOnMachine(
     : ran.timedOut && ran.failed
       ? outOfTime(ran, work.task.action, stepTimeoutMs / 1000, job !== undefined)
       : module.judgesItself === true
-        ? asItSays(ran, prepared.check)
+        ? asItSays(ran, prepared.check && !prepared.isProbe)
         : withAnswer(ran, prepared);
   for (const warning of warningsIn(ended.result)) work.play.run.warn(warning, placeOf(work.task));
   if (isDetached && !ended.acted) machine.jobEnds();
@@ -248,12 +249,13 @@ function outcomeOf(
   machine: Machine,
   ended: ModuleOutcome,
 ): TaskOutcome {
-  const { failed, skipped, wouldAct, failure, result, steps, writes, diffs } = ended;
+  const { failed, skipped, failure, result, steps, writes, diffs } = ended;
+  const wouldAct = ended.wouldAct && !prepared.isProbe;
   // async_status tells what its job has changed.
   const changed = ended.changed || result["changed"] === true;
   const { host } = point;
   const leftOut =
-    wouldAct && !point.play.run.request.check && prepared.module.kind === "host"
+    ended.wouldAct && prepared.isProbe && prepared.module.kind === "host"
       ? prepared.module.leftOut?.(prepared.args)
       : undefined;
   if (leftOut !== undefined) {

@@ -28,6 +28,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOfTarget } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
+import { keyword } from "../state/statement-context.ts";
 import { besidePlaybook, fileSearchOf, readSources } from "./controller-files.ts";
 import { ToldError } from "./registered-msg.ts";
 
@@ -42,6 +43,11 @@ export interface PreparedTask {
   /** The delegate, if the module only starts there and acts on the host itself (synchronize). */
   readonly startsOn: HostState | undefined;
   readonly check: boolean;
+  /**
+   * Check mode is the task's own way to ask the host something. A real run does not make its change either, so nothing
+   * is missing afterwards, and its result is as good as any.
+   */
+  readonly isProbe: boolean;
   readonly diff: boolean;
   readonly noLog: boolean;
   readonly environment: Env;
@@ -64,12 +70,18 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
   const seconds = Number(
     keywordValue(point, "timeout", variables) ?? play.run.request.taskTimeoutSeconds ?? 0,
   );
+  const { check: isDryRun } = play.run.request;
+  const check = flag("checkMode", isDryRun);
+  // A template may only repeat what the run is: "{{ ansible_check_mode }}".
+  const written = keyword(point.around, task, "checkMode");
+  const isAlways = written?.kind === "scalar" && written.value === true;
   return {
     ...argsOf(module, point, variables),
     target,
     delegatedTo: target === host ? undefined : delegatedTo,
     startsOn: onlyStarts ? delegate : undefined,
-    check: flag("checkMode", play.run.request.check),
+    check,
+    isProbe: isDryRun ? isAlways : check,
     diff: flag("diff", play.run.request.diff),
     noLog: flag("noLog", false),
     environment: environmentOf(point, variables),

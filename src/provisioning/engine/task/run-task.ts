@@ -235,7 +235,7 @@ class TaskRun {
     const isRescued = this.#point.around.rescuable && !this.#play.run.isInterrupted;
     if (outcome.failed) return isIgnored ? "ignored" : isRescued ? "rescued" : "failed";
     if (outcome.skipped) return "skipped";
-    if (outcome.wouldAct) return "would-change";
+    if (outcome.wouldAct || (outcome.changed && outcome.isProbe)) return "would-change";
     return outcome.changed ? "changed" : outcome.unsure ? "unsure" : "ok";
   }
 

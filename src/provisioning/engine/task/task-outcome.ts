@@ -8,8 +8,10 @@ export interface TaskOutcome {
   readonly failed: boolean;
   readonly skipped: boolean;
   readonly unreachable: boolean;
-  /** Check mode ended before the steps. */
+  /** Check mode ended before steps that a real run would take. */
   readonly wouldAct: boolean;
+  /** The task has a check mode of its own: what it calls a change was not made. */
+  readonly isProbe?: boolean;
   /** Check mode left out a change before it: the answer may be wrong (rule: unsure in check mode). */
   readonly unsure: boolean;
   readonly result: JsonObject;
@@ -81,6 +83,7 @@ export function loopOutcome(items: readonly ItemOutcome[]): TaskOutcome {
     skipped,
     unreachable,
     wouldAct: outcomes.some((outcome) => outcome.wouldAct),
+    isProbe: outcomes.every((outcome) => outcome.isProbe === true || !outcome.changed),
     unsure: outcomes.some((outcome) => outcome.unsure),
     result: {
       changed,

@@ -160,7 +160,7 @@ export const askMysql = (
     more === undefined ? "" : `${plainSql};\nSELECT ${mysqlText(`${plainSql};`)};\n${more}`,
     ...loginsOf(login, context),
   ],
-  ...(isLocal(login) ? {} : { world: true }),
+  ...(isLocal(login) ? {} : { atItsTurn: true }),
 });
 
 /** A login that works, and what the server said. */

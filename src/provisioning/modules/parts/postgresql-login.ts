@@ -125,7 +125,7 @@ export function askPostgresql(
     of: "script",
     sh: vetFirstSh({ files }) + askSh,
     args: [password, asRole(login) + sql, ...words],
-    ...(isLocal ? {} : { world: true }),
+    ...(isLocal ? {} : { atItsTurn: true }),
   };
 }
 
