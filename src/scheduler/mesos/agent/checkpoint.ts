@@ -31,12 +31,12 @@ import { checkChangeSchema } from "../protocol/check-change.ts";
 import { type FrameworkInfo, frameworkInfoSchema } from "../protocol/framework.ts";
 import { attributeSchema, resourceSchema } from "../protocol/resource.ts";
 import { taskInfoSchema, taskStates, taskStatusSchema } from "../protocol/task.ts";
-import { parseWire, usableIdSchema } from "../protocol/wire.ts";
+import { agentIdSchema, parseWire, usableIdSchema } from "../protocol/wire.ts";
 import type { AgentTask } from "./agent-state.ts";
 import { killStraySupervisors } from "./process-table.ts";
 
 const identitySchema = z.object({
-  agentId: usableIdSchema.optional(),
+  agentId: agentIdSchema.optional(),
   resources: z.array(resourceSchema).default([]),
   attributes: z.array(attributeSchema).default([]),
 });

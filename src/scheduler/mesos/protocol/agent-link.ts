@@ -10,7 +10,7 @@ import { hostNameSchema } from "./host-name.ts";
 import { masterInfoSchema } from "./master-info.ts";
 import { attributeSchema, resourceSchema } from "./resource.ts";
 import { killPolicySchema, taskInfoSchema, taskStates, taskStatusSchema } from "./task.ts";
-import { hasUsableId, idSchema, integerSchema, listOf } from "./wire.ts";
+import { agentIdSchema, hasUsableId, idSchema, integerSchema, listOf } from "./wire.ts";
 
 /** What every agent can do, as `/state` shows it. */
 export const agentCapabilities = ["MULTI_ROLE", "RESERVATION_REFINEMENT"] as const;
@@ -65,7 +65,7 @@ const maxFrameworks = 500;
 
 export const agentHelloSchema = z.object({
   /** Absent until a master has given one; it survives restarts of the agent. */
-  agent_id: idSchema.optional(),
+  agent_id: z.object({ value: agentIdSchema }).optional(),
   /** Counts the streams of one process, so that a late older hello cannot displace a newer. */
   boot: z.string(),
   attempt: integerSchema,

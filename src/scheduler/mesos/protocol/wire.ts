@@ -22,6 +22,10 @@ const maxIdBytes = 255;
 export const isUsableId = (id: string): boolean =>
   Buffer.byteLength(id) <= maxIdBytes && !/^\.{0,2}$|[\p{Cc}/\\]/u.test(id);
 export const usableIdSchema = z.string().refine(isUsableId, { error: "is not usable as an id" });
+/** Masters give them, and make keys of their store of them: ZooKeeper refuses much of Unicode, a store a dot at the beginning. */
+export const agentIdSchema = usableIdSchema.regex(/^(?!\.)[ -~]*$/, {
+  error: "is not usable as an agent's id",
+});
 
 /** `{"value": "…"}`: an id of the API. */
 export const idSchema = z.object({ value: usableIdSchema });

@@ -171,6 +171,10 @@ describe("ids that would lead elsewhere as names of folders or nodes", () => {
     },
   );
 
+  test.each([".x", "\ud800", "\uf000", "😀"])("%j, which no store takes as a key, is no agent's", (value) => {
+    expect(() => parseWire(agentHelloSchema, { ...hello, agent_id: { value } })).toThrow(WireError);
+  });
+
   test("usable ones are taken", () => {
     expect(parseWire(agentHelloSchema, { ...hello, agent_id: { value: "x-S0" } }).agent_id?.value).toBe(
       "x-S0",
