@@ -1,12 +1,11 @@
 /** What an agent says of itself goes into every offer and every sum: one that says what cannot be is not let in. */
 import type { AgentHello } from "../protocol/agent-link.ts";
+import { problemOfAttributes } from "../protocol/attributes.ts";
 import { checkResources } from "../protocol/resources.ts";
 import { WireError } from "../protocol/wire.ts";
 
 /** Of attributes, resources and names as JSON: they travel with each offer. */
 const maxInfoChars = 256 * 1024;
-/** Frameworks keep them with each task. */
-const maxAttributeChars = 16 * 1024;
 
 export const infoCharsOf = ({ info }: AgentHello): number => JSON.stringify(info).length;
 
@@ -15,13 +14,10 @@ export function problemOfHello(hello: AgentHello): string | undefined {
   const { info, tasks } = hello;
   const chars = infoCharsOf(hello);
   if (chars > maxInfoChars) return `it describes itself in ${chars} characters, more than ${maxInfoChars}`;
-  const ofAttributes = JSON.stringify(info.attributes).length;
-  if (ofAttributes > maxAttributeChars)
-    return `its attributes have ${ofAttributes} characters, more than ${maxAttributeChars}`;
   try {
     checkResources(info.resources);
     for (const task of tasks) checkResources(task.info.resources);
-    return undefined;
+    return problemOfAttributes(info.attributes);
   } catch (error) {
     if (error instanceof WireError) return error.message;
     throw error;

@@ -11,12 +11,25 @@ export function parseAttributes(text: string): Attribute[] {
     if (colon < 1) throw new WireError(`"${part}" is no attribute like rack:r1`);
     found.push(parseAttribute(part.slice(0, colon).trim(), part.slice(colon + 1).trim()));
   }
+  const problem = problemOfAttributes([...found, withoutDocker]);
+  if (problem !== undefined) throw new WireError(problem);
   return found;
+}
+
+/** Frameworks keep them with each task. */
+const maxAttributeChars = 16 * 1024;
+
+export function problemOfAttributes(attributes: readonly Attribute[]): string | undefined {
+  const chars = JSON.stringify(attributes).length;
+  return chars > maxAttributeChars
+    ? `its attributes have ${chars} characters, more than ${maxAttributeChars}`
+    : undefined;
 }
 
 function parseAttribute(name: string, text: string): Attribute {
   const quantity = parseQuantity(text);
-  if (quantity === undefined) return { name, type: "TEXT", text: { value: text } };
+  if (quantity === undefined || (quantity.kind === "scalar" && !Number.isFinite(quantity.milli)))
+    return { name, type: "TEXT", text: { value: text } };
   if (quantity.kind === "scalar") return { name, type: "SCALAR", scalar: { value: quantity.milli / 1000 } };
   if (quantity.kind === "set") return { name, type: "SET", set: { item: [...quantity.items] } };
   return { name, type: "RANGES", ranges: { range: [...quantity.ranges] } };

@@ -128,7 +128,7 @@ function parseRanges(list: readonly string[]): Quantity | undefined {
   const found: Range[] = [];
   for (const word of list) {
     const [, begin, end] = /^(\d+)\s*-\s*(\d+)$/.exec(word) ?? [];
-    if (begin === undefined || Number(begin) > Number(end)) return undefined;
+    if (begin === undefined || Number(begin) > Number(end) || Number(end) >= 2 ** 64) return undefined;
     found.push({ begin: Number(begin), end: Number(end) });
   }
   return ranges(found);

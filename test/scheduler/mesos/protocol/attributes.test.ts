@@ -13,3 +13,14 @@ test("each kind has its place on the wire", () => {
     { name: "ids", type: "RANGES", ranges: { range: [{ begin: 1, end: 5 }] } },
   ]);
 });
+
+test.each(["[1-18446744073709551615]", "9".repeat(400)])(
+  "a number that no master would read is text (%#)",
+  (value) => {
+    expect(parseAttributes(`a:${value}`)).toEqual([{ name: "a", type: "TEXT", text: { value } }]);
+  },
+);
+
+test("more than a master lets in are refused at the start", () => {
+  expect(() => parseAttributes(`a:${"x".repeat(16 * 1024)}`)).toThrow("more than 16384");
+});
