@@ -178,6 +178,19 @@ describe("storage", () => {
     },
   );
 
+  test.each([true, false])(
+    "an app that could not be read goes with its group (beside another: %s)",
+    async (hasOther) => {
+      const world = new World();
+      world.up({ id: "g/odd", cmd: "x", instances: 2 }, { a1: {} });
+      if (hasOther) world.create({ id: "g/other", cmd: "x" });
+      const apps = new Map([...world.state.apps].filter(([id]) => id !== "/g/odd"));
+      world.state = { ...world.state, apps, unreadable: new Set(["/g/odd", "/good"]) };
+      world.run({ kind: "deleteGroup", id: "/g", force: true });
+      expect([world.living("/g/odd"), [...world.state.unreadable]]).toEqual([[], ["/good"]]);
+    },
+  );
+
   test("the way back from a deployment does not end an app that cannot be read", async () => {
     const world = new World();
     world.up({ id: "odd", cmd: "x", instances: 2 }, { a1: {} });

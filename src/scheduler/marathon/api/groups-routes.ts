@@ -3,7 +3,7 @@ import type { Route } from "../../http/http-server.ts";
 import { JsonList } from "../../http/json-text.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { emptyResponse, type HttpResponse, jsonResponse } from "../../http/response.ts";
-import { groupExists } from "../core/handle-group.ts";
+import { groupExists, hasGroupToDelete } from "../core/handle-group.ts";
 import { definitionAt, type MarathonState } from "../core/state.ts";
 import { invalidJson, unknownGroup } from "../model/api-error.ts";
 import type { AppId } from "../model/app.ts";
@@ -171,6 +171,8 @@ async function enforceRole(context: ApiContext, request: HttpRequest): Promise<H
 }
 
 async function deleteGroup(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {
-  const command = { kind: "deleteGroup", id: existing(context, request), force: force(request) } as const;
+  const id = idOf(request);
+  if (!hasGroupToDelete(context.state(), id)) throw unknownGroup(id);
+  const command = { kind: "deleteGroup", id, force: force(request) } as const;
   return deploymentResponse(await context.run(command));
 }

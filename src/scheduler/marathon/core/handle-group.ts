@@ -173,9 +173,17 @@ export function deleteApp(draft: Draft, { id, force }: CommandOf<"deleteApp">): 
   return changeRoot(draft, { apps: new Map([[id, undefined]]), groups: kept, force });
 }
 
+/** No answer shows apps that cannot be read from the store, but they go with their group. */
+const unreadableBelow = (state: MarathonState, id: AppId): readonly AppId[] =>
+  [...state.unreadable].filter((app) => app !== id && isWithin(app, id));
+
+export const hasGroupToDelete = (state: MarathonState, id: AppId): boolean =>
+  groupExists(state, id) || unreadableBelow(state, id).length > 0;
+
 export function deleteGroup(draft: Draft, { id, force }: CommandOf<"deleteGroup">): CommandResult {
-  if (!groupExists(draft.state, id)) throw unknownGroup(id);
-  const apps = new Map(appsWithin(draft.state, id).map((app) => [app, undefined]));
+  if (!hasGroupToDelete(draft.state, id)) throw unknownGroup(id);
+  const within = [...appsWithin(draft.state, id), ...unreadableBelow(draft.state, id)];
+  const apps = new Map(within.map((app) => [app, undefined]));
   const groups = new Map(
     [...draft.state.groups.keys()].filter((group) => isWithin(group, id)).map((group) => [group, undefined]),
   );
