@@ -245,15 +245,14 @@ const removeAndFail = ({ src }: UnarchiveArgs, file: string, problem: string) =>
   argv: ["sh", "-c", 'rm -f -- "$1"; printf "%s\\n" "$2" >&2; exit 1', "sh", file, problem],
 });
 
-const missingSource = ({ src }: UnarchiveArgs): string => `"${src}" does not exist on the host`;
-
 function planCompared(given: UnarchiveArgs, state: State, context: ModuleContext, isOurs: boolean): Plan {
   const file = archivePath(given, context);
   const said = saidBy(state);
   const verdict = said.one("verdict") || "unreadable";
   const remove = { do: "run" as const, why: "take the archive away", argv: ["rm", "-f", "--", file] };
   const problems: Readonly<Record<string, string>> = {
-    missing: missingSource(given),
+    missing: `"${given.src}" does not exist on the host`,
+    "no-file": `"${given.src}" on the host is no regular file`,
     "no-unzip": "there is no unzip on the host: install the package unzip",
     "no-tar": "there is no tar on the host: install the package tar",
     unreadable: `"${given.src}" cannot be read as an archive: ${textOf(state.compared?.stderr ?? new Uint8Array()).trim()}`,

@@ -73,14 +73,15 @@ each() { printf '%s\\n' "$files" | tr '\\n' '\\0' | xargs -0 "$@"; }
 /**
  * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 more words for GNU tar, $7 which members of a zip, perhaps --list, then --exclude=…, --, members. Prints named lines:
  * the archive's kind, each member that is listed, each mode that is there if $5 is in letters, and the verdict: same, differs,
- * missing, no-tar, no-unzip or unreadable. GNU tar compares by itself; what it says of owners and modes
+ * missing, no-file, no-tar, no-unzip or unreadable. GNU tar compares by itself; what it says of owners and modes
  * that the task sets, or that only root can set, does not count. Other tars (busybox) are asked for the members, which
  * are unpacked to a pipe and compared one by one, as zip's are.
  */
 export const compareSh = `${memberSh}
 ${wholeSh}
 ${safeReadsSh}
-[ -f "$1" ] || { echo verdict missing; exit 0; }
+[ -e "$1" ] || { echo verdict missing; exit 0; }
+[ -f "$1" ] || { echo verdict no-file; exit 0; }
 [ -r "$1" ] || { echo verdict unreadable; exit 0; }
 # To unzip the archive's name is a pattern, and to tar one with a colon is of another host.
 take "$1"; f=/proc/self/fd/5
