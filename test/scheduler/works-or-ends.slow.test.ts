@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writ
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Checkpoint } from "../../src/scheduler/mesos/agent/checkpoint.ts";
 import { agentLinkPath } from "../../src/scheduler/mesos/protocol/agent-link.ts";
 import { ZooKeeperClient } from "../../src/scheduler/zookeeper/zookeeper-client.ts";
@@ -173,6 +173,20 @@ describe.skipIf(because(!mounted && "they need to mount"))("on a disk that is fu
     // The master ends meanwhile.
     await fetch(url, { method: "POST", body: JSON.stringify(hello) }).catch(() => undefined);
   };
+
+  test("a bridge whose folder is read-only ends with 1", async () => {
+    const bridge = {
+      marathons: ["http://127.0.0.1:1"],
+      config: join(small, "haproxy.cfg"),
+      reload: ["true"],
+    };
+    writeFileSync(join(folder, "read-only.json"), JSON.stringify(bridge));
+    spawnSync("mount", ["-o", "remount,ro", small]);
+    onTestFinished(() => void spawnSync("mount", ["-o", "remount,rw", small]));
+    const daemon = new DaemonUnderTest("haproxy-bridge", [`--config=${folder}/read-only.json`]);
+    expect(await daemon.ended).toEqual({ code: 1, signal: null });
+    expect(daemon.output).toContain(`it may not write to ${small}`);
+  });
 
   test("a master that cannot write ends with 1, now and later, and starts once there is room", async () => {
     const flags = ["--ip=127.0.0.1", "--hostname=127.0.0.1", `--port=${port}`, `--work_dir=${small}/master`];

@@ -1,3 +1,4 @@
+import { accessSync, constants } from "node:fs";
 import { dirname } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import { statPath } from "../../base/stat-path.ts";
@@ -15,6 +16,11 @@ export function requireMeans({ config, check, reload }: Omit<InstallOptions, "lo
     });
   const folder = dirname(config);
   if (statPath(folder)?.isDirectory() !== true) throw lack(`there is no folder ${folder}`);
+  try {
+    accessSync(folder, constants.W_OK);
+  } catch {
+    throw lack(`it may not write to ${folder}: that is read-only, or another user's`);
+  }
   for (const [purpose, [program = ""]] of Object.entries({ reload, check }))
     if (!hasProgram(program)) throw lack(`there is no program "${program}" to ${purpose} it`);
 }
