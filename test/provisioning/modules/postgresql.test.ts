@@ -13,12 +13,12 @@ test.each<[object, string, boolean]>([
   [{ login_unix_socket: "/run/pg", login_host: "db1" }, "db1", true],
   [{ login_host: "localhost" }, "localhost", false],
 ])("the login %j goes to %j, which others may change meanwhile: %s", (login, host, isElsewhere) => {
-  const { args, world = false } = askPostgresql(
+  const { args, atItsTurn = false } = askPostgresql(
     "Q",
     { ssl_mode: "", session_role: "r", ...login },
     undefined,
   );
-  expect([args?.slice(1, 3), world]).toEqual([['SET ROLE "r";\nQ', host], isElsewhere]);
+  expect([args?.slice(1, 3), atItsTurn]).toEqual([['SET ROLE "r";\nQ', host], isElsewhere]);
 });
 
 describe("postgresql_user", () => {
