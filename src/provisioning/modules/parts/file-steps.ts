@@ -45,9 +45,15 @@ export function existingAttributes(args: TouchArgs, path: string, current: Curre
   return { steps: attributes.steps, diffs: attributeDiffs(path, attributes) };
 }
 
-/** $1 a folder or a link to one, $2 chown or chgrp, $3 to whom. From within: they would take a link for all there is. */
+/**
+ * $1 a folder or a link to one, $2 chown or chgrp, $3 to whom. From within: they would take a link for all there is. The kernel
+ * takes setuid and capabilities from a file even if it is given to its owner, so only those of others are given: by --from, as
+ * names that find has found could be swapped for links. Where there is no --from, or nobody of that name, chown has its way.
+ */
 export const ownerBelowSh = `${safePathsSh}
-reach "$1/."; exec "$2" -R -h -- "$3" .`;
+reach "$1/."; if [ "$2" = chown ]; then whose=-user id=%u colon=; else whose=-group id=%g colon=:; fi
+find . -prune $whose "$3" >/dev/null 2>&1 && chown --help 2>&1 | grep -q -e --from || exec "$2" -R -h -- "$3" .
+for old in $(find . ! $whose "$3" -exec stat -c $id -- {} + | sort -u); do chown -R -h --from=$colon$old -- "$colon$3" . || exit; done`;
 
 /**
  * $1 a folder, $2 chmod's word for all that is in it, then BITS=WANTED for folders. chmod goes by names, and follows links:

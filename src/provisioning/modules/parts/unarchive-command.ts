@@ -182,8 +182,11 @@ done; } || exit 1
 named() { [ "$1" -ot /proc/self/fd/4/began ] || [ "$1" -nt /proc/self/fd/4/ended ]; }
 give() { { [ -z "$owner" ] || chown -- "$owner" .; } && { [ -z "$group" ] || chgrp -- "$group" .; } &&
   { [ -z "$mode" ] || chmod "$mode" .; }; }
+# A file that is given to its owner would lose setuid. Of a name that nobody has, chown tells better than find.
+giveTo() { program=$1 whose=$2 who=$3; shift 3; [ -z "$who" ] ||
+  find "$@" -prune ! $whose "$who" -exec $program -h -- "$who" {} + 2>/dev/null || $program -h -- "$who" "$@"; }
 giveAll() { [ $# != 0 ] || return 0
-  { [ -z "$owner" ] || chown -h -- "$owner" "$@"; } && { [ -z "$group" ] || chgrp -h -- "$group" "$@"; } || return
+  giveTo chown -user "$owner" "$@" && giveTo chgrp -group "$group" "$@" || return
   [ -n "$mode" ] || return 0; for x do shift; [ -L "$x" ] || set -- "$@" "$x"; done; [ $# = 0 ] || chmod "$mode" -- "$@"; }
 # Many at a time, but a folder only after what is in it: its new owner could put links in the way.
 [ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | LC_ALL=C sort -r | { set --; while member; do
