@@ -395,6 +395,8 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
       expect((await as("root", masterPort, "POST", restarted, {}))[0]).toBe(200);
       await daemons[3]?.says(/audit .*"user":"ann".*"PUT","path":"\/v2\/apps\/\/team-a\/www","status":200/);
       await daemons[2]?.says(/audit .*"user":"root","host":"localhost".*"POST"/);
+      expect((await as("ann", followerPort, "PUT", "/v2/groups/team-a?dryRun=true", {}))[0]).toBe(200);
+      await daemons[2]?.says(/audit .*"path":"\/v2\/groups\/team-a","dryRun":true,"status":200/);
       const app = { id: "/team-a/noted", cmd: "true", instances: 0 };
       expect((await as("ann", followerPort, "POST", "/v2/apps", app))[0]).toBe(201);
       expect((await as("ann", followerPort, "DELETE", `/v2/apps/${app.id}?force=true`))[0]).toBe(200);

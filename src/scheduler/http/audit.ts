@@ -36,6 +36,7 @@ export class AuditLog {
       path: cut(withoutPadding(request.path)),
       call: call?.slice(0, mostChars),
       about: cut(request.noted.about?.join(" ") ?? "") || undefined,
+      dryRun: request.noted.dryRun,
       status,
       passedTo: request.noted.passedTo,
     });

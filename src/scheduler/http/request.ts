@@ -16,6 +16,8 @@ interface Noted {
   about?: readonly string[];
   /** The daemon that was asked in this one's stead, and has a line of its own. */
   passedTo?: string;
+  /** Only a plan was asked for. The route says so, not the query: a daemon that knows no dry runs would act all the same. */
+  dryRun?: true;
 }
 
 /** A request as handlers see it. The body is read on demand, at most once, so that it can also be proxied unread. */

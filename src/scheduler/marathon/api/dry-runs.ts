@@ -13,6 +13,7 @@ export function refusingDryRuns(route: Route): Route {
       const { query } = request;
       const asked = query.names().filter((name) => /^dry[-_]?run$/i.test(name) && query.flag(name, false));
       const idle = asked.find((name) => name !== "dryRun" || !plans(route));
+      if (asked.length > 0 || route.path === "/v2/plan") request.noted.dryRun = true;
       if (idle === undefined) return route.handle(request);
       const instead = "PUT /v2/plan with a list of apps, or PUT /v2/groups/ID?dryRun=true";
       throw message(
