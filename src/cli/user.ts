@@ -4,7 +4,14 @@ import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { authorityCertificate } from "../cluster/operations/host-identity.ts";
 import { changeUsers } from "../cluster/operations/user-file.ts";
-import { groupPath, hashPassword, rights, type UserFile, userName } from "../scheduler/http/users.ts";
+import {
+  groupPath,
+  hashPassword,
+  rights,
+  tokenOf,
+  type UserFile,
+  userName,
+} from "../scheduler/http/users.ts";
 import { mastersAsRoot } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
@@ -52,7 +59,7 @@ export async function userCommand(argv: readonly string[], io: CliIo): Promise<n
   if (name === undefined || !userName.test(name))
     throw badUsage(
       name === undefined ? "nobody is named" : `"${name}" is no name`,
-      "a name has letters, digits, _, - and @",
+      "a name has letters, digits, dots, _, - and @",
       `provision user ${verb} ann`,
     );
   return verb === "add" ? await add(name, options, io) : await remove(name, options, io);
@@ -81,7 +88,7 @@ async function add(name: string, options: ParsedOptions, io: CliIo): Promise<num
   }));
   io.stdout(`${name}: ${may.rights}, ${may.groups[0] === "/" ? "all apps" : may.groups.join(", ")}\n`);
   if (!isOwn)
-    io.stdout(`password   ${password}\ntoken      ${name}.${password}\nThey are shown this once.\n`);
+    io.stdout(`password   ${password}\ntoken      ${tokenOf(name, password)}\nThey are shown this once.\n`);
   return code;
 }
 

@@ -211,10 +211,12 @@ export function networkOf(address: string): string {
   return [...before, ...Array<string>(left).fill("0"), ...after].slice(0, 4).join(":");
 }
 
-/** `Basic …` holds `name:password`, `Bearer …` and `token=…` hold `name.password`. */
+/** `Basic …` holds `name:password`, `Bearer …` and `token=…` hold what `tokenOf` makes. */
 export function credentialsIn(header = ""): Credentials | undefined {
   const [, basic, token] = /^(?:basic\s+([\w+/=-]+)|(?:bearer\s+|token=)(\S+))$/i.exec(header.trim()) ?? [];
   const text = basic === undefined ? (token ?? "") : Buffer.from(basic, "base64").toString("utf8");
   const end = text.indexOf(basic === undefined ? "." : ":");
-  return end < 0 ? undefined : { name: text.slice(0, end), password: text.slice(end + 1) };
+  if (end < 0) return undefined;
+  const name = text.slice(0, end);
+  return { name: basic === undefined ? name.replaceAll("~", ".") : name, password: text.slice(end + 1) };
 }

@@ -21,8 +21,9 @@ export const mayAll = ({ rights: right }: User): boolean => right === "admin";
 export const sees = ({ groups }: User, id: string): boolean =>
   groups.some((group) => group === "/" || id === group || id.startsWith(`${group}/`));
 
-/** A dot ends it in a token. */
-export const userName = /^[A-Za-z0-9][\w@-]{0,63}$/;
+export const userName = /^[A-Za-z0-9][\w.@-]{0,63}$/;
+/** The first dot ends the name, as a password may have some: those of the name are written `~`. */
+export const tokenOf = (name: string, password: string): string => `${name.replaceAll(".", "~")}.${password}`;
 /** As Marathon writes it: without a slash at the end. */
 export const groupPath = /^\/([a-z0-9.-]+(\/[a-z0-9.-]+)*)?$/;
 const hashed = /^scrypt:([\w-]+):([\w-]+)$/;

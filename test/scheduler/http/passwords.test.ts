@@ -13,6 +13,7 @@ import {
   parseUsers,
   rights,
   sees,
+  tokenOf,
   type UserFile,
 } from "../../../src/scheduler/http/users.ts";
 
@@ -41,6 +42,12 @@ const statusOf = async (passwords: Passwords, authorization?: string, address?: 
     throw error;
   }
 };
+
+test("a name with dots is kept in the file, and found again in its token", () => {
+  const name = "ann.lee@example.com";
+  expect(Object.keys(parseUsers(`${name} read / scrypt:a:b\n`))).toEqual([name]);
+  expect(credentialsIn(`Bearer ${tokenOf(name, "s.cret")}`)).toEqual({ name, password: "s.cret" });
+});
 
 test.each([
   ["Basic YW5uOnM6Y3JldA==", { name: "ann", password: "s:cret" }],
