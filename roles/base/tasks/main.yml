@@ -39,6 +39,23 @@
       "{{ scheduler_source }}" and {{ ansible_service_mgr }}: set cluster_tls to false
   when: cluster_tls | default(false) | bool
 
+# Their units would hide those of the packages, and the links would be unlocked for nothing.
+- name: whether built-in daemons are set up
+  shell: cd /etc/systemd/system && grep -ls '^# Written by provision' mesos-master.service mesos-slave.service marathon.service
+  register: base_builtin_units
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: scheduler_source == "package"
+
+- name: no built-in daemon stands in the packages' way
+  assert:
+    that: base_builtin_units.stdout == ""
+    fail_msg: >-
+      {{ inventory_hostname }} runs the built-in daemons, and the packages take over neither their apps nor their tasks:
+      set scheduler_source to builtin again, and give the packages fresh hosts
+  when: scheduler_source == "package"
+
 # Asks the kernel itself, which may load a module for it: nft is not installed yet, and perl is everywhere.
 - name: whether the kernel has nf_tables
   command:
