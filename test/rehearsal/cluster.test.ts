@@ -311,6 +311,20 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
     expect(await knocks()).toEqual(refused);
   });
 
+  test("a rule that somebody adds to the firewall's table is told by doctor, and taken out by a run", async () => {
+    await linesOf("master1", "sudo nft insert rule inet provision input tcp dport 8080 accept");
+    expect(await diagnosisOf(inventoryArgs())).toContainEqual(
+      expect.objectContaining({ kind: "firewall-edited", hosts: ["master1"] }),
+    );
+    await siteRun("--tags", "firewall", "-l", "master1");
+    expect(await knocks()).toEqual(refused);
+  });
+
+  test("the packages are refused on a host that runs the built-in daemons", async () => {
+    const ran = await siteRun("--tags", "base", "-l", "master1", "-e", "scheduler_source=package");
+    expect(ran.stdout).toContain("master1 runs the built-in daemons");
+  });
+
   test("a lost master costs no request on the surviving proxies, and no task", async () => {
     const lost = await leadingMaster(masters);
     const survivors = masters.filter((name) => name !== lost);

@@ -90,12 +90,9 @@
     state: started
   register: firewall_service
 
-# nft lists rules in other words than the file has: so it loads that into a network of its own, which ends with the
-# command. `provision doctor` asks the same.
 - name: whether the kernel has other rules
-  shell: >-
-    meant=$(timeout 2 unshare --net sh -c 'nft -f {{ firewall_file }} && nft list table inet provision') &&
-    [ "$meant" != "$(nft list table inet provision)" ] && echo differs || true
+  command:
+    argv: [sh, -c, "{{ lookup('file', 'compare.sh') }}", sh, "{{ firewall_file }}"]
   register: firewall_compared
   check_mode: false
   changed_when: false

@@ -65,6 +65,12 @@ describe("between hosts", () => {
     expect(told({ hosts })).toEqual(["firewall-edited m2: run --tags firewall -l m2"]);
   });
 
+  test("so does a daemon there that does not answer its own host", () => {
+    const services = { "mesos-master": { state: "unhealthy" } };
+    const hosts = { m2: { details: { isFirewallEdited: true as const }, services } };
+    expect(told({ hosts })).toEqual(["firewall-edited m2: run --tags firewall -l m2"]);
+  });
+
   test("the way to ZooKeeper is missed by masters, and by slaves only in plain text", () => {
     const shutPorts = [shut("m2", { service: "zookeeper", port: 2181 })];
     const certificates = [

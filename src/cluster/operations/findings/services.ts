@@ -15,6 +15,8 @@ import { isInLoop, loopBegan } from "./crash-loop.ts";
 import { losses, lossOf } from "./losses.ts";
 import { aside, culpritOf } from "./refusals.ts";
 
+const walledIn: ReadonlySet<string> = new Set(["zookeeper", "mesos-master", "marathon", "mesos-slave"]);
+
 export const serviceFindings = (around: Around): readonly Finding[] => [
   ...around.report.hosts
     .filter(({ trouble }) => trouble === undefined)
@@ -65,13 +67,16 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
   // Each restart passes through this, for seconds on a busy host.
   if (state === "deactivating" && isYoung({ startedAt: since }, report.at)) return [];
   const shut = service.shutPort === undefined ? [] : [{ kind: "port-shut", host, subject: name }];
+  // A rule that drops its port may keep its own host from it, too.
+  const walled = walledIn.has(name) ? [{ kind: "firewall-edited", host }] : [];
   if (state === "unhealthy")
     return [
       {
         ...common,
         kind: "service-hung",
         weight: "failure",
-        after: isHalted === true ? [] : [...shut, ...reasons(host, name), { kind: "host-busy", host }],
+        after:
+          isHalted === true ? [] : [...shut, ...walled, ...reasons(host, name), { kind: "host-busy", host }],
         what: `${name} on ${there} runs and does not answer${words}`,
         fix:
           isHalted === true

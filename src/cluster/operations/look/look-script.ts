@@ -4,6 +4,9 @@
  * start a program, so there are few of them: what a shell can read by itself it reads, and `read-look.ts` sorts it.
  */
 
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { packageRoot } from "../../../base/package-root.ts";
 import { shellWords } from "../../../base/shell-quote.ts";
 import { owedFolder } from "../../../provisioning/engine/api/owed-notes-folder.ts";
 import { newNonce } from "../../../provisioning/host/compile-questions.ts";
@@ -85,6 +88,8 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
   const untilLate = `read -r s t </proc/uptime; [ $((\${s%.*} - began)) -ge ${Math.ceil(busyMs / 1000)} ] && { m late; end; }`;
   return [...parts.flatMap((part) => [part, untilLate]), "end"].join("\n");
 }
+
+const compareFirewall = readFileSync(join(packageRoot, "roles/firewall/files/compare.sh"), "utf8");
 
 const clockScript = `m now; date +%s.%N
 read -r s t </proc/uptime; began=\${s%.*}
@@ -270,11 +275,7 @@ printf '%s\\n' "$disks" | while read -r used inodes free place; do
   esac
 done
 m admits-all; grep -E '^add element inet provision allowed6? .*/0[ ,]' /etc/provision/firewall.nft 2>/dev/null
-# As the role firewall compares them: the file is loaded into a network of its own, which ends with the command.
-m firewall-edited; {
-  meant=$(timeout 2 unshare --net sh -c 'nft -f /etc/provision/firewall.nft && nft list table inet provision') &&
-  [ "$meant" != "$(nft list table inet provision)" ] && echo differs
-} 2>/dev/null
+m firewall-edited; ${shellWords(["sh", "-c", compareFirewall, "sh", "/etc/provision/firewall.nft"])} 2>/dev/null
 m rules
 { iptables-save; ip route; } 2>/dev/null | grep -iE '^-A .* (drop|reject)|^:INPUT DROP|^(blackhole|unreachable|prohibit) '
 nft -n -a list ruleset 2>/dev/null | awk '
