@@ -66,11 +66,15 @@ const properties = [
   "WorkingDirectory",
 ];
 
-/** R prints the names that a runlevel starts: what "enabled" means for an init script; F those with a unit file. */
+/**
+ * R prints the names that a runlevel starts: what "enabled" means for an init script; F those with a unit file, and
+ * `own NAME` where the host has one of its own, in /etc.
+ */
 const functions = `
 R() { m rc; for u do for f in /etc/rc[2345S].d/S[0-9][0-9]"\${u%.service}" /etc/runlevels/default/"\${u%.service}"; do
 [ -e "$f" ] && { printf '%s\\n' "$u"; break; }; done; done; }
 F() { m files; for u do case $u in *.*) f=$u;; *) f=$u.service;; esac
+[ -f /etc/systemd/system/"$f" ] && [ ! -h /etc/systemd/system/"$f" ] && printf 'own %s\\n' "$u"
 for d in /etc/systemd /run/systemd /usr/local/lib/systemd /usr/lib/systemd /lib/systemd; do
 [ -e $d/system/"$f" ] && { printf '%s\\n' "$u"; break; }; done; done; }
 U() { if [ -d /run/systemd/system ]; then m systemd; systemctl show -p ${properties.join(",")} -- "$@" 2>/dev/null; F "$@"
@@ -94,7 +98,10 @@ export function readUnits(
     const onDisk = new Set(decodeHostText(sections.get("files") ?? Buffer.alloc(0)).split("\n"));
     return ({ name }) => {
       const unit = systemdUnit(blockFor(blocks, names, name), started.has(name));
-      const isUnread = unit.exists ? unit.properties.NeedDaemonReload === "yes" : onDisk.has(name);
+      const { NeedDaemonReload, FragmentPath = "" } = unit.properties;
+      // systemd looks only at the file that it has read, and not at a new one that hides it.
+      const isHidden = onDisk.has(`own ${name}`) && /^(\/usr)?\/lib\//.test(FragmentPath);
+      const isUnread = unit.exists ? NeedDaemonReload === "yes" || isHidden : onDisk.has(name);
       return isUnread ? { ...unit, isUnread } : unit;
     };
   }

@@ -249,3 +249,14 @@ test("a unit is unread where systemd says so, or knows nothing of its file", () 
   );
   expect(units.map(({ isUnread }) => isUnread)).toEqual([true, undefined, true, undefined]);
 });
+
+test.each([
+  ["/lib/systemd/system/a.service", "own a\na\n", true],
+  ["/usr/lib/systemd/system/a.service", "own a\na\n", true],
+  ["/lib/systemd/system/a.service", "a\n", undefined],
+  ["/etc/systemd/system/a.service", "own a\na\n", undefined],
+])("a unit that systemd has from %s, beside the files %j, is unread: %s", (path, files, isUnread) => {
+  const systemd = `Id=a.service\nLoadState=loaded\nNeedDaemonReload=no\nFragmentPath=${path}\n`;
+  const [unit] = values({ systemd, files }, [{ of: "unit" as const, name: "a" }]);
+  expect(unit?.isUnread).toBe(isUnread);
+});
