@@ -5,8 +5,8 @@ export const limits = {
   lineLength: 100_000,
   /** Mistakes of one file that are gathered before reading stops. */
   errors: 100,
-  /** An executable inventory that says nothing for so long is ended. */
-  scriptTimeoutMs: 60_000,
+  /** An executable inventory that says nothing for so long is ended. One that lists a cloud takes minutes. */
+  scriptTimeoutMs: 900_000,
   scriptOutputBytes: 64_000_000,
   /** Folders inside an inventory folder, or inside group_vars/NAME/. */
   folderDepth: 16,

@@ -122,7 +122,8 @@ function readPlays(file: string, options: LoadOptions): SourceNode | undefined {
   try {
     return readYamlFile(file, options);
   } catch (error) {
-    const [, section] = /^[ \t]*(\[[\w:.-]+\])[ \t\r]*$/m.exec(readFileSync(file, "utf8")) ?? [];
+    // One that is indented may stand in a text that a task writes.
+    const [, section] = /^(\[[\w:.-]+\])[ \t\r]*$/m.exec(readFileSync(file, "utf8")) ?? [];
     if (!(error instanceof ProvisionError) || section === undefined) throw error;
     throw noPlaybook(file, { kind: "scalar", value: section, span: { file, line: 1, column: 1 } });
   }

@@ -49,7 +49,7 @@ function lineStarts(text: string): number[] {
   return starts;
 }
 
-/** Refuses a text that would cost more memory than any hand-written file. */
+/** Refuses a text that would cost more than a gigabyte of memory. */
 export function refuseHugeText(text: string, file: string): void {
   if (text.length <= limits.textBytes) return;
   throw new ProvisionError({

@@ -19,6 +19,8 @@ export interface Frame {
   /** Not run (result `skipped`) when an earlier frame of this message ended with another code than its okCodes. */
   readonly onlyAfterSuccess?: boolean;
   readonly okCodes?: readonly number[];
+  /** Its sender can do without: too much output ends it as if its time were over, and is no error. */
+  readonly isOptional?: boolean;
 }
 /**
  * A connection that ends, an interrupt, a file that cannot be read: the script sees the end too early. It must count,

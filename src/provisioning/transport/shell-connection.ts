@@ -206,9 +206,12 @@ export class ShellConnection {
     const pending = this.#pending;
     const state = pending?.states[pending.at[side]]?.[side];
     if (!pending || !state || state.ended) return;
+    // What is flushed when the frame is given up comes here once more.
+    if (pending.bytes > limits.frameOutputBytes) return;
     pending.bytes += bytes.length;
-    if (pending.bytes > limits.frameOutputBytes) this.#fail(tooMuch(this.#options.host));
-    else state.chunks.push(bytes);
+    if (pending.bytes <= limits.frameOutputBytes) state.chunks.push(bytes);
+    else if (pending.frames[pending.results.length]?.isOptional === true) this.#onTimeout();
+    else this.#fail(tooMuch(this.#options.host));
   }
 
   /**

@@ -107,6 +107,25 @@ test("a server is asked as a program of the host would ask: by its proxies, beli
   ]);
 });
 
+test("what was given up ahead waits for its turn from then on (rule: silent ahead)", async () => {
+  const nothing = new Uint8Array();
+  const late = { code: 0, stdout: nothing, stderr: nothing, skipped: false, timedOut: true, elapsedMs: 0 };
+  const machine = new Machine({
+    open: async () => ({
+      ...heldSession().session,
+      shell: async () => ({ user: "root", exchange: async () => [late] }),
+    }),
+    now: () => 0,
+    onSlowStep: () => undefined,
+    onStep: () => undefined,
+  });
+  const question = { of: "path", path: "/huge", want: ["hash"] } as const;
+  const ahead = [{ actingUser: actingAsLogin, question }];
+  expect(machine.isAskedAtItsTurn(question)).toBe(false);
+  await machine.send({ actingUser: actingAsLogin, own: [], ahead, steps: [], stepTimeoutMs: 1 });
+  expect(machine.isAskedAtItsTurn(question)).toBe(true);
+});
+
 test("questions have less time once those of later tasks are among them (rule: silent ahead)", async () => {
   const sent: Frame[] = [];
   const exchange = async (frames: readonly Frame[]): Promise<readonly FrameResult[]> => {
@@ -126,7 +145,7 @@ test("questions have less time once those of later tasks are among them (rule: s
     await expect(machine.send(message)).rejects.toThrow();
   }
   expect(sent.map(({ timeoutMs }) => timeoutMs)).toEqual([
-    limits.questionTimeoutMs,
+    limits.taskQuestionTimeoutMs,
     limits.aheadQuestionTimeoutMs,
   ]);
 });

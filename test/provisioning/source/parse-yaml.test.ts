@@ -140,8 +140,8 @@ describe("YAML", () => {
     expect(() => parseYaml(merges.join("\n"), "x.yml")).not.toThrow();
   });
 
-  test("refuses a text that no hand wrote", () => {
-    expect(refusal(`a: ${"x".repeat(3_000_000)}`).message).toContain("characters");
+  test("refuses a text that would fill the memory", () => {
+    expect(refusal(`a: ${"x".repeat(10_000_001)}`).message).toContain("characters");
   });
 });
 

@@ -76,6 +76,14 @@ describe("a message", () => {
     expect([shell.isUsable, host.isClosed]).toEqual([false, true]);
   });
 
+  test("whose optional frame says too much keeps the results before it", async () => {
+    const { host, shell } = connected();
+    const sent = shell.send([step("one"), { ...ask("yes"), isOptional: true }], true, kill);
+    host.finishes(1);
+    host.out("x".repeat(limits.frameOutputBytes + 100));
+    expect((await sent).results.map(({ timedOut }) => timedOut)).toEqual([false, true]);
+  });
+
   test("may be as long as it likes where each frame's output is short enough", async () => {
     const { host, shell } = connected();
     const sent = shell.send([ask("a"), ask("b")], true, kill);

@@ -13,9 +13,12 @@ export const limits = {
   longestTimeoutMs: 86_400_000,
   /** A question that was asked ahead and takes longer is given up, and asked at its task's turn. */
   aheadQuestionTimeoutMs: 20_000,
+  /** Of the engine's own questions. */
   questionTimeoutMs: 120_000,
-  /** A step without a `timeout` of its own: package installations are slow, but not endless. */
-  stepTimeoutMs: 3_600_000,
+  /** Of a task's, without a `timeout`: it may search a whole disk, or sum up an image. */
+  taskQuestionTimeoutMs: 3_600_000,
+  /** A step without a `timeout`. Ansible ends none, and a database may take days to be restored. */
+  stepTimeoutMs: 14 * 86_400_000,
   /** Answers about services, ports, processes and scripts are believed for so long. */
   volatileAnswerAgeMs: 10_000,
   /** All other answers expire too, as somebody else may be at work on the host. */

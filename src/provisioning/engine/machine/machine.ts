@@ -81,6 +81,8 @@ export class Machine {
   readonly #roundTripTime = new RoundTripTime();
   /** Messages with steps that are under way: answers that are heard meanwhile may be stale. */
   #acting = 0;
+  /** Questions among which one took too long or said too much: asked ahead again, it would hold up every message. */
+  readonly #givenUp = new Set<string>();
   #window: number = limits.aheadTasks;
   readonly shells = new UserShells(this);
   readonly paths = new ShellExpansion({
@@ -172,6 +174,7 @@ export class Machine {
 
   isAskedAtItsTurn(question: Question): boolean {
     if (!isFramed(question) || (question.of === "script" && question.atItsTurn === true)) return true;
+    if (this.#givenUp.size > 0 && this.#givenUp.has(JSON.stringify(question))) return true;
     if (question.of !== "path") return false;
     const { path } = question;
     return this.answers.machine.networkMounts.some((mount) => path === mount || path.startsWith(`${mount}/`));
@@ -289,12 +292,12 @@ export class Machine {
     // Where a question of a later task hangs, this one must have time left to ask alone.
     const timeoutMs = isAhead
       ? Math.min(limits.aheadQuestionTimeoutMs, msUntil(deadline) / 2)
-      : Math.min(limits.questionTimeoutMs, msUntil(deadline));
+      : Math.min(limits.taskQuestionTimeoutMs, msUntil(deadline));
     const asking =
-      questions.length === 0 ? [] : [questionFrame(questions, { env: actingUser.env, timeoutMs })];
+      questions.length === 0 ? [] : [questionFrame(questions, { env: actingUser.env, timeoutMs, isAhead })];
     const atMs = this.#options.now();
     const results = await this.exchange(shell, [...before, ...asking], timing);
-    if (!isAhead && timeoutMs < limits.questionTimeoutMs && results[before.length]?.timedOut === true)
+    if (!isAhead && timeoutMs < limits.taskQuestionTimeoutMs && results[before.length]?.timedOut === true)
       throw new DeadlinePassed();
     const answers = answersOf(questions, results[before.length], isAhead);
     return {
@@ -336,6 +339,7 @@ export class Machine {
   ): Promise<Answers> {
     if (!isWhole) return [];
     if (answers === undefined) {
+      for (const { question } of message.ahead) this.#givenUp.add(JSON.stringify(question));
       return this.#questions({ ...message, before: [], steps: [], ahead: [] }, epoch, timing);
     }
     const byQuestion = new Map(asked.map((question, index) => [JSON.stringify(question), answers[index]]));

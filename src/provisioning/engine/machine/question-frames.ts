@@ -16,6 +16,8 @@ export interface QuestionFrameOptions {
   readonly timeoutMs: number;
   /** Steps stand before it in the message. */
   readonly afterSteps?: boolean;
+  /** Questions of later tasks are among them. */
+  readonly isAhead?: boolean;
 }
 
 export function questionFrame(questions: readonly Question[], options: QuestionFrameOptions): Frame {
@@ -26,6 +28,7 @@ export function questionFrame(questions: readonly Question[], options: QuestionF
     timeoutMs: options.timeoutMs,
     stdin,
     onlyAfterSuccess: options.afterSteps,
+    isOptional: options.afterSteps === true || options.isAhead === true,
   };
 }
 

@@ -1,7 +1,7 @@
 /** What one expression or template may cost. Beyond it is a mistake or an attack, and an error that says so. */
 export const expressionLimits = {
   /** Characters of one rendered text, of one repeated or padded string. */
-  outputChars: 8 * 1024 * 1024,
+  outputChars: 32 * 1024 * 1024,
   /** Items of one range() or one repeated list. */
   listItems: 1_000_000,
   /** Rounds of loops, calls of macros and the like, of one rendering together. */
@@ -16,8 +16,8 @@ export const expressionLimits = {
   integerBits: 16_384,
   /** Digits of a text that is read as a whole number, as in Python. */
   integerDigits: 4300,
-  /** How long lookup("pipe") waits for its command. */
-  pipeTimeoutMs: 60_000,
+  /** How long lookup("pipe") waits for its command, which may wait for a person: a password manager. */
+  pipeTimeoutMs: 900_000,
   /** Bytes that a lookup may read of one file or command. */
   lookupBytes: 64 * 1024 * 1024,
   /** Files that one lookup may name. */
