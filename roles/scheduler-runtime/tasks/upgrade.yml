@@ -23,6 +23,7 @@
   loop_control:
     label: "{{ item.unit }}"
   register: scheduler_runtime_numbers
+  check_mode: false
   failed_when: false
 
 # Of hundreds of slaves a twentieth at a time: tasks outlive a restart of their agent.

@@ -84,6 +84,13 @@ export function readGuards(
 /** Registered of a command that is none. */
 export const refusedRun: JsonObject = { cmd: null, ...outputResult({ code: 256, stdout: "", stderr: "" }) };
 
+/** Registered of a probe whose module knows no check mode. */
+export const notSupported: JsonObject = {
+  changed: false,
+  skipped: true,
+  msg: "Check mode is not supported for this task.",
+};
+
 /** Ansible's way to say that a program was not run. */
 export const leftOut = ({ creates, removes }: Guarded): JsonObject => ({
   ...outputResult({ code: 0, stdout: "", stderr: "" }),

@@ -7,6 +7,7 @@ import { baseName, hostPath, joinPath } from "../module-kit/host-path.ts";
 import type { SourceContext } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { fileQuestion } from "../module-kit/plan-file.ts";
+import { notSupported } from "../module-kit/run-guards.ts";
 
 interface FetchArgs {
   readonly src: string;
@@ -53,6 +54,7 @@ export default defineModule({
   ),
   example: "- name: keep each host's log here\n  fetch: {src: /var/log/dpkg.log, dest: logs}\n",
   reads: "host",
+  leftOut: () => notSupported,
   sources: (args, context) => ({ dest: { from: "local", path: localPath(args, context) } }),
   ask: (args, context) => ({
     current: fileQuestion(hostPath(args.src, context), { diff: false, follow: true }),

@@ -1,6 +1,7 @@
 import { outcomeOutput, outputResult } from "../module-kit/answers.ts";
 import { defineArgs, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
+import { notSupported } from "../module-kit/run-guards.ts";
 
 export default defineModule({
   kind: "host",
@@ -16,6 +17,7 @@ export default defineModule({
   freeForm: "cmd",
   example: "- name: is there a python\n  raw: command -v python3 || true\n",
   reads: "host",
+  leftOut: () => notSupported,
   alwaysActs: true,
   ask: () => undefined,
   read: () => undefined,

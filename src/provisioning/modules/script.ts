@@ -5,7 +5,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
-import { askGuards, guardArgs, readGuards, runResult } from "../module-kit/run-guards.ts";
+import { askGuards, guardArgs, notSupported, readGuards, runResult } from "../module-kit/run-guards.ts";
 import { splitWords } from "../module-kit/split-words.ts";
 
 /**
@@ -55,9 +55,7 @@ export default defineModule({
   reads: "host",
   alwaysActs: true,
   leftOut: ({ creates, removes }): JsonObject =>
-    creates === undefined && removes === undefined
-      ? { changed: false, skipped: true, msg: "Check mode is not supported for this task." }
-      : { changed: true },
+    creates === undefined && removes === undefined ? notSupported : { changed: true },
   sources: (args) => ({ src: { from: "file", path: firstWord(args.cmd), in: "files" } }),
   ask: (args, context) => askGuards(args, context),
   read: (answers, args) => ({ needless: readGuards(answers, args) }),

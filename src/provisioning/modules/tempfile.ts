@@ -5,6 +5,7 @@ import { choice, defineArgs, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { shownMode } from "../module-kit/file-mode.ts";
 import { hostPath } from "../module-kit/host-path.ts";
+import { notSupported } from "../module-kit/run-guards.ts";
 
 /** mktemp's suffixes are not POSIX: the name is made first, where nobody can put another thing in its place. */
 const makeSh = `${safePathsSh}
@@ -26,6 +27,7 @@ export default defineModule({
   }),
   example: "- name: a place to build in\n  tempfile: {state: directory, suffix: .build}\n  register: build\n",
   reads: "host",
+  leftOut: () => notSupported,
   alwaysActs: true,
   ask: () => undefined,
   read: () => undefined,

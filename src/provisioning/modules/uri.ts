@@ -69,7 +69,7 @@ interface UriState {
   readonly client?: ClientFiles | undefined;
   /** src, where it is a file of the host. */
   readonly body?: Uint8Array | undefined;
-  /** Undefined in check mode, where nothing is sent that may change something. */
+  /** Undefined in check mode, where nothing is sent: a GET may start a build, too. */
   readonly answer?: HttpAnswer | undefined;
   readonly dest?: PathAnswer | undefined;
   readonly inside?: PathAnswer | undefined;
@@ -83,7 +83,6 @@ const redirects = {
   none: "none",
   no: "none",
 } as const;
-const isSafe = (method: string): boolean => ["GET", "HEAD", "OPTIONS"].includes(method.toUpperCase());
 
 interface Body {
   readonly bytes?: Uint8Array;
@@ -126,8 +125,6 @@ function formPairs(body: JsonValue): [string, string][] {
   );
 }
 
-const sends = (given: UriArgs, context: ModuleContext): boolean => !context.check || isSafe(given.method);
-
 const fileName = (given: UriArgs): string => nameInUrl(given.url);
 const placesOf = (given: UriArgs, context: ModuleContext): readonly string[] => {
   const dest = hostPath(given.dest ?? "", context);
@@ -150,7 +147,7 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
       client: askClient(given, context),
     };
   }
-  if (!sends(given, context)) return {};
+  if (context.check) return {};
   const { bytes, type } = bodyOf(given, context, known);
   const request = requestOf(given, {
     method: given.method,

@@ -274,7 +274,14 @@ function outcomeOf(
   const isUnsure = prepared.check && (host.isUnsure || shared.isUnsure);
   // A package that check mode did not install may be missing here.
   if (isUnsure && failed && !ended.acted) return unsureFailure(ended);
-  const unsure = isUnsure && !wouldAct;
+  // A request that was not sent, a port that was not waited for: a real run would have an answer.
+  const isUnanswered =
+    isSkipped &&
+    prepared.check &&
+    !prepared.isProbe &&
+    prepared.module.kind === "host" &&
+    prepared.module.reads === "world";
+  const unsure = isUnanswered || (isUnsure && !wouldAct);
   if (wouldAct) {
     prepared.target.isUnsure = true;
     shared.isUnsure = true;

@@ -126,7 +126,8 @@ async function retried(
   for (let attempt = 1; ; attempt++) {
     const outcome = await attempted(work, currentVariables, loop, attempt);
     const counted = { ...outcome, attempts: attempt, result: { ...outcome.result, attempts: attempt } };
-    if (outcome.unreachable || outcome.wouldAct || play.run.isInterrupted) return counted;
+    const isLeftOut = outcome.wouldAct || (outcome.skipped && outcome.unsure);
+    if (outcome.unreachable || isLeftOut || play.run.isInterrupted) return counted;
     const seen = variablesWithResult(work, currentVariables(), counted.result);
     const isDone = task.until === undefined ? !outcome.failed : seen.firstUnmet(task.until) === undefined;
     if (isDone) return counted;
