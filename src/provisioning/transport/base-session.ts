@@ -1,6 +1,6 @@
 /** What every Session has in common: a shell a user, downloads on channels of their own, a count of messages. */
 import { randomUUID } from "node:crypto";
-import { open, rename, rm } from "node:fs/promises";
+import { type FileHandle, lstat, open, rename, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import { holdFolder } from "../../base/named-place.ts";
@@ -124,9 +124,10 @@ export class BaseSession implements Session {
         await file.appendFile(chunk);
       }
       await transfer.finished(action);
-      await file.chmod(0o666 & ~process.umask());
+      const place = join(folder.path, basename(localFile));
+      await takeOver(file, place);
       await file.close();
-      await rename(temporary, join(folder.path, basename(localFile)));
+      await rename(temporary, place);
     } catch (error) {
       await file.close().catch(() => undefined);
       await rm(temporary, { force: true });
@@ -211,3 +212,12 @@ const tooLarge = (action: string, maxBytes: number): ProvisionError =>
     action,
     state: `the file is longer than ${maxBytes} bytes`,
   });
+
+/** A key that was fetched before, and closed to others since, stays closed, and its owner's. */
+async function takeOver(file: FileHandle, place: string): Promise<void> {
+  const old = await lstat(place).catch(() => undefined);
+  if (!old?.isFile()) return file.chmod(0o666 & ~process.umask());
+  // Only root can give a file away.
+  await file.chown(old.uid, old.gid).catch(() => undefined);
+  await file.chmod(old.mode & 0o777);
+}
