@@ -116,7 +116,7 @@ function inputOf({ from }: WriteStep): Pick<CompiledStep, "stdin" | "stream"> {
 /**
  * The file gets its own name from the start, in a private folder. dd fsyncs what it wrote, and its summary is shown only
  * when it failed. A rename onto a mount point (a container's /etc/hosts) says "busy": there the content is copied into
- * the file instead, which is the only way.
+ * the file instead, which is the only way. The backup of a program that was replaced for its holes does not stay setuid.
  */
 const writeFunctions = `
 begin() { [ ! -d "./$n" ] || fail "$path is a directory"
@@ -125,7 +125,8 @@ fill() { said=$(umask 077; set -C; dd bs=65536 conv=fsync 2>&1 >"./$n") || fail 
 whole() { bytes=$(($(wc -c <"./$n"))); [ $bytes = $1 ] || fail "only $bytes of $1 bytes arrived"; }
 keep() { chown -- "$1" "./$n" 2>/dev/null || [ "$(id -u)" != 0 ] || fail 'the owner could not be kept'; }
 backup() { [ -e "../$n" ] || return 0; old=$n.$$.$(date +%Y-%m-%d@%H:%M:%S)~
-how=-a; ! (cd -P .. && ours) || how=-aL; cp $how -- "../$n" "./$old" && mv -f -- "./$old" .. || exit
+how=-a; ! (cd -P .. && ours) || how=-aL; cp $how -- "../$n" "./$old" || exit
+[ -L "./$old" ] || { [ ! -u "./$old" ] && [ ! -g "./$old" ]; } || chmod ug-s "./$old" || exit; mv -f -- "./$old" .. || exit
 printf '%s backup %s\\n' "$1" "\${d%/}/$old"; }
 finish() { said=$(LC_ALL=C mv -f -- "./$n" .. 2>&1) || case $said in *'esource busy') cat <"./$n" >"../$n" || exit;; *) fail "$said";; esac
 clean; exit 0; }

@@ -44,7 +44,7 @@ export type Step =
       readonly from: Source;
       readonly owner?: string;
       readonly group?: string;
-      /** Octal digits, "0644". */
+      /** As chmod takes it: "0644", "=rw,u+x". */
       readonly mode?: string;
       /**
        * The file that stands there, as it was found: its owner and mode stay unless others are given. They are not asked

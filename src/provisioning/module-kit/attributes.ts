@@ -35,7 +35,7 @@ export interface WantedAttributes {
 export const statOf = (answer: PathAnswer): PathStat | undefined =>
   answer.stat.exists ? answer.stat : undefined;
 
-const isOwner = (stat: PathStat, owner: string): boolean =>
+export const isOwner = (stat: PathStat, owner: string): boolean =>
   stat.owner === owner || String(stat.uid) === owner;
 const isGroup = (stat: PathStat, group: string): boolean =>
   stat.group === group || String(stat.gid) === group;
@@ -50,6 +50,24 @@ export function wantedMode(
   const fresh = (isDirectory ? 0o777 : 0o666) & ~assumedUmask;
   return octalDigits(resolveMode(wanted, { bits: stat?.mode ?? fresh, isDirectory }));
 }
+
+/** chmod's word for what is made. Letters that leave some bits to the umask, or to a folder with setgid, are the host's to read. */
+export function newMode(wanted: Mode | undefined, isDirectory = false): string | undefined {
+  const digits = wantedMode(wanted, undefined, isDirectory);
+  const number = digits && isDirectory ? `0${digits}` : digits;
+  if (wanted?.kind !== "symbolic") return number;
+  const [least, most = 0] = (isDirectory ? [0o700, 0o2777] : [0o600, 0o666]).map((bits) =>
+    resolveMode(wanted, { bits, isDirectory }),
+  );
+  if (least === most) return number;
+  // The next run takes +x for a+x, whatever the umask.
+  const clauses = wanted.clauses.replace(/(^|,)(?=\+[rxX]+(,|$))/g, "$1a");
+  return isDirectory ? `u+rwx,${clauses}${most & 0o2000 ? "" : ",g-s"}` : `=rw,${clauses}`;
+}
+
+/** A file that is given away or written anew loses setuid and setgid: letters like u+x must not bring them back. */
+export const disarmed = (stat: PathStat): PathStat =>
+  stat.type === "directory" ? stat : { ...stat, mode: stat.mode & 0o1777 };
 
 export interface AttributePlan {
   readonly steps: readonly Step[];
@@ -78,7 +96,7 @@ export function planAttributes(path: string, stat: PathStat, wanted: WantedAttri
   if (wanted.group !== undefined && !isGroup(stat, wanted.group)) {
     change("group", [stat.group, wanted.group], ["chgrp", ...through, wanted.group]);
   }
-  const mode = wantedMode(wanted.mode, stat, stat.type === "directory");
+  const mode = wantedMode(wanted.mode, steps.length > 0 ? disarmed(stat) : stat, stat.type === "directory");
   // chown clears the setuid and setgid bits, so a mode that has them is set again after it.
   const cleared = steps.length > 0 && mode !== undefined && (Number.parseInt(mode, 8) & 0o6000) !== 0;
   if (mode !== undefined && stat.type !== "link" && (cleared || mode !== octalDigits(stat.mode))) {

@@ -1,7 +1,7 @@
 /** One file to one place: what copy and template share. The place may turn out to be a folder. */
 import type { PathAnswer } from "../host/question.ts";
 import type { Source, Step } from "../host/step.ts";
-import { askAfter, isLink, pathAfter, statOf, type WantedAttributes, wantedMode } from "./attributes.ts";
+import { askAfter, isLink, newMode, pathAfter, statOf, type WantedAttributes } from "./attributes.ts";
 import { digestOf } from "./digest.ts";
 import type { Mode } from "./file-mode.ts";
 import { baseName, foldersAbove, hostPath, joinPath } from "./host-path.ts";
@@ -138,7 +138,7 @@ export const makeFolder = (path: string): Step => ({
 /** Each folder that is made gets the attributes, as Ansible does. */
 export function newFolders(paths: readonly string[], wanted: WantedAttributes): readonly Step[] {
   const last = paths.at(-1) ?? "";
-  const mode = wantedMode(wanted.mode, undefined, true);
+  const mode = newMode(wanted.mode, true);
   const set = (what: string, argv: readonly string[]): Step => ({
     do: "run",
     why: `set the ${what} of ${last}`,
@@ -149,7 +149,7 @@ export function newFolders(paths: readonly string[], wanted: WantedAttributes): 
     { do: "run", why: `make the folder ${last}`, argv: ["mkdir", "-p", "--", last], touches: paths },
     ...(wanted.owner === undefined ? [] : [set("owner", ["chown", wanted.owner])]),
     ...(wanted.group === undefined ? [] : [set("group", ["chgrp", wanted.group])]),
-    ...(mode === undefined ? [] : [set("mode", ["chmod", `0${mode}`])]),
+    ...(mode === undefined ? [] : [set("mode", ["chmod", mode])]),
   ];
 }
 

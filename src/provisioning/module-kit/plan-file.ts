@@ -4,7 +4,15 @@ import { shellQuote } from "../../base/shell-quote.ts";
 import type { PathAnswer, PathQuestion, PathStat } from "../host/question.ts";
 import type { Source, Step } from "../host/step.ts";
 import { flag, text } from "./arguments.ts";
-import { attributeDiffs, planAttributes, statOf, type WantedAttributes, wantedMode } from "./attributes.ts";
+import {
+  attributeDiffs,
+  disarmed,
+  newMode,
+  planAttributes,
+  statOf,
+  type WantedAttributes,
+  wantedMode,
+} from "./attributes.ts";
 import { shownContent } from "./file-text.ts";
 import type { Diff, ModuleResult, Outcome, Plan } from "./module.ts";
 import { refuse, told } from "./plan.ts";
@@ -101,7 +109,8 @@ function validationWord(word: string): string {
 
 function writeWhole(goal: FileGoal, validation: readonly string[]): Step {
   const stat = statOf(goal.current);
-  const mode = wantedMode(goal.wanted.mode, stat?.type === "link" ? undefined : stat);
+  const isNew = stat === undefined || stat.type === "link";
+  const mode = isNew ? newMode(goal.wanted.mode) : wantedMode(goal.wanted.mode, disarmed(stat));
   return {
     do: "write",
     why: `write ${goal.path}`,

@@ -7,10 +7,10 @@ import { safePathsSh } from "../../host/safe-paths.ts";
 import type { Step } from "../../host/step.ts";
 import {
   attributeDiffs,
+  newMode,
   planAttributes,
   statOf,
   type WantedAttributes,
-  wantedMode,
 } from "../../module-kit/attributes.ts";
 import type { Plan } from "../../module-kit/module.ts";
 import { nothing, refuse } from "../../module-kit/plan.ts";
@@ -102,7 +102,7 @@ export function planTouch(args: TouchArgs, path: string, current: Current): Plan
     const attributes = existingAttributes(args, path, current);
     return { steps: [...steps, ...attributes.steps], diffs: attributes.diffs };
   }
-  const mode = wantedMode(args.mode, undefined);
+  const mode = newMode(args.mode);
   const set = (what: string, argv: readonly string[]): Step => ({
     do: "run",
     why: `set the ${what} of ${path}`,
