@@ -1,10 +1,14 @@
 /** copy with remote_src: from one path of the host to another. A file goes as any other, a folder with all that is in it. */
-import type { PathAnswer } from "../../host/question.ts";
+import { shellQuote } from "../../../base/shell-quote.ts";
+import type { PathAnswer, PathStat } from "../../host/question.ts";
+import { directSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Step } from "../../host/step.ts";
 import { textOf } from "../../module-kit/answers.ts";
 import {
   askAfter,
+  disarmed,
+  isOwner,
   pathAfter,
   planAttributes,
   statOf,
@@ -144,7 +148,7 @@ export function planRemote(args: RemoteArgs, state: RemoteState, context: Module
     return refuse(told(`"${src}" does not exist on the host`, `Source ${src} not found`));
   if (args.checksum !== undefined && args.checksum !== state.sha1)
     return refuse(`"${src}" has the checksum ${state.sha1}, not ${args.checksum}`);
-  const wanted = { ...args, mode: keptMode(args, stat.mode) };
+  const wanted = { ...args, mode: keptMode(args, stat, context) };
   if (stat.type === "directory") return planFolder(wanted, state, context);
   if (stat.type !== "file") return refuse(`"${src}" is not a file but a ${stat.type}`);
   if (state.src.sha256 === undefined)
@@ -153,8 +157,16 @@ export function planRemote(args: RemoteArgs, state: RemoteState, context: Module
   return planCopy(goalOf(wanted), from, state.file, context);
 }
 
-const keptMode = ({ mode }: WantedAttributes, bits: number): WantedAttributes["mode"] =>
-  mode?.kind === "preserve" ? { kind: "octal", bits: bits & 0o7777 } : mode;
+/** Another user's program does not get setuid for somebody else. */
+function keptMode(
+  args: WantedAttributes,
+  stat: PathStat,
+  { facts }: ModuleContext,
+): WantedAttributes["mode"] {
+  if (args.mode?.kind !== "preserve") return args.mode;
+  const isHis = stat.uid === 0 || isOwner(stat, args.owner ?? String(facts.base.uid));
+  return { kind: "octal", bits: (isHis ? stat : disarmed(stat)).mode & 0o7777 };
+}
 
 function planFolder(args: RemoteArgs, state: RemoteState, context: ModuleContext): Plan {
   const path = remotePath(args, state, context);
@@ -170,16 +182,60 @@ function planFolder(args: RemoteArgs, state: RemoteState, context: ModuleContext
   return { steps: stat === undefined ? [] : planAttributes(path, stat, args).steps, diffs: [] };
 }
 
-/** $1 from, $2 to, $3 whose all that is copied shall be; what else is in $2 stays as it is. cp goes into no linked folder. */
+/**
+ * In the staged copy: what cp leaves out of a mode. A program keeps setuid and setgid only for the owner and group that it has,
+ * so cp -p takes them from one file with its content, and chown takes them away again. The source may have changed meanwhile.
+ */
+const specialBitsSh = `${directSh}
+cd -P /proc/self/fd/8/. || exit
+for f do if ! direct "$f" .; then continue
+elif [ -d "$f" ]; then chmod g+s "$f" || exit
+elif [ -f "$f" ]; then whose=$(stat -c %u:%g "$f") && rm -f "$f" && cp -P -p "/proc/self/fd/5/$f" "$f" &&
+{ [ "$(stat -c %u:%g "$f")" = "$whose" ] || chown -h "$whose" "$f"; } || exit; fi; done`;
+
+/**
+ * For settle, in each folder that is there: a file that is the same stays as it is. One that differs gets the new mode and
+ * keeps its owner; it is written into where nobody else can change names, and else left to be replaced. A sum counts
+ * only beside its name: busybox prints a newline in a name as it is.
+ */
+const meetSh = `new=/proc/self/fd/6
+meet() { [ -z "$who" ] || chown -- "$who" . || return; set --
+for f in $new/* $new/.[!.]* $new/..?*; do [ -f "$f" ] && [ ! -L "$f" ] && [ -f "./\${f##*/}" ] || continue
+set -- "$@" "./\${f##*/}"; [ $# -lt 200 ] || { pairs "$@" || return; set --; }; done; [ $# = 0 ] || pairs "$@"; }
+pairs() { safe=; ! ours || safe=yes
+[ -z "$who" ] || find "$@" -prune \\( $others \\) -exec chown -h -- "$who" {} + || return
+for f do shift; read -r sum; read -r newSum <&3; read -r whose bits <&4; read -r newWhose newBits <&9
+if [ "$sum" = "$newSum" ] && [ "\${sum#*  }" = "$f" ]; then set -- "$@" "$new/$f"
+elif [ -n "$safe" ] && { [ ! -L "$f" ] || (reach "$PWD/\${f#./}" follow && ours); } &&
+{ [ "$bits" = "$newBits" ] || chmod "$newBits" "$f"; } 2>/dev/null && [ -w "$f" ]; then cat <"$new/$f" >"$f" || return; set -- "$@" "$new/$f"
+elif [ ! -L "$f" ] && [ "$whose" != "$newWhose" ]; then chown -- "$whose" "$new/$f" 2>/dev/null || [ "$(id -u)" != 0 ] || return; fi
+done <<E 3<<E 4<<E 9<<E
+$(sha256sum "$@" 2>/dev/null)
+E
+$(cd -P $new/. && sha256sum "$@")
+E
+$(stat -Lc '%u:%g %a' "$@")
+E
+$(cd -P $new/. && stat -c '%u:%g %a' "$@")
+E
+rm -f -- "$@"; }`;
+
+/**
+ * $1 from, $2 to, $3 whose all that is copied shall be; what else is in $2 stays as it is. The copy gets its modes in a private
+ * folder, where one that everybody may write to is filled in peace. Only root can move a folder that may not be written to.
+ */
 const copyFolderSh = `${safeTreesSh}
-who=$3 shared= start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
-linked=$(cd -P -- "$2" && exec 8<. && cd -P "$from/." && find . -type d -exec sh -c 'for f do [ ! -L "/proc/self/fd/8/$f" ] || echo yes; done' sh {} +)
-(cd -P "$from/." && find . -type d) | (reach "$2/." && { [ ! -w . ] || alone 'IFS= read -r n'; }) 2>/dev/null || shared=yes
-stage "$2" "$linked$shared" || exit
-[ -z "$w" ] || (cd -P "$from/." && find . -type d) | inherit 'IFS= read -r n'
-cp -R -P -- "$from/." . && exec 8<. || exit
-[ -z "$who" ] || (cd -P "$from/." && find . -exec sh -c 'cd -P /proc/self/fd/8/. && chown -h -- "$0" "$@"' "$who" {} +) || exit
-settle '[ -z "$who" ] || chown -- "$who" .'`;
+${meetSh}
+who=$3 start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
+reach "$2/."; [ -w . ] || ! ours || [ -n "$who" ] || exec cp -R -P -- "$from/." .
+stage . always || exit
+(cd -P "$from/." && find . -type d) | inherit 'IFS= read -r n'
+(umask 0; cp -R -P -- "$from/." .) && chmod 700 . && exec 8<. || exit
+[ "$(id -u)" = 0 ] || find . -type d ! -perm -200 -exec chmod u+w {} + || exit
+[ -z "$who" ] || chown -R -h -- "$who" . || exit
+case $who in :*) others='! -group %g';; *:*) others='! -user %u -o ! -group %g';; *) others='! -user %u';; esac; others=$(stat -c "$others" .)
+(cd -P "$from/." && find . \\( -perm -2000 -o -type f -perm -4000 \\) -exec sh -c ${shellQuote(specialBitsSh)} sh {} +) || exit
+settle meet`;
 
 function copyFolder(
   { owner = "", group, mode }: WantedAttributes,

@@ -1,0 +1,79 @@
+/** Files with a history: what a task carries over of their owners, modes and times, and what it must not. */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeEach, describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { because, whyNotRoot } from "../../support/because.ts";
+import { fileSource, LocalHost, localFacts } from "./local-host.ts";
+
+const root = mkdtempSync(join(tmpdir(), "provision-used-"));
+const sh = (script: string): string => execFileSync("sh", ["-ec", script], { cwd: root }).toString().trim();
+const listed = (names: string) => sh(`stat -c '%n %a %u:%g' ${names}`).split("\n");
+const host = new LocalHost({ shell: ["sh"], facts: localFacts(root) });
+beforeEach(() => void sh("rm -rf ./*"));
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+describe.skipIf(because(whyNotRoot))("a user's program with setuid does not become root's with it", () => {
+  const path = `${root}/his`;
+  beforeEach(() => void sh("echo old >his; chown 4321:4321 his; chmod 6755 his"));
+
+  test.each<[string, JsonObject]>([
+    ["file", { path, owner: "0", mode: "u+x" }],
+    ["lineinfile", { path, line: "new", owner: "0", mode: "u+x" }],
+    ["lineinfile", { path, line: "new", backup: true }],
+    ["copy", { src: path, dest: `${root}/copy`, remote_src: true, mode: "preserve" }],
+  ])("by %s (%#)", async (module, args) => {
+    expect(await host.run(module, args)).toMatchObject({ changed: true, fail: undefined });
+    expect(sh("find . -type f -perm /6000 ! \\( -name his -user 4321 \\)")).toBe("");
+  });
+});
+
+describe.skipIf(because(whyNotRoot))("a folder of the host that is copied", () => {
+  const copy = (more: JsonObject = {}) =>
+    host.run("copy", { src: `${root}/src/`, dest: `${root}/to`, remote_src: true, ...more });
+
+  test("has its modes, but setuid only for the same owner", async () => {
+    sh(`mkdir -p src/group/all; cd src; touch group/f his own; chown 4321 his
+chmod 664 group/f; chmod 1777 group/all; chmod 2775 group; chmod 4755 his own`);
+    expect((await copy()).fail).toBeUndefined();
+    expect(listed("to/group to/group/* to/his to/own")).toEqual([
+      "to/group 2775 0:0",
+      "to/group/all 1777 0:0",
+      "to/group/f 664 0:0",
+      "to/his 755 0:0",
+      "to/own 4755 0:0",
+    ]);
+  });
+
+  test.each(["0", "4321"])("into a folder of user %s touches only what differs", async (user) => {
+    sh(`mkdir src to; echo same | tee src/same >to/same; echo new >src/key; echo old >to/key; touch -d @1 to/same
+chmod 600 src/key; chmod 644 to/key; chmod 640 to/same; chown 4322:4323 to/*; chown ${user} to`);
+    expect((await copy()).fail).toBeUndefined();
+    expect(listed("to/*")).toEqual(["to/key 600 4322:4323", "to/same 640 4322:4323"]);
+    sh("echo newer >src/key");
+    expect((await copy({ group: "4324" })).fail).toBeUndefined();
+    expect(listed("to/*")).toEqual(["to/key 600 4322:4324", "to/same 640 4322:4324"]);
+    expect(sh("cat to/key; stat -c %Y to/same; ls -A to")).toBe("newer\n1\nkey\nsame");
+  });
+});
+
+test("letters of a mode leave the rest of what is new to the umask and to a folder with setgid", async () => {
+  const closed = new LocalHost({
+    shell: ["sh", "-c", 'umask 027; exec sh "$@"', "sh"],
+    facts: localFacts(root),
+  });
+  sh("mkdir shared; chmod g+s shared");
+  for (const [module, args] of [
+    ["copy", { src: "script", dest: `${root}/a`, mode: "u+x" }],
+    ["copy", { src: "script", dest: `${root}/b`, mode: "+x" }],
+    ["file", { path: `${root}/shared/c`, state: "directory", mode: "g+w" }],
+    ["file", { path: `${root}/shared/d`, state: "directory", mode: "g=rwx" }],
+  ] as const) {
+    const changes = async () =>
+      (await closed.run(module, args, { src: fileSource(Buffer.from("x")) })).changed;
+    expect([await changes(), await changes()]).toEqual([true, false]);
+  }
+  expect(sh("stat -c %a a b shared/*").split("\n")).toEqual(["740", "751", "2770", "770"]);
+});
