@@ -120,9 +120,16 @@ function syntaxOf(given: TemplateOptions | undefined): Syntax {
   };
 }
 
+const holdsOmitted = (value: JsonValue): boolean =>
+  typeof value === "object" && value !== null
+    ? Object.values(value).some(holdsOmitted)
+    : value === omitPlaceholder;
+
 /** Leaves out what rendered to `omit`: members of objects and items of lists, at every depth. */
 export function dropOmitted(value: JsonValue): JsonValue | undefined {
   if (value === omitPlaceholder) return undefined;
+  // A list that a loop grows comes here whole with each item: looking costs a tenth of copying.
+  if (!holdsOmitted(value)) return value;
   if (Array.isArray(value)) return value.map(dropOmitted).filter((item) => item !== undefined);
   if (!isJsonObject(value)) return value;
   const kept = Object.entries(value).flatMap(([key, member]) => {

@@ -297,7 +297,9 @@ function plain(value: Value, use: "json" | "data" | "argument"): JsonValue {
     return Object.fromEntries(pairs);
   }
   // What JSON brought may hold floats and long numbers, too.
-  return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, plain(member, use)]));
+  const copy: Record<string, Value> = { ...value };
+  for (const key of Object.keys(copy)) copy[key] = plain(copy[key] ?? null, use);
+  return copy as JsonValue;
 }
 /** A key as JSON writes it. */
 export function keyText(key: Value): string {
