@@ -9,9 +9,17 @@
     name: "{{ marathon_package }}"
   when: scheduler_source == "package"
 
+# useradd makes none on hosts whose login.defs says USERGROUPS_ENAB no.
+- name: group
+  group:
+    name: marathon
+    system: true
+  when: scheduler_source == "builtin"
+
 - name: user
   user:
     name: marathon
+    group: marathon
     system: true
     create_home: false
     shell: /usr/sbin/nologin
