@@ -35,7 +35,7 @@ export interface Runtime {
 }
 
 /** What the layout of the archive is; a change of it makes every host take the runtime anew. */
-const layoutVersion = "2";
+const layoutVersion = "3";
 const programs = ["mesos-master", "mesos-slave", "marathon", "haproxy-bridge", "cluster-backup"];
 
 export async function prepareRuntime(request: RuntimeRequest): Promise<Runtime> {
@@ -85,9 +85,11 @@ async function stage({ work, version, daemons, nodeFile }: Staging): Promise<voi
   await mkdir(join(home, "bin"), { recursive: true });
   await cp(nodeFile, join(home, "bin", "node"));
   await writeFile(join(home, "daemons.mjs"), daemons);
-  for (const program of programs)
-    await writeFile(join(home, "bin", program), launcher(program), { mode: 0o755 });
-  await chmod(join(home, "bin", "node"), 0o755);
+  for (const program of programs) await writeFile(join(home, "bin", program), launcher(program));
+  // Whatever the controller's umask is: Marathon runs as a user of its own.
+  await chmod(join(home, "daemons.mjs"), 0o644);
+  for (const path of [".", "bin", "bin/node", ...programs.map((program) => `bin/${program}`)])
+    await chmod(join(home, path), 0o755);
 }
 
 const launcher = (program: string): string => `#!/bin/sh
