@@ -1,8 +1,11 @@
 /** `provision forget`: what a host owes from a run that failed is owed no more. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { owedFolder } from "../../src/provisioning/engine/api/owed-notes-folder.ts";
+import { because } from "../support/because.ts";
 import { runHere } from "../support/run-here.ts";
 
 let dir = "";
@@ -42,6 +45,18 @@ test("a handler is forgotten by its name", async () => {
   const next = await provision("hosts.ini", "--plain", "-e", "fine=true");
   expect([next.code, next.text.includes("ran")]).toEqual([0, false]);
 });
+
+test.skipIf(because(process.getuid?.() !== 0 && "it needs root"))(
+  "the login user, who looks for root's notes, can read them whatever root's umask is",
+  async () => {
+    const umask = process.umask(0o077);
+    const handler = await owe().finally(() => process.umask(umask));
+    const note = spawnSync("grep", ["-rslF", handler, owedFolder], { encoding: "utf8" }).stdout.trim();
+    const { mode } = statSync(note);
+    await provision("forget", "hosts.ini", handler);
+    expect(mode & 0o777).toBe(0o644);
+  },
+);
 
 test("without a name, whatever is owed is forgotten", async () => {
   // Tests beside this one keep their notes in the same folder: this host's cat does not show them.

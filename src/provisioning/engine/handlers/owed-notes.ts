@@ -28,8 +28,8 @@ export const noteKey = (note: OwedNote): string =>
     .digest("hex")
     .slice(0, 24);
 
-/** Sets d to the folder for notes: root's, or the login user's own. */
-const folder = `if [ "$(id -u)" = 0 ]; then d=${owedFolder}; else d=\${XDG_STATE_HOME:-$HOME/.local/state}/provision/owed; fi`;
+/** Sets d to the folder for notes: root's, which the login user has to read whatever root's umask is, or the login user's own. */
+const folder = `if [ "$(id -u)" = 0 ]; then umask 022; d=${owedFolder}; else d=\${XDG_STATE_HOME:-$HOME/.local/state}/provision/owed; fi`;
 
 /** The notes that one attempt at a task writes. */
 export class OwedNotes {
