@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chownSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { BaseSession } from "../../../src/provisioning/transport/base-session.ts";
 import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
 import { because } from "../../support/because.ts";
@@ -43,11 +43,11 @@ afterEach(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-function login(user: string): BaseSession {
+function login(user: string, home = "."): BaseSession {
   const binds = ["passwd", "shadow", "sudoers"]
     .map((name) => `mount --bind ${folder}/${name} /etc/${name}`)
     .join(" && ");
-  const drop = `exec setpriv --reuid=${user} --regid=6000 --clear-groups "$@"`;
+  const drop = `cd ${home} && exec setpriv --reuid=${user} --regid=6000 --clear-groups "$@"`;
   const session = shellSession(["/bin/sh"], ["unshare", "-m", "sh", "-c", `${binds} && ${drop}`, "sh"], user);
   opened.push(session);
   return session;
@@ -80,6 +80,17 @@ describe.skipIf(because(!canNest && "they need to mount"))("sudo", () => {
   test("to another user than root", async () => {
     const shell = await login("free").shell({ user: "daemon", method: "sudo" });
     expect(brief(await shell.exchange([step("id -un")]))).toEqual(["0:daemon\n|"]);
+  });
+
+  test("who is become leaves a home that is closed to him, and the login user stays in it", async () => {
+    const home = mkdtempSync(join(tmpdir(), "provision-home-"));
+    onTestFinished(() => rmSync(home, { recursive: true }));
+    chownSync(home, 6001, 6000);
+    const session = login("free", home);
+    const where = async (become: Become | null) =>
+      brief(await (await session.shell(become)).exchange([ask("pwd")]));
+    expect(await where({ user: "daemon", method: "sudo" })).toEqual(["0:/\n|"]);
+    expect(await where(null)).toEqual([`0:${home}\n|`]);
   });
 
   test.each(["asker", "pty"])("a file is sent as the other user, password and all (%s)", async (user) => {
