@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { because, whyNotRoot } from "../../support/because.ts";
 import { failures, inNewFolders, type PlaybookText, runText, shown } from "../../support/run-playbook.ts";
 
 let dir = "";
@@ -91,6 +92,23 @@ describe("handlers", () => {
     expect(third.events.some(({ type }) => type === "owed-handlers")).toBe(false);
     expect(read("handled")).toBe("ran\n");
   });
+
+  test.skipIf(because(whyNotRoot))(
+    "it is owed too if another user, without a home, has notified it",
+    async () => {
+      const name = `owed by nobody ${dir}`;
+      const playbook = play(`  tasks:
+    - {command: "true", become: true, become_user: nobody, notify: ${name}, when: fails is defined}
+    - {fail: , when: fails is defined}
+  handlers:
+    - {name: ${name}, debug: {msg: handled}}
+`);
+      const first = await run(playbook, { folder: dir, extraVars: ["fails=true"] });
+      expect(first.summary.exitCode).toBe(2);
+      expect(shown(await run(playbook, { folder: dir }))).toEqual([expect.stringContaining("handled")]);
+      expect(shown(await run(playbook, { folder: dir }))).toEqual([]);
+    },
+  );
 
   test("check mode leaves what is owed, also where a task after the flush notifies in vain", async () => {
     mkdirSync(join(dir, "project"));

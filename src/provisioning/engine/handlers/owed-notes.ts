@@ -8,8 +8,9 @@ import { shellQuote } from "../../../base/shell-quote.ts";
 import type { Frame } from "../../transport/session.ts";
 import { type OwedNote, owedFolder, parseNote, playbookKey } from "../api/owed-notes-folder.ts";
 import { limits } from "../api/run-limits.ts";
-import type { ActingUser } from "../machine/acting-user.ts";
+import { type ActingUser, actingAsLogin } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
+import { throwOfNote } from "../machine/run-steps.ts";
 import { writtenName } from "../scope/task-titles.ts";
 import type { FoundNote, Handler, WrittenNote } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -36,12 +37,20 @@ export class OwedNotes {
   readonly #point: HostPoint;
   readonly #machine: Machine;
   readonly #actingUser: ActingUser;
+  /** The task acts as neither root nor the login user: no later run would look into his folder, and he may have none. */
+  readonly areWrittenApart: boolean;
   #written: readonly string[] = [];
 
   constructor(point: HostPoint, machine: Machine, actingUser: ActingUser) {
     this.#point = point;
     this.#machine = machine;
-    this.#actingUser = actingUser;
+    this.areWrittenApart = actingUser.become !== null && actingUser.become.user !== "root";
+    this.#actingUser = this.areWrittenApart ? actingAsLogin : actingUser;
+  }
+
+  /** As the login user, in a message of their own. */
+  async writeApart(frames: readonly Frame[]): Promise<void> {
+    throwOfNote(await this.#machine.run(this.#actingUser, frames));
   }
 
   /** Scripts to be sent ahead of a step that notifies these handlers. What is on disk already is not written twice. */

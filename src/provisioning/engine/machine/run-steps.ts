@@ -160,7 +160,7 @@ function withTimeNote(result: StepResult, outcome: Pick<StepResult, "timedOut" |
 }
 
 /** The note of an owed handler must be on disk before the step that notifies it. Without it the step did not run. */
-function throwOfNote(outcomes: readonly FrameResult[]): void {
+export function throwOfNote(outcomes: readonly FrameResult[]): void {
   const failed = outcomes.find(({ code, skipped }) => skipped || code !== 0);
   if (failed === undefined) return;
   throw new ProvisionError({

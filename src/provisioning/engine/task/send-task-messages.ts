@@ -106,11 +106,14 @@ export class HostMessages implements ModuleHost {
     }
   }
 
-  #sendSteps({ steps, asked, questions }: Action, bulk: NotifyingBulk | undefined): Promise<Reply> {
+  async #sendSteps({ steps, asked, questions }: Action, bulk: NotifyingBulk | undefined): Promise<Reply> {
     const { machine, actingUser, notified, stepTimeoutMs, deadline, rsyncFrom } = this.#attempt;
+    const notes = this.#notes.framesFor([...notified, ...(bulk?.notified ?? [])]);
+    const isApart = notes.length > 0 && this.#notes.areWrittenApart;
+    if (isApart) await this.#notes.writeApart(notes);
     return machine.send({
       actingUser,
-      before: this.#notes.framesFor([...notified, ...(bulk?.notified ?? [])]),
+      before: isApart ? [] : notes,
       steps,
       found: (path) => foundAt(path, asked),
       bulk,
