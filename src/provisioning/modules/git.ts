@@ -84,10 +84,13 @@ if [ -n "$b" ]; then i=$d; else i=$d/.git; fi
 if [ -n "$d" ] && [ -e "$i" ]; then echo exists
   echo "head $("$g" -C "$d" rev-parse -q --verify HEAD 2>/dev/null)"
   echo "url $("$g" -C "$d" config --get "remote.$o.url")"
-  echo "branch $("$g" -C "$d" symbolic-ref -q --short HEAD)"
+  on=$("$g" -C "$d" symbolic-ref -q HEAD); on=\${on#refs/heads/}; echo "branch $on"
+  [ -n "$b" ] || [ -z "$on" ] || "$g" -C "$d" show-ref -q --verify "refs/remotes/$o/$on" || echo own-branch
+  "$g" -C "$d" for-each-ref --format='local %(refname) %(objectname)' refs/heads \${b:+refs/tags}
+  [ ! -f "$d/.gitmodules" ] || ! "$g" -C "$d" submodule status --recursive 2>/dev/null | grep -q '^-' || echo lacks-submodule
   [ -n "$b" ] || [ -z "$("$g" -C "$d" status --porcelain --untracked-files=no)" ] || echo dirty
 elif [ -e "$d" ] && [ -n "$(ls -A -- "$d" 2>/dev/null)" ]; then echo occupied; fi
-echo refs; "$g" ls-remote -- "$r"`;
+echo refs; "$g" ls-remote --symref -- "$r"`;
 
 interface GitState {
   readonly distrust: string | undefined;
@@ -98,6 +101,13 @@ interface GitState {
   readonly url: string;
   /** Empty where HEAD is detached. */
   readonly branch: string;
+  /** That branch did not come from the repository. */
+  readonly isOwnBranch: boolean;
+  /** Name → object: its branches, and the tags of a bare one. */
+  readonly localRefs: ReadonlyMap<string, string>;
+  /** What HEAD of the repository leads to. */
+  readonly defaultBranch: string | undefined;
+  readonly lacksSubmodule: boolean;
   readonly isDirty: boolean;
   /** Name → commit; undefined when the repository does not answer. */
   readonly refs: ReadonlyMap<string, string> | undefined;
@@ -112,6 +122,7 @@ function read(answer: ScriptAnswer): GitState {
   const value = (name: string) =>
     own.find((line) => line.startsWith(`${name} `))?.slice(name.length + 1) ?? "";
   const refs = lines.slice(mark + 1).map((line) => line.split("\t").reverse() as [string, string]);
+  const isLink = ([, target = ""]: readonly string[]) => target.startsWith("ref: ");
   return {
     distrust: distrustIn(answer),
     hasGit: answer.code !== 7,
@@ -120,8 +131,16 @@ function read(answer: ScriptAnswer): GitState {
     head: value("head"),
     url: value("url"),
     branch: value("branch"),
+    isOwnBranch: own.includes("own-branch"),
+    localRefs: new Map(
+      own
+        .filter((line) => line.startsWith("local "))
+        .map((line) => line.split(" ").slice(1) as [string, string]),
+    ),
+    defaultBranch: refs.find((ref) => ref[0] === "HEAD" && isLink(ref))?.[1].replace("ref: refs/heads/", ""),
+    lacksSubmodule: own.includes("lacks-submodule"),
     isDirty: own.includes("dirty"),
-    refs: answer.code === 0 ? new Map(refs) : undefined,
+    refs: answer.code === 0 ? new Map(refs.filter((ref) => !isLink(ref))) : undefined,
     problem: textOf(answer.stderr).trim(),
     code: answer.code,
   };
@@ -147,21 +166,25 @@ interface Target {
   readonly branch?: string;
   /** Neither a branch nor a tag: refs/pull/7/head. No clone brings it. */
   readonly ref?: string;
+  /** A tag that can have a signature of its own. */
+  readonly annotatedTag?: string;
 }
 
 /** As with Ansible, HEAD of a checkout that is on a branch of the repository means that branch. */
-function targetOf(given: GitArgs, refs: ReadonlyMap<string, string>, current: string): Target | undefined {
+function targetOf(given: GitArgs, refs: ReadonlyMap<string, string>, state: GitState): Target | undefined {
+  const current = state.branch;
   const version = given.version === "HEAD" && refs.has(`refs/heads/${current}`) ? current : given.version;
   if (version === "HEAD") {
     const commit = refs.get("HEAD");
-    const branch = [...refs].find(([name, id]) => id === commit && name.startsWith("refs/heads/"))?.[0];
-    return commit === undefined ? undefined : { commit, branch: branch?.slice(11) };
+    return commit === undefined ? undefined : { commit, branch: state.defaultBranch };
   }
   const found = refs.has(`refs/heads/${version}`) || refs.has(`refs/tags/${version}`);
   const name = found ? version : plainName(given);
   const head = refs.get(`refs/heads/${name}`);
   if (head !== undefined) return { commit: head, branch: name };
-  const commit = refs.get(`refs/tags/${name}^{}`) ?? refs.get(`refs/tags/${name}`);
+  const tagged = refs.get(`refs/tags/${name}^{}`);
+  if (tagged !== undefined) return { commit: tagged, annotatedTag: `refs/tags/${name}` };
+  const commit = refs.get(`refs/tags/${name}`);
   if (commit !== undefined) return { commit };
   const other = refs.get(version);
   if (other !== undefined) return { commit: other, ref: version };
@@ -190,6 +213,21 @@ function vettingSh({ dest, repo, reference, key_file }: GitArgs, context: Module
   });
 }
 
+function isRight(given: GitArgs, state: GitState, target: Target): boolean {
+  // A bare repository stays on its branch, whatever the version is.
+  const commit = given.bare ? (state.refs?.get(`refs/heads/${state.branch}`) ?? state.head) : target.commit;
+  const isWhole = !state.isDirty && !(given.recursive && state.lacksSubmodule);
+  return state.isThere && isWhole && state.head.startsWith(commit) && state.url === repoOf(given).address;
+}
+
+/** What HEAD's commit does not tell: a mirror's other branches, a signature that failed last time, and so on. */
+function mayLag(given: GitArgs, { refs, localRefs, branch }: GitState, target: Target): boolean {
+  if (!given.bare) return given.verify_commit || given.track_submodules || branch !== (target.branch ?? "");
+  const isBehind = ([name, id]: readonly [string, string]) =>
+    /^refs\/(heads|tags)\/[^^]+$/.test(name) && localRefs.get(name) !== id;
+  return given.refspec !== undefined || [...(refs ?? [])].some(isBehind);
+}
+
 function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
   const dest = destOf(given, context);
   if (state.distrust !== undefined) return refuse(state.distrust);
@@ -210,7 +248,7 @@ function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
     );
   if (state.isThere && !given.update) return nothing;
   if (state.refs === undefined) return refuse(noAnswer(state, repoOf(given).address));
-  const target = targetOf(given, state.refs, state.branch);
+  const target = targetOf(given, state.refs, state);
   if (target === undefined)
     return refuse(
       told(
@@ -218,8 +256,14 @@ function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
         `Failed to checkout ${given.version}`,
       ),
     );
-  const isRight =
-    state.isThere && state.head.startsWith(target.commit) && state.url === repoOf(given).address;
+  if (given.version === "HEAD" && state.isOwnBranch && target.branch !== state.branch)
+    return refuse(
+      told(
+        `"${dest}" is on the branch ${state.branch}, which the repository does not have`,
+        `Failed to checkout branch ${state.branch}`,
+        { fix: `to leave that branch, name another: "version: ${target.branch ?? target.commit}"` },
+      ),
+    );
   if (state.isDirty && !given.force) {
     return refuse(
       told(
@@ -228,7 +272,10 @@ function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
       ),
     );
   }
-  if (isRight && !state.isDirty) return nothing;
+  if (isRight(given, state, target)) {
+    if (!mayLag(given, state, target) || context.check) return nothing;
+    return { steps: updateSteps(given, state, target, context), diffs: [], unchanged: true };
+  }
   const steps = state.isThere
     ? updateSteps(given, state, target, context)
     : cloneSteps(given, target, context);
@@ -304,7 +351,7 @@ function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): rea
     ...((byCommit && !given.bare) || (isNamed && isWhole)
       ? [run(`check out ${given.version}`, "-C", dest, "checkout", "--force", ...switched)]
       : []),
-    ...afterSteps(given, context),
+    ...afterSteps(given, target, context),
   ];
 }
 
@@ -320,7 +367,11 @@ function updateSteps(
     state.url === repoOf(given).address
       ? []
       : [run("set the address", "-C", dest, "config", `remote.${given.remote}.url`, repoOf(given).address)];
-  const depth = given.depth ? ["--depth", String(given.depth)] : [];
+  // A commit that is no branch's last would not be among the few.
+  const depth =
+    given.depth && (target.commit !== given.version || given.refspec !== undefined)
+      ? ["--depth", String(given.depth)]
+      : [];
   const specs = [
     ...(given.bare ? ["+refs/heads/*:refs/heads/*"] : [`+refs/heads/*:refs/remotes/${given.remote}/*`]),
     ...[given.refspec ?? target.ref ?? []].flat(),
@@ -337,29 +388,49 @@ function updateSteps(
     ...specs,
   );
   if (given.bare) return [...readdress, fetch];
+  // From the remote's branch a new one learns what it follows; one that is there keeps what it was told.
+  const start = state.localRefs.has(`refs/heads/${target.branch}`)
+    ? target.commit
+    : `refs/remotes/${given.remote}/${target.branch}`;
   const checkout =
     target.branch === undefined
       ? ["checkout", "--force", target.commit, "--"]
-      : ["checkout", "--force", "-B", target.branch, target.commit, "--"];
+      : ["checkout", "--force", "-B", target.branch, start, "--"];
   return [
     ...readdress,
     fetch,
     run(`check out ${given.version}`, "-C", dest, ...checkout),
     run("throw away local changes", "-C", dest, "reset", "--hard", target.commit, "--"),
-    ...afterSteps(given, context),
+    ...(given.recursive
+      ? [run("tell submodules their addresses", "-C", dest, "submodule", "sync", "--recursive")]
+      : []),
+    ...afterSteps(
+      given,
+      target,
+      context,
+      given.force && state.isDirty && !state.head.startsWith(target.commit),
+    ),
   ];
 }
 
-function afterSteps(given: GitArgs, context: ModuleContext): readonly Step[] {
+const updatesSubmodules = "update submodules";
+
+function afterSteps(
+  given: GitArgs,
+  { annotatedTag }: Target,
+  context: ModuleContext,
+  isForced = false,
+): readonly Step[] {
   if (given.bare) return [];
   const run = runner(given, context);
   const dest = destOf(given, context);
-  const track = given.track_submodules ? ["--remote"] : [];
+  const verify = annotatedTag === undefined ? ["verify-commit", "HEAD"] : ["verify-tag", annotatedTag];
+  const flags = [...(given.track_submodules ? ["--remote"] : []), ...(isForced ? ["--force"] : [])];
   return [
     ...(given.recursive
-      ? [run("update submodules", "-C", dest, "submodule", "update", "--init", "--recursive", ...track)]
+      ? [run(updatesSubmodules, "-C", dest, "submodule", "update", "--init", "--recursive", ...flags)]
       : []),
-    ...(given.verify_commit ? [run("check the signature", "-C", dest, "verify-commit", "HEAD")] : []),
+    ...(given.verify_commit ? [run("check the signature", "-C", dest, ...verify)] : []),
   ];
 }
 
@@ -386,12 +457,17 @@ export default defineModule({
   }),
   read,
   plan,
-  result(state, { failed }, given) {
-    const target = state.refs && targetOf(given, state.refs, state.branch);
+  result(state, { failed, steps }, given) {
+    const target = state.refs && targetOf(given, state.refs, state);
     // To Ansible a checkout that is missing is a change, also where it is not to be made.
     if (!failed && !state.isThere && !given.clone)
       return { changed: true, before: null, after: target?.commit ?? given.version };
+    // git prints a line for each submodule that it moves.
+    const hasMoved = steps.some(
+      ({ step, result }) => step.why === updatesSubmodules && result.stdout.length > 0,
+    );
     return {
+      ...(hasMoved && { changed: true, submodules_changed: true }),
       before: state.head === "" ? null : state.head,
       after: given.update || !state.isThere ? (target?.commit ?? null) : state.head,
       remote_url_changed: state.isThere && state.url !== repoOf(given).address,
