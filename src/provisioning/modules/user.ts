@@ -94,9 +94,10 @@ const moreSh = `printf 'shadow %s\\n' "$(getent shadow "$1" 2>/dev/null)"
 getent group "$1" >/dev/null 2>&1 && echo own-group
 [ -z "$2" ] || printf 'group %s\\n' "$(getent group "$2" | cut -d: -f1)"
 h=$3; [ -n "$h" ] || h=$(getent passwd "$1" | cut -d: -f6); [ -n "$h" ] && [ -d "$h" ] && echo home
-k=$4; case $k in /*) ;; *) k=$h/$k;; esac; [ -e "$k" ] && echo key
+k=$4; case $k in /*) ;; *) k=$h/$k;; esac; [ -e "$k" ] || [ -e "$k.pub" ] && echo key
 printf 'host %s\\n' "$(hostname)"; shift 4
-for g; do getent group "$g" >/dev/null 2>&1 || printf 'unknown-group %s\\n' "$g"; done`;
+for g; do if n=$(getent group "$g" 2>/dev/null); then printf 'named %s:%s\\n' "$g" "\${n%%:*}"
+else printf 'unknown-group %s\\n' "$g"; fi; done`;
 
 /** Behind moreSh. The user can put a link in the key's place, and playbooks hand out what is read here. */
 const publicKeySh = `if [ -f "$k.pub" ] && [ -r "$k.pub" ]; then
@@ -158,6 +159,7 @@ function read({ user, more, parent, skeleton }: Answered<ReturnType<typeof ask>>
     fingerprint: said.one("fingerprint"),
     distrust: (user.exists && said.has("home") ? undefined : distrustIn(skeleton)) ?? said.one("distrust"),
     host: said.one("host"),
+    groupNames: new Map(said.all("named").map((pair) => pair.split(":") as [string, string])),
     unknownGroups: said.all("unknown-group"),
   };
 }

@@ -282,19 +282,26 @@ describe("user", () => {
       [],
     ],
     [{ create_home: true, umask: "027", skeleton: "/s" }, { hasHome: false }, ["sh u /h /s 750"]],
-    [{ create_home: true }, { hasHome: false }, ["sh u /h /etc/skel 755"]],
-    [{ create_home: true, move_home: true }, { hasHome: false }, []],
+    [{ create_home: true }, { hasHome: false }, ["sh u /h /etc/skel "]],
+    [{ create_home: true, move_home: true }, { hasHome: false }, ["sh u /h /etc/skel "]],
     [
       { password: "x", update_password: "on_create", expires: -1 },
       { user: { exists: false }, hasOwnGroup: true },
-      ["useradd -N -M u", "chpasswd -e"],
+      ["useradd -N -e  -M u", "chpasswd -e"],
     ],
     [{ password_lock: true, non_unique: true }, { user: { exists: false } }, ["useradd -M u"]],
     [{ state: "absent", remove: true }, {}, ["userdel -r u"]],
   ])("%j where the host has %j", (args, state, wanted) => {
     const { steps } = planUser(
       { name: "u", state: "present", update_password: "always", ...args } as UserArgs,
-      { user: there, hasHome: true, distrust: "", unknownGroups: [], ...state } as unknown as UserState,
+      {
+        user: there,
+        hasHome: true,
+        distrust: "",
+        unknownGroups: [],
+        groupNames: new Map(),
+        ...state,
+      } as unknown as UserState,
     );
     const commands = steps.flatMap((step) =>
       step.do === "run" && step.argv[0] !== "awk" ? [step.argv] : [],

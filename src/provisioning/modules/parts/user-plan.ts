@@ -91,6 +91,8 @@ export interface UserState {
   /** Why his home or his key cannot be trusted; else empty. */
   readonly distrust: string;
   readonly host: string;
+  /** Of the further groups, which the task may give by number. */
+  readonly groupNames: ReadonlyMap<string, string>;
   /** Of the groups that the task names, those that the host does not know. */
   readonly unknownGroups: readonly string[];
 }
@@ -146,7 +148,7 @@ function create(args: UserArgs, state: UserState): readonly Step[] {
   add("-c", args.comment);
   add("-d", args.home);
   add("-s", args.shell);
-  if (args.expires !== undefined && args.expires >= 0) add("-e", expiryDate(args.expires));
+  if (args.expires !== undefined) add("-e", expiryDate(args.expires));
   if (args.uid_min !== undefined) add("-K", `UID_MIN=${args.uid_min}`);
   if (args.uid_max !== undefined) add("-K", `UID_MAX=${args.uid_max}`);
   if (args.system) flags.push("-r");
@@ -165,11 +167,13 @@ function wantedGroups(args: UserArgs, state: UserState): readonly string[] | und
   if (args.groups === undefined) return undefined;
   const primary = args.group === undefined ? state.user.primaryGroup : state.groupName;
   const current = (state.user.groups ?? []).filter((name) => name !== primary);
-  const wanted = args.groups.filter((name) => name !== "" && name !== primary);
+  const wanted = args.groups
+    .map((given) => state.groupNames.get(given) ?? given)
+    .filter((name) => name !== "" && name !== primary);
   const missing = wanted.filter((name) => !current.includes(name));
   if (args.append) return missing.length === 0 ? undefined : missing;
   const extra = current.filter((name) => !wanted.includes(name));
-  return missing.length === 0 && extra.length === 0 ? undefined : wanted;
+  return missing.length === 0 && extra.length === 0 ? undefined : args.groups;
 }
 
 interface Difference {
@@ -211,31 +215,29 @@ function modify(args: UserArgs, state: UserState): readonly Step[] {
   const flags = differences(args, state).flatMap((difference) => difference.flags);
   const usermod =
     flags.length === 0 ? [] : [run(`change the user ${args.name}`, ["usermod", ...flags, args.name])];
-  const needsHome = args.create_home && !state.hasHome && !args.move_home;
+  const needsHome = args.create_home && !state.hasHome;
   const home = args.home ?? state.user.home;
   if (!needsHome || home === undefined) return usermod;
   return [...usermod, homeStep(args, home)];
 }
 
-/** A home that is missing although the user is there: filled from the skeleton, then given to the user. */
+/**
+ * A home that is missing although the user is there, and that usermod has not just moved there: filled from the skeleton,
+ * then given to the user. Without a mode in $4 it is as closed as useradd would make it.
+ */
 const homeSh = `${safeTreesSh}
+[ ! -d "$2" ] || exit 0
+defined() { awk -v key="$1" '$1 == key { value = $2 } END { print value }' /etc/login.defs 2>/dev/null; }
+mask=$(defined UMASK) usual=$(defined HOME_MODE)
+set -- "$1" "$2" "$3" "\${4:-\${usual:-$(printf %o $((0777 & ~0\${mask:-22})))}}"
 who=$1:$(id -g -- "$1") start=$PWD from=; [ ! -d "$3" ] || { exec 5<"$3" && from=/proc/self/fd/5/.; } || exit
 grow "$2" "$start" && cd -P -- "$start" && stage "$2" && { [ -z "$from" ] || cp -R -- "$from" .; } &&
   chown -R -h -- "$who" . && chmod "$4" . && bits=$4 && settle 'chown -- "$who" . && chmod "$bits" .'`;
 
 export function homeStep(args: Pick<UserArgs, "name" | "umask" | "skeleton">, home: string): Step {
-  const bits = args.umask === undefined ? 0o755 : 0o777 & ~Number.parseInt(args.umask, 8);
+  const bits = args.umask === undefined ? "" : (0o777 & ~Number.parseInt(args.umask, 8)).toString(8);
   const skeleton = args.skeleton ?? "/etc/skel";
-  return run(`make the home of ${args.name}`, [
-    "sh",
-    "-c",
-    homeSh,
-    "sh",
-    args.name,
-    home,
-    skeleton,
-    bits.toString(8),
-  ]);
+  return run(`make the home of ${args.name}`, ["sh", "-c", homeSh, "sh", args.name, home, skeleton, bits]);
 }
 
 function passwordSteps(args: UserArgs, state: UserState): readonly Step[] {
@@ -268,10 +270,10 @@ function agingSteps(args: UserArgs, state: UserState): readonly Step[] {
     ["-M", args.password_expire_max, state.shadow?.maxDays],
     ["-m", args.password_expire_min, state.shadow?.minDays],
     ["-W", args.password_expire_warn, state.shadow?.warnDays],
-    ["-I", args.password_expire_account_disable, state.shadow?.inactiveDays || "-1"],
+    ["-I", args.password_expire_account_disable, state.shadow?.inactiveDays],
   ] as const;
   const flags = wanted.flatMap(([flag, days, current]) =>
-    days === undefined || String(days) === current ? [] : [flag, String(days)],
+    days === undefined || String(days) === (current || "-1") ? [] : [flag, String(days)],
   );
   return flags.length === 0
     ? []
