@@ -1,7 +1,8 @@
 import type { z } from "zod";
+import { decodeHostText, encodeHostText } from "../host/host-text.ts";
 import type { PathStat } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { bytesOf, textOf } from "../module-kit/answers.ts";
+import { textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { askContent } from "../module-kit/attributes.ts";
@@ -83,8 +84,8 @@ function ask(args: CronArgs) {
 }
 
 function read({ own, file }: Answered<ReturnType<typeof ask>>): CronState {
-  if (own !== undefined) return { table: textOf(own.stdout), hasCrontab: own.code !== 7 };
-  const table = file.content === undefined ? "" : textOf(file.content);
+  if (own !== undefined) return { table: decodeHostText(own.stdout), hasCrontab: own.code !== 7 };
+  const table = file.content === undefined ? "" : decodeHostText(file.content);
   return { table, stat: fileAt(file), hasCrontab: true, distrust: file.distrust };
 }
 
@@ -111,7 +112,7 @@ function plan(args: CronArgs, state: CronState, context: ModuleContext): Plan {
           do: "run",
           why: `install the ${where}`,
           argv: ["sh", "-c", installSh, "sh", args.user ?? ""],
-          stdin: bytesOf(after),
+          stdin: encodeHostText(after),
         }
       : after.trim() === ""
         ? { do: "run", why: `remove ${path}`, argv: ["rm", "-f", "--", path], touches: [path] }
@@ -119,13 +120,20 @@ function plan(args: CronArgs, state: CronState, context: ModuleContext): Plan {
             do: "write",
             why: `write ${path}`,
             path,
-            from: { bytes: bytesOf(after) },
-            mode: "0644",
+            from: { bytes: encodeHostText(after) },
+            mode: state.stat === undefined ? "0644" : undefined,
             replaces: state.stat,
           };
   const keep: Step[] =
     args.backup && state.table !== ""
-      ? [{ do: "run", why: "keep the old table", argv: ["sh", "-c", backupSh], stdin: bytesOf(state.table) }]
+      ? [
+          {
+            do: "run",
+            why: "keep the old table",
+            argv: ["sh", "-c", backupSh],
+            stdin: encodeHostText(state.table),
+          },
+        ]
       : [];
   return { steps: [...keep, write], diffs: [{ path: where, before: state.table, after }] };
 }

@@ -1,8 +1,9 @@
 import type { z } from "zod";
+import { decodeHostText, encodeHostText } from "../host/host-text.ts";
 import type { PathStat } from "../host/question.ts";
 import { safeReadsSh, vetSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
-import { bytesOf, textOf } from "../module-kit/answers.ts";
+import { textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { askAfter, askContent } from "../module-kit/attributes.ts";
 import { makeFolder } from "../module-kit/copy-file.ts";
@@ -109,7 +110,7 @@ function plan(given: MountArgs, state: MountState): Plan {
   // After the mount: what cannot be mounted would keep the host from starting.
   if (isWritten) {
     const { fstab: path, backup } = given;
-    const from = { bytes: bytesOf(after) };
+    const from = { bytes: encodeHostText(after) };
     steps.push({ do: "write", why: `write ${path}`, path, from, replaces: state.stat, backup });
   }
   if (given.state === "remounted") {
@@ -145,7 +146,7 @@ export default defineModule({
     mounts: { of: "script", sh: mountsSh, args: pathsToVet(given) },
   }),
   read: ({ table, folder, mounts }, given): MountState => ({
-    table: table.content === undefined ? "" : textOf(table.content),
+    table: table.content === undefined ? "" : decodeHostText(table.content),
     stat: fileAt(table),
     folderExists: folder.stat.exists,
     distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : table.distrust,

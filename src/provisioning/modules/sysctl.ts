@@ -1,7 +1,8 @@
 import type { z } from "zod";
+import { decodeHostText, encodeHostText } from "../host/host-text.ts";
 import type { PathStat } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { bytesOf, linesOf, textOf } from "../module-kit/answers.ts";
+import { linesOf, textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { askContent } from "../module-kit/attributes.ts";
@@ -87,7 +88,7 @@ function plan(given: SysctlArgs, state: SysctlState): Plan {
   }
   if (isWritten) {
     const path = given.sysctl_file;
-    const from = { bytes: bytesOf(after) };
+    const from = { bytes: encodeHostText(after) };
     steps.push({ do: "write", why: `write ${path}`, path, from, replaces: state.stat });
   }
   if (given.reload && (isWritten || !(isLive || isUnknown))) {
@@ -112,7 +113,7 @@ export default defineModule({
     live: { of: "script", sh: 'sysctl -n -- "$1" 2>/dev/null', args: [given.name] },
   }),
   read: ({ file, live }): SysctlState => ({
-    file: file.content === undefined ? "" : textOf(file.content),
+    file: file.content === undefined ? "" : decodeHostText(file.content),
     stat: fileAt(file),
     distrust: file.distrust,
     live: live.code === 0 ? collapsed(textOf(live.stdout)) : undefined,

@@ -70,10 +70,11 @@ export const hasVariable = (table: string, name: string): boolean =>
   tableLines(table).some((line) => isVariable(line, name));
 
 function editVariable(lines: readonly string[], entry: CronEntry): readonly string[] {
-  const at = lines.findIndex((line) => isVariable(line, entry.name));
-  if (entry.state === "absent") return at === -1 ? lines : lines.toSpliced(at, 1);
+  if (entry.state === "absent") return lines.filter((line) => !isVariable(line, entry.name));
   const line = `${entry.name}="${(entry.job ?? "").replace(/^"(.*)"$/, "$1")}"`;
-  if (at !== -1) return lines.with(at, line);
+  // A later line of the same name would win for the jobs below it.
+  if (lines.some((other) => isVariable(other, entry.name)))
+    return lines.map((other) => (isVariable(other, entry.name) ? line : other));
   const anchor = entry.insertafter ?? entry.insertbefore;
   const found = anchor === undefined ? -1 : lines.findIndex((other) => isVariable(other, anchor));
   if (found === -1) return [line, ...lines];

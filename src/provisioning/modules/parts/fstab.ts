@@ -33,7 +33,7 @@ export interface EntryKey {
 
 function isOf(line: string, { path, src }: EntryKey): boolean {
   const [source = "", place = "", fstype] = fieldsOf(line);
-  if (unescaped(place) !== path) return false;
+  if (unescaped(place).replace(/(?<=[^/])\/+$/, "") !== path) return false;
   return path !== "none" || fstype !== "swap" || src === undefined || unescaped(source) === src;
 }
 
