@@ -166,10 +166,14 @@ function planBytes(given: KeyArgs, bytes: Uint8Array, state: KeyState): Plan {
 
 /** A keyring may hold other keys too. apt passes over armour where the name does not end with .asc. */
 function keyringWith(bytes: Uint8Array, path: string, { stat, content }: PathAnswer): Uint8Array | Refusal {
-  if (path.endsWith(".asc")) return bytes;
   if (stat.exists && content === undefined)
     return { refused: `"${path}" is too long, or may not be read by this user` };
-  return withKey(content ?? new Uint8Array(), bytes) ?? noKey;
+  const old = content ?? new Uint8Array();
+  if (!path.endsWith(".asc")) return withKey(old, bytes) ?? noKey;
+  if (!isInArmour(old) || !isInArmour(bytes)) return bytes;
+  const own = keyFingerprint(bytes);
+  if (own === undefined) return noKey;
+  return holdsKey(old, own) ? old : Buffer.concat([old, bytesOf("\n"), bytes]);
 }
 
 function planAbsent(given: KeyArgs, state: KeyState, id: string): Plan {
@@ -191,8 +195,9 @@ function planAbsent(given: KeyArgs, state: KeyState, id: string): Plan {
 /** gpg keeps a lock and a trust database beside its keyrings: they go to a folder that is taken away. */
 const homeSh = `h=$(mktemp -d) || exit 1; ${cleanUpSh('rm -rf -- "$h"')}; chmod 700 "$h"; GNUPGHOME=$h; export GNUPGHOME`;
 const removeSh = `${homeSh}
-gpg -q --batch --import "$1" && gpg -q --batch --yes --delete-keys "$2" || exit 1
-if gpg -q --batch --list-keys 2>/dev/null | grep -q .; then gpg -q --batch --export >"$h/out" && cat "$h/out" >"$1"; else rm -f -- "$1"; fi`;
+case $1 in *.asc) armour=--armor;; *) armour=;; esac
+gpg -q --batch --no-autostart --import "$1" && gpg -q --batch --no-autostart --yes --delete-keys "$2" || exit 1
+if gpg -q --batch --list-keys 2>/dev/null | grep -q .; then gpg -q --batch $armour --export >"$h/out" && cat "$h/out" >"$1"; else rm -f -- "$1"; fi`;
 const receiveSh = `${homeSh}
 command -v gpg >/dev/null || { echo 'there is no gpg on the host: install the package gnupg' >&2; exit 1; }
 gpg -q --batch --keyserver "$2" --recv-keys "$1" && gpg -q --batch --export "$1" >"$h/out" && [ -s "$h/out" ] || exit 1

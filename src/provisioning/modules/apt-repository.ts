@@ -1,7 +1,8 @@
 import type { z } from "zod";
 import type { Refusal } from "../../base/refusal.ts";
+import type { PathStat, ScriptAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { bytesOf } from "../module-kit/answers.ts";
+import { bytesOf, recordsSaid } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, mode, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { octalDigits } from "../module-kit/file-mode.ts";
@@ -43,8 +44,20 @@ const fileOf = (given: RepositoryArgs, source: string): string => {
 
 interface RepositoryState {
   readonly files: readonly SourceFile[];
+  readonly stats: ReadonlyMap<string, Pick<PathStat, "uid" | "gid" | "mode">>;
   readonly ppa: PpaState | undefined;
 }
+
+/** A list may be closed to others, as addresses may hold passwords. */
+const statsSh = "stat -L -c '%u %g %a %n' /etc/apt/sources.list /etc/apt/sources.list.d/*.list 2>/dev/null";
+
+const readStats = (answer: ScriptAnswer): RepositoryState["stats"] =>
+  new Map(
+    recordsSaid(answer).map((line) => {
+      const [uid, gid, mode = "", ...path] = line.split(" ");
+      return [path.join(" "), { uid: Number(uid), gid: Number(gid), mode: Number.parseInt(mode, 8) }];
+    }),
+  );
 
 /** The line of sources.list, or why there is none. */
 function sourceOf(given: RepositoryArgs, { ppa }: RepositoryState): string | Refusal {
@@ -81,10 +94,12 @@ function plan(given: RepositoryArgs, state: RepositoryState): Plan {
   if (changed.length === 0) return nothing;
   const key = given.state === "present" && isPpa(given) && ppa ? planPpaKey(given, ppa) : undefined;
   if (key?.fail !== undefined || key?.again === true) return key;
-  const digits = given.mode?.kind === "octal" ? octalDigits(given.mode.bits) : "0644";
+  const digits = given.mode?.kind === "octal" ? octalDigits(given.mode.bits) : undefined;
   const steps = changed.map(({ path, text }): Step => {
     if (text.trim() === "") return { do: "run", why: `remove ${path}`, argv: ["rm", "-f", "--", path] };
-    return { do: "write", why: `write ${path}`, path, from: { bytes: bytesOf(text) }, mode: digits };
+    const replaces = state.stats.get(path);
+    const mode = digits ?? (replaces === undefined ? "0644" : undefined);
+    return { do: "write", why: `write ${path}`, path, from: { bytes: bytesOf(text) }, mode, replaces };
   });
   const before = (path: string) => files.find((file) => file.path === path)?.text ?? "";
   const old = changed.map(({ path }) => ({ path, text: before(path) }));
@@ -108,8 +123,13 @@ export default defineModule({
   ask: (given, context, known: RepositoryState | undefined) => ({
     ppa: askPpa(given, context, known?.ppa),
     sources: { of: "script", sh: sourcesSh, args: [] },
+    stats: { of: "script", sh: statsSh, args: [] },
   }),
-  read: ({ ppa, sources }) => ({ ppa: readPpa(ppa), files: readSources(sources.stdout) }),
+  read: ({ ppa, sources, stats }) => ({
+    ppa: readPpa(ppa),
+    files: readSources(sources.stdout),
+    stats: readStats(stats),
+  }),
   plan,
   result(state, _outcome, given) {
     const source = sourceOf(given, state);

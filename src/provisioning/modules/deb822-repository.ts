@@ -48,43 +48,47 @@ type SourceArgs = z.infer<typeof args>;
 
 const isArmour = (value: string): boolean => value.includes("-----BEGIN PGP");
 const isAddress = (value: string): boolean => /^https?:\/\//.test(value);
+/** As Ansible names it: under another name the source would be there twice, or could not be removed. */
 const fileName = (name: string): string =>
   name
     .toLowerCase()
-    .replaceAll(/[^a-z0-9._-]+/g, "-")
-    .replace(/^-+|-+$/g, "");
+    .replaceAll(/[_\s]+/g, "-")
+    .replaceAll(/[^a-z0-9-]/g, "");
 const sourcePath = (given: SourceArgs): string => `/etc/apt/sources.list.d/${fileName(given.name)}.sources`;
 const keyPath = (given: SourceArgs, kind: "asc" | "gpg"): string =>
   `/etc/apt/keyrings/${fileName(given.name)}.${kind}`;
 
-/** A stanza of deb822: a text of several lines is indented, and an empty line is a dot. */
+/**
+ * A stanza of deb822: a text of several lines is indented, and an empty line is a dot. Order and blanks are Ansible's, so
+ * that a file that it wrote is right already.
+ */
 function stanza(given: SourceArgs, signedBy: string | undefined): string {
   const yesNo = (value: boolean | undefined) => (value === undefined ? undefined : value ? "yes" : "no");
   const words = (value: readonly string[] | undefined) => value?.join(" ");
   const fields: readonly (readonly [string, string | undefined])[] = [
-    ["X-Repolib-Name", given.name],
-    ["Types", words(given.types)],
-    ["URIs", words(given.uris)],
-    ["Suites", words(given.suites)],
-    ["Components", words(given.components)],
-    ["Architectures", words(given.architectures)],
     ["Allow-Downgrade-To-Insecure", yesNo(given.allow_downgrade_to_insecure)],
     ["Allow-Insecure", yesNo(given.allow_insecure)],
     ["Allow-Weak", yesNo(given.allow_weak)],
+    ["Architectures", words(given.architectures)],
     ["By-Hash", yesNo(given.by_hash)],
     ["Check-Date", yesNo(given.check_date)],
     ["Check-Valid-Until", yesNo(given.check_valid_until)],
+    ["Components", words(given.components)],
     ["Date-Max-Future", given.date_max_future === undefined ? undefined : String(given.date_max_future)],
     ["Enabled", yesNo(given.enabled)],
-    ["InRelease-Path", given.inrelease_path],
+    ["Inrelease-Path", given.inrelease_path],
     ["Languages", words(given.languages)],
-    ["PDiffs", yesNo(given.pdiffs)],
+    ["X-Repolib-Name", given.name],
+    ["Pdiffs", yesNo(given.pdiffs)],
     ["Signed-By", signedBy],
+    ["Suites", words(given.suites)],
     ["Targets", words(given.targets)],
     ["Trusted", yesNo(given.trusted)],
+    ["Types", words(given.types)],
+    ["URIs", words(given.uris)],
   ];
   return fields
-    .flatMap(([name, value]) => (value === undefined ? [] : [`${name}: ${folded(value)}\n`]))
+    .flatMap(([name, value]) => (value === undefined ? [] : [`${name}:${folded(value)}\n`]))
     .join("");
 }
 
@@ -93,9 +97,9 @@ const folded = (value: string): string =>
     ? `\n${value
         .trim()
         .split("\n")
-        .map((line) => (line.trim() === "" ? " ." : ` ${line}`))
+        .map((line) => (line.trim() === "" ? "    ." : `    ${line.trim()}`))
         .join("\n")}`
-    : value;
+    : ` ${value}`;
 
 type SourceState = Answered<ReturnType<typeof ask>>;
 

@@ -1,6 +1,6 @@
 import type { JsonObject } from "../../base/json.ts";
 import { bytesOf, namedLines } from "../module-kit/answers.ts";
-import { choice, content, defineArgs, flag, text } from "../module-kit/arguments.ts";
+import { choice, defineArgs, field, flag, readText, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
@@ -22,6 +22,12 @@ const types = [
 const getSh = `command -v debconf-communicate >/dev/null || exit 7
 printf 'GET %s\\nFGET %s seen\\n' "$2" "$2" | debconf-communicate "$1" 2>/dev/null |
   sed -n '1s/^0/value/p; 2s/^0 true$/seen/p'`;
+
+const answer = field("text or list", (value) =>
+  Array.isArray(value) ? value.map(readText).join(", ") : readText(value),
+);
+
+const choicesIn = (value: string): string => value.split(", ").toSorted().join(", ");
 
 interface DebconfState {
   readonly hasDebconf: boolean;
@@ -48,7 +54,7 @@ export default defineModule({
       name: text("The package.", { required: true, aliases: ["pkg"] }),
       question: text("The question.", { aliases: ["selection", "setting"] }),
       vtype: choice(types)("Kind of answer."),
-      value: content("The answer.", { aliases: ["answer"] }),
+      value: answer("The answer; of a multiselect also a list.", { aliases: ["answer"] }),
       unseen: flag("Leave the mark that says whether the question was shown.", { default: false }),
     },
     {
@@ -62,10 +68,10 @@ export default defineModule({
     "- name: the licence is accepted\n  debconf:\n    name: ttf-mscorefonts-installer\n    question: msttcorefonts/accepted-mscorefonts-eula\n    vtype: boolean\n    value: 'true'\n",
   reads: "host",
   ask: (args) => ({ of: "script", sh: getSh, args: [args.name, args.question ?? ""] }),
-  read(answer): DebconfState {
-    const said = namedLines(answer);
+  read(script): DebconfState {
+    const said = namedLines(script);
     return {
-      hasDebconf: answer.code !== 7,
+      hasDebconf: script.code !== 7,
       value: said.has("value") ? said.one("value") : undefined,
       seen: said.has("seen"),
     };
@@ -76,6 +82,7 @@ export default defineModule({
     const wanted = wantedValue(args);
     const current = args.vtype === "seen" ? String(state.seen) : state.value;
     if (current === wanted) return nothing;
+    if (args.vtype === "multiselect" && current && choicesIn(current) === choicesIn(wanted)) return nothing;
     const isSecret = args.vtype === "password";
     return {
       steps: [
