@@ -33,18 +33,20 @@ const args = defineArgs(
 );
 type SystemdArgs = z.infer<typeof args>;
 
-/** Of a user's own systemd, and of what is set for all users: the unit question knows only the system's. */
+/** Of a user's own systemd, of what is set for all users, and of one that does not run: the unit question knows none. */
 const scopedSh = `XDG_RUNTIME_DIR=\${XDG_RUNTIME_DIR:-/run/user/$(id -u)}; export XDG_RUNTIME_DIR
 systemctl "--$1" is-enabled -- "$2" 2>/dev/null | sed 's/^/is-enabled /'
-[ "$1" = global ] || systemctl --user show -- "$2" | sed 's/^/property /'`;
+[ "$1" != user ] || systemctl --user show -- "$2" | sed 's/^/property /'`;
 
 const scopeFlags = ({ scope }: SystemdArgs) => (scope === "system" ? [] : [`--${scope}`]);
 const runtimeEnv = (args: SystemdArgs, context: ModuleContext) =>
   args.scope === "user" ? { env: { XDG_RUNTIME_DIR: `/run/user/${context.facts.base.uid}` } } : {};
 
-function ask({ name, scope }: SystemdArgs) {
+const isBooted = ({ facts }: ModuleContext): boolean => facts.base.serviceManager === "systemd";
+
+function ask({ name, scope }: SystemdArgs, context: ModuleContext) {
   if (name === undefined) return {};
-  if (scope === "system") return { unit: { of: "unit", name } } satisfies Asking;
+  if (scope === "system" && isBooted(context)) return { unit: { of: "unit", name } } satisfies Asking;
   return { scoped: { of: "script", sh: scopedSh, args: [scope, name] } } satisfies Asking;
 }
 
@@ -57,7 +59,8 @@ function read({ unit, scoped }: Answered<ReturnType<typeof ask>>, args: SystemdA
   );
   return {
     manager: "systemd",
-    exists: args.scope === "global" ? enabled !== "unknown" : properties.LoadState === "loaded",
+    exists:
+      args.scope === "user" ? properties.LoadState === "loaded" : !["unknown", "not-found"].includes(enabled),
     active: (properties.ActiveState ?? "inactive") as UnitAnswer["active"],
     enabled: enabled as UnitAnswer["enabled"],
     properties,
@@ -91,7 +94,9 @@ function daemonSteps(args: SystemdArgs, context: ModuleContext): readonly Step[]
 }
 
 function plan(args: SystemdArgs, state: UnitAnswer | undefined, context: ModuleContext): Plan {
-  if (context.facts.base.serviceManager !== "systemd") {
+  // To enable and to mask is to make links, which systemctl does in an image or a chroot too.
+  const needsDaemon = args.state !== undefined || args.daemon_reload || args.daemon_reexec;
+  if (needsDaemon && !isBooted(context)) {
     return refuse("this host is not run by systemd (module service takes both)");
   }
   const before = daemonSteps(args, context);

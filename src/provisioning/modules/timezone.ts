@@ -6,10 +6,11 @@ import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 
-/** The zone by its link, by Debian's file, whether the zone exists, and what /etc/adjtime says of the clock. */
+/** The zone by its link and by Debian's file, whether it exists, whether a copy of another is in force, and what /etc/adjtime says of the clock. */
 const zoneSh = `readlink /etc/localtime | sed -n 's,^.*/zoneinfo/,link ,p'
 printf 'file %s\\n' "$(head -n 1 /etc/timezone 2>/dev/null)"
 [ -z "$1" ] || [ -f "/usr/share/zoneinfo/$1" ] && echo exists
+[ -z "$1" ] || [ -h /etc/localtime ] || cmp -s /etc/localtime "/usr/share/zoneinfo/$1" || echo other-copy
 printf 'clock %s\\n' "$(sed -n 3p /etc/adjtime 2>/dev/null)"`;
 
 export default defineModule({
@@ -30,7 +31,7 @@ export default defineModule({
     const said = namedLines(answer);
     const file = said.one("file").trim();
     return {
-      zone: said.one("link") || file,
+      zone: said.one("link") || (said.has("other-copy") ? "" : file),
       file,
       exists: said.has("exists"),
       isLocal: said.one("clock") === "LOCAL",
