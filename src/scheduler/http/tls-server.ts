@@ -14,8 +14,9 @@ const lookAgainMs = 1_000;
 /** Who shows no certificate, or a bad one, is let in as far as `refuse-caller.ts`: there he is told what is wrong. */
 export function createTlsServer(tls: HostTls, options: ServerOptions): Server {
   let shown = tls.files;
-  // A session that is taken up again would outlive its certificate.
-  const secureOptions = constants.SSL_OP_NO_TICKET;
+  // A session that is taken up again would outlive its certificate. After a second handshake Node still calls the
+  // socket authorized for the first one's certificate, and hands out the second one's, whoever has signed it.
+  const secureOptions = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
   const node = createServer({
     ...options,
     ...shown,

@@ -1,9 +1,11 @@
 /** Who is answered where all links speak TLS, with real certificates. Whole daemons: tls.slow.test.ts. */
+import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { connect as connectTls } from "node:tls";
 import { afterAll, expect, test } from "vitest";
 import { mustBeMaster, secured } from "../../../src/cluster/operations/host-identity.ts";
 import { HostTls, type TlsFiles } from "../../../src/scheduler/host-tls.ts";
@@ -58,6 +60,17 @@ test("a certificate that is old or a stranger's opens nothing, and its holder he
   expect(await ask(filesOf({ role: "master", days: -1 }), "/open")).toMatch(/^403 .*it has expired/);
   expect(await ask(filesOf({ role: "master" }, stranger), "/open")).toMatch(/^403 .*not of this cluster/);
   expect(await ask({}, "/open")).toMatch(/^40[13] /);
+});
+
+test("there is no second handshake, in which a slave would show a master's certificate of its own making", async () => {
+  const slave = filesOf({ role: "slave", names: "DNS:s2" });
+  const socket = connectTls({ ...slave, host: "127.0.0.1", port, maxVersion: "TLSv1.2" });
+  await once(socket, "secureConnect");
+  const outcome = await new Promise((resolve) => {
+    socket.on("error", resolve).renegotiate({}, (error) => resolve(error ?? "shaken again"));
+  });
+  socket.destroy();
+  expect(String(outcome)).toContain("no renegotiation");
 });
 
 test("plain text that is taken during a change-over proves no name", async () => {
