@@ -35,7 +35,7 @@ const usage = `provision user add NAME [--rights RIGHTS] [--group /GROUP] [-i IN
 provision user remove NAME
 provision user list
 
-Who is added again gets another password, and the rights that are said then.`;
+Who is added again gets another password, and keeps the rights and the groups that are not said anew.`;
 
 const fewestChars = 12;
 const newPassword = (): string => randomBytes(24).toString("base64url");
@@ -78,14 +78,15 @@ async function list(options: ParsedOptions, io: CliIo): Promise<number> {
 }
 
 async function add(name: string, options: ParsedOptions, io: CliIo): Promise<number> {
-  const may = rightsIn(options);
+  // What is mistyped is refused before a master is asked.
+  let may = rightsIn(options);
   const isOwn = options.has("password");
   const password = isOwn ? await askPassword(name, io) : newPassword();
-  const user = { ...may, password: await hashPassword(password) };
-  const code = await change({ what: `user add ${name}`, options, io }, (users) => ({
-    ...users,
-    [name]: user,
-  }));
+  const hash = await hashPassword(password);
+  const code = await change({ what: `user add ${name}`, options, io }, (users) => {
+    may = rightsIn(options, users[name]);
+    return { ...users, [name]: { ...may, password: hash } };
+  });
   io.stdout(`${name}: ${may.rights}, ${may.groups[0] === "/" ? "all apps" : may.groups.join(", ")}\n`);
   if (!isOwn)
     io.stdout(`password   ${password}\ntoken      ${tokenOf(name, password)}\nThey are shown this once.\n`);
@@ -155,8 +156,10 @@ async function change(
   });
 }
 
-function rightsIn(options: ParsedOptions): Pick<UserFile[string], "rights" | "groups"> {
-  const said = options.value("rights") ?? "read";
+type May = Pick<UserFile[string], "rights" | "groups">;
+
+function rightsIn(options: ParsedOptions, before?: May): May {
+  const said = options.value("rights") ?? before?.rights ?? "read";
   const right = rights.find((each) => each === said);
   if (right === undefined)
     throw badUsage(`--rights is "${said}"`, `there are ${rights.join(", ")}`, "--rights deploy");
@@ -170,7 +173,8 @@ function rightsIn(options: ParsedOptions): Pick<UserFile[string], "rights" | "gr
       "who may do all is bound to no group",
       "--rights deploy",
     );
-  return { rights: right, groups: groups.length === 0 ? ["/"] : groups };
+  const kept = right === "admin" ? undefined : before?.groups;
+  return { rights: right, groups: groups.length === 0 ? (kept ?? ["/"]) : groups };
 }
 
 async function askPassword(name: string, io: CliIo): Promise<string> {

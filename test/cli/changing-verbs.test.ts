@@ -328,6 +328,18 @@ describe("users", () => {
     expect((await provision("user remove ann")).errors).toContain('nobody is called "ann"');
   });
 
+  test("who is added again keeps the rights and the groups that are not said anew", async () => {
+    const told = async (words: string) => (await provision(`user add ann${words}`)).out.split("\n")[0];
+    await told(" --rights deploy --group /a");
+    expect(await told("")).toBe("ann: deploy, /a");
+    expect(await told(" --rights read")).toBe("ann: read, /a");
+    expect(await told(" --group /b")).toBe("ann: read, /b");
+    expect(await told(" --rights admin")).toBe("ann: admin, all apps");
+    expect((await provision("user add ann --group /b")).errors).toContain("bound to no group");
+    await told(" --rights deploy --group /a");
+    expect(await told(" --group /")).toBe("ann: deploy, all apps");
+  });
+
   test.each([
     [["eleven char"], "shorter than 12"],
     [["twelve chars", "twelve other"], "differ"],

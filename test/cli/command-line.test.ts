@@ -271,7 +271,7 @@ describe("what is said", () => {
     [["logs"], "provision logs zookeeper"],
     [["runtime"], "no CPU is named"],
     [["user"], "users are added, removed and listed"],
-    [["user", "add", "a.b"], "a name has letters"],
+    [["user", "add", "a:b"], "a name has letters"],
     [["user", "add", "ann", "--rights", "root"], "there are read, deploy, admin"],
     [["user", "add", "ann", "--group", "team-a"], "fix: --group /team-a"],
     [["user", "add", "ann", "--rights", "admin", "--group", "/team-a"], "bound to no group"],
