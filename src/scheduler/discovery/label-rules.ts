@@ -66,7 +66,7 @@ function rewrites({ proxyPath, reversePath, usesHsts, hosts }: PortWishes): stri
   if (usesHsts)
     rules.push(
       "http-request set-var(txn.secure) bool(true) if { ssl_fc } || { req.hdr(X-Forwarded-Proto) -i https }",
-      "http-response set-header Strict-Transport-Security max-age=15768000 if { var(txn.secure) -m found }",
+      "http-response set-header Strict-Transport-Security max-age=15768000 if { var(txn.secure) -m found } !{ res.hdr(Strict-Transport-Security) -m found }",
     );
   return rules;
 }

@@ -86,6 +86,8 @@ describe.skipIf(because(whyNoHaproxy))("a label", () => {
       if (incoming.url === "/go") answer.writeHead(302, { Location: "/there" }).end();
       else if (incoming.url === "/well")
         answer.end(String(checks.push([incoming.httpVersion, incoming.headers.host])));
+      else if (incoming.url === "/own")
+        answer.setHeader("Strict-Transport-Security", "max-age=63072000").end();
       else if (incoming.url === "/never") waiting += 1;
       else if (incoming.url === "/away") answer.writeHead(302, { Location: "http://other.org/there" }).end();
       else answer.end(`${id} ${incoming.url}`);
@@ -168,11 +170,15 @@ describe.skipIf(because(whyNoHaproxy))("a label", () => {
   test("REDIRECT_TO_HTTPS sends the app's own host there, and USE_HSTS keeps it there", async () => {
     const { status, headers } = await get("secure.org", "/x");
     expect([status, headers.location]).toEqual([301, "https://secure.org/x"]);
-    const hsts = async (more: Record<string, string>) => {
-      const asked = { url: `http://127.0.0.1:${front}/`, headers: { Host: "secure.example.com", ...more } };
+    const hsts = async (more: Record<string, string>, path = "/") => {
+      const asked = {
+        url: `http://127.0.0.1:${front}${path}`,
+        headers: { Host: "secure.example.com", ...more },
+      };
       return (await requestBytes(asked)).headers["strict-transport-security"];
     };
     expect(await hsts({ "X-Forwarded-Proto": "https" })).toBe("max-age=15768000");
+    expect(await hsts({ "X-Forwarded-Proto": "https" }, "/own")).toBe("max-age=63072000");
     expect(await hsts({})).toBeUndefined();
     expect((await get("site.org", "/")).status).toBe(200);
   });
