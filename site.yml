@@ -9,6 +9,9 @@
     - {role: base, tags: base}
     - {role: firewall, tags: firewall}
     - {role: certificates, tags: certificates}
+  tasks:
+    - import_role: {name: firewall, tasks_from: left-out}
+      tags: [firewall, zookeeper, mesos-master, marathon, mesos-slave]
 
 - name: masters
   hosts: mesos_masters

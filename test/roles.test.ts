@@ -303,6 +303,17 @@ describe("what the roles lay down", () => {
     },
   );
 
+  test.each([
+    [8080, "[]"],
+    [8081, '["8081"]'],
+  ])("with Marathon at %i, a run without the firewall's role finds the ports %s open", (port, open) => {
+    const content = btoa("tcp dport { 2181, 2888, 3888, 5050, 8080 } jump\ntcp dport { 8081 } jump\n");
+    const vars = { marathon_http_port: port, firewall_as_it_is: { content } };
+    const cluster: Cluster = { masters: 1, slaves: 1, vars, serviceManager: "systemd" };
+    const context = contextOf(cluster, "master1", rolesOf(every));
+    expect(evaluateCondition(`firewall_open_ports == ${open}`, every.span, context)).toBe(true);
+  });
+
   const [steady, next, other] = ["1700000000 3 aa", "1700000000 6 bb", "1800000000 3 cc"];
   test.each([
     { what: "all have the same", has: [steady, steady, steady], signs: 1 },
@@ -847,14 +858,19 @@ describe("what the roles lay down", () => {
     zookeeper_extra_config: { "ssl.keyStore.password": "secret" },
     marathon_extra_flags: { http_credentials: "ann:secret", ssl_keystore_password: "secret" },
     mesos_master_extra_flags: { credentials: "ann secret" },
-    mesos_slave_extra_flags: { credential: "ann secret", executor_environment_variables: "P=secret" },
+    mesos_slave_extra_flags: {
+      credential: "ann secret",
+      executor_environment_variables: "P=secret",
+      docker_config: '{"auth": "secret"}',
+    },
+    docker_daemon_config: { "log-opts": { "splunk-token": "secret" } },
     haproxy_bridge: "daemon",
     haproxy_marathons: ["http://ann:secret@master1:8080"],
   };
   test.each([
     ["master", masters],
     ["slave", slaves],
-  ])("no run on a %s shows passwords, by diffs or by what items are called", (which, play) => {
+  ])("no run on a %s shows passwords, by diffs or by items", (which, play) => {
     const cluster: Cluster = {
       masters: 3,
       slaves: 2,
@@ -872,8 +888,9 @@ describe("what the roles lay down", () => {
         if (!contentOf(task, context).includes("secret")) continue;
         const place = `${task.span.file}:${task.span.line}`;
         holders.push(place);
+        // --json tells the item itself, whatever its label is.
         if (task.loop !== undefined)
-          expect(task.loop.label && renderToString(task.loop.label, context), place).not.toContain("secret");
+          expect(evaluateCondition("'secret' in item | string", task.span, context), place).toBe(false);
         expect(task.diff && String(render(task.diff, context)).toLowerCase(), place).toBe("false");
       }
     }

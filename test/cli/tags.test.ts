@@ -52,10 +52,17 @@ describe("the toolkit's own site", () => {
   });
 
   // Whichever roles run, certificates looks whether the cluster's links are as they shall be.
+  // Before a daemon's role, firewall looks whether its port is closed.
   test("a role runs with what it depends on, and with nothing else", async () => {
-    expect(await rolesWith("--tags", "zookeeper")).toEqual(["certificates", "tls-common", "zookeeper"]);
+    expect(await rolesWith("--tags", "zookeeper")).toEqual([
+      "certificates",
+      "firewall",
+      "tls-common",
+      "zookeeper",
+    ]);
     expect(await rolesWith("--tags", "mesos-master")).toEqual([
       "certificates",
+      "firewall",
       "mesos-common",
       "mesos-master",
       "scheduler-runtime",

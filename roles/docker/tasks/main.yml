@@ -35,11 +35,12 @@
   copy:
     content: "{{ docker_daemon_config | to_nice_json }}\n"
     dest: /etc/docker/daemon.json
-    mode: "0644"
+    mode: "{{ '0600' if docker_is_secret else '0644' }}"
     # A Docker that does not come back has ended its containers. It can be asked since version 23.
     validate: >-
       sh -c 'dockerd --help | grep -q -e --validate || exit 0;
       dockerd --validate --config-file "$0" || { echo Docker refuses docker_daemon_config >&2; exit 1; }' %s
+  diff: "{{ not docker_is_secret }}"
   notify: restart docker
   when: docker_daemon_config | length > 0
 

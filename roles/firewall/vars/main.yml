@@ -19,6 +19,9 @@ firewall_former_own_ports: "{{ firewall_closed_before[0] | default([]) | differe
 firewall_former_ports: "{{ firewall_closed_before[1] | default([]) | difference(firewall_ports | map('string') | list) }}"
 firewall_input_ports: "{{ firewall_own_ports + firewall_former_own_ports }}"
 firewall_forward_ports: "{{ firewall_ports + firewall_former_ports }}"
+firewall_open_ports: >-
+  {{ firewall_own_ports | map("string") | difference((firewall_as_it_is.content | b64decode
+  | regex_findall("tcp dport [{] ([0-9, ]+) [}]") | first | default("")).split(", ")) }}
 firewall_allowed: "{{ [cluster_allow] | flatten | ipv4 }}"
 firewall_allowed6: "{{ [cluster_allow] | flatten | ipv6 }}"
 firewall_everybody: "{{ (firewall_allowed + firewall_allowed6) | select('search', '/0+$') | list }}"

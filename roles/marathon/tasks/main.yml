@@ -54,14 +54,15 @@
 # Flags may be passwords (http_credentials): read by Marathon alone.
 - name: flags
   copy:
-    content: "{{ item.value }}\n"
-    dest: "/etc/marathon/conf/{{ item.key }}"
+    content: "{{ (marathon_own_flags | combine(marathon_flags, marathon_extra_flags))[item] }}\n"
+    dest: "/etc/marathon/conf/{{ item }}"
     group: "{{ marathon_group }}"
     mode: "0640"
-  diff: "{{ item.key is not search('credential|secret|password') and '@' not in item.value | string }}"
-  loop: "{{ marathon_own_flags | combine(marathon_flags, marathon_extra_flags) | dict2items }}"
-  loop_control:
-    label: "{{ item.key }}"
+  diff: >-
+    {{ item is not search('credential|secret|password|endpoints|^(zk|master)$')
+    and '@' not in (marathon_own_flags | combine(marathon_flags, marathon_extra_flags))[item] | string }}
+  # Names alone: --json tells the items.
+  loop: "{{ marathon_own_flags | combine(marathon_flags, marathon_extra_flags) | list }}"
   notify: restart marathon
 
 - name: flags as an environment
@@ -70,7 +71,8 @@
     dest: /etc/default/marathon
     group: "{{ marathon_group }}"
     mode: "0640"
-  diff: "{{ marathon_environment | string is not search('CREDENTIAL|SECRET|PASSWORD|@') }}"
+  # A diff would also show the password that is taken out.
+  diff: false
   notify: restart marathon
 
 - name: unit

@@ -81,7 +81,7 @@
     dest: /etc/mesos/zk
     # zk://user:password@…
     mode: "{{ '0640' if '@' in mesos_zk else '0644' }}"
-  diff: "{{ '@' not in mesos_zk }}"
+  diff: false
   register: mesos_zk_file
   notify: mesos configuration changed
 

@@ -22,14 +22,15 @@
 
 - name: flags
   copy:
-    content: "{{ item.value }}\n"
-    dest: "/etc/mesos-master/{{ item.key }}"
+    content: "{{ (mesos_master_flags | combine(mesos_master_extra_flags))[item] }}\n"
+    dest: "/etc/mesos-master/{{ item }}"
     # Some hold passwords.
     mode: "0640"
-  diff: "{{ item.key is not search('credential|environment') and '@' not in item.value | string }}"
-  loop: "{{ mesos_master_flags | combine(mesos_master_extra_flags) | dict2items }}"
-  loop_control:
-    label: "{{ item.key }}"
+  diff: >-
+    {{ item is not search('credential|environment')
+    and '@' not in (mesos_master_flags | combine(mesos_master_extra_flags))[item] | string }}
+  # Names alone: --json tells the items.
+  loop: "{{ mesos_master_flags | combine(mesos_master_extra_flags) | list }}"
   notify: restart mesos-master
 
 - name: unit

@@ -112,14 +112,15 @@
 
 - name: flags
   copy:
-    content: "{{ item.value }}\n"
-    dest: "/etc/mesos-slave/{{ item.key }}"
+    content: "{{ (mesos_slave_flags | combine(mesos_slave_extra_flags))[item] }}\n"
+    dest: "/etc/mesos-slave/{{ item }}"
     # Some hold passwords.
     mode: "0640"
-  diff: "{{ item.key is not search('credential|environment') and '@' not in item.value | string }}"
-  loop: "{{ mesos_slave_flags | combine(mesos_slave_extra_flags) | dict2items }}"
-  loop_control:
-    label: "{{ item.key }}"
+  diff: >-
+    {{ item is not search('credential|environment|docker_config')
+    and '@' not in (mesos_slave_flags | combine(mesos_slave_extra_flags))[item] | string }}
+  # Names alone: --json tells the items.
+  loop: "{{ mesos_slave_flags | combine(mesos_slave_extra_flags) | list }}"
   notify: restart mesos-slave
 
 - name: attributes
