@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { HostMessages, type TaskAttempt } from "../../../src/provisioning/engine/task/send-task-messages.ts";
 
 test("what a task waits for is told once, and makes what is known of hosts old each time", async () => {
@@ -11,7 +12,7 @@ test("what a task waits for is told once, and makes what is known of hosts old e
     task: { span: { file: "site.yml", line: 3 } },
     onStep: () => undefined,
   };
-  const messages = new HostMessages({ work } as unknown as TaskAttempt);
+  const messages = new HostMessages({ work, actingUser: actingAsLogin } as unknown as TaskAttempt);
   await messages.wait(0, "the lock of apt");
   await messages.wait(0, "the lock of apt");
   await messages.wait(0, undefined);
