@@ -90,7 +90,11 @@ export async function runMaster(options: MasterOptions): Promise<RunningMaster> 
       hostname: options.hostname,
       allowedHosts: options.allowedHosts ?? [],
       leader: () => daemon.leader ?? daemon.own,
-      frameworks: () => [...(daemon.core?.state.frameworks.values() ?? [])].map(({ info }) => info),
+      // An agent can make one up, with a page of its own.
+      frameworks: () =>
+        [...(daemon.core?.state.frameworks.values() ?? [])].flatMap(({ info, recovered }) =>
+          recovered ? [] : [info],
+        ),
     }),
     log: (line, error) => options.log(error === undefined ? line : `${line}: ${String(error)}`),
     limits: serverLimits,

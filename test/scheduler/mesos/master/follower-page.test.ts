@@ -1,8 +1,9 @@
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
+import { openCall } from "../../../../src/scheduler/http/http-client.ts";
 import { requestJson } from "../../../../src/scheduler/http/request-json.ts";
 import { type Electorate, soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
 import { type RunningMaster, runMaster } from "../../../../src/scheduler/mesos/master/run-master.ts";
-import { leaderNewsPath } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import { agentLinkPath, leaderNewsPath } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
 import { masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
 
@@ -54,6 +55,23 @@ test("the console of a master that does not lead shows what the leader knows, by
     status: 503,
     json: { message: "No Marathon is connected to Mesos" },
   });
+});
+
+test("the page of a framework that only an agent speaks of may load no answers as scripts", async () => {
+  const { url } = await start("ours", soleMaster);
+  const hello = {
+    boot: "b",
+    attempt: 1,
+    info: { hostname: "liar", ip: "127.0.0.1", port: 1, version: "1" },
+    tasks: [],
+    frameworks: [{ id: { value: "made-up" }, name: "x", user: "root", webui_url: "http://evil.example" }],
+  };
+  const headers = { "Content-Type": "application/json" };
+  const link = await openCall({ url: url + agentLinkPath, headers, body: JSON.stringify(hello) });
+  await vi.waitFor(async () => expect(await (await fetch(`${url}/state`)).text()).toContain("made-up"));
+  const answer = await fetch(`${url}/state?jsonp=steal`, { headers: { Referer: "http://evil.example/" } });
+  link.destroy();
+  expect(answer.status).toBe(403);
 });
 
 const nobody: Electorate = { stand: () => ({ mayLead: () => false, withdraw: () => Promise.resolve() }) };
