@@ -262,8 +262,8 @@ interface Return {
 function takeOver(turn: Turn, agent: Agent, hello: AgentHello, how: Return): void {
   for (const info of hello.frameworks) {
     const frameworkId = info.id?.value ?? "";
-    if (turn.state.frameworks.has(frameworkId)) continue;
-    if (turn.state.findFramework(frameworkId) === undefined) recoverFramework(turn, info);
+    if (turn.state.frameworks.has(frameworkId) || turn.state.findFramework(frameworkId) === undefined)
+      recoverFramework(turn, info);
     else if (agent.session !== undefined)
       turn.act({
         do: "send-command",

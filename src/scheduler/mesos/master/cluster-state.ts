@@ -184,8 +184,13 @@ export class ClusterState {
     if (this.byAddress.get(address) === agent) this.byAddress.delete(address);
   }
 
+  /** Anybody can tell which comes next, and an agent may have come with it: that one would speak for the new one's tasks. */
   newAgentId(): string {
-    return `${this.info.id}-S${this.counts.agents++}`;
+    const taken = [this.agents, this.admitting, this.awaited, this.unreachable, this.gone];
+    for (;;) {
+      const agentId = `${this.info.id}-S${this.counts.agents++}`;
+      if (!taken.some((ids) => ids.has(agentId))) return agentId;
+    }
   }
 
   newFrameworkId(): string {

@@ -91,17 +91,19 @@ const newFramework = ({ state, date }: Turn, frameworkId: string, info: Framewor
 });
 
 /** A framework that only its agents speak of, since the last change of leaders: it has its timeout to come back. */
-export function recoverFramework(turn: Turn, info: FrameworkInfo): Framework | undefined {
+export function recoverFramework(turn: Turn, info: FrameworkInfo): void {
   const frameworkId = info.id?.value;
-  if (frameworkId === undefined) return undefined;
+  if (frameworkId === undefined) return;
   const present = turn.state.frameworks.get(frameworkId);
-  if (present !== undefined) return present;
-  const framework = newFramework(turn, frameworkId, info);
+  // Who spoke first may have lied, to have the tasks of all others killed: the longest timeout counts.
+  const isLonger = present?.recovered === true && failoverTimeoutMs(info) > failoverTimeoutMs(present.info);
+  if (present !== undefined && !isLonger) return;
+  const framework = present ?? newFramework(turn, frameworkId, info);
+  framework.info = { ...framework.info, failover_timeout: info.failover_timeout };
   framework.recovered = true;
   framework.deadline =
     turn.monotonic + Math.max(failoverTimeoutMs(info), turn.state.settings.agentReregisterTimeoutMs);
   turn.state.frameworks.set(frameworkId, framework);
-  return framework;
 }
 
 /** The same framework on a new stream: the older scheduler is told and cut off, its offers are void. */
@@ -203,13 +205,18 @@ export function giveUpLateFrameworks(turn: Turn): void {
   const away = [...turn.state.frameworks.values()].filter(({ deadline }) => deadline !== undefined);
   const isLate = ({ deadline = 0 }: Framework): boolean => deadline <= turn.monotonic;
   const idle = away.filter(({ tasks, unreachableTasks }) => tasks.size + unreachableTasks.size === 0);
-  const surplus = new Set(idle.slice(0, Math.max(0, idle.length - maxIdleAway)));
+  const surplus = new Set(idle.filter(({ recovered }) => !recovered).slice(0, -maxIdleAway));
   for (const framework of away) {
     if (!isLate(framework) && !surplus.has(framework)) continue;
     const why = isLate(framework)
       ? "it did not come back within its failover timeout"
       : `more than ${maxIdleAway} that run nothing are away`;
     apart(turn, `removing framework ${framework.id}`, () => removeFramework(turn, framework, why));
+  }
+  // What only agents spoke of is forgotten, and may come back: else one agent could have any framework removed for good.
+  for (const framework of idle.filter(({ recovered }) => recovered).slice(0, -maxIdleAway)) {
+    turn.state.frameworks.delete(framework.id);
+    turn.allocator.frameworkRemoved(framework, turn.state.frameworks);
   }
 }
 

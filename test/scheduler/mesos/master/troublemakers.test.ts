@@ -158,6 +158,48 @@ describe("a host that", () => {
     stage.agent("anew", { ip: "a1" });
     expect(stage.core.state.gone.size).toBe(0);
   });
+
+  test("takes the id that would be given next has no say in the tasks of the agent that comes then", () => {
+    const stage = new Stage();
+    stage.agent("liar", { id: "M-S0", resources: "cpus:0" });
+    stage.agent("honest");
+    stage.framework("f1");
+    stage.tick();
+    const offer = offersIn(stage.take(), "f1").find(({ hostname }) => hostname === "honest");
+    stage.accept("f1", [offer ?? expect.fail()], [taskOn(offer, "t1")]);
+    stage.update("liar", "M-0000", { taskId: "t1", state: "TASK_FAILED" });
+    expect(stage.core.state.tally.launched).toBe(1);
+    expect(statusesIn(stage.tape, "f1")).toEqual([]);
+  });
+
+  describe("is the first to tell a new leader of a framework", () => {
+    const told = (name: string, failover_timeout = 0) => ({
+      id: id(name),
+      name,
+      user: "root",
+      failover_timeout,
+    });
+
+    test("does not have it removed by a thousand others", () => {
+      const stage = new Stage();
+      const ghosts = Array.from({ length: 1_000 }, (_, index) => told(`ghost${index}`));
+      stage.agent("liar", { frameworks: [told("marathon"), ...ghosts] });
+      stage.tick(1_000);
+      expect(stage.core.state.frameworks.size).toBe(1_000);
+      stage.framework("f1", told("marathon"));
+      expect(stage.core.state.frameworks.get("marathon")?.stream).toBe("f1");
+    });
+
+    test("does not shorten the time that it has to come back", () => {
+      const stage = new Stage();
+      stage.agent("liar", { frameworks: [told("marathon")] });
+      stage.agent("honest", { frameworks: [told("marathon", 3_600)] });
+      stage.tick(3_599_000);
+      expect(stage.core.state.frameworks.has("marathon")).toBe(true);
+      stage.tick(1_000);
+      expect(stage.core.state.frameworks.has("marathon")).toBe(false);
+    });
+  });
 });
 
 test("who subscribes as a new framework each time, to stay for ever, does not stay for ever", () => {
