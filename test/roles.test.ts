@@ -365,6 +365,29 @@ describe("what the roles lay down", () => {
     expect(filesOf(slaves, cluster, "slave1")).toContain(`==> /etc/mesos/masters\n${asks}\n`);
   });
 
+  test.each<{ results: JsonObject[]; fails: boolean }>([
+    { results: [{ msg: "Timeout" }, { msg: "Timeout" }], fails: true },
+    { results: [{ msg: "Timeout" }, { elapsed: 0 }], fails: false },
+  ])(
+    "a slave that was started fails the run only where it reaches no master: $fails",
+    ({ results, fails }) => {
+      const vars = {
+        ...builtin,
+        cluster_tls: true,
+        mesos_slave_service: { changed: true },
+        mesos_slave_dialled: { results },
+      };
+      const roles = rolesOf(slaves);
+      const context = contextOf({ masters: 2, slaves: 1, vars, serviceManager: "systemd" }, "slave1", roles);
+      const task = roles
+        .flatMap((role) => [...tasksOf(role.tasks)])
+        .find(({ name }) => textOf(name) === "it reaches a master");
+      expect(task?.when.every(({ expression, span }) => evaluateCondition(expression, span, context))).toBe(
+        fails,
+      );
+    },
+  );
+
   test("a lost authority is made anew only where no master's ZooKeeper runs with its certificates", () => {
     const hostvars = {
       master1: { certificates_orphaned: { rc: 3 } },
