@@ -108,7 +108,10 @@ function failureLines(failure: ShownFailure, style: TextStyle, place?: string): 
     lines.push(`${colours.cyan("command:")} ${first}`, ...more.map((line) => `  ${line}`));
   }
   lines.push(...outputLines("stderr", failure.stderr, style));
-  if ((failure.stderr ?? "").trim() === "") lines.push(...outputLines("stdout", failure.stdout, style));
+  const said = (failure.stderr ?? "").trim();
+  // apt gives dpkg a terminal, so why a package's script failed is on stdout.
+  if (said === "" || said.includes("/dpkg returned an error code"))
+    lines.push(...outputLines("stdout", failure.stdout, style));
   const hint = failure.fix ?? hintOf(failure);
   if (hint !== undefined) lines.push(`${colours.cyan("fix:")} ${cleanText(style, hint)}`);
   return lines;

@@ -86,6 +86,19 @@ test.each<[string, object, object, readonly string[]]>([
     ["m", "place: site.yml:3", "stdout:", "  o"],
   ],
   [
+    "stdout too where dpkg has said why there",
+    { stderr: "E: Sub-process /usr/bin/dpkg returned an error code (1)\n", stdout: "o\n" },
+    {},
+    [
+      "m",
+      "place: site.yml:3",
+      "stderr:",
+      "  E: Sub-process /usr/bin/dpkg returned an error code (1)",
+      "stdout:",
+      "  o",
+    ],
+  ],
+  [
     "stderr alone",
     { stderr: "e\n", stdout: "o\n", fix: "f" },
     {},
