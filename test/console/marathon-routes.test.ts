@@ -80,10 +80,10 @@ test("whoever asks stays who he is, and one request stays one, whatever the call
     const head = [
       `${method} /ui/marathon/v2/apps HTTP/1.1`,
       "Host: localhost",
-      "Authorization: me",
+      "Authorization: m\u00a0e",
       ...headers,
     ];
-    socket.write(`${head.join("\r\n")}\r\n\r\n${body}`);
+    socket.write(`${head.join("\r\n")}\r\n\r\n${body}`, "latin1");
     return (await socket.toArray()).join("");
   };
   const length = `Content-Length: ${hidden.length}`;
@@ -92,10 +92,8 @@ test("whoever asks stays who he is, and one request stays one, whatever the call
   const chunked = `${hidden.length.toString(16)}\r\n${hidden}\r\n0\r\n\r\n`;
   const coded = ["Transfer-Encoding: chunked", "Connection: close"];
   expect(await ask("DELETE", coded, chunked)).toMatch(/^HTTP\/1.1 200/);
-  expect(seen).toEqual([
-    ["DELETE", "me", hidden],
-    ["DELETE", "me", hidden],
-  ]);
+  expect(await ask("DELETE", [length, named, "Expect: 100-continue"], hidden)).toContain("HTTP/1.1 200");
+  expect(seen).toEqual(Array(3).fill(["DELETE", "m\u00a0e", hidden]));
 });
 
 test("a request that comes back to a master, which has become the leader meanwhile, goes on to Marathon", async () => {

@@ -86,9 +86,10 @@ export class Passwords {
 
   /** Undefined: the request names nobody. Throws HttpError 401 and 429. */
   async check(request: HttpRequest): Promise<User | undefined> {
-    const given = credentialsIn(request.header("authorization"));
-    if (given === undefined) return undefined;
-    if (!this.areThere) {
+    const header = request.header("authorization") ?? "";
+    if (header === "") return undefined;
+    const given = credentialsIn(header);
+    if (given === undefined || !this.areThere) {
       // A daemon that passed it on knew him: he must not be taken for that daemon.
       if (this.#options.file !== undefined) throw this.wanted();
       return undefined;

@@ -39,6 +39,8 @@ const plainAgent = new Agent({ keepAlive: true, timeout: idleMs });
 /** These speak of one connection, not of the message. */
 const hopHeaders = new Set([
   "connection",
+  // It is answered here. With it Node would send the head in UTF-8, and the target read other words than we did.
+  "expect",
   "host",
   "keep-alive",
   "proxy-authenticate",

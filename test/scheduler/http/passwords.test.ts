@@ -102,6 +102,13 @@ test("whoever is in the file comes by his password, until he is taken out", asyn
   later.mockRestore();
 });
 
+test("who is named in a way that cannot be read is not taken for the daemon that passed him on", async () => {
+  write({ ann });
+  const passwords = new Passwords({ realm: "Mesos", file, log: expect.fail });
+  const encodedAnew = Buffer.from("Bearer\u00a0ann.s:cret.1").toString("latin1");
+  expect(await statusOf(passwords, encodedAnew)).toBe(401);
+});
+
 test("who guesses waits, and keeps out nobody who is known or comes from elsewhere", async () => {
   write({ ann });
   const passwords = new Passwords({ realm: "Mesos", file, log: expect.fail });
