@@ -2,10 +2,8 @@ import type { z } from "zod";
 import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
-import type { ScriptAnswer } from "../host/question.ts";
 import { safeTreesSh } from "../host/safe-trees.ts";
 import type { Env, Step } from "../host/step.ts";
-import { linesSaid, textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, path, refused, text, whole } from "../module-kit/arguments.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
 import { makeFolder } from "../module-kit/copy-file.ts";
@@ -13,7 +11,8 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { folderOf, hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
-import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
+import { vetFirstSh } from "../module-kit/vet-paths.ts";
+import { type GitState, lookSh, readGit } from "./parts/git-state.ts";
 
 const args = defineArgs(
   {
@@ -73,77 +72,6 @@ function repoOf(given: GitArgs): { readonly address: string; readonly config: st
   const header = `Authorization: Basic ${Buffer.from(credentials).toString("base64")}`;
   const address = given.repo.replace(/^(https?:\/\/)[^/@]*@/, "$1");
   return { address, config: `'http.${url.protocol}//${url.host}/.extraHeader=${header}'` };
-}
-
-/** Prints head, address, dirty and exists of the checkout $2, then what the repository $3 offers. Code 7: no git. */
-const lookSh = `g=$1 d=$2 r=$3 o=$4 b=$5; export GIT_TERMINAL_PROMPT=0
-[ -z "$6" ] || export GIT_SSH_COMMAND="$6"
-[ -z "$7" ] || export GIT_CONFIG_PARAMETERS="$7"
-command -v "$g" >/dev/null || exit 7
-if [ -n "$b" ]; then i=$d; else i=$d/.git; fi
-if [ -n "$d" ] && [ -e "$i" ]; then echo exists
-  echo "head $("$g" -C "$d" rev-parse -q --verify HEAD 2>/dev/null)"
-  echo "url $("$g" -C "$d" config --get "remote.$o.url")"
-  on=$("$g" -C "$d" symbolic-ref -q HEAD); on=\${on#refs/heads/}; echo "branch $on"
-  [ -n "$b" ] || [ -z "$on" ] || "$g" -C "$d" show-ref -q --verify "refs/remotes/$o/$on" || echo own-branch
-  "$g" -C "$d" for-each-ref --format='local %(refname) %(objectname)' refs/heads \${b:+refs/tags}
-  [ ! -f "$d/.gitmodules" ] || ! "$g" -C "$d" submodule status --recursive 2>/dev/null | grep -q '^-' || echo lacks-submodule
-  [ -n "$b" ] || [ -z "$("$g" -C "$d" status --porcelain --untracked-files=no)" ] || echo dirty
-elif [ -e "$d" ] && [ -n "$(ls -A -- "$d" 2>/dev/null)" ]; then echo occupied; fi
-echo refs; "$g" ls-remote --symref -- "$r"`;
-
-interface GitState {
-  readonly distrust: string | undefined;
-  readonly hasGit: boolean;
-  readonly isThere: boolean;
-  readonly isOccupied: boolean;
-  readonly head: string;
-  readonly url: string;
-  /** Empty where HEAD is detached. */
-  readonly branch: string;
-  /** That branch did not come from the repository. */
-  readonly isOwnBranch: boolean;
-  /** Name → object: its branches, and the tags of a bare one. */
-  readonly localRefs: ReadonlyMap<string, string>;
-  /** What HEAD of the repository leads to. */
-  readonly defaultBranch: string | undefined;
-  readonly lacksSubmodule: boolean;
-  readonly isDirty: boolean;
-  /** Name → commit; undefined when the repository does not answer. */
-  readonly refs: ReadonlyMap<string, string> | undefined;
-  readonly problem: string;
-  readonly code: number;
-}
-
-function read(answer: ScriptAnswer): GitState {
-  const lines = linesSaid(answer);
-  const mark = lines.indexOf("refs");
-  const own = lines.slice(0, mark);
-  const value = (name: string) =>
-    own.find((line) => line.startsWith(`${name} `))?.slice(name.length + 1) ?? "";
-  const refs = lines.slice(mark + 1).map((line) => line.split("\t").reverse() as [string, string]);
-  const isLink = ([, target = ""]: readonly string[]) => target.startsWith("ref: ");
-  return {
-    distrust: distrustIn(answer),
-    hasGit: answer.code !== 7,
-    isThere: own.includes("exists"),
-    isOccupied: own.includes("occupied"),
-    head: value("head"),
-    url: value("url"),
-    branch: value("branch"),
-    isOwnBranch: own.includes("own-branch"),
-    localRefs: new Map(
-      own
-        .filter((line) => line.startsWith("local "))
-        .map((line) => line.split(" ").slice(1) as [string, string]),
-    ),
-    defaultBranch: refs.find((ref) => ref[0] === "HEAD" && isLink(ref))?.[1].replace("ref: refs/heads/", ""),
-    lacksSubmodule: own.includes("lacks-submodule"),
-    isDirty: own.includes("dirty"),
-    refs: answer.code === 0 ? new Map(refs.filter((ref) => !isLink(ref))) : undefined,
-    problem: textOf(answer.stderr).trim(),
-    code: answer.code,
-  };
 }
 
 const noAnswer = ({ problem, code }: GitState, address: string): Refusal =>
@@ -455,7 +383,7 @@ export default defineModule({
       repoOf(given).config,
     ],
   }),
-  read,
+  read: readGit,
   plan,
   result(state, { failed, steps }, given) {
     const target = state.refs && targetOf(given, state.refs, state);

@@ -1,0 +1,75 @@
+/** How a checkout is, and what its repository offers: the question of module git, and its answer. */
+import type { ScriptAnswer } from "../../host/question.ts";
+import { linesSaid, textOf } from "../../module-kit/answers.ts";
+import { distrustIn } from "../../module-kit/vet-paths.ts";
+
+/** Prints head, address, dirty and exists of the checkout $2, then what the repository $3 offers. Code 7: no git. */
+export const lookSh = `g=$1 d=$2 r=$3 o=$4 b=$5; export GIT_TERMINAL_PROMPT=0
+[ -z "$6" ] || export GIT_SSH_COMMAND="$6"
+[ -z "$7" ] || export GIT_CONFIG_PARAMETERS="$7"
+command -v "$g" >/dev/null || exit 7
+if [ -n "$b" ]; then i=$d; else i=$d/.git; fi
+if [ -n "$d" ] && [ -e "$i" ]; then echo exists
+  echo "head $("$g" -C "$d" rev-parse -q --verify HEAD 2>/dev/null)"
+  echo "url $("$g" -C "$d" config --get "remote.$o.url")"
+  on=$("$g" -C "$d" symbolic-ref -q HEAD); on=\${on#refs/heads/}; echo "branch $on"
+  [ -n "$b" ] || [ -z "$on" ] || "$g" -C "$d" show-ref -q --verify "refs/remotes/$o/$on" || echo own-branch
+  "$g" -C "$d" for-each-ref --format='local %(refname) %(objectname)' refs/heads \${b:+refs/tags}
+  [ ! -f "$d/.gitmodules" ] || ! "$g" -C "$d" submodule status --recursive 2>/dev/null | grep -q '^-' || echo lacks-submodule
+  [ -n "$b" ] || [ -z "$("$g" -C "$d" status --porcelain --untracked-files=no)" ] || echo dirty
+elif [ -e "$d" ] && [ -n "$(ls -A -- "$d" 2>/dev/null)" ]; then echo occupied; fi
+echo refs; "$g" ls-remote --symref -- "$r"`;
+
+export interface GitState {
+  readonly distrust: string | undefined;
+  readonly hasGit: boolean;
+  readonly isThere: boolean;
+  readonly isOccupied: boolean;
+  readonly head: string;
+  readonly url: string;
+  /** Empty where HEAD is detached. */
+  readonly branch: string;
+  /** That branch did not come from the repository. */
+  readonly isOwnBranch: boolean;
+  /** Name → object: its branches, and the tags of a bare one. */
+  readonly localRefs: ReadonlyMap<string, string>;
+  /** What HEAD of the repository leads to. */
+  readonly defaultBranch: string | undefined;
+  readonly lacksSubmodule: boolean;
+  readonly isDirty: boolean;
+  /** Name → commit; undefined when the repository does not answer. */
+  readonly refs: ReadonlyMap<string, string> | undefined;
+  readonly problem: string;
+  readonly code: number;
+}
+
+export function readGit(answer: ScriptAnswer): GitState {
+  const lines = linesSaid(answer);
+  const mark = lines.indexOf("refs");
+  const own = lines.slice(0, mark);
+  const value = (name: string) =>
+    own.find((line) => line.startsWith(`${name} `))?.slice(name.length + 1) ?? "";
+  const refs = lines.slice(mark + 1).map((line) => line.split("\t").reverse() as [string, string]);
+  const isLink = ([, target = ""]: readonly string[]) => target.startsWith("ref: ");
+  return {
+    distrust: distrustIn(answer),
+    hasGit: answer.code !== 7,
+    isThere: own.includes("exists"),
+    isOccupied: own.includes("occupied"),
+    head: value("head"),
+    url: value("url"),
+    branch: value("branch"),
+    isOwnBranch: own.includes("own-branch"),
+    localRefs: new Map(
+      own
+        .filter((line) => line.startsWith("local "))
+        .map((line) => line.split(" ").slice(1) as [string, string]),
+    ),
+    defaultBranch: refs.find((ref) => ref[0] === "HEAD" && isLink(ref))?.[1].replace("ref: refs/heads/", ""),
+    lacksSubmodule: own.includes("lacks-submodule"),
+    isDirty: own.includes("dirty"),
+    refs: answer.code === 0 ? new Map(refs.filter((ref) => !isLink(ref))) : undefined,
+    problem: textOf(answer.stderr).trim(),
+    code: answer.code,
+  };
+}
