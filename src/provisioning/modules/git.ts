@@ -1,6 +1,5 @@
 import type { z } from "zod";
 import { percentDecoded } from "../../base/percent-decoded.ts";
-import type { Refusal } from "../../base/refusal.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { safeTreesSh } from "../host/safe-trees.ts";
 import type { Env, Step } from "../host/step.ts";
@@ -12,7 +11,7 @@ import { folderOf, hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { vetFirstSh } from "../module-kit/vet-paths.ts";
-import { type GitState, lookSh, readGit } from "./parts/git-state.ts";
+import { type GitState, lookSh, noAnswer, readGit } from "./parts/git-state.ts";
 
 const args = defineArgs(
   {
@@ -73,12 +72,6 @@ function repoOf(given: GitArgs): { readonly address: string; readonly config: st
   const address = given.repo.replace(/^(https?:\/\/)[^/@]*@/, "$1");
   return { address, config: `'http.${url.protocol}//${url.host}/.extraHeader=${header}'` };
 }
-
-const noAnswer = ({ problem, code }: GitState, address: string): Refusal =>
-  told(`"${address}" does not answer: ${problem}`, problem, {
-    fix: `try it from there: provision exec HOST -- git ls-remote ${address}`,
-    registers: { rc: code, stdout: "", stdout_lines: [], stderr: problem, cmd: `git ls-remote ${address}` },
-  });
 
 /** Whole, or as much of it as is unique. */
 const isCommit = (version: string): boolean => /^[0-9a-f]{7,40}$/.test(version);

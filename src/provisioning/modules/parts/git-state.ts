@@ -1,6 +1,8 @@
 /** How a checkout is, and what its repository offers: the question of module git, and its answer. */
+import type { Refusal } from "../../../base/refusal.ts";
 import type { ScriptAnswer } from "../../host/question.ts";
 import { linesSaid, textOf } from "../../module-kit/answers.ts";
+import { told } from "../../module-kit/plan.ts";
 import { distrustIn } from "../../module-kit/vet-paths.ts";
 
 /** Prints head, address, dirty and exists of the checkout $2, then what the repository $3 offers. Code 7: no git. */
@@ -73,3 +75,9 @@ export function readGit(answer: ScriptAnswer): GitState {
     code: answer.code,
   };
 }
+
+export const noAnswer = ({ problem, code }: GitState, address: string): Refusal =>
+  told(`"${address}" does not answer: ${problem}`, problem, {
+    fix: `try it from there: provision exec HOST -- git ls-remote ${address}`,
+    registers: { rc: code, stdout: "", stdout_lines: [], stderr: problem, cmd: `git ls-remote ${address}` },
+  });
