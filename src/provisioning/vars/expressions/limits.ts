@@ -1,7 +1,7 @@
 /** What one expression or template may cost. Beyond it is a mistake or an attack, and an error that says so. */
 export const expressionLimits = {
   /** Characters of one rendered text, of one repeated or padded string. */
-  outputChars: 32 * 1024 * 1024,
+  outputChars: 8 * 1024 * 1024,
   /** Items of one range() or one repeated list. */
   listItems: 1_000_000,
   /** Rounds of loops, calls of macros and the like, of one rendering together. */
