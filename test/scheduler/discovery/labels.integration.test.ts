@@ -8,7 +8,6 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { pause } from "../../../src/base/timers.ts";
 import { renderHaproxy } from "../../../src/scheduler/discovery/render-haproxy.ts";
 import type { ServedApp } from "../../../src/scheduler/discovery/served-app.ts";
 import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
@@ -74,7 +73,13 @@ describe.skipIf(because(whyNoHaproxy))("a label", () => {
     await writeFile(config, text.replace("bind *:443", `bind 127.0.0.1:${https}`));
     const proxy = startHaproxy(config);
     cleanups.push(() => proxy.stop());
-    while ((await get("plain.example.com", "/").catch(() => undefined))?.status !== 200) await pause(20);
+    await vi.waitFor(
+      async () => {
+        const answer = await get("plain.example.com", "/").catch(String);
+        expect(answer, `HAProxy says: ${proxy.output()}`).toMatchObject({ status: 200 });
+      },
+      { timeout: 30_000, interval: 20 },
+    );
   });
   afterAll(async () => {
     for (const cleanup of cleanups.reverse()) await cleanup();
