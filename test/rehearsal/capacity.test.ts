@@ -12,7 +12,7 @@ import { provision, type Ran } from "../support/provision.ts";
 import { watchApp } from "../support/watch-app.ts";
 
 const timeoutMs = 600_000;
-/** Masters that become more take minutes. */
+/** It takes minutes, which `npm test` does not have. */
 const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
 const appTimeoutMs = 120_000;
 const figures: string[] = [];
@@ -106,7 +106,7 @@ async function ranks(): Promise<readonly string[]> {
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "provision-capacity-"));
   const image = await prepareRehearsal(() => undefined);
-  const names = ["master1", "slave1", ...(isLong ? [2, 3, 4, 5, 6].map((nth) => `master${nth}`) : [])];
+  const names = ["master1", "slave1", ...[2, 3, 4, 5, 6].map((nth) => `master${nth}`)];
   hosts = await startHosts({
     id: `capacity-${process.pid}`,
     image,
@@ -123,7 +123,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-describe("nobody notices that", { concurrent: false }, () => {
+describe.runIf(isLong)("nobody notices that", { concurrent: false }, () => {
   test("one master serves an app", async () => {
     await writeInventory(["master1"]);
     await siteRun();
@@ -204,15 +204,13 @@ describe("nobody notices that", { concurrent: false }, () => {
     expect(await ranks()).toEqual([...masters.slice(1).map(() => "follower"), "leader"]);
   };
 
-  test.runIf(isLong)("one master becomes three", () =>
-    grows("one master becomes three", ["master1", "master2", "master3"]),
-  );
+  test("one master becomes three", () =>
+    grows("one master becomes three", ["master1", "master2", "master3"]));
 
-  test.runIf(isLong)("three masters become five", () =>
-    grows("three masters become five", ["master1", "master2", "master3", "master4", "master5"]),
-  );
+  test("three masters become five", () =>
+    grows("three masters become five", ["master1", "master2", "master3", "master4", "master5"]));
 
-  test.runIf(isLong)("a master takes another one's place", async () => {
+  test("a master takes another one's place", async () => {
     await unnoticed("one master of five replaced", async () => {
       await succeeds("decommission", "master2", ...inventoryArgs(), "--plain");
       await writeInventory(["master1", "master6", "master3", "master4", "master5"]);
