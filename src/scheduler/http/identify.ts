@@ -1,5 +1,6 @@
 /** Who asks: somebody with a password, a host of the cluster by its certificate, or anybody where neither is wanted. */
 import { TLSSocket } from "node:tls";
+import { HttpError } from "./http-error.ts";
 import type { Passwords } from "./passwords.ts";
 import { callerOf, nameInCertificate, refuseCaller, type TlsRights } from "./refuse-caller.ts";
 import type { HttpRequest } from "./request.ts";
@@ -12,6 +13,12 @@ export interface Doors {
   /** What daemons ask each other all day. All else that is to change something is noted in the log, see audit.ts. */
   readonly isRoutine?: (request: HttpRequest) => boolean;
 }
+
+/**
+ * On what a daemon passes on for a person, under its own certificate. Should his password be lost on the way, he is refused,
+ * and not taken for that daemon.
+ */
+export const forPersonHeader = "x-provision-for-person";
 
 /** Whether somebody is there, and numbers. */
 const openToAll = ["/health", "/ping", "/metrics", "/metrics/snapshot", "/metrics/prometheus"];
@@ -27,6 +34,8 @@ export async function identify(
   const isDaemon = (isPlain || nameInCertificate(request) !== undefined) && isRoutine?.(request) === true;
   const user = isDaemon ? undefined : await passwords?.check(request);
   if (user !== undefined) return user;
+  if (request.header(forPersonHeader) !== undefined)
+    throw new HttpError({ status: 401, message: "It was passed on for a person, but without his password" });
   const isLetIn = callerOf(request) !== undefined || (isPlain && passwords?.isForPlainText !== true);
   if (passwords?.areThere === true && !isLetIn) throw passwords.wanted();
   if (tls !== undefined) refuseCaller(request, tls);

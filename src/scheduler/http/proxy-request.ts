@@ -5,6 +5,7 @@ import { hostAddresses } from "../host-addresses.ts";
 import type { TlsPeers } from "../host-tls.ts";
 import { isReset } from "./http-client.ts";
 import { HttpError } from "./http-error.ts";
+import { forPersonHeader } from "./identify.ts";
 import { noPageHeaders } from "./page-policy.ts";
 import type { HttpRequest } from "./request.ts";
 import { type HttpResponse, streamResponse } from "./response.ts";
@@ -91,8 +92,11 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
   // nobody could tell whether it was made. And should a body fall short, the next caller's request would be the rest of it.
   const isShared =
     ["GET", "HEAD"].includes(request.method) && !isChunked && !("content-length" in incoming.headers);
+  const tls = target.tls?.isPlainText === true ? undefined : target.tls;
+  const isForPerson = tls !== undefined && request.user !== undefined && target.withoutCredentials !== true;
   const headers = {
     ...messageHeaders(incoming, target.withoutCredentials === true ? credentialHeaders : []),
+    ...(isForPerson && { [forPersonHeader]: "true" }),
     // Whichever page asks was judged here, by the name that it knows.
     ...noPageHeaders,
     // Node sends the body of a DELETE without any frame unless it is told to.
@@ -100,7 +104,6 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
     [target.viaHeader]: via,
     "X-Forwarded-For": from,
   };
-  const tls = target.tls?.isPlainText === true ? undefined : target.tls;
   return new Promise((resolve, reject) => {
     const outgoing = (tls === undefined ? httpRequest : httpsRequest)({
       host: target.host,

@@ -10,17 +10,21 @@ import { endOutlivedConnections } from "./outlived-connections.ts";
 const handshakeByte = 22;
 const silenceMs = 30_000;
 const lookAgainMs = 1_000;
+const strictness = {
+  // A session that is taken up again would outlive its certificate. After a second handshake Node still calls the
+  // socket authorized for the first one's certificate, and hands out the second one's, whoever has signed it.
+  secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
+  // For TLS 1.2, where Node would take CBC too.
+  ciphers: "ECDHE+AESGCM:ECDHE+CHACHA20",
+};
 
 /** Who shows no certificate, or a bad one, is let in as far as `refuse-caller.ts`: there he is told what is wrong. */
 export function createTlsServer(tls: HostTls, options: ServerOptions): Server {
   let shown = tls.files;
-  // A session that is taken up again would outlive its certificate. After a second handshake Node still calls the
-  // socket authorized for the first one's certificate, and hands out the second one's, whoever has signed it.
-  const secureOptions = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
   const node = createServer({
     ...options,
     ...shown,
-    secureOptions,
+    ...strictness,
     requestCert: true,
     rejectUnauthorized: false,
   });
@@ -43,7 +47,7 @@ export function createTlsServer(tls: HostTls, options: ServerOptions): Server {
       }
       if (tls.files !== shown) {
         shown = tls.files;
-        node.setSecureContext({ ...shown, secureOptions });
+        node.setSecureContext({ ...shown, ...strictness });
       }
       for (const listener of beginTls) listener.call(node, socket);
     });

@@ -6,11 +6,13 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { mustBeMaster, secured } from "../../../src/cluster/operations/host-identity.ts";
 import { HostTls, type TlsFiles } from "../../../src/scheduler/host-tls.ts";
 import { idleMs } from "../../../src/scheduler/http/http-client.ts";
 import { createServer } from "../../../src/scheduler/http/http-server.ts";
+import { Passwords } from "../../../src/scheduler/http/passwords.ts";
+import { proxyRequest } from "../../../src/scheduler/http/proxy-request.ts";
 import { nameInCertificate } from "../../../src/scheduler/http/refuse-caller.ts";
 import { textResponse } from "../../../src/scheduler/http/response.ts";
 import { type CertifiedHost, TestAuthority } from "../../support/certificates.ts";
@@ -60,6 +62,37 @@ test("a certificate that is old or a stranger's opens nothing, and its holder he
   expect(await ask(filesOf({ role: "master", days: -1 }), "/open")).toMatch(/^403 .*it has expired/);
   expect(await ask(filesOf({ role: "master" }, stranger), "/open")).toMatch(/^403 .*not of this cluster/);
   expect(await ask({}, "/open")).toMatch(/^40[13] /);
+});
+
+test("a person whose password is lost on the way is not taken for the master that passes him on", async () => {
+  const own = new HostTls(authority.certify({ role: "master", names: "DNS:m2,IP:127.0.0.1" }));
+  const target = { host: "127.0.0.1", port, tls: own.hosts, viaHeader: "X-Via", self: "m2" };
+  const follower = createServer({
+    routes: [],
+    passwords: new Passwords({ realm: "", admin: { user: "ann", password: "pw" }, log: expect.fail }),
+    before: (asked) => {
+      delete asked.incoming.headers.authorization;
+      return proxyRequest(asked, { ...target, withoutCredentials: asked.path === "/as-itself" });
+    },
+    limits: { closeGraceMs: 50 },
+  });
+  const address = await follower.listen(0, "127.0.0.1");
+  onTestFinished(() => follower.close());
+  const headers = { Authorization: `Basic ${btoa("ann:pw")}` };
+  const statusOf = async (path: string): Promise<number> =>
+    (await fetch(`http://127.0.0.1:${address.port}${path}`, { headers })).status;
+  expect([await statusOf("/closed"), await statusOf("/as-itself")]).toEqual([401, 200]);
+});
+
+test.each([
+  ["TLSv1.3", undefined, "TLSv1.3"],
+  ["TLSv1.2", "AESGCM", "TLSv1.2"],
+  ["TLSv1.2", "AES:!AESGCM", "handshake failure"],
+] as const)("%s with the ciphers %s: %s", async (maxVersion, ciphers, outcome) => {
+  const socket = connectTls({ ...master, host: "127.0.0.1", port, maxVersion, ciphers });
+  const said = await once(socket, "secureConnect").then(() => socket.getProtocol(), String);
+  socket.destroy();
+  expect(said).toContain(outcome);
 });
 
 test("there is no second handshake, in which a slave would show a master's certificate of its own making", async () => {

@@ -13,7 +13,7 @@ const plain = (authorization?: string): HttpRequest =>
     path: "/x",
     socket: {},
     remoteAddress: "::1",
-    header: () => authorization,
+    header: (name: string) => (name === "authorization" ? authorization : undefined),
   }) as unknown as HttpRequest;
 
 test("a Marathon that names itself to Mesos is let in, as it is by its certificate", async () => {
