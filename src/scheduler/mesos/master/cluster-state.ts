@@ -193,8 +193,12 @@ export class ClusterState {
     }
   }
 
+  /** Nor one that an agent has made up: the tasks that it reported would be the new framework's. */
   newFrameworkId(): string {
-    return `${this.info.id}-${String(this.counts.frameworks++).padStart(4, "0")}`;
+    for (;;) {
+      const frameworkId = `${this.info.id}-${String(this.counts.frameworks++).padStart(4, "0")}`;
+      if (this.findFramework(frameworkId) === undefined) return frameworkId;
+    }
   }
 
   newOfferId(): string {

@@ -172,6 +172,13 @@ describe("a host that", () => {
     expect(statusesIn(stage.tape, "f1")).toEqual([]);
   });
 
+  test("makes up the framework that would be named next does not get the one that comes then", () => {
+    const stage = new Stage();
+    stage.agent("liar", { frameworks: [{ id: id("M-0000"), name: "ghost", user: "root" }] });
+    stage.framework("f1");
+    expect([...stage.core.state.frameworks.keys()]).toEqual(["M-0000", "M-0001"]);
+  });
+
   describe("is the first to tell a new leader of a framework", () => {
     const told = (name: string, failover_timeout = 0) => ({
       id: id(name),
