@@ -135,7 +135,8 @@ function* fromEnvironment(spec: Spec, env: Readonly<Record<string, string | unde
 function flagOfVariable(spec: Spec, variable: string): string | undefined {
   const named = spec.variables?.[variable];
   if (named !== undefined || !variable.startsWith(spec.environmentPrefix)) return named;
-  const written = variable.slice(spec.environmentPrefix.length).toLowerCase();
+  // Some versions of Marathon write MARATHON_CMD_HTTP_CREDENTIALS.
+  const written = variable.slice(spec.environmentPrefix.length).toLowerCase().replace(/^cmd_/, "");
   return isKnown(spec, written) ? written : undefined;
 }
 

@@ -123,6 +123,7 @@ describe("a daemon's flags", () => {
     const wish = 'does not do what "acls" asks for';
     expect(failure(() => read(["--acls", "/etc/acls"])).message).toContain(wish);
     expect(failure(() => read([], { MESOS_ACLS: "/etc/acls" })).message).toContain(wish);
+    expect(failure(() => read([], { MESOS_CMD_ACLS: "/etc/acls" })).message).toContain(wish);
     write("default/mesos", "MESOS_ACLS=/etc/acls\n");
     expect(failure(() => read()).message).toContain(wish);
     write("default/mesos", "");

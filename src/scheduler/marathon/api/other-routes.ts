@@ -1,5 +1,7 @@
 /** /v2/tasks, /v2/queue, /v2/history, and what tells of this Marathon itself. */
+
 import { momentOf } from "../../../base/clock.ts";
+import { hideUrlPasswords } from "../../../base/hide-url-passwords.ts";
 import { isJsonObject } from "../../../base/json.ts";
 import type { Route } from "../../http/http-server.ts";
 import { JsonList } from "../../http/json-text.ts";
@@ -148,7 +150,7 @@ function infoJson(context: ApiContext) {
     zookeeper_config: info.zookeeperConfig,
     http_config: info.httpConfig,
     event_subscriber: info.acceptsCallbacks
-      ? { type: "http_callback", http_endpoints: info.callbackUrls }
+      ? { type: "http_callback", http_endpoints: info.callbackUrls.map(hideUrlPasswords) }
       : null,
   };
 }
