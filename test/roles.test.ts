@@ -920,6 +920,22 @@ describe("what the roles lay down", () => {
     expect(holders.length).toBeGreaterThan(3);
   });
 
+  test.each([
+    ["/etc/zookeeper/conf/zoo.cfg", "zookeeper_before", { content: btoa("ssl.keyStore.password=x") }],
+    ["/etc/haproxy/bridge.json", "haproxy_bridge_before", { content: btoa('["http://ann:x@master1:8080"]') }],
+    ["/etc/docker/daemon.json", "docker_config_before", { stat: { mode: "0600" } }],
+  ])("a password that is taken out of %s does not show in a diff", (path, name, before) => {
+    const roles = [...rolesOf(masters), ...rolesOf(slaves)];
+    const tasks = roles.flatMap((role) => [...tasksOf(role.tasks)]);
+    const diff = tasks.find((task) => textOf(argument(task, "dest")) === path)?.diff ?? expect.fail();
+    const isShown = (found: JsonObject): string => {
+      const vars = { ...builtin, [name]: found };
+      const context = contextOf({ masters: 3, slaves: 2, vars, serviceManager: "systemd" }, "master1", roles);
+      return String(render(diff, context)).toLowerCase();
+    };
+    expect([isShown(before), isShown({ content: "", stat: {} })]).toEqual(["false", "true"]);
+  });
+
   test("units that roles look for are units that roles write", () => {
     const tasks = site.plays.flatMap((play) => rolesOf(play).flatMap((role) => [...tasksOf(role.tasks)]));
     const units = (modules: readonly string[], name: string): readonly string[] =>

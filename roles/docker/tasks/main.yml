@@ -31,6 +31,13 @@
     flags_wanted: "{{ ['daemon.json'] if docker_daemon_config else [] }}"
     flags_handler: restart docker
 
+- name: whether its configuration held a secret
+  stat:
+    path: /etc/docker/daemon.json
+    get_checksum: false
+  register: docker_config_before
+  when: docker_daemon_config | length > 0
+
 - name: configuration
   copy:
     content: "{{ docker_daemon_config | to_nice_json }}\n"
@@ -40,7 +47,7 @@
     validate: >-
       sh -c 'dockerd --help | grep -q -e --validate || exit 0;
       dockerd --validate --config-file "$0" || { echo Docker refuses docker_daemon_config >&2; exit 1; }' %s
-  diff: "{{ not docker_is_secret }}"
+  diff: "{{ not docker_is_secret and docker_config_before.stat.mode | default('') != '0600' }}"
   notify: restart docker
   when: docker_daemon_config | length > 0
 

@@ -1,9 +1,10 @@
 - name: the cluster is open
   debug:
     msg: >-
-      cluster_access is open: whoever reaches port {{ firewall_ports | join(", ") }} of a host can run commands as root on
-      all of them
+      cluster_access is open: whoever reaches port {{ firewall_ports | join(", ") }} of a host
+      {{ "is kept out by certificates alone" if cluster_tls | default(false) | bool else "can run commands as root on all of them" }}
   run_once: true
+  tags: always
 
 - name: the firewall's unit, if there was one
   stat:

@@ -108,7 +108,7 @@
   register: haproxy_bridge_before
   failed_when: false
   no_log: true
-  when: haproxy_bridge != "none" and haproxy_front | bool
+  when: haproxy_bridge != "none"
 
 # The bridge would serve all else, and no host name would lead to an app. Once the port is the front's, doctor looks after it.
 - name: the front's port is free
@@ -161,7 +161,8 @@
     mode: "0600"
     # A bridge that cannot read it ends, and no app that moves is served any more.
     validate: "{{ scheduler_runtime_home | quote }}/bin/haproxy-bridge --check --config=%s"
-  diff: "{{ '@' not in haproxy_marathons | string }}"
+  diff: >-
+    {{ (haproxy_marathons | string ~ haproxy_bridge_before.content | default('') | b64decode) is not search('://[^"]*@') }}
   notify: restart haproxy-bridge
   when: haproxy_bridge != "none"
 

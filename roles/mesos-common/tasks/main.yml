@@ -57,7 +57,8 @@
     dest: /etc/apt/sources.list.d/mesos.list
     # https://user:password@…
     mode: "{{ '0600' if '@' in mesos_repository else '0644' }}"
-  diff: "{{ '@' not in mesos_repository }}"
+  # Or the one before it did.
+  diff: false
   when: scheduler_source == "package" and mesos_repository != ""
 
 - name: the mesos package

@@ -5,5 +5,5 @@
     # Keys of TLS are opened by passwords.
     group: "{{ 'zookeeper' if zookeeper_is_secret else omit }}"
     mode: "{{ '0640' if zookeeper_is_secret else '0644' }}"
-  diff: "{{ not zookeeper_is_secret }}"
+  diff: "{{ not zookeeper_is_secret and 'password' not in zookeeper_old_config | lower }}"
   notify: restart zookeeper

@@ -3,6 +3,7 @@
     src: /etc/zookeeper/conf/zoo.cfg
   register: zookeeper_before
   failed_when: false
+  no_log: true
 
 # A server of an ensemble gets the data from the others. A single one would begin without any app, or with those of long ago.
 - name: no data is left behind in another folder
