@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import type { Refusal } from "../../base/refusal.ts";
+import { parseStat, statFormat } from "../host/path-stat.ts";
 import type { PathStat, ScriptAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { bytesOf, recordsSaid } from "../module-kit/answers.ts";
@@ -49,14 +50,13 @@ interface RepositoryState {
 }
 
 /** A list may be closed to others, as addresses may hold passwords. */
-const statsSh = "stat -L -c '%u %g %a %n' /etc/apt/sources.list /etc/apt/sources.list.d/*.list 2>/dev/null";
+const statsSh = `stat -L -c '${statFormat}' /etc/apt/sources.list /etc/apt/sources.list.d/*.list 2>/dev/null`;
 
 const readStats = (answer: ScriptAnswer): RepositoryState["stats"] =>
   new Map(
-    recordsSaid(answer).map((line) => {
-      const [uid, gid, mode = "", ...path] = line.split(" ");
-      return [path.join(" "), { uid: Number(uid), gid: Number(gid), mode: Number.parseInt(mode, 8) }];
-    }),
+    recordsSaid(answer)
+      .flatMap((line) => parseStat(line) ?? [])
+      .map(({ name, stat }) => [name, stat]),
   );
 
 /** The line of sources.list, or why there is none. */

@@ -29,7 +29,13 @@ import {
 } from "./async-jobs.ts";
 import { asActionSays, asItSays } from "./foreign-result.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
-import { actingUserOfTask, moduleContext, type PreparedTask, prepareTask } from "./prepare-task.ts";
+import {
+  actingUserOfTask,
+  isPretending,
+  moduleContext,
+  type PreparedTask,
+  prepareTask,
+} from "./prepare-task.ts";
 import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.ts";
 import { HostMessages } from "./send-task-messages.ts";
 import { emptyOutcome, type TaskOutcome } from "./task-outcome.ts";
@@ -177,7 +183,7 @@ async function runOnMachine(
     : ran.timedOut && ran.failed
       ? outOfTime(ran, work.task.action, stepTimeoutMs / 1000, job !== undefined)
       : module.judgesItself === true
-        ? asItSays(ran, prepared.check && !prepared.isProbe)
+        ? asItSays(ran, isPretending(prepared))
         : withAnswer(ran, prepared);
   for (const warning of warningsIn(ended.result)) work.play.run.warn(warning, placeOf(work.task));
   if (isDetached && !ended.acted) machine.jobEnds();
@@ -277,8 +283,7 @@ function outcomeOf(
   // A request that was not sent, a port that was not waited for: a real run would have an answer.
   const isUnanswered =
     isSkipped &&
-    prepared.check &&
-    !prepared.isProbe &&
+    isPretending(prepared) &&
     prepared.module.kind === "host" &&
     prepared.module.reads === "world";
   const unsure = isUnanswered || (isUnsure && !wouldAct);

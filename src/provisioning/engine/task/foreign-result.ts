@@ -1,7 +1,7 @@
 /** Modules of others say themselves how they fared: their result is believed, and told as one of ours. */
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { ShownDiff, ShownFailure } from "../api/events.ts";
-import type { PreparedTask } from "./prepare-task.ts";
+import { isPretending, type PreparedTask } from "./prepare-task.ts";
 import type { ModuleOutcome } from "./run-module.ts";
 import type { TaskOutcome } from "./task-outcome.ts";
 
@@ -29,11 +29,11 @@ export function asItSays(outcome: ModuleOutcome, check: boolean): ModuleOutcome 
 /** What the result of an action plugin says besides whether it changed or failed. */
 export const asActionSays = (
   result: JsonObject,
-  { check, isProbe, diff }: Pick<PreparedTask, "check" | "isProbe" | "diff">,
+  task: Pick<PreparedTask, "check" | "isProbe" | "diff">,
 ): Pick<TaskOutcome, "skipped" | "wouldAct" | "diffs"> => ({
   skipped: result["skipped"] === true,
-  wouldAct: check && !isProbe && result["changed"] === true && result["failed"] !== true,
-  diffs: diff ? diffsIn(result["diff"]) : [],
+  wouldAct: isPretending(task) && result["changed"] === true && result["failed"] !== true,
+  diffs: task.diff ? diffsIn(result["diff"]) : [],
 });
 
 const textOf = (value: JsonValue | undefined): string =>

@@ -56,6 +56,10 @@ export interface PreparedTask {
   readonly timeoutMs: number | undefined;
 }
 
+/** It leaves out what a real run would do, and later tasks may miss that. */
+export const isPretending = ({ check, isProbe }: Pick<PreparedTask, "check" | "isProbe">): boolean =>
+  check && !isProbe;
+
 export function prepareTask(point: TaskPoint, variables: TaskVariables): PreparedTask {
   const { play, task, host } = point;
   const module = play.run.module(task.module);
