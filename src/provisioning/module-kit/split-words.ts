@@ -1,4 +1,7 @@
-/** Text as sh would split it into words: quotes and backslashes, no expansion. */
+/**
+ * Text split into words by quotes and backslashes, as Python's shlex does it for Ansible. Unlike sh it keeps the backslash of
+ * "\$": that is how a playbook gets a $ past `sh -c "…"`.
+ */
 import type { Refusal } from "../../base/refusal.ts";
 import { unclosedFix } from "../../base/shell-quote.ts";
 
@@ -19,7 +22,7 @@ export function splitWords(text: string): Words {
       quote !== "'" &&
       char === "\\" &&
       next !== undefined &&
-      (quote === "" || '"\\$`'.includes(next))
+      (quote === "" || '"\\'.includes(next))
     ) {
       current = (current ?? "") + next;
       at++;
@@ -27,7 +30,7 @@ export function splitWords(text: string): Words {
     else if (char === "'" || char === '"') {
       quote = char;
       current = current ?? "";
-    } else if (/\s/.test(char)) {
+    } else if (" \t\r\n".includes(char)) {
       if (current !== undefined) words.push(current);
       current = undefined;
     } else current = (current ?? "") + char;
@@ -38,6 +41,9 @@ export function splitWords(text: string): Words {
 }
 
 const variable = /\$(?:(\w+)|\{(\w+)\})/g;
+
+/** What sh sets for itself is not of the environment, and is meant for the program that gets the word. */
+const isOfEnvironment = (name: string): boolean => !/^(\d.*|IFS|LINENO|OPTIND|PPID|PS\d|RANDOM)$/.test(name);
 
 /** Does the host have to expand this word ($HOME, ~)? As with Ansible, quotes do not keep it from that. */
 export const needsExpansion = (word: string): boolean =>
@@ -55,9 +61,9 @@ export function expandingWord(text: string): string {
   for (const match of text.matchAll(variable)) {
     if (match.index < start) continue;
     const name = match[1] ?? match[2] ?? "";
-    const isName = /^[A-Za-z_]/.test(name);
+    const asWritten = match[0].replace(/[$}]/g, "\\$&");
     result += plain(text.slice(at, match.index));
-    result += isName ? `"\${${name}-\\$${name}}"` : plain(match[0]);
+    result += isOfEnvironment(name) ? `"\${${name}-${asWritten}}"` : plain(match[0]);
     at = match.index + match[0].length;
   }
   result += plain(text.slice(at));

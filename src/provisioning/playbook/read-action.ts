@@ -207,7 +207,7 @@ function unquotedFix(rest: string, { value }: ScalarNode): string | undefined {
 }
 
 function looseFix(rest: string, module: string): string {
-  const [, name, value] = /^(\w+) *[=:] *([^\s=]+)/.exec(rest) ?? [];
+  const [, name, value] = /^(\w+) *[=:] *((?:\{\{.*?\}\}|[^\s=])+)/.exec(rest) ?? [];
   return name === undefined
     ? `name=${rest.split(/\s/)[0]} or the like: provision docs ${module}`
     : `write "${name}: ${value}", a line each, below the module`;

@@ -67,8 +67,10 @@ function wordsOfObstacle({ step, result: { obstacle } }: Taken): string | undefi
 
 /** What Ansible registers for a program that could not be started: the words of Python, which starts its programs. */
 function wordsOfProgram({ argv, code, stderr = "" }: ShownFailure): JsonObject | undefined {
-  const program = argv?.[0] ?? "";
   const said = stderr.trimEnd();
+  // A command with ~ or $NAME in it is started by `sh -c 'exec …'`, which alone knows the program's name.
+  const isExpanded = argv?.length === 3 && argv[0] === "sh" && argv[2]?.startsWith("exec ") === true;
+  const program = (isExpanded ? /: exec: (.*): /.exec(said)?.[1] : argv?.[0]) ?? "";
   const notRun = { changed: false, stderr: "", stderr_lines: [] };
   const folder = /^[^\n]*: cd: (?:can't cd to )?([^\n]*?)(?:: No such file or directory)?$/.exec(said)?.[1];
   if (folder !== undefined && code !== 127) {
