@@ -16,6 +16,23 @@
     label: "{{ item.key }}"
   register: scheduler_runtime_files
 
+- name: programs may run there
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        findmnt -no OPTIONS -T "$0" | tail -n 1 | grep -qw noexec || exit 0
+        mount=$(findmnt -no TARGET -T "$0" | tail -n 1)
+        echo "the daemons run from $0, and $mount is mounted noexec: mount -o remount,exec $mount, and take noexec out of /etc/fstab" >&2
+        exit 1
+      - "{{ scheduler_runtime_dir }}"
+  changed_when: false
+  check_mode: false
+  when: >-
+    false in scheduler_runtime_files.results | selectattr('item.key', 'match', 'bin/')
+    | map(attribute='stat.executable', default=false) | list
+
 # Daemons that run go on; those that end again and again come up with their next start.
 - name: a damaged runtime makes way
   file:

@@ -125,6 +125,8 @@ export interface HostDetails {
   readonly goneWorkDir?: string | undefined;
   /** Programs of our daemons whose mode keeps somebody from starting them. */
   readonly notExecutable?: readonly string[];
+  /** Where those programs are mounted, if nothing may be started from there. */
+  readonly noexecMount?: string | undefined;
   /** The first thing that is not there of what our daemons are started by; also where the host never had them. */
   readonly goneRuntime?: string | undefined;
   /** What a service needs and the host has no more ("program runc", "user haproxy"), and the package that it is from. */

@@ -59,6 +59,14 @@ test("a program that may not be executed is told before its next start", () => {
 });
 
 test.each([
+  ["/opt rw,noexec,relatime", ["provision exec s1 -b -- mount -o remount,exec /opt"]],
+  ["/noexec rw,relatime", []],
+])("programs on the mount %s", (noexec, fixes) => {
+  const { noexecMount } = look({ noexec }).details;
+  expect(diagnosed({ hosts: { s1: { details: { noexecMount } } } }).map(({ fix }) => fix)).toEqual(fixes);
+});
+
+test.each([
   [{ port: 8080, isSilent: true }, "provision exec m2 -b -- iptables -D INPUT -p tcp --dport 8080 -j DROP"],
   [{ port: 8080, isSilent: false }, "provision restart marathon -l m2"],
   [undefined, "provision restart marathon -l m2"],

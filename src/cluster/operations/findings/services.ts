@@ -302,11 +302,16 @@ const brokenRuntime =
 
 /** Linux says so of a program whose file is gone. A run brings the whole anew where it is missing. */
 function lostPrograms(
-  { host, services, details: { notExecutable = [], goneRuntime } }: DetailedHost,
+  { host, services, details: { notExecutable = [], noexecMount, goneRuntime } }: DetailedHost,
   around: Around,
 ): readonly Finding[] {
   const { type } = around;
   const why = "who runs goes on until the next start, and then cannot start";
+  if (noexecMount !== undefined) {
+    const what = `the daemons' programs on ${there} may not be executed: ${noexecMount} is mounted noexec (see /etc/fstab)`;
+    const fix = type(`exec ${there}`, `-b -- mount -o remount,exec ${noexecMount}`);
+    return [{ kind: "program-deleted", weight: "risk", host, what, why, fix }];
+  }
   if (notExecutable.length > 0) {
     const what = `${listed(notExecutable)} on ${there} may not be executed`;
     const fix = type(`exec ${there}`, `-b -- chmod a+x ${notExecutable.join(" ")}`);

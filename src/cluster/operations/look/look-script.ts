@@ -206,6 +206,7 @@ w=; read -r w 2>/dev/null </etc/mesos-slave/work_dir
 /** The comparison with the roles leaves the daemons' programs out. */
 const runtimeScript = `
 m not-executable; timeout 2 find /opt/provision/current/bin/ -type f ! -perm -111 2>/dev/null
+m noexec; timeout 2 findmnt -rno TARGET,OPTIONS -T /opt/provision/current/ 2>/dev/null | tail -n 1
 m runtime-gone; for each in "" /daemons.mjs /bin/node /bin/mesos-master /bin/marathon /bin/mesos-slave /bin/haproxy-bridge; do
   [ -e /opt/provision/current$each ] || { echo /opt/provision/current$each; break; }
 done`;

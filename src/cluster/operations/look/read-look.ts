@@ -85,6 +85,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       failedBackup: sections.get("backup-failed") && failedBackupIn(text("backup-failed"), toHere),
       goneWorkDir: text("work-dir-gone") || undefined,
       notExecutable: linesOf(text("not-executable")).filter((path) => /^\/[\w./-]+$/.test(path)),
+      noexecMount: /^(\/[\w./-]*) \S*\bnoexec\b/.exec(text("noexec"))?.[1],
       goneRuntime: text("runtime-gone") || undefined,
       lostParts: lostPartsIn(text("unpackaged")),
       isJournaldFrozen: sections.get("journald-frozen") !== undefined,
