@@ -32,6 +32,9 @@
     - {role: docker, tags: docker}
     - {role: mesos-slave, tags: mesos-slave}
     - {role: haproxy, tags: haproxy}
+  post_tasks:
+    - import_role: {name: mesos-slave, tasks_from: joined}
+      tags: mesos-slave
 
 - name: masters, once all slaves are ready
   hosts: mesos_masters

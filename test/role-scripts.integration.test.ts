@@ -192,3 +192,32 @@ test("a daemon that was started again, or is not there, does not count as one th
   expect(stay("2", "0")).toMatchObject({ status: 1, stderr: "marathon ends again and again\n" });
   expect(stay("0", "3").status).toBe(1);
 });
+
+/** The script of a task file of the role base, beside a program that stands in for one of systemd. */
+function besideStandIn(file: string, program: string, standIn: string, ...args: string[]) {
+  const [{ command }] = parse(readFileSync(join(roles, "base/tasks", file), "utf8"));
+  writeFileSync(join(folder, program), `#!/bin/sh\n${standIn}\n`, { mode: 0o755 });
+  const env = { ...process.env, PATH: `${folder}:${process.env["PATH"]}` };
+  return spawnSync("sh", ["-c", command.argv[2], ...args], { env, cwd: folder, encoding: "utf8" });
+}
+
+test("a daemon has its port only if it listens there itself, and is not waited for when it keeps ending", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const port = String((server.address() as AddressInfo).port);
+  const waited = (pid: number) => {
+    const systemctl = `[ $3 = MainPID ] && echo $3=${pid} || echo $3=$(echo >>starts; wc -l <starts)`;
+    return besideStandIn("listens.yml", "systemctl", systemctl, "marathon", port);
+  };
+  expect(waited(process.pid)).toMatchObject({ status: 0, stderr: "" });
+  expect(waited(process.ppid)).toMatchObject({ status: 1, stderr: "marathon ends again and again\n" });
+});
+
+test("the end of a daemon's log has systemd's reason, however many tasks have outlived it", () => {
+  const reason = "mesos-slave.service: Main process exited, code=exited, status=203/EXEC";
+  const journalctl = `case "$*" in *"-u mesos-slave") echo '${reason}';; esac
+    seq -f 'mesos-slave.service: Unit process %g (sh) remains running after unit stopped.' 50`;
+  const { status, stderr } = besideStandIn("why-not.yml", "journalctl", journalctl, "mesos-slave", "advice");
+  expect([status, stderr]).toEqual([1, `${reason}\nadvice\n`]);
+});

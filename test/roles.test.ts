@@ -365,28 +365,20 @@ describe("what the roles lay down", () => {
     expect(filesOf(slaves, cluster, "slave1")).toContain(`==> /etc/mesos/masters\n${asks}\n`);
   });
 
-  test.each<{ results: JsonObject[]; fails: boolean }>([
-    { results: [{ msg: "Timeout" }, { msg: "Timeout" }], fails: true },
-    { results: [{ msg: "Timeout" }, { elapsed: 0 }], fails: false },
-  ])(
-    "a slave that was started fails the run only where it reaches no master: $fails",
-    ({ results, fails }) => {
-      const vars = {
-        ...builtin,
-        cluster_tls: true,
-        mesos_slave_service: { changed: true },
-        mesos_slave_dialled: { results },
-      };
-      const roles = rolesOf(slaves);
-      const context = contextOf({ masters: 2, slaves: 1, vars, serviceManager: "systemd" }, "slave1", roles);
-      const task = roles
-        .flatMap((role) => [...tasksOf(role.tasks)])
-        .find(({ name }) => textOf(name) === "it reaches a master");
-      expect(task?.when.every(({ expression, span }) => evaluateCondition(expression, span, context))).toBe(
-        fails,
-      );
-    },
-  );
+  test.each<[JsonObject, boolean]>([
+    [{ status: 200, json: { "slave/registered": 1 } }, true],
+    [{ status: 200, json: { "slave/registered": 0 } }, false],
+    [{ status: -1 }, false],
+    [{ status: 401 }, true],
+  ])("each run asks a slave whether it has joined, also one that it did not start: %j", (numbers, has) => {
+    const vars = { ...builtin, mesos_slave_numbers: numbers };
+    const cluster = { masters: 1, slaves: 1, vars, serviceManager: "systemd" };
+    const context = contextOf(cluster, "slave1", rolesOf(slaves));
+    const { when, until = [] } = [...tasksOf(slaves.postTasks)].at(-1) ?? expect.fail("nobody asks");
+    const holds = (all: Task["when"]) =>
+      all.every(({ expression, span }) => evaluateCondition(expression, span, context));
+    expect([holds(when), holds(until)]).toEqual([true, has]);
+  });
 
   test("a lost authority is made anew only where no master's ZooKeeper runs with its certificates", () => {
     const hostvars = {
@@ -689,7 +681,7 @@ describe("what the roles lay down", () => {
   ])("%s is restarted before that, as it may have been given another port", (service, play) => {
     const tasks = rolesOf(play).flatMap((role) => [...tasksOf(role.tasks)]);
     const names = tasks.map((each) => textOf(each.name));
-    const flush = names[names.lastIndexOf(`${service} answers`) - 1] ?? "";
+    const flush = names[names.lastIndexOf(`${service} answers`) - 2] ?? "";
     expect(flush).toContain("has read its files");
     const registered = `${service.replace("-", "_")}_service`;
     const runs = (NRestarts: string): boolean =>
@@ -764,6 +756,19 @@ describe("what the roles lay down", () => {
     expect([goes("bin/node", false), goes("bin/node", true), goes("daemons.mjs", false)]).toEqual([
       true,
       false,
+      false,
+    ]);
+  });
+
+  test("its mount is looked at only where a program is missing or cannot be run", () => {
+    const looks = (stat: JsonObject): boolean =>
+      runsWith(slaves, "programs may run there", {
+        ...builtin,
+        scheduler_runtime_files: { results: [{ item: { key: "bin/node" }, stat }] },
+      });
+    expect([looks({}), looks({ executable: false }), looks({ executable: true })]).toEqual([
+      true,
+      true,
       false,
     ]);
   });

@@ -202,12 +202,16 @@
       failed_when: false
       when: haproxy_bridge != "none"
 
-    - name: HAProxy starts after all
-      service:
-        name: haproxy
-        state: started
-        enabled: true
-      register: haproxy_started
+    - block:
+        - name: HAProxy starts after all
+          service:
+            name: haproxy
+            state: started
+            enabled: true
+          register: haproxy_started
+      rescue:
+        - import_tasks: ../../base/tasks/why-not.yml
+          vars: {daemon_unit: haproxy}
 
 - name: the bridge's unit
   template:

@@ -1,9 +1,13 @@
 # Used by `provision restart haproxy`: one host at a time.
-- name: restart haproxy
-  service:
-    name: haproxy
-    state: restarted
+- block:
+    - name: restart haproxy
+      service:
+        name: haproxy
+        state: restarted
 
-- name: haproxy runs
-  command: systemctl is-active haproxy
-  changed_when: false
+    - name: haproxy runs
+      command: systemctl is-active haproxy
+      changed_when: false
+  rescue:
+    - import_tasks: ../../base/tasks/why-not.yml
+      vars: {daemon_unit: haproxy}

@@ -1,7 +1,12 @@
-- block:
+- vars:
+    daemon_unit: marathon
+    daemon_port: "{{ marathon_http_port }}"
+  block:
+    - import_tasks: ../../base/tasks/listens.yml
+
     - name: marathon answers
       uri:
-        url: "{{ mesos_scheme }}://{{ mesos_ip }}:{{ marathon_http_port }}/ping"
+        url: "{{ mesos_scheme }}://{{ mesos_ip | ipwrap }}:{{ marathon_http_port }}/ping"
         # It is this host that answers.
         validate_certs: false
         use_proxy: false
@@ -11,7 +16,4 @@
       retries: "{{ marathon_health_retries }}"
       delay: "{{ marathon_health_delay_s }}"
   rescue:
-    # A daemon that cannot work has said why, and what to do.
-    - name: marathon does not answer, and its log ends so
-      command:
-        argv: [sh, -c, 'journalctl -q -o cat -n 6 "_SYSTEMD_UNIT=$0.service" >&2; exit 1', marathon]
+    - import_tasks: ../../base/tasks/why-not.yml

@@ -1,7 +1,12 @@
-- block:
+- vars:
+    daemon_unit: mesos-master
+    daemon_port: "{{ mesos_master_port }}"
+  block:
+    - import_tasks: ../../base/tasks/listens.yml
+
     - name: mesos-master answers
       uri:
-        url: "{{ mesos_scheme }}://{{ mesos_ip }}:{{ mesos_master_port }}/health"
+        url: "{{ mesos_scheme }}://{{ mesos_ip | ipwrap }}:{{ mesos_master_port }}/health"
         # It is this host that answers.
         validate_certs: false
         use_proxy: false
@@ -11,7 +16,4 @@
       retries: "{{ mesos_master_health_retries }}"
       delay: "{{ mesos_master_health_delay_s }}"
   rescue:
-    # A daemon that cannot work has said why, and what to do.
-    - name: mesos-master does not answer, and its log ends so
-      command:
-        argv: [sh, -c, 'journalctl -q -o cat -n 6 "_SYSTEMD_UNIT=$0.service" >&2; exit 1', mesos-master]
+    - import_tasks: ../../base/tasks/why-not.yml

@@ -1,7 +1,12 @@
-- block:
+- vars:
+    daemon_unit: mesos-slave
+    daemon_port: "{{ mesos_slave_port }}"
+  block:
+    - import_tasks: ../../base/tasks/listens.yml
+
     - name: mesos-slave answers
       uri:
-        url: "{{ mesos_scheme }}://{{ mesos_ip }}:{{ mesos_slave_port }}/health"
+        url: "{{ mesos_scheme }}://{{ mesos_ip | ipwrap }}:{{ mesos_slave_port }}/health"
         # It is this host that answers.
         validate_certs: false
         use_proxy: false
@@ -11,7 +16,4 @@
       retries: "{{ mesos_slave_health_retries }}"
       delay: "{{ mesos_slave_health_delay_s }}"
   rescue:
-    # A daemon that cannot work has said why, and what to do.
-    - name: mesos-slave does not answer, and its log ends so
-      command:
-        argv: [sh, -c, 'journalctl -q -o cat -n 6 "_SYSTEMD_UNIT=$0.service" >&2; exit 1', mesos-slave]
+    - import_tasks: ../../base/tasks/why-not.yml

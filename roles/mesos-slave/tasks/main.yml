@@ -235,23 +235,3 @@
   when: >-
     not ansible_check_mode and
     (mesos_slave_service is changed or mesos_slave_service.status.NRestarts | default(0) | int > 0)
-
-# A slave behind a firewall runs and answers, and never joins.
-- when: mesos_slave_service is changed and mesos_tls_dir != "" and not ansible_check_mode
-  block:
-    - name: which masters it reaches
-      wait_for:
-        host: "{{ item.split(':')[0] }}"
-        port: "{{ item.split(':')[1] }}"
-        timeout: 10
-      loop: "{{ mesos_slave_masters }}"
-      register: mesos_slave_dialled
-      failed_when: false
-
-    - name: it reaches a master
-      fail:
-        msg: >-
-          mesos-slave runs, but cannot join: no master takes its connection ({{ mesos_slave_masters | join(", ") }}).
-          Where the masters run, a firewall stands between: ufw, rules of your own or your provider's. Let the cluster's
-          hosts reach each other on all ports, then run again; provision doctor says what is still cut off.
-      when: mesos_slave_dialled.results | rejectattr("msg", "defined") | list == []

@@ -214,6 +214,9 @@
         not ansible_check_mode and
         zookeeper_settled | length + zookeeper_late.index(inventory_hostname) + 1 > zookeeper_hosts | length // 2
 
+- import_tasks: listens.yml
+  when: zookeeper_service is changed or zookeeper_service.status.NRestarts | default(0) | int > 0
+
 - name: a quorum stands
   command:
     argv: "{{ zookeeper_status_command }}"

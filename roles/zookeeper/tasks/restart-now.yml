@@ -5,6 +5,8 @@
     name: zookeeper
     state: restarted
 
+- import_tasks: listens.yml
+
 - name: zookeeper is back in the quorum
   command:
     argv: "{{ zookeeper_status_command }}"

@@ -10,6 +10,10 @@ interface Hint {
 /** Words of programs and of the network, also where our message quotes them. The first that fits counts. */
 const hints: readonly Hint[] = [
   {
+    when: /Failed at step EXEC spawning (\S+): Permission denied/,
+    fix: (program) => `its mode forbids it, or a mount with noexec: ls -lL ${program}; findmnt -T ${program}`,
+  },
+  {
     when: /permission denied|operation not permitted|are you root|must be (?:superuser|root)|only root can/i,
     fix: () => "if this takes root: become: true on the task, or -b",
   },
@@ -77,6 +81,8 @@ export function hintOf(
   if (word !== undefined)
     return `${word} is of the shell, and command runs without one: use the module shell`;
   const said = [failure.message, failure.stderr, failure.stdout].join("\n");
+  // Who says what to do knows better than a guess from his other words.
+  if (/^ *fix: /m.test(said)) return undefined;
   for (const { when, fix } of hints) {
     const found = when.exec(said);
     if (found !== null) return fix(found[1] ?? found[2] ?? "");

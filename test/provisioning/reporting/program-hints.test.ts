@@ -3,6 +3,7 @@ import { hintOf } from "../../../src/provisioning/reporting/program-hints.ts";
 
 test.each([
   ["mkdir: cannot create directory '/a': Permission denied", "become: true on the task"],
+  ["a.service: Failed at step EXEC spawning /opt/a: Permission denied", "findmnt -T /opt/a"],
   ["missing required arguments: name", "give the module its name"],
   ["Failed to import the required Python library (docker)", "installs the library"],
   ["chown: invalid user: 'ann'", "user: {name: ann}"],
@@ -28,4 +29,10 @@ test.each([
 test("a pipe is a mistake among the words of a command, but not among those given to a script", () => {
   expect(hintOf({ message: "", argv: ["ps", "|", "wc"] })).toContain("| is of the shell");
   expect(hintOf({ message: "", argv: ["sh", "-c", 'grep "$1" f', "sh", "|"] })).toBeUndefined();
+});
+
+test("nothing is guessed where the program says what to do", () => {
+  expect(
+    hintOf({ message: "", stderr: "Cannot write /a: permission denied\n  fix: chown b /a" }),
+  ).toBeUndefined();
 });
