@@ -3,7 +3,7 @@ import { decodeHostText, encodeHostText } from "../host/host-text.ts";
 import type { PathStat } from "../host/question.ts";
 import { safeReadsSh, vetSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
-import { textOf } from "../module-kit/answers.ts";
+import { linesSaid, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { askAfter, askContent } from "../module-kit/attributes.ts";
 import { makeFolder } from "../module-kit/copy-file.ts";
@@ -27,7 +27,7 @@ const args = defineArgs(
   {
     path: path("Where it is mounted.", { required: true, aliases: ["name"] }),
     state: choice(states)(
-      "mounted: in fstab and mounted; present: in fstab; unmounted; absent: neither, and the folder goes; ephemeral: mounted, not in fstab.",
+      "mounted: in fstab and mounted; present: in fstab; unmounted; absent: out of fstab, and what stood there is unmounted and its folder goes; ephemeral: mounted, not in fstab.",
       { required: true },
     ),
     src: text("What is mounted: a device, UUID=…, host:/export."),
@@ -76,13 +76,17 @@ function tableAfter(given: MountArgs, state: MountState): string {
   return setEntry(state.table, key, fstabLine({ src, path, fstype, opts: optionsOf(given), dump, passno }));
 }
 
-/** Another source cannot be had by a remount, and some options neither. */
-const anewSh = `if [ "$4" = options ] && mount -o "remount,$2" "$5" 2>/dev/null; then exit 0; fi
+/**
+ * Another source cannot be had by a remount, and some options neither. Another name for what is mounted (UUID=… for
+ * /dev/sda1, none for tmpfs) is no other source. Without the source, mount would add the options of the old entry.
+ */
+const anewSh = `case $1 in tmpfs|devtmpfs|devpts|proc|sysfs) by=-t name=$1;; *) by=-S name=$3;; esac
+{ { [ "$4" = options ] || findmnt $by "$name" -M "$5"; } && mount -t "$1" -o "remount,$2" "$3" "$5"; } >/dev/null 2>&1 && exit
 umount "$5" && mount -t "$1" -o "$2" "$3" "$5"`;
 
 /** mount follows every link, now and at each start: whose link it is would choose what is covered, or shown. */
 function pathsToVet(given: MountArgs): readonly string[] {
-  if (!["mounted", "present", "ephemeral"].includes(given.state)) return [];
+  if (given.state === "absent_from_fstab") return [];
   const binds = /(^|,)r?bind(,|$)/.test(optionsOf(given));
   return [pathOf(given), ...(binds && given.src !== undefined ? [given.src] : [])];
 }
@@ -123,11 +127,10 @@ function plan(given: MountArgs, state: MountState): Plan {
       path,
     );
   }
-  const unmounts = given.state === "unmounted" || given.state === "absent";
-  if (unmounts && state.isMounted) run(`unmount ${path}`, "umount", path);
-  // A folder that is neither in the table nor mounted is not ours.
-  const isOurs = isWritten || state.isMounted;
-  if (given.state === "absent" && isOurs && state.folderExists)
+  // What is not in the table is not ours: systemd mounts /tmp and /dev/shm without it.
+  const removes = given.state === "absent" && isWritten;
+  if ((removes || given.state === "unmounted") && state.isMounted) run(`unmount ${path}`, "umount", path);
+  if (removes && state.folderExists)
     steps.push({ do: "run", why: `remove the folder ${path}`, argv: ["rmdir", "--", path], touches: [path] });
   return { steps, diffs: isWritten ? [{ path: given.fstab, before: state.table, after }] : [] };
 }
@@ -144,13 +147,15 @@ export default defineModule({
     table: askContent(given.fstab),
     folder: askAfter(pathOf(given)),
     mounts: { of: "script", sh: mountsSh, args: pathsToVet(given) },
+    // The kernel names the place without links: /run/app for /var/run/app.
+    real: { of: "script", sh: 'readlink -f -- "$1"', args: [pathOf(given)] },
   }),
-  read: ({ table, folder, mounts }, given): MountState => ({
+  read: ({ table, folder, mounts, real }, given): MountState => ({
     table: table.content === undefined ? "" : decodeHostText(table.content),
     stat: fileAt(table),
     folderExists: folder.stat.exists,
     distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : table.distrust,
-    isMounted: isMountedAt(textOf(mounts.stdout), pathOf(given)),
+    isMounted: [pathOf(given), ...linesSaid(real)].some((path) => isMountedAt(textOf(mounts.stdout), path)),
   }),
   plan,
   result: (_state, outcome, given) => ({

@@ -31,20 +31,26 @@ export interface EntryKey {
   readonly src?: string | undefined;
 }
 
+const placeIn = (field: string): string => unescaped(field).replace(/(?<=[^/])\/+$/, "");
+
 function isOf(line: string, { path, src }: EntryKey): boolean {
   const [source = "", place = "", fstype] = fieldsOf(line);
-  if (unescaped(place).replace(/(?<=[^/])\/+$/, "") !== path) return false;
+  if (placeIn(place) !== path) return false;
   return path !== "none" || fstype !== "swap" || src === undefined || unescaped(source) === src;
 }
 
-/** The table as it stands when it says the same in other blanks. */
+/** What a line says, however it is spelled. */
+function meaningOf(line: string): string {
+  const [src = "", place = "", fstype, opts = "", dump = "0", passno = "0"] = fieldsOf(line);
+  return JSON.stringify([unescaped(src), placeIn(place), fstype, unescaped(opts), dump, passno]);
+}
+
+/** Every entry of the key is set: a second one would be mounted over the first. */
 export function setEntry(table: string, key: EntryKey, wanted: string): string {
   const lines = tableLines(table);
-  const at = lines.findIndex((line) => isOf(line, key));
-  if (at === -1) return tableOf([...lines, wanted]);
-  const [src, place, fstype, opts, dump = "0", passno = "0"] = fieldsOf(lines[at] ?? "");
-  if ([src, place, fstype, opts, dump, passno].join(" ") === wanted) return table;
-  return tableOf(lines.with(at, wanted));
+  if (!lines.some((line) => isOf(line, key))) return tableOf([...lines, wanted]);
+  const differs = (line: string): boolean => isOf(line, key) && meaningOf(line) !== meaningOf(wanted);
+  return lines.some(differs) ? tableOf(lines.map((line) => (differs(line) ? wanted : line))) : table;
 }
 
 /** Whether two tables name another source, or another kind of file system, for the path. */
@@ -64,4 +70,4 @@ export function removeEntry(table: string, key: EntryKey): string {
 }
 
 export const isMountedAt = (mounts: string, path: string): boolean =>
-  mounts.split("\n").some((line) => unescaped(line.split(" ")[1] ?? "") === path);
+  tableLines(mounts).some((line) => unescaped(line.split(" ")[1] ?? "") === path);
