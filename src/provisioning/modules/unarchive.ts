@@ -188,7 +188,8 @@ function isThere(
   isRoot: boolean,
 ): boolean {
   const stat = answer && statOf(answer);
-  if (stat?.type !== member.type) return false;
+  // A link in the place of a file or folder is somebody's will: logs -> /var/log/app.
+  if (stat?.type !== member.type) return stat?.type === "link";
   if (member.type === "link") return answer?.linkTarget === member.target;
   // Only root's tar keeps modes as they are; others have their umask taken off.
   if (isRoot && given.mode === undefined && stat.mode !== (member.mode ?? stat.mode)) return false;

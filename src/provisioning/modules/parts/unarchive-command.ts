@@ -105,9 +105,8 @@ if [ -n "$escapes" ]; then
   { [ -z "$o" ] && [ "$(id -u)" = 0 ]; } || s="$s|Uid differs"
   { [ -z "$g" ] && [ "$(id -u)" = 0 ]; } || s="$s|Gid differs"
   { [ -z "$m" ] && [ "$(id -u)" = 0 ]; } || s="$s|Mode differs"
-  # tar -d does not heed that a link may stand for a folder.
-  unkept() { case $x in *--keep-directory-symlink*) while member; do n=$d/\${n%: File type differs}
-    [ -L "$n" ] && [ -d "$n" ] || echo differs; done;; *) cat;; esac; }
+  # A link in the place of a file or folder is no reason to unpack.
+  unkept() { while member; do [ -L "$d/\${n%: File type differs}" ] && [ "\${n%: File type differs}" != "$n" ] || echo differs; done; }
   (cd -- "$d" && eval "LC_ALL=C tar $x"' -df "$f" "$@"') 2>&1 | grep -Ev "$s" | unkept | grep -q . && { echo verdict differs; exit 0; }
 else
   { [ $k = zip ] && (whole) 2>/dev/null; } || printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
@@ -127,10 +126,10 @@ fi
 [ -n "$o$g$m" ] || { echo verdict same; exit 0; }
 { printf '%s\\n' "$l"; printf '%s\\n' "$l" | ${topFoldersSh}; } | while member; do printf '%s\\0' "$d/$n"; done |
 { xargs -0 stat -c %A:%a:%u:%U:%g:%G -- || echo missing; } | sort -u | { while IFS=: read -r letters bits uid user gid group; do
-  [ "$letters" != missing ] || exit 1
+  case $letters in missing) exit 1;; l*) continue;; esac
   case $o in ""|"$uid"|"$user") ;; *) exit 1;; esac
   case $g in ""|"$gid"|"$group") ;; *) exit 1;; esac
-  case $letters:$m in l*|*:) ;; *:[0-7]*) [ $((0$bits)) = $((0$m)) ] || exit 1;; *) echo "mode $letters";; esac
+  case $m in "") ;; [0-7]*) [ $((0$bits)) = $((0$m)) ] || exit 1;; *) echo "mode $letters";; esac
 done; } && echo verdict same || echo verdict differs`;
 
 /**
