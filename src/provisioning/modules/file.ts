@@ -19,6 +19,7 @@ import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { contentOf, contentSh, stateDiff } from "./parts/file-diff.ts";
 import {
+  askTimes,
   type Current,
   existingAttributes,
   modeBelowSh,
@@ -106,6 +107,7 @@ function ask(args: FileArgs, context: ModuleContext) {
     above: wantsFolder(args) ? foldersAbove(path).map((above) => askAfter(above)) : [],
     src: args.src === undefined ? undefined : askAfter(sourcePath(args, context)),
     inside: mayGoInside(args) ? askAfter(pathInside(args, context), false) : undefined,
+    times: askTimes(args),
     below: args.recurse ? { of: "script", sh: belowSh, args: words } : undefined,
     content:
       args.state === "absent" && context.diff ? { of: "script", sh: contentSh, args: [path] } : undefined,
@@ -126,6 +128,7 @@ function read(answers: Answered<ReturnType<typeof ask>>, args: FileArgs, context
     ...(inside && { path: pathInside(args, context), own: inside, followed: inside }),
     content: answers.content && isFolder ? contentOf(recordsSaid(answers.content)) : undefined,
     above: answers.above.map(({ stat }, index) => ({ path: folders[index] ?? "", exists: stat.exists })),
+    times: answers.times === undefined ? [] : linesSaid(answers.times),
     below: {
       owner: lines.includes("owner"),
       group: lines.includes("group"),

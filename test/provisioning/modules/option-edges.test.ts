@@ -317,6 +317,10 @@ test.each<[JsonObject, JsonObject, string[]]>([
   [{ access_time: "197001010001.00" }, { mtime: 60 }, ["-a"]],
   [{ access_time: "197001010001.00" }, { atime: 60 }, []],
 ])("file with %j, where the times are %j, touches %j", async (args, times, flags) => {
-  const { steps } = await tried("file", { path: "/f", ...args }, { "path /f": times });
+  const { steps } = await tried(
+    "file",
+    { path: "/f", ...args },
+    { "path /f": times, "script 0": { stdout: "197001010001.00 60\n" } },
+  );
   expect(steps.map((step) => / (-[am]) /.exec(step)?.[1])).toEqual(flags);
 });

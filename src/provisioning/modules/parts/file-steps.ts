@@ -2,7 +2,7 @@
 
 import type { JsonObject } from "../../../base/json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
-import type { PathAnswer } from "../../host/question.ts";
+import type { PathAnswer, ScriptQuestion } from "../../host/question.ts";
 import { safePathsSh } from "../../host/safe-paths.ts";
 import type { Step } from "../../host/step.ts";
 import {
@@ -24,6 +24,8 @@ export interface Current {
   readonly src: PathAnswer | undefined;
   /** What goes with a folder, where a diff is shown. */
   readonly content?: JsonObject | undefined;
+  /** What `askTimes` said. */
+  readonly times: readonly string[];
   /** recurse: what lies below and is not as wanted. */
   readonly below: { readonly owner: boolean; readonly group: boolean; readonly modes: readonly string[] };
 }
@@ -77,9 +79,6 @@ ours && [ -z "$(find . -type d \\( ! -user 0 ! -user "$(id -u)" -o -perm -002 \\
 for bits do find . -type d -perm "\${bits%=*}" -exec chmod "\${bits#*=}" -- {} + || exit; done
 [ -z "$word" ] || find . ! -type l -exec chmod "$word" -- {} +`;
 
-/** Times in tasks are UTC, so that what they mean does not depend on where the host stands. */
-const utc = { TZ: "UTC0" };
-
 type Time = { readonly set: readonly string[] } | "preserve" | Refusal;
 
 export function planTouch(args: TouchArgs, path: string, current: Current): Plan {
@@ -96,7 +95,7 @@ export function planTouch(args: TouchArgs, path: string, current: Current): Plan
     if ("refused" in time) return refuse(time);
     if (hasTime(time.set, current)) continue;
     const argv = ["touch", ...time.set, "--", path];
-    steps.push({ do: "run", why: `touch ${path}`, argv, env: utc, touches: [path] });
+    steps.push({ do: "run", why: `touch ${path}`, argv, touches: [path] });
   }
   if (exists) {
     const attributes = existingAttributes(args, path, current);
@@ -146,30 +145,30 @@ export function withTimes(args: TouchArgs, path: string, current: Current, plan:
       do: "run",
       why: `touch ${path}`,
       argv: ["touch", ...time.set, "--", path],
-      env: utc,
+
       touches: [path],
     });
   }
   return { ...plan, steps };
 }
 
-const hasTime = (flags: readonly string[], current: Current): boolean => {
-  const stat = statOf(current.own);
-  const digits = flags[flags.indexOf("-t") + 1];
-  if (stat === undefined || !flags.includes("-t") || digits === undefined) return false;
-  const [, year, month, day, hour, minute, second] =
-    /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)\.(\d\d)$/.exec(digits) ?? [];
-  const at = Date.UTC(
-    Number(year),
-    Number(month) - 1,
-    Number(day),
-    Number(hour),
-    Number(minute),
-    Number(second),
+/** A time in a task is one of the host's zone. Prints each as touch gets it, and in seconds. */
+const timesSh = `for t do echo "$t $(date -d "$(echo "$t" | sed -E 's/(....)(..)(..)(..)(..)./\\1-\\2-\\3 \\4:\\5:/')" +%s)"; done`;
+
+export function askTimes(args: TouchArgs): ScriptQuestion | undefined {
+  const times = [
+    parseTime(args.modification_time ?? "", args.modification_time_format),
+    parseTime(args.access_time ?? "", args.access_time_format),
+  ].filter((time) => time !== undefined);
+  return times.length === 0 ? undefined : { of: "script", sh: timesSh, args: times };
+}
+
+function hasTime([which, , time]: readonly string[], { own, times }: Current): boolean {
+  const stat = statOf(own);
+  return (
+    stat !== undefined && times.includes(`${time} ${Math.floor(which === "-m" ? stat.mtime : stat.atime)}`)
   );
-  const actual = flags.includes("-m") ? stat.mtime : stat.atime;
-  return Math.floor(actual) === at / 1000;
-};
+}
 
 function timeOf(which: string, given: string | undefined, format: string, exists: boolean): Time {
   if (given === "preserve") return exists ? "preserve" : { set: [which] };
