@@ -31,8 +31,9 @@ export interface ServiceGoal {
 const running = new Set<UnitAnswer["active"]>(["active", "activating", "reloading"]);
 const isRunning = ({ active }: UnitAnswer): boolean => running.has(active);
 
-const isEnabled = ({ enabled }: UnitAnswer): boolean =>
-  ["enabled", "static", "indirect", "alias"].includes(enabled);
+/** Not "indirect", whose `Also=` may be off, nor what is enabled only until the host starts anew. */
+const isEnabled = ({ enabled, properties }: UnitAnswer): boolean =>
+  ["enabled", "static", "alias"].includes(enabled) && properties.UnitFileState !== "enabled-runtime";
 
 /** Of the module's context. */
 interface PlanMoment {
@@ -117,7 +118,7 @@ function maskSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
 
 function enableSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
   if (goal.enabled === undefined || goal.enabled === isEnabled(unit)) return [];
-  const isFixed = unit.enabled === "static" || unit.enabled === "indirect" || unit.enabled === "alias";
+  const isFixed = unit.enabled === "static" || unit.enabled === "alias";
   if (!goal.enabled && isFixed) return [];
   const verb = goal.enabled ? "enable" : "disable";
   if (unit.manager === "systemd") return [command(goal, unit, verb)];

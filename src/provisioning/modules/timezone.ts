@@ -11,6 +11,7 @@ const zoneSh = `readlink /etc/localtime | sed -n 's,^.*/zoneinfo/,link ,p'
 printf 'file %s\\n' "$(head -n 1 /etc/timezone 2>/dev/null)"
 [ -z "$1" ] || [ -f "/usr/share/zoneinfo/$1" ] && echo exists
 [ -z "$1" ] || [ -h /etc/localtime ] || cmp -s /etc/localtime "/usr/share/zoneinfo/$1" || echo other-copy
+[ -S /run/dbus/system_bus_socket ] || echo no-bus
 printf 'clock %s\\n' "$(sed -n 3p /etc/adjtime 2>/dev/null)"`;
 
 export default defineModule({
@@ -34,6 +35,7 @@ export default defineModule({
       zone: said.one("link") || (said.has("other-copy") ? "" : file),
       file,
       exists: said.has("exists"),
+      hasBus: !said.has("no-bus"),
       isLocal: said.one("clock") === "LOCAL",
     };
   },
@@ -41,7 +43,8 @@ export default defineModule({
     if (!state.exists) {
       return refuse(`the host knows no zone "${args.name}" (is the package tzdata there?)`);
     }
-    const systemd = context.facts.base.serviceManager === "systemd";
+    // timedatectl needs D-Bus, which small images go without.
+    const systemd = context.facts.base.serviceManager === "systemd" && state.hasBus;
     const steps: Step[] = [];
     const run = (why: string, ...argv: readonly string[]) => steps.push({ do: "run", why, argv });
     const { name } = args;

@@ -164,6 +164,7 @@ describe("timezone", () => {
   test.each<[JsonObject, string[], object, number | string[]]>([
     [{ name: "A" }, ["link A", "file B"], {}, []],
     [{ name: "A" }, ["link A", "file B"], old, 2],
+    [{ name: "A" }, ["link B", "no-bus"], {}, 2],
     [{ name: "A" }, ["link A", "file "], old, []],
     [{ name: "A" }, ["file A", "clock LOCAL"], old, []],
     [{ hwclock: "UTC" }, ["clock LOCAL"], {}, ["timedatectl set-local-rtc 0"]],
@@ -184,7 +185,8 @@ describe("services", () => {
     [{ state: "reloaded" }, {}, ["start"]],
     [{ state: "restarted" }, {}, ["start"]],
     [{ enabled: true }, { enabled: "alias" }, []],
-    [{ enabled: true }, { enabled: "indirect" }, []],
+    [{ enabled: true }, { enabled: "indirect" }, ["enable"]],
+    [{ enabled: true }, { enabled: "enabled", properties: { UnitFileState: "enabled-runtime" } }, ["enable"]],
     [{ enabled: false }, { enabled: "alias" }, []],
     [{ enabled: false }, { enabled: "indirect" }, []],
     [{ enabled: false }, { enabled: "static" }, []],
