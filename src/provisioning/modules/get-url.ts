@@ -146,9 +146,9 @@ function renamedTo(given: GetArgs, context: ModuleContext, known: GetState | und
 const isFolder = (given: GetArgs, { stat }: PathAnswer): boolean =>
   (stat.exists && stat.type === "directory") || given.dest.endsWith("/");
 
-/** A file that is there, and of which nothing else is known, is sent again only when the server has a newer one. */
+/** A file that dest names, and of which nothing else is known, is sent again only when the server has a newer one. */
 function sinceOf(given: GetArgs, known: GetState | undefined): Readonly<Record<string, string>> {
-  if (given.force || given.checksum !== undefined) return {};
+  if (given.force || given.checksum || known?.isInside) return {};
   const stat = known && statOf(known.target.answer);
   return stat?.type === "file" ? { "If-Modified-Since": new Date(stat.mtime * 1000).toUTCString() } : {};
 }

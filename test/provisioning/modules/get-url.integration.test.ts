@@ -1,5 +1,5 @@
 /** What only a server's answer tells: the name of a file that goes into a folder. */
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
@@ -10,10 +10,11 @@ inNewFolders((made) => {
   folder = made;
 });
 
-test("a file that goes into a folder has the name that the server gives it, else that of its address", async () => {
+test("a file that goes into a folder has the name that the server gives it, else that of its address, and is always fetched", async () => {
   const server = createServer((request, response) => {
     if (request.url === "/named")
       response.setHeader("Content-Disposition", 'attachment; filename="tool.deb"');
+    if (request.headers["if-modified-since"] !== undefined) response.statusCode = 304;
     response.end("x");
   });
   onTestFinished(() => void server.close());
@@ -24,10 +25,12 @@ test("a file that goes into a folder has the name that the server gives it, else
   gather_facts: false
   tasks:
     - file: {path: ${folder}/into, state: directory}
+    - copy: {content: half, dest: ${folder}/into/plain.txt}
     - get_url: {url: ${url}/named, dest: ${folder}/into}
     - get_url: {url: ${url}/plain.txt?x=1, dest: ${folder}/into/}
 `;
   const { summary } = await runText({ folder, playbook });
   expect(summary.exitCode).toBe(0);
   expect(readdirSync(`${folder}/into`).sort()).toEqual(["plain.txt", "tool.deb"]);
+  expect(readFileSync(`${folder}/into/plain.txt`, "utf8")).toBe("x");
 });
