@@ -18,7 +18,7 @@ import {
 import { makeFolder } from "./copy-file.ts";
 import { digestOf } from "./digest.ts";
 import { defineFlagged } from "./file-flags.ts";
-import { decodeFile, encodeFile, type FileText } from "./file-text.ts";
+import { decodeFile, encodeFile } from "./file-text.ts";
 import { folderOf, hostPath } from "./host-path.ts";
 import type { AnyModule, ModuleContext, ModuleResult, Outcome, Plan } from "./module.ts";
 import { nothing, refuse, told } from "./plan.ts";
@@ -60,8 +60,8 @@ export interface Editor<Args extends EditArgs> {
   readonly example: string;
   /** What the result calls the old file that was kept. */
   readonly backupKey: "backup" | "backup_file";
-  /** The encoding that the task names; otherwise the file's own. */
-  encodingOf?(args: Args): FileText["encoding"] | undefined;
+  /** Otherwise the file is UTF-8. */
+  isLatin1?(args: Args): boolean;
   /** The result names the file, and tells its owner and mode. */
   readonly tellsPath?: boolean;
   /** See Module. */
@@ -98,7 +98,7 @@ export function defineEditor<Args extends EditArgs>(editor: Editor<Args>): AnyMo
         const base = { ...told, ...backupEntry(editor, outcome) };
         const isRefused = outcome.failed && outcome.steps.length === 0;
         if (isRefused || (answer.stat.exists && answer.content === undefined)) return base;
-        const edited = editInTime(editor, args, fileText(editor, args, answer)?.text);
+        const edited = editInTime(editor, args, fileText(editor, args, answer));
         if (!("text" in edited)) return "missing" in edited ? { ...base, msg: edited.missing } : base;
         return { ...base, msg: edited.msg, ...edited.more };
       },
@@ -127,10 +127,10 @@ function backupEntry<Args extends EditArgs>({ backupKey }: Editor<Args>, outcome
 }
 
 const fileText = <Args extends EditArgs>(
-  { encodingOf }: Editor<Args>,
+  { isLatin1 }: Editor<Args>,
   args: Args,
   { content }: PathAnswer,
-): FileText | undefined => (content === undefined ? undefined : decodeFile(content, encodingOf?.(args)));
+): string | undefined => (content === undefined ? undefined : decodeFile(content, isLatin1?.(args)));
 
 function whyUnreadable(answer: PathAnswer): string | undefined {
   const stat = statOf(answer);
@@ -154,15 +154,13 @@ function planEdit<Args extends EditArgs>(
       told(`"${path}" ${unreadable}`, `Path ${path} is a directory !`, { registers: { rc: 256 } }),
     );
   if (unreadable !== undefined) return refuse(`"${path}" ${unreadable}`);
-  const before = fileText(editor, args, answer);
-  const edited = editInTime(editor, args, before?.text);
+  const edited = editInTime(editor, args, fileText(editor, args, answer));
   if ("refused" in edited) return refuse(edited);
   if ("missing" in edited) {
     const isMade = edited.makesFolder === true && !hasFolder && !context.check;
     return isMade ? { steps: [makeFolder(folderOf(path))], diffs: [], unchanged: true } : nothing;
   }
-  const encoding = before?.encoding ?? "utf-8";
-  const bytes = encodeFile({ text: edited.text, encoding });
+  const bytes = encodeFile(edited.text, editor.isLatin1?.(args));
   if (bytes === undefined) {
     return refuse(`the new text does not fit into Latin-1, in which "${path}" is`);
   }

@@ -1,29 +1,17 @@
 /** File contents as text and back, byte for byte, and as something that a diff can show. */
-import { bytesOf } from "./answers.ts";
+import { isUtf8 } from "node:buffer";
+import { decodeHostText, encodeHostText } from "../host/host-text.ts";
 
-export interface FileText {
-  readonly text: string;
-  readonly encoding: "utf-8" | "latin1";
-}
+/** A byte that is no UTF-8 stays as it is, and says nothing of the rest: one old comment does not make a file Latin-1. */
+export const decodeFile = (bytes: Uint8Array, isLatin1 = false): string =>
+  isLatin1 ? Buffer.from(bytes).toString("latin1") : decodeHostText(bytes);
 
-/** UTF-8 where the bytes are; else each byte is one character, so that nothing is lost on the way back. */
-export function decodeFile(bytes: Uint8Array, given?: FileText["encoding"]): FileText {
-  try {
-    if (given === "latin1") return { text: Buffer.from(bytes).toString("latin1"), encoding: "latin1" };
-    return {
-      text: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes),
-      encoding: "utf-8",
-    };
-  } catch {
-    return { text: Buffer.from(bytes).toString("latin1"), encoding: "latin1" };
-  }
-}
-
-/** Undefined when a character does not fit the file's encoding. */
-export function encodeFile({ text, encoding }: FileText): Uint8Array | undefined {
-  if (encoding === "utf-8") return bytesOf(text);
-  if ([...text].some((char) => (char.codePointAt(0) ?? 0) > 0xff)) return undefined;
-  return Uint8Array.from(Buffer.from(text, "latin1"));
+/** Undefined when a character does not fit into Latin-1. */
+export function encodeFile(text: string, isLatin1 = false): Uint8Array | undefined {
+  if (!isLatin1) return encodeHostText(text);
+  return [...text].some((char) => (char.codePointAt(0) ?? 0) > 0xff)
+    ? undefined
+    : Buffer.from(text, "latin1");
 }
 
 const diffLimitBytes = 200_000;
@@ -32,7 +20,7 @@ const diffLimitBytes = 200_000;
 export function shownContent(bytes: Uint8Array): string {
   if (bytes.includes(0)) return `(binary, ${bytes.length} bytes)\n`;
   if (bytes.length > diffLimitBytes) return `(too long to show: ${bytes.length} bytes)\n`;
-  return decodeFile(bytes).text;
+  return decodeFile(bytes, !isUtf8(bytes));
 }
 
 /** The lines of a table such as fstab. */

@@ -180,8 +180,10 @@ function read({ user, fetched, file }: Answered<ReturnType<typeof ask>>): KeySta
   };
 }
 
-function plan(given: KeyArgs, state: KeyState): Plan {
-  if (state.home === undefined) return refuse(`there is no user "${given.user}" on the host`);
+function plan(given: KeyArgs, state: KeyState, { check }: ModuleContext): Plan {
+  // Roles give the path so that check mode gets past a user who is not made yet.
+  if (state.home === undefined && !(check && given.path !== undefined))
+    return refuse(`there is no user "${given.user}" on the host`);
   if (state.refused !== undefined) return refuse(state.refused);
   const text = keyText(given, state);
   if (text === undefined) return { ...nothing, again: true };

@@ -8,7 +8,7 @@ import { pythonRegExp } from "../python/regexp.ts";
 
 const args = defineArgs(
   {
-    encoding: refused("is not possible: a file is read as UTF-8, or else as Latin-1", { unless: "utf-8" }),
+    encoding: refused("is not possible: a file is read as UTF-8", { unless: "utf-8" }),
     ...editArgs,
     create: createArg,
     state: choice(["present", "absent"])("Shall the block be there?", { default: "present" }),

@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import type { z } from "zod";
 import { boundedRegexps } from "../../base/bounded-regexp.ts";
 import type { JsonObject } from "../../base/json.ts";
@@ -228,7 +229,8 @@ function containsPatterns({
 }
 
 const asResult = ({ path, stat }: Found, sums: ReadonlyMap<string, string>): JsonObject => ({
-  path,
+  // Playbooks compare it with paths of their own, and remove what they do not know.
+  path: posix.normalize(path),
   ...statResult(stat),
   ...(sums.has(path) ? { checksum: sums.get(path) ?? "" } : {}),
 });

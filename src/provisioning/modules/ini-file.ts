@@ -73,7 +73,8 @@ function edit(before: string | undefined, given: IniArgs): Edited {
       fix: "create: true makes it",
       registers: { rc: 257 },
     });
-  const text = (before ?? "").replace(/^\uFEFF/, "");
+  // As with Ansible, a file that changes has LF alone afterwards.
+  const text = (before ?? "").replace(/^\uFEFF/, "").replaceAll("\r\n", "\n");
   // A file that is made begins with a blank line, as Ansible's does.
   const lines = `${text}${text.endsWith("\n") ? "" : "\n"}`.match(/[^\n]*\n/g) ?? [];
   const { section = "", state } = given;
@@ -100,7 +101,7 @@ function edit(before: string | undefined, given: IniArgs): Edited {
 const unchanged = (before: string | undefined, lines: readonly string[]): Edited =>
   before === undefined
     ? { missing: "OK", makesFolder: true }
-    : { text: before === "" ? before : lines.join(""), msg: "OK" };
+    : { text: before === "" || before.endsWith("\n") ? before : lines.join(""), msg: "OK" };
 
 const wantedValues = ({ value, values = [] }: IniArgs): string[] =>
   value === undefined ? [...new Set(values)] : [value];

@@ -13,7 +13,7 @@ const doubtOfEmpty = (value: unknown): string | undefined =>
 
 const args = defineArgs(
   {
-    encoding: refused("is not possible: a file is read as UTF-8, or else as Latin-1", { unless: "utf-8" }),
+    encoding: refused("is not possible: a file is read as UTF-8", { unless: "utf-8" }),
     ...editArgs,
     create: createArg,
     state: choice(["present", "absent"])("Shall the line be there?", { default: "present" }),
@@ -108,9 +108,15 @@ function placed(lines: readonly string[], args: LineArgs, regexp: RegExp | undef
     return { text: lines.with(hit.index, ended).join(""), msg: "line replaced" };
   }
   if (args.backrefs) return { text, msg: "" };
-  const same = lines.findLastIndex((current) => withoutLastLineEnds(current) === line);
+  const place = placeOf(lines, args);
+  if (typeof place !== "number") return place;
+  // With firstmatch the line counts only up to its place: below "Match" of sshd_config it means something else.
+  const searched = args.firstmatch && !isAtTop(args) ? lines.slice(0, place + 1) : lines;
+  const same = searched.findLastIndex((current) => withoutLastLineEnds(current) === line);
   if (same !== -1) return lines[same] === `${line}\n` ? { text, msg: "" } : ended(lines, same, line);
-  return inserted(lines, args, line);
+  const above = lines.slice(0, place).join("");
+  const gap = above === "" || above.endsWith("\n") ? "" : "\n";
+  return { text: `${above}${gap}${line}\n${lines.slice(place).join("")}`, msg: "line added" };
 }
 
 function expanded(line: string, regexp: RegExp, match: RegExpMatchArray): string | Refusal {
@@ -124,21 +130,19 @@ const ended = (lines: readonly string[], index: number, line: string): Edited =>
   msg: "line replaced",
 });
 
-function inserted(lines: readonly string[], args: LineArgs, line: string): Edited {
-  const added = (index: number): Edited => {
-    const above = lines.slice(0, index).join("");
-    const gap = above === "" || above.endsWith("\n") ? "" : "\n";
-    return { text: `${above}${gap}${line}\n${lines.slice(index).join("")}`, msg: "line added" };
-  };
-  if (args.insertbefore === "BOF" || args.insertafter === "BOF") return added(0);
+const isAtTop = (args: LineArgs): boolean => args.insertbefore === "BOF" || args.insertafter === "BOF";
+
+/** Where a new line goes. */
+function placeOf(lines: readonly string[], args: LineArgs): number | Refusal {
+  if (isAtTop(args)) return 0;
   const anchor = args.insertbefore ?? args.insertafter;
-  if (anchor === undefined || anchor === "EOF") return added(lines.length);
+  if (anchor === undefined || anchor === "EOF") return lines.length;
   const compiled = pythonRegExp(anchor);
   if ("refused" in compiled) return compiled;
   const found = lines.flatMap((current, index) => (compiled.regexp.test(current) ? [index] : []));
   const at = pick(found, args.firstmatch);
-  if (at === undefined) return added(lines.length);
-  return added(args.insertbefore === undefined ? at + 1 : at);
+  if (at === undefined) return lines.length;
+  return args.insertbefore === undefined ? at + 1 : at;
 }
 
 export default defineEditor({

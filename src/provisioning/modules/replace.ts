@@ -16,7 +16,7 @@ const args = defineArgs({
     "Regular expression: only what stands before its match is changed: the last one, or with after the next.",
     { emptyIsNone: true },
   ),
-  encoding: choice(encodings)("The file's encoding. One that is not utf-8 is found to be latin-1.", {
+  encoding: choice(encodings)("The file's encoding. With utf-8, bytes that are none stay as they are.", {
     default: "utf-8",
   }),
 });
@@ -84,7 +84,7 @@ export default defineEditor({
   backupKey: "backup_file",
   example:
     "- name: the old name is gone\n  replace:\n    path: /etc/hosts\n    regexp: '(\\s+)old\\.example\\.com(\\s+.*)?$'\n    replace: '\\1new.example.com\\2'\n",
-  encodingOf: ({ encoding }) => (encoding.startsWith("utf") ? undefined : "latin1"),
+  isLatin1: ({ encoding }) => !encoding.startsWith("utf"),
   patterns: (args) => [args.regexp, sectionPattern(args)],
   edit,
 });

@@ -2,6 +2,7 @@ import type { z } from "zod";
 import { boundedRegexps } from "../../base/bounded-regexp.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import type { Listening, PathStat } from "../host/question.ts";
+import { safeReadsSh } from "../host/safe-paths.ts";
 import { textOf } from "../module-kit/answers.ts";
 import { type ArgumentProblem, requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, list, path, text, whole } from "../module-kit/arguments.ts";
@@ -92,6 +93,7 @@ interface Seen {
   readonly match?: RegExpMatchArray;
   /** Of the path. */
   readonly stat?: PathStat | undefined;
+  readonly isLong?: boolean;
   readonly refusal?: Refusal;
   /** Why the file was not read. It is waited for all the same: it may just have been rotated. */
   readonly distrust?: string;
@@ -101,7 +103,11 @@ const isIdle = (given: WaitArgs): boolean => !given.port && !given.path;
 const isLooking = (given: WaitArgs, context: ModuleContext): boolean =>
   !isIdle(given) && !context.check && (given.delay === 0 || context.round > 0);
 
-function ask(given: WaitArgs, context: ModuleContext) {
+/** Of a log that is too long to be read whole, the end is searched. */
+const tailSh = `${safeReadsSh}
+take "$1"; tail -c ${8 * 1024 * 1024} <&5`;
+
+function ask(given: WaitArgs, context: ModuleContext, known: Seen | undefined) {
   if (!isLooking(given, context)) return {};
   if (given.state === "drained") {
     const sh = "cat /proc/net/tcp /proc/net/tcp6 2>/dev/null; exit 0";
@@ -114,7 +120,10 @@ function ask(given: WaitArgs, context: ModuleContext) {
   }
   const want =
     given.search_regex === undefined ? (["stat"] as const) : (["stat", "content", "source"] as const);
-  return { file: { of: "path", path: hostPath(path, context), want, follow: true } } satisfies Asking;
+  return {
+    file: { of: "path", path: hostPath(path, context), want, follow: true },
+    tail: known?.isLong ? { of: "script", sh: tailSh, args: [hostPath(path, context)] } : undefined,
+  } satisfies Asking;
 }
 
 const wantsPresence = ({ state }: WaitArgs): boolean => state === "started" || state === "present";
@@ -128,7 +137,7 @@ function listening(given: WaitArgs, { elapsedMs }: ModuleContext): Listening | u
 /** One question must not outlive an interrupt by more. */
 const mostListeningMs = 10_000;
 
-function read({ connections, port, file }: Answered<ReturnType<typeof ask>>, given: WaitArgs): Seen {
+function read({ connections, port, file, tail }: Answered<ReturnType<typeof ask>>, given: WaitArgs): Seen {
   if (connections !== undefined) return { isSo: !hasConnections(textOf(connections.stdout), given) };
   if (port !== undefined) {
     const { open, said } = port;
@@ -137,14 +146,15 @@ function read({ connections, port, file }: Answered<ReturnType<typeof ask>>, giv
     return readMatch(given.search_regex, textOf(said));
   }
   if (file === undefined) return { isSo: false };
-  const { content } = file;
+  const content = file.content ?? tail?.stdout;
   const stat = statOf(file);
+  const isLong = file.contentTooLarge === true;
   if (!wantsPresence(given)) return { isSo: stat === undefined, stat };
   if (file.distrust !== undefined) return { isSo: false, stat, distrust: file.distrust };
   if (given.search_regex === undefined || content === undefined) {
-    return { isSo: stat !== undefined && given.search_regex === undefined, stat };
+    return { isSo: stat !== undefined && given.search_regex === undefined, stat, isLong };
   }
-  return { ...readMatch(given.search_regex, textOf(content)), stat };
+  return { ...readMatch(given.search_regex, textOf(content)), stat, isLong };
 }
 
 function readMatch(pattern: string, text: string): Seen {

@@ -171,9 +171,9 @@ describe("an answer", () => {
 
 test("a file's bytes come back as they were; diffs show texts up to 200,000 bytes", () => {
   for (const bytes of [Uint8Array.of(0xff, 0x41), bytesOf("\ufeffé")])
-    expect(encodeFile(decodeFile(bytes))).toEqual(bytes);
-  expect(decodeFile(bytesOf("é"), "latin1").text).toBe("Ã©");
-  expect(encodeFile({ text: "\u0100", encoding: "latin1" })).toBeUndefined();
+    expect(encodeFile(decodeFile(bytes))).toEqual(Buffer.from(bytes));
+  expect(decodeFile(bytesOf("é"), true)).toBe("Ã©");
+  expect(encodeFile("\u0100", true)).toBeUndefined();
   expect(shownContent(bytesOf("a".repeat(200_000)))).toHaveLength(200_000);
   expect(shownContent(bytesOf("a".repeat(200_001)))).toContain("too long");
   expect(shownContent(bytesOf("a\0"))).toContain("binary, 2 bytes");
@@ -224,7 +224,8 @@ test.each<[Partial<CronEntry>, string, string]>([
   [{}, "#Ansible: o\n1 2 3 4 5 j\n", "#Ansible: o\n1 2 3 4 5 j\n#Ansible: n\n1 2 3 4 5 j\n"],
   [{}, "#Ansible: n\n#Ansible: o\nx\n", "#Ansible: n\n1 2 3 4 5 j\n#Ansible: o\nx\n"],
   [{ job: "j\n", disabled: true, cron_file: "f" }, "#Ansible: n\n", "#Ansible: n\n#1 2 3 4 5 root j\n"],
-  [{ state: "absent" }, "a\n#Ansible: n\nx\nb\n", "a\nb\n"],
+  [{ state: "absent" }, "a\n#Ansible: n\nx\nb\n#Ansible: n\ny\n", "a\nb\n"],
+  [{}, "#Ansible: n\nx\n#Ansible: n\ny\n", "#Ansible: n\n1 2 3 4 5 j\n".repeat(2)],
   [{ env: true, job: '"j"' }, "nn=1\nn = 2\n", 'nn=1\nn="j"\n'],
   [{ env: true, insertafter: "a" }, "a=1\nb=2\n", 'a=1\nn="j"\nb=2\n'],
   [{ env: true, insertbefore: "b" }, "a=1\nb=2\n", 'a=1\nn="j"\nb=2\n'],

@@ -33,17 +33,17 @@ export function editCron(table: string, entry: CronEntry): string {
 }
 
 function editJob(lines: readonly string[], entry: CronEntry): readonly string[] {
-  const at = lines.indexOf(mark + entry.name);
-  if (entry.state === "absent") return at === -1 ? lines : lines.toSpliced(at, 2);
-  const line = jobLine(entry);
-  if (at === -1) {
+  const head = mark + entry.name;
+  const line = entry.state === "absent" ? undefined : jobLine(entry);
+  if (line !== undefined && !lines.includes(head)) {
     // An entry that somebody wrote by hand, exactly as wanted, is taken over instead of doubled.
     const same = lines.indexOf(line);
-    return same === -1 ? [...lines, mark + entry.name, line] : takenOver(lines, same, entry);
+    return same === -1 ? [...lines, head, line] : takenOver(lines, same, entry);
   }
-  const next = lines[at + 1];
-  const isJob = next !== undefined && !next.startsWith(mark);
-  return isJob ? lines.with(at + 1, line) : lines.toSpliced(at + 1, 0, line);
+  return lines.flatMap((other, at) => {
+    if (other === head) return line === undefined ? [] : [head, line];
+    return lines[at - 1] === head && !other.startsWith(mark) ? [] : [other];
+  });
 }
 
 function takenOver(lines: readonly string[], at: number, entry: CronEntry): readonly string[] {
