@@ -18,12 +18,7 @@ export function splitWords(text: string): Words {
     const char = text[at] as string;
     const next = text[at + 1];
     if (quote !== "" && char === quote) quote = "";
-    else if (
-      quote !== "'" &&
-      char === "\\" &&
-      next !== undefined &&
-      (quote === "" || '"\\'.includes(next))
-    ) {
+    else if (quote !== "'" && char === "\\" && next !== undefined && (quote === "" || '"\\'.includes(next))) {
       current = (current ?? "") + next;
       at++;
     } else if (quote !== "") current = (current ?? "") + char;
