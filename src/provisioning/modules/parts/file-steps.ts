@@ -145,7 +145,6 @@ export function withTimes(args: TouchArgs, path: string, current: Current, plan:
       do: "run",
       why: `touch ${path}`,
       argv: ["touch", ...time.set, "--", path],
-
       touches: [path],
     });
   }
