@@ -1,7 +1,7 @@
 /** Shell scripts of roles that only whole hosts would run, on this one. */
 import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { createServer as createTlsServer } from "node:tls";
@@ -171,6 +171,18 @@ test("ZooKeeper gets another folder only when its data is there, as it is after 
   mkdirSync(join(before, "version-2"));
   writeFileSync(join(before, "version-2/log.1"), "apps, and later ones");
   expect(ask().status).toBe(1);
+});
+
+test("ZooKeeper's start removes a log without a header, also where its folder is a link", () => {
+  const unit = readFileSync(join(roles, "zookeeper/templates/zookeeper.service.hbs"), "utf8");
+  const [, command = ""] = /^ExecStartPre=-(.*)$/m.exec(unit) ?? [];
+  const logs = join(folder, "moved/version-2");
+  mkdirSync(logs, { recursive: true });
+  writeFileSync(join(logs, "log.1"), "x".repeat(16));
+  writeFileSync(join(logs, "log.2"), "");
+  symlinkSync("moved", join(folder, "link"));
+  execFileSync("sh", ["-c", command.replace("{{zookeeper_data_dir}}", "link")], { cwd: folder });
+  expect(readdirSync(logs)).toEqual(["log.1"]);
 });
 
 test("a daemon that was started again, or is not there, does not count as one that stays", () => {
