@@ -219,6 +219,11 @@ describe("hosts", () => {
       { fullFolders: [{ path: "/var/lib/docker/containers/a", kb: 500_000, files: 9 }] },
       "find /var/lib/docker/containers/a -maxdepth 1 -type f -name '*.log*' -delete",
     ],
+    [
+      "logs of a container on another disk",
+      { fullFolders: [{ path: `/data/containers/${"a".repeat(64)}`, kb: 500_000, files: 9 }] },
+      `find /data/containers/${"a".repeat(64)} -maxdepth 1 -type f -name '*.log*' -delete`,
+    ],
     ["images", { mount: "/var/lib" }, "docker image prune --all --force"],
     ["nobody knows what", { mount: "/var/log" }, "du -xh"],
   ])("a disk that is full of %s is told with the command that makes room", (_, more, command) => {

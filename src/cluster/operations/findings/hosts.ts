@@ -202,8 +202,9 @@ function removeFiles({ mount, fullFolders = [] }: FileSystem): string {
 }
 
 function emptied({ path, kb, files }: NonNullable<FileSystem["fullFolders"]>[number]): string {
-  // What lies beside the logs of a container is the container itself.
-  const which = path.startsWith("/var/lib/docker/containers/") ? "-type f -name '*.log*'" : "-type f";
+  // What lies beside the logs of a container is the container itself, wherever Docker's folder was moved to.
+  const isContainer = /^\/var\/lib\/docker\/containers\/|\/containers\/[0-9a-f]{64}$/.test(path);
+  const which = isContainer ? "-type f -name '*.log*'" : "-type f";
   return `find ${shellQuote(path)} -maxdepth 1 ${which} -delete  # its ${files} files (${sizeText(kb)}): only if nobody needs them`;
 }
 

@@ -247,6 +247,11 @@ const needed = `\\( -name '*[[:cntrl:]]*' -o ${neededPlaces
   .map((place) => `-path '${place}'`)
   .join(" -o ")} \\) -prune`;
 
+/** Data that was moved to a larger disk, behind a link or a bind mount, is met there by another path. Sets arguments for find. */
+const neededElsewhere = `set --; while IFS= read -r each; do [ -z "$each" ] || set -- "$@" -samefile "$each" -prune -o; done <<END
+$(timeout 1 realpath -eq ${neededPlaces.replace(/ \*\S+/g, "")} 2>/dev/null)
+END`;
+
 /** Of file systems that are nearly full: what fills them, deleted files that somebody still has open included. */
 const resourcesScript = `
 m memory; cat /proc/meminfo
@@ -262,7 +267,8 @@ printf '%s\\n' "$disks" | while read -r used inodes free place; do
   case "$used $inodes" in
     9?%* | 100%* | *' 9'?% | *' 100%')
       m "large $place"
-      timeout 2 find "$place" -xdev ${needed} -o -type f -printf '%k %h\\t%f\\n' 2>/dev/null | awk -F '\\t' '{
+      ${neededElsewhere}
+      timeout 2 find "$place" -xdev "$@" ${needed} -o -type f -printf '%k %h\\t%f\\n' 2>/dev/null | awk -F '\\t' '{
         kb = $1 + 0; sub(/^[0-9]+ /, "", $1); size[$1] += kb; files[$1]++
         if (kb > most) { most = kb; file = $1 "/" $2 }
       } END {
