@@ -51,6 +51,25 @@ test.each(changes)("%j changes in place, and restarts only who asks for it", (ch
   expect(world.state.versions.get("/www")).toHaveLength(2);
 });
 
+test.each(["app", "group"])(
+  "going back to a version of the %s of before a restart restarts nothing",
+  (what) => {
+    const world = running();
+    const version = world.state.apps.get("/www")?.version ?? "";
+    world.update("/www", { labels: { team: "a" } });
+    world.run({ kind: "restartApp", id: "/www", force: false });
+    world.offer({ a1: {} });
+    world.runAll("/www");
+    world.killAll("/www");
+    const before = ids(world);
+    expect([before.length, world.deployments()]).toEqual([2, 0]);
+    if (what === "app") world.update("/www", { version });
+    else world.group("/", { version });
+    expect([ids(world), world.deployments()]).toEqual([before, 0]);
+    expect(world.state.apps.get("/www")?.labels).toEqual({});
+  },
+);
+
 test.each([{ healthChecks: [] }, http("/other")])(
   "what was healthy when its checks changed serves on until a later restart has replaced it: %j",
   (change) => {

@@ -303,10 +303,7 @@ function changeOf(
     draft.warnings.push(`${id} has a port without a service port: all of them are given away`);
   const living = [...instancesOf(draft.state, id).values()].filter((instance) => isToLive(instance));
   const configVersion =
-    wanted.configVersion ??
-    (from === undefined || wanted.restart !== undefined
-      ? undefined
-      : stillRunning(draft.state, spec, from, living));
+    from === undefined ? wanted.configVersion : keptConfig(draft.state, { ...wanted, spec }, from, living);
   const hasBetter = unfinished?.worked !== undefined && unfinished.worked !== from?.version;
   const givenUp = isBack || hasBetter || unfinished?.hasFailedCheck === true ? from?.version : undefined;
   const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp };
@@ -322,6 +319,21 @@ function changeOf(
     return [{ id, from, to, hasLeftovers, unfinished }];
   // Or it never came true: it is waited for once more, as the version that it is.
   return unfinished === undefined ? [] : [{ id, from, to: from, unfinished }];
+}
+
+/** Which instances are right as they are. A version whose own have gone since, as by a restart, takes others that are like them. */
+function keptConfig(
+  state: MarathonState,
+  { spec, configVersion, restart, isDescribed }: WantedApp,
+  from: AppDefinition,
+  living: readonly Instance[],
+): Version | undefined {
+  if (configVersion === undefined)
+    return restart === undefined ? stillRunning(state, spec, from, living) : undefined;
+  const runs = (config: Version): boolean => living.some((one) => one.configVersion === config);
+  if (isDescribed !== true || runs(configVersion)) return configVersion;
+  if (!needsRestart(from, spec, false) && runs(from.lastConfigChangeAt)) return from.lastConfigChangeAt;
+  return stillRunning(state, spec, from, living) ?? configVersion;
 }
 
 /** Who sends what an app was before goes back to it as well: instances that are of then need no restart. */
