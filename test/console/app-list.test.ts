@@ -66,6 +66,8 @@ describe("the list of apps", () => {
   test.each([
     ["by id, in any case", { search: "SHOP we" }, ["/shop/web"]],
     ["by label", { search: "team:re" }, ["/shop/web"]],
+    ["by label, said as a host is", { search: "label:team" }, ["/shop/web"]],
+    ["by label, said as to the original", { search: "team==re" }, ["/shop/web"]],
     ["by host", { search: "host:slave2" }, ["/top"]],
     ["by a host that has nothing", { search: "host:xlave2" }, []],
     ["by state", { state: "failing" }, ["/shop/jobs/mail"]],

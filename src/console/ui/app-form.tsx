@@ -222,6 +222,10 @@ function Ports({ draft }: { draft: Draft }) {
 function HealthCheckFields({ check }: { check: Draft }) {
   const protocol = valueAt(check.definition, "/protocol");
   const protocols = ["HTTP", "HTTPS", "TCP", "COMMAND", "MESOS_HTTP", "MESOS_HTTPS", "MESOS_TCP"];
+  // A check has the one or the other. While its field is empty it has neither, and the field must stay.
+  const isByNumber = useRef(false);
+  if (valueAt(check.definition, "/portIndex") !== undefined) isByNumber.current = false;
+  if (valueAt(check.definition, "/port") !== undefined) isByNumber.current = true;
   return (
     <>
       <ChoiceField
@@ -232,6 +236,8 @@ function HealthCheckFields({ check }: { check: Draft }) {
       />
       {protocol === "COMMAND" ? (
         <CommandField draft={check} path="/command/value" />
+      ) : isByNumber.current ? (
+        <NumberField draft={check} path="/port" label="Port, by its number" />
       ) : (
         <NumberField draft={check} path="/portIndex" label="Port, by its place" hint="from 0" />
       )}

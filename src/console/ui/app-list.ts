@@ -65,7 +65,11 @@ function fits(app: App, term: string, hosts: Hosts): boolean {
   if (app.id.toLowerCase().includes(term) || app.ports.map(String).includes(term)) return true;
   if (term.startsWith("host:"))
     return [...(hosts.get(app.id) ?? [])].some((host) => host.toLowerCase().includes(term.slice(5)));
-  return Object.entries(app.labels).some(([name, value]) => `${name}:${value}`.toLowerCase().includes(term));
+  // The field says "label:value, host:name", and the original's selectors are `name==value`.
+  const spellings = [term, term.replace(/^label:/, "").replace(/==?/, ":")];
+  return Object.entries(app.labels).some(([name, value]) =>
+    spellings.some((one) => `${name}:${value}`.toLowerCase().includes(one)),
+  );
 }
 
 const byName = (a: AppView, b: AppView): number => compareNames(a.app.id, b.app.id);

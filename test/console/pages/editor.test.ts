@@ -60,6 +60,17 @@ describe("a new app", () => {
     expect(changes).toEqual([`POST /v2/apps ${JSON.stringify(definition)}`]);
   });
 
+  test("shows and changes the port of a check that names it by its number", async () => {
+    await visit({ at: "#/new", answers });
+    await click("JSON");
+    await fill("The app as JSON", JSON.stringify({ healthChecks: [{ protocol: "TCP", port: 8000 }] }));
+    await click("Form");
+    expect(await fieldValue("Port, by its number")).toBe("8000");
+    await fill("Port, by its number", "");
+    await fill("Port, by its number", "9000");
+    expect((await json())["healthChecks"]).toEqual([{ protocol: "TCP", port: 9000 }]);
+  });
+
   test("keeps what is no number as it was typed, and does not take the default for it", async () => {
     await visit({ at: "#/new", answers });
     await fill("Memory of each, MB", "512M");
