@@ -149,7 +149,8 @@ function variable(inner: string, span: Span, filling: Filling): string | undefin
   if (isShell && environment[name] === undefined && (own.has(name) || ofTasks.test(name))) return undefined;
   if (asked?.value !== undefined) return asked.value;
   const written = `\${${inner}}`;
-  const near = nearest(name, Object.keys(environment));
+  // Every name of one letter is one edit from any other, such as the shell's `_`.
+  const near = nearest(name, Object.keys(environment), name.length === 1 ? 0 : undefined);
   const fix = `$${written} leaves it to the app's own shell${near === undefined ? "" : `; or write \${${near}}`}`;
   const state = asked === undefined ? `"${written}" names no variable` : `the environment has no ${name}`;
   errors.add(unfilled(placeOf(written, span), state, fix));

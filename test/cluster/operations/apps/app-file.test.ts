@@ -67,6 +67,12 @@ describe("what a file says", () => {
     ]);
   });
 
+  test("a name of one letter is no slip for the shell's _", () => {
+    expect(() => read("id: ${V}", { _: "/usr/bin/node" })).toThrow(
+      expect.objectContaining({ fix: "$${V} leaves it to the app's own shell" }),
+    );
+  });
+
   test("what the shell of a task gets is left to it, unless whoever deploys has it", () => {
     const check = "id: a\nhealthChecks: [{protocol: COMMAND, command: {value: 'test ${PORT0}'}}]\n";
     expect(jsonOf(check)).toMatchObject([{ healthChecks: [{ command: { value: "test ${PORT0}" } }] }]);
