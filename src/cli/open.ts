@@ -170,8 +170,9 @@ async function openOne(
   { port, say }: Pick<WantedTunnels, "port" | "say">,
 ): Promise<OpenTunnel> {
   const own = Number(masters[0]?.variable(portVariable) ?? service.port);
+  const names = masters.flatMap(aliasesOf);
   const at = (wanted: number): LeaderTunnel =>
-    new LeaderTunnel({ service: { ...service, port: own }, masters, port: wanted, say });
+    new LeaderTunnel({ service: { ...service, port: own }, masters, names, port: wanted, say });
   const tunnel = at(port ?? service.port);
   const opened = await tunnel.open().then(
     (listening) => ({ tunnel, listening }),
@@ -188,6 +189,15 @@ async function openOne(
     credentials: () => opened.tunnel.credentials,
     close: () => opened.tunnel.close(),
   };
+}
+
+function aliasesOf(master: ReachableHost): readonly string[] {
+  try {
+    return [master.variable("mesos_allowed_hosts") ?? []].flat().map(String);
+  } catch {
+    // It may be made of facts, which only a run has: the door opens without these names then.
+    return [];
+  }
 }
 
 const cannotListen = (error: NodeJS.ErrnoException, port: number): ProvisionError =>

@@ -38,6 +38,7 @@ gone ${way} ansible_port=1
 here ${way} ansible_port=${line.port}
 [mesos_masters:vars]
 mesos_ip=127.0.0.1
+mesos_allowed_hosts="{{ [ansible_fqdn] }}"
 marathon_http_port=${new URL(cluster.marathon.url).port}
 mesos_master_port=${new URL(cluster.master.url).port}
 `,

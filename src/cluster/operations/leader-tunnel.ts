@@ -9,6 +9,7 @@ import type { HttpAnswer } from "../../provisioning/host/question.ts";
 import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 import type { Become } from "../../provisioning/transport/become-methods.ts";
 import type { Session } from "../../provisioning/transport/session.ts";
+import { calledRightly } from "./door-names.ts";
 import {
   basicAuthorization,
   credentialsOf,
@@ -47,6 +48,8 @@ export interface TunnelOptions {
   readonly masters: readonly WayIn[];
   /** 0: any that is free. */
   readonly port: number;
+  /** What it may be called, besides addresses and localhost. */
+  readonly names?: readonly string[];
   /** Hears of each new leader, and of why there is none. */
   readonly say: (text: string) => void;
 }
@@ -107,13 +110,15 @@ export class LeaderTunnel {
       const far = await this.#dialLeader();
       far.on("error", () => socket.destroy()).on("close", () => socket.destroy());
       socket.on("close", () => far.destroy());
-      socket.pipe(far).pipe(socket);
+      const called = calledRightly(this.#options.names ?? []).on("error", ({ message }) => {
+        far.unpipe(socket);
+        socket.resume().end(lastAnswer("403 Forbidden", message));
+      });
+      socket.pipe(called).pipe(far).pipe(socket);
     } catch (error) {
       const why = messageOf(error);
       this.#say(why);
-      socket.end(
-        `HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${why}\n`,
-      );
+      socket.end(lastAnswer("503 Service Unavailable", why));
     }
   }
 
@@ -196,6 +201,9 @@ export class LeaderTunnel {
     this.#said = text;
   }
 }
+
+const lastAnswer = (status: string, why: string): string =>
+  `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${why}\n`;
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 

@@ -31,17 +31,23 @@ export const isWithoutPage = (request: HttpRequest): boolean => request.header("
 const localName =
   /^[^.]+$|\.(internal|local|home\.arpa|intranet|private|corp|home|lan|localdomain|mesos|consul)$/;
 
-export function refuseUnknownHost(request: HttpRequest, policy: PagePolicy, isOnNetwork: boolean): void {
-  // HTTP/1.0 may leave it out, and libprocess leaves it empty; browsers never do.
-  const host = request.header("host") || "localhost";
+/** `host`: as the header has it. */
+export function isKnownHost(host: string, known: readonly string[], isOnNetwork: boolean): boolean {
   const name = nameOf(host);
-  const isKnown =
+  return (
     host.startsWith("[") ||
     isIP(name) !== 0 ||
     /^(.+\.)?localhost$/.test(name) ||
     (isOnNetwork && localName.test(name)) ||
-    isNamed(host, policy.hosts ?? []);
-  if (isKnown) return;
+    isNamed(host, known)
+  );
+}
+
+export function refuseUnknownHost(request: HttpRequest, policy: PagePolicy, isOnNetwork: boolean): void {
+  // HTTP/1.0 may leave it out, and libprocess leaves it empty; browsers never do.
+  const host = request.header("host") || "localhost";
+  if (isKnownHost(host, policy.hosts ?? [], isOnNetwork)) return;
+  const name = nameOf(host);
   throw new HttpError({
     status: 403,
     message: `"${name}" is no known name of this server`,

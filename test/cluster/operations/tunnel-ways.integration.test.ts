@@ -12,6 +12,7 @@ afterEach(() => vi.restoreAllMocks());
 
 async function opened({ leaderHangsUp = true } = {}) {
   const dialled: Duplex[] = [];
+  const passed: string[] = [];
   const world = {
     leader: "m2",
     away: new Set<string>(),
@@ -39,7 +40,13 @@ async function opened({ leaderHangsUp = true } = {}) {
       },
       async dial(host: string, port: number) {
         does(`dials ${host}:${port}`);
-        const far = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
+        const far = new Duplex({
+          read: () => undefined,
+          write(chunk, _encoding, done) {
+            passed.push(String(chunk));
+            done();
+          },
+        });
         far.push(`here is ${host}`);
         if (leaderHangsUp) far.push(null);
         dialled.push(far);
@@ -56,6 +63,7 @@ async function opened({ leaderHangsUp = true } = {}) {
   const tunnel = new LeaderTunnel({
     service: { name: "marathon", port: 8080, leaderPath: "/v2/leader" },
     masters: ["m1", "m2"].map(master),
+    names: ["proxy.example.com"],
     port: 0,
     say: (said) => void world.course.push(`says: ${said}`),
   });
@@ -65,7 +73,7 @@ async function opened({ leaderHangsUp = true } = {}) {
     const answer = await text(connect(port, "127.0.0.1"));
     return [...world.course.splice(0), answer];
   };
-  return { world, tunnel, visit, port, dialled };
+  return { world, tunnel, visit, port, dialled, passed };
 }
 
 const asks = (name: string): string => `${name} asks http://10.0.0.9:8080/v2/leader`;
@@ -140,5 +148,33 @@ test.each([undefined, new Error("reset")])(
     await once(visitor, "data");
     dialled[0]?.destroy(error);
     await expect.poll(() => visitor.destroyed).toBe(true);
+  },
+);
+
+/** Asks in two pieces, which part within the name of the header. */
+async function calling(host: string) {
+  const { port, passed } = await opened({ leaderHangsUp: false });
+  const visitor = connect(port, "127.0.0.1");
+  const pieces = ["PUT /v2/apps/a HTTP/1.1\r\nHo", `st: ${host}\r\nContent-Length: 2\r\n\r\n{}`] as const;
+  visitor.write(pieces[0]);
+  await once(visitor, "readable");
+  visitor.write(pieces[1]);
+  return { visitor, passed, request: pieces.join("") };
+}
+
+test.each(["127.0.0.1:8080", "localhost:8080", "[::1]:8080", "proxy.example.com"])(
+  "who calls the door %s reaches the leader",
+  async (host) => {
+    const { passed, request } = await calling(host);
+    await expect.poll(() => passed.join("")).toBe(request);
+  },
+);
+
+test.each(["evil.local:8080", "evil:8080", "m1:8080", "evil.example.com"])(
+  "a page of %s, which a neighbour lets lead to this machine, gets nothing through",
+  async (host) => {
+    const { visitor, passed } = await calling(host);
+    expect(await text(visitor)).toMatch(/403 Forbidden.*is no known name of provision open/s);
+    expect(passed).toEqual([]);
   },
 );
