@@ -3,7 +3,7 @@
 import type { Clock, Random } from "../../base/clock.ts";
 import { every, type Timer } from "../../base/timers.ts";
 import type { HostTls } from "../host-tls.ts";
-import type { FrameworkInfo } from "../mesos/protocol/framework.ts";
+import { type FrameworkInfo, ownUrlLabel } from "../mesos/protocol/framework.ts";
 import { saysFrameworkRemoved } from "../mesos/protocol/refusal-words.ts";
 import type { Store } from "../store.ts";
 import type { EventHub } from "./api/event-hub.ts";
@@ -95,7 +95,14 @@ export class LeaderTerm {
     const webui = `${tls === undefined ? "http" : "https"}://${self}`;
     this.#driver = new SchedulerDriver({
       detector,
-      framework: { ...framework, hostname, webui_url: framework.webui_url ?? webui },
+      framework: {
+        ...framework,
+        hostname,
+        webui_url: framework.webui_url ?? webui,
+        ...(framework.webui_url !== undefined && {
+          labels: { labels: [{ key: ownUrlLabel, value: webui }] },
+        }),
+      },
       frameworkId: () => engine.state.frameworkId,
       credentials: mesosCredentials,
       tls,

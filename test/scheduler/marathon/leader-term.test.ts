@@ -101,6 +101,16 @@ describe("a term, with an engine that takes notes", () => {
     expect(driver.lastCall?.[0].framework).toMatchObject({ hostname: "me", webui_url });
   });
 
+  test("tells Mesos where it listens, if its pages are behind a proxy", async () => {
+    const { driver } = await begun({
+      framework: { user: "root", name: "marathon", webui_url: "https://proxy" },
+    });
+    expect(driver.lastCall?.[0].framework).toMatchObject({
+      webui_url: "https://proxy",
+      labels: { labels: [{ key: "own_url", value: "http://me:1" }] },
+    });
+  });
+
   test("passes on what the master and the checks say; an error only where the framework was removed", async () => {
     const { posted, driver, prober } = await begun();
     const [master, checks] = [driver.lastCall?.[0], prober.lastCall?.[0]];

@@ -8,6 +8,7 @@ import type { Route } from "../../http/http-server.ts";
 import type { HostPort } from "../../http/origin.ts";
 import { jsonResponse } from "../../http/response.ts";
 import { get } from "../daemon/common-routes.ts";
+import { ownUrlLabel } from "../protocol/framework.ts";
 import { masterHostPort } from "../protocol/master-info.ts";
 import type { MasterCore } from "./decide.ts";
 import { onLeader } from "./leader-guard.ts";
@@ -61,11 +62,12 @@ async function mastersModel({ options, own, leader }: MasterDaemon): Promise<Mod
 const throughLeader = (leader: HostPort | undefined): MarathonAt | undefined =>
   leader && { ...leader, isThroughMaster: true };
 
-/** The framework that calls itself one, by the address that it gives for its pages. */
+/** The framework that calls itself one, by the address that it gives as its own, or else for its pages. */
 function marathonIn({ state }: MasterCore, tls: HostTls | undefined): MarathonAt | undefined {
   const frameworks = [...state.frameworks.values()];
   const found = frameworks.find(({ stream, info }) => stream !== undefined && /marathon/i.test(info.name));
-  const url = URL.parse(found?.info.webui_url ?? "");
+  const own = found?.info.labels?.labels?.find(({ key }) => key === ownUrlLabel)?.value;
+  const url = URL.parse(own ?? found?.info.webui_url ?? "");
   const [protocol, usualPort] = tls === undefined ? ["http:", 80] : ["https:", 443];
   return url?.protocol === protocol ? { host: url.hostname, port: Number(url.port || usualPort) } : undefined;
 }

@@ -29,7 +29,11 @@ const fieldsSchema = z.object({
   roles: z.array(z.string()).max(maxRoles).optional(),
   hostname: z.string().optional(),
   principal: z.string().optional(),
-  webui_url: z.string().optional(),
+  /** Without a user and password in it: everybody who may read the master's state is shown it. */
+  webui_url: z
+    .string()
+    .overwrite((url) => url.replace(/^(\w+:\/\/)?[^/]*@/, "$1"))
+    .optional(),
   /** Of capabilities only `type` counts; unknown ones are kept for show. */
   capabilities: z.array(z.object({ type: z.string() })).optional(),
   labels: labelsSchema.optional(),
@@ -41,6 +45,9 @@ export const frameworkInfoSchema = fieldsSchema.refine(
   },
 );
 export type FrameworkInfo = z.infer<typeof frameworkInfoSchema>;
+
+/** The label by which our Marathon tells where it listens, if its `webui_url` is that of a proxy. */
+export const ownUrlLabel = "own_url";
 
 export const hasCapability = (info: FrameworkInfo, capability: FrameworkCapability): boolean =>
   info.capabilities?.some(({ type }) => type === capability) ?? false;

@@ -112,6 +112,28 @@ test("the console reaches the connected framework that calls itself Marathon, at
   await expect.poll(passedOn).toBe(404);
 });
 
+test("a Marathon behind a proxy is reached where it listens, and the proxy's password is shown to nobody", async () => {
+  const master = await start("ours", soleMaster);
+  const other = await start("a stand-in for Marathon", nobody);
+  const framework_info = {
+    user: "root",
+    name: "marathon",
+    webui_url: "http://ops:se@cret@127.0.0.1:1/@ui",
+    labels: { labels: [{ key: "own_url", value: other.url }] },
+  };
+  const stream = await fetch(`${master.url}/api/v1/scheduler`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ type: "SUBSCRIBE", subscribe: { framework_info } }),
+  });
+  expect((await requestJson({ url: `${master.url}/state` })).json).toMatchObject({
+    frameworks: [{ webui_url: "http://127.0.0.1:1/@ui" }],
+  });
+  // The stand-in has no such path.
+  expect((await fetch(`${master.url}/ui/marathon/v2/apps`)).status).toBe(404);
+  await stream.body?.cancel();
+});
+
 test("of those that stand, the console marks the one that leads", async () => {
   const contenders = async () =>
     ["other", "leader"].map((id) => masterInfo({ id, hostname: id, ip: "127.0.0.1", port: 1 }));
