@@ -23,6 +23,8 @@ export class AuditLog {
   }
 
   note(request: HttpRequest, { status, call }: HttpResponse): void {
+    // A master that does not lead has not read the call, which may only ask, as that of `provision status`. The leader notes it.
+    if (status === 307) return;
     const isGuess = status === 401 && request.header("authorization") !== undefined;
     if ((isReading(request, call) && !isGuess) || this.#isOneOfMany(status, request.user?.name)) return;
     const entry = compact({

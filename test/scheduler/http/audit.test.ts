@@ -36,6 +36,12 @@ test.each([
   expect(log.join()).not.toContain("Basic");
 });
 
+test("a call that is only sent to the leader is no change", () => {
+  const log: string[] = [];
+  new AuditLog((line) => log.push(line)).note(asked(), { status: 307 });
+  expect(log).toEqual([]);
+});
+
 test("a long tale of where a request came from does not hide the address that our own daemon saw", () => {
   const log: string[] = [];
   const header = () => `${"10.0.0.1, ".repeat(1_000)}192.0.2.7`;
