@@ -38,6 +38,12 @@ const localhostNames: ReadonlySet<string> = new Set(["localhost", "127.0.0.1", "
 export const isImplicitLocalhost = (name: string, inventory: Inventory): boolean =>
   localhostNames.has(name) && !inventory.hosts.has(name);
 
+/** Where the inventory has the controller under one of its names, the others mean that host, with its variables. */
+export const listedName = (name: string, inventory: Inventory): string =>
+  isImplicitLocalhost(name, inventory)
+    ? ([...localhostNames].find((each) => inventory.hosts.has(each)) ?? name)
+    : name;
+
 export const implicitLocalhost = (name: string): InventoryHost => {
   const span: Span = { file: "implicit localhost", line: 1, column: 1 };
   const node = { kind: "scalar", value: "local", span } as const;
@@ -153,7 +159,7 @@ class Matcher {
     const looksAtHosts = matchingGroups.length === 0 || /^~|[.?*[]/.test(name);
     if (looksAtHosts) for (const host of hosts.keys()) if (test.test(host)) found.push(host);
     if (found.length > 0) return [...new Set(found)];
-    if (localhostNames.has(name)) return [name];
+    if (localhostNames.has(name)) return [listedName(name, this.#inventory)];
     if (matchingGroups.length > 0 || name === "all") return [];
     return this.#nothing(name, this.#unknown(name));
   }

@@ -107,7 +107,10 @@ const placesOf = (given: GetArgs, context: ModuleContext): readonly string[] => 
   return [dest, joinPath(dest, fileName(given))];
 };
 
-/** Round 0 looks at the host, round 1 asks the server: with a checksum that fits, nothing leaves the host. */
+/**
+ * Round 0 looks at the host, round 1 asks the server: with a checksum that fits, nothing leaves the host. Where a list
+ * has the checksum of a file that is there, that list is fetched first, alone.
+ */
 function ask(given: GetArgs, context: ModuleContext, known: GetState | undefined) {
   const renamed = renamedTo(given, context, known);
   if (renamed !== undefined)
@@ -126,11 +129,16 @@ function ask(given: GetArgs, context: ModuleContext, known: GetState | undefined
   const digests = [...new Set(["sha256", "sha1", "md5", checksum?.algorithm ?? "sha256"])];
   const list = checksum !== undefined && isAddress(checksum.value) ? checksum.value : undefined;
   const [file, listFile] = [pathInAddress(given.url), pathInAddress(list ?? "")];
+  const mayFit =
+    list !== undefined && !given.force && (known?.target.digest ?? "") !== "" && known?.list === undefined;
   const request = (url: string, more: object) =>
     ({ of: "http", request: requestOf({ ...given, url }, { ...options, ...more }) }) as const;
   return {
     local,
-    answer: file === undefined ? request(given.url, { digests, more: sinceOf(given, known) }) : undefined,
+    answer:
+      file === undefined && !mayFit
+        ? request(given.url, { digests, more: sinceOf(given, known) })
+        : undefined,
     file: file === undefined ? undefined : askFile(file, digests),
     list: list === undefined || listFile !== undefined ? undefined : request(list, {}),
     listFile: listFile === undefined ? undefined : askSourceFile(listFile),
@@ -186,12 +194,15 @@ function listed(list: HttpAnswer, name: string): string | undefined {
   return (named ?? only)?.[0]?.toLowerCase();
 }
 
+const wantedDigest = (given: GetArgs, { list }: GetState, { value }: Checksum): string | undefined =>
+  list === undefined ? value.toLowerCase() : listed(list, fileName(given));
+
 function plan(given: GetArgs, state: GetState): Plan {
   const { target } = state;
   const stat = statOf(target.answer);
   const checksum = readChecksum(given.checksum);
   const isRight =
-    checksum !== undefined && target.digest !== "" && target.digest === checksum.value.toLowerCase();
+    checksum !== undefined && target.digest !== "" && target.digest === wantedDigest(given, state, checksum);
   if (isRight && !given.force && stat !== undefined) return keep(given, target);
   const wrong = state.client && wrongClient(given, state.client);
   if (wrong !== undefined) return refuse(wrong);
@@ -221,8 +232,7 @@ function planFetched(
     return { ...nothing, again: true };
   }
   if (checksum !== undefined) {
-    const wanted =
-      state.list === undefined ? checksum.value.toLowerCase() : listed(state.list, fileName(given));
+    const wanted = wantedDigest(given, state, checksum);
     if (wanted === undefined) return refuse(`${checksum.value} has no checksum for "${fileName(given)}"`);
     const actual = bodyDigest(answer, checksum.algorithm);
     if (actual !== wanted) {

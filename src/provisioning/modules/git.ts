@@ -12,6 +12,7 @@ import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { vetFirstSh } from "../module-kit/vet-paths.ts";
 import { type GitState, lookSh, noAnswer, readGit } from "./parts/git-state.ts";
+import { plainName, type Target, targetOf, wrongVersion } from "./parts/git-version.ts";
 
 const args = defineArgs(
   {
@@ -49,7 +50,7 @@ const args = defineArgs(
         ? "only one of accept_hostkey, accept_newhostkey may be given"
         : args.dest === undefined && args.clone
           ? "dest must be given, unless clone is false"
-          : undefined,
+          : wrongVersion(args.version),
   },
 );
 type GitArgs = z.infer<typeof args>;
@@ -71,45 +72,6 @@ function repoOf(given: GitArgs): { readonly address: string; readonly config: st
   const header = `Authorization: Basic ${Buffer.from(credentials).toString("base64")}`;
   const address = given.repo.replace(/^(https?:\/\/)[^/@]*@/, "$1");
   return { address, config: `'http.${url.protocol}//${url.host}/.extraHeader=${header}'` };
-}
-
-/** Whole, or as much of it as is unique. */
-const isCommit = (version: string): boolean => /^[0-9a-f]{7,40}$/.test(version);
-
-/** refs/tags/v1, refs/heads/main and origin/main are v1 and main. */
-const plainName = ({ version, remote }: GitArgs): string => {
-  const prefix = ["refs/heads/", "refs/tags/", `${remote}/`].find((start) => version.startsWith(start));
-  return version.slice(prefix?.length ?? 0);
-};
-
-interface Target {
-  readonly commit: string;
-  readonly branch?: string;
-  /** Neither a branch nor a tag: refs/pull/7/head. No clone brings it. */
-  readonly ref?: string;
-  /** A tag that can have a signature of its own. */
-  readonly annotatedTag?: string;
-}
-
-/** As with Ansible, HEAD of a checkout that is on a branch of the repository means that branch. */
-function targetOf(given: GitArgs, refs: ReadonlyMap<string, string>, state: GitState): Target | undefined {
-  const current = state.branch;
-  const version = given.version === "HEAD" && refs.has(`refs/heads/${current}`) ? current : given.version;
-  if (version === "HEAD") {
-    const commit = refs.get("HEAD");
-    return commit === undefined ? undefined : { commit, branch: state.defaultBranch };
-  }
-  const found = refs.has(`refs/heads/${version}`) || refs.has(`refs/tags/${version}`);
-  const name = found ? version : plainName(given);
-  const head = refs.get(`refs/heads/${name}`);
-  if (head !== undefined) return { commit: head, branch: name };
-  const tagged = refs.get(`refs/tags/${name}^{}`);
-  if (tagged !== undefined) return { commit: tagged, annotatedTag: `refs/tags/${name}` };
-  const commit = refs.get(`refs/tags/${name}`);
-  if (commit !== undefined) return { commit };
-  const other = refs.get(version);
-  if (other !== undefined) return { commit: other, ref: version };
-  return isCommit(version) ? { commit: version } : undefined;
 }
 
 function sshCommand(given: GitArgs, context: ModuleContext): string {

@@ -1,11 +1,20 @@
 import type { z } from "zod";
 import type { Step } from "../host/step.ts";
 import { linesSaid } from "../module-kit/answers.ts";
-import { requires } from "../module-kit/argument-problem.ts";
-import { choice, defineArgs, flag, list, map, text } from "../module-kit/arguments.ts";
+import { Refused, requires } from "../module-kit/argument-problem.ts";
+import { choice, defineArgs, field, flag, list, readList, readMap, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
+
+/** The words for iptables. Half of them is an error: a rule without its condition would hit every packet. */
+const tcpFlags = field("map", (value) => {
+  const given = readMap(value);
+  if (Object.keys(given).length === 0) return [];
+  const { flags, flags_set } = given;
+  if (flags == null || flags_set == null) throw new Refused({ message: "needs both flags and flags_set" });
+  return ["--tcp-flags", readList(flags).join(","), readList(flags_set).join(",")];
+});
 
 const levels = [
   "0",
@@ -38,7 +47,7 @@ const args = defineArgs(
     source: text("Address or network that it comes from."),
     destination: text("Address or network that it goes to."),
     match: list("Extensions that are to be loaded: conntrack.", { default: [] }),
-    tcp_flags: map("flags that are looked at, and flags_set of them."),
+    tcp_flags: tcpFlags("flags that are looked at, and flags_set of them."),
     jump: text("What becomes of it: ACCEPT, DROP, a chain."),
     gateway: text("With jump TEE: who gets the copy."),
     log_prefix: text("What log lines begin with; jump is LOG then."),
@@ -109,13 +118,6 @@ const joined = (name: string, values: readonly string[]): string[] =>
 const extension = (given: Given, name: string, words: readonly string[]): string[] =>
   words.length === 0 || given.match.includes(name) ? [...words] : ["-m", name, ...words];
 
-function tcpFlags({ tcp_flags }: Given): string[] {
-  const { flags, flags_set } = tcp_flags ?? {};
-  return Array.isArray(flags) && Array.isArray(flags_set)
-    ? ["--tcp-flags", flags.join(","), flags_set.join(",")]
-    : [];
-}
-
 /** The order is Ansible's: `rule` in the result is compared by playbooks. */
 function ruleOf(given: Given): string[] {
   const logs = given.log_prefix !== undefined || given.log_level !== undefined;
@@ -126,7 +128,7 @@ function ruleOf(given: Given): string[] {
     ...option("-s", given.source),
     ...option("-d", given.destination),
     ...given.match.flatMap((name) => option("-m", name)),
-    ...tcpFlags(given),
+    ...(given.tcp_flags ?? []),
     ...option("-j", jump),
     ...(jump?.toUpperCase() === "TEE" ? option("--gateway", given.gateway) : []),
     ...option("--log-prefix", given.log_prefix),

@@ -43,9 +43,13 @@ const yesNo: Readonly<Record<string, string>> = {
   true: "1",
   yes: "1",
   on: "1",
+  y: "1",
+  t: "1",
   false: "0",
   no: "0",
   off: "0",
+  n: "0",
+  f: "0",
 };
 const wantedValue = ({ value = "" }: SysctlArgs): string => yesNo[value.toLowerCase()] ?? value.trim();
 

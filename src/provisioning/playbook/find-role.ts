@@ -18,7 +18,7 @@ export function findRole(name: string, span: Span, context: LoadContext): FoundR
   if (inCollection !== undefined) return inCollection;
   const folders = roleFolders(context);
   const direct = resolve(context.playbookDir, expandHome(name));
-  if (name.includes("/") && isFolder(direct)) return { dir: direct, name: fullName(direct) ?? name };
+  if (/\/|^\.\.?$/.test(name) && isFolder(direct)) return { dir: direct, name: fullName(direct) ?? name };
   const dir = folders.map((folder) => join(folder, name)).find(isFolder);
   if (dir !== undefined) return { dir, name: fullName(dir) ?? name };
   const fromHere = context.options.cwd === undefined ? undefined : resolve(context.options.cwd, name);

@@ -109,11 +109,12 @@ const searchOf = ({ role, playbookDir, collections }: LoadContext): ModuleSearch
 export function standInFor(module: string, { map }: TaskArgs, context: LoadContext): string | undefined {
   const { catalogue } = context.options;
   const names = catalogue.argumentsForAnsible(module);
+  const says = (entry: MapEntry, name: string, pattern: RegExp): boolean =>
+    keyOf(entry) === name && entry.value.kind === "scalar" && pattern.test(String(entry.value.value));
   const isBeyond = (entry: MapEntry): boolean =>
     names.includes(keyOf(entry)) ||
-    (keyOf(entry) === "url" &&
-      entry.value.kind === "scalar" &&
-      /^(?:ftp|file):/.test(String(entry.value.value)));
+    says(entry, "url", /^(?:ftp|file):/) ||
+    says(entry, "version", /[~^]|@\{|FETCH_HEAD/);
   if (names.length === 0 || !map.entries.some(isBeyond)) return undefined;
   return catalogue.foreign?.find(module, searchOf(context));
 }

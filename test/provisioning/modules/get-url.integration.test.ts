@@ -1,4 +1,5 @@
-/** What only a server's answer tells: the name of a file that goes into a folder. */
+/** What only a server's answer tells: the name of a file that goes into a folder, a checksum in a list. */
+import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -33,4 +34,27 @@ test("a file that goes into a folder has the name that the server gives it, else
   expect(summary.exitCode).toBe(0);
   expect(readdirSync(`${folder}/into`).sort()).toEqual(["plain.txt", "tool.deb"]);
   expect(readFileSync(`${folder}/into/plain.txt`, "utf8")).toBe("x");
+});
+
+test("a file that has the checksum of the server's list is not fetched again; one that has another is", async () => {
+  const asked: string[] = [];
+  const server = createServer(({ url = "" }, response) => {
+    asked.push(url);
+    response.end(url === "/sums" ? `${createHash("sha256").update("new").digest("hex")}  tool\n` : "new");
+  });
+  onTestFinished(() => void server.close());
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const playbook = `
+- hosts: all
+  gather_facts: false
+  tasks:
+    - copy: {content: old, dest: ${folder}/tool, force: false}
+    - get_url: {url: ${url}/tool, dest: ${folder}/tool, checksum: "sha256:${url}/sums"}
+`;
+  expect((await runText({ folder, playbook })).summary.exitCode).toBe(0);
+  expect(readFileSync(`${folder}/tool`, "utf8")).toBe("new");
+  asked.length = 0;
+  expect((await runText({ folder, playbook })).summary.exitCode).toBe(0);
+  expect(asked).toEqual(["/sums"]);
 });

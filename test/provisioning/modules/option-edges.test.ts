@@ -22,6 +22,14 @@ test.each<[JsonObject, string[], string[]]>([
   expect(steps.map((step) => step.replace("iptables -w 5 -t filter ", ""))).toEqual(commands);
 });
 
+test("iptables takes tcp_flags as words with commas, and refuses half of them", async () => {
+  const rule = (tcp_flags: Record<string, string>) => tried("iptables", { chain: "C", tcp_flags }, says());
+  expect((await rule({ flags: "ALL", flags_set: "ACK,RST" })).steps.join()).toContain(
+    "--tcp-flags ALL ACK,RST",
+  );
+  await expect(rule({ flags: "ALL" })).rejects.toThrow("needs both flags and flags_set");
+});
+
 describe("apt", () => {
   const fetched = (secondsAgo: number, ...more: string[]) =>
     says("lists 40", `fetched ${Date.UTC(2026, 0, 2) / 1000 - secondsAgo}`, ...more);

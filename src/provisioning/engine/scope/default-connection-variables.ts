@@ -6,7 +6,7 @@ import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
 import type { Layer } from "../../vars/precedence.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
-import { keyword } from "../state/statement-context.ts";
+import { environmentsOf, keyword } from "../state/statement-context.ts";
 
 const origin = { layer: "how the host is reached" };
 export const isImplied = (variable: Variable): boolean => variable.origin.layer === origin.layer;
@@ -47,6 +47,11 @@ export function impliedVariables({ play, host, around, task }: HostPoint): Layer
       const program = run.request.connection[programs[name]];
       if (program !== undefined) return dataVariable(program, origin.layer);
       return isController && name === "ansible_python_interpreter" ? usualPython : undefined;
+    }
+    // Old conditions compare it with the name of a stage, and count on its being defined.
+    if (name === "environment" && task !== undefined) {
+      const items = environmentsOf(around, task);
+      return { kind: "template", node: { kind: "list", items, span: task.span }, origin };
     }
     if (!isKeyword(name)) return undefined;
     const node = keyword(around, task, keywords[name]);

@@ -10,26 +10,50 @@ import { environmentsOf } from "../state/statement-context.ts";
 import { MissingFacts } from "./facts-needed-error.ts";
 import type { TaskVariables } from "./task-variables.ts";
 
-export const environmentOf = ({ around, task }: HostPoint, variables: TaskVariables): Env =>
-  merge(environmentsOf(around, task), variables);
+/** As in Ansible, `PATH: "{{ ansible_env.PATH }}:/opt/bin"` is left out where no facts have been gathered. */
+export function environmentOf({ around, task }: HostPoint, variables: TaskVariables): Env {
+  const nodes = environmentsOf(around, task);
+  try {
+    return merge(nodes, variables);
+  } catch (error) {
+    if (!lacksEnv(error)) throw error;
+    const known = nodes.map((node) => without(node, variables, lacksEnv));
+    return merge(known, variables);
+  }
+}
 
-/** For gathering facts: without what needs facts itself, as `PATH: "{{ ansible_env.PATH }}:/opt/bin"` does. */
+const isUndefined = (error: unknown): error is ProvisionError =>
+  error instanceof ProvisionError && error.code === "undefined-variable";
+
+const lacksEnv = (error: unknown): boolean =>
+  isUndefined(error) && error.message.includes('"ansible_env" is undefined');
+
+/** For gathering facts: without what needs facts itself. */
 export function environmentBeforeFacts({ around, task }: HostPoint, variables: TaskVariables): Env {
-  const isKnown = (node: SourceNode): boolean => {
-    try {
-      variables.data(node);
-      return true;
-    } catch (error) {
-      // Whatever else is undefined is told by the first task that gets this environment.
-      if (error instanceof MissingFacts) return false;
-      if (error instanceof ProvisionError && error.code === "undefined-variable") return false;
-      throw error;
-    }
-  };
-  const known = environmentsOf(around, task).map((node) =>
-    node.kind === "map" ? { ...node, entries: node.entries.filter(({ value }) => isKnown(value)) } : node,
+  // Whatever else is undefined is told by the first task that gets this environment.
+  const isEarly = (error: unknown): boolean => error instanceof MissingFacts || isUndefined(error);
+  const known = environmentsOf(around, task).map((node) => without(node, variables, isEarly));
+  return merge(
+    known.filter((node) => renders(node, variables, isEarly)),
+    variables,
   );
-  return merge(known.filter(isKnown), variables);
+}
+
+type Pardon = (error: unknown) => boolean;
+
+const without = (node: SourceNode, variables: TaskVariables, isPardoned: Pardon): SourceNode =>
+  node.kind === "map"
+    ? { ...node, entries: node.entries.filter(({ value }) => renders(value, variables, isPardoned)) }
+    : node;
+
+function renders(node: SourceNode, variables: TaskVariables, isPardoned: Pardon): boolean {
+  try {
+    variables.data(node);
+    return true;
+  } catch (error) {
+    if (isPardoned(error)) return false;
+    throw error;
+  }
 }
 
 function merge(nodes: readonly SourceNode[], variables: TaskVariables): Env {

@@ -2,7 +2,7 @@
 
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
-import { isImplicitLocalhost, matchPattern } from "../../inventory/match-pattern.ts";
+import { isImplicitLocalhost, listedName, matchPattern } from "../../inventory/match-pattern.ts";
 import type { Inherited, Role } from "../../playbook/model.ts";
 import { type Layer, LayeredScope, layerOf, type ScopeParts } from "../../vars/precedence.ts";
 import type { HostDirectory, RenderContext } from "../../vars/render-context.ts";
@@ -13,7 +13,7 @@ import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
 import type { RoleInUse } from "../state/statement-context.ts";
 import { impliedVariables } from "./default-connection-variables.ts";
-import { isNoFact, MissingFacts } from "./facts-needed-error.ts";
+import { isNoFact, MissingFacts, tellsOfGathering } from "./facts-needed-error.ts";
 import { inventoryVariables } from "./inventory-variables.ts";
 import { type MagicRequest, magicNames, magicVariable } from "./magic-variables.ts";
 import { searchPath } from "./search-path.ts";
@@ -167,7 +167,11 @@ function factLayer(host: HostState): Layer {
     }
     // Facts are what a host says. With ansible_connection among them it would have its tasks run on the controller.
     if (isNoFact(name)) return undefined;
-    const bare = name.startsWith(prefix) ? name.slice(prefix.length) : undefined;
+    const bare = name.startsWith(prefix)
+      ? name.slice(prefix.length)
+      : tellsOfGathering(name)
+        ? name
+        : undefined;
     const learnt = ownFact(moduleFacts, bare ?? name);
     if (isOld && learnt === undefined && bare !== undefined && ownFact(facts ?? {}, bare) !== undefined)
       throw new MissingFacts(host);
@@ -193,7 +197,8 @@ const ownFact = (facts: JsonObject, name: string): JsonValue | undefined => ownE
 const missingFact =
   (host: HostState) =>
   (name: string): void => {
-    if (host.factKinds !== undefined || !name.startsWith(prefix) || isNoFact(name)) return;
+    const mayBeFact = name.startsWith(prefix) ? !isNoFact(name) : tellsOfGathering(name);
+    if (host.factKinds !== undefined || !mayBeFact) return;
     if (host.gathersOnDemand) throw new MissingFacts(host);
   };
 
@@ -223,7 +228,7 @@ function directoryOf(run: RunState, play: PlayState): HostDirectory {
     context: (name) => {
       const isKnown = run.inventory.hosts.has(name) || run.hasHost(name);
       if (!isKnown && !isImplicitLocalhost(name, run.inventory)) return undefined;
-      const scope = scopeOfOther(run, play, run.hostNamed(name));
+      const scope = scopeOfOther(run, play, run.hostNamed(listedName(name, run.inventory)));
       return renderContext(run, { scope, searchPath: [play.play.baseDir], hosts: directory });
     },
   };

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { listedName } from "../../inventory/match-pattern.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { pythonTime } from "../../python/python-time.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
@@ -11,6 +12,7 @@ import { withInnerBraces } from "../../vars/inner-braces.ts";
 import { keepingTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
+import { tellsOfGathering } from "../scope/facts-needed-error.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { readPlayVarsFiles } from "../scope/read-vars-files.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
@@ -124,12 +126,12 @@ function groupBy(
 }
 
 /** delegate_facts gives a task's facts to the delegate, run_once gives them to all hosts. */
-function targetsOf(work: HostTask, outcome: TaskOutcome): readonly HostState[] {
-  const { play, task, around, sharers } = work;
-  if (outcome.delegatedTo !== undefined && flagOf(keyword(around, task, "delegateFacts"), work)) {
-    return [play.run.hostNamed(outcome.delegatedTo)];
-  }
-  return sharers;
+function targetsOf(work: HostTask, { delegatedTo }: TaskOutcome): readonly HostState[] {
+  const { play, host, task, around, sharers } = work;
+  const delegates = keyword(around, task, "delegateTo") !== undefined;
+  if (!delegates || !flagOf(keyword(around, task, "delegateFacts"), work)) return sharers;
+  // A host that is its own delegate is not told as one.
+  return [delegatedTo === undefined ? host : play.run.hostNamed(listedName(delegatedTo, play.run.inventory))];
 }
 
 /** As `ansible_facts` names them. */
@@ -148,13 +150,10 @@ function setFacts(
   for (const name of Object.keys(facts)) if (!name.startsWith("ansible_")) host.ownFactNames.add(name);
 }
 
-/** Names as a task registers them. Those that tell of the gathering itself have no prefix. */
+/** Names as a task registers them. */
 const prefixed = (facts: JsonObject): JsonObject =>
   Object.fromEntries(
-    Object.entries(facts).map(([name, value]) => [
-      name === "gather_subset" || name === "module_setup" ? name : `ansible_${name}`,
-      value,
-    ]),
+    Object.entries(facts).map(([name, value]) => [tellsOfGathering(name) ? name : `ansible_${name}`, value]),
   );
 
 async function gather(

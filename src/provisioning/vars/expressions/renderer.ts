@@ -290,7 +290,8 @@ export class Renderer implements Runtime {
         renderer.#host(template),
       ).text(this.#none),
     );
-    return withLastNewlines(rendered, parsed.text, parsed.syntax.newline);
+    // Ansible counts them in the file as it is, where a CR ends the count.
+    return withLastNewlines(rendered, text.endsWith("\r\n") ? "\n" : parsed.text, parsed.syntax.newline);
   }
 
   renderHandlebars(file: string, text: string, variables: ReadonlyMap<string, Value>): string {

@@ -113,7 +113,8 @@ function command(text: string, call: LookupCall): string {
   call.renderer.context.onAct?.();
   try {
     const output = execFileSync("/bin/sh", ["-c", text], {
-      cwd: call.renderer.context.searchPath[0],
+      // The playbook's folder, for a task of a role too.
+      cwd: call.renderer.context.searchPath.at(-1),
       encoding: "utf8",
       timeout: expressionLimits.pipeTimeoutMs,
       maxBuffer: expressionLimits.lookupBytes,

@@ -1,0 +1,75 @@
+/** Which commit the `version` of module git means. */
+import type { GitState } from "./git-state.ts";
+
+interface Wanted {
+  readonly version: string;
+  readonly remote: string;
+  readonly refspec?: string | undefined;
+}
+
+/** What the repository offers has to tell the commit: only a checkout knows which one lies before another. */
+export const wrongVersion = (version: string) =>
+  /[~^]|@\{|^FETCH_HEAD$/.test(version)
+    ? {
+        message: `the version "${version}" is no name of a branch, tag or commit`,
+        fix: "name the commit itself",
+        isForAnsible: true,
+      }
+    : undefined;
+
+/** Whole, or as much of it as is unique. */
+const isCommit = (version: string): boolean => /^[0-9a-f]{7,40}$/.test(version);
+
+/** As git reads them, tags/v1, refs/heads/main and origin/main are v1 and main. */
+export const plainName = ({ version, remote }: Wanted): string => {
+  const folders = ["heads/", "tags/", `remotes/${remote}/`];
+  const starts = [...folders.map((each) => `refs/${each}`), ...folders, `${remote}/`];
+  const prefix = starts.find((start) => version.startsWith(start));
+  return version.slice(prefix?.length ?? 0);
+};
+
+/** The repository's own name of a version that `refspec` brings: refs/pull/7/head of origin/pr/7/head. */
+function fetchedAs({ refspec = "", version }: Wanted): string | undefined {
+  const [from = "", to = ""] = refspec.replace(/^\+/, "").split(":");
+  const [start = "", end] = to.split("*");
+  for (const name of ["", "refs/", "refs/heads/", "refs/remotes/"].map((folder) => folder + version)) {
+    if (end === undefined ? name === to : name.startsWith(start) && name.endsWith(end))
+      return from.replace("*", () => name.slice(start.length, name.length - (end?.length ?? 0)));
+  }
+  return undefined;
+}
+
+export interface Target {
+  readonly commit: string;
+  readonly branch?: string;
+  /** Neither a branch nor a tag: refs/pull/7/head. No clone brings it. */
+  readonly ref?: string;
+  /** A tag that can have a signature of its own. */
+  readonly annotatedTag?: string;
+}
+
+/** As with Ansible, HEAD of a checkout that is on a branch of the repository means that branch. */
+export function targetOf(
+  given: Wanted,
+  refs: ReadonlyMap<string, string>,
+  state: GitState,
+): Target | undefined {
+  const current = state.branch;
+  const version = given.version === "HEAD" && refs.has(`refs/heads/${current}`) ? current : given.version;
+  if (version === "HEAD") {
+    const commit = refs.get("HEAD");
+    return commit === undefined ? undefined : { commit, branch: state.defaultBranch };
+  }
+  const found = refs.has(`refs/heads/${version}`) || refs.has(`refs/tags/${version}`);
+  const name = found ? version : plainName(given);
+  const head = refs.get(`refs/heads/${name}`);
+  if (head !== undefined) return { commit: head, branch: name };
+  const tagged = refs.get(`refs/tags/${name}^{}`);
+  if (tagged !== undefined) return { commit: tagged, annotatedTag: `refs/tags/${name}` };
+  const commit = refs.get(`refs/tags/${name}`);
+  if (commit !== undefined) return { commit };
+  const ref = fetchedAs(given) ?? version;
+  const other = refs.get(ref);
+  if (other !== undefined) return { commit: other, ref };
+  return isCommit(version) ? { commit: version } : undefined;
+}
