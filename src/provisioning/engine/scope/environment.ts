@@ -3,6 +3,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Env } from "../../host/step.ts";
 import type { SourceNode } from "../../source/node.ts";
+import { Fault } from "../../vars/expressions/fault.ts";
 import { str } from "../../vars/expressions/text.ts";
 import { dropOmitted } from "../../vars/render.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
@@ -26,7 +27,7 @@ const isUndefined = (error: unknown): error is ProvisionError =>
   error instanceof ProvisionError && error.code === "undefined-variable";
 
 const lacksEnv = (error: unknown): boolean =>
-  isUndefined(error) && error.message.includes('"ansible_env" is undefined');
+  isUndefined(error) && error.cause instanceof Fault && error.cause.missing?.name === "ansible_env";
 
 /** For gathering facts: without what needs facts itself. */
 export function environmentBeforeFacts({ around, task }: HostPoint, variables: TaskVariables): Env {
