@@ -67,14 +67,15 @@ const properties = [
 ];
 
 /**
- * R prints the names that a runlevel starts: what "enabled" means for an init script; F those with a unit file, and
- * `own NAME` where the host has one of its own, in /etc.
+ * R prints the names that a runlevel starts: what "enabled" means for an init script; F those with a unit file or an
+ * init script, of which systemd makes one, and `own NAME` where the host has a unit file of its own, in /etc.
  */
 const functions = `
 R() { m rc; for u do for f in /etc/rc[2345S].d/S[0-9][0-9]"\${u%.service}" /etc/runlevels/default/"\${u%.service}"; do
 [ -e "$f" ] && { printf '%s\\n' "$u"; break; }; done; done; }
 F() { m files; for u do case $u in *.*) f=$u;; *) f=$u.service;; esac
 [ -f /etc/systemd/system/"$f" ] && [ ! -h /etc/systemd/system/"$f" ] && printf 'own %s\\n' "$u"
+[ -x /etc/init.d/"\${u%.service}" ] && printf '%s\\n' "$u"
 for d in /etc/systemd /run/systemd /usr/local/lib/systemd /usr/lib/systemd /lib/systemd; do
 [ -e $d/system/"$f" ] && { printf '%s\\n' "$u"; break; }; done; done; }
 U() { if [ -d /run/systemd/system ]; then m systemd; systemctl show -p ${properties.join(",")} -- "$@" 2>/dev/null; F "$@"
