@@ -35,12 +35,14 @@ type KnownArgs = z.infer<typeof args>;
 interface KeyLine {
   /** "@cert-authority", "@revoked", or empty for the host's own key. */
   readonly marker: string;
+  /** "git.example.com,10.0.0.1", or one name that is hidden. */
+  readonly names: string;
   readonly type: string;
   readonly data: string;
 }
 
 /** "host type data": markers such as @cert-authority stand in front. */
-function readLine(line: string): (KeyLine & { readonly names: string }) | undefined {
+function readLine(line: string): KeyLine | undefined {
   const words = line.trim().split(/\s+/);
   const [marker = "", names = "", type = "", data = ""] = words[0]?.startsWith("@") ? words : ["", ...words];
   return data === "" || line.startsWith("#") ? undefined : { marker, names, type, data };
@@ -72,10 +74,7 @@ const shortKey = (given: KnownArgs): KeyLine[] =>
 
 /** Whose a key is that belongs to somebody else. */
 const otherName = (given: KnownArgs): string | undefined =>
-  (given.key ?? "")
-    .split("\n")
-    .flatMap((line) => readLine(line)?.names ?? [])
-    .find((list) => !names(list, given.name));
+  shortKey(given).find((key) => !names(key.names, given.name))?.names;
 
 function edited(file: string, given: KnownArgs): string {
   const keys = shortKey(given);
@@ -93,17 +92,17 @@ function edited(file: string, given: KnownArgs): string {
     };
     return tableOf(lines.filter((line) => !goes(line)));
   }
-  const isHidden = ({ names }: { readonly names: string }) => names.startsWith("|1|");
+  const isHidden = ({ names }: KeyLine) => names.startsWith("|1|");
   const kept = lines.filter((line) => {
     const own = isOf(line);
     const wanted = own && keys.find((key) => takesPlaceOf(key, own));
     if (own === undefined || wanted === undefined) return true;
-    return wanted.data === own.data && isHidden(own) === given.hash_host;
+    return wanted.data === own.data && isHidden(own) === (given.hash_host || isHidden(wanted));
   });
   const known = kept.flatMap((line) => isOf(line) ?? []);
   const missing = keys.filter((key) => !known.some((own) => isSameKey(key, own)));
   const added = missing.map((key) =>
-    `${key.marker} ${given.hash_host ? hiddenName(given.name, key) : given.name} ${key.type} ${key.data}`.trim(),
+    `${key.marker} ${given.hash_host ? hiddenName(given.name, key) : key.names} ${key.type} ${key.data}`.trim(),
   );
   return tableOf([...kept, ...added]);
 }
