@@ -41,6 +41,14 @@ test("a callback URL of --http_endpoints is called without having asked", async 
   close();
 });
 
+test("/v2/info shows a callback URL without its password", async () => {
+  const marathon = await start(new MemoryStore(), ["http://ann:hunter2@127.0.0.1:1/events"]);
+  const info = await (await fetch(`${marathon.url}/v2/info`)).text();
+  await marathon.stop();
+  expect(info).toContain("@127.0.0.1:1/events");
+  expect(info).not.toContain("hunter2");
+});
+
 test("a callback URL is called by the next leader too, until it is removed", async () => {
   const { heard, url, close } = await listen();
   const query = `/v2/eventSubscriptions?callbackUrl=${encodeURIComponent(url)}`;
