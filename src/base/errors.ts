@@ -65,6 +65,9 @@ export class ProvisionError extends Error {
   }
 }
 
+export const isErrorOf = (error: unknown, code: ErrorCode): error is ProvisionError =>
+  error instanceof ProvisionError && error.code === code;
+
 /** Gathers the errors of one load, so that a user sees all of them at once. */
 export class ErrorCollector {
   readonly #errors: ProvisionError[] = [];

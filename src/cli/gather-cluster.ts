@@ -1,6 +1,6 @@
 /** Asks the hosts of a cluster once how they and their services fare: what status, doctor and restarts look at. */
 import { join } from "node:path";
-import { ProvisionError } from "../base/errors.ts";
+import { isErrorOf, ProvisionError } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
 import type { ClusterReport } from "../cluster/operations/cluster-report.ts";
 import { lookAtHosts } from "../cluster/operations/look/look-at-hosts.ts";
@@ -39,7 +39,7 @@ export function groupsThere(pattern: string, inventory: Inventory): string {
 
 /** The place of such a pattern is a file of ours: it is of no use to anybody. */
 export function withoutPlace(error: unknown, action: string, why: string): unknown {
-  if (!(error instanceof ProvisionError) || error.code !== "no-hosts") return error;
+  if (!isErrorOf(error, "no-hosts")) return error;
   const { state, fix, cause } = error;
   return new ProvisionError({ code: "no-hosts", action, state, why, fix, cause });
 }

@@ -7,7 +7,7 @@ import { marathonCredentials } from "../cluster/operations/host-identity.ts";
 import { LeaderTunnel, type LedService } from "../cluster/operations/leader-tunnel.ts";
 import type { OpenCluster } from "../cluster/rehearsal/rehearse.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
-import { type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-for-commands.ts";
+import { lacksValue, type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-for-commands.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { usualPorts } from "../scheduler/usual-ports.ts";
 import { asRoot, groupsThere, withoutPlace } from "./gather-cluster.ts";
@@ -194,9 +194,10 @@ async function openOne(
 function aliasesOf(master: ReachableHost): readonly string[] {
   try {
     return [master.variable("mesos_allowed_hosts") ?? []].flat().map(String);
-  } catch {
+  } catch (error) {
     // It may be made of facts, which only a run has: the door opens without these names then.
-    return [];
+    if (lacksValue(error)) return [];
+    throw error;
   }
 }
 

@@ -1,7 +1,7 @@
 /** What plays and roles say of variables, for --explain: only what stands in files, nothing that a run decides. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { ProvisionError } from "../base/errors.ts";
+import { isErrorOf } from "../base/errors.ts";
 import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { readVarsFile } from "../provisioning/inventory/vars-files.ts";
@@ -50,7 +50,7 @@ function isIn(play: Play, { inventory, host }: PlaybookLayersRequest): boolean {
     return matchPattern(texts, inventory, place).includes(host);
   } catch (error) {
     // A play of hosts that this inventory does not have is none of this host's.
-    if (error instanceof ProvisionError && error.code === "no-hosts") return false;
+    if (isErrorOf(error, "no-hosts")) return false;
     throw error;
   }
 }

@@ -14,9 +14,11 @@ import { variablesOf } from "./scope/variable-layers.ts";
 import { startPlayState } from "./state/play-state.ts";
 import { aroundPlay } from "./state/statement-context.ts";
 
+export { lacksValue } from "./scope/facts-needed-error.ts";
+
 export interface ReachableHost {
   readonly name: string;
-  /** As a task on the host would see it; undefined where nobody sets it. */
+  /** As a task on the host would see it; undefined where nobody sets it. Throws what `lacksValue` knows where it needs facts. */
   variable(name: string): JsonValue | undefined;
   /** Whom the play's tasks become. */
   become(): Become | null;

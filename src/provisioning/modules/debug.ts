@@ -1,4 +1,4 @@
-import { ProvisionError } from "../../base/errors.ts";
+import { isErrorOf } from "../../base/errors.ts";
 import { Float, type JsonValue } from "../../base/json.ts";
 import { defineArgs, raw, text, whole } from "../module-kit/arguments.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
@@ -9,8 +9,7 @@ function evaluated(expression: string, context: ControllerContext): JsonValue {
   try {
     return context.evaluateArgument(expression);
   } catch (error) {
-    if (error instanceof ProvisionError && error.code === "undefined-variable")
-      return "VARIABLE IS NOT DEFINED!";
+    if (isErrorOf(error, "undefined-variable")) return "VARIABLE IS NOT DEFINED!";
     throw error;
   }
 }

@@ -3,7 +3,7 @@
  * play, of its roles, of the blocks and includes around and of the import itself, and the groups.
  */
 
-import { ProvisionError } from "../../base/errors.ts";
+import { isErrorOf, ProvisionError } from "../../base/errors.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { type Layer, LayeredScope } from "../vars/precedence.ts";
 import { renderToString } from "../vars/render.ts";
@@ -70,7 +70,7 @@ export function importedName(keyword: string, node: SourceNode, outer: LoadConte
       openVault: context.options.decrypt && open(context),
     });
   } catch (error) {
-    if (!(error instanceof ProvisionError) || error.code !== "undefined-variable") throw error;
+    if (!isErrorOf(error, "undefined-variable")) throw error;
     throw new ProvisionError({
       code: "bad-task",
       action: `read "${keyword}"`,

@@ -1,5 +1,5 @@
 /** Follows a deployment to its end, and tells what it waits for. */
-import { ProvisionError } from "../../../base/errors.ts";
+import { isErrorOf, type ProvisionError } from "../../../base/errors.ts";
 import { pause } from "../../../base/timers.ts";
 import type { App } from "../../../console/ui/marathon.ts";
 import { commonStart } from "../../../scheduler/marathon/model/path-id.ts";
@@ -225,9 +225,7 @@ const failureText = ({ reason, onFailure }: FailedDeployment): string =>
  */
 function troubleIn(error: unknown, signal: AbortSignal): Look {
   const isPassing =
-    signal.aborted ||
-    error instanceof MarathonRefused ||
-    (error instanceof ProvisionError && error.code === "connection-failed");
+    signal.aborted || error instanceof MarathonRefused || isErrorOf(error, "connection-failed");
   if (!isPassing) throw error;
   return { apps: [], lines: [plainLine(`Marathon does not answer: ${(error as ProvisionError).state}`)] };
 }

@@ -3,12 +3,12 @@
  * planned again when its questions are asked anew. A write that depends on what it replaces (`replace` that finds its
  * own result) would be planned again, so it is recognised by the file's content.
  */
-import { ProvisionError } from "../../../base/errors.ts";
+import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import type { Answers, Question } from "../../host/question.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 
 export const isLostConnection = (error: unknown): error is ProvisionError =>
-  error instanceof ProvisionError && error.code === "connection-lost";
+  isErrorOf(error, "connection-lost");
 
 export interface LostSteps {
   readonly questions: readonly Question[];

@@ -1,5 +1,5 @@
 /** `environment:` of a task and of what surrounds it, as programs on the host get it. */
-import { ProvisionError } from "../../../base/errors.ts";
+import { isErrorOf } from "../../../base/errors.ts";
 import { isJsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Env } from "../../host/step.ts";
 import type { SourceNode } from "../../source/node.ts";
@@ -8,7 +8,7 @@ import { str } from "../../vars/expressions/text.ts";
 import { dropOmitted } from "../../vars/render.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import { environmentsOf } from "../state/statement-context.ts";
-import { MissingFacts } from "./facts-needed-error.ts";
+import { lacksValue } from "./facts-needed-error.ts";
 import type { TaskVariables } from "./task-variables.ts";
 
 /** As in Ansible, `PATH: "{{ ansible_env.PATH }}:/opt/bin"` is left out where no facts have been gathered. */
@@ -23,19 +23,17 @@ export function environmentOf({ around, task }: HostPoint, variables: TaskVariab
   }
 }
 
-const isUndefined = (error: unknown): error is ProvisionError =>
-  error instanceof ProvisionError && error.code === "undefined-variable";
-
 const lacksEnv = (error: unknown): boolean =>
-  isUndefined(error) && error.cause instanceof Fault && error.cause.missing?.name === "ansible_env";
+  isErrorOf(error, "undefined-variable") &&
+  error.cause instanceof Fault &&
+  error.cause.missing?.name === "ansible_env";
 
 /** For gathering facts: without what needs facts itself. */
 export function environmentBeforeFacts({ around, task }: HostPoint, variables: TaskVariables): Env {
   // Whatever else is undefined is told by the first task that gets this environment.
-  const isEarly = (error: unknown): boolean => error instanceof MissingFacts || isUndefined(error);
-  const known = environmentsOf(around, task).map((node) => without(node, variables, isEarly));
+  const known = environmentsOf(around, task).map((node) => without(node, variables, lacksValue));
   return merge(
-    known.filter((node) => renders(node, variables, isEarly)),
+    known.filter((node) => renders(node, variables, lacksValue)),
     variables,
   );
 }

@@ -1,4 +1,5 @@
 /** Facts that an expression touches before they were gathered. */
+import { isErrorOf } from "../../../base/errors.ts";
 import type { HostState } from "../state/host-state.ts";
 
 /** Ends the expression, which is evaluated anew when the facts are there (facts/retry-with-facts.ts). */
@@ -9,6 +10,10 @@ export class MissingFacts extends Error {
     this.host = host;
   }
 }
+
+/** A value is not known yet, or not at all. */
+export const lacksValue = (error: unknown): boolean =>
+  error instanceof MissingFacts || isErrorOf(error, "undefined-variable");
 
 /** Names that begin like facts and are none. Every variable that steers a connection belongs here: no host may set it. */
 const notFacts =

@@ -1,5 +1,5 @@
 /** What a play sees before a host is looked at: -e, its own variables, those of its roles, and the inventory's groups. */
-import { ProvisionError } from "../../../base/errors.ts";
+import { isErrorOf } from "../../../base/errors.ts";
 import type { Play } from "../../playbook/model.ts";
 import { LayeredScope, layerOf } from "../../vars/precedence.ts";
 import type { Variable } from "../../vars/variable.ts";
@@ -78,7 +78,7 @@ function varsFilesOf(seeing: PlayWithoutHost): readonly ReadonlyMap<string, Vari
       return [readFirstVarsFile(seeing, names, node.span)];
     } catch (error) {
       // Only a host knows the file's name: as in Ansible, the play as a whole does without that file.
-      if (error instanceof ProvisionError && error.code === "undefined-variable") return [];
+      if (isErrorOf(error, "undefined-variable")) return [];
       throw error;
     }
   });

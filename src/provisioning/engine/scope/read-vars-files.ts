@@ -13,7 +13,7 @@ import type { Variable } from "../../vars/variable.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
-import { MissingFacts } from "./facts-needed-error.ts";
+import { lacksValue } from "./facts-needed-error.ts";
 import { hostVariables } from "./variable-layers.ts";
 
 export function findVarsFile(given: string, folders: readonly string[], span: Span): string {
@@ -86,9 +86,6 @@ export function readPlayVarsFiles(state: PlayState, host: HostState, early: bool
     state.varsFiles.set(host, new Map(merged));
   }
 }
-
-const lacksValue = (error: unknown): boolean =>
-  error instanceof MissingFacts || (error instanceof ProvisionError && error.code === "undefined-variable");
 
 /** The first of these files that exists. */
 export function readFirstVarsFile(

@@ -2,7 +2,7 @@
  * Names of tags, of which some are templates. As in Ansible, tasks are chosen before a host is looked at: tags see
  * what the play itself and -e say, but nothing of the inventory, of facts, or of what tasks set.
  */
-import { ProvisionError } from "../../../base/errors.ts";
+import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import type { Inherited, Statement, Tag } from "../../playbook/model.ts";
 import type { ScalarNode } from "../../source/node.ts";
@@ -64,7 +64,7 @@ function tagValue(play: PlayWithoutHost, tag: ScalarNode, around: StatementConte
     const scope = scopeOfPlay(play, around);
     return render(tag, { scope, searchPath: [play.play.baseDir], openVault, env: environment.env });
   } catch (error) {
-    if (!(error instanceof ProvisionError) || error.code !== "undefined-variable") throw error;
+    if (!isErrorOf(error, "undefined-variable")) throw error;
     const { code, state, span, cause } = error;
     const why =
       "tags choose tasks before any host is looked at: they see the play's own variables, those of its roles, and -e";

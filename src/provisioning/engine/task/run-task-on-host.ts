@@ -1,5 +1,5 @@
 /** One task on one host: once, or for each item of its loop. */
-import { ProvisionError } from "../../../base/errors.ts";
+import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
@@ -69,7 +69,7 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
         if (play.run.isInterrupted) return skippedOutcome("interrupted");
         const unsure = unsureOutcomeOf(work, error);
         // As in Ansible: what an item's templates or conditions refer to in vain ends the loop.
-        if (unsure === undefined && isUndefined(error)) throw error;
+        if (unsure === undefined && isErrorOf(error, "undefined-variable")) throw error;
         return unsure ?? outcomeOfError(error);
       },
     );
@@ -96,9 +96,6 @@ function endsLoop(work: HostTask, currentVariables: CurrentVariables, { result }
 
 const valuesOf = (vars: ReadonlyMap<string, Variable>): JsonObject =>
   Object.fromEntries([...vars].map(([name, made]) => [name, made.kind === "data" ? made.value : null]));
-
-const isUndefined = (error: unknown): boolean =>
-  error instanceof ProvisionError && error.code === "undefined-variable";
 
 /** As in Ansible, an item whose label cannot be rendered has failed, whatever it did. */
 function labelled(work: HostTask, item: JsonValue, variables: TaskVariables, outcome: TaskOutcome) {
