@@ -1,10 +1,11 @@
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, test } from "vitest";
 import type { HostFacts } from "../../../src/provisioning/host/host-facts.ts";
 import { because } from "../../support/because.ts";
+import { docker, imageOf, systemdIsUpSh, systemdOptions } from "../../support/containers.ts";
 import { lawCases, obey } from "./law-case.ts";
 import { LocalHost, localFacts } from "./local-host.ts";
 
@@ -24,20 +25,6 @@ interface Place {
   /** Succeeds when the container may be used. */
   readonly ready: string;
 }
-
-/** Without SYS_TIME: timedatectl in a container would set the clock of the machine that runs these tests. */
-const systemdOptions = [
-  "--cap-add=ALL",
-  "--cap-drop=SYS_RESOURCE",
-  "--cap-drop=SYS_TIME",
-  "--security-opt=seccomp=unconfined",
-  "--security-opt=apparmor=unconfined",
-  "--volume=/sys/fs/cgroup:/sys/fs/cgroup",
-  "--cgroupns=host",
-  "--tmpfs=/run:rw,exec",
-  "--tmpfs=/run/lock",
-  "--tmpfs=/tmp:rw,exec",
-];
 
 const places: readonly Place[] = [
   {
@@ -67,21 +54,11 @@ const places: readonly Place[] = [
     serviceManager: "systemd",
     options: systemdOptions,
     command: ["/sbin/init"],
-    ready:
-      "n=0; until systemctl is-system-running 2>&1 | grep -qE 'running|degraded'; do n=$((n+1)); [ $n -lt 300 ] || exit 1; sleep 0.2; done",
+    ready: systemdIsUpSh,
   },
 ];
 
 const readyLimitMs = 180_000;
-
-const docker = (...words: readonly string[]) => execFileSync("docker", words, { encoding: "utf8" }).trim();
-
-function imageOf(repository: string): string | undefined {
-  const found = spawnSync("docker", ["images", repository, "--format", "{{.Repository}}:{{.Tag}}"], {
-    encoding: "utf8",
-  });
-  return found.status === 0 ? found.stdout.split("\n").find((line) => line !== "") : undefined;
-}
 
 describe.each(places)("$title", (place) => {
   const image = imageOf(place.image);

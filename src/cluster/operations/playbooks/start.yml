@@ -13,3 +13,32 @@
       service:
         name: "{{ service_unit }}"
         state: started
+      register: service_start
+
+    # systemd calls a unit started as soon as its process is there. One that cannot work ends soon after.
+    - when:
+        - not ansible_check_mode
+        - >-
+          service_start is changed or service_start.status.NRestarts | default(0) | int > 0
+          or service_start.status.ActiveState | default("") == "activating"
+      block:
+        - name: "{{ service_name }} stays"
+          command:
+            argv:
+              - sh
+              - -c
+              - |
+                now() { systemctl show -p NRestarts "$0"; systemctl is-active "$0"; }
+                # Its last end may be from before it was mended: systemd's next start counts.
+                for _ in $(seq 50); do before=$(now) && break; sleep 0.2; done
+                for _ in $(seq 25); do
+                  sleep 0.2
+                  state=$(now) && [ "$state" = "$before" ] || { echo "$0 ends after its start" >&2; exit 1; }
+                done
+              - "{{ service_unit }}"
+          changed_when: false
+      rescue:
+        - include_role: {name: base, tasks_from: why-not}
+          vars:
+            daemon_unit: "{{ service_unit }}"
+            daemon_advice: provision doctor says what to do

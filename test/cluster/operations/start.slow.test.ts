@@ -1,0 +1,45 @@
+/** `provision start` on a host with systemd, whose "marathon" is a unit of this test's own. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { because } from "../../support/because.ts";
+import { docker, imageOf, systemdIsUpSh, systemdOptions } from "../../support/containers.ts";
+import { provision } from "../../support/provision.ts";
+
+const image = imageOf("provision/host");
+const unit = `[Service]
+ExecStart=/bin/sh -c 'sleep 1; cat /etc/flags && exec sleep 900'
+Restart=always
+RestartSec=4
+`;
+
+describe.skipIf(because(image === undefined && "there is no image provision/host"))("start", () => {
+  const folder = mkdtempSync(join(tmpdir(), "provision-start-"));
+  const inventory = join(folder, "inventory.ini");
+  let host = "";
+  const start = () => provision(["start", "marathon", "-i", inventory], { timeoutMs: 60_000 });
+  const onHost = (sh: string, ...words: string[]) => docker("exec", host, "sh", "-c", sh, ...words);
+
+  beforeAll(() => {
+    host = docker("run", "-d", "--rm", "--network=none", ...systemdOptions, image ?? "", "/sbin/init");
+    onHost(systemdIsUpSh);
+    onHost('printf %s "$0" >/etc/systemd/system/marathon.service', unit);
+    writeFileSync(inventory, `[mesos_masters]\nm1 ansible_connection=docker ansible_host=${host}\n`);
+  });
+  afterAll(() => {
+    if (host !== "") docker("rm", "-f", host);
+    rmSync(folder, { recursive: true });
+  });
+
+  test("fails with the last words of a daemon that ends after its start, until that is mended", async () => {
+    const failed = await start();
+    expect(failed.code, failed.stderr).toBe(2);
+    expect(failed.stdout).toContain("/etc/flags: No such file");
+
+    // systemd is waiting to start it again.
+    onHost("touch /etc/flags");
+    const started = await start();
+    expect(started.code, started.stdout + started.stderr).toBe(0);
+  });
+});
