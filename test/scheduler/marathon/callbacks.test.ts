@@ -45,8 +45,24 @@ test("/v2/info shows a callback URL without its password", async () => {
   const marathon = await start(new MemoryStore(), ["http://ann:hunter2@127.0.0.1:1/events"]);
   const info = await (await fetch(`${marathon.url}/v2/info`)).text();
   await marathon.stop();
-  expect(info).toContain("@127.0.0.1:1/events");
+  expect(info).toContain("http://127.0.0.1:1/events");
   expect(info).not.toContain("hunter2");
+});
+
+test("who hears of a subscription learns neither its password nor its query", async () => {
+  const marathon = await start(new MemoryStore());
+  const events = await fetch(`${marathon.url}/v2/events`, { headers: { Accept: "text/event-stream" } });
+  const url = encodeURIComponent("http://ann:hunter2@127.0.0.1:1/events?token=hunter2");
+  for (const method of ["POST", "DELETE"])
+    await fetch(`${marathon.url}/v2/eventSubscriptions?callbackUrl=${url}`, { method });
+  let heard = "";
+  for await (const chunk of events.body ?? []) {
+    heard += Buffer.from(chunk).toString();
+    if (/unsubscribe_event.*callbackUrl.*\}/s.test(heard)) break;
+  }
+  await marathon.stop();
+  expect(heard).toContain('"callbackUrl":"http://127.0.0.1:1/events"');
+  expect(heard).not.toContain("hunter2");
 });
 
 test("a callback URL is called by the next leader too, until it is removed", async () => {

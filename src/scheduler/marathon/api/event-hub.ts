@@ -10,6 +10,12 @@ export type Listener = (event: MarathonEvent, frame: () => Uint8Array) => void;
 /** What tells of an event must not make another: no Marathon takes such a request. */
 export const eventHeader = "X-Marathon-Event";
 
+/** A callback as logs and other readers of events know it: without its password and its query, where tokens stand. */
+export function shownCallback(url: string): string {
+  const { origin = "", pathname = "" } = URL.parse(url) ?? {};
+  return origin + pathname;
+}
+
 const callbackTimeoutMs = 10_000;
 /** For so long nothing is posted where nobody was there to take it. */
 const goneMs = 1_000;
@@ -119,7 +125,9 @@ export class EventHub {
           maxBodyBytes: maxCallbackAnswerBytes,
         });
       } catch (error) {
-        this.#options.log(`event callback ${url}: ${error instanceof Error ? error.message : String(error)}`);
+        this.#options.log(
+          `event callback ${shownCallback(url)}: ${error instanceof Error ? error.message : String(error)}`,
+        );
         if (error instanceof HttpCallError && !error.sent) this.#passOver(url);
       } finally {
         queue.pending -= 1;

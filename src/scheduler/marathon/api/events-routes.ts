@@ -7,6 +7,7 @@ import { type HttpResponse, jsonResponse } from "../../http/response.ts";
 import type { MarathonEvent } from "../core/draft.ts";
 import { message } from "../model/api-error.ts";
 import type { ApiContext } from "./api-context.ts";
+import { shownCallback } from "./event-hub.ts";
 
 export const eventsRoutes = (
   context: ApiContext,
@@ -124,6 +125,6 @@ async function callBack(
   await context.run({ kind: "callBack", url: callbackUrl, wanted: eventType === "subscribe_event" });
   const timestamp = new Date(context.clock.now()).toISOString();
   const event = { eventType, callbackUrl, clientIp: request.remoteAddress, timestamp };
-  context.hub.publish(event);
+  context.hub.publish({ ...event, callbackUrl: shownCallback(callbackUrl) });
   return jsonResponse(200, event);
 }

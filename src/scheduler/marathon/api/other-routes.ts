@@ -1,7 +1,6 @@
 /** /v2/tasks, /v2/queue, /v2/history, and what tells of this Marathon itself. */
 
 import { momentOf } from "../../../base/clock.ts";
-import { hideUrlPasswords } from "../../../base/hide-url-passwords.ts";
 import { isJsonObject } from "../../../base/json.ts";
 import type { Route } from "../../http/http-server.ts";
 import { JsonList } from "../../http/json-text.ts";
@@ -19,6 +18,7 @@ import { appOfInstance, type Instance, isToLive } from "../model/instance.ts";
 import { absoluteId } from "../model/path-id.ts";
 import { type ApiContext, bodyOf } from "./api-context.ts";
 import { kill, wantsText } from "./apps-routes.ts";
+import { shownCallback } from "./event-hub.ts";
 import { metricsJson, metricsText } from "./metrics.ts";
 import { queueJson } from "./queue-json.ts";
 import { endpointLines, taskText } from "./task-json.ts";
@@ -150,7 +150,7 @@ function infoJson(context: ApiContext) {
     zookeeper_config: info.zookeeperConfig,
     http_config: info.httpConfig,
     event_subscriber: info.acceptsCallbacks
-      ? { type: "http_callback", http_endpoints: info.callbackUrls.map(hideUrlPasswords) }
+      ? { type: "http_callback", http_endpoints: info.callbackUrls.map(shownCallback) }
       : null,
   };
 }
