@@ -37,7 +37,9 @@ export class HttpCallError extends Error {
   readonly sent: boolean;
 
   constructor(options: { url: string; message: string; sent: boolean; cause?: unknown }) {
-    super(hideUrlPasswords(`${options.url}: ${options.message}`), { cause: options.cause });
+    // Tokens and signatures stand in the query.
+    const shown = options.url.replace(/\?.*/s, "");
+    super(hideUrlPasswords(`${shown}: ${options.message}`), { cause: options.cause });
     this.url = options.url;
     this.sent = options.sent;
   }

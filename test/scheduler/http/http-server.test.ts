@@ -657,6 +657,12 @@ test("a call that takes too long fails and says that it may have been seen", asy
   await expect(requestBytes({ url: "http://127.0.0.1:1/" })).rejects.toMatchObject({ sent: false });
 });
 
+test("a call that fails names its address without password and query", async () => {
+  await expect(requestBytes({ url: "http://ann:hunter2@127.0.0.1:1/a?token=hunter2" })).rejects.toThrow(
+    /^http:\/\/…@127.0.0.1:1\/a: (?!.*hunter2)/,
+  );
+});
+
 test("a kept connection that the server closes just then does not fail a read", async () => {
   let answered = 0;
   const server = createTcpServer((socket) => {
