@@ -1,7 +1,17 @@
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { linkTo } from "../../src/console/ui/hosts.ts";
 import { moodOf, offerOf, sumOf, wordOf } from "../../src/console/ui/mesos.ts";
-import { bytes, compareNames, duration, megabytes, number, plural } from "../../src/console/ui/text.ts";
+import {
+  bytes,
+  compareNames,
+  duration,
+  inPlainWords,
+  megabytes,
+  number,
+  plural,
+} from "../../src/console/ui/text.ts";
 
 test("sizes are short, and large ones in larger units", () => {
   expect([12.4, 1023, 1536, 1024 ** 2, 1536 * 1024].map(megabytes)).toEqual([
@@ -66,4 +76,17 @@ test.each([
     used_resources: { cpus, mem, disk: 0 },
   };
   expect(offerOf(agent)).toMatchObject({ mood: "wait", word });
+});
+
+test("a code with words behind it becomes one sentence, and what is no known code stays", () => {
+  const said = ["error.unknown.enum.literal: one of RO, RW", "error.of.another: kind", "got -1"];
+  expect(said.map(inPlainWords)).toEqual(["it must be one of RO, RW", "error.of.another: kind", "got -1"]);
+});
+
+test("every code that Marathon refuses a field with has its words", () => {
+  const codes = globSync(join(import.meta.dirname, "../../src/scheduler/marathon/**/*.ts")).flatMap(
+    (file) => readFileSync(file, "utf8").match(/(?<=["`])error\.[a-z.]+/g) ?? [],
+  );
+  expect(codes).toContain("error.constraint.size");
+  expect(codes.filter((code) => inPlainWords(code) === code)).toEqual([]);
 });

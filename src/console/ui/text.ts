@@ -48,7 +48,11 @@ const plainWords: Readonly<Record<string, string>> = {
   "error.expected.jsboolean": "true or false is expected",
   "error.expected.jsarray": "a list is expected",
   "error.expected.jsobject": "a map is expected",
+  "error.unknown.enum.literal": "it must be",
+  "error.unknown.option": "this option is not known, or its value does not fit:",
+  "error.constraint.size": "a constraint is a list of",
 };
 
-/** Of what Marathon finds wrong with a field, some is said by the codes that its clients know. */
-export const inPlainWords = (error: string): string => plainWords[error] ?? error;
+/** Of what Marathon finds wrong with a field, some is said by the codes that its clients know. Words may follow a code. */
+export const inPlainWords = (error: string): string =>
+  error.replace(/^(error\.[\w.]+):?/, (whole, code: string) => plainWords[code] ?? whole);
