@@ -206,3 +206,15 @@ test("a merged log is read backwards to its beginning, each line once and whole"
   expect(merged.hasEarlier).toBe(false);
   expect(text).toBe(lines.map((line) => `www.1  ${line}`).join(""));
 });
+
+test("a merged log opens in the order of the times that its lines name, and so is what is read earlier", async () => {
+  const lines = Array.from({ length: 120 }, (_, index) => `${new Date(index * 1000).toISOString()}\n`);
+  mkdirSync(join(folder, "second"), { recursive: true });
+  write("timed", lines.filter((_, index) => index % 2 === 0).join(""));
+  write("second/timed", lines.filter((_, index) => index % 2 === 1).join(""));
+  const merged = new MergedLog("timed");
+  const { text } = await merged.read([sandbox, { ...sandbox, task: "www.2" }]);
+  expect((await merged.readEarlier()).text + text).toBe(
+    lines.map((line, index) => `www.${1 + (index % 2)}  ${line}`).join(""),
+  );
+});

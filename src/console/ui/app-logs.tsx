@@ -38,6 +38,7 @@ export function AppLogs({ app, framework, file }: AppLogsProps) {
         {tasks.length > mostInstances ? `${mostInstances} of ` : ""}
         {failed === undefined ? plural(tasks.length, "instance") : "the instance that failed last"}; each line
         begins with the end of its instance's id
+        {sandboxes.length > 1 && ". Old lines stand by the time that they name, or else by instance"}
       </span>
     </LogView>
   );

@@ -1,12 +1,13 @@
-/** What the instances of an app write, as one log: whole lines in the order in which they come, each with its instance. */
+/** What the instances of an app write, as one log: whole lines, each with its instance. Those that are read together stand by their times. */
 import { mostAtOnce, type Piece, readNews, readPiece, type Sandbox } from "./log.ts";
+import { inOrderOfTime } from "./log-order.ts";
 
 /** What stands before each line: what an id ends with. */
 const shortName = ({ task }: Sandbox): string => task.slice(-6);
 
 /** Each is asked every second. */
 export const mostInstances = 20;
-/** Of what was there before, as it has no common order. */
+/** Of what was there before, as it may have no common order. */
 const mostBefore = 50;
 
 const gap =
@@ -52,15 +53,16 @@ export class MergedLog {
 
   /** A further piece of each instance, to stand before all that was handed on. */
   async readEarlier(): Promise<News> {
-    let [text, error]: [string, Error | undefined] = ["", undefined];
+    const texts: string[] = [];
+    let error: Error | undefined;
     for (const one of [...this.#followed.values()]) {
       try {
-        text += await earlierLines(one, this.#file);
+        texts.push(await earlierLines(one, this.#file));
       } catch (cause) {
         error = errorOf(one, cause);
       }
     }
-    return { text, error };
+    return { text: inOrderOfTime(texts), error };
   }
 
   /**
@@ -78,15 +80,16 @@ export class MergedLog {
     for (const [agent, all] of Map.groupBy(this.#followed.values(), ({ sandbox }) => sandbox.agent))
       if (!this.#reading.has(agent)) this.#reading.set(agent, this.#readAgent(agent, all));
     await Promise.race([Promise.all(this.#reading.values()), enough]);
-    let [text, error]: [string, Error | undefined] = ["", undefined];
+    const texts: string[] = [];
+    let error: Error | undefined;
     for (const [task, one] of this.#followed) {
-      text += one.came;
+      texts.push(one.came);
       one.came = "";
       if (one.error === undefined) continue;
       if (names.has(task)) error = one.error;
       else this.#followed.delete(task);
     }
-    return { text, error };
+    return { text: inOrderOfTime(texts), error };
   }
 
   /** One after another, so that a silent agent takes one of the browser's few connections. */

@@ -1,0 +1,45 @@
+/** A sandbox's files do not tell when a line was written. Most programs say it themselves, at the beginning of the line. */
+
+/** A time further on is rather something that the line is about. */
+const mostLookedAt = 100;
+const months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+
+/** `2026-12-28T`, `2026/12/28 ` */
+const yearFirst = /(?<year>\d{4})[-/](?<month>\d\d)[-/](?<day>\d\d)[T ]/.source;
+/** `28/Dec/2026:`, `28 Dec 2026 ` */
+const dayFirst = `(?<namedDay>\\d\\d)[-/ ](?<name>${months.join("|")})[-/ ](?<namedYear>\\d{4})[: ]`;
+/** Not a part of an address of IPv6 or of a network card. */
+const clock = /(?<clock>(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d)(?!:?\d)(?:[.,](?<part>\d+))?/.source;
+const zone = /(?: ?(?<hours>[+-]\d\d):?(?<minutes>\d\d))?/.source;
+const stamp = new RegExp(`(?:${yearFirst}|${dayFirst}|(?<![\\w:]))${clock}${zone}`);
+
+/** In milliseconds; a time without a date is of the first day of 1970. */
+function timeOf(line: string): number | undefined {
+  const found = stamp.exec(line.slice(0, mostLookedAt))?.groups;
+  if (found === undefined) return undefined;
+  const { name, part = "0", hours = "+00", minutes = "00" } = found;
+  const year = found.year ?? found.namedYear ?? "1970";
+  const month = found.month ?? String(months.indexOf(name ?? "Jan") + 1).padStart(2, "0");
+  const day = found.day ?? found.namedDay ?? "01";
+  const time = Date.parse(`${year}-${month}-${day}T${found.clock}${hours}:${minutes}`);
+  return Number.isNaN(time) ? undefined : time + 1000 * Number(`0.${part}`);
+}
+
+/**
+ * Texts of whole lines as one. Each keeps its own order, and a line without a time stays behind the one before it, as those
+ * of a stack trace must. Texts that name no time follow one another.
+ */
+export function inOrderOfTime(texts: readonly string[]): string {
+  if (texts.filter((text) => text !== "").length < 2) return texts.join("");
+  const lines = texts.flatMap((text) => {
+    let time = Number.MIN_SAFE_INTEGER;
+    return text.split(/(?<=\n)/).map((line) => {
+      time = Math.max(time, timeOf(line) ?? time);
+      return { line, time };
+    });
+  });
+  return lines
+    .sort((a, b) => a.time - b.time)
+    .map(({ line }) => line)
+    .join("");
+}
