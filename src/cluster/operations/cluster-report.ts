@@ -204,6 +204,7 @@ interface LookedUpName {
 
 /** A port of another host that this one cannot connect to. */
 export interface ShutPort {
+  /** A master by its name, an agent by the address that Mesos has of it. */
   readonly host: string;
   readonly port: number;
   readonly service: string;

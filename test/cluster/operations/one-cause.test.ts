@@ -71,6 +71,27 @@ describe("between hosts", () => {
     expect(told({ hosts })).toEqual(["firewall-edited m2: run --tags firewall -l m2"]);
   });
 
+  describe("an agent's port that is shut to the leader", () => {
+    const m1 = {
+      details: { address: "10.0.0.1", shutPorts: [shut("10.0.0.5", { service: "mesos-slave", port: 5051 })] },
+    };
+    const details = { address: "10.0.0.5", refusingRules: [":INPUT DROP", "-A INPUT -j ufw-reject-input"] };
+
+    test("is told of its host, with what lets the leader in", () => {
+      expect(told({ hosts: { m1, s1: { details } } })).toEqual([
+        "port-shut s1: exec s1 -b -- sh -c 'for each in 10.0.0.1; do ufw allow from $each; done'",
+      ]);
+    });
+
+    test.each<[string, Changes]>([
+      ["has just been started", { details, services: { "mesos-slave": { startedAt: ago(2) } } }],
+      ["is stopped", { details, services: { "mesos-slave": { state: "inactive" } } }],
+      ["does not reach the leader either", { details: { ...details, shutPorts: [shut("m1")] } }],
+    ])("is not told where the agent %s", (_, s1) => {
+      expect(told({ hosts: { m1, s1 } }).filter((line) => line.startsWith("port-shut s1"))).toEqual([]);
+    });
+  });
+
   test("the way to ZooKeeper is missed by masters, and by slaves only in plain text", () => {
     const shutPorts = [shut("m2", { service: "zookeeper", port: 2181 })];
     const certificates = [

@@ -82,6 +82,7 @@ describe("the doctor", () => {
     tcp: Record<number, object>,
     long: object = {},
     short: object = {},
+    variables: Record<string, number> = {},
   ) {
     const session = {
       dial: () => Promise.reject(new Error("no")),
@@ -96,6 +97,7 @@ describe("the doctor", () => {
       depth: "doctor",
       masters: ["m"],
       isMaster,
+      portSetBy: (name: string) => variables[name],
       now: () => 0,
       answerMs: 3_000,
     } as const;
@@ -110,6 +112,13 @@ describe("the doctor", () => {
     const refused = { host: "m", port: 2181, service: "zookeeper", isSilent: false };
     expect(await shutPorts(false, tcp)).toEqual([refused]);
     expect(await shutPorts(true, tcp)).toEqual([refused, { ...refused, port: 3888, isSilent: true }]);
+  });
+
+  test("tries the ports that the inventory sets, and not the usual ones", async () => {
+    const variables = { marathon_http_port: 8081, mesos_master_port: 5060 };
+    expect(await shutPorts(false, { 8080: {}, 5050: {}, 5060: {} }, {}, {}, variables)).toEqual([
+      { host: "m", port: 5060, service: "mesos-master", isSilent: false },
+    ]);
   });
 
   test.each([

@@ -1,4 +1,4 @@
-/** Masters that run, and that other hosts cannot connect to. */
+/** Daemons that run, and that other hosts cannot connect to. */
 import type { ShutPort } from "../cluster-report.ts";
 import { type Cause, type Finding, listed } from "../finding.ts";
 import { hostCertificate } from "../host-identity.ts";
@@ -47,12 +47,29 @@ export function portFindings(around: Around): readonly Finding[] {
   ];
   return [
     ...[...Map.groupBy(barred, (each) => commonOf(each, around)).values()].flatMap(underOneCause),
+    ...hosts.flatMap((leader) => shutAgents(leader, all, around)),
     ...largePacketsLost(
       all.filter(({ isNarrow }) => isNarrow === true),
       around,
     ),
   ];
 }
+
+/** Where the two have other trouble with each other, that is told first. */
+const shutAgents = (leader: DetailedHost, others: readonly Shut[], around: Around): readonly Finding[] =>
+  leader.details.shutPorts
+    .filter(({ service }) => service === "mesos-slave")
+    .flatMap((port) => {
+      const slave = detailed(around).find(({ details }) => details.address === port.host);
+      const unit = slave?.services.find(({ service }) => service === port.service);
+      if (slave === undefined || unit?.state !== "active" || isYoung(unit, around.report.at)) return [];
+      const ends = [leader.host, slave.host];
+      if (others.some(({ host, from }) => ends.includes(host) && ends.includes(from))) return [];
+      return shutPort([{ ...port, host: slave.host, from: leader.host }], around).map(({ finding }) => ({
+        ...finding,
+        why: "its tasks run, and neither the console nor provision app gets their logs and files",
+      }));
+    });
 
 /** Services that only seem to hang. Where connections are refused and no rule does that, nobody listens. */
 const shutToItself = ({ host, services }: DetailedHost, around: Around): readonly Shut[] =>

@@ -11,7 +11,7 @@ import { basicAuthorization, type HostIdentity, secured } from "../host-identity
 import { urlOf } from "./addresses.ts";
 import type { Depth } from "./look-script.ts";
 import { askMarathon } from "./marathon-view.ts";
-import { askMesos } from "./mesos-view.ts";
+import { askMesos, type MesosView } from "./mesos-view.ts";
 import type { HostLook } from "./read-look.ts";
 
 export const usualAnswerMs = 3_000;
@@ -25,6 +25,8 @@ export interface Around {
   /** The masters' names, by which this host reaches them. */
   readonly masters: readonly string[];
   readonly isMaster: boolean;
+  /** What the inventory sets a variable of a port to. */
+  readonly portSetBy?: (variable: string) => number | undefined;
   readonly now: () => number;
   /** For each answer. On a busy host a daemon that is well may need more than is usual. */
   readonly answerMs: number;
@@ -43,12 +45,14 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
       timeoutMs: around.answerMs,
     });
   const isDeep = around.depth !== "services";
-  const [services, zooKeeper, mesos, marathon, shutPorts] = await Promise.all([
-    Promise.all(look.services.map((service) => withHealth(service, { ask, session, look, around }))),
-    around.isMaster ? askZooKeeper(session, look, around.answerMs) : undefined,
+  const askingMesos =
     isDeep && isRunning("mesos-master")
       ? askMesos(ask("mesos-master", usualPorts.master), look.toHere)
-      : undefined,
+      : undefined;
+  const [services, zooKeeper, mesos, marathon, ofMasters, ofAgents = []] = await Promise.all([
+    Promise.all(look.services.map((service) => withHealth(service, { ask, session, look, around }))),
+    around.isMaster ? askZooKeeper(session, look, around.answerMs) : undefined,
+    askingMesos,
     isDeep && isRunning("marathon")
       ? askMarathon(ask("marathon", usualPorts.marathon), {
           toHere: look.toHere,
@@ -56,7 +60,9 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
         })
       : undefined,
     around.depth === "doctor" ? findShutPorts(session, around) : [],
+    around.depth === "doctor" ? askingMesos?.then((view) => findShutAgents(session, view, around)) : [],
   ]);
+  const shutPorts = [...ofMasters, ...ofAgents];
   const isForbidden = around.isMaster && zooKeeper === undefined;
   return { ...(isForbidden && { trouble: noForwarding }), services, zooKeeper, mesos, marathon, shutPorts };
 }
@@ -208,28 +214,53 @@ function converse(socket: Duplex, word: string, signal: AbortSignal): Promise<st
 
 /** What a host of the cluster needs of each master; and masters of each other. */
 const ports = [
-  { port: usualPorts.zookeeper, service: "zookeeper", isOfMasters: false },
-  { port: 3888, service: "zookeeper", isOfMasters: true },
-  { port: usualPorts.master, service: "mesos-master", isOfMasters: false },
-  { port: usualPorts.marathon, service: "marathon", isOfMasters: false },
+  { variable: "zookeeper_client_port", usual: usualPorts.zookeeper, service: "zookeeper" },
+  { variable: "zookeeper_election_port", usual: 3888, service: "zookeeper", isOfMasters: true },
+  { variable: "mesos_master_port", usual: usualPorts.master, service: "mesos-master" },
+  { variable: "marathon_http_port", usual: usualPorts.marathon, service: "marathon" },
 ];
+
+async function tryPort(
+  session: Session,
+  { host, port, service }: Omit<ShutPort, "isSilent">,
+  timeoutMs: number,
+): Promise<readonly ShutPort[]> {
+  const { open, failedBy } = await session.tcp({ host, port, timeoutMs });
+  return open || failedBy === "connection" ? [] : [{ host, port, service, isSilent: failedBy === "timeout" }];
+}
 
 async function findShutPorts(
   session: Session,
-  { masters, isMaster, answerMs: timeoutMs }: Around,
+  { masters, isMaster, portSetBy, answerMs }: Around,
 ): Promise<readonly ShutPort[]> {
   const checks = masters.flatMap((host) =>
     ports
       .filter(({ isOfMasters }) => isMaster || !isOfMasters)
-      .map(async ({ port, service }): Promise<readonly ShutPort[]> => {
-        const { open, failedBy } = await session.tcp({ host, port, timeoutMs });
-        if (open || failedBy === "connection") return [];
-        return [{ host, port, service, isSilent: failedBy === "timeout" }];
+      .flatMap(({ variable, usual, service }) => {
+        const port = portSetBy?.(variable) ?? usual;
+        const whole = tryPort(session, { host, port, service }, answerMs);
+        return service === "mesos-master"
+          ? [whole, findNarrowWay(session, { host, port }, answerMs)]
+          : [whole];
       }),
   );
-  return (
-    await Promise.all([...checks, ...masters.map((host) => findNarrowWay(session, host, timeoutMs))])
-  ).flat();
+  return (await Promise.all(checks)).flat();
+}
+
+/** Each is a channel of the one connection to the leader, all at once. */
+const mostAgentsTried = 100;
+
+/** Agents call the master, and work with their port shut. Logs and files come through it. */
+async function findShutAgents(
+  session: Session,
+  mesos: MesosView | undefined,
+  { answerMs }: Around,
+): Promise<readonly ShutPort[]> {
+  const checks = (mesos?.led?.agents ?? [])
+    .flatMap(({ ip, port, isActive }) => (isActive && ip !== undefined ? [{ host: ip, port }] : []))
+    .slice(0, mostAgentsTried)
+    .map((agent) => tryPort(session, { ...agent, service: "mesos-slave" }, answerMs));
+  return (await Promise.all(checks)).flat();
 }
 
 /** More than one packet of the usual size holds, and less than any server takes as a header. */
@@ -238,10 +269,9 @@ const padding = "x".repeat(4_000);
 /** The same question twice, short and long. Any answer will do, a refusal too; a daemon that is slow is slow for both. */
 async function findNarrowWay(
   session: Session,
-  host: string,
+  { host, port }: Pick<ShutPort, "host" | "port">,
   timeoutMs: number,
 ): Promise<readonly ShutPort[]> {
-  const port = usualPorts.master;
   const ask = (headers: Readonly<Record<string, string>>): Promise<HttpAnswer> =>
     session.http({
       url: `http://${host}:${port}/health`,

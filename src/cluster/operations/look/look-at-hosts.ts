@@ -4,7 +4,7 @@
  */
 import { ProvisionError } from "../../../base/errors.ts";
 import { atMost } from "../../../base/timers.ts";
-import type { ReachableHost } from "../../../provisioning/engine/hosts-for-commands.ts";
+import { lacksValue, type ReachableHost } from "../../../provisioning/engine/hosts-for-commands.ts";
 import type { FrameResult, Session } from "../../../provisioning/transport/session.ts";
 import type { Service } from "../../services/services.ts";
 import type { HostReport, Trouble } from "../cluster-report.ts";
@@ -118,10 +118,28 @@ async function question(session: Session, host: ReachableHost, options: Looking)
   if (answer === undefined || answer.timedOut)
     return { report: { host: host.name, services: [], trouble: slow(options.toldMs) } };
   const look = readLook(answer.stdout, services, { sentAt, heardAt: now() });
-  const around: Around = { services, depth, masters, isMaster, now, answerMs: answerMsOf(options) };
+  const around: Around = {
+    services,
+    depth,
+    masters,
+    isMaster,
+    now,
+    answerMs: answerMsOf(options),
+    portSetBy: (variable) => portSetBy(host, variable),
+  };
   const { shutPorts, ...daemons } = await askDaemons(session, look, around);
   const details = depth !== "services" ? { ...look.details, shutPorts } : undefined;
   return { report: { host: host.name, ...daemons, details }, look };
+}
+
+function portSetBy(host: ReachableHost, variable: string): number | undefined {
+  try {
+    const port = Number(host.variable(variable));
+    return Number.isInteger(port) && port > 0 && port < 65_536 ? port : undefined;
+  } catch (error) {
+    if (lacksValue(error)) return undefined;
+    throw error;
+  }
 }
 
 const slow = (ms: number): Trouble => ({
