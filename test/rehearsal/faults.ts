@@ -60,6 +60,11 @@ export const faults: readonly Fault[] = [
     make: "iptables -A OUTPUT -p tcp --dport 8080 -d $(getent hosts master1 | cut -d' ' -f1) -j DROP",
     found: "master1: port-shut marathon",
   },
+  {
+    host: "slave1",
+    make: "iptables -A INPUT -p tcp --dport 5051 -m addrtype --src-type UNICAST -j DROP",
+    found: "slave1: port-shut mesos-slave",
+  },
 ];
 
 /** Hosts of a rehearsal share few processors: they are given more time than a user would give them. */
