@@ -9,6 +9,7 @@ const answerSchema = z.object({
       isOfThisNode: z.boolean().optional(),
       matter: z.string().optional(),
       port: z.number().optional(),
+      unknownHost: z.string().optional(),
       lacksMarathon: z.boolean().optional(),
       since: z.number().optional(),
     }),

@@ -36,7 +36,7 @@ export function appPorts(
   return apps
     .filter((app) => isNamed(app, ids, problems))
     .sort(byDepthThenId)
-    .flatMap((app) => portsOf(app, options, (what) => problems.push({ app: app.id, what })));
+    .flatMap((app) => portsOf(app, options, (what, more) => problems.push({ app: app.id, what, ...more })));
 }
 
 function isNamed({ id }: ServedApp, ids: Set<string>, problems: Problem[]): boolean {
@@ -51,7 +51,9 @@ const depth = ({ id }: ServedApp): number => id.split("/").length;
 const byDepthThenId = (a: ServedApp, b: ServedApp): number =>
   depth(a) - depth(b) || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0);
 
-function portsOf(app: ServedApp, options: HaproxyOptions, tell: (problem: string) => void): AppPort[] {
+type Tell = (what: string, more?: Pick<Problem, "unknownHost">) => void;
+
+function portsOf(app: ServedApp, options: HaproxyOptions, tell: Tell): AppPort[] {
   tellUnheededLabels(app, tell);
   if (app.ports.length > maxPortsOfApp) tell(`only its first ${maxPortsOfApp} ports are served`);
   let hostsLeft = maxHostsOfApp;
@@ -79,7 +81,7 @@ const isInGroups = (own: readonly string[], wanted: readonly string[]): boolean 
 
 interface Pool extends Omit<AppPort, "servers"> {
   readonly options: HaproxyOptions;
-  readonly tell: (problem: string) => void;
+  readonly tell: Tell;
 }
 
 const serversOf = (pool: Pool): readonly ServerView[] =>
@@ -103,7 +105,9 @@ function serverOf(instance: ServedInstance, { app, index, wishes, options, tell 
   if (app.hasHealthChecks && !isWell) return [];
   const found = options.addresses === undefined ? host : options.addresses.get(host);
   if (found === undefined) {
-    tell(`instance "${id}" is not served: the address of its host "${host}" is not known here`);
+    tell(`instance "${id}" is not served: the address of its host "${host}" is not known here`, {
+      unknownHost: host,
+    });
     return [];
   }
   const address = `${ipv6Pattern.test(found) ? `[${found}]` : found}:${port}`;

@@ -9,6 +9,8 @@ export interface Problem {
   readonly matter?: string;
   /** One of the node's own, on which HAProxy cannot listen. */
   readonly port?: number | undefined;
+  /** The name of an instance's host, which this node cannot look up: no fault of the app. */
+  readonly unknownHost?: string;
   /** The bridge hears of no apps at all. */
   readonly lacksMarathon?: boolean;
   /** Milliseconds since the epoch. */

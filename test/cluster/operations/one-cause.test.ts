@@ -132,6 +132,19 @@ describe("between hosts", () => {
     ]);
   });
 
+  test("an instance whose host's name is not known is no fault of its app", () => {
+    const routing = [{ app: "/www", what: "not served", unknownHost: "s2" }];
+    expect(told({ hosts: { s1: { details: { routing } } } })).toEqual([
+      expect.stringMatching(/^not-routed .*name servers.*where s2 is$/),
+    ]);
+    const knows = (...addresses: string[]) => [{ name: "s2", addresses, isSlow: false }];
+    const hosts = {
+      m1: { details: { slaveNames: knows("10.0.0.6") } },
+      s1: { details: { routing, slaveNames: knows() } },
+    };
+    expect(told({ hosts })).toEqual([expect.stringMatching(/^name-apart s1/)]);
+  });
+
   test("bridges that get no answer, each in its own words", () => {
     const says = (why: string) => ({
       details: { routing: [{ ...withDetails("no Marathon answers", why), lacksMarathon: true }] },

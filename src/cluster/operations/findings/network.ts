@@ -235,7 +235,7 @@ function mendNames(around: Around): string | undefined {
   );
 }
 
-const tellNames = (what: string): string =>
+export const tellNames = (what: string): string =>
   `tell your name servers, or /etc/hosts of every host, where ${what}`;
 
 const isLoopback = (address: string): boolean => address.startsWith("127.");

@@ -1,7 +1,9 @@
 /** What the bridges (haproxy-bridge) say that they cannot serve, gathered over the hosts. Pure. */
+
 import { type Problem, problemLine } from "../../../scheduler/discovery/problem.ts";
 import type { Cause, Finding } from "../finding.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
+import { tellNames } from "./network.ts";
 import { rivalFindings } from "./services.ts";
 
 const maxFindings = 20;
@@ -31,6 +33,11 @@ const withoutAnswer = (host: string): readonly Cause[] => [
   ...["identity-lost", "names-lost", "names-slow", "name-apart"].map((kind) => ({ kind, host })),
   { kind: "port-shut", subject: "marathon" },
   ...["no-quorum", "host-cut", "packets-lost", "host-busy"].map((kind) => ({ kind })),
+];
+
+const withoutName = (host: string, name: string): readonly Cause[] => [
+  { kind: "name-apart", host, subject: name },
+  ...["names-lost", "names-slow"].map((kind) => ({ kind, host })),
 ];
 
 /** One that is away is no reason while another one leads. */
@@ -79,11 +86,18 @@ function problemFindings(around: Around): readonly Finding[] {
     const where = names.length === bridges.length ? "" : ` (on ${names.join(", ")})`;
     const app = same[0]?.problem.app;
     const logs = type(`logs haproxy-bridge -l ${names[0]}`);
-    const fix = app === undefined ? logs : `change or delete the app "${app}"`;
+    const unknownHost = same[0]?.problem.unknownHost;
+    const fix =
+      unknownHost !== undefined
+        ? tellNames(`${unknownHost} is`)
+        : app === undefined
+          ? logs
+          : `change or delete the app "${app}"`;
     const isOfPorts = app === undefined || same[0]?.problem.port !== undefined;
     const after = names.flatMap((host) => [
       { kind: "files-edited", host, subject: "haproxy-bridge" },
       ...(isOfPorts ? [{ kind: "port-taken", host, subject: "haproxy" }] : []),
+      ...(unknownHost === undefined ? [] : withoutName(host, unknownHost)),
       // What is no fault of an app may be that the bridge gets no answer.
       ...(app === undefined ? [...withoutAnswer(host), ...withoutMarathon(around)] : []),
       ...["service-down", "service-hung", "haproxy-invalid"].map((kind) => ({
