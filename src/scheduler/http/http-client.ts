@@ -37,8 +37,8 @@ export class HttpCallError extends Error {
   readonly sent: boolean;
 
   constructor(options: { url: string; message: string; sent: boolean; cause?: unknown }) {
-    // Tokens and signatures stand in the query.
-    const shown = options.url.replace(/\?.*/s, "");
+    // Tokens and signatures stand in the query. The password goes first, as it may hold a question mark.
+    const shown = hideUrlPasswords(options.url).replace(/\?.*/s, "");
     super(hideUrlPasswords(`${shown}: ${options.message}`), { cause: options.cause });
     this.url = options.url;
     this.sent = options.sent;

@@ -9,7 +9,7 @@ import { connect as connectTls } from "node:tls";
 import { gunzipSync } from "node:zlib";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { HostTls } from "../../../src/scheduler/host-tls.ts";
-import { openCall, requestBytes } from "../../../src/scheduler/http/http-client.ts";
+import { HttpCallError, openCall, requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { HttpError } from "../../../src/scheduler/http/http-error.ts";
 import {
   createServer,
@@ -661,6 +661,8 @@ test("a call that fails names its address without password and query", async () 
   await expect(requestBytes({ url: "http://ann:hunter2@127.0.0.1:1/a?token=hunter2" })).rejects.toThrow(
     /^http:\/\/…@127.0.0.1:1\/a: (?!.*hunter2)/,
   );
+  const { message } = new HttpCallError({ url: "http://ann:hunter?2@h/a?b", message: "no", sent: false });
+  expect(message).toBe("http://…@h/a: no");
 });
 
 test("a kept connection that the server closes just then does not fail a read", async () => {
