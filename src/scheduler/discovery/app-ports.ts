@@ -1,5 +1,7 @@
 /** The ports of apps that are to be served on this node, with their servers. */
+
 import { createHash } from "node:crypto";
+import { isPort } from "../../base/is-port.ts";
 import type { HaproxyOptions, PoolView, ServerView } from "./haproxy-view.ts";
 import { type PortWishes, readPortWishes } from "./port-labels.ts";
 import { type Problem, quoted, withDetails } from "./problem.ts";
@@ -24,8 +26,6 @@ const healthPathPattern = /^\/[\w/.~%+@:=&?-]{0,999}$/;
 const maxPortsOfApp = 100;
 /** Each is a rule that HAProxy tries for every request to any app: ten thousand took it 8 ms a request. */
 const maxHostsOfApp = 100;
-
-export const isPort = (port: number): boolean => Number.isInteger(port) && port >= 1 && port <= 65_535;
 
 export function appPorts(
   apps: readonly ServedApp[],

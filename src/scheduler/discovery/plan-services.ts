@@ -1,5 +1,6 @@
+import { isPort } from "../../base/is-port.ts";
 import { usualPorts } from "../usual-ports.ts";
-import { type AppPort, isPort, poolOf, safeId } from "./app-ports.ts";
+import { type AppPort, poolOf, safeId } from "./app-ports.ts";
 import type { HaproxyOptions, ServiceView } from "./haproxy-view.ts";
 import { httpRules, tcpRules } from "./label-rules.ts";
 import type { Problem } from "./problem.ts";

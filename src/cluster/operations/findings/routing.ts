@@ -87,12 +87,8 @@ function problemFindings(around: Around): readonly Finding[] {
     const app = same[0]?.problem.app;
     const logs = type(`logs haproxy-bridge -l ${names[0]}`);
     const unknownHost = same[0]?.problem.unknownHost;
-    const fix =
-      unknownHost !== undefined
-        ? tellNames(`${unknownHost} is`)
-        : app === undefined
-          ? logs
-          : `change or delete the app "${app}"`;
+    const usualFix = app === undefined ? logs : `change or delete the app "${app}"`;
+    const fix = unknownHost === undefined ? usualFix : tellNames(`${unknownHost} is`);
     const isOfPorts = app === undefined || same[0]?.problem.port !== undefined;
     const after = names.flatMap((host) => [
       { kind: "files-edited", host, subject: "haproxy-bridge" },

@@ -3,6 +3,7 @@
  * what was heard until then counts.
  */
 import { ProvisionError } from "../../../base/errors.ts";
+import { isPort } from "../../../base/is-port.ts";
 import { atMost } from "../../../base/timers.ts";
 import { lacksValue, type ReachableHost } from "../../../provisioning/engine/hosts-for-commands.ts";
 import type { FrameResult, Session } from "../../../provisioning/transport/session.ts";
@@ -135,7 +136,7 @@ async function question(session: Session, host: ReachableHost, options: Looking)
 function portSetBy(host: ReachableHost, variable: string): number | undefined {
   try {
     const port = Number(host.variable(variable));
-    return Number.isInteger(port) && port > 0 && port < 65_536 ? port : undefined;
+    return isPort(port) ? port : undefined;
   } catch (error) {
     if (lacksValue(error)) return undefined;
     throw error;
