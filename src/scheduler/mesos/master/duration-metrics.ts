@@ -16,7 +16,7 @@ class Durations {
   /** The name itself is the last one; what stands below it is of the last thousand. */
   metrics(name: string): Record<string, number> {
     const all = [...this.#latest];
-    const sorted = all.toSorted((a, b) => a - b);
+    const sorted = Float64Array.from(all).sort();
     const at = (part: number): number => sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? 0;
     return {
       [name]: all.at(-1) ?? 0,

@@ -50,7 +50,7 @@ export function masterMetrics(daemon: MasterDaemon): Record<string, number> {
   const offering = agents.filter(({ session, deactivated }) => session !== undefined && !deactivated).length;
   const frameworks = [...state.frameworks.values()];
   const active = frameworks.filter(({ stream }) => stream !== undefined).length;
-  const counts = countStates(frameworks.flatMap(({ tasks }) => [...tasks.values()]));
+  const counts = countStates(frameworks.map(({ tasks }) => tasks.values()));
   return {
     "master/elected": core === undefined ? 0 : 1,
     "master/uptime_secs": uptime,

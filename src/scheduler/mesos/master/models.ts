@@ -163,9 +163,9 @@ export function frameworkModel(framework: Framework): Model {
 }
 
 /** `TASK_RUNNING: 3` and its siblings, for `/state-summary`. */
-export function countStates(tasks: Iterable<MesosTask>): Record<string, number> {
+export function countStates(lists: readonly Iterable<MesosTask>[]): Record<string, number> {
   const counts: Record<string, number> = Object.fromEntries(summarised.map((state) => [state, 0]));
-  for (const { state } of tasks) counts[state] = (counts[state] ?? 0) + 1;
+  for (const tasks of lists) for (const { state } of tasks) counts[state] = (counts[state] ?? 0) + 1;
   return counts;
 }
 

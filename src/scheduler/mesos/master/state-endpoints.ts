@@ -160,7 +160,7 @@ export function summaryModel({ state }: MasterCore, cluster: string | undefined)
     cluster,
     slaves: agents.map((agent) => ({
       ...agentModel(agent),
-      ...countStates(agent.tasks.values()),
+      ...countStates([agent.tasks.values()]),
       framework_ids: [...new Set([...agent.tasks.values()].map(({ frameworkId }) => frameworkId))],
     })),
     frameworks: [...state.frameworks.values()].map((framework) => {
@@ -172,7 +172,7 @@ export function summaryModel({ state }: MasterCore, cluster: string | undefined)
       } = frameworkModel(framework);
       return {
         ...model,
-        ...countStates(tasksOf(framework)),
+        ...countStates([tasksOf(framework)]),
         slave_ids: [...new Set([...framework.tasks.values()].map(({ agentId }) => agentId))],
       };
     }),

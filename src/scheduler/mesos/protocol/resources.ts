@@ -52,7 +52,7 @@ export class Resources {
 
   static of(entries: Iterable<ResourceEntry>): Resources {
     const map = new Map<string, ResourceEntry>();
-    for (const entry of entries) put(map, entry, plus);
+    for (const entry of entries) put(map, keyOf(entry), entry, plus);
     return map.size === 0 ? Resources.none : new Resources(map);
   }
 
@@ -116,7 +116,8 @@ export class Resources {
   }
 
   filter(keep: (entry: ResourceEntry) => boolean): Resources {
-    return Resources.of([...this.#entries.values()].filter(keep));
+    const kept = [...this.#entries.values()].filter(keep);
+    return kept.length === this.#entries.size ? this : Resources.of(kept);
   }
 
   /** The sum of a scalar over all roles, in thousandths: whole numbers, safe to add up. */
@@ -168,13 +169,12 @@ export class Resources {
 
   #combined(other: Resources, combine: typeof plus): Resources {
     const map = new Map(this.#entries);
-    for (const entry of other.#entries.values()) put(map, entry, combine);
+    for (const [key, entry] of other.#entries) put(map, key, entry, combine);
     return map.size === 0 ? Resources.none : new Resources(map);
   }
 }
 
-function put(map: Map<string, ResourceEntry>, entry: ResourceEntry, combine: typeof plus): void {
-  const key = keyOf(entry);
+function put(map: Map<string, ResourceEntry>, key: string, entry: ResourceEntry, combine: typeof plus): void {
   const present = map.get(key);
   if (present === undefined) {
     if (combine === plus && !isNothing(entry.quantity)) map.set(key, entry);
