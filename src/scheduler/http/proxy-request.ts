@@ -1,9 +1,9 @@
 import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
-import { later } from "../../base/timers.ts";
+import { every, later } from "../../base/timers.ts";
 import { hostAddresses } from "../host-addresses.ts";
 import type { TlsPeers } from "../host-tls.ts";
-import { isReset } from "./http-client.ts";
+import { idleMs, isReset } from "./http-client.ts";
 import { HttpError } from "./http-error.ts";
 import { forPersonHeader } from "./identify.ts";
 import { noPageHeaders } from "./page-policy.ts";
@@ -25,6 +25,8 @@ export interface ProxyTarget {
   readonly withoutCredentials?: boolean;
   /** The request's, where it has been read in order to be sent more than once. */
   readonly body?: Uint8Array;
+  /** Whether another has taken the target's place. A read is given up then: one that is frozen would never end it. */
+  readonly isReplaced?: () => boolean;
   readonly connectTimeoutMs?: number;
   readonly answerTimeoutMs?: number;
 }
@@ -33,10 +35,13 @@ const defaultConnectTimeoutMs = 5_000;
 const defaultAnswerTimeoutMs = 60_000;
 /**
  * A handshake of TLS costs as much as twenty small answers, so those who read much go on with the connection that they have.
- * Not for longer: where a host has vanished, a new connection tells that nothing was delivered, and a kept one tells nothing.
+ * For longer only with `isReplaced`: where a host has vanished, a new connection tells so, and a kept one tells nothing.
  */
-const idleMs = 250;
-const plainAgent = new Agent({ keepAlive: true, timeout: idleMs });
+const briefIdleMs = 250;
+const plainAgents = new Map(
+  [briefIdleMs, idleMs].map((timeout) => [timeout, new Agent({ keepAlive: true, timeout })]),
+);
+const lookAgainMs = 250;
 /** These speak of one connection, not of the message. */
 const hopHeaders = new Set([
   "connection",
@@ -60,7 +65,7 @@ const credentialHeaders = ["authorization", "cookie"];
  */
 const neverHop = new Set(["authorization", "content-length"]);
 
-/** It may be sent again: no connection came about, or a kept one ended under a request that only reads. */
+/** It may be sent again: no connection came about; or it only reads, and a kept connection ended or the target was replaced. */
 export class NotDelivered extends HttpError {}
 
 const waysOf = (request: HttpRequest, viaHeader: string): readonly string[] =>
@@ -93,6 +98,7 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
   const isShared =
     ["GET", "HEAD"].includes(request.method) && !isChunked && !("content-length" in incoming.headers);
   const tls = target.tls?.isPlainText === true ? undefined : target.tls;
+  const keptMs = target.isReplaced === undefined ? briefIdleMs : idleMs;
   const isForPerson = tls !== undefined && request.user !== undefined && target.withoutCredentials !== true;
   const headers = {
     ...messageHeaders(incoming, target.withoutCredentials === true ? credentialHeaders : []),
@@ -112,12 +118,13 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
       method: request.method,
       path: target.path ?? incoming.url,
       headers,
-      ...(isShared ? { agent: tls?.agent(idleMs) ?? plainAgent } : { agent: false, ...tls?.options() }),
+      ...(isShared
+        ? { agent: tls?.agent(keptMs) ?? plainAgents.get(keptMs) }
+        : { agent: false, ...tls?.options() }),
     });
     let isConnected = false;
-    const fail = (cause: unknown): void => {
+    const fail = (cause: unknown, isStale = outgoing.reusedSocket && isReset(cause)): void => {
       const message = `Could not reach ${target.host}:${target.port}`;
-      const isStale = outgoing.reusedSocket && isReset(cause);
       if (!isConnected) delete request.noted.passedTo;
       reject(new (isConnected && !isStale ? HttpError : NotDelivered)({ status: 502, message, cause }));
       outgoing.destroy();
@@ -128,6 +135,9 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
     const answering = later(target.answerTimeoutMs ?? defaultAnswerTimeoutMs, () =>
       fail(new Error("answer timeout")),
     );
+    const looking = every(lookAgainMs, () => {
+      if (isShared && target.isReplaced?.() === true) fail(new Error("another has its place"), true);
+    });
     const gone = (): void => void outgoing.destroy();
     incoming.socket.once("close", gone);
     const connected = (): void => {
@@ -140,6 +150,8 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
     });
     outgoing.once("response", (response) => {
       answering.stop();
+      // A long answer of one that has only stepped down may come to its end; a stream has none.
+      if ("content-length" in response.headers) looking.stop();
       resolve(response);
     });
     outgoing.on("error", fail);
@@ -151,6 +163,7 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
     outgoing.once("close", () => {
       connecting.stop();
       answering.stop();
+      looking.stop();
       incoming.socket.removeListener("close", gone);
     });
     if (target.body === undefined) incoming.pipe(outgoing);

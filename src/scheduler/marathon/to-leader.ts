@@ -89,6 +89,7 @@ export class ToLeader {
       tls: this.#leaders.tls,
       viaHeader,
       self: this.#leaders.self(),
+      isReplaced: () => this.#leaders.other() !== leader,
       body: await request.bytes(),
     });
   }

@@ -1,4 +1,6 @@
-import type { IncomingMessage } from "node:http";
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type RequestListener } from "node:http";
+import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { HttpRequest } from "../../../src/scheduler/http/request.ts";
 import { leaderWait } from "../../../src/scheduler/marathon/leader-wait.ts";
@@ -104,6 +106,47 @@ test("a change for a leader that has ended waits for the next one", async () => 
     return first.url.slice("http://".length);
   });
   expect(await post(second.url)).toBe(201);
+});
+
+/** A follower whose leader does what `answer` does, and no more. */
+async function behindFrozenLeader(answer: RequestListener = () => undefined) {
+  const { second, asked, handOver } = await pair();
+  const frozen = createServer(answer).listen(0, "127.0.0.1");
+  onTestFinished(() => frozen.close().closeAllConnections());
+  await once(frozen, "listening");
+  asked.mockReturnValue(`127.0.0.1:${(frozen.address() as AddressInfo).port}`);
+  const elect = (): void => {
+    asked.mockReset();
+    handOver();
+  };
+  return { url: second.url, heard: () => once(frozen, "request"), elect };
+}
+
+test("a read that a frozen leader has taken is answered by the next one", async () => {
+  const { url, heard, elect } = await behindFrozenLeader();
+  const reading = fetch(`${url}/v2/apps`);
+  await heard();
+  elect();
+  expect(await (await reading).json()).toEqual({ apps: [] });
+});
+
+test("the events of a frozen leader end when another leads, so that their reader comes again", async () => {
+  const { url, elect } = await behindFrozenLeader((_, response) => response.flushHeaders());
+  const events = await fetch(`${url}/v2/events`);
+  elect();
+  await expect(events.text()).rejects.toThrow("terminated");
+});
+
+test("a change that a frozen leader has taken is not made again by the next one", async () => {
+  const { url, heard, elect } = await behindFrozenLeader();
+  const posting = post(url);
+  const [{ socket }] = (await heard()) as [IncomingMessage];
+  const reading = fetch(`${url}/v2/apps`);
+  await heard();
+  elect();
+  await reading;
+  socket.destroy();
+  expect(await posting).toBe(502);
 });
 
 test.each([
