@@ -9,6 +9,9 @@ import type { FlagValues } from "../daemon-spec.ts";
 import { HostTls } from "../host-tls.ts";
 import { isRole } from "../mesos/protocol/framework.ts";
 import { checkHostFlag } from "../mesos/protocol/host-name.ts";
+import { schedulerEventSchema } from "../mesos/protocol/scheduler-event.ts";
+import { taskInfoSchema } from "../mesos/protocol/task.ts";
+import { prepareWire } from "../mesos/protocol/wire.ts";
 import { type DaemonEnvironment, type DaemonProcess, logToStderr, runDaemon } from "../run-daemon.ts";
 import type { Store } from "../store.ts";
 import { usualPorts } from "../usual-ports.ts";
@@ -44,6 +47,7 @@ export const marathonMain = (argv: readonly string[], env: DaemonEnvironment): P
       const address = readZooKeeperFlag("zk", values.zk);
       const options = optionsOf(values, shown);
       const tls = HostTls.in(values.tls_dir);
+      prepareWire(schedulerEventSchema, taskInfoSchema);
       const detector = detectorOf(values.master, tls);
       around.onEnd(() => detector.close());
       await serve(

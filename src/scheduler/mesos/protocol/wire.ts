@@ -117,7 +117,7 @@ function compiled<T>(schema: z.ZodType<T>): z.ZodType<T> {
   return compiledSchemas.get(schema) as z.ZodType<T>;
 }
 
-/** Ahead of their first use: it takes a third of a second, and a master that takes over has none to spare. */
+/** Ahead of their first use: it takes a third of a second, and a leader that takes over has none to spare. */
 export function prepareWire(...schemas: readonly z.ZodType[]): void {
   for (const schema of schemas) compiled(schema);
 }
