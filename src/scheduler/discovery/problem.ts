@@ -3,7 +3,10 @@ export interface Problem {
   /** Undefined: it is no single app's. */
   readonly app?: string | undefined;
   readonly what: string;
-  /** Another node may well serve it: only if all of them say so is it a problem of the cluster. */
+  /**
+   * Set where the node cannot listen for the app. True: another node may well serve it, and only if all of them say so is
+   * it a problem of the cluster.
+   */
   readonly isOfThisNode?: boolean;
   /** How `what` begins, where it goes on with details that differ from node to node. */
   readonly matter?: string;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { readRoutingProblems } from "../../../src/cluster/operations/routing-problems.ts";
 import type { Problem } from "../../../src/scheduler/discovery/problem.ts";
-import { diagnosed } from "./support/cluster.ts";
+import { ago, diagnosed } from "./support/cluster.ts";
 import { look } from "./support/printed-look.ts";
 
 const wrong = (hosts: Readonly<Record<string, readonly Problem[] | undefined>>): string[] =>
@@ -59,4 +59,13 @@ test("that the bridge cannot load a configuration follows from who took HAProxy'
   expect(diagnosed({ hosts: { m1: { services: { haproxy }, details: { routing } } } })).toMatchObject([
     { kind: "port-taken", follows: [{ kind: "not-routed" }] },
   ]);
+});
+
+test.each<[string, Problem[], Problem[], number]>([
+  ["what an app asks for in vain is still told", [taken], [], 1],
+  ["a port that another program had is not told", [{ ...taken, isOfThisNode: false }], [], 0],
+  ["the address of its node is missed by none", [], [foreign], 0],
+])("where HAProxy has just started, %s", (_, here, elsewhere, times) => {
+  const m1 = { services: { haproxy: { startedAt: ago(5) } }, details: { routing: here } };
+  expect(diagnosed({ hosts: { m1, s1: { details: { routing: elsewhere } } } })).toHaveLength(times);
 });

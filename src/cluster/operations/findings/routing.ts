@@ -14,6 +14,10 @@ const lookAgainMs = 60_000;
 const isJustStarted = ({ services }: DetailedHost, { report }: Around): boolean =>
   services.some(({ service, startedAt = 0 }) => service === "haproxy" && report.at - startedAt < lookAgainMs);
 
+/** It follows from what apps ask for, so nothing that was just mended on the host has ended it. */
+const isOfDefinition = ({ app, isOfThisNode, port, unknownHost }: Problem): boolean =>
+  app !== undefined && [isOfThisNode, port, unknownHost].every((ofNode) => ofNode === undefined);
+
 /** A bridge that found no Marathon a moment ago has yet to ask the one that is back. */
 const isMarathonJustBack = ({ report }: Around): boolean =>
   report.hosts
@@ -69,9 +73,10 @@ function problemFindings(around: Around): readonly Finding[] {
   const { type } = around;
   const bridges = detailed(around).flatMap((host) => {
     const { routing } = host.details;
-    return routing === undefined || isStopped(host) || isJustStarted(host, around)
-      ? []
-      : [{ host: host.host, routing }];
+    if (routing === undefined || isStopped(host)) return [];
+    return [
+      { host: host.host, routing: isJustStarted(host, around) ? routing.filter(isOfDefinition) : routing },
+    ];
   });
   const told = bridges.flatMap(({ host, routing }) =>
     routing
