@@ -1040,6 +1040,20 @@ describe("HAProxy", () => {
       ["haproxy-edited s1 haproxy"],
     ],
     [
+      "a file that a bridge cannot write, as it has reached no Marathon yet",
+      {
+        hosts: {
+          s1: {
+            details: {
+              haproxy: { ...well, isForeign: true },
+              routing: [{ what: "no answer", lacksMarathon: true }],
+            },
+          },
+        },
+      },
+      ["not-routed"],
+    ],
+    [
       "a file that a bridge is about to write",
       {
         hosts: {

@@ -67,7 +67,9 @@ function fileFindings(
   const hasBridge = services.some(
     (each) => each.service === "haproxy-bridge" && each.state === "active" && !isYoung(each, report.at),
   );
-  if (haproxy.isForeign === true && hasBridge)
+  // The distribution's file stays until the bridge has heard of the apps, however often it is restarted.
+  const isWaiting = details.routing?.some(({ lacksMarathon }) => lacksMarathon) === true;
+  if (haproxy.isForeign === true && hasBridge && !isWaiting)
     return [
       {
         ...common,
