@@ -247,6 +247,8 @@ export interface HaproxyDetails {
   /** It runs with what stood in the file before. */
   readonly isStale: boolean;
   readonly backends: readonly { readonly name: string; readonly isUp: boolean; readonly since: number }[];
+  /** Those that were disabled or shut down through its socket. */
+  readonly closedFrontends?: readonly string[];
   /** Instances whose port neither takes a connection nor refuses it. */
   readonly silentServers?: readonly {
     readonly instance: string;
@@ -257,7 +259,9 @@ export interface HaproxyDetails {
 
 export interface ContainerDetails {
   /** What Docker set up for the network of its containers, and is no more. */
-  readonly lacks: readonly ("forwarding" | "bridge" | "rules")[];
+  readonly lacks: readonly ("forwarding" | "bridge" | "device" | "rules")[];
+  /** Files of images that it believes it has are gone. */
+  readonly hasLostLayers?: boolean;
   /** Of tasks, by `docker pause`. */
   readonly paused: readonly { readonly container: string; readonly task: string }[];
 }

@@ -22,6 +22,7 @@ test.each([
     { "docker-rules": `-P FORWARD DROP\n${translate}\nwhole` },
     "restart docker -l s1",
   ],
+  ["has lost its bridge", { "docker-network": "", "docker-bridge": "docker0" }, "restart docker -l s1"],
   ["had all its rules flushed", { "docker-rules": "whole" }, "restart docker -l s1"],
 ])("a slave that %s is told, though no app suffers yet", (_, sections, command) => {
   expect(diagnosed({ hosts: { s1: slave(sections) } })).toMatchObject([
@@ -33,6 +34,8 @@ test.each<[string, Changes]>([
   ["is well", slave({})],
   ["was too busy to list its rules", slave({ "docker-rules": forward })],
   ["has a network of its own making", slave({ "docker-network": "", "docker-rules": "" })],
+  ["has another bridge", slave({ "docker-network": "", "docker-bridge": "br0" })],
+  ["has moved its images elsewhere", slave({ "docker-layers-lost": "overlay2 /data/docker" })],
   ["has just started its Docker", { ...slave(unforwarded), services: { docker: { startedAt: ago(5) } } }],
 ])("nothing is said of a slave that %s", (_, s1) => {
   expect(diagnosed({ hosts: { s1 } })).toEqual([]);
@@ -80,5 +83,19 @@ test("instances that are not reached follow from their slave's network, or name 
   const s1 = { details: { refusingRules: ["-A INPUT -p tcp --dport 31000:32000 -j DROP"] } };
   expect(diagnosed({ apps, hosts: { m1: proxy(60), s1 } })).toMatchObject([
     { fix: "provision exec s1 -b -- iptables -D INPUT -p tcp --dport 31000:32000 -j DROP" },
+  ]);
+});
+
+test("a Docker that does not answer hides no fault of its network", () => {
+  const s1 = { ...slave(unforwarded), services: { docker: { state: "unhealthy" } } };
+  expect(diagnosed({ hosts: { s1 } }).map(({ kind }) => kind)).toContain("containers-cut");
+});
+
+test("an app is not blamed for images whose files were removed", () => {
+  const s1 = slave({ "docker-layers-lost": "overlay2 /var/lib/docker" });
+  const lastFailure = { at: ago(20), host: "s1", state: "TASK_FAILED", message: "no such file" };
+  const ended = [20, 40, 60].map((seconds) => ({ app: "/www", at: ago(seconds) }));
+  expect(diagnosed({ hosts: { s1 }, apps: [app("/www", { lastFailure })], mesos: { ended } })).toMatchObject([
+    { kind: "data-removed", hosts: ["s1"], follows: [{ kind: "app-failing" }] },
   ]);
 });

@@ -3,6 +3,7 @@ import type { Finding } from "../finding.ts";
 import { lengthText, listed } from "../finding.ts";
 import type { AppView } from "../look/marathon-view.ts";
 import { type Around, cutOff, lostSlaves } from "./around.ts";
+import { turnMsOf } from "./crash-loop.ts";
 
 /** An app is given so long to start before it counts as waiting. */
 const startMs = 30_000;
@@ -12,6 +13,7 @@ const recentMs = 10 * 60_000;
 const longDeploymentMs = 10 * 60_000;
 /** So many ends in that time are no accident. */
 const flapping = 3;
+const leastCalmMs = 60_000;
 /** What happens within so long has one cause. */
 const togetherMs = 10_000;
 
@@ -49,6 +51,17 @@ function occasionsOf(ends: readonly number[]): number {
   return firsts.length;
 }
 
+/** As with a service: all instances have outlasted twice the longest time between those ends. */
+function hasRecovered(
+  { instances, running, wanted }: AppView,
+  ends: readonly number[],
+  now: number,
+): boolean {
+  if (running < wanted) return false;
+  const calmSince = Math.max(...ends, ...instances.map(({ stagedAt = now }) => stagedAt));
+  return now - calmSince > Math.max(leastCalmMs, 2 * turnMsOf(ends.toSorted((a, b) => a - b)));
+}
+
 /** The first that fits: an app's failure is why it waits. */
 function findingOf(app: AppView, ends: readonly number[], around: Around): Finding | undefined {
   const { report, type } = around;
@@ -64,16 +77,19 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
   const isFailing = lastFailure !== undefined && age(lastFailure.at) < recentMs && running < wanted;
   const logs = type(`logs ${id}`);
   const said = lastFailure === undefined ? "" : `: ${lastFailure.message || lastFailure.state}`;
-  if (occasionsOf(ends) >= flapping || (isFailing && (waiting?.delayedMs ?? 0) > 0))
+  const isFlapping = occasionsOf(ends) >= flapping && !hasRecovered(app, ends, report.at);
+  if (isFlapping || (isFailing && (waiting?.delayedMs ?? 0) > 0))
     return {
       ...common,
       after: [
         ...common.after,
-        ...["service-hung", "service-down", "service-crashing"].map((kind) => ({
-          kind,
-          host: lastFailure?.host,
-          subject: "docker",
-        })),
+        ...["service-hung", "service-down", "service-crashing", "data-removed", "package-damaged"].map(
+          (kind) => ({
+            kind,
+            host: lastFailure?.host,
+            subject: "docker",
+          }),
+        ),
         ...(lastFailure === undefined ? [] : cutOff(lastFailure.host)),
       ],
       kind: "app-failing",

@@ -20,6 +20,10 @@ const mendsOf = (
     fix: `${type(`exec ${there}`, "-b -- sysctl -w net.ipv4.ip_forward=1")}  # a line in /etc/sysctl.conf or /etc/sysctl.d may turn it off again`,
   },
   bridge: { how: "docker0 is down", fix: type(`exec ${there}`, "-b -- ip link set docker0 up") },
+  device: {
+    how: "docker0 is gone",
+    fix: `${type(`restart docker -l ${there}`)}  # it makes it when it starts; --now does not move tasks away first`,
+  },
   rules: {
     how: "Docker's rules are gone from iptables",
     fix: `${type(`restart docker -l ${there}`)}  # it writes them when it starts; --now does not move tasks away first`,
@@ -31,7 +35,7 @@ function cutFindings(
   { report, type }: Around,
 ): readonly Finding[] {
   const docker = services.find(({ service }) => service === "docker");
-  if (docker?.state !== "active" || isYoung(docker, report.at)) return [];
+  if ((docker?.state !== "active" && docker?.state !== "unhealthy") || isYoung(docker, report.at)) return [];
   return (details.containers?.lacks ?? []).map((lack) => {
     const { how, fix } = mendsOf(type)[lack];
     return {

@@ -14,7 +14,7 @@ const startMs = 10_000;
 /** Of a turn, at least: systemd waits before it starts a daemon again. */
 const pauseMs = 2_000;
 
-const turnMsOf = (restartedAt: readonly number[]): number =>
+export const turnMsOf = (restartedAt: readonly number[]): number =>
   Math.max(0, ...restartedAt.slice(1).map((at, n) => at - (restartedAt[n] ?? at)));
 
 /** When it is out of its loop, unless it ends before: it has run twice as long as it did before its last ends. */

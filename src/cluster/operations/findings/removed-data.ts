@@ -1,5 +1,6 @@
 /** Files that were removed under a daemon. It has all in memory and serves, until its next start. */
 import { type Finding, there } from "../finding.ts";
+import { dockerFolder } from "../look/containers.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
 import { isAgentOf } from "./mesos.ts";
 
@@ -7,6 +8,7 @@ export const removedDataFindings = (around: Around): readonly Finding[] =>
   detailed(around).flatMap((host) => [
     ...ofZooKeeper(host, around),
     ...ofAgent(host, around),
+    ...ofDocker(host, around),
     ...ofPackages(host, around),
   ]);
 
@@ -53,6 +55,23 @@ function ofAgent(slave: DetailedHost, { report, type }: Around): readonly Findin
       what: `what mesos-slave on ${there} keeps in ${details.goneWorkDir} was removed while it runs`,
       why: "its tasks have lost their files and logs, and its next start ends them all at once",
       fix: `${type(`stop mesos-slave -l ${there}`)} && ${type(`start mesos-slave -l ${there}`)}  # its tasks run elsewhere first`,
+    },
+  ];
+}
+
+/** Somebody made room. No restart and no pull helps while Docker's list says that it has those layers. */
+function ofDocker({ host, details }: DetailedHost, { type }: Around): readonly Finding[] {
+  if (details.containers?.hasLostLayers !== true) return [];
+  const aside = type(`exec ${there}`, `-b -- sh -c 'cd ${dockerFolder} && mv image damaged-$(date +%s)'`);
+  return [
+    {
+      ...common,
+      weight: "failure",
+      host,
+      subject: "docker",
+      what: `files of Docker's images on ${there} were removed from ${dockerFolder}/overlay2`,
+      why: "no container of those images starts there; the slave is given tasks all the same",
+      fix: `${type(`stop docker -l ${there}`)} && ${aside} && ${type(`start docker -l ${there}`)}  # it forgets all its images and containers, and pulls anew; volumes stay`,
     },
   ];
 }

@@ -1,7 +1,17 @@
-/** What Docker does not miss by itself: the network that it set up at its start, and tasks that somebody paused. */
+/** What Docker does not miss by itself: the network that it set up at its start, the files of its images, and tasks that somebody paused. */
 import { namedFields } from "../../../base/named-fields.ts";
+import { shellWords } from "../../../base/shell-quote.ts";
 import { ownerLabel } from "../../../scheduler/mesos/agent/docker-command.ts";
 import type { ContainerDetails } from "../cluster-report.ts";
+
+export const dockerFolder = "/var/lib/docker";
+
+/** Docker lists the layers of its images apart from their files. One that it is removing has a dash in its name. */
+const lostLayerScript = `cd "$1" && for each in image/overlay2/layerdb/sha256/*/cache-id; do
+  case \${each%/*} in *-*) continue ;; esac
+  id=; read -r id <"$each"
+  [ -z "$id" ] || [ -d "overlay2/$id/diff" ] || [ ! -e "$each" ] || exit 3
+done`;
 
 /**
  * Only a Docker that runs is asked: its socket would start one that is stopped. Nothing is expected of the network where
@@ -16,6 +26,12 @@ if [ -n "$p" ] && [ -d "/proc/$p" ]; then
     m docker-network; printf 'forwards=%s\\tflags=%s\\n' "$value" "$flags"
     m docker-rules; timeout 2 sh -c 'iptables -S FORWARD; iptables -t nat -S PREROUTING' 2>/dev/null && echo whole
   fi
+  [ -e /sys/class/net/docker0 ] || {
+    m docker-bridge; timeout 2 docker network inspect -f '{{index .Options "com.docker.network.bridge.name"}}' bridge 2>/dev/null
+  }
+  timeout 2 ${shellWords(["sh", "-c", lostLayerScript, "sh", dockerFolder])} 2>/dev/null
+  # It may be what was left behind when Docker got another folder or driver.
+  [ $? != 3 ] || { m docker-layers-lost; timeout 2 docker info -f '{{.Driver}} {{.DockerRootDir}}' 2>/dev/null; }
   m paused; timeout 2 docker ps --no-trunc --filter status=paused --filter label=${ownerLabel} --format '{{.Names}} {{.Mounts}}' 2>/dev/null
 fi`;
 
@@ -32,8 +48,10 @@ export function readContainers(text: (section: string) => string): ContainerDeta
     lacks: [
       ...(forwards === "0" ? (["forwarding"] as const) : []),
       ...(flags !== undefined && (Number(flags) & isUpFlag) === 0 ? (["bridge"] as const) : []),
+      ...(text("docker-bridge") === "docker0" ? (["device"] as const) : []),
       ...(hasLostRules ? (["rules"] as const) : []),
     ],
+    ...(text("docker-layers-lost") === `overlay2 ${dockerFolder}` && { hasLostLayers: true }),
     // Its sandbox is mounted into it, and is named after the task.
     paused: [...text("paused").matchAll(/^(mesos-[\w-]+) .*\/executors\/([^/\s]+)\/runs\//gm)].map(
       ([, container = "", task = ""]) => ({ container, task }),
