@@ -1,6 +1,6 @@
 /** What stands between users and apps that run. */
 
-import { type Finding, listed, there } from "../finding.ts";
+import { type Finding, type HowToType, listed, there } from "../finding.ts";
 import {
   type Around,
   ailmentsOf,
@@ -12,7 +12,11 @@ import {
 } from "./around.ts";
 
 export const haproxyFindings = (around: Around): readonly Finding[] => [
-  ...detailed(around).flatMap((host) => [...fileFindings(host, around), ...unservedHere(host, around)]),
+  ...detailed(around).flatMap((host) => [
+    ...fileFindings(host, around),
+    ...closedHere(host, around),
+    ...unservedHere(host, around),
+  ]),
   ...unservedApps(around),
 ];
 
@@ -106,6 +110,26 @@ function fileFindings(
   return [];
 }
 
+const forgetOrders = (type: HowToType): string =>
+  `${type(`restart haproxy -l ${there}`)}  # it forgets what it was told through its socket`;
+
+function closedHere({ host, details }: DetailedHost, { type }: Around): readonly Finding[] {
+  const closed = details.haproxy?.closedFrontends ?? [];
+  if (closed.length === 0) return [];
+  return [
+    {
+      kind: "app-unserved",
+      weight: "failure",
+      host,
+      subject: "haproxy",
+      what: `HAProxy on ${there} runs, and does not listen for ${listed(closed)}`,
+      why: "whoever comes that way is refused",
+      fix: forgetOrders(type),
+      after: [{ kind: "port-taken", host, subject: "haproxy" }],
+    },
+  ];
+}
+
 export const downMs = 15_000;
 
 /** "app:www" by its host name, "www-10000" by a service port. */
@@ -138,7 +162,7 @@ function unservedHere({ host, details }: DetailedHost, around: Around): readonly
       what: `HAProxy on ${there} has no server for ${listed(apps)}, while others have`,
       since: Math.min(...alone.map(({ since }) => since)),
       why: "whoever asks this host gets 503",
-      fix: `${type(`restart haproxy -l ${there}`)}  # it forgets what it was told through its socket`,
+      fix: forgetOrders(type),
       after: [
         ...["haproxy-invalid", "haproxy-stale", "haproxy-edited", "name-apart"].map((kind) => ({
           kind,

@@ -2,7 +2,7 @@
  * A daemon that has just come up after several ends, as after a boot or a run that mended it, looks like one that is about
  * to end again. Only some seconds tell them apart.
  */
-import type { ClusterReport, ServiceReport } from "../cluster-report.ts";
+import type { ClusterReport, HostReport, ServiceReport } from "../cluster-report.ts";
 import { isInLoop, outOfLoopAt } from "../findings/crash-loop.ts";
 
 export interface SecondLook {
@@ -49,4 +49,27 @@ export async function withoutPastLoops(
       ),
     })),
   };
+}
+
+/** Two looks reckon a host's clock a little differently. */
+const sameStartMs = 5_000;
+
+/** Daemons are asked seconds after their units were read: one whose restart began in between only seems to hang. */
+export async function withRestartsMeanwhile(
+  report: HostReport,
+  look: () => Promise<readonly ServiceReport[] | undefined>,
+): Promise<HostReport> {
+  const mute = report.services.filter(
+    ({ service, state }) =>
+      state === "unhealthy" || (service === "zookeeper" && state === "active" && report.zooKeeper === "none"),
+  );
+  if (mute.length === 0) return report;
+  const later = await look();
+  const services = report.services.map((before) => {
+    const now = later?.find(({ service }) => service === before.service);
+    if (now === undefined || !mute.includes(before)) return before;
+    const isAnother = (now.startedAt ?? 0) - (before.startedAt ?? 0) > sameStartMs;
+    return isAnother || /^(?:de)?activating$/.test(now.state) ? now : before;
+  });
+  return { ...report, services };
 }

@@ -10,6 +10,7 @@ import type { FrameResult, Session } from "../../../provisioning/transport/sessi
 import type { Service } from "../../services/services.ts";
 import type { HostReport, Trouble } from "../cluster-report.ts";
 import { type Around, askDaemons, askOtherMaster, usualAnswerMs } from "./ask-daemons.ts";
+import { withRestartsMeanwhile } from "./look-again.ts";
 import { type Depth, lookScript } from "./look-script.ts";
 import { type HostLook, readLook } from "./read-look.ts";
 
@@ -107,18 +108,27 @@ async function question(session: Session, host: ReachableHost, options: Looking)
     .filter((name) => name !== host.name && !masters.includes(name))
     .slice(0, isMaster ? undefined : slavesLookedUpBySlaves);
   const shell = await session.shell(host.become());
-  const sentAt = now();
-  const leftMs = Math.max(1_000, options.deadline - performance.now());
-  const script = lookScript({ services, depth, names: masters, slaveNames, busyMs: leftMs * busyShare });
-  const answers: FrameResult[] = [];
-  await atMost(
-    leftMs,
-    shell.exchange([{ kind: "ask", script, timeoutMs: leftMs }]).then((all) => answers.push(...all)),
-  );
-  const [answer] = answers;
-  if (answer === undefined || answer.timedOut)
-    return { report: { host: host.name, services: [], trouble: slow(options.toldMs) } };
-  const look = readLook(answer.stdout, services, { sentAt, heardAt: now() });
+  const lookFor = async (wanted: Depth, ms: number): Promise<HostLook | undefined> => {
+    const sentAt = now();
+    const script = lookScript({
+      services,
+      depth: wanted,
+      names: masters,
+      slaveNames,
+      busyMs: ms * busyShare,
+    });
+    const answers: FrameResult[] = [];
+    await atMost(
+      ms,
+      shell.exchange([{ kind: "ask", script, timeoutMs: ms }]).then((all) => answers.push(...all)),
+    );
+    const [answer] = answers;
+    if (answer === undefined || answer.timedOut) return undefined;
+    return readLook(answer.stdout, services, { sentAt, heardAt: now() });
+  };
+  const leftMs = (): number => options.deadline - performance.now();
+  const look = await lookFor(depth, Math.max(1_000, leftMs()));
+  if (look === undefined) return { report: { host: host.name, services: [], trouble: slow(options.toldMs) } };
   const around: Around = {
     services,
     depth,
@@ -130,7 +140,10 @@ async function question(session: Session, host: ReachableHost, options: Looking)
   };
   const { shutPorts, ...daemons } = await askDaemons(session, look, around);
   const details = depth !== "services" ? { ...look.details, shutPorts } : undefined;
-  return { report: { host: host.name, ...daemons, details }, look };
+  const report = { host: host.name, ...daemons, details };
+  if (depth !== "doctor" || leftMs() <= 0) return { report, look };
+  const lookAgain = async () => (await lookFor("services", leftMs()))?.services;
+  return { report: await withRestartsMeanwhile(report, lookAgain), look };
 }
 
 function portSetBy(host: ReachableHost, variable: string): number | undefined {

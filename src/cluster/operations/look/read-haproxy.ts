@@ -20,6 +20,7 @@ export function readHaproxy(reading: Reading, writtenAt: number): HaproxyDetails
       return { name, server, status, since: now - Number(seconds) * 1000 };
     })
     .filter(({ status }) => status !== "");
+  const closed = rows.filter(({ server }) => server === "FRONTEND").map(({ name }) => name);
   return {
     // 124: it took too long to say.
     refusal:
@@ -35,6 +36,8 @@ export function readHaproxy(reading: Reading, writtenAt: number): HaproxyDetails
     backends: rows
       .filter(({ server }) => server === "BACKEND")
       .map(({ name, status, since }) => ({ name, isUp: status !== "DOWN", since })),
+    // A worker that hands over in a reload has closed all, the page that it answers by too.
+    closedFrontends: closed.includes("stats") ? [] : closed,
     silentServers: rows.flatMap(({ server, since }) => {
       const [, instance, port] = /^(.+):(\d+)$/.exec(server) ?? [];
       return instance === undefined ? [] : [{ instance, port: Number(port), since }];
