@@ -60,6 +60,8 @@ interface Way {
   readonly session: Promise<Session>;
   /** Undefined: the cluster's links are plain text. */
   readonly identity: Promise<HostIdentity | undefined>;
+  /** The connections to a leader that go by it. */
+  readonly carried: Set<Duplex>;
   address: string | undefined;
   leader: { readonly address: Promise<Address>; readonly askedAt: number } | undefined;
 }
@@ -68,6 +70,8 @@ const connectTimeoutMs = 30_000;
 const answerTimeoutMs = 10_000;
 /** A browser opens many connections at once: for so long the last answer counts. */
 const leaderMemoryMs = 1_000;
+/** Longer than a request waits in Marathon for the next leader. */
+const lingerMs = 30_000;
 
 export class LeaderTunnel {
   readonly #options: TunnelOptions;
@@ -75,6 +79,8 @@ export class LeaderTunnel {
   readonly #sockets = new Set<Socket>();
   /** By the names of the masters; connections that come at once may take several. */
   readonly #ways = new Map<string, Way>();
+  /** Ways that take nothing new and still carry something, each with the timer that ends it. */
+  readonly #lingering = new Map<Way, NodeJS.Timeout>();
   #said = "";
   #credentials: string | undefined;
 
@@ -100,7 +106,7 @@ export class LeaderTunnel {
   async close(): Promise<void> {
     this.#server.close();
     for (const socket of this.#sockets) socket.destroy();
-    await Promise.all([...this.#ways.values()].map((way) => this.#leave(way)));
+    await Promise.all([...this.#ways.values(), ...this.#lingering.keys()].map((way) => this.#leave(way)));
   }
 
   async #serve(socket: Socket): Promise<void> {
@@ -136,10 +142,11 @@ export class LeaderTunnel {
         const identity = await way.identity;
         const socket = identity === undefined ? plain : await secured(plain, identity, mustBeMaster);
         this.#say(`${service.name} is led by ${host}`);
+        this.#carry(way, socket);
         return socket;
       } catch (error) {
         troubles.set(master.name, `${master.name}: ${messageOf(error)}`);
-        await this.#leave(way);
+        await this.#giveUp(way);
       }
     }
     throw new Error(
@@ -154,14 +161,41 @@ export class LeaderTunnel {
     const identity = session.then((open) => identityOf(open, become()));
     // Whoever asks for the leader hears of it.
     identity.catch(() => undefined);
-    const way: Way = { name, become, session, identity, address: undefined, leader: undefined };
+    const way: Way = {
+      name,
+      become,
+      session,
+      identity,
+      carried: new Set(),
+      address: undefined,
+      leader: undefined,
+    };
     this.#ways.set(name, way);
     return way;
+  }
+
+  #carry(way: Way, far: Duplex): void {
+    way.carried.add(far);
+    far.once("close", () => {
+      way.carried.delete(far);
+      if (way.carried.size === 0 && this.#lingering.has(way)) this.#leave(way).catch(() => undefined);
+    });
+  }
+
+  /** A master that knows no leader just now may still bring the answers that others wait for. */
+  async #giveUp(way: Way): Promise<void> {
+    if (this.#ways.get(way.name) !== way) return;
+    if ([...way.carried].every((far) => far.readableEnded)) return this.#leave(way);
+    this.#ways.delete(way.name);
+    const timer = setTimeout(() => this.#leave(way).catch(() => undefined), lingerMs);
+    this.#lingering.set(way, timer);
   }
 
   /** A browser asks again for what is cut off by this, and finds the way that is open then. */
   async #leave(way: Way): Promise<void> {
     if (this.#ways.get(way.name) === way) this.#ways.delete(way.name);
+    clearTimeout(this.#lingering.get(way));
+    this.#lingering.delete(way);
     const session = await way.session.catch(() => undefined);
     await session?.close();
   }

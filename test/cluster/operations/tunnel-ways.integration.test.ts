@@ -8,7 +8,7 @@ import { LeaderTunnel, type WayIn } from "../../../src/cluster/operations/leader
 import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
 import type { Frame, Session } from "../../../src/provisioning/transport/session.ts";
 
-afterEach(() => vi.restoreAllMocks());
+afterEach(() => vi.restoreAllMocks().useRealTimers());
 
 async function opened({ leaderHangsUp = true } = {}) {
   const dialled: Duplex[] = [];
@@ -130,6 +130,41 @@ test("the only master, whose connection has ended, is connected to again for the
   world.away.add("m2");
   world.cut.add("m1");
   expect((await visit()).at(-1)).toBe("here is m2");
+});
+
+/** One visitor waits for his answer by m1, and the next one finds that nobody leads. */
+async function waitingThroughElection() {
+  const door = await opened({ leaderHangsUp: false });
+  const visitor = connect(door.port, "127.0.0.1");
+  await once(visitor, "readable");
+  Object.assign(door.world, { leader: "", ms: 1_000 });
+  const course = await door.visit();
+  const count = (what: string): number => course.filter((each) => each === what).length;
+  expect(count("m1 is connected to") - count("m1 is left")).toBe(1);
+  return { ...door, visitor };
+}
+
+test("a request that waits for the next leader is not cut off by another that finds none", async () => {
+  const { world, visitor, dialled } = await waitingThroughElection();
+  dialled[0]?.push(", done");
+  dialled[0]?.push(null);
+  expect(await text(visitor)).toBe("here is m2, done");
+  await expect.poll(() => world.course).toEqual(["m1 is left"]);
+});
+
+test("what never ends keeps a master that was given up for half a minute", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const { world } = await waitingThroughElection();
+  await vi.advanceTimersByTimeAsync(29_999);
+  expect(world.course).toEqual([]);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(world.course).toEqual(["m1 is left"]);
+});
+
+test("a door that is closed waits for no request", async () => {
+  const { world, tunnel } = await waitingThroughElection();
+  await tunnel.close();
+  expect(world.course).toEqual(["m1 is left"]);
 });
 
 test("a visitor who goes takes the connection to the leader along", async () => {
