@@ -11,6 +11,7 @@ import { aptStep, finishStep, isUpdate, updateStep } from "./parts/apt-command.t
 import { planDeb } from "./parts/apt-deb.ts";
 import {
   goalOf,
+  hasLeastVersion,
   isPlain,
   mainCommand,
   namesOf,
@@ -18,6 +19,7 @@ import {
   plainVersion,
   removesPatterns,
   simulates,
+  splitRequest,
   upgradeOf,
   upgradesAll,
 } from "./parts/apt-request.ts";
@@ -106,10 +108,20 @@ function settled(args: AptArgs, { packages }: AptState): readonly string[] {
 function needed(args: AptArgs, state: AptState, changes: readonly Change[]): AptArgs {
   if (removesPatterns(args)) return { ...args, name: changes.map(({ name }) => name) };
   const kept = settled(args, state);
-  if (simulates(args) && kept.length === 0) return args;
   const isNeeded = (given: string): boolean =>
     simulates(args) ? !kept.includes(given) : changes.some(({ name }) => name === plainName(given));
-  return { ...args, name: namesOf(args).filter(isNeeded) };
+  const names = namesOf(args).filter(isNeeded);
+  if (splitRequest(args).least !== undefined)
+    return { ...args, name: names.flatMap((name) => withChosenVersion(name, changes)) };
+  return simulates(args) && kept.length === 0 ? args : { ...args, name: names };
+}
+
+/** A least version becomes the one that apt-get chose for it, so that one command weighs the whole list. */
+function withChosenVersion(given: string, changes: readonly Change[]): readonly string[] {
+  if (!hasLeastVersion(given)) return [given];
+  const wanted = given.replace(/\s*>=.*/, "");
+  const chosen = changes.findLast(({ name }) => name === wanted || wanted.startsWith(`${name}:`));
+  return chosen === undefined ? [] : [`${wanted}=${chosen.after}`];
 }
 
 interface Change {

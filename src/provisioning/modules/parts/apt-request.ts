@@ -51,6 +51,16 @@ const upgradeVerbs: Readonly<Record<AptRequest["upgrade"], readonly string[] | u
   dist: ["dist-upgrade"],
 };
 
+export const hasLeastVersion = (name: string): boolean => name.includes(">=");
+
+/** No verb of apt-get takes least versions beside patterns or releases, so it is asked about the two kinds apart. */
+export function splitRequest(args: AptRequest): { readonly main: AptRequest; readonly least?: AptRequest } {
+  const least = namesOf(args).filter(hasLeastVersion);
+  const others = namesOf(args).filter((name) => !hasLeastVersion(name));
+  if (least.length === 0 || others.every(isPlain)) return { main: args };
+  return { main: { ...args, name: others }, least: { ...args, name: least } };
+}
+
 /** The command that brings about what the task names, or undefined when it names nothing of the kind. */
 export function mainCommand(args: AptRequest): readonly string[] | undefined {
   const names = namesOf(args);
@@ -61,7 +71,7 @@ export function mainCommand(args: AptRequest): readonly string[] | undefined {
   if (names.length === 0)
     return args.autoremove ? aptGet(["autoremove"], [], { ...args, autoremove: false }) : undefined;
   // "install" knows no least version. "satisfy" reads names as they stand in Depends.
-  if (names.some((name) => name.includes(">=")))
+  if (names.some(hasLeastVersion))
     return aptGet(
       ["satisfy"],
       names.map((name) => name.replace(/\s*(>?=)\s*(.*)/, " ($1 $2)")),

@@ -14,6 +14,7 @@ import {
   plainName,
   removesPatterns,
   simulates,
+  splitRequest,
 } from "./apt-request.ts";
 
 interface Asked extends AptRequest {
@@ -61,7 +62,9 @@ const archivesSh =
 const oldArchivesSh = "apt-get -s -o Debug::NoLocking=true autoclean 2>/dev/null | grep -c '^Del'; exit 0";
 
 export function askApt(args: Asked, context: ModuleContext) {
-  const command = simulates(args) ? mainCommand(args) : undefined;
+  const { main, least } = splitRequest(args);
+  const command = simulates(args) ? mainCommand(main) : undefined;
+  const leastCommand = least && mainCommand(least);
   const goal = goalOf(args);
   const script = (sh: string, words: readonly string[] = []) => ({ of: "script", sh, args: words }) as const;
   return {
@@ -70,6 +73,7 @@ export function askApt(args: Asked, context: ModuleContext) {
       command && removesPatterns(args)
         ? script(simulateRemovalSh, [namesOf(args).join(" "), ...simulated(aptGet(["remove"], [], args))])
         : command && script(simulateSh, simulated(command)),
+    least: leastCommand && script(simulateSh, simulated(leastCommand)),
     configFiles:
       args.purge && goal === "absent" ? script(configFilesSh, namesOf(args).map(plainName)) : undefined,
     archives: args.clean ? script(archivesSh) : args.autoclean ? script(oldArchivesSh) : undefined,
@@ -92,7 +96,7 @@ export function readApt(
   const said = (answer: ScriptAnswer | undefined) => (answer === undefined ? [] : linesSaid(answer));
   const lists = answers.lists && namedLines(answers.lists);
   const fetchedAt = Number(lists?.one("fetched") ?? 0);
-  const simulation = said(answers.simulation);
+  const simulation = [...new Set([...said(answers.simulation), ...said(answers.least)])];
   return {
     holder: holderOf(said(answers.lists)),
     isInterrupted: lists?.has("interrupted") ?? false,
