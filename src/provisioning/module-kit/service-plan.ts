@@ -28,6 +28,10 @@ export interface ServiceGoal {
   readonly runlevels?: readonly string[] | undefined;
 }
 
+/** Only `systemctl enable` takes the path of a unit's file: to every other verb a path means a mount point. */
+export const unitName = (name: string): string =>
+  /^\/(?:.*\/)?([^/]+\.(?:service|socket|timer|target|path|mount|automount|slice))$/.exec(name)?.[1] ?? name;
+
 const running = new Set<UnitAnswer["active"]>(["active", "activating", "reloading"]);
 const isRunning = ({ active }: UnitAnswer): boolean => running.has(active);
 
@@ -61,7 +65,9 @@ export function planService(goal: ServiceGoal, unit: UnitAnswer, { check, round 
 }
 
 function planUnit(goal: ServiceGoal, unit: UnitAnswer): Plan {
-  const exists = unit.exists || unit.isUnread === true;
+  // systemd knows a file outside of its folders only while it is enabled.
+  const isFile = unit.manager === "systemd" && unitName(goal.name) !== goal.name;
+  const exists = unit.exists || unit.isUnread === true || isFile;
   const onlyMasks = goal.masked !== undefined && goal.state === undefined && goal.enabled === undefined;
   const unmasks = unit.enabled === "masked" && goal.masked === false;
   if (!exists && !onlyMasks && goal.masked !== true && !unmasks) {
@@ -105,7 +111,7 @@ function command(goal: ServiceGoal, unit: UnitAnswer, verb: string): Step {
   const words = goal.arguments === undefined ? [] : goal.arguments.split(/\s+/).filter((word) => word !== "");
   const argv =
     unit.manager === "systemd"
-      ? ["systemctl", ...(goal.flags ?? []), verb, goal.name]
+      ? ["systemctl", ...(goal.flags ?? []), verb, verb === "enable" ? goal.name : unitName(goal.name)]
       : ["service", goal.name, verb, ...words];
   return { do: "run", why: `${verb} ${goal.name}`, argv };
 }

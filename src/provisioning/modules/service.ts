@@ -1,7 +1,7 @@
 import type { UnitAnswer } from "../host/question.ts";
 import { choice, defineArgs, flag, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import { patternQuestion, planService, serviceResult, states } from "../module-kit/service-plan.ts";
+import { patternQuestion, planService, serviceResult, states, unitName } from "../module-kit/service-plan.ts";
 import { argumentsBehind, handOn } from "./parts/hand-on.ts";
 import systemd from "./systemd.ts";
 
@@ -24,7 +24,7 @@ const plain = defineModule({
   example: "",
   reads: "host",
   ask: (args) => ({
-    unit: { of: "unit", name: args.name },
+    unit: { of: "unit", name: unitName(args.name) },
     process: args.pattern === undefined ? undefined : patternQuestion(args.pattern),
   }),
   read({ unit, process }): UnitAnswer {

@@ -7,7 +7,13 @@ import { choice, defineArgs, flag, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
-import { planService, type ServiceGoal, serviceResult, states } from "../module-kit/service-plan.ts";
+import {
+  planService,
+  type ServiceGoal,
+  serviceResult,
+  states,
+  unitName,
+} from "../module-kit/service-plan.ts";
 
 const args = defineArgs(
   {
@@ -46,8 +52,9 @@ const isBooted = ({ facts }: ModuleContext): boolean => facts.base.serviceManage
 
 function ask({ name, scope }: SystemdArgs, context: ModuleContext) {
   if (name === undefined) return {};
-  if (scope === "system" && isBooted(context)) return { unit: { of: "unit", name } } satisfies Asking;
-  return { scoped: { of: "script", sh: scopedSh, args: [scope, name] } } satisfies Asking;
+  if (scope === "system" && isBooted(context))
+    return { unit: { of: "unit", name: unitName(name) } } satisfies Asking;
+  return { scoped: { of: "script", sh: scopedSh, args: [scope, unitName(name)] } } satisfies Asking;
 }
 
 function read({ unit, scoped }: Answered<ReturnType<typeof ask>>, args: SystemdArgs): UnitAnswer | undefined {
