@@ -2,6 +2,7 @@
 
 import { ownEntry } from "../../base/own-entry.ts";
 import type { AnyModule } from "../module-kit/module.ts";
+import { wrongVersion } from "./parts/git-version.ts";
 import { moduleArguments } from "./parts/module-arguments.ts";
 
 type Load = () => Promise<{ readonly default: AnyModule }>;
@@ -159,6 +160,11 @@ export const catalogue = {
   argumentNames: (module: string): readonly string[] | undefined =>
     moduleArguments[module]?.names?.split(" "),
   passesOver: (module: string): boolean => moduleArguments[module]?.passesOver === true,
-  argumentsForAnsible: (module: string): readonly string[] =>
-    moduleArguments[module]?.forAnsible?.split(" ") ?? [],
+  isForAnsible(module: string, argument: string, value: string): boolean {
+    const names = moduleArguments[module]?.forAnsible?.split(" ");
+    if (names === undefined) return false;
+    if (argument === "url") return /^(?:ftp|file):/.test(value);
+    if (argument === "version") return wrongVersion(value) !== undefined;
+    return names.includes(argument);
+  },
 };

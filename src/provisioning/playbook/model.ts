@@ -293,6 +293,6 @@ export interface ModuleCatalogue {
   argumentNames(module: string): readonly string[] | undefined;
   /** Other names are no error. */
   passesOver(module: string): boolean;
-  /** Those of the names that only Ansible's own module carries out. */
-  argumentsForAnsible(module: string): readonly string[];
+  /** Only Ansible's own module carries out this argument, or this value of it. */
+  isForAnsible(module: string, argument: string, value: string): boolean;
 }

@@ -108,14 +108,13 @@ const searchOf = ({ role, playbookDir, collections }: LoadContext): ModuleSearch
 /** See Task.standIn. It is looked for only where the text of the task gives a reason, as that reads many files. */
 export function standInFor(module: string, { map }: TaskArgs, context: LoadContext): string | undefined {
   const { catalogue } = context.options;
-  const names = catalogue.argumentsForAnsible(module);
-  const says = (entry: MapEntry, name: string, pattern: RegExp): boolean =>
-    keyOf(entry) === name && entry.value.kind === "scalar" && pattern.test(String(entry.value.value));
   const isBeyond = (entry: MapEntry): boolean =>
-    names.includes(keyOf(entry)) ||
-    says(entry, "url", /^(?:ftp|file):/) ||
-    says(entry, "version", /[~^]|@\{|FETCH_HEAD/);
-  if (names.length === 0 || !map.entries.some(isBeyond)) return undefined;
+    catalogue.isForAnsible(
+      module,
+      keyOf(entry),
+      entry.value.kind === "scalar" ? String(entry.value.value) : "",
+    );
+  if (!map.entries.some(isBeyond)) return undefined;
   return catalogue.foreign?.find(module, searchOf(context));
 }
 
