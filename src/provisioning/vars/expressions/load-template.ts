@@ -24,7 +24,9 @@ export function loadTemplate(
   const folders = searchPath.flatMap((folder) => [join(folder, "templates"), folder]);
   if (from !== undefined) folders.unshift(dirname(from.file));
   for (const name of names) {
-    for (const file of isAbsolute(name) ? [name] : folders.map((folder) => join(folder, name))) {
+    // To Jinja a leading slash means the folders of templates, too.
+    const inFolders = folders.map((folder) => join(folder, name));
+    for (const file of isAbsolute(name) ? [...inFolders, name] : inFolders) {
       const text = readIfThere(file);
       if (text !== undefined) return parsed(file, text, from);
     }

@@ -11,6 +11,7 @@ import { spend } from "./render-budget.ts";
 import { choices, type Invocation, parameters, textOf, wholeOf } from "./runtime.ts";
 import { splitText, titleCase } from "./split-text.ts";
 import { characters, str, textLength } from "./text.ts";
+import { translateText, translationTable } from "./translate-text.ts";
 import {
   aTypeName,
   Dict,
@@ -195,6 +196,7 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
   ljust: justified,
   lower: simple((text) => text.toLowerCase()),
   lstrip: stripping("left"),
+  maketrans: (_text, call) => translationTable(call),
   partition,
   removeprefix(text, call) {
     const affix = textOf(parameters(call, ["prefix"], 1)[0], "");
@@ -226,6 +228,7 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
       .join(""),
   ),
   title: simple(titleCase),
+  translate: translateText,
   upper: simple((text) => text.toUpperCase()),
   zfill(text, call) {
     const width = wholeOf(parameters(call, ["width"], 1)[0], 0);
