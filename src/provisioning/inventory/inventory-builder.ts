@@ -35,7 +35,7 @@ export interface NamedHosts {
 /** Collects what the sources say, in the order in which they say it: that order is Ansible's order of hosts and groups. */
 export class InventoryBuilder {
   /** Read so far, in order. */
-  readonly files: string[] = [];
+  readonly sources: string[] = [];
   readonly #groups = new Map<string, GroupDraft>();
   readonly #hosts = new Map<string, HostDraft>();
   readonly #validNames: boolean;

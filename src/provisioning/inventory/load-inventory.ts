@@ -95,6 +95,8 @@ function readHostList(list: string, builder: InventoryBuilder): void {
     };
     const { names, port } = hostNames(name, span);
     builder.addHosts({ names, port, group: "ungrouped", file: list, span });
+    // For plugins behind it. Ansible reads no ranges in a list.
+    builder.sources.push(`${names.join()},`);
   }
 }
 
@@ -114,7 +116,7 @@ async function readFolder(
     .sort(byBytes);
   const read = names.filter((name) => !ignoredEndings.test(name));
   const [ignored] = names.filter((name) => ignoredEndings.test(name));
-  if (read.length === 0) {
+  if (read.length === 0 && depth === 0) {
     throw inventoryError(folder, undefined, "it holds no inventory", {
       why: "in a folder, files that end in .ini, .cfg, .txt, .md and the like are passed over, as in Ansible",
       fix:
@@ -144,7 +146,7 @@ async function readSource(
   if (isProgram && options.filesOnly === true) return;
   if (isProgram) {
     await refuseUnlessExecutable(file);
-    builder.files.push(file);
+    builder.sources.push(file);
     return runInventoryScript(file, builder);
   }
   const text = clearText(readableText(bytes, file), file, options.decrypt);
@@ -153,8 +155,8 @@ async function readSource(
       why: "inventories are INI, YAML or programs that print JSON",
     });
   }
-  const before = [...builder.files];
-  builder.files.push(file);
+  const before = [...builder.sources];
+  builder.sources.push(file);
   if (!isYaml(text, file)) return parseIni(text, file, builder);
   const node = yamlOf(text, file, options.warn);
   if (isPluginSetup(node))

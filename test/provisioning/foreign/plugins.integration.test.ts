@@ -1,6 +1,5 @@
 /** Plugins in Python on the controller, called by a real Ansible. */
 
-import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
 import { because, whyNoAnsible } from "../../support/because.ts";
@@ -118,8 +117,9 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
         "made.yml": "plugin: generator\nhosts: {name: '{{ a }}-{{ b }}'}\nlayers: {a: [x, y], b: [z]}\n",
       },
     });
-    const found = await loadInventory(["first.ini", "then.yml", "made.yml"].map((name) => join(dir, name)));
-    expect([...found.hosts.keys()].sort()).toEqual(["web1", "x-z", "y-z"]);
+    const found = await loadInventory(["first.ini", "web[2:3],", "then.yml", "made.yml"], { cwd: dir });
+    expect([...found.hosts.keys()].sort()).toEqual(["web1", "web2", "web3", "x-z", "y-z"]);
+    expect(found.groups.get("webs")?.hosts).toEqual(["web1", "web2", "web3"]);
     expect([...found.groups.keys()]).toEqual(expect.arrayContaining(["webs", "c_red"]));
   });
 });
