@@ -170,7 +170,7 @@ const inRoleTasks = (path: string, { role, inHandlers }: LoadContext): string | 
 function includeRole(request: IncludeRequest): IncludeRole {
   const { map, entry, context } = request;
   const args = argumentsOf(request, "name");
-  const validates = isFlag(args, "rolespec_validate", true);
+  const validates = isOn(args, "rolespec_validate", request);
   return {
     kind: "include-role",
     ...commonOf(map, args, context),
@@ -199,13 +199,14 @@ function truthAt(args: MapNode, key: string): SourceNode | undefined {
   return node;
 }
 
-/** What is known before any host is asked: a template here is not read. */
-function isFlag(args: MapNode, key: string, otherwise: boolean): boolean {
+/** True unless it says otherwise. A template sees what is known before any host is asked. */
+function isOn(args: MapNode, key: string, { map, context }: IncludeRequest): boolean {
   const node = nodeAt(args, key);
-  if (node === undefined) return otherwise;
+  if (node === undefined) return true;
   if (node.kind === "scalar" && typeof node.value === "boolean") return node.value;
-  if (node.kind === "scalar" && /^(?:yes|no|true|false)$/i.test(String(node.value)))
-    return /^[yt]/i.test(String(node.value));
+  const said =
+    node.kind === "scalar" ? importedName(key, node, context, readInherited(map, context).vars) : "";
+  if (/^(?:yes|no|true|false)$/i.test(said)) return /^[yt]/i.test(said);
   throw wrongShape(key, "truth", node);
 }
 
@@ -270,7 +271,7 @@ function importRole(request: IncludeRequest): Block {
         defaultsFrom: from("defaults_from"),
         handlersFrom: from("handlers_from"),
       },
-      validates: isFlag(args, "rolespec_validate", true),
+      validates: isOn(args, "rolespec_validate", request),
     },
     knowing(context, { taskVars: inherited.vars }),
   );
@@ -281,7 +282,11 @@ function importRole(request: IncludeRequest): Block {
   const once = isOnce
     ? JSON.stringify([from("tasks_from"), signatureOf({ role, params: undefined, vars, when, tags }, "")])
     : undefined;
-  return { ...roleBlock(role, map.span, { ...inherited, invocation: { once } }), notify: notifyAt(map) };
+  return {
+    ...roleBlock(role, map.span, { ...inherited, invocation: { once } }),
+    notify: notifyAt(map),
+    ...(isOn(args, "public", request) ? {} : { isPrivate: true }),
+  };
 }
 
 const loopedImport = (entry: MapEntry): ProvisionError =>

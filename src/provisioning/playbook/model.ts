@@ -139,6 +139,8 @@ export interface Block extends Inherited {
   readonly role: Role | undefined;
   /** Made by import_role: the whole play sees the role's vars and defaults, and has its handlers. */
   readonly isRole?: true;
+  /** With `public: false`: the play has the handlers alone. */
+  readonly isPrivate?: true;
   /** Names this import of the role: its tasks and its handlers belong together. */
   readonly use?: string;
   /** Of an imported role, `once` alone. Of one that it depends on, also what meta/main.yml says beside its name. */
@@ -262,7 +264,9 @@ export interface IncludeRole extends Inherited, MayFail {
 }
 
 interface ForeignCatalogue {
-  /** Of `library/` beside the role or the playbook, which counts before what is built in. */
+  /** From now on the modules and plugins of this role count for every task. */
+  useRole(dir: string): void;
+  /** Of `library/` beside a role in use or the playbook, or of ansible.cfg, which counts before what is built in. */
   beside(name: string, search: ModuleSearch): string | undefined;
   find(name: string, search: ModuleSearch): string | undefined;
   /** Whether the module that `find` has named has all these arguments. */

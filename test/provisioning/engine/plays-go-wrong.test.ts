@@ -63,6 +63,14 @@ test("a host that is not reached counts as that, unless the play ignores it", as
   expect(await recapOf(true)).toMatchObject([{ unreachable: 0, ignored: 1 }]);
 });
 
+test("ignore_unreachable sees the item", async () => {
+  const ran = await runWithoutHosts({
+    playbook: `- {hosts: a, gather_facts: false, tasks: [{ping: , loop: [true], ignore_unreachable: "{{ item }}"}]}`,
+    inventory: "a\n",
+  });
+  expect(ran.summary.recap).toMatchObject([{ unreachable: 0, ignored: 1 }]);
+});
+
 test("a loop goes on after a delegate that is not reached: who counts the hosts that answer, counts all", async () => {
   const ran = await runWithoutHosts({
     playbook: `- {hosts: a, gather_facts: false, tasks: [

@@ -98,6 +98,31 @@ test.each([
     ["before", "task"],
   ],
   [
+    "meta: end_role ends neither the role's handlers nor its next use",
+    `  roles: [early]
+  tasks: [{include_role: {name: early}, loop: [1, 2]}]`,
+    ["early", "early", "early", "handled"],
+  ],
+  [
+    "a topic may be notified with the name of its role",
+    `  roles: [{role: early, tags: never}]
+  tasks: [{debug: {msg: task}, changed_when: true, notify: "early : news"}]`,
+    ["task", "handled"],
+  ],
+  [
+    "import_role keeps its variables to itself where it is not public",
+    `  tasks:
+    - {import_role: {name: one, public: false}}
+    - {debug: {msg: "{{ x | default('unknown') }}"}}`,
+    ["one 1", "unknown"],
+  ],
+  [
+    "a variable may say whether a role's arguments are validated",
+    `  vars: {strict: false}
+  tasks: [{include_role: {name: one, rolespec_validate: "{{ strict }}"}}]`,
+    ["one 1"],
+  ],
+  [
     "include_role brings its variables to later tasks only where it is public",
     `  tasks:
     - {include_role: {name: one}}
@@ -185,6 +210,9 @@ test.each([
     "roles/many/meta/main.yml": "allow_duplicates: true\n",
     "roles/many/tasks/main.yml": "- {debug: {msg: many}}\n",
     "roles/ends/tasks/main.yml": "- {debug: {msg: before}}\n- meta: end_role\n- {debug: {msg: behind}}\n",
+    "roles/early/tasks/main.yml":
+      "- {debug: {msg: early}, changed_when: true, notify: handle}\n- meta: end_role\n",
+    "roles/early/handlers/main.yml": "- {name: handle, listen: news, debug: {msg: handled}}\n",
     "roles/web/tasks/main.yml": "- {debug: {msg: web}, changed_when: true, notify: restart}\n",
     "roles/web/tasks/other.yml": "- {debug: {msg: other}, changed_when: true, notify: restart}\n",
     "roles/web/handlers/main.yml": "- {name: restart, debug: {msg: restarted}}\n",

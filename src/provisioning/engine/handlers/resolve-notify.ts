@@ -57,7 +57,9 @@ function handlersNamed(
   node: SourceNode,
 ): readonly Handler[] | ProvisionError {
   const { play, host } = point;
-  const listening = play.handlers.filter(({ handler }) => handler.listen.includes(name));
+  const listening = play.handlers.filter(({ handler }) =>
+    handler.listen.some((topic) => spellingsOf(topic, handler.role).includes(name)),
+  );
   // A handler's name may hold variables of its own.
   const titleOf = ({ handler, around }: HandlerEntry): string =>
     writtenName(handler).includes("{{")
@@ -67,8 +69,7 @@ function handlersNamed(
   const named = play.handlers.filter((entry) => {
     const { handler } = entry;
     if (!mayBeCalled(writtenName(handler), name)) return false;
-    const title = titleOf(entry);
-    return [title, ...roleNames(handler.role).map((role) => `${role} : ${title}`)].includes(name);
+    return spellingsOf(titleOf(entry), handler.role).includes(name);
   });
   // A role may be used several times with different parameters: the handler of the same use counts.
   const use = useOf(point.around);
@@ -91,6 +92,11 @@ function handlersNamed(
     fix: near === undefined ? undefined : `write "${near}"`,
   });
 }
+
+const spellingsOf = (name: string, role: Role | undefined): readonly string[] => [
+  name,
+  ...roleNames(role).map((each) => `${each} : ${name}`),
+];
 
 /** A role of a collection is called with its collection or without. */
 const roleNames = (role: Role | undefined): readonly string[] =>

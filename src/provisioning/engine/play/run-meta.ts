@@ -43,7 +43,7 @@ async function applyOne(
       for (const host of play.batch) host.stop ??= { why: "ended" };
       return;
     case "end_role":
-      play.endedRoles.push({ role: around.roles.at(-1)?.role, hosts: new Set(hosts) });
+      play.endedRoles.push({ use: around.roles.at(-1), hosts: new Set(hosts) });
       return;
     case "clear_facts":
       for (const host of hosts) {

@@ -27,7 +27,7 @@ export const importedRolesOf = ({
   ]);
 
 function collect(statement: Statement, found: RoleInUse[]): void {
-  if (statement.kind !== "block") return;
+  if (statement.kind !== "block" || statement.isPrivate) return;
   for (const inner of [...statement.block, ...statement.rescue, ...statement.always]) collect(inner, found);
   // Behind those that it imports or depends on, so that its variables win over theirs.
   const { role, invocation, vars = invocation?.vars } = statement;

@@ -3,7 +3,7 @@
  * what ends it early is in halt-play.ts.
  */
 import type { LimitFunction } from "p-limit";
-import type { Play, Role, Task } from "../../playbook/model.ts";
+import type { Play, Task } from "../../playbook/model.ts";
 import type { Variable } from "../../vars/variable.ts";
 import type { HandlerEntry } from "./handler-types.ts";
 import type { HostState } from "./host-state.ts";
@@ -32,7 +32,7 @@ export interface PlayState extends PlayStart {
   /** How far hosts have come in a role, by RoleInvocation.once. */
   readonly roleStates: Map<string, Map<HostState, "begun" | "done">>;
   /** meta: end_role */
-  readonly endedRoles: { readonly role: Role | undefined; readonly hosts: ReadonlySet<HostState> }[];
+  readonly endedRoles: { readonly use: RoleInUse | undefined; readonly hosts: ReadonlySet<HostState> }[];
   /** Variables of vars_files by host: the files' names may be templates. */
   readonly varsFiles: Map<HostState, ReadonlyMap<string, Variable>>;
   /** Hosts for which one of these files was passed over, since its name needs facts. */

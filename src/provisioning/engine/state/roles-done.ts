@@ -31,8 +31,9 @@ export function withoutRole(
   return states === undefined ? hosts : hosts.filter((host) => states.get(host) !== "done");
 }
 
-/** meta: end_role */
+/** meta: end_role ends one use of a role: its handlers still run, and so does its next use. */
 export const hasLeftRole = (play: PlayState, host: HostState, around: StatementContext): boolean =>
+  !around.handlers &&
   play.endedRoles.some(
-    ({ role, hosts }) => role !== undefined && hosts.has(host) && around.roles.at(-1)?.role === role,
+    ({ use, hosts }) => use !== undefined && hosts.has(host) && around.roles.at(-1) === use,
   );

@@ -214,7 +214,8 @@ class TaskRun {
 
   /** ignore_errors, ignore_unreachable. In a loop they are evaluated for each failed item, as they may use `item`. */
   async #ignores(host: HostState, outcome: TaskOutcome, items: readonly ItemOutcome[]): Promise<boolean> {
-    if (outcome.unreachable) return this.#asked("ignoreUnreachable", host);
+    if (outcome.unreachable)
+      return this.#asked("ignoreUnreachable", host, items.findLast((item) => item.outcome.unreachable)?.vars);
     if (!outcome.failed) return false;
     const failed = items.filter((item) => item.outcome.failed);
     try {
