@@ -129,7 +129,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
       openSession,
       loadModule: (name) => foreign.load(name) ?? loadModule(name),
       isInGroup: foreign.isInGroup,
-      plugins: new PythonPlugins(places),
+      plugins: new PythonPlugins(places, foreign.usedRoles),
       random: Math.random,
       env: io.env,
       cwd: io.cwd,

@@ -8,6 +8,8 @@ import { routeIn } from "./routing.ts";
 export interface ModuleSearch {
   /** Folders whose `library/` counts, the nearest first: the role, the playbook. */
   readonly near: readonly string[];
+  /** The roles with code that the run has loaded so far, wherever they lie. */
+  readonly used?: readonly string[];
   /** `collections:` of the play or role, for bare names. */
   readonly collections: readonly string[];
 }
@@ -37,12 +39,12 @@ export function findModule(
   usual: ForeignPlaces,
   seen: RolesWithCode = new Map(),
 ): Search {
-  const { near, collections } = search;
+  const { near, used = [], collections } = search;
   const places = withNear(usual, near);
   if (!/^\w+(\.\w+)*$/.test(name)) return undefined;
   if (name.includes(".")) return findByFullName(name, places);
   const action = [
-    ...[...near, ...rolesBeside(near, seen)].map((each) => join(each, "action_plugins")),
+    ...[...near, ...used, ...rolesBeside(near, seen)].map((each) => join(each, "action_plugins")),
     ...places.actionPlugins,
   ]
     .map((folder) => join(folder, `${name}.py`))
@@ -70,14 +72,23 @@ export const withNear = (places: ForeignPlaces, near: readonly string[]): Foreig
   ],
 });
 
-export function findBeside(
+/** Whether the user has put a module before the built-in one. A role that merely lies beside the others replaces none. */
+export const isOwnModule = (
   name: string,
-  { near }: ModuleSearch,
+  { near, used = [] }: ModuleSearch,
+  { library }: ForeignPlaces,
+): boolean =>
+  /^\w+$/.test(name) &&
+  ([...near, ...used].some((folder) => fileIn(join(folder, "library"), name) !== undefined) ||
+    library.some((folder) => existsSync(join(folder, `${name}.py`))));
+
+function findBeside(
+  name: string,
+  { near, used = [] }: ModuleSearch,
   usual: ForeignPlaces,
   seen: RolesWithCode,
 ): FoundModule | undefined {
-  if (!/^\w+$/.test(name)) return undefined;
-  const folders = [...new Set([...near, ...rolesBeside(near, seen)])];
+  const folders = [...new Set([...near, ...used, ...rolesBeside(near, seen)])];
   for (const folder of folders) {
     const file = fileIn(join(folder, "library"), name);
     if (file === undefined) continue;
@@ -107,7 +118,7 @@ export function rolesBeside(near: readonly string[], seen: RolesWithCode): reado
   for (const parent of parents) if (!seen.has(parent)) seen.set(parent, foldersWithCode(parent));
   const found = [...parents].flatMap((parent) => seen.get(parent) ?? []);
   if (found.length === 0) return found;
-  // Beside a role in /tmp anybody could put a module that replaces a built-in one.
+  // Beside a role in /tmp anybody could put a module that replaces one of Ansible.
   const trusted = new Set([0, process.getuid?.(), ...near.map(ownerOf)]);
   return found.filter((folder) => trusted.has(ownerOf(folder)));
 }
@@ -118,10 +129,11 @@ const codeFolder = /^(?:library|module_utils|\w+_plugins)$/;
 
 function foldersWithCode(folder: string): string[] {
   if (parse(folder).root === folder) return [];
-  return foldersIn(folder).filter((each) =>
-    foldersIn(each).some((inner) => codeFolder.test(basename(inner))),
-  );
+  return foldersIn(folder).filter(hasCode);
 }
+
+export const hasCode = (role: string): boolean =>
+  foldersIn(role).some((inner) => codeFolder.test(basename(inner)));
 
 function foldersIn(folder: string): string[] {
   try {

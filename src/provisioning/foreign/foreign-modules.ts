@@ -4,8 +4,9 @@ import type { AnyModule } from "../module-kit/module.ts";
 import { isAction } from "./companions.ts";
 import {
   type FoundModule,
-  findBeside,
   findModule,
+  hasCode,
+  isOwnModule,
   type ModuleSearch,
   type RolesWithCode,
   withNear,
@@ -21,19 +22,25 @@ export class ForeignModules {
   readonly #loaded = new Map<string, Promise<AnyModule>>();
   readonly #groups = new Map<string, readonly string[] | undefined>();
   readonly #roles: RolesWithCode = new Map();
+  /** Those with code. */
+  readonly usedRoles = new Set<string>();
 
   constructor(places: ForeignPlaces) {
     this.#places = places;
   }
 
-  /** A file of `library/` counts before what is built in. */
-  beside = (name: string, search: ModuleSearch): string | undefined => {
-    const found = findBeside(name, search, this.#places, this.#roles);
-    return found && this.#note(found);
+  useRole = (dir: string): void => {
+    if (hasCode(dir)) this.usedRoles.add(dir);
   };
 
+  /** A file of `library/` counts before what is built in. */
+  beside = (name: string, search: ModuleSearch): string | undefined =>
+    isOwnModule(name, { ...search, used: [...this.usedRoles] }, this.#places)
+      ? this.find(name, search)
+      : undefined;
+
   find = (name: string, search: ModuleSearch): string | undefined => {
-    const found = findModule(name, search, this.#places, this.#roles);
+    const found = findModule(name, { ...search, used: [...this.usedRoles] }, this.#places, this.#roles);
     if (found === undefined) return undefined;
     if ("found" in found) return this.#note(found.found);
     return this.miss(name, found.gone);

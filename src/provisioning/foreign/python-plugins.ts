@@ -58,6 +58,7 @@ interface Process {
 
 export class PythonPlugins implements Plugins {
   readonly #places: ForeignPlaces;
+  readonly #usedRoles: ReadonlySet<string>;
   readonly #roles: RolesWithCode = new Map();
   readonly #own: Record<PluginKind, Map<string, ReadonlySet<string>>> = {
     filter: new Map(),
@@ -66,7 +67,9 @@ export class PythonPlugins implements Plugins {
   };
   #process: Process | undefined;
 
-  constructor(places: ForeignPlaces) {
+  /** `usedRoles` grows while playbooks are read. */
+  constructor(places: ForeignPlaces, usedRoles: ReadonlySet<string> = new Set()) {
+    this.#usedRoles = usedRoles;
     this.#places = places;
   }
 
@@ -142,7 +145,7 @@ export class PythonPlugins implements Plugins {
   }
 
   #folders(near: readonly string[]): readonly string[] {
-    return [...new Set([...near, ...rolesBeside(near, this.#roles)])];
+    return [...new Set([...near, ...this.#usedRoles, ...rolesBeside(near, this.#roles)])];
   }
 
   #collections(near: readonly string[]): readonly string[] {

@@ -242,8 +242,9 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
     ...optionalOf(map),
     varsPrompt: loadPrompts(nodeAt(map, "vars_prompt"), context),
     varsFiles,
-    preTasks: statements("pre_tasks"),
+    // Roles first: pre_tasks may use their modules.
     roles: expandRoles(map, context),
+    preTasks: statements("pre_tasks"),
     tasks: statements("tasks"),
     postTasks: statements("post_tasks"),
     handlers: loadHandlers("handlers", nodeAt(map, "handlers"), context),

@@ -41,6 +41,7 @@ const maxRoleDepth = 30;
 
 export function loadRole(request: RoleRequest, outer: LoadContext): Role {
   const { dir, name } = findRole(request.name, request.span, outer);
+  outer.options.catalogue.foreign?.useRole(dir);
   // Ansible takes a role that is named by its whole path for one of the collections that the play names.
   const collections = isAbsolute(request.name) ? outer.collections : [];
   const key = JSON.stringify([dir, request.from, request.validates, collections]);

@@ -281,6 +281,7 @@ describe("a role", () => {
 
 describe("beside an installed Ansible", () => {
   const foreign = {
+    useRole: () => undefined,
     beside: (name: string) => (name === "mine" ? "library mine" : undefined),
     find: (name: string) =>
       /^(theirs|hosts|get_url|stat|ping|fetch)$/.test(name) ? `their ${name}` : undefined,

@@ -222,6 +222,7 @@ const subelements: Filter = (input, call) => {
 export function innerList(item: Value, path: readonly Value[], skips: boolean): readonly Value[] {
   let inner = item;
   for (const key of path) {
+    if (!isMapping(inner) && skips && inner !== item) return [];
     if (!isMapping(inner))
       throw new Fault(`the key ${str(key)} should point to a dictionary, and ${aTypeName(inner)} is there`);
     const found = mappingGet(inner, key);
