@@ -25,6 +25,8 @@ export function parseZooKeeperAddress(text: string): ZooKeeperAddress {
   const slash = rest.indexOf("/");
   const authority = slash < 0 ? rest : rest.slice(0, slash);
   const path = slash < 0 ? "/" : rest.slice(slash).replace(/\/+$/, "") || "/";
+  // Pieces of such a password would be taken for a host and a path, and logged as those.
+  if (path.includes("@")) throw bad(text, 'a password cannot hold "/", nor a path "@"');
   const at = authority.lastIndexOf("@");
   const credentials = at < 0 ? undefined : authority.slice(0, at);
   if (credentials !== undefined && !/^[^:]+:.+$/s.test(credentials)) {
@@ -43,9 +45,7 @@ function parseServer(server: string, text: string): ZooKeeperServer {
   const match = /^(?:\[([0-9a-fA-F:.%\w]+)\]|([^\s:[\]]+))(?::(\d+))?$/.exec(server);
   const host = match?.[1] ?? match?.[2];
   const port = match?.[3] === undefined ? usualPorts.zookeeper : Number(match[3]);
-  // A password with "/" ends up here, cut in two.
-  if (host === undefined)
-    throw bad(text, text.includes("@") ? "no host:port stands in it" : `"${server}" is no host:port`);
+  if (host === undefined) throw bad(text, `"${server}" is no host:port`);
   if (port < 1 || port > 65_535) throw bad(text, `port ${port} is not between 1 and 65535`);
   return { host, port };
 }

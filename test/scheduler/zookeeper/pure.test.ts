@@ -49,7 +49,13 @@ describe("an address of ZooKeeper", () => {
   });
 
   test("a password never stands in a message", () => {
-    for (const text of ["zk://ann:secret@h1:0/x", "ann:secret@h1:0/x", "zk://secret@h1"]) {
+    for (const text of [
+      "zk://ann:secret@h1:0/x",
+      "ann:secret@h1:0/x",
+      "zk://secret@h1",
+      "zk://ann:x@secret/y@h1/x",
+      "zk://ann:1/secret@h1/x",
+    ]) {
       expect(() => parseZooKeeperAddress(text)).toThrow(/^(?!.*secret)/);
     }
   });
