@@ -80,7 +80,7 @@ export const isOwnModule = (
 ): boolean =>
   /^\w+$/.test(name) &&
   ([...near, ...used].some((folder) => fileIn(join(folder, "library"), name) !== undefined) ||
-    library.some((folder) => existsSync(join(folder, `${name}.py`))));
+    library.some((folder) => [`${name}.py`, name].some((file) => statPath(join(folder, file))?.isFile())));
 
 function findBeside(
   name: string,

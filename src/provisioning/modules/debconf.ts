@@ -20,6 +20,7 @@ const types = [
 
 /** Unlike debconf-show it also answers for passwords. Each command gets a line, with 0 in front where all is well. */
 const getSh = `command -v debconf-communicate >/dev/null || exit 7
+[ -n "$2" ] || { debconf-show "$1" 2>/dev/null | sed 's/^[* ]*/shown /'; exit 0; }
 printf 'GET %s\\nFGET %s seen\\n' "$2" "$2" | debconf-communicate "$1" 2>/dev/null |
   sed -n '1s/^0/value/p; 2s/^0 true$/seen/p'`;
 
@@ -34,6 +35,13 @@ interface DebconfState {
   /** Undefined: there is no such question, or no answer yet. */
   readonly value: string | undefined;
   readonly seen: boolean;
+  /** All answers of the package, where the task names no question. */
+  readonly all: JsonObject;
+}
+
+function questionAndAnswer(line: string): [string, string] {
+  const [question = "", ...rest] = line.split(":");
+  return [question, rest.join(":").trim()];
 }
 
 /** YAML's true is debconf's "true". */
@@ -74,6 +82,7 @@ export default defineModule({
       hasDebconf: script.code !== 7,
       value: said.has("value") ? said.one("value") : undefined,
       seen: said.has("seen"),
+      all: Object.fromEntries(said.all("shown").map(questionAndAnswer)),
     };
   },
   plan(args, state): Plan {
@@ -99,7 +108,7 @@ export default defineModule({
   },
   result: (state, _outcome, args): JsonObject =>
     args.question === undefined || args.vtype === "password"
-      ? { msg: "" }
+      ? { msg: "", ...(args.question === undefined && { current: state.all }) }
       : {
           msg: "",
           previous: { [args.question]: state.value ?? "" },

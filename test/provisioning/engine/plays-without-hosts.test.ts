@@ -101,7 +101,7 @@ test.each([
     "meta: end_role ends neither the role's handlers nor its next use",
     `  roles: [early]
   tasks: [{include_role: {name: early}, loop: [1, 2]}]`,
-    ["early", "early", "early", "handled"],
+    ["early", "early", "early", "handled", "handled", "handled"],
   ],
   [
     "a topic may be notified with the name of its role",
@@ -121,6 +121,13 @@ test.each([
     `  vars: {strict: false}
   tasks: [{include_role: {name: one, rolespec_validate: "{{ strict }}"}}]`,
     ["one 1"],
+  ],
+  [
+    "an include that is skipped before its loop is known registers why, and no results",
+    `  tasks:
+    - {include_role: {name: one}, loop: "{{ wanted }}", when: wanted is defined, register: r}
+    - {debug: {msg: "{{ r | sort | join(' ') }}"}}`,
+    ["changed skip_reason skipped"],
   ],
   [
     "include_role brings its variables to later tasks only where it is public",

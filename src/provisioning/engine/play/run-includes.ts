@@ -41,6 +41,7 @@ import {
   keyword,
   type StatementContext,
 } from "../state/statement-context.ts";
+import { unmetCondition } from "../task/task-outcome.ts";
 import { failInclude, failTask } from "./fail-include.ts";
 import { applyLimits } from "./failure-limits.ts";
 import { modulesIn } from "./modules-in-use.ts";
@@ -213,7 +214,7 @@ async function inclusionsOf<Request>(
         const turns = await withFacts(play, () =>
           turnsOf(include, { play, host, around: point.around, task: include }, request),
         );
-        const wanted = turns.flatMap(({ vars, request }) =>
+        const wanted = (turns ?? []).flatMap(({ vars, request }) =>
           request === undefined ? [] : [{ vars, request }],
         );
         const isSkipped = wanted.length === 0;
@@ -254,11 +255,12 @@ const withoutSpans = (key: string, value: unknown): unknown => (key === "span" ?
 /** The include, or one item of its loop. Without a request it is skipped. */
 type Turn<Request> = { readonly request: Request | undefined; readonly vars: ReadonlyMap<string, Variable> };
 
-function resultOf(include: Include, turns: readonly Turn<unknown>[]): JsonObject {
+function resultOf(include: Include, turns: readonly Turn<unknown>[] | undefined): JsonObject {
   const status = (isSkipped: boolean) => ({
     changed: false,
     ...(isSkipped ? { skipped: true } : { failed: false }),
   });
+  if (turns === undefined) return { ...status(true), skip_reason: unmetCondition };
   const whole = status(turns.every(({ request }) => request === undefined));
   if (include.loop === undefined) return whole;
   const results = turns.map(({ request, vars }) => ({
@@ -271,20 +273,21 @@ function resultOf(include: Include, turns: readonly Turn<unknown>[]): JsonObject
   return { ...whole, results };
 }
 
+/** Undefined: a condition skips it as a whole. */
 async function turnsOf<Request>(
   include: Include,
   point: HostPoint,
   request: (variables: TaskVariables) => Request,
-): Promise<readonly Turn<Request>[]> {
+): Promise<readonly Turn<Request>[] | undefined> {
   const conditions = conditionsOf(point.around, include);
   const outer = variablesOf(point);
   if (include.loop === undefined) {
-    if (outer.firstUnmet(conditions) !== undefined) return [];
+    if (outer.firstUnmet(conditions) !== undefined) return undefined;
     return [{ request: request(outer), vars: new Map() }];
   }
   const { loop } = include;
-  const items = itemsUnlessSkipped(outer, loop, conditions) ?? [];
-  return items.map((_item, index) => {
+  const items = itemsUnlessSkipped(outer, loop, conditions);
+  return items?.map((_item, index) => {
     const vars = loopVariables(outer.named(loop), items, index);
     const variables = variablesOf(point, vars);
     return { request: variables.firstUnmet(conditions) === undefined ? request(variables) : undefined, vars };

@@ -17,7 +17,7 @@ import { attemptTask } from "./attempt-task.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { failureToJudge, unsureOutcome, unsureOutcomeOf } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
-import { skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
+import { skippedOutcome, type TaskOutcome, unmetCondition } from "./task-outcome.ts";
 /** Made anew for each use, as facts may have come meanwhile. */
 export type CurrentVariables = () => TaskVariables;
 
@@ -37,7 +37,7 @@ export async function runItem(
     if (unmet !== undefined && seen.size > 0 && !isCertain(unmet, seen, host.unchangedResults))
       return unsureOutcome(seen);
     const isUnsure = seen.size > 0;
-    if (unmet !== undefined) return skippedOutcome("Conditional result was False");
+    if (unmet !== undefined) return skippedOutcome(unmetCondition);
     const isRetried = task.until !== undefined || task.retries !== undefined;
     const outcome = await (isRetried ? retried : attempted)(work, makeNoting, loop);
     return isUnsure && outcome.wouldAct

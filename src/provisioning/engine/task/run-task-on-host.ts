@@ -1,4 +1,5 @@
 /** One task on one host: once, or for each item of its loop. */
+
 import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
@@ -15,7 +16,13 @@ import { type CurrentVariables, runItem, variablesWithResult } from "./condition
 import type { HostTask } from "./host-task-types.ts";
 import { outcomeOfError, unsureOutcomeOf } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
-import { type ItemOutcome, loopOutcome, skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
+import {
+  type ItemOutcome,
+  loopOutcome,
+  skippedOutcome,
+  type TaskOutcome,
+  unmetCondition,
+} from "./task-outcome.ts";
 
 export async function runTaskOnHost(work: HostTask): Promise<TaskOutcome> {
   try {
@@ -46,7 +53,7 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
   const items = await withFacts(play, async () =>
     itemsUnlessSkipped(outer(), loop, conditionsOf(work.around, task)),
   );
-  if (items === undefined) return skippedOutcome("Conditional result was False");
+  if (items === undefined) return skippedOutcome(unmetCondition);
   const named = outer().named(loop);
   const outcomes: ItemOutcome[] = [];
   const done = new Map<number, DoneItem>();

@@ -107,3 +107,6 @@ function loopMessage(failed: boolean, skipped: boolean): string {
   if (failed) return "One or more items failed";
   return skipped ? "All items skipped" : "All items completed";
 }
+
+/** `skip_reason`, in the words that playbooks compare it with. */
+export const unmetCondition = "Conditional result was False";
