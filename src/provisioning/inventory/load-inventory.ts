@@ -150,17 +150,14 @@ async function readSource(
     return runInventoryScript(file, builder);
   }
   const text = clearText(readableText(bytes, file), file, options.decrypt);
-  if (extname(file) === ".toml") {
-    throw inventoryError(file, undefined, "it is TOML", {
-      why: "inventories are INI, YAML or programs that print JSON",
-    });
-  }
   const before = [...builder.sources];
   builder.sources.push(file);
+  const byAnsible = (sources: readonly string[]) =>
+    options.filesOnly === true ? undefined : runInventoryPlugin(file, sources, builder);
+  if (extname(file) === ".toml") return byAnsible([]);
   if (!isYaml(text, file)) return parseIni(text, file, builder);
   const node = yamlOf(text, file, options.warn);
-  if (isPluginSetup(node))
-    return options.filesOnly === true ? undefined : runInventoryPlugin(file, before, builder);
+  if (isPluginSetup(node)) return byAnsible(before);
   parseYamlInventory(node, file, builder);
 }
 

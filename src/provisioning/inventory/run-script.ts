@@ -28,7 +28,7 @@ export async function runInventoryPlugin(
     program: "ansible-inventory",
     args: [...before, file].flatMap((source) => ["-i", source]).concat("--export"),
     env: { ANSIBLE_VARS_ENABLED: "", ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: "1" },
-    why: "it sets up an inventory plugin of Ansible, which runs there: apt-get install ansible",
+    why: "it is read by an inventory plugin of Ansible, which runs there: apt-get install ansible",
   }).read();
 }
 

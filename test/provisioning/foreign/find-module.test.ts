@@ -9,6 +9,7 @@ import {
   rolesBeside,
 } from "../../../src/provisioning/foreign/find-module.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { PythonPlugins } from "../../../src/provisioning/foreign/python-plugins.ts";
 import { groupIn } from "../../../src/provisioning/foreign/routing.ts";
 
 const root = mkdtempSync(join(tmpdir(), "provision-modules-"));
@@ -42,6 +43,7 @@ const files = {
   "roles/app/tasks/main.yml": "",
   "roles/base/library/of_base.py": "",
   "roles/planted/library/planted.py": "",
+  "vendor/tools/filter_plugins/doubled.py": "",
   "library/own.py": "",
   "library/single.sh": "",
   "ansible/modules/core.py": "",
@@ -57,6 +59,7 @@ const places = {
   collections: [join(root, "shared")],
   library: [join(root, "library")],
   actionPlugins: [],
+  plugins: { filter: [] },
 } as unknown as ForeignPlaces;
 const find = (name: string, collections: readonly string[] = []) =>
   findModule(name, { near: [join(root, "play")], collections }, places);
@@ -148,4 +151,12 @@ test("a folder of roles is listed once, however many tasks ask", () => {
   expect(listed).toContain(join(root, "roles/base"));
   rolesBeside(near, seen);
   expect(seen.get(join(root, "roles"))).toBe(listed);
+});
+
+test("filters of a role that lies elsewhere count once it is used", () => {
+  const used = new Set<string>();
+  const plugins = new PythonPlugins(places, used);
+  expect(plugins.mayHave("filter", "doubled", [join(root, "play")])).toBe(false);
+  used.add(join(root, "vendor/tools"));
+  expect(plugins.mayHave("filter", "doubled", [join(root, "play")])).toBe(true);
 });

@@ -112,14 +112,17 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
       folder: dir,
       files: {
         "first.ini": "[old]\nweb1 colour=red\n",
+        "more.toml": "[new.hosts]\nweb4 = {}\n",
         "then.yml":
           "plugin: constructed\ngroups: {webs: \"'web' in inventory_hostname\"}\nkeyed_groups: [{key: colour, prefix: c}]\n",
         "made.yml": "plugin: generator\nhosts: {name: '{{ a }}-{{ b }}'}\nlayers: {a: [x, y], b: [z]}\n",
       },
     });
-    const found = await loadInventory(["first.ini", "web[2:3],", "then.yml", "made.yml"], { cwd: dir });
-    expect([...found.hosts.keys()].sort()).toEqual(["web1", "web2", "web3", "x-z", "y-z"]);
-    expect(found.groups.get("webs")?.hosts).toEqual(["web1", "web2", "web3"]);
+    const found = await loadInventory(["first.ini", "web[2:3],", "more.toml", "then.yml", "made.yml"], {
+      cwd: dir,
+    });
+    expect([...found.hosts.keys()].sort()).toEqual(["web1", "web2", "web3", "web4", "x-z", "y-z"]);
+    expect(found.groups.get("webs")?.hosts).toEqual(["web1", "web2", "web3", "web4"]);
     expect([...found.groups.keys()]).toEqual(expect.arrayContaining(["webs", "c_red"]));
   });
 });

@@ -33,7 +33,6 @@ const mistakes: readonly (readonly [string, string, string, string])[] = [
   ["h.yml", "a:\n  children:\n    b:\n      children:\n        a:", "3:5", "would hold itself"],
   ["h.yml", "all:\n  hosts:\n    a[1:]:", "3:5", "has no end"],
   ["h.yml", "all:\n  hosts:\n    a: {x: {{ y }}}", "3:12", "without quotes"],
-  ["h.toml", "[all]", "1:1", "it is TOML"],
   ["plain", "#!/bin/sh\necho", "1:1", "a program and not executable"],
   ["h.sh", "#!/bin/sh\nexit 3", "1:1", '"--list" ended with 3'],
   ["h.sh", "#!/bin/sh\necho no json", "1:1", "printed no JSON object"],
