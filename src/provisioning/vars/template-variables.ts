@@ -22,7 +22,7 @@ export function templateVariables(
   const named = { file: given, host: hostname(), uid: ownName() };
   const managed = (settings?.managed ?? "Ansible managed").replace(
     /\{(file|host|uid)\}/g,
-    (_all, name: keyof typeof named) => named[name],
+    (_all, name: keyof typeof named) => named[name].replaceAll("%", "%%"),
   );
   return {
     ansible_managed: makeDateTime(mtimeMs, false).format(managed),

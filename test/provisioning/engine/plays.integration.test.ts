@@ -166,3 +166,14 @@ test("meta: reset_connection opens the connection anew, and only then", async ()
   });
   expect(opened.slice(1)).toEqual(["after"]);
 });
+
+test("a task that its timeout ended is timedout, and one that failed is not", async () => {
+  const ran = await run(
+    play(`  tasks:
+    - {command: sleep 60, timeout: 1, register: slow, ignore_errors: true}
+    - {command: "false", timeout: 60, register: wrong, ignore_errors: true}
+    - debug: {msg: "{{ slow is timedout }} {{ slow.timedout.period }} {{ wrong is timedout }}"}
+`),
+  );
+  expect(shown(ran)).toContain("a: True 1 False");
+});

@@ -152,8 +152,11 @@ export function forgotten(play: PlayState, outcome: TaskOutcome, job: TaskJob, g
   return { ...rest, changed: true, failed: false, skipped: false, result };
 }
 
-export const outOfTimeWords = (task: string, seconds: number): string =>
-  `The ${task} action failed to execute in the expected time frame (${seconds}) and was terminated`;
+/** What the keyword `timeout` leaves in a result; the test `is timedout` reads it. */
+export const timeoutResult = (task: string, seconds: number) => ({
+  msg: `The ${task} action failed to execute in the expected time frame (${seconds}) and was terminated`,
+  timedout: { period: seconds },
+});
 
 /** The result of a task that was ended after `seconds` (of `async` or `timeout`). It tells of no change. */
 export function outOfTime(
@@ -162,10 +165,10 @@ export function outOfTime(
   seconds: number,
   isJob: boolean,
 ): ModuleOutcome {
-  const msg = isJob
-    ? `async task did not complete within the requested time - ${seconds}s`
-    : outOfTimeWords(task, seconds);
-  return { ...ended, changed: false, result: { changed: false, failed: true, msg } };
+  const why = isJob
+    ? { msg: `async task did not complete within the requested time - ${seconds}s` }
+    : timeoutResult(task, seconds);
+  return { ...ended, changed: false, result: { changed: false, failed: true, ...why } };
 }
 
 /** The result of async_status for a job that ended with its task. */

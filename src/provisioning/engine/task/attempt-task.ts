@@ -22,8 +22,8 @@ import {
   forgotten,
   jobOf,
   outOfTime,
-  outOfTimeWords,
   type TaskJob,
+  timeoutResult,
   withAnswer,
   withJob,
 } from "./async-jobs.ts";
@@ -102,8 +102,7 @@ async function runOnController(
   const { timeoutMs = Number.POSITIVE_INFINITY } = prepared;
   if (ended.effects?.some((each) => each.effect === "pause" && (each.seconds ?? 0) * 1000 > timeoutMs)) {
     await work.play.run.pause(timeoutMs);
-    const msg = outOfTimeWords(task.action, timeoutMs / 1000);
-    ended = { failed: true, result: { msg } };
+    ended = { failed: true, result: timeoutResult(task.action, timeoutMs / 1000) };
   }
   const changed = ended.changed ?? false;
   const failed = ended.failed ?? false;
