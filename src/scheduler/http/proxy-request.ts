@@ -65,7 +65,7 @@ const credentialHeaders = ["authorization", "cookie"];
  */
 const neverHop = new Set(["authorization", "content-length"]);
 
-/** It may be sent again: no connection came about; or it only reads, and a kept connection ended or the target was replaced. */
+/** It may be sent again: no connection came about; or it only reads, and its connection ended or the target was replaced. */
 export class NotDelivered extends HttpError {}
 
 const waysOf = (request: HttpRequest, viaHeader: string): readonly string[] =>
@@ -123,7 +123,7 @@ function forward(request: HttpRequest, target: ProxyTarget, via: string): Promis
         : { agent: false, ...tls?.options() }),
     });
     let isConnected = false;
-    const fail = (cause: unknown, isStale = outgoing.reusedSocket && isReset(cause)): void => {
+    const fail = (cause: unknown, isStale = isShared && isReset(cause)): void => {
       const message = `Could not reach ${target.host}:${target.port}`;
       if (!isConnected) delete request.noted.passedTo;
       reject(new (isConnected && !isStale ? HttpError : NotDelivered)({ status: 502, message, cause }));

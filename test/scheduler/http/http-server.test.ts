@@ -559,7 +559,7 @@ describe("proxying", () => {
     expect(await textOf(answer)).toBe("first last");
   });
 
-  test("only what never reached the target may be sent again, and is not noted as passed on", async () => {
+  test("only a change that never reached the target may be sent again, and is not noted as passed on", async () => {
     const hangsUp = portOf(await start({ routes: [], before: ({ socket }) => void socket.destroy() }));
     const follower = await start({
       routes: [],
@@ -569,8 +569,8 @@ describe("proxying", () => {
             jsonResponse(200, [error instanceof NotDelivered, request.noted.passedTo ?? null]),
         ),
     });
-    expect((await requestJson({ url: follower })).json).toEqual([true, null]);
-    expect((await requestJson({ url: `${follower}/?to=${hangsUp}` })).json).toEqual([
+    expect((await requestJson({ url: follower, method: "POST" })).json).toEqual([true, null]);
+    expect((await requestJson({ url: `${follower}/?to=${hangsUp}`, method: "POST" })).json).toEqual([
       false,
       `127.0.0.1:${hangsUp}`,
     ]);

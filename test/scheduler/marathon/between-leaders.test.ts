@@ -130,6 +130,14 @@ test("a read that a frozen leader has taken is answered by the next one", async 
   expect(await (await reading).json()).toEqual({ apps: [] });
 });
 
+test("a read that a leader dies with is answered by the next one, though its connection was new", async () => {
+  const { url, heard, elect } = await behindFrozenLeader(({ socket }) => socket.destroy());
+  const reading = fetch(`${url}/v2/apps`);
+  await heard();
+  elect();
+  expect(await (await reading).json()).toEqual({ apps: [] });
+});
+
 test("the events of a frozen leader end when another leads, so that their reader comes again", async () => {
   const { url, elect } = await behindFrozenLeader((_, response) => response.flushHeaders());
   const events = await fetch(`${url}/v2/events`);
