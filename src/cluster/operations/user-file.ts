@@ -12,8 +12,10 @@ import { certificatesFolder, speaksTls } from "./host-identity.ts";
 const file = `${certificatesFolder}/users`;
 const timeoutMs = 30_000;
 const plainText = 3;
+const bare = 4;
 /** When it was written, then what. */
-const readScript = `{ ${speaksTls}; } || exit ${plainText}; [ ! -e ${file} ] || { stat -c %Y ${file} && cat ${file}; }`;
+const readScript = `{ ${speaksTls}; } || { [ -e /etc/default/mesos ] && exit ${plainText}; exit ${bare}; }
+[ ! -e ${file} ] || { stat -c %Y ${file} && cat ${file}; }`;
 
 /** Whoever may read the host's key, may read it: its daemons. A master that was decommissioned has no key, and gets none of it. */
 const writeScript = `set -e
@@ -107,6 +109,8 @@ async function run({ master, session }: Entered, script: string, stdin = ""): Pr
   const shell = await session.shell(master.become());
   const [said] = await shell.exchange([{ kind: "step", script, stdin: Buffer.from(stdin), timeoutMs }]);
   if (said?.code === 0) return Buffer.from(said.stdout).toString("utf8");
+  if (said?.code === bare)
+    throw failed({ state: `${master.name} is not provisioned yet`, fix: "provision INVENTORY" });
   if (said?.code === plainText)
     throw failed({
       state: `${master.name} speaks plain text with the other hosts`,

@@ -109,6 +109,14 @@ describe("who comes by password", () => {
     });
   });
 
+  test("is told to none while a master is bare, which is not taken for one in plain text", async () => {
+    const { hosts, files } = masters({ m1: ann, m2: "" }, (script) => ({
+      code: spawnSync("sh", ["-c", script.replaceAll("/etc/", "/nowhere/")]).status ?? -1,
+    }));
+    await expect(changeUsers(hosts, none, add)).rejects.toThrow("m2 is not provisioned yet");
+    expect(files["m1"]).toBe(ann);
+  });
+
   test("is told to none where passwords would travel in the clear, or nobody answers", async () => {
     const plain = masters({ m1: ann, m2: ann }, () => ({ code: 3 }));
     await expect(changeUsers(plain.hosts, none, add)).rejects.toThrow(
