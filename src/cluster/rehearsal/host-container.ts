@@ -1,5 +1,6 @@
 /** One host of a rehearsal: a container with systemd as its first process, sshd, and an address that stays. */
-import { GenericContainer, Wait } from "testcontainers";
+import { GenericContainer, type StartedTestContainer, Wait } from "testcontainers";
+import { ProvisionError } from "../../base/errors.ts";
 
 export interface HostRequest {
   readonly image: string;
@@ -50,5 +51,20 @@ export class HostContainer extends GenericContainer {
         [request.network]: { Aliases: [request.name], IPAMConfig: { IPv4Address: request.address } },
       },
     };
+  }
+
+  override async start(): Promise<StartedTestContainer> {
+    try {
+      return await super.start();
+    } catch (cause) {
+      throw new ProvisionError({
+        code: "rehearsal-failed",
+        action: `start the host ${this.createOpts.Hostname} of the rehearsal`,
+        state: "it does not come up",
+        why: `Docker must start its container, and systemd its sshd within ${bootTimeoutMs / 1000} s`,
+        fix: "if this machine is busy (docker stats), run it again later or with fewer hosts",
+        cause,
+      });
+    }
   }
 }

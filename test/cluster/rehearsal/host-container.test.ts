@@ -1,0 +1,16 @@
+import { GenericContainer } from "testcontainers";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { HostContainer } from "../../../src/cluster/rehearsal/host-container.ts";
+
+test("a host that does not boot fails the rehearsal, and is no defect of ours", async () => {
+  const cause = new Error("not in time");
+  const start = vi.spyOn(GenericContainer.prototype, "start").mockRejectedValue(cause);
+  onTestFinished(() => start.mockRestore());
+  const names = { image: "i", name: "master1", network: "n", containerName: "c" };
+  const host = new HostContainer({ ...names, address: "10.0.0.1", labels: {}, disks: {}, authorizedKey: "" });
+  await expect(host.start()).rejects.toMatchObject({
+    code: "rehearsal-failed",
+    message: expect.stringContaining("master1"),
+    cause,
+  });
+});
