@@ -127,7 +127,8 @@ function namedLogs(words: readonly string[]): Named {
 function patternOf(text: string | undefined): RegExp | undefined {
   if (text === undefined) return undefined;
   try {
-    return new RegExp(text, "u");
+    // Unicode mode refuses what grep takes, such as a\-b and \[main], so it is for patterns that need it.
+    return new RegExp(text, /\\[pPu]\{|\P{ASCII}/u.test(text) ? "u" : "");
   } catch (error) {
     throw badUsage(`--grep is "${text}"`, (error as Error).message, "put a backslash before ( [ { * + ? . |");
   }

@@ -167,6 +167,11 @@ describe("logs", () => {
     }
   });
 
+  test.each(["a\\-b", '{"a', "\\[main]", "\\p{Lu}"])("--grep takes %s", async (pattern) => {
+    having(['[main] {"a-b": "Ä"}', "pear"]);
+    expect((await provision(`logs -i c.ini marathon --grep ${pattern}`)).out).toMatch(/^[^\n]*"}\n$/);
+  });
+
   test("shows what matches, and explains silence only where nothing was filtered", async () => {
     having(["apple", "pear"]);
     const { code, out, errors } = await provision("logs -i c.ini marathon --grep ^p");
