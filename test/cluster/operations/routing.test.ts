@@ -69,3 +69,10 @@ test.each<[string, Problem[], Problem[], number]>([
   const m1 = { services: { haproxy: { startedAt: ago(5) } }, details: { routing: here } };
   expect(diagnosed({ hosts: { m1, s1: { details: { routing: elsewhere } } } })).toHaveLength(times);
 });
+
+test("what a bridge says of a file that cannot be written follows from that", () => {
+  const details = { immutable: ["/etc/haproxy/haproxy.cfg"], routing: [{ what: "in any words" }] };
+  expect(diagnosed({ hosts: { m1: { details } } })).toMatchObject([
+    { kind: "disk-read-only", follows: [{ kind: "not-routed" }] },
+  ]);
+});

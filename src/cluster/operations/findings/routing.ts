@@ -39,6 +39,11 @@ const withoutAnswer = (host: string): readonly Cause[] => [
   ...["no-quorum", "host-cut", "packets-lost", "host-busy"].map((kind) => ({ kind })),
 ];
 
+const withoutWriting = (host: string): readonly Cause[] =>
+  ["/", "/etc", "/etc/haproxy", "/etc/haproxy/haproxy.cfg"].flatMap((subject) =>
+    ["disk-read-only", "disk-full", "inodes-full"].map((kind) => ({ kind, host, subject })),
+  );
+
 const withoutName = (host: string, name: string): readonly Cause[] => [
   { kind: "name-apart", host, subject: name },
   ...["names-lost", "names-slow"].map((kind) => ({ kind, host })),
@@ -99,6 +104,7 @@ function problemFindings(around: Around): readonly Finding[] {
       { kind: "files-edited", host, subject: "haproxy-bridge" },
       ...(isOfPorts ? [{ kind: "port-taken", host, subject: "haproxy" }] : []),
       ...(unknownHost === undefined ? [] : withoutName(host, unknownHost)),
+      ...(app === undefined && !same[0]?.problem.lacksMarathon ? withoutWriting(host) : []),
       // What is no fault of an app may be that the bridge gets no answer.
       ...(app === undefined ? [...withoutAnswer(host), ...withoutMarathon(around)] : []),
       ...["service-down", "service-hung", "haproxy-invalid"].map((kind) => ({
