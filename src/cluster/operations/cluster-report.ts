@@ -110,6 +110,10 @@ export interface HostDetails {
    * rules the command that takes them out, " # " and their text.
    */
   readonly refusingRules: readonly string[];
+  /** The texts of rules, other than ours, that let somebody in by his address. */
+  readonly admittingRules?: readonly string[];
+  /** Where its HAProxy routes by the Host header. */
+  readonly frontPorts?: readonly number[];
   /** Its firewall lets in 0.0.0.0/0 or ::/0. */
   readonly admitsAll?: true | undefined;
   /** The kernel's table is not what the firewall's file makes. */
@@ -127,6 +131,8 @@ export interface HostDetails {
   readonly notExecutable?: readonly string[];
   /** Where those programs are mounted, if nothing may be started from there. */
   readonly noexecMount?: string | undefined;
+  /** The same of the work_dir of its mesos-slave. */
+  readonly noexecSandboxes?: string | undefined;
   /** The first thing that is not there of what our daemons are started by; also where the host never had them. */
   readonly goneRuntime?: string | undefined;
   /** What a service needs and the host has no more ("program runc", "user haproxy"), and the package that it is from. */

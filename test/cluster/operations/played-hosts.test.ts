@@ -114,6 +114,11 @@ describe("the doctor", () => {
     expect(await shutPorts(true, tcp)).toEqual([refused, { ...refused, port: 3888, isSilent: true }]);
   });
 
+  test("tries the masters' front", async () => {
+    const shut = await shutPorts(false, { 80: {}, 81: {}, 443: {} }, {}, {}, { haproxy_front_port: 81 });
+    expect(shut.map(({ port }) => port)).toEqual([81, 443]);
+  });
+
   test("tries the ports that the inventory sets, and not the usual ones", async () => {
     const variables = { marathon_http_port: 8081, mesos_master_port: 5060 };
     expect(await shutPorts(false, { 8080: {}, 5050: {}, 5060: {} }, {}, {}, variables)).toEqual([

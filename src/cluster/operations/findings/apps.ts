@@ -1,8 +1,8 @@
 /** Apps that do not get what they ask for, and why. */
 import type { Finding } from "../finding.ts";
-import { lengthText, listed } from "../finding.ts";
+import { lengthText, listed, there } from "../finding.ts";
 import type { AppView } from "../look/marathon-view.ts";
-import { type Around, cutOff, lostSlaves } from "./around.ts";
+import { type Around, cutOff, detailed, lostSlaves } from "./around.ts";
 import { turnMsOf } from "./crash-loop.ts";
 
 /** An app is given so long to start before it counts as waiting. */
@@ -25,14 +25,36 @@ export function appFindings(around: Around): readonly Finding[] {
     .flatMap((each) => each.ended)
     .filter(({ at }) => !returns.some((back) => Math.abs(at - back) < togetherMs));
   const isRecent = ({ at }: { readonly at: number }): boolean => around.report.at - at < recentMs;
-  return around.report.hosts.flatMap(({ marathon }) => [
+  const findings = around.report.hosts.flatMap(({ marathon }) => [
     ...(marathon?.led?.unreadable ?? []).map((id) => unreadable(id, around)),
     ...(marathon?.led?.apps ?? []).flatMap((app) => {
       const ends = ended.filter((each) => each.app === app.id && isRecent(each)).map(({ at }) => at);
       return findingOf(app, ends, around) ?? [];
     }),
   ]);
+  return [...noexecFindings(findings, around), ...findings];
 }
+
+/** Many harden /var so, and most apps never notice: it is told only where one fails of it. */
+const noexecFindings = (ofApps: readonly Finding[], around: Around): readonly Finding[] =>
+  detailed(around).flatMap(({ host, details: { noexecSandboxes: mount } }) => {
+    const kind = "sandbox-noexec";
+    const isBlamed = ofApps.some(({ after }) =>
+      after?.some((cause) => cause.kind === kind && cause.host === host),
+    );
+    if (mount === undefined || !isBlamed) return [];
+    return {
+      kind,
+      weight: "failure",
+      host,
+      what: `programs in the sandboxes of ${there} may not be executed: ${mount} is mounted noexec (see /etc/fstab)`,
+      why: "an app that fetches its program cannot start there",
+      fix: around.type(`exec ${there}`, `-b -- mount -o remount,exec ${mount}`),
+    };
+  });
+
+/** A shell's exit code for a program that it may not execute, as Mesos tells it. */
+const notExecuted = /\bstatus 126\b/;
 
 const unreadable = (id: string, { type }: Around): Finding => ({
   kind: "app-unreadable",
@@ -91,6 +113,7 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
           }),
         ),
         ...(lastFailure === undefined ? [] : cutOff(lastFailure.host)),
+        ...(notExecuted.test(said) ? [{ kind: "sandbox-noexec", host: lastFailure?.host }] : []),
       ],
       kind: "app-failing",
       weight: "failure",

@@ -3,7 +3,7 @@ import type { ShutPort } from "../cluster-report.ts";
 import { type Cause, type Finding, listed } from "../finding.ts";
 import { hostCertificate } from "../host-identity.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
-import { addressOf, mendRule, type Rule, ruleBetween, ruleOf } from "./rules.ts";
+import { addressOf, mendRule, type Rule, ruleAgainstAll, ruleBetween, ruleOf } from "./rules.ts";
 
 interface Shut extends ShutPort {
   readonly from: string;
@@ -48,6 +48,7 @@ export function portFindings(around: Around): readonly Finding[] {
   return [
     ...[...Map.groupBy(barred, (each) => commonOf(each, around)).values()].flatMap(underOneCause),
     ...hosts.flatMap((leader) => shutAgents(leader, all, around)),
+    ...members.flatMap((master) => shutFront(master, members, around)),
     ...largePacketsLost(
       all.filter(({ isNarrow }) => isNarrow === true),
       around,
@@ -70,6 +71,31 @@ const shutAgents = (leader: DetailedHost, others: readonly Shut[], around: Aroun
         why: "its tasks run, and neither the console nor provision app gets their logs and files",
       }));
     });
+
+/** Hosts do not need each other's front, and a provider may shut it between them: only a rule of its own host is a fault. */
+function shutFront(
+  master: DetailedHost,
+  members: readonly DetailedHost[],
+  around: Around,
+): readonly Finding[] {
+  const { host } = master;
+  const askers = members.length > 1 ? members.filter((each) => each.host !== host) : members;
+  const rules = (master.details.frontPorts ?? [])
+    .filter((port) =>
+      askers.every(({ details }) =>
+        details.shutPorts.some((shut) => shut.host === host && shut.port === port),
+      ),
+    )
+    .flatMap((port) => ruleAgainstAll(master, port) ?? []);
+  return [...new Map(rules.map((rule) => [rule.command, rule])).values()].map((rule) => ({
+    kind: "front-shut",
+    weight: "failure",
+    host,
+    what: `a rule on ${host} keeps everybody from its HAProxy: ${rule.text}`,
+    why: "nobody reaches an app by its name there",
+    fix: mendRule(rule, around),
+  }));
+}
 
 /** Services that only seem to hang. Where connections are refused and no rule does that, nobody listens. */
 const shutToItself = ({ host, services }: DetailedHost, around: Around): readonly Shut[] =>

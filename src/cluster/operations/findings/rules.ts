@@ -78,6 +78,26 @@ export function ruleBetween({ host, from, ports }: Between, around: Around): Rul
   return [...meant, ...policies][0];
 }
 
+/**
+ * A rule that shuts a port by its number, to whoever comes from the world. Where some are let in by their addresses, as a
+ * load balancer is, the others are kept out on purpose.
+ */
+export function ruleAgainstAll({ host, details }: DetailedHost, port: number): Rule | undefined {
+  const isOfPort = (rule: string): boolean | undefined => {
+    const named = /dports? (\{.*?\}|\S+)/.exec(rule)?.[1];
+    return named === undefined ? undefined : namesPort(named, port);
+  };
+  if (details.admittingRules?.some((rule) => isOfPort(rule) !== false)) return undefined;
+  const rule = details.refusingRules.find((each) => {
+    const card = /(?<!!) (?:-i|iif|iifname) "?([^\s"!]+)/.exec(each)?.[1];
+    return isOfPort(each) && !narrowing.test(each) && (card === undefined || card === details.card?.name);
+  });
+  return rule === undefined ? undefined : ruleOf(host, rule);
+}
+
+/** Words of rules that mean some addresses, too many requests, or other packets than those of TCP that come in. */
+const narrowing = / -[sd] |[sd]addr|-range|match-set|limit|recent|ct count|udp|ip6|output|forward|docker/i;
+
 export const ruleOf = (end: string, rule: string): Rule => ({
   end,
   text: rule.replace(/^nft .*? # |# handle \d+$/g, "").trim(),

@@ -244,7 +244,13 @@ async function findShutPorts(
           : [whole];
       }),
   );
-  return (await Promise.all(checks)).flat();
+  // A provider's firewall may drop these for good, which must not slow down each look.
+  const ofFronts = masters.flatMap((host) =>
+    [portSetBy?.("haproxy_front_port") ?? 80, 443].map((port) =>
+      tryPort(session, { host, port, service: "haproxy" }, Math.round(answerMs * connectShare)),
+    ),
+  );
+  return (await Promise.all([...checks, ...ofFronts])).flat();
 }
 
 /** Each is a channel of the one connection to the leader, all at once. */

@@ -11,6 +11,7 @@ if [ -r $c ] && command -v haproxy >/dev/null; then
   o=$(sed -n 's/^ *EXTRAOPTS=//p' /etc/default/haproxy 2>/dev/null | tail -n 1 | tr -d "\\"'")
   [ -z "$o" ] || { m haproxy-options; timeout 2 haproxy -c -f $c $o >/dev/null 2>&1; echo $?; }
   [ -d /run/haproxy ] || ! grep -q '^ *stats socket /run/haproxy/' $c || { m haproxy-folder; echo gone; }
+  m front; sed -n '/^frontend http-in$/,/^[a-z]/s/^ *bind [*]:\\([0-9]*\\).*/\\1/p' $c
   m haproxy-mark
   text=$(cat $c)
   mark=\${text##*description provision-}

@@ -201,7 +201,8 @@ fi 2>/dev/null`;
 /** An agent writes who it is when it is registered, and reads that at its next start. */
 const workDirScript = `
 w=; read -r w 2>/dev/null </etc/mesos-slave/work_dir
-[ -z "$w" ] || { m work-dir-gone; timeout 2 test -e "$w/meta/agent.json"; [ $? != 1 ] || printf '%s\\n' "$w"; }`;
+[ -z "$w" ] || { m work-dir-gone; timeout 2 test -e "$w/meta/agent.json"; [ $? != 1 ] || printf '%s\\n' "$w"; }
+[ -z "$w" ] || { m work-dir-mount; timeout 2 findmnt -rno TARGET,OPTIONS -T "$w" 2>/dev/null | tail -n 1; }`;
 
 /** The comparison with the roles leaves the daemons' programs out. */
 const runtimeScript = `
@@ -283,11 +284,14 @@ printf '%s\\n' "$disks" | while read -r used inodes free place; do
 done
 m admits-all; grep -E '^add element inet provision allowed6? .*/0[ ,]' /etc/provision/firewall.nft 2>/dev/null
 m firewall-edited; ${shellWords(["sh", "-c", compareFirewall, "sh", "/etc/provision/firewall.nft"])} 2>/dev/null
-m rules
-{ iptables-save; ip route; } 2>/dev/null | grep -iE '^-A .* (drop|reject)|^:INPUT DROP|^(blackhole|unreachable|prohibit) '
-nft -n -a list ruleset 2>/dev/null | awk '
+m rules; tables=$(iptables-save 2>/dev/null); ruleset=$(nft -n -a list ruleset 2>/dev/null)
+{ printf '%s\\n' "$tables"; ip route; } 2>/dev/null | grep -iE '^-A .* (drop|reject)|^:INPUT DROP|^(blackhole|unreachable|prohibit) '
+printf '%s\\n' "$ruleset" | awk '
   $1 == "table" { table = $2 " " $3 } $1 == "chain" { chain = $2 }
-  / (drop|reject).* # handle / && table != "inet provision" { print "nft delete rule", table, chain, "handle", $NF, "#", $0 }'`;
+  / (drop|reject).* # handle / && table != "inet provision" { print "nft delete rule", table, chain, "handle", $NF, "#", $0 }'
+m admitting; printf '%s\\n' "$tables" "$ruleset" | awk '
+  $1 == "table" { table = $2 " " $3 }
+  / (-s|--src-range|--match-set|saddr) .* (ACCEPT|accept)/ && table != "inet provision"'`;
 
 /** Of the last day. fe6f…: what systemd says of a unit whose processes the kernel killed. */
 const killsScript = `

@@ -74,6 +74,8 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       isFirewallEdited: text("firewall-edited") === "" ? undefined : true,
       admitsAll: text("admits-all") === "" ? undefined : true,
       refusingRules: linesOf(text("rules")),
+      admittingRules: linesOf(text("admitting")),
+      frontPorts: linesOf(text("front")).map(Number),
       fileSystems: readFileSystems(text),
       immutable: immutableIn(text("attributes")),
       kills: text("kills")
@@ -85,7 +87,8 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       failedBackup: sections.get("backup-failed") && failedBackupIn(text("backup-failed"), toHere),
       goneWorkDir: text("work-dir-gone") || undefined,
       notExecutable: linesOf(text("not-executable")).filter((path) => /^\/[\w./-]+$/.test(path)),
-      noexecMount: /^(\/[\w./-]*) \S*\bnoexec\b/.exec(text("noexec"))?.[1],
+      noexecMount: noexecIn(text("noexec")),
+      noexecSandboxes: noexecIn(text("work-dir-mount")),
       goneRuntime: text("runtime-gone") || undefined,
       lostParts: lostPartsIn(text("unpackaged")),
       isJournaldFrozen: sections.get("journald-frozen") !== undefined,
@@ -229,3 +232,5 @@ function certificateIn(path: string, pem: Uint8Array | undefined): HostDetails["
     return [];
   }
 }
+
+const noexecIn = (mount: string): string | undefined => /^(\/[\w./-]*) \S*\bnoexec\b/.exec(mount)?.[1];
