@@ -81,6 +81,8 @@ export class LeaderTunnel {
   readonly #ways = new Map<string, Way>();
   /** Ways that take nothing new and still carry something, each with the timer that ends it. */
   readonly #lingering = new Map<Way, NodeJS.Timeout>();
+  /** The open connections to the host that was dialled last. */
+  #latest = { host: "", open: new Set<Duplex>() };
   #said = "";
   #credentials: string | undefined;
 
@@ -143,6 +145,7 @@ export class LeaderTunnel {
         const socket = identity === undefined ? plain : await secured(plain, identity, mustBeMaster);
         this.#say(`${service.name} is led by ${host}`);
         this.#carry(way, socket);
+        this.#follow(host, socket);
         return socket;
       } catch (error) {
         troubles.set(master.name, `${master.name}: ${messageOf(error)}`);
@@ -180,6 +183,16 @@ export class LeaderTunnel {
       way.carried.delete(far);
       if (way.carried.size === 0 && this.#lingering.has(way)) this.#leave(way).catch(() => undefined);
     });
+  }
+
+  /** A host that is lost closes nothing: a browser would keep its connections, and wait on them for ever. */
+  #follow(host: string, far: Duplex): void {
+    if (host !== this.#latest.host) {
+      for (const former of this.#latest.open) endWhenSilent(former);
+      this.#latest = { host, open: new Set() };
+    }
+    const { open } = this.#latest;
+    open.add(far.once("close", () => open.delete(far)));
   }
 
   /** A master that knows no leader just now may still bring the answers that others wait for. */
@@ -234,6 +247,12 @@ export class LeaderTunnel {
     if (text !== this.#said) this.#options.say(text);
     this.#said = text;
   }
+}
+
+/** A former leader that lives still brings answers. */
+function endWhenSilent(far: Duplex): void {
+  const timer = setTimeout(() => far.destroy(), lingerMs).unref();
+  far.on("data", () => timer.refresh()).once("close", () => clearTimeout(timer));
 }
 
 const lastAnswer = (status: string, why: string): string =>

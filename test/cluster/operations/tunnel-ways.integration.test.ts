@@ -213,3 +213,16 @@ test.each(["evil.local:8080", "evil:8080", "m1:8080", "evil.example.com"])(
     expect(passed).toEqual([]);
   },
 );
+
+test("connections to who led before end after half a minute of silence, those to the leader stay", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const { world, port, dialled } = await opened({ leaderHangsUp: false });
+  for (const leader of ["m2", "m2", "m3", "m3"]) {
+    Object.assign(world, { leader, ms: world.ms + 1_000 });
+    await once(connect(port, "127.0.0.1"), "data");
+  }
+  await vi.advanceTimersByTimeAsync(20_000);
+  dialled[1]?.push("more of a download");
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(dialled.map(({ destroyed }) => destroyed)).toEqual([true, false, false, false]);
+});
