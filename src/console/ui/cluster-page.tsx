@@ -7,6 +7,7 @@ import { Ago, Empty, Id, Lost, Meter, State, Table } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import { MastersTab, ZooKeeperRows } from "./masters.tsx";
 import {
+  type AbsentAgent,
   type Agent,
   type Framework,
   kinds,
@@ -23,7 +24,7 @@ import { compareNames, megabytes, number, plural } from "./text.ts";
 import { replacePlace } from "./use-place.ts";
 import { VirtualRows } from "./virtual-rows.tsx";
 
-const mostLostNamed = 10;
+const mostAbsentNamed = 10;
 const tabs = ["agents", "tasks", "ended", "frameworks", "roles", "masters"] as const;
 
 export function ClusterPage({ place, marathon }: { place: Place; marathon: string }) {
@@ -44,14 +45,8 @@ export function ClusterPage({ place, marathon }: { place: Place; marathon: strin
       <div class="bar">
         <h1>{value.cluster ?? "Cluster"}</h1>
         <LeadText state={value} />
-        {value.unreachable_slaves === 0 ? null : (
-          <State mood="bad">{plural(value.unreachable_slaves, "agent")} lost</State>
-        )}
-        {(value.lost_slaves ?? []).slice(0, mostLostNamed).map(({ id, hostname }) => (
-          <a key={id} href={linkTo(["agent", id])}>
-            {hostname}
-          </a>
-        ))}
+        <Absent word="lost" agents={value.lost_slaves} count={value.unreachable_slaves} />
+        <Absent word="awaited" agents={value.recovered_slaves} />
       </div>
       <Usage state={value} />
       <div class="bar">
@@ -84,6 +79,24 @@ export function ClusterPage({ place, marathon }: { place: Place; marathon: strin
     </main>
   );
 }
+
+interface AbsentProps {
+  readonly word: string;
+  readonly agents: readonly AbsentAgent[] | undefined;
+  readonly count?: number;
+}
+
+/** They stand in no table: these links are the way to mark one gone. */
+const Absent = ({ word, agents = [], count = agents.length }: AbsentProps) => (
+  <>
+    {count === 0 ? null : <State mood="bad">{`${plural(count, "agent")} ${word}`}</State>}
+    {agents.slice(0, mostAbsentNamed).map(({ id, hostname }) => (
+      <a key={id} href={linkTo(["agent", id])}>
+        {hostname}
+      </a>
+    ))}
+  </>
+);
 
 /** Who leads, and who would after him. */
 function LeadText({ state }: { state: MasterState }) {

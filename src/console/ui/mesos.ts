@@ -66,6 +66,8 @@ export interface MasterState {
   readonly unreachable_slaves: number;
   /** The newest of them. Mesos's own masters do not say. */
   readonly lost_slaves?: readonly AbsentAgent[];
+  /** They were with the master before, and have not come to this one. */
+  readonly recovered_slaves?: readonly AbsentAgent[];
   readonly slaves: readonly Agent[];
   readonly frameworks: readonly Framework[];
   readonly completed_frameworks: readonly Framework[];

@@ -44,3 +44,16 @@ test("an instance without a folder is told once, in words", async () => {
   await sees("Its agent has no folder of this instance");
   await misses("Failed to find");
 });
+
+test("an agent that a new master still waits for is named, and leads to its page", async () => {
+  const state = {
+    elected_time: 1,
+    unreachable_slaves: 0,
+    recovered_slaves: [{ id: "S1", hostname: "slave1", active: false }],
+    slaves: [],
+    frameworks: [],
+  };
+  await visit({ server: "master", answers: { "/ui/mesos/state": state } });
+  await sees("1 agent awaited");
+  expect(document.querySelector('a[href="#/agent/S1"]')?.textContent).toBe("slave1");
+});
