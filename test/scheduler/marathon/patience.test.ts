@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { launchableAt } from "../../../src/scheduler/marathon/core/backoff.ts";
 import { deafAgents } from "../../../src/scheduler/marathon/core/deaf-agents.ts";
 import { tickMs } from "../../../src/scheduler/marathon/core/handle-tick.ts";
+import { waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import { World } from "./support/world.ts";
 
 const web = { id: "web", cmd: "serve", cpus: 1, mem: 64, instances: 1 };
@@ -30,6 +31,14 @@ test.each([
   world.up({ ...web, ...grace }, { a: {} });
   world.update("/web", { instances: 0 });
   expect(deafAfter(world, ms)).toEqual([[], ["a"]]);
+  const told = (later: number) =>
+    [...world.state.instances.keys()].flatMap((id) =>
+      waitsFor(world.state, id, { date: world.date, monotonic: world.monotonic + later }),
+    );
+  expect([ms - 1, ms].map((later) => told(later).join().includes("a.local: does not end"))).toEqual([
+    false,
+    true,
+  ]);
 });
 
 /** The seconds at which a call is made, while time passes in ticks. */

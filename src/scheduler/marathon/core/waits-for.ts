@@ -19,7 +19,7 @@ import { hasRightCheck } from "./agent-checks.ts";
 import { launchableAt } from "./backoff.ts";
 import { failsNewReadiness } from "./changed-checks.ts";
 import { fieldOf, needsDocker, type Place, Placement } from "./constraints.ts";
-import { isLyingThere } from "./deaf-agents.ts";
+import { isLyingThere, isPastItsEnd } from "./deaf-agents.ts";
 import { isActionDone } from "./deployments.ts";
 import type { Lack } from "./free-resources.ts";
 import { knownAgents, rolesOf, stayingOf } from "./match-offers.ts";
@@ -55,9 +55,21 @@ function reasonsOf(state: MarathonState, appId: AppId, telling: Telling): readon
     ...unreadyInWords(state, instances, telling),
     ...launches(state, appId, telling),
     ...(ending === 0 ? [] : [`${ending} ${ending === 1 ? "instance is" : "instances are"} to end`]),
+    ...overdueEnds(state, instances, telling),
     ...turn(state, appId),
     ...leftBehind(state, appId, instances),
   ];
+}
+
+/** Of a host that was lost together with the leading master, Mesos says nothing for ten minutes. */
+function overdueEnds(
+  state: MarathonState,
+  instances: readonly Instance[],
+  { now }: Telling,
+): readonly string[] {
+  const hosts = new Set(instances.filter((one) => isPastItsEnd(state, one, now)).map(({ host }) => host));
+  const kind = "does not end an instance, and may be away";
+  return summedUp([...hosts].map((host) => ({ host, kind, words: () => kind })));
 }
 
 /** Whether a deployment that failed or was stopped left something to tell. It costs less than the telling. */
