@@ -84,7 +84,7 @@ export const firstDeadlineMs = (state: MarathonState, deployment: Deployment): n
     Number.POSITIVE_INFINITY,
   );
 
-/** What does not end may be on a host that is dead. With this much more, Mesos has said so (after 90 s at most). */
+/** What does not end may be on a host that is dead. With this much more, a master that it has spoken to has said so. */
 const verdictMs = 60_000;
 
 /** Where all serve, those of before have the time to end that their app gives them: that is no fault of the new. */
