@@ -5,6 +5,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { z } from "zod";
+import { every, type Timer } from "../../base/timers.ts";
 import type { HttpAnswer } from "../../provisioning/host/question.ts";
 import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 import type { Become } from "../../provisioning/transport/become-methods.ts";
@@ -72,6 +73,7 @@ const answerTimeoutMs = 10_000;
 const leaderMemoryMs = 1_000;
 /** Longer than a request waits in Marathon for the next leader. */
 const lingerMs = 30_000;
+const lookAgainMs = 5_000;
 
 export class LeaderTunnel {
   readonly #options: TunnelOptions;
@@ -83,6 +85,10 @@ export class LeaderTunnel {
   readonly #lingering = new Map<Way, NodeJS.Timeout>();
   /** The open connections to the host that was dialled last. */
   #latest = { host: "", open: new Set<Duplex>() };
+  readonly #closing = new AbortController();
+  #watch: Timer | undefined;
+  #hasHeard = false;
+  #isLooking = false;
   #said = "";
   #credentials: string | undefined;
 
@@ -96,6 +102,7 @@ export class LeaderTunnel {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#server.once("error", reject).listen(this.#options.port, "127.0.0.1", resolve);
     await promise;
+    this.#watch = every(lookAgainMs, () => void this.#lookIfSilent()).unref();
     const address = this.#server.address();
     return typeof address === "object" && address !== null ? address.port : this.#options.port;
   }
@@ -106,6 +113,8 @@ export class LeaderTunnel {
   }
 
   async close(): Promise<void> {
+    this.#closing.abort();
+    this.#watch?.stop();
     this.#server.close();
     for (const socket of this.#sockets) socket.destroy();
     await Promise.all([...this.#ways.values(), ...this.#lingering.keys()].map((way) => this.#leave(way)));
@@ -123,11 +132,27 @@ export class LeaderTunnel {
         socket.resume().end(lastAnswer("403 Forbidden", message));
       });
       socket.pipe(called).pipe(far).pipe(socket);
+      far.on("data", () => {
+        this.#hasHeard = true;
+      });
     } catch (error) {
       const why = messageOf(error);
       this.#say(why);
       socket.end(lastAnswer("503 Service Unavailable", why));
     }
+  }
+
+  /** A client that waits on the connections that it has opens no other, by which a new leader would be noticed. */
+  async #lookIfSilent(): Promise<void> {
+    const isSilent = this.#latest.open.size > 0 && !this.#hasHeard;
+    this.#hasHeard = false;
+    if (!isSilent || this.#isLooking) return;
+    this.#isLooking = true;
+    await this.#dialLeader().then(
+      (far) => far.destroy(),
+      (error: unknown) => this.#say(messageOf(error)),
+    );
+    this.#isLooking = false;
   }
 
   /** Masters that are connected to are tried first, and anew at last: a connection may have ended unseen. */
@@ -136,6 +161,7 @@ export class LeaderTunnel {
     const known = masters.filter(({ name }) => this.#ways.has(name));
     const troubles = new Map<string, string>();
     for (const master of [...known, ...masters.filter((each) => !known.includes(each)), ...known]) {
+      this.#closing.signal.throwIfAborted();
       const way = this.#enter(master);
       try {
         const session = await way.session;
@@ -160,7 +186,7 @@ export class LeaderTunnel {
   #enter({ name, become, connect }: WayIn): Way {
     const open = this.#ways.get(name);
     if (open !== undefined) return open;
-    const session = connect(AbortSignal.timeout(connectTimeoutMs));
+    const session = connect(AbortSignal.any([this.#closing.signal, AbortSignal.timeout(connectTimeoutMs)]));
     const identity = session.then((open) => identityOf(open, become()));
     // Whoever asks for the leader hears of it.
     identity.catch(() => undefined);
@@ -244,7 +270,7 @@ export class LeaderTunnel {
   }
 
   #say(text: string): void {
-    if (text !== this.#said) this.#options.say(text);
+    if (text !== this.#said && !this.#closing.signal.aborted) this.#options.say(text);
     this.#said = text;
   }
 }

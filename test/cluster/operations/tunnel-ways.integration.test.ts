@@ -226,3 +226,14 @@ test("connections to who led before end after half a minute of silence, those to
   await vi.advanceTimersByTimeAsync(10_000);
   expect(dialled.map(({ destroyed }) => destroyed)).toEqual([true, false, false, false]);
 });
+
+test("a visitor who waits on a lost leader is let go, though no other visitor comes", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval"] });
+  const { world, port, dialled } = await opened({ leaderHangsUp: false });
+  await once(connect(port, "127.0.0.1"), "data");
+  Object.assign(world, { leader: "m3", ms: 1_000 });
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(dialled).toHaveLength(1);
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(dialled.map(({ destroyed }) => destroyed)).toEqual([true, true]);
+});
