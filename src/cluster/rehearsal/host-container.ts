@@ -1,6 +1,7 @@
 /** One host of a rehearsal: a container with systemd as its first process, sshd, and an address that stays. */
 import { GenericContainer, type StartedTestContainer, Wait } from "testcontainers";
 import { ProvisionError } from "../../base/errors.ts";
+import { reasonOf } from "../../base/system-error.ts";
 
 export interface HostRequest {
   readonly image: string;
@@ -60,7 +61,7 @@ export class HostContainer extends GenericContainer {
       throw new ProvisionError({
         code: "rehearsal-failed",
         action: `start the host ${this.createOpts.Hostname} of the rehearsal`,
-        state: "it does not come up",
+        state: reasonOf(cause),
         why: `Docker must start its container, and systemd its sshd within ${bootTimeoutMs / 1000} s`,
         fix: "if this machine is busy (docker stats), run it again later or with fewer hosts",
         cause,
