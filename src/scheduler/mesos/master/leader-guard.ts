@@ -1,7 +1,7 @@
 /** What only the leader answers: the others redirect to it, a leader that is still recovering asks for patience. */
 import { HttpError } from "../../http/http-error.ts";
 import type { Handler } from "../../http/http-server.ts";
-import { redirectResponse } from "../../http/response.ts";
+import { emptyResponse } from "../../http/response.ts";
 import { masterHostPort } from "../protocol/master-info.ts";
 import type { MasterCore } from "./decide.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
@@ -14,6 +14,9 @@ export const leaderUrl = (daemon: MasterDaemon): string | undefined => {
   return `//${daemon.leader.hostname ?? host}:${port}`;
 };
 
+/** Behind `provision open` a redirect leads nowhere, and only a new connection finds the leader. */
+const comeAnew = { Connection: "close" };
+
 export const onLeader =
   (daemon: MasterDaemon, handle: LeaderHandler): Handler =>
   async (request) => {
@@ -23,6 +26,7 @@ export const onLeader =
     if (daemon.isRecovering)
       throw new HttpError({ status: 503, message: "Master has not finished recovery" });
     const url = leader === undefined || leader.id === own.id ? undefined : leaderUrl(daemon);
-    if (url === undefined) throw new HttpError({ status: 503, message: "No leader elected" });
-    return redirectResponse(307, `${url}${request.path}${request.search}`);
+    if (url === undefined)
+      throw new HttpError({ status: 503, message: "No leader elected", headers: comeAnew });
+    return emptyResponse(307, { Location: `${url}${request.path}${request.search}`, ...comeAnew });
   };

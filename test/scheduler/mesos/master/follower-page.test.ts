@@ -89,6 +89,14 @@ test.each([
   },
 );
 
+test.each([behind(5050), nobody])(
+  "a master that does not lead keeps no caller with it (%#)",
+  async (electorate) => {
+    const answer = await fetch(`${(await start("ours", electorate)).url}/state`, { redirect: "manual" });
+    expect(answer.headers.get("connection")).toBe("close");
+  },
+);
+
 test("the console reaches the connected framework that calls itself Marathon, at the address of its pages", async () => {
   const master = await start("ours", soleMaster);
   const other = await start("a stand-in for Marathon", nobody);
