@@ -208,7 +208,7 @@ export function randomUUID(): string {
 
 export class NotDelivered extends HttpError {}
 
-export const cameThrough = (): boolean => false;
+export const timesThrough = (): number => 0;
 
 export async function proxyRequest(request: HttpRequest, { host, port }: ProxyTarget): Promise<HttpResponse> {
   const { method, path, search, headers } = request;

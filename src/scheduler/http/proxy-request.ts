@@ -19,6 +19,8 @@ export interface ProxyTarget {
   readonly viaHeader: string;
   /** How this server names itself there: `host:port`. */
   readonly self: string;
+  /** How often a request may come back to this server before that is a loop. Default: never. */
+  readonly mostReturns?: number;
   /** With its query. Default: as it was asked for. */
   readonly path?: string;
   /** Who the caller is here is not for the target to know. */
@@ -71,14 +73,15 @@ export class NotDelivered extends HttpError {}
 const waysOf = (request: HttpRequest, viaHeader: string): readonly string[] =>
   (request.header(viaHeader) ?? "").split(",").map((way) => way.trim());
 
-export const cameThrough = (request: HttpRequest, viaHeader: string, self: string): boolean =>
-  waysOf(request, viaHeader).includes(`1.1 ${self}`);
+export const timesThrough = (request: HttpRequest, viaHeader: string, self: string): number =>
+  waysOf(request, viaHeader).filter((way) => way === `1.1 ${self}`).length;
 
 /** Sends a request on as it is, streaming both ways. 502 on a loop or if the target does not answer. */
 export async function proxyRequest(request: HttpRequest, target: ProxyTarget): Promise<HttpResponse> {
   const via = `1.1 ${target.self}`;
   const ways = waysOf(request, target.viaHeader);
-  if (ways.includes(via)) throw new HttpError({ status: 502, message: "Detected proxying loop." });
+  if (timesThrough(request, target.viaHeader, target.self) > (target.mostReturns ?? 0))
+    throw new HttpError({ status: 502, message: "Detected proxying loop." });
   request.noted.passedTo = `${target.host}:${target.port}`;
   const answer = await forward(request, target, [...ways.filter((way) => way !== ""), via].join(", "));
   const headers = { ...messageHeaders(answer), [target.viaHeader]: via };

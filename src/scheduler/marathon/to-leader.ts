@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import { pause } from "../../base/timers.ts";
 import type { TlsPeers } from "../host-tls.ts";
 import type { Route } from "../http/http-server.ts";
-import { cameThrough, NotDelivered, proxyRequest } from "../http/proxy-request.ts";
+import { NotDelivered, proxyRequest, timesThrough } from "../http/proxy-request.ts";
 import type { HttpRequest } from "../http/request.ts";
 import type { HttpResponse } from "../http/response.ts";
 import { leaderWait } from "./leader-wait.ts";
@@ -22,6 +22,8 @@ export interface Leaders {
 }
 
 const viaHeader = "X-Marathon-Via";
+const mostReturns = 3;
+const restPerReturnMs = 500;
 
 /** These ask in order to learn whether somebody leads; and a bridge has other Marathons to ask. */
 const isInAHurry = ({ method, path, query }: HttpRequest): boolean =>
@@ -37,13 +39,13 @@ export class ToLeader {
   /** The answer of another that leads. Undefined: this one does. */
   async answer(request: HttpRequest, until = this.#until(request)): Promise<HttpResponse | undefined> {
     const leaders = this.#leaders;
+    const cameAt = leaders.clock.monotonic();
     let failure: NotDelivered | undefined;
     // Who has hung up takes his change for failed: it is not made behind his back.
     while (!request.socket.destroyed) {
       if (leaders.isServing()) return undefined;
       const leader = leaders.other();
-      // One that has come back to us went between two that take each other for the leader.
-      if (leader !== undefined && !cameThrough(request, viaHeader, leaders.self())) {
+      if (leader !== undefined && this.#mayPassOn(request, cameAt)) {
         try {
           return await this.#passOn(request, leader);
         } catch (error) {
@@ -81,6 +83,13 @@ export class ToLeader {
     );
   }
 
+  /** One that has come back went between two that take each other for the leader. One of them soon knows better. */
+  #mayPassOn(request: HttpRequest, cameAt: number): boolean {
+    const returns = timesThrough(request, viaHeader, this.#leaders.self());
+    if (returns > (isInAHurry(request) ? 0 : mostReturns)) return false;
+    return this.#leaders.clock.monotonic() - cameAt >= returns * restPerReturnMs;
+  }
+
   async #passOn(request: HttpRequest, leader: string): Promise<HttpResponse> {
     const colon = leader.lastIndexOf(":");
     return await proxyRequest(request, {
@@ -88,6 +97,7 @@ export class ToLeader {
       port: Number(leader.slice(colon + 1)),
       tls: this.#leaders.tls,
       viaHeader,
+      mostReturns,
       self: this.#leaders.self(),
       isReplaced: () => this.#leaders.other() !== leader,
       body: await request.bytes(),

@@ -53,9 +53,10 @@ async function pair() {
   return { store, first, second: await start(), handOver, asked };
 }
 
-const post = async (url: string): Promise<number> => {
+const post = async (url: string, more: Record<string, string> = {}): Promise<number> => {
+  const headers = { connection: "close", ...more };
   const body = JSON.stringify({ id: "www", cmd: "true", instances: 0 });
-  return (await fetch(`${url}/v2/apps`, { method: "POST", body, headers: { connection: "close" } })).status;
+  return (await fetch(`${url}/v2/apps`, { method: "POST", body, headers })).status;
 };
 
 test.each(["first", "second"] as const)(
@@ -178,4 +179,11 @@ test.each([
   const ended = way.answer(request).catch(({ status }: ApiError) => [status, Date.now()]);
   await vi.advanceTimersByTimeAsync(60_000);
   expect(await ended).toEqual([502, ms]);
+});
+
+test("a change that the next leader has sent back before it knew of its election reaches it again", async () => {
+  const { first, second, handOver } = await pair();
+  handOver();
+  const via = [first, second].map(({ url }) => `1.1 ${new URL(url).host}`).join(", ");
+  expect(await post(first.url, { "X-Marathon-Via": via })).toBe(201);
 });
