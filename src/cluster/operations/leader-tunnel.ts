@@ -81,8 +81,8 @@ export class LeaderTunnel {
   readonly #sockets = new Set<Socket>();
   /** By the names of the masters; connections that come at once may take several. */
   readonly #ways = new Map<string, Way>();
-  /** Ways that take nothing new and still carry something, each with the timer that ends it. */
-  readonly #lingering = new Map<Way, NodeJS.Timeout>();
+  /** Ways that take nothing new and still carry something. */
+  readonly #lingering = new Set<Way>();
   /** The open connections to the host that was dialled last. */
   #latest = { host: "", open: new Set<Duplex>() };
   readonly #closing = new AbortController();
@@ -117,7 +117,7 @@ export class LeaderTunnel {
     this.#watch?.stop();
     this.#server.close();
     for (const socket of this.#sockets) socket.destroy();
-    await Promise.all([...this.#ways.values(), ...this.#lingering.keys()].map((way) => this.#leave(way)));
+    await Promise.all([...this.#ways.values(), ...this.#lingering].map((way) => this.#leave(way)));
   }
 
   async #serve(socket: Socket): Promise<void> {
@@ -226,14 +226,13 @@ export class LeaderTunnel {
     if (this.#ways.get(way.name) !== way) return;
     if ([...way.carried].every((far) => far.readableEnded)) return this.#leave(way);
     this.#ways.delete(way.name);
-    const timer = setTimeout(() => this.#leave(way).catch(() => undefined), lingerMs);
-    this.#lingering.set(way, timer);
+    this.#lingering.add(way);
+    for (const far of way.carried) endWhenSilent(far);
   }
 
   /** A browser asks again for what is cut off by this, and finds the way that is open then. */
   async #leave(way: Way): Promise<void> {
     if (this.#ways.get(way.name) === way) this.#ways.delete(way.name);
-    clearTimeout(this.#lingering.get(way));
     this.#lingering.delete(way);
     const session = await way.session.catch(() => undefined);
     await session?.close();
@@ -275,7 +274,7 @@ export class LeaderTunnel {
   }
 }
 
-/** A former leader that lives still brings answers. */
+/** A former leader that lives still brings answers, and so does a master that knew no leader for a moment. */
 function endWhenSilent(far: Duplex): void {
   const timer = setTimeout(() => far.destroy(), lingerMs).unref();
   far.on("data", () => timer.refresh()).once("close", () => clearTimeout(timer));

@@ -152,9 +152,11 @@ test("a request that waits for the next leader is not cut off by another that fi
   await expect.poll(() => world.course).toEqual(["m1 is left"]);
 });
 
-test("what never ends keeps a master that was given up for half a minute", async () => {
+test("a master that was given up is kept until it has brought nothing for half a minute", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  const { world } = await waitingThroughElection();
+  const { world, dialled } = await waitingThroughElection();
+  await vi.advanceTimersByTimeAsync(20_000);
+  dialled[0]?.push("another answer");
   await vi.advanceTimersByTimeAsync(29_999);
   expect(world.course).toEqual([]);
   await vi.advanceTimersByTimeAsync(1);
