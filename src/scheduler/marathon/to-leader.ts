@@ -5,12 +5,13 @@
 import type { Clock } from "../../base/clock.ts";
 import { pause } from "../../base/timers.ts";
 import type { TlsPeers } from "../host-tls.ts";
+import { HttpError } from "../http/http-error.ts";
 import type { Route } from "../http/http-server.ts";
 import { NotDelivered, proxyRequest, timesThrough } from "../http/proxy-request.ts";
 import type { HttpRequest } from "../http/request.ts";
 import type { HttpResponse } from "../http/response.ts";
 import { leaderWait } from "./leader-wait.ts";
-import { message, NothingChanged } from "./model/api-error.ts";
+import { NothingChanged } from "./model/api-error.ts";
 
 export interface Leaders {
   readonly clock: Clock;
@@ -56,7 +57,9 @@ export class ToLeader {
       if (leaders.clock.monotonic() >= until) break;
       await pause(leaderWait.lookAgainMs);
     }
-    throw failure ?? message(502, "Could not determine the current leader");
+    const message = failure?.message ?? "Could not determine the current leader";
+    // This one may be cut off. Behind `provision open` or a balancer only a new connection finds another.
+    throw new HttpError({ status: 502, message, cause: failure, headers: { Connection: "close" } });
   }
 
   /** The route, for requests during which this one ceases to lead. Each route runs one command at most. */

@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
+import type { HttpError } from "../../../src/scheduler/http/http-error.ts";
 import { HttpRequest } from "../../../src/scheduler/http/request.ts";
 import { leaderWait } from "../../../src/scheduler/marathon/leader-wait.ts";
 import type { Leadership } from "../../../src/scheduler/marathon/leadership.ts";
 import { runMarathon } from "../../../src/scheduler/marathon/marathon.ts";
-import type { ApiError } from "../../../src/scheduler/marathon/model/api-error.ts";
 import { ToLeader } from "../../../src/scheduler/marathon/to-leader.ts";
 import { StoreUnavailable } from "../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
@@ -164,7 +164,7 @@ test.each([
   ["GET", "/v2/apps?view=routing", leaderWait.inAHurryMs],
   ["GET", "/v2/apps", leaderWait.mostMs],
   ["DELETE", "/v2/leader", leaderWait.mostMs],
-])("where nobody leads, %s %s waits for %i ms", async (method, url, ms) => {
+])("where nobody leads, %s %s waits for %i ms, and hangs up", async (method, url, ms) => {
   vi.useFakeTimers({ now: 0 });
   onTestFinished(() => void vi.useRealTimers());
   const clock = { now: Date.now, monotonic: Date.now };
@@ -176,9 +176,9 @@ test.each([
     other: () => undefined,
   });
   const request = new HttpRequest({ method, url, headers: {}, socket: {} } as IncomingMessage, 0);
-  const ended = way.answer(request).catch(({ status }: ApiError) => [status, Date.now()]);
+  const ended = way.answer(request).catch(({ status, headers }: HttpError) => [status, headers, Date.now()]);
   await vi.advanceTimersByTimeAsync(60_000);
-  expect(await ended).toEqual([502, ms]);
+  expect(await ended).toEqual([502, { Connection: "close" }, ms]);
 });
 
 test("a change that the next leader has sent back before it knew of its election reaches it again", async () => {
