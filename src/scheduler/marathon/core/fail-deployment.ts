@@ -21,6 +21,7 @@ import { Draft } from "./draft.ts";
 import { isReady, limitsOf } from "./readiness.ts";
 import { isFresh } from "./reconcile-app.ts";
 import type { RootChange, WantedApp } from "./root-change.ts";
+import { lasting } from "./short-reasons.ts";
 import { sparedApps } from "./spared.ts";
 import {
   definitionOf,
@@ -31,7 +32,7 @@ import {
 } from "./state.ts";
 import { deploymentOf } from "./target.ts";
 import { releaseStarted, remember, unstartedOf } from "./unstarted.ts";
-import { isFailureTold, lasting, waitsFor } from "./waits-for.ts";
+import { isFailureTold, waitsFor } from "./waits-for.ts";
 
 /**
  * A node of ZooKeeper holds 1 MB, and no request may make one of more than 900 KB. What a deployment of thousands of apps gets

@@ -5,32 +5,22 @@
 
 import type { Moment } from "../../../base/clock.ts";
 import { hideUrlPasswords } from "../../../base/hide-url-passwords.ts";
-import {
-  type AppDefinition,
-  type AppId,
-  type Constraint,
-  type HealthCheck,
-  isRunByAgent,
-  portsOf,
-} from "../model/app.ts";
+import { type AppDefinition, type AppId, type HealthCheck, isRunByAgent } from "../model/app.ts";
 import { courseOf, type Deployment } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { hasRightCheck } from "./agent-checks.ts";
+import { agentsInWords } from "./agents-in-words.ts";
 import { launchableAt } from "./backoff.ts";
 import { failsNewReadiness } from "./changed-checks.ts";
-import { fieldOf, needsDocker, type Place, Placement } from "./constraints.ts";
 import { isLyingThere, isPastItsEnd } from "./deaf-agents.ts";
 import { isActionDone } from "./deployments.ts";
-import type { Lack } from "./free-resources.ts";
-import { knownAgents, rolesOf, stayingOf } from "./match-offers.ts";
+import { knownAgents } from "./match-offers.ts";
 import { checksOf, isReady, rulesFor } from "./readiness.ts";
 import { isFresh } from "./reconcile-app.ts";
-import { instancesOf, type KnownAgent, type MarathonState, type TaskFailure } from "./state.ts";
+import { atMost, lasting, summedUp, type Telling } from "./short-reasons.ts";
+import { instancesOf, type MarathonState, type TaskFailure } from "./state.ts";
 import { deploymentOf, targetOf } from "./target.ts";
 import { keptOffBy } from "./unstarted.ts";
-
-/** Of agents and of instances, each. */
-const mostTold = 3;
 
 /** Sentences without an end; none: it waits for nothing. */
 export const waitsFor = (state: MarathonState, appId: AppId, { monotonic }: Moment): readonly string[] =>
@@ -41,12 +31,6 @@ export const gistOf = (state: MarathonState, appId: AppId, { monotonic }: Moment
   reasonsOf(state, appId, { now: monotonic, lasting: () => "a while" })
     .toSorted()
     .join("; ");
-
-/** The time, and how a span of it is put in words. */
-interface Telling {
-  readonly now: number;
-  readonly lasting: (ms: number) => string;
-}
 
 function reasonsOf(state: MarathonState, appId: AppId, telling: Telling): readonly string[] {
   const instances = [...instancesOf(state, appId).values()];
@@ -137,28 +121,6 @@ export function waitingApps(
 /** Whether one of the reasons is the app's last failure. */
 export const isFailureTold = (state: MarathonState, appId: AppId, { monotonic }: Moment): boolean =>
   retryOf(state, appId, monotonic)?.failure !== undefined;
-
-const atMost = (all: readonly string[]): readonly string[] =>
-  all.length > mostTold ? [...all.slice(0, mostTold), `and ${all.length - mostTold} more`] : all;
-
-interface Reason {
-  readonly host: string;
-  /** The same for reasons that differ only in how long they have held. */
-  readonly kind: string;
-  readonly words: () => string;
-}
-
-/** Where there are too many to tell each, hosts with the same reason are told together, in the words of the first. */
-function summedUp(all: readonly Reason[]): readonly string[] {
-  if (all.length <= mostTold) return all.map(({ host, words }) => `${host}: ${words()}`);
-  const told = [...Map.groupBy(all, ({ kind }) => kind).values()].slice(0, mostTold);
-  const untold = all.length - told.reduce((sum, same) => sum + same.length, 0);
-  const lines = told.flatMap((same) => {
-    const others = same.length === 1 ? "" : ` and ${same.length - 1} more`;
-    return same.slice(0, 1).map(({ host, words }) => `${host}${others}: ${words()}`);
-  });
-  return untold === 0 ? lines : [...lines, `and ${untold} more`];
-}
 
 interface Unready {
   readonly host: string;
@@ -282,121 +244,3 @@ function failureText(failure: TaskFailure | undefined): string {
     return ", as an instance ended with status 0: its command has to stay in the foreground";
   return `, as an instance failed${failure.host === "" ? "" : ` on ${failure.host}`}: ${failure.message || failure.state}`;
 }
-
-interface Obstacle {
-  readonly words: () => string;
-  /** Where the words tell a time. */
-  readonly kind?: string;
-  /** 0: none. What is short counts by its share of what is wanted, below 1; what no agent's end of work changes, more. */
-  readonly weight: number;
-}
-
-function agentsInWords(
-  state: MarathonState,
-  definition: AppDefinition,
-  agents: readonly KnownAgent[],
-  { now, lasting }: Telling,
-  raisedAt: number,
-): readonly string[] {
-  const askedAt = Math.max(raisedAt, launchableAt(state, definition));
-  const placed = stayingOf(state, definition, now);
-  const placement = new Placement({ ...definition, placed, agents });
-  const roles = rolesOf(state, definition);
-  const holders = portHolders(state, definition);
-  const all = [...instancesOf(state, definition.id).values()];
-  const left = new Set(all.flatMap((one) => (one.isToBeReplaced === true ? one.host : [])));
-  const inOrder = agents
-    .map((agent) => ({
-      host: agent.host,
-      ...(obstacleOn(agent, definition, { roles, placement, holders }) ??
-        silence(now - Math.max(askedAt, agent.seenAt), lasting, left.has(agent.host))),
-    }))
-    .sort((a, b) => a.weight - b.weight || (a.host < b.host ? -1 : 1));
-  return summedUp(inOrder.map(({ host, words, kind = words() }) => ({ host, kind, words })));
-}
-
-interface Around {
-  readonly roles: ReadonlySet<string>;
-  readonly placement: Placement;
-  readonly holders: ReadonlyMap<string, string>;
-}
-
-function obstacleOn(
-  { free, ...place }: KnownAgent,
-  definition: AppDefinition,
-  { roles, placement, holders }: Around,
-): Obstacle | undefined {
-  const against = placement.against(place);
-  if (against.includes(needsDocker))
-    return { words: () => "runs no Docker images (it lacks docker in --containerizers)", weight: 3.5 };
-  if (against.length > 0) {
-    const words = (): string =>
-      `excluded by ${against.map((one) => exclusionText(one, place)).join(" and ")}`;
-    const isUnfit = against.some(({ field }) => fieldOf(place, field) === undefined);
-    return { words, weight: isUnfit ? 3.5 : 3 };
-  }
-  if (!free.hasRole(roles))
-    return { words: () => `offers nothing to the role ${[...roles].join(" or ")}`, weight: 4 };
-  const hasPorts = free.hasPorts(definition, roles);
-  const holder = holders.get(place.host);
-  // No CPU that comes free helps an agent that may never offer the port.
-  if (!hasPorts && holder === undefined && fixedPortsOf(definition).length > 0)
-    return { words: () => unofferedText(definition), weight: 2.5 };
-  const lacks = free.lacks(definition, roles);
-  if (lacks.length > 0) {
-    const worst = Math.max(...lacks.map(({ missing, wanted }) => missing / wanted));
-    return { words: () => `${lacks.map(lackText).join(" and ")} short`, weight: worst };
-  }
-  return hasPorts ? undefined : { words: () => holder ?? "the ports are taken", weight: 2 };
-}
-
-/** An agent that was declined is offered again within half of this. */
-const offerPatienceMs = 10_000;
-
-/** Of an agent that had room in its last offer. Mesos tells no framework that one is drained or has fallen silent. */
-function silence(ms: number, lasting: Telling["lasting"], isLeft: boolean): Obstacle {
-  if (ms < offerPatienceMs)
-    return isLeft
-      ? { words: () => "an instance is to move from it: it may be drained", weight: 1.5 }
-      : { words: () => "the next offer is awaited", weight: 0 };
-  const words = (): string => `offers nothing since ${lasting(ms)}: it may be drained, away or full`;
-  return { words, kind: "silent", weight: 1.5 };
-}
-
-const fixedPortsOf = (definition: AppDefinition): readonly number[] =>
-  portsOf(definition).flatMap(({ hostPort }) => hostPort || []);
-
-/** By host, in words: which app has one of the ports that this one insists on. */
-function portHolders(state: MarathonState, definition: AppDefinition): ReadonlyMap<string, string> {
-  const fixed = new Set<number | null>(fixedPortsOf(definition));
-  const found = new Map<string, string>();
-  if (fixed.size === 0) return found;
-  for (const instances of state.instances.values())
-    for (const { host, appId, hostPorts } of instances.values())
-      for (const port of hostPorts) if (fixed.has(port)) found.set(host, `port ${port} is taken by ${appId}`);
-  return found;
-}
-
-/** An offer does not tell a port that is taken from one that is never offered, as 80 mostly is. */
-function unofferedText(definition: AppDefinition): string {
-  const ports = atMost(fixedPortsOf(definition).map(String)).join(", ");
-  return `port ${ports} is taken, or not among those that it offers (mostly 31000-32000)`;
-}
-
-const constraintText = ({ field, operator, value = "" }: Constraint): string =>
-  `${field} ${operator} ${value}`.trimEnd();
-
-function exclusionText(constraint: Constraint, place: Place): string {
-  const { field, operator } = constraint;
-  const [text, value] = [constraintText(constraint), fieldOf(place, field)];
-  if (value === undefined) return `${text} (it has no attribute ${field})`;
-  return operator === "MAX_PER" ? `${text} (${value} has that many)` : text;
-}
-
-const units = { cpus: "CPUs", mem: "MB of memory", disk: "MB of disk", gpus: "GPUs" } as const;
-const lackText = ({ name, missing }: Lack): string => `${missing} ${units[name]}`;
-
-const minuteMs = 60_000;
-/** `40 s`, `12 min`. */
-export const lasting = (ms: number): string =>
-  ms < 2 * minuteMs ? `${Math.max(0, Math.round(ms / 1000))} s` : `${Math.round(ms / minuteMs)} min`;
