@@ -4,15 +4,16 @@
  * holds in memory may be ahead of what is stored, and the next leader starts from the store.
  */
 import { type Clock, momentOf, type Random } from "../../base/clock.ts";
-import { later } from "../../base/timers.ts";
+import { later, pause } from "../../base/timers.ts";
 import type { Store } from "../store.ts";
 import type { Command, CommandResult } from "./core/command.ts";
 import { type CoreEvent, type Decision, decide, decideTogether, type Reply, refusal } from "./core/decide.ts";
 import type { Context, MarathonEvent, MesosCall } from "./core/draft.ts";
 import type { MarathonState, Settings } from "./core/state.ts";
+import { leaderWait } from "./leader-wait.ts";
 import { invalidObject, NothingChanged, storageTimeout } from "./model/api-error.ts";
 import { violation } from "./model/violation.ts";
-import { FencedStore, NothingStored } from "./storage/fenced-store.ts";
+import { CommitInDoubt, FencedStore, NothingStored } from "./storage/fenced-store.ts";
 import { loadState, operationsOf, oversized } from "./storage/state-store.ts";
 import { StoreRoom } from "./storage/store-room.ts";
 
@@ -214,7 +215,12 @@ export class Engine {
     this.#gatherUntil = now + Math.min(maxGatherMs, gatherMs + gatherPerWork * (now - began));
     const operations = this.#room.openOnly(operationsOf(decisions.flatMap(({ writes }) => writes)));
     this.#room.note(operations);
-    if (operations.length > 0) await this.#store.commit(operations);
+    if (operations.length > 0)
+      await this.#store.commit(operations).catch((cause: unknown) => {
+        if (!(cause instanceof CommitInDoubt && batch.some(({ event }) => event.type === "command")))
+          throw cause;
+        return this.#learnFate(cause, began + leaderWait.mostMs);
+      });
     for (const [{ resolve }, reply] of replies) resolve?.(reply);
     // What is stored holds, and the next leader acts on it.
     if (this.#hasEnded) return;
@@ -229,6 +235,19 @@ export class Engine {
     if (events.length > 0) this.#options.onEvents(events);
     // Without a commit to wait for, one decision would follow the other and nobody be answered between them.
     if (operations.length === 0 && this.#waiting.length > 0) await new Promise(setImmediate);
+  }
+
+  /** Makes way for the next leader, and returns if that one has found the commit stored. */
+  async #learnFate(doubt: CommitInDoubt, until: number): Promise<void> {
+    this.end(doubt);
+    while (this.#options.clock.monotonic() < until) {
+      const fate = await this.#store.fateOfLast();
+      if (fate === "stored") return;
+      if (fate === "dropped") throw new NothingStored(doubt.message, { cause: doubt });
+      if (fate === "unknown") break;
+      await pause(leaderWait.lookAgainMs);
+    }
+    throw doubt;
   }
 
   #decide(run: readonly Waiting[], context: Context): Decision {

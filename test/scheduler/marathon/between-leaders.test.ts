@@ -7,6 +7,7 @@ import { HttpRequest } from "../../../src/scheduler/http/request.ts";
 import { leaderWait } from "../../../src/scheduler/marathon/leader-wait.ts";
 import type { Leadership } from "../../../src/scheduler/marathon/leadership.ts";
 import { runMarathon } from "../../../src/scheduler/marathon/marathon.ts";
+import { FencedStore } from "../../../src/scheduler/marathon/storage/fenced-store.ts";
 import { ToLeader } from "../../../src/scheduler/marathon/to-leader.ts";
 import { StoreUnavailable } from "../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
@@ -90,11 +91,30 @@ test.each([true, false])("a commit whose answer was lost counts once; it had com
   expect(store.values.get("/apps/www")?.version).toBe(0);
 });
 
+test.each([true, false])(
+  "a commit that was lost with the term counts once; it had come: %s",
+  async (hadCome) => {
+    const { store, first } = await pair();
+    const commit = store.commit.bind(store);
+    vi.spyOn(store, "commit")
+      .mockImplementationOnce(async (operations) => {
+        if (hadCome) await commit(operations);
+        throw new StoreUnavailable("cut", { mayHaveHappened: true });
+      })
+      .mockRejectedValueOnce(new StoreUnavailable("another process leads now"));
+    expect(await post(first.url)).toBe(201);
+    expect(store.values.get("/apps/www")?.version).toBe(0);
+  },
+);
+
 test("a change of which nobody can tell whether it was stored is not passed on", async () => {
   const { store, first } = await pair();
   vi.spyOn(store, "commit")
     .mockRejectedValueOnce(new StoreUnavailable("cut", { mayHaveHappened: true }))
-    .mockRejectedValueOnce(new StoreUnavailable("another process leads now"));
+    .mockImplementationOnce(async () => {
+      for (const holder of ["next", "next but one"]) await FencedStore.take(store, holder);
+      throw new StoreUnavailable("another process leads now");
+    });
   expect(await post(first.url)).toBe(503);
 });
 

@@ -17,21 +17,32 @@ export class NothingStored extends Error {
   override readonly name = "NothingStored";
 }
 
+/** A commit is in the store whole or not at all, and only the next leader can tell which: see `fateOfLast`. */
+export class CommitInDoubt extends Error {
+  override readonly name = "CommitInDoubt";
+}
+
+export type Fate = "stored" | "dropped" | "open" | "unknown";
+
 export class FencedStore {
   readonly #store: Store;
+  readonly #name: string;
   readonly #holder: Uint8Array;
   #version: number | undefined;
 
-  private constructor(store: Store, holder: string) {
+  private constructor(store: Store, holder: string, after: Fence["after"]) {
     this.#store = store;
-    this.#holder = new TextEncoder().encode(JSON.stringify({ leader: holder, format: storedFormat }));
+    this.#name = holder;
+    this.#holder = new TextEncoder().encode(JSON.stringify({ leader: holder, format: storedFormat, after }));
   }
 
   /** Takes the fence over: from now on the leader before cannot commit. Not from a version that writes what we misread. */
   static async take(store: Store, holder: string): Promise<FencedStore> {
-    checkStoredFormat("what Marathon has in ZooKeeper", formatOf((await store.get(key))?.value));
-    const fenced = new FencedStore(store, holder);
-    await store.commit([{ op: "put", key, value: fenced.#holder }]);
+    const { value, version = -1 } = (await store.get(key)) ?? {};
+    const { format, leader } = fenceOf(value);
+    checkStoredFormat("what Marathon has in ZooKeeper", format);
+    const fenced = new FencedStore(store, holder, leader === undefined ? undefined : { leader, version });
+    await store.commit([{ op: "put", key, value: fenced.#holder, version }]);
     await fenced.#look();
     return fenced;
   }
@@ -46,6 +57,15 @@ export class FencedStore {
     return this.#version === version + 1;
   }
 
+  /** What came of a commit in doubt. It is open until another has taken the fence over, and noted where it stood. */
+  async fateOfLast(): Promise<Fate> {
+    const stored = await this.#store.get(key).catch(() => undefined);
+    if (stored === undefined || same(stored.value, this.#holder)) return "open";
+    const { after } = fenceOf(stored.value);
+    if (after?.leader !== this.#name) return "unknown";
+    return after.version === this.#version ? "dropped" : "stored";
+  }
+
   async #look(): Promise<void> {
     const stored = await this.#store.get(key);
     if (stored === undefined || !same(stored.value, this.#holder)) throw new StoreConflict("another leader");
@@ -53,7 +73,8 @@ export class FencedStore {
   }
 
   async commit(operations: readonly StoreOperation[]): Promise<void> {
-    for (const [index, part] of partsOf(operations).entries()) {
+    const parts = partsOf(operations);
+    for (const [index, part] of parts.entries()) {
       const version = this.#version;
       const fence: StoreOperation = {
         op: "put",
@@ -62,6 +83,8 @@ export class FencedStore {
         version,
       };
       await this.#commitOnce([fence, ...part]).catch((cause: unknown) => {
+        if (parts.length === 1 && cause instanceof StoreUnavailable && cause.mayHaveHappened)
+          throw new CommitInDoubt(cause.message, { cause });
         const isRefused =
           cause instanceof StoreConflict || (cause instanceof StoreUnavailable && !cause.mayHaveHappened);
         throw index === 0 && isRefused ? new NothingStored(cause.message, { cause }) : cause;
@@ -88,14 +111,20 @@ export class FencedStore {
   }
 }
 
-const holderShape = z.object({ format: z.number() });
+const fenceShape = z.object({
+  format: z.number().optional(),
+  leader: z.string().optional().catch(undefined),
+  /** Who held the fence before, and the version of his last commit. */
+  after: z.object({ leader: z.string(), version: z.number() }).optional().catch(undefined),
+});
+type Fence = z.infer<typeof fenceShape>;
 
-/** Before there were formats, or of a node that somebody else wrote: undefined. */
-function formatOf(value: Uint8Array | undefined): number | undefined {
+/** Older versions wrote less, and a node that somebody else wrote says nothing. */
+function fenceOf(value: Uint8Array | undefined): Fence {
   try {
-    return holderShape.parse(parseJson(new TextDecoder().decode(value))).format;
+    return fenceShape.parse(parseJson(new TextDecoder().decode(value)));
   } catch {
-    return undefined;
+    return {};
   }
 }
 
