@@ -1,6 +1,6 @@
 import { createServer as createNodeServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import { later } from "../../base/timers.ts";
+import { every } from "../../base/timers.ts";
 import { AuditLog } from "./audit.ts";
 import { corsHeaders } from "./cors-headers.ts";
 import { type CompiledRoute, findRoute, longestKnown, methodsOf } from "./find-route.ts";
@@ -61,6 +61,9 @@ const defaultServerLimits: ServerLimits = {
   closeGraceMs: 2_000,
 };
 
+/** All of them end within the time that a daemon has to stop. */
+const mostCloseGraces = 3;
+
 export interface ServerOptions extends Doors {
   readonly routes: readonly Route[];
   readonly pages?: PagePolicy;
@@ -80,8 +83,8 @@ export interface ServerOptions extends Doors {
 export interface HttpServer {
   /** Port 0 takes any free port. */
   listen(port: number, host?: string): Promise<AddressInfo>;
-  /** Stops listening, lets running answers end for closeGraceMs, then cuts them. */
-  close(): Promise<void>;
+  /** Stops listening, lets running answers end for closeGraceMs (a few times over while `isAnswerDue`), then cuts them. */
+  close(isAnswerDue?: () => boolean): Promise<void>;
   /** The address while listening. */
   readonly address: AddressInfo | undefined;
 }
@@ -134,6 +137,7 @@ export function createServer(options: ServerOptions): HttpServer {
     held,
     turns: new Turns(),
     isOnNetwork: false,
+    isClosing: () => !node.listening,
     audit: new AuditLog((line) => options.log?.(line)),
     paths: new Set(options.routes.map(({ path }) => path)),
   };
@@ -167,9 +171,12 @@ export function createServer(options: ServerOptions): HttpServer {
           resolve(found);
         });
       }),
-    close: () =>
+    close: (isAnswerDue) =>
       new Promise((resolve) => {
-        const cut = later(limits.closeGraceMs, () => {
+        let graces = 0;
+        const cut = every(limits.closeGraceMs, () => {
+          graces += 1;
+          if (graces < mostCloseGraces && isAnswerDue?.() === true) return;
           for (const socket of sockets) socket.destroy();
         });
         node.close(() => {
@@ -191,6 +198,7 @@ interface Serving {
   readonly held: HeldBytes;
   readonly backlog: StreamBacklog;
   readonly audit: AuditLog;
+  readonly isClosing: () => boolean;
   /** Neighbours reach it too, not only this host. */
   isOnNetwork: boolean;
 }
@@ -224,6 +232,8 @@ async function serve(serving: Serving, incoming: IncomingMessage, response: Serv
       ...options.headers?.(request),
     };
     for (const [name, value] of Object.entries(common)) response.setHeader(name, value);
+    // A busy client would go on asking on this connection, until it is cut in the middle of a request.
+    if (serving.isClosing()) response.shouldKeepAlive = false;
     await sendResponse(request, answer, {
       response,
       held,

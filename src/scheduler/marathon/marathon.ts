@@ -168,7 +168,7 @@ class Marathon {
         this.#ahead.stop();
         this.#term?.end("stopping");
         await leadership.withdraw();
-        await server.close();
+        await server.close(this.#toLeader.isAnswerDue);
       },
     };
   }

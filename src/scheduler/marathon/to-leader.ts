@@ -32,10 +32,14 @@ const isInAHurry = ({ method, path, query }: HttpRequest): boolean =>
 
 export class ToLeader {
   readonly #leaders: Leaders;
+  #passedOn = 0;
 
   constructor(leaders: Leaders) {
     this.#leaders = leaders;
   }
+
+  /** A leader that is still reading what is stored has taken requests, and will act on them. */
+  readonly isAnswerDue = (): boolean => this.#passedOn > 0;
 
   /** The answer of another that leads. Undefined: this one does. */
   async answer(request: HttpRequest, until = this.#until(request)): Promise<HttpResponse | undefined> {
@@ -47,11 +51,14 @@ export class ToLeader {
       if (leaders.isServing()) return undefined;
       const leader = leaders.other();
       if (leader !== undefined && this.#mayPassOn(request, cameAt)) {
+        this.#passedOn += 1;
         try {
           return await this.#passOn(request, leader);
         } catch (error) {
           if (!(error instanceof NotDelivered)) throw error;
           failure = error;
+        } finally {
+          this.#passedOn -= 1;
         }
       }
       if (leaders.clock.monotonic() >= until) break;

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { createServer, type IncomingMessage, type RequestListener } from "node:http";
+import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { HttpError } from "../../../src/scheduler/http/http-error.ts";
@@ -140,8 +140,22 @@ async function behindFrozenLeader(answer: RequestListener = () => undefined) {
     asked.mockReset();
     handOver();
   };
-  return { url: second.url, heard: () => once(frozen, "request"), elect };
+  return { url: second.url, stop: second.stop, heard: () => once(frozen, "request"), elect };
 }
+
+test.each([0, 5_000])("one that stops brings a leader's answer after %i ms, and hangs up", async (ms) => {
+  const { url, heard, stop } = await behindFrozenLeader();
+  const asking = fetch(`${url}/v2/apps/www`, { method: "DELETE" });
+  const [, response] = (await heard()) as [IncomingMessage, ServerResponse];
+  vi.useFakeTimers({ toFake: ["setTimeout", "setInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  void stop();
+  await vi.advanceTimersByTimeAsync(ms);
+  vi.useRealTimers();
+  response.end();
+  const { status, headers } = await asking;
+  expect([status, headers.get("connection")]).toEqual([200, "close"]);
+});
 
 test("a read that a frozen leader has taken is answered by the next one", async () => {
   const { url, heard, elect } = await behindFrozenLeader();
