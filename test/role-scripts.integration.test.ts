@@ -186,7 +186,7 @@ test("ZooKeeper's start removes a log without a header, also where its folder is
 });
 
 test("a daemon that was started again, or is not there, does not count as one that stays", () => {
-  const tasks = parse(readFileSync(join(roles, "scheduler-runtime/tasks/restart.yml"), "utf8"));
+  const tasks = parse(readFileSync(join(roles, "scheduler-runtime/tasks/stay.yml"), "utf8"));
   const script = String(tasks.find(({ name }: { name: string }) => name === "daemons stay").shell)
     .replace(/^sleep .*$/m, "")
     .replace(/\{\{.*\}\}/, "mesos-master marathon");

@@ -2,16 +2,9 @@
   shell: systemctl restart {{ scheduler_runtime_names }} && systemctl reset-failed {{ scheduler_runtime_names }}
   when: scheduler_runtime_names != ""
 
-# One that cannot work ends, and is started again and again.
-- name: daemons stay
-  shell: |
-    sleep 5
-    for unit in {{ scheduler_runtime_names.split() | intersect(scheduler_runtime_well) | join(" ") }}; do
-      [ "$(systemctl show --property=NRestarts --value $unit)" = 0 ] && systemctl --quiet is-active $unit ||
-        { echo "$unit ends again and again" >&2; exit 1; }
-    done
-  changed_when: false
-  when: scheduler_runtime_names != ""
+# One that ends at once is not waited for.
+- import_tasks: stay.yml
+  vars: {scheduler_runtime_stay_s: 1}
 
 - name: daemons answer
   uri:
@@ -24,7 +17,9 @@
     # Who asks for a password, or for a certificate, answers too.
     status_code: [200, 401, 403]
   register: scheduler_runtime_answer
-  until: scheduler_runtime_answer is succeeded and item.says in scheduler_runtime_answer.content
+  until: >-
+    scheduler_runtime_answer is succeeded and
+    (scheduler_runtime_then.apart | default(false) or scheduler_runtime_answer.content is search(item.says, multiline=true))
   retries: 60
   delay: 1
   loop: "{{ scheduler_runtime_daemons }}"
@@ -32,3 +27,7 @@
     label: "{{ item.unit }}"
     break_when: scheduler_runtime_answer is failed
   when: item.unit in scheduler_runtime_names.split() and item.unit in scheduler_runtime_well and not ansible_check_mode
+
+# Counted from the answer, however long the start took: one that keeps ending may answer in between.
+- import_tasks: stay.yml
+  vars: {scheduler_runtime_stay_s: 5}

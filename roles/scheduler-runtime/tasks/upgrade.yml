@@ -15,6 +15,8 @@
 - name: who leads
   uri:
     url: "{{ scheduler_runtime_urls[item.unit] }}/metrics"
+    # Marathon gives JSON otherwise.
+    headers: {Accept: text/plain}
     validate_certs: false
     use_proxy: false
     timeout: 5
