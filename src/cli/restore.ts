@@ -4,7 +4,7 @@ import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { quorumOf } from "../cluster/operations/quorum.ts";
 import { services } from "../cluster/services/services.ts";
-import { decodeBackup, describeBackup } from "../scheduler/marathon/backup/backup-file.ts";
+import { decodeToRestore, describeBackup } from "../scheduler/marathon/backup/backup-file.ts";
 import { findBackupProgram } from "./backup.ts";
 import { clusterPlaybook, gatherCluster, withVars } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
@@ -48,7 +48,7 @@ export async function restoreCommand(argv: readonly string[], io: CliIo): Promis
       "one file of provision backup, or of a master's /var/backups/provision, is brought back",
       "provision restore FILE",
     );
-  const backup = decodeBackup(readFileBytes(file, io.cwd), file);
+  const backup = decodeToRestore(readFileBytes(file, io.cwd), file);
   const prepared = await prepareRun({
     options,
     io,

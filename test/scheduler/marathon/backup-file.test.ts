@@ -2,9 +2,11 @@ import { gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import {
   decodeBackup,
+  decodeToRestore,
   describeBackup,
   encodeBackup,
 } from "../../../src/scheduler/marathon/backup/backup-file.ts";
+import { storedFormat } from "../../../src/scheduler/stored-format.ts";
 import { changesBetween } from "../../../src/scheduler/zookeeper/tree.ts";
 
 const tree = (nodes: Readonly<Record<string, string>>) =>
@@ -41,6 +43,15 @@ describe("what would be brought back in part is refused", () => {
     ["a path that climbs", json([["/a//b", ""]]), "no backup of a cluster (marathon.0.0"],
     ["no base64", json([["/", "?"]]), "no backup of a cluster (marathon.0.1"],
   ])("%s", (_, bytes, said) => expect(() => decodeBackup(bytes, "monday")).toThrow(said));
+});
+
+test("a backup of a later format is refused, as no Marathon of this version would lead with it", () => {
+  const ofFormat = (format: number) => {
+    const marathon = tree({ "/": "", "/state": "", "/state/leader": JSON.stringify({ format }) });
+    return () => decodeToRestore(encodeBackup({ ...backup, marathon }), "monday");
+  };
+  expect(ofFormat(storedFormat)).not.toThrow();
+  expect(ofFormat(storedFormat + 1)).toThrow(expect.objectContaining({ code: "bad-backup" }));
 });
 
 test("nodes are made after their parents and removed before them; what is right is left, but for the fence", () => {

@@ -3,7 +3,9 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { z } from "zod";
 import { ProvisionError } from "../../../base/errors.ts";
 import { parseJson } from "../../../base/parse-json.ts";
+import { storedFormat } from "../../stored-format.ts";
 import type { TreeNodes } from "../../zookeeper/tree.ts";
+import { fenceOf } from "../storage/fenced-store.ts";
 
 export interface Backup {
   readonly at: Date;
@@ -63,6 +65,23 @@ export function decodeBackup(bytes: Uint8Array, name: string): Backup {
       cause,
     });
   }
+}
+
+/** Marathon's, see `FencedStore`. One that was cut off meanwhile may hold what it read before, and must not go on from that. */
+export const fence = "/state/leader";
+
+/** Refuses, too, what no Marathon of this version would lead with. */
+export function decodeToRestore(bytes: Uint8Array, name: string): Backup {
+  const backup = decodeBackup(bytes, name);
+  const stored = fenceOf(backup.marathon.get(fence)).format ?? storedFormat;
+  if (stored <= storedFormat) return backup;
+  throw new ProvisionError({
+    code: "bad-backup",
+    action: `bring "${name}" back`,
+    state: `it is of a later version of provision (format ${stored}, and this one reads up to ${storedFormat})`,
+    why: "no Marathon of this version would lead with it; nothing was changed",
+    fix: "restore it by that version, after a run of it, or take a backup from before the upgrade",
+  });
 }
 
 /** What a person knows a backup by. */

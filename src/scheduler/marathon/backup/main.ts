@@ -17,7 +17,7 @@ import { ZooKeeperStore } from "../../zookeeper/zookeeper-store.ts";
 import { emptyState } from "../core/state.ts";
 import { marathonSpec } from "../flags.ts";
 import { statePath } from "../leadership.ts";
-import { decodeBackup, encodeBackup } from "./backup-file.ts";
+import { decodeToRestore, encodeBackup, fence } from "./backup-file.ts";
 import { keepRunning, stateIn, withAgentsAtWork } from "./keep-running.ts";
 
 const usage = `Usage: cluster-backup > FILE
@@ -99,16 +99,13 @@ async function openTree({ flag, address, tls, secretPath, log }: TreePlace): Pro
   return await ZooKeeperClient.connect({ servers, chroot: path, auth, tls, secretPath, log });
 }
 
-/** Marathon's, see `FencedStore`. One that was cut off meanwhile may hold what it read before, and must not go on from that. */
-const fence = "/state/leader";
-
 interface Clients {
   readonly mesos: ZooKeeperClient | undefined;
   readonly marathon: ZooKeeperClient;
 }
 
 async function restore(file: string, { mesos, marathon }: Clients): Promise<void> {
-  const backup = decodeBackup(readFileSync(file), file);
+  const backup = decodeToRestore(readFileSync(file), file);
   const agents = mesos && (await untilAlone(mesos));
   await untilAlone(marathon);
   // A store remembers nodes: none is used across the writing of the tree.

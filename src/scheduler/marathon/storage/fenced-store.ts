@@ -120,7 +120,7 @@ const fenceShape = z.object({
 type Fence = z.infer<typeof fenceShape>;
 
 /** Older versions wrote less, and a node that somebody else wrote says nothing. */
-function fenceOf(value: Uint8Array | undefined): Fence {
+export function fenceOf(value: Uint8Array | undefined): Fence {
   try {
     return fenceShape.parse(parseJson(new TextDecoder().decode(value)));
   } catch {
