@@ -180,6 +180,8 @@ export interface HostDetails {
   readonly renewal?: "halfway" | "unread" | undefined;
   /** Its ZooKeeper cannot read whom it is to trust among its servers. */
   readonly distrustsMasters?: boolean;
+  /** Its Marathon may not read the host's certificate. */
+  readonly isIdentityShut?: boolean;
   /** The path of one for the links that no authority signed which the host trusts. */
   readonly refusedCertificate?: string | undefined;
   /** What its bridge cannot serve; undefined where none runs. */

@@ -109,6 +109,21 @@ test("on a terminal of 40 columns nothing is wider but the command, which is pas
   expect(wide.map((line) => line.slice(0, 16))).toEqual(["  fix: provision"]);
 });
 
+test("a certificate that Marathon may not read is told before its next start", () => {
+  const { isIdentityShut = false } = look({ "identity-shut": "" }).details;
+  expect(diagnosed({ hosts: { m1: { details: { isIdentityShut } } } })).toMatchObject([
+    { kind: "identity-lost", fix: "provision run --tags certificates,marathon -l m1" },
+  ]);
+});
+
+test("a myid that was edited under its server is one finding", () => {
+  const { ensemble } = look({ "zoo.cfg": "server.1=m1:2888", myid: "7" }).details;
+  const zookeeper = { changedConfiguration: { path: "/etc/zookeeper/conf/myid", at: ago(90) } };
+  expect(diagnosed({ hosts: { m1: { details: { ensemble }, services: { zookeeper } } } })).toMatchObject([
+    { kind: "id-wrong", follows: [{ kind: "service-stale" }] },
+  ]);
+});
+
 test("a journald that is frozen is told", () => {
   const { isJournaldFrozen = false } = look({ journald: "7", "journald-frozen": "" }).details;
   expect(diagnosed({ hosts: { s1: { details: { isJournaldFrozen } } } })).toMatchObject([

@@ -145,7 +145,9 @@ test("a user that is missing is no fault of the runtime", () => {
 
 test("a Docker that runs and has lost its socket gets it back", () => {
   const [docker] = look({ units: unit("docker"), "lost-sockets": "/run/docker.sock" }).services;
-  expect(diagnosed({ hosts: { s1: { services: { docker: { ...docker } } } } })).toMatchObject([
+  // No load removes a file.
+  const details = { load: { waiting: 77, cpus: 2 } };
+  expect(diagnosed({ hosts: { s1: { details, services: { docker: { ...docker } } } } })).toMatchObject([
     { kind: "service-hung", fix: "provision exec s1 -b -- systemctl restart docker.socket" },
   ]);
 });

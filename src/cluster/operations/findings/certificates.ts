@@ -15,6 +15,7 @@ export const certificateFindings = (around: Around): readonly Finding[] =>
   detailed(around).flatMap((host) => [
     ...endingCertificates(host, around),
     ...lostIdentity(host, around),
+    ...shutIdentity(host, around),
     ...refusedIdentity(host, around),
     ...lostAuthority(host, around),
     ...unfinishedRenewal(host, around),
@@ -70,6 +71,21 @@ const lostIdentity = ({ host, details }: DetailedHost, { type }: Around): readon
           why: "its daemons cannot start without them, and the cluster's other hosts refuse it",
           fix: renewal(hostCertificate, type),
           after: [{ kind: "service-missing", host }],
+        },
+      ];
+
+const shutIdentity = ({ host, details }: DetailedHost, { type }: Around): readonly Finding[] =>
+  details.isIdentityShut !== true
+    ? []
+    : [
+        {
+          kind: "identity-lost",
+          weight: "failure",
+          host,
+          subject: hostCertificate,
+          what: `Marathon on ${there} may not read ${hostCertificate}`,
+          why: "it cannot start without it",
+          fix: type("run --tags certificates,marathon", `-l ${there}`),
         },
       ];
 

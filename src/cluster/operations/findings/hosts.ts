@@ -98,10 +98,10 @@ function overloaded(
   { type }: Around,
 ): readonly Finding[] {
   if (load === undefined || load.waiting < load.cpus * mostWaitingPerCpu) return [];
-  const isLate = services.some(({ service, state, isHalted }) =>
+  const isLate = services.some(({ service, state, isHalted, waitsFor }) =>
     service === "zookeeper"
       ? state === "active" && zooKeeper === "none"
-      : state === "unhealthy" && isHalted !== true,
+      : state === "unhealthy" && isHalted !== true && waitsFor === undefined,
   );
   if (!isLate) return [];
   return [

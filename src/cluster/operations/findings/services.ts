@@ -69,14 +69,15 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
   const shut = service.shutPort === undefined ? [] : [{ kind: "port-shut", host, subject: name }];
   // A rule that drops its port may keep its own host from it, too.
   const walled = walledIn.has(name) ? [{ kind: "firewall-edited", host }] : [];
+  // No load takes away what it needs.
+  const busy = service.waitsFor === undefined ? [{ kind: "host-busy", host }] : [];
   if (state === "unhealthy")
     return [
       {
         ...common,
         kind: "service-hung",
         weight: "failure",
-        after:
-          isHalted === true ? [] : [...shut, ...walled, ...reasons(host, name), { kind: "host-busy", host }],
+        after: isHalted === true ? [] : [...shut, ...walled, ...reasons(host, name), ...busy],
         what: `${name} on ${there} runs and does not answer${words}`,
         fix:
           isHalted === true
@@ -264,6 +265,7 @@ function staleFindings(host: DetailedHost, service: ServiceReport, around: Aroun
           : restart,
       after: [
         { kind: "files-edited", host: host.host, subject: name },
+        { kind: "id-wrong", host: host.host, subject: name },
         { kind: "handlers-owed", host: host.host },
       ],
     },

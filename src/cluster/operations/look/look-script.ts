@@ -338,6 +338,10 @@ ${speaksTls} && [ -e /etc/default/mesos-master ] && [ -s ${signingAuthority} ] &
     grep -q "^$(sed -n '/BEGIN CERT/,/END CERT/p' ${signingAuthority} | sha256sum | cut -c1-64) " ${readByZooKeeper} || echo unread
   fi
 }
+${speaksTls} && [ -s ${hostCertificate} ] && [ -e /etc/systemd/system/multi-user.target.wants/marathon.service ] && {
+  setpriv --reuid=marathon --regid=marathon --init-groups grep -qs BEGIN ${hostCertificate} 2>/dev/null
+  [ $? != 2 ] || m identity-shut
+}
 grep -qs ${mastersCertificate} /etc/zookeeper/conf/zoo.cfg && {
   setpriv --reuid=zookeeper --regid=zookeeper --init-groups grep -qs 'END CERTIFICATE' ${mastersCertificate} 2>/dev/null
   case $? in 1 | 2) m distrusts-masters ;; esac

@@ -121,6 +121,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       canSign: sections.get("authority") && text("authority") === "there",
       renewal: (["halfway", "unread"] as const).find((state) => state === text("renewal")),
       distrustsMasters: sections.get("distrusts-masters") !== undefined,
+      isIdentityShut: sections.get("identity-shut") !== undefined,
       refusedCertificate:
         identity && refusedOf(identity, sections.get(`certificate ${zooKeeperCertificate}`)),
       routing,
