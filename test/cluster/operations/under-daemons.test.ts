@@ -112,8 +112,11 @@ test("on a terminal of 40 columns nothing is wider but the command, which is pas
 test("a certificate that Marathon may not read is told before its next start", () => {
   const { isIdentityShut = false } = look({ "identity-shut": "" }).details;
   expect(diagnosed({ hosts: { m1: { details: { isIdentityShut } } } })).toMatchObject([
-    { kind: "identity-lost", fix: "provision run --tags certificates,marathon -l m1" },
+    { kind: "identity-shut", fix: "provision run --tags certificates,marathon -l m1" },
   ]);
+  const services = { marathon: { state: "failed" }, haproxy: { state: "failed" } };
+  const found = diagnosed({ hosts: { m1: { details: { isIdentityShut }, services } } });
+  expect(found.find(({ kind }) => kind === "identity-shut")?.follows).toHaveLength(1);
 });
 
 test("a myid that was edited under its server is one finding", () => {

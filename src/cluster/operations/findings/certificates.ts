@@ -79,7 +79,7 @@ const shutIdentity = ({ host, details }: DetailedHost, { type }: Around): readon
     ? []
     : [
         {
-          kind: "identity-lost",
+          kind: "identity-shut",
           weight: "failure",
           host,
           subject: hostCertificate,

@@ -123,6 +123,7 @@ const reasons = (host: string, service: string): readonly Cause[] => [
   ...ailmentsOf(host, service),
   { kind: "files-exhausted", host, subject: service },
   ...(service === "mesos-master" || service === "marathon" ? [{ kind: "no-quorum" }] : []),
+  ...(service === "marathon" ? [{ kind: "identity-shut", host }] : []),
   ...(service === "haproxy" ? [{ kind: "haproxy-invalid", host }] : []),
   ...(service === "haproxy-bridge" ? [{ kind: "package-damaged", host, subject: "haproxy" }] : []),
 ];
