@@ -54,7 +54,7 @@ async function upgrade(hosts: readonly string[], gauge: (unit: string, host: str
     scheduler_runtime_dir: `${folder}/{{ inventory_hostname }}`,
     scheduler_runtime_home: "{{ scheduler_runtime_dir }}/current",
     scheduler_runtime_interrupted: { stat: { exists: false } },
-    scheduler_runtime_urls: Object.fromEntries(gauges.keys().map((unit) => [unit, `${origin}/${unit}`])),
+    scheduler_runtime_urls: Object.fromEntries([...gauges].map(([unit]) => [unit, `${origin}/${unit}`])),
   };
   await runText({
     playbook: JSON.stringify([play]),
