@@ -25,7 +25,7 @@ const gauges = new Map([
   ["mesos-slave", "registered"],
 ]);
 
-/** `gauge` is 1 for a daemon that leads, or is registered. Gives the hosts in the order of their restarts. */
+/** `gauge` is 1 for a daemon that leads, or is registered. Gives the hosts in the order of their restarts, and all that was told. */
 async function upgrade(hosts: readonly string[], gauge: (unit: string, host: string) => number) {
   const server = createServer(({ url = "", headers }, response) => {
     const [, host = "", unit = ""] = url.split("/");
@@ -56,19 +56,22 @@ async function upgrade(hosts: readonly string[], gauge: (unit: string, host: str
     scheduler_runtime_interrupted: { stat: { exists: false } },
     scheduler_runtime_urls: Object.fromEntries([...gauges].map(([unit]) => [unit, `${origin}/${unit}`])),
   };
-  await runText({
+  const { events } = await runText({
     playbook: JSON.stringify([play]),
     inventory: hosts.map((host) => `${host} ansible_connection=local\n`).join(""),
     extraVars: [JSON.stringify(vars)],
   });
-  return readFileSync(join(folder, "order"), "utf8").trim().split("\n");
+  const order = readFileSync(join(folder, "order"), "utf8").trim().split("\n");
+  return { order, told: JSON.stringify(events) };
 }
 
 const versionOf = (host: string): string => readlinkSync(join(folder, host, "current"));
 
 test("the hosts where Mesos or Marathon leads come last", async () => {
   const leaders = ["mesos-master a", "marathon b"];
-  const order = await upgrade(["a", "b", "c"], (unit, host) => Number(leaders.includes(`${unit} ${host}`)));
+  const { order } = await upgrade(["a", "b", "c"], (unit, host) =>
+    Number(leaders.includes(`${unit} ${host}`)),
+  );
   expect(order).toEqual(["c", "a", "b"]);
 });
 
@@ -81,11 +84,15 @@ test.each([
   expect([left, versionOf("a")]).toEqual([[], "new"]);
 });
 
-test("a version that answers and then ends is put back", async () => {
+test.each([
+  [[2], "put back to old;"],
+  [[2, 3], "put back to old and does not work with that either;"],
+])("a daemon that ends after its answers %j is %s", async (fatal, words) => {
   let asked = 0;
-  await upgrade(["a"], (unit) => {
-    if (unit === "mesos-slave" && ++asked === 2) writeFileSync(join(folder, "restarts"), "1\n");
+  const { told } = await upgrade(["a"], (unit) => {
+    if (unit === "mesos-slave" && fatal.includes(++asked)) writeFileSync(join(folder, "restarts"), "1\n");
     return 1;
   });
   expect(versionOf("a")).toBe("old");
+  expect(told).toContain(words);
 });

@@ -60,6 +60,7 @@
           file:
             path: "{{ scheduler_runtime_dir }}/before"
             state: absent
+          register: scheduler_runtime_back
       always:
         # Where the version before does not come up either, the next run must get as far as the configuration.
         - name: the note has served
@@ -73,7 +74,8 @@
           fail:
             msg: >-
               version {{ scheduler_runtime.version }} of the daemons does not come up on {{ inventory_hostname }}, which was put
-              back to {{ scheduler_runtime_before }}; hosts after it were not touched. Its log: provision logs
+              back to {{ scheduler_runtime_before }}{{ '' if scheduler_runtime_back is defined else ' and does not work with that either' }};
+              hosts after it were not touched. Its log: provision logs
               {{ scheduler_runtime_names }} -l {{ inventory_hostname }} --since 10m. It ends with: {{ scheduler_runtime_said.stdout }}
 
 - name: nothing to go back from
