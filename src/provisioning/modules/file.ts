@@ -3,21 +3,15 @@ import type { z } from "zod";
 import type { Step } from "../host/step.ts";
 import { linesSaid, recordsSaid } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
-import {
-  askAfter,
-  attributeArgs,
-  attributeDiffs,
-  pathAfter,
-  planAttributes,
-  statOf,
-} from "../module-kit/attributes.ts";
+import { askAfter, attributeArgs, pathAfter, statOf } from "../module-kit/attributes.ts";
 import { newFolders } from "../module-kit/copy-file.ts";
 import { defineFlagged } from "../module-kit/file-flags.ts";
 import { bitsOf, chmodDigits, resolveMode } from "../module-kit/file-mode.ts";
-import { foldersAbove, hostPath, joinPath } from "../module-kit/host-path.ts";
+import { foldersAbove, joinPath } from "../module-kit/host-path.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { contentOf, contentSh, stateDiff } from "./parts/file-diff.ts";
+import { pathOf, planHard, planLink, sourcePath, trimmed } from "./parts/file-links.ts";
 import {
   askTimes,
   type Current,
@@ -77,15 +71,6 @@ const belowSh = `[ -d "$1" ] || exit 0
 find "$1/." ! -type l -exec ls -lnd -- {} + | cut -c1-10 | sort -u
 [ -z "$2" ] || find "$1/." ! -user "$2" | head -n 1 | sed 's/.*/owner/'
 [ -z "$3" ] || find "$1/." ! -group "$3" | head -n 1 | sed 's/.*/group/'`;
-
-const trimmed = (given: string): string => (given.length > 1 ? given.replace(/\/+$/, "") : given);
-const pathOf = (args: FileArgs, context: ModuleContext): string => trimmed(hostPath(args.path, context));
-
-/** src of a link is relative to the link's folder. Where ".." leads only the host knows: that folder may be a link. */
-function sourcePath(args: FileArgs, context: ModuleContext): string {
-  const src = trimmed(hostPath(args.src ?? "", context));
-  return src.startsWith("/") ? src : joinPath(posix.dirname(pathOf(args, context)), src);
-}
 
 const isSlashed = ({ path }: FileArgs): boolean => trimmed(path) !== path;
 
@@ -261,99 +246,6 @@ function modesBelow({ mode }: FileArgs, found: readonly string[]): readonly stri
     return isKept ? [`${bits.toString(8)}=${chmodDigits(wanted)}`] : [];
   });
   return differs || kept.length > 0 ? [differs ? letters : "", ...kept] : [];
-}
-
-function planLink(args: FileArgs, path: string, current: Current, context: ModuleContext): Plan {
-  const stat = statOf(current.own);
-  if (args.src === undefined && stat?.type !== "link") return withoutSource("symlinks");
-  const target = args.src === undefined ? current.own.linkTarget : hostPath(args.src, context);
-  if (target === undefined || current.own.linkTarget === target)
-    return existingAttributes(args, path, current);
-  if (!args.force && current.src?.stat.exists === false) {
-    const msg = `src file does not exist, use "force=yes" if you really want to create the link: ${sourcePath(args, context)}`;
-    return refuse(told(`"${target}" does not exist (force: true makes the link all the same)`, msg));
-  }
-  if (
-    stat !== undefined &&
-    stat.type !== "link" &&
-    posix.resolve(sourcePath(args, context)) === posix.resolve(path)
-  ) {
-    const msg = `"${path}" would lead to itself, and what is there would be lost`;
-    return refuse(told(msg, msg));
-  }
-  if (stat !== undefined && stat.type !== "link" && !args.force) {
-    return refuse(
-      told(
-        `"${path}" is a ${stat.type} (force: true puts the link in its place)`,
-        `refusing to convert from ${stat.type} to symlink for ${path}`,
-      ),
-    );
-  }
-  const away: Step[] =
-    stat?.type === "directory"
-      ? [{ do: "run", why: `remove the empty folder ${path}`, argv: ["rmdir", "--", path], touches: [path] }]
-      : [];
-  const before = current.own.linkTarget ?? (stat === undefined ? "" : `(${stat.type})`);
-  const attributes = args.follow ? linkedAttributes(args, path, current) : ownersOfLink(args, path);
-  return {
-    steps: [
-      ...away,
-      { do: "run", why: `link ${path}`, argv: ["ln", "-sfn", "--", target, path], touches: [path] },
-      ...attributes.steps,
-    ],
-    diffs: [{ path, before: before === "" ? "" : `${before}\n`, after: `${target}\n` }, ...attributes.diffs],
-  };
-}
-
-function ownersOfLink({ owner, group }: FileArgs, path: string): Plan {
-  const set = (what: string, program: string, name: string | undefined): Step[] =>
-    name
-      ? [
-          {
-            do: "run",
-            why: `set the ${what} of ${path}`,
-            argv: [program, "-h", name, "--", path],
-            touches: [path],
-          },
-        ]
-      : [];
-  return { steps: [...set("owner", "chown", owner), ...set("group", "chgrp", group)], diffs: [] };
-}
-
-/** A new link is followed to what it leads to, as one that is there is. */
-function linkedAttributes(args: FileArgs, path: string, current: Current): Plan {
-  const stat = current.src && statOf(current.src);
-  if (stat === undefined) return nothing;
-  const attributes = planAttributes(path, stat, args);
-  return { steps: attributes.steps, diffs: attributeDiffs(path, attributes) };
-}
-
-const withoutSource = (kind: string): Plan =>
-  refuse(told("src is missing: there is no such link yet", `src is required for creating new ${kind}`));
-
-function planHard(args: FileArgs, path: string, current: Current, source: string): Plan {
-  const own = statOf(current.own);
-  if (args.src === undefined)
-    return own === undefined ? withoutSource("hardlinks") : existingAttributes(args, path, current);
-  const src = current.src === undefined ? undefined : statOf(current.src);
-  if (src === undefined) return refuse(told(`"${source}" does not exist`, "src does not exist"));
-  if (own?.inode === src.inode && own.device === src.device) return existingAttributes(args, path, current);
-  if (own !== undefined && !args.force) {
-    return refuse(
-      told(
-        `"${path}" is there and another file (force: true puts the link in its place)`,
-        "Cannot link, different hard link exists at destination",
-      ),
-    );
-  }
-  const attributes = linkedAttributes(args, path, current);
-  return {
-    steps: [
-      { do: "run", why: `link ${path}`, argv: ["ln", "-f", "--", source, path], touches: [path] },
-      ...attributes.steps,
-    ],
-    diffs: [{ path, before: "", after: `(hard link to ${source})\n` }, ...attributes.diffs],
-  };
 }
 
 export default defineFlagged(

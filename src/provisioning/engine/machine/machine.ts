@@ -11,6 +11,7 @@ import type { Frame, FrameResult, Session, Shell } from "../../transport/session
 import { limits } from "../api/run-limits.ts";
 import { accountChange } from "./account-changes.ts";
 import { type ActingUser, actingAsLogin } from "./acting-user.ts";
+import { AheadBounds } from "./ahead-bounds.ts";
 import { AnswerStore, type MachineState, questionKey } from "./answer-store.ts";
 import { HostRequests } from "./http-from-host.ts";
 import {
@@ -81,9 +82,7 @@ export class Machine {
   readonly #roundTripTime = new RoundTripTime();
   /** Messages with steps that are under way: answers that are heard meanwhile may be stale. */
   #acting = 0;
-  /** Questions among which one took too long or said too much: asked ahead again, it would hold up every message. */
-  readonly #givenUp = new Set<string>();
-  #window: number = limits.aheadTasks;
+  readonly ahead = new AheadBounds(this.answers);
   readonly shells = new UserShells(this);
   readonly paths = new ShellExpansion({
     homeOf: (actingUser) => knownHome(this.#actual(actingUser), this.base),
@@ -116,12 +115,6 @@ export class Machine {
 
   get roundTrips(): number {
     return this.#roundTrips;
-  }
-
-  /** How many tasks are looked at ahead: few while the host is being changed, all once it is not. */
-  nextWindow(acts: boolean): number {
-    this.#window = acts ? limits.aheadTasksWhileChanging : Math.min(limits.aheadTasks, this.#window * 4);
-    return this.#window;
   }
 
   session(): Promise<Session> {
@@ -160,7 +153,7 @@ export class Machine {
 
   known({ actingUser, question }: QuestionBy): Answer | undefined {
     // A job may be changing the machine right now (rule: not beside a job).
-    if (this.hasJobs || this.isAskedAtItsTurn(question)) return undefined;
+    if (this.hasJobs || this.ahead.isAskedAtItsTurn(question)) return undefined;
     // The first message asks "as root" before anybody knows that the login user is root: those answers are kept under
     // the other key.
     const keys = new Set([this.#actual(actingUser).key, actingUser.key]);
@@ -170,14 +163,6 @@ export class Machine {
       if (answer !== undefined) return answer;
     }
     return undefined;
-  }
-
-  isAskedAtItsTurn(question: Question): boolean {
-    if (!isFramed(question) || (question.of === "script" && question.atItsTurn === true)) return true;
-    if (this.#givenUp.size > 0 && this.#givenUp.has(JSON.stringify(question))) return true;
-    if (question.of !== "path") return false;
-    const { path } = question;
-    return this.answers.machine.networkMounts.some((mount) => path === mount || path.startsWith(`${mount}/`));
   }
 
   #actual(actingUser: ActingUser): ActingUser {
@@ -339,13 +324,13 @@ export class Machine {
   ): Promise<Answers> {
     if (!isWhole) return [];
     if (answers === undefined) {
-      for (const { question } of message.ahead) this.#givenUp.add(JSON.stringify(question));
+      for (const { question } of message.ahead) this.ahead.giveUp(question);
       return this.#questions({ ...message, before: [], steps: [], ahead: [] }, epoch, timing);
     }
     const byQuestion = new Map(asked.map((question, index) => [JSON.stringify(question), answers[index]]));
     for (const question of asked) {
       const answer = byQuestion.get(JSON.stringify(question));
-      if (answer === undefined || this.isAskedAtItsTurn(question)) continue;
+      if (answer === undefined || this.ahead.isAskedAtItsTurn(question)) continue;
       this.answers.keep(questionKey(question, message.actingUser.key), { answer, epoch, atMs });
     }
     return Promise.all(

@@ -81,7 +81,7 @@ class Search {
 
   constructor(from: Viewpoint) {
     this.#from = from;
-    this.#left = from.machine.nextWindow(from.acts);
+    this.#left = from.machine.ahead.nextWindow(from.acts);
   }
 
   behind({ work, loop, inBulks }: LookAhead): readonly QuestionBy[] {
@@ -205,7 +205,7 @@ class Search {
   #add(asked: QuestionBy): void {
     const { machine, acts } = this.#from;
     const key = `${asked.actingUser.key} ${JSON.stringify(asked.question)}`;
-    if (this.#seen.has(key) || machine.isAskedAtItsTurn(asked.question)) return;
+    if (this.#seen.has(key) || machine.ahead.isAskedAtItsTurn(asked.question)) return;
     this.#seen.add(key);
     // Steps in the message make everything stale that is known by now.
     if (!acts && machine.known(asked) !== undefined) return;

@@ -1,0 +1,36 @@
+/** How far one machine is asked ahead, and which questions wait for the turn of their task. */
+import type { Question } from "../../host/question.ts";
+import { limits } from "../api/run-limits.ts";
+import type { AnswerStore } from "./answer-store.ts";
+import { isFramed } from "./question-frames.ts";
+
+export class AheadBounds {
+  readonly #answers: AnswerStore;
+  readonly #givenUp = new Set<string>();
+  #window: number = limits.aheadTasks;
+
+  constructor(answers: AnswerStore) {
+    this.#answers = answers;
+  }
+
+  /** How many tasks are looked at ahead: few while the host is being changed, all once it is not. */
+  nextWindow(acts: boolean): number {
+    this.#window = acts ? limits.aheadTasksWhileChanging : Math.min(limits.aheadTasks, this.#window * 4);
+    return this.#window;
+  }
+
+  isAskedAtItsTurn(question: Question): boolean {
+    if (!isFramed(question) || (question.of === "script" && question.atItsTurn === true)) return true;
+    if (this.#givenUp.size > 0 && this.#givenUp.has(JSON.stringify(question))) return true;
+    if (question.of !== "path") return false;
+    const { path } = question;
+    return this.#answers.machine.networkMounts.some(
+      (mount) => path === mount || path.startsWith(`${mount}/`),
+    );
+  }
+
+  /** It or one beside it took too long or said too much: asked ahead again, it would hold up every message. */
+  giveUp(question: Question): void {
+    this.#givenUp.add(JSON.stringify(question));
+  }
+}

@@ -1,0 +1,117 @@
+/** The module file with the states link and hard, and the two paths that a link joins. */
+import { posix } from "node:path";
+import type { Step } from "../../host/step.ts";
+import { attributeDiffs, planAttributes, statOf } from "../../module-kit/attributes.ts";
+import { hostPath, joinPath } from "../../module-kit/host-path.ts";
+import type { ModuleContext, Plan } from "../../module-kit/module.ts";
+import { nothing, refuse, told } from "../../module-kit/plan.ts";
+import { type Current, existingAttributes } from "./file-steps.ts";
+
+type LinkArgs = Parameters<typeof existingAttributes>[0] & {
+  readonly path: string;
+  readonly src?: string | undefined;
+  readonly force: boolean;
+};
+
+export const trimmed = (given: string): string => (given.length > 1 ? given.replace(/\/+$/, "") : given);
+export const pathOf = (args: LinkArgs, context: ModuleContext): string =>
+  trimmed(hostPath(args.path, context));
+
+/** src of a link is relative to the link's folder. Where ".." leads only the host knows: that folder may be a link. */
+export function sourcePath(args: LinkArgs, context: ModuleContext): string {
+  const src = trimmed(hostPath(args.src ?? "", context));
+  return src.startsWith("/") ? src : joinPath(posix.dirname(pathOf(args, context)), src);
+}
+
+export function planLink(args: LinkArgs, path: string, current: Current, context: ModuleContext): Plan {
+  const stat = statOf(current.own);
+  if (args.src === undefined && stat?.type !== "link") return withoutSource("symlinks");
+  const target = args.src === undefined ? current.own.linkTarget : hostPath(args.src, context);
+  if (target === undefined || current.own.linkTarget === target)
+    return existingAttributes(args, path, current);
+  if (!args.force && current.src?.stat.exists === false) {
+    const msg = `src file does not exist, use "force=yes" if you really want to create the link: ${sourcePath(args, context)}`;
+    return refuse(told(`"${target}" does not exist (force: true makes the link all the same)`, msg));
+  }
+  if (
+    stat !== undefined &&
+    stat.type !== "link" &&
+    posix.resolve(sourcePath(args, context)) === posix.resolve(path)
+  ) {
+    const msg = `"${path}" would lead to itself, and what is there would be lost`;
+    return refuse(told(msg, msg));
+  }
+  if (stat !== undefined && stat.type !== "link" && !args.force) {
+    return refuse(
+      told(
+        `"${path}" is a ${stat.type} (force: true puts the link in its place)`,
+        `refusing to convert from ${stat.type} to symlink for ${path}`,
+      ),
+    );
+  }
+  const away: Step[] =
+    stat?.type === "directory"
+      ? [{ do: "run", why: `remove the empty folder ${path}`, argv: ["rmdir", "--", path], touches: [path] }]
+      : [];
+  const before = current.own.linkTarget ?? (stat === undefined ? "" : `(${stat.type})`);
+  const attributes = args.follow ? linkedAttributes(args, path, current) : ownersOfLink(args, path);
+  return {
+    steps: [
+      ...away,
+      { do: "run", why: `link ${path}`, argv: ["ln", "-sfn", "--", target, path], touches: [path] },
+      ...attributes.steps,
+    ],
+    diffs: [{ path, before: before === "" ? "" : `${before}\n`, after: `${target}\n` }, ...attributes.diffs],
+  };
+}
+
+function ownersOfLink({ owner, group }: LinkArgs, path: string): Plan {
+  const set = (what: string, program: string, name: string | undefined): Step[] =>
+    name
+      ? [
+          {
+            do: "run",
+            why: `set the ${what} of ${path}`,
+            argv: [program, "-h", name, "--", path],
+            touches: [path],
+          },
+        ]
+      : [];
+  return { steps: [...set("owner", "chown", owner), ...set("group", "chgrp", group)], diffs: [] };
+}
+
+/** A new link is followed to what it leads to, as one that is there is. */
+function linkedAttributes(args: LinkArgs, path: string, current: Current): Plan {
+  const stat = current.src && statOf(current.src);
+  if (stat === undefined) return nothing;
+  const attributes = planAttributes(path, stat, args);
+  return { steps: attributes.steps, diffs: attributeDiffs(path, attributes) };
+}
+
+const withoutSource = (kind: string): Plan =>
+  refuse(told("src is missing: there is no such link yet", `src is required for creating new ${kind}`));
+
+export function planHard(args: LinkArgs, path: string, current: Current, source: string): Plan {
+  const own = statOf(current.own);
+  if (args.src === undefined)
+    return own === undefined ? withoutSource("hardlinks") : existingAttributes(args, path, current);
+  const src = current.src === undefined ? undefined : statOf(current.src);
+  if (src === undefined) return refuse(told(`"${source}" does not exist`, "src does not exist"));
+  if (own?.inode === src.inode && own.device === src.device) return existingAttributes(args, path, current);
+  if (own !== undefined && !args.force) {
+    return refuse(
+      told(
+        `"${path}" is there and another file (force: true puts the link in its place)`,
+        "Cannot link, different hard link exists at destination",
+      ),
+    );
+  }
+  const attributes = linkedAttributes(args, path, current);
+  return {
+    steps: [
+      { do: "run", why: `link ${path}`, argv: ["ln", "-f", "--", source, path], touches: [path] },
+      ...attributes.steps,
+    ],
+    diffs: [{ path, before: "", after: `(hard link to ${source})\n` }, ...attributes.diffs],
+  };
+}
