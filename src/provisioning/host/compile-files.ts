@@ -5,6 +5,7 @@
  */
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { decodeHostText } from "./host-text.ts";
+import { keepAclSh } from "./keep-acl.ts";
 import { printfFormat } from "./printf-format.ts";
 import type { PathStat } from "./question.ts";
 import { safePathsSh, sameOwnerSh } from "./safe-paths.ts";
@@ -29,6 +30,7 @@ export function fileKind(step: Step, before: PathStat | "nothing"): string | und
     folderOf(step.path),
     before === "nothing",
     ownerOf(step, before),
+    step.owner === undefined,
     modeOf(step, before),
   ]);
 }
@@ -72,6 +74,7 @@ export function compileFiles(files: readonly NewContent[]): string {
     ),
     'umask "$m"; if [ -z "$q" ]; then',
     ...(who === "" ? [] : [`chown -- ${shellQuote(who)} ${words} || exit`]),
+    ...(before === "nothing" ? [] : [keepAclSh(words, step)]),
     `chmod ${mode === undefined ? "=rw" : shellQuote(mode)} ${words} || exit; fi`,
     "sync -f . 2>/dev/null || sync",
     `publish ${words} && exit 0`,

@@ -8,6 +8,7 @@ import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { type HostScript, newNonce } from "./compile-questions.ts";
 import { changesPaths, compileChange, isOwnProgram } from "./compile-runs.ts";
 import { decodeHostText } from "./host-text.ts";
+import { keepAclSh } from "./keep-acl.ts";
 import { limits } from "./limits.ts";
 import { obstacleCodes, safePathsSh, sameOwnerSh, takeSh } from "./safe-paths.ts";
 import type { Env, Step, StepResult } from "./step.ts";
@@ -133,13 +134,15 @@ clean; exit 0; }
 `.trim();
 
 /** chown before chmod: it clears setuid and setgid, which are kept from nobody's old file. */
-function attributes({ owner, group, mode, replaces }: WriteStep): string[] {
+function attributes(step: WriteStep): string[] {
+  const { owner, group, mode, replaces } = step;
   const who = `${owner ?? ""}${group === undefined ? "" : `:${group}`}`;
   const isKept = replaces !== undefined && (owner === undefined || group === undefined);
   const digits = mode ?? (replaces && (replaces.mode & 0o1777).toString(8));
   return [
     ...(isKept ? [`keep ${replaces.uid}:${replaces.gid}`] : []),
     ...(who === "" ? [] : [`chown -- ${shellQuote(who)} "./$n" || exit`]),
+    ...(replaces === undefined ? [] : [keepAclSh('"./$n"', step)]),
     `chmod ${digits === undefined ? "=rw" : shellQuote(digits)} "./$n" || exit`,
   ];
 }
