@@ -16,6 +16,7 @@ import { inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
 import { parseIni } from "./parse-ini.ts";
 import { parseYamlInventory } from "./parse-yaml-inventory.ts";
+import { readToml } from "./read-toml.ts";
 import { runInventoryPlugin, runInventoryScript } from "./run-script.ts";
 
 export interface LoadInventoryOptions {
@@ -152,12 +153,12 @@ async function readSource(
   const text = clearText(readableText(bytes, file), file, options.decrypt);
   const before = [...builder.sources];
   builder.sources.push(file);
-  const byAnsible = (sources: readonly string[]) =>
-    options.filesOnly === true ? undefined : runInventoryPlugin(file, sources, builder);
-  if (extname(file) === ".toml") return byAnsible([]);
+  if (extname(file) === ".toml")
+    return options.filesOnly === true ? undefined : parseYamlInventory(await readToml(file), file, builder);
   if (!isYaml(text, file)) return parseIni(text, file, builder);
   const node = yamlOf(text, file, options.warn);
-  if (isPluginSetup(node)) return byAnsible(before);
+  if (isPluginSetup(node))
+    return options.filesOnly === true ? undefined : runInventoryPlugin(file, before, builder);
   parseYamlInventory(node, file, builder);
 }
 

@@ -133,7 +133,7 @@ interface Execution {
   readonly failure?: string;
 }
 
-function execute({ program, args: first, env }: Command, args: readonly string[]): Promise<Execution> {
+export function execute({ program, args: first, env }: Command, args: readonly string[]): Promise<Execution> {
   const options = {
     env: { ...process.env, ...env },
     timeout: limits.scriptTimeoutMs,
