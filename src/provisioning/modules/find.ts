@@ -273,6 +273,10 @@ export default defineModule({
         state.missing.length === 0
           ? "All paths examined"
           : "Not all paths examined, check warnings for details",
+      warnings:
+        state.missing.length === 0
+          ? undefined
+          : state.missing.map((path) => `Skipped '${path}': it is not a directory`),
       examined: state.found.length + state.below,
       skipped_paths: Object.fromEntries(state.missing.map((path) => [path, `'${path}' is not a directory`])),
     };

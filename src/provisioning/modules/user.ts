@@ -130,6 +130,7 @@ type UserArgs = z.infer<typeof args>;
 const withHostPaths = (args: UserArgs, context: ModuleContext): UserArgs => ({
   ...args,
   home: args.home && hostPath(args.home, context),
+  shell: args.shell && hostPath(args.shell, context),
   skeleton: args.skeleton && hostPath(args.skeleton, context),
   ssh_key_file: args.ssh_key_file && hostPath(args.ssh_key_file, context),
 });

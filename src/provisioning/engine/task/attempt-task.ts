@@ -184,7 +184,9 @@ async function runOnMachine(
       : module.judgesItself === true
         ? asItSays(ran, isPretending(prepared))
         : withAnswer(ran, prepared);
-  for (const warning of warningsIn(ended.result)) work.play.run.warn(warning, placeOf(work.task));
+  // That a module which only looks has found nothing is an answer, and stays in its result.
+  const warnings = module.readOnly === true ? [] : warningsIn(ended.result);
+  for (const warning of warnings) work.play.run.warn(warning, placeOf(work.task));
   if (isDetached && !ended.acted) machine.jobEnds();
   if (module.name === "async_status" && ended.result["finished"] === 1) machine.jobEnds();
   const { networkMs, hostMs } = messages;

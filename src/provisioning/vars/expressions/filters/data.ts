@@ -112,8 +112,11 @@ const fromYamlAll: Filter = (input) => {
 
 const decodeBase64: Filter = (input, call) => {
   const [encoding] = parameters(call, ["encoding", "urlsafe"]);
-  const text = asText(input).replace(/\s+/g, "");
-  if (!/^[\w+/-]*={0,2}$/.test(text)) throw new Fault("the text is no base64");
+  const given = asText(input).replace(/\s+/g, "");
+  // Python passes over other characters, such as the quotes that a command prints around it.
+  const text = given.replace(/[^\w+/=-]/g, "");
+  const isBroken = text !== given && (text === "" || text.length % 4 !== 0);
+  if (isBroken || !/^[\w+/-]*={0,2}$/.test(text)) throw new Fault("the text is no base64");
   const bytes = Buffer.from(text, "base64");
   // Python's name for it has one more hyphen.
   const name = textOf(encoding, "utf-8").replace(/^utf[-_]?16[-_]?le$/i, "utf-16le");
