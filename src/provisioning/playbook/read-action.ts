@@ -31,8 +31,8 @@ export interface Action {
   readonly slip?: ProvisionError | undefined;
 }
 
-/** `{{ name }}={{ value }}` is a pair. */
-const wholeTemplate = /^\s*\{\{(?![\s\S]*\}\}[\w-]*=)[\s\S]*\}\}\s*$/;
+/** `{{ name }}={{ value }}` is a pair, and `{{ more }} name={{ value }}` has one. */
+const wholeTemplate = /^\s*\{\{(?![\s\S]*\}\}\s*[\w-]*=)[\s\S]*\}\}\s*$/;
 
 /** `candidates`: the entries of a task that are no keyword. Throws ProvisionError. */
 export function readAction(map: MapNode, candidates: readonly MapEntry[], context: LoadContext): Action {
@@ -176,8 +176,20 @@ function splitText(module: string, written: string, value: ScalarNode, context: 
   }
   const entries = pairEntries(split.pairs, value.span);
   if (split.rest !== "" && !takesText) {
+    const isLenient = module === "set_fact" || module === "add_host";
+    // It may come to a mapping of further arguments.
+    if (split.rest.startsWith("{{") && !isLenient) {
+      const fix = unquotedFix(split.rest, value);
+      if (fix !== undefined)
+        context.options.warn?.(
+          `"${split.rest}" must come to a mapping of arguments (else ${fix})`,
+          value.span,
+        );
+      const variable = textNode(split.rest, partSpan(value.span, split.rest));
+      return { map: { kind: "map", entries, span: value.span }, freeForm: undefined, variable };
+    }
     const error = looseText(module, split.rest, value);
-    if (module !== "set_fact" && module !== "add_host") throw error;
+    if (!isLenient) throw error;
     // Ansible lets these two pass: `a= 1` sets a to an empty text.
     warnOf(error, context);
     return { map: { kind: "map", entries, span: value.span }, freeForm: undefined, variable: undefined };

@@ -179,7 +179,7 @@ function objectOf(value: JsonValue, task: Task): JsonObject {
     action: `read the arguments of "${task.module}"`,
     state: `they are ${JSON.stringify(value)}`,
     span: task.span,
-    why: "arguments are a mapping of names to values",
+    why: "arguments are a mapping of names to values; in key=value, a value with blanks needs quotes",
   });
 }
 
