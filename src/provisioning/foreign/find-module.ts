@@ -6,7 +6,7 @@ import type { ForeignPlaces } from "./places.ts";
 import { routeIn } from "./routing.ts";
 
 export interface ModuleSearch {
-  /** Folders whose `library/` counts, the nearest first: the role, the playbook. */
+  /** Folders whose `library/` counts: the role, then the playbook. */
   readonly near: readonly string[];
   /** The roles with code that the run has loaded so far, wherever they lie. */
   readonly used?: readonly string[];
@@ -88,7 +88,8 @@ function findBeside(
   usual: ForeignPlaces,
   seen: RolesWithCode,
 ): FoundModule | undefined {
-  const folders = [...new Set([...near, ...used, ...rolesBeside(near, seen)])];
+  // As in Ansible, the playbook's module replaces a role's, and that of the first role those of later ones.
+  const folders = [...new Set([...near.slice(-1), ...used, ...near, ...rolesBeside(near, seen)])];
   for (const folder of folders) {
     const file = fileIn(join(folder, "library"), name);
     if (file === undefined) continue;

@@ -89,7 +89,7 @@ export class ForeignModules {
     return missingModule(known.missing, known.why, this.#places);
   }
 
-  /** Two roles may each have a module of one name. */
+  /** Two playbooks may each have a module of one name. */
   #note(found: FoundModule): string {
     const known = this.#known.get(found.name);
     const isOther = known !== undefined && !("found" in known && known.found.file === found.file);
