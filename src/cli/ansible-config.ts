@@ -59,6 +59,7 @@ export interface AnsibleConfig {
   readonly allowsMissingHandlers: boolean;
   /** gathering = explicit: only plays that say gather_facts have facts. */
   readonly gathersExplicitly: boolean;
+  readonly factsModules: readonly string[];
   /** What `shell` runs its text in. */
   readonly shellExecutable?: string;
   readonly pythonInterpreter?: string;
@@ -91,6 +92,7 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.error_on_undefined_vars": "ANSIBLE_ERROR_ON_UNDEFINED_VARS",
   "defaults.jinja2_native": "ANSIBLE_JINJA2_NATIVE",
   "defaults.any_errors_fatal": "ANSIBLE_ANY_ERRORS_FATAL",
+  "defaults.facts_modules": "ANSIBLE_FACTS_MODULES",
   "defaults.gathering": "ANSIBLE_GATHERING",
   "defaults.fact_caching": "ANSIBLE_CACHE_PLUGIN",
   "defaults.fact_caching_connection": "ANSIBLE_CACHE_PLUGIN_CONNECTION",
@@ -184,6 +186,7 @@ function configOf(read: Settings): AnsibleConfig {
     allowsMissingHandlers: !read.flag("defaults.error_on_missing_handler", true),
     mergesMaps: read.text("defaults.hash_behaviour") === "merge",
     hidesRoleVars: read.flag("defaults.private_role_vars", false),
+    factsModules: read.words("defaults.facts_modules"),
     gathersExplicitly: read.text("defaults.gathering") === "explicit",
     remoteUser: read.text("defaults.remote_user"),
     privateKeyFile: read.path("defaults.private_key_file"),

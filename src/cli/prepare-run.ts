@@ -104,6 +104,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     forceHandlers: options.has("force-handlers") || config.forceHandlers,
     anyErrorsFatal: config.anyErrorsFatal,
     taskTimeoutSeconds: config.taskTimeoutSeconds,
+    factsModules: config.factsModules,
     gathersExplicitly: config.gathersExplicitly,
     mergesMaps: config.mergesMaps,
     hidesRoleVars: config.hidesRoleVars,

@@ -29,7 +29,7 @@ import {
   unknownKeyword,
   wrongShape,
 } from "./read-values.ts";
-import { signatureOf } from "./role-dependencies.ts";
+import { signatureAmongTasks } from "./role-dependencies.ts";
 
 /** `include:` is the spelling before Ansible 2.4; it is dynamic when it loops, as it was. */
 export const isIncludeKeyword = (key: string): boolean =>
@@ -261,28 +261,26 @@ function importRole(request: IncludeRequest): Block {
     const name = value && importedName(key, value, context, inherited.vars);
     return name === omitPlaceholder ? undefined : name;
   };
+  const parts = {
+    tasksFrom: from("tasks_from"),
+    varsFrom: from("vars_from"),
+    defaultsFrom: from("defaults_from"),
+    handlersFrom: from("handlers_from"),
+  };
   const role = loadRole(
     {
       name: importedName("import_role", node, context, inherited.vars),
       span: node.span,
-      from: {
-        tasksFrom: from("tasks_from"),
-        varsFrom: from("vars_from"),
-        defaultsFrom: from("defaults_from"),
-        handlersFrom: from("handlers_from"),
-      },
+      from: parts,
       validates: isOn(args, "rolespec_validate", request),
     },
     knowing(context, { taskVars: inherited.vars }),
   );
-  const { vars, when, tags } = inherited;
-  // A template is not read here, and leaves duplicates allowed.
-  const allows = nodeAt(args, "allow_duplicates");
-  const isOnce = allows?.kind === "scalar" && /^(?:no|false)$/i.test(String(allows.value));
-  const once = isOnce
-    ? JSON.stringify([from("tasks_from"), signatureOf({ role, params: undefined, vars, when, tags }, "")])
-    : undefined;
+  const once = signatureAmongTasks(role, parts, inherited);
+  // A template that needs a host cannot be read here, and leaves duplicates allowed.
+  const allowDuplicates = new ErrorCollector().attempt(() => isOn(args, "allow_duplicates", request)) ?? true;
   return {
+    allowDuplicates,
     ...roleBlock(role, map.span, { ...inherited, invocation: { once } }),
     notify: notifyAt(map),
     ...(isOn(args, "public", request) ? {} : { isPrivate: true }),

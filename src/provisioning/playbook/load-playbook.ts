@@ -12,6 +12,7 @@ import { checkModuleDefaults } from "./check-arguments.ts";
 import { collectionAround, collectionPlaybook } from "./find-role.ts";
 import { importedName, knowing } from "./import-names.ts";
 import { freshContext, isFile, type LoadContext, type LoadOptions, readYamlFile } from "./load-context.ts";
+import { loadFactModules } from "./load-fact-modules.ts";
 import { loadHandlers } from "./load-handlers.ts";
 import { loadPrompts } from "./load-prompts.ts";
 import { loadInvocation } from "./load-role.ts";
@@ -237,6 +238,7 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
     span: name?.span ?? map.span,
     hosts,
     gatherFacts: nodeAt(map, "gather_facts"),
+    factTasks: (modules) => loadFactModules(modules, map.span, context),
     strategy: nodeAt(map, "strategy"),
     serial: nodeAt(map, "serial"),
     ...optionalOf(map),

@@ -59,6 +59,8 @@ export interface Play extends Inherited {
   readonly span: Span;
   readonly hosts: SourceNode;
   readonly gatherFacts: SourceNode | undefined;
+  /** A task for each of these modules that gathers facts besides setup. Throws ProvisionError. */
+  readonly factTasks?: (modules: readonly string[]) => readonly Statement[];
   readonly gatherSubset?: SourceNode;
   readonly gatherTimeout?: SourceNode;
   readonly factPath?: SourceNode;
@@ -145,6 +147,8 @@ export interface Block extends Inherited {
   readonly use?: string;
   /** Of an imported role, `once` alone. Of one that it depends on, also what meta/main.yml says beside its name. */
   readonly invocation?: Partial<Pick<RoleInvocation, "params" | "vars" | "once">>;
+  /** This import runs whatever came before it. Its `once` counts for later uses all the same. */
+  readonly allowDuplicates?: boolean;
 }
 
 /** The handlers that a block brings to the play: those of the role that it imports. */

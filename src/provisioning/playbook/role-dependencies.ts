@@ -1,5 +1,5 @@
 /** Roles that other roles depend on, and when two of them are the same. */
-import type { RoleInvocation } from "./model.ts";
+import type { IncludeRole, Inherited, Role, RoleInvocation } from "./model.ts";
 
 type Signed = Pick<RoleInvocation, "role" | "params" | "vars" | "when" | "tags">;
 
@@ -16,6 +16,20 @@ export const signatureOf = ({ role, params, vars, when, tags }: Signed, named: s
     ],
     (key, value) => (key === "span" ? undefined : value),
   );
+
+/** The same for import_role and include_role, which count each other's uses, and not those under `roles:`. */
+export const signatureAmongTasks = (
+  role: Role,
+  { tasksFrom, varsFrom, defaultsFrom, handlersFrom }: Omit<Parameters<IncludeRole["load"]>[0], "role">,
+  { vars, when, tags }: Inherited,
+): string =>
+  JSON.stringify([
+    tasksFrom,
+    varsFrom,
+    defaultsFrom,
+    handlersFrom,
+    signatureOf({ role, params: undefined, vars, when, tags }, ""),
+  ]);
 
 /** What a role depends on, in its place: its tags and conditions are theirs, all else they have by `within`. */
 export function dependenciesOf(invocation: RoleInvocation): readonly RoleInvocation[] {

@@ -172,3 +172,17 @@ test("the environment of a play may need facts; the rest of it is in them", asyn
   });
   expect([shown(ran), failures(ran)]).toEqual([["a: here, 1, here too, out"], []]);
 });
+
+test("modules that gather facts are named by the settings or a variable, and never by a host", async () => {
+  const telling = (facts: object) => `#!/bin/sh\necho '${JSON.stringify({ ansible_facts: facts })}'\n`;
+  const play = "- hosts: all\n  tasks: [debug: {msg: \"{{ rack | default('none') }}\"}]\n";
+  const ran = await runText({
+    playbook: `${play}  gather_facts: false\n${play}${play}${play}  vars: {ansible_facts_modules: [other]}\n`,
+    files: {
+      "library/usual": telling({ rack: "usual", ansible_facts_modules: ["other"] }),
+      "library/other": telling({ rack: "other" }),
+    },
+    request: { factsModules: ["smart", "ansible.legacy.usual"] },
+  });
+  expect(shown(ran)).toEqual(["a: none", "a: usual", "a: usual", "a: other"]);
+});

@@ -107,6 +107,6 @@ test.each([
 
 test("few tasks are looked at ahead while the host is being changed, and soon all again", () => {
   const { machine } = heldMachine();
-  const windows = [false, true, false, false, false].map((acts) => machine.nextWindow(acts));
+  const windows = [false, true, false, false, false].map((acts) => machine.ahead.nextWindow(acts));
   expect(windows).toEqual([400, 25, 100, 400, 400]);
 });

@@ -56,7 +56,7 @@ test("an answer that hangs on another machine as well is asked for at its turn (
   });
   const question = { of: "script", sh: "psql", args: [] } as const;
   expect(
-    [question, { ...question, atItsTurn: true } as const].map((each) => machine.isAskedAtItsTurn(each)),
+    [question, { ...question, atItsTurn: true } as const].map((each) => machine.ahead.isAskedAtItsTurn(each)),
   ).toEqual([false, true]);
 });
 
@@ -121,9 +121,9 @@ test("what was given up ahead waits for its turn from then on (rule: silent ahea
   });
   const question = { of: "path", path: "/huge", want: ["hash"] } as const;
   const ahead = [{ actingUser: actingAsLogin, question }];
-  expect(machine.isAskedAtItsTurn(question)).toBe(false);
+  expect(machine.ahead.isAskedAtItsTurn(question)).toBe(false);
   await machine.send({ actingUser: actingAsLogin, own: [], ahead, steps: [], stepTimeoutMs: 1 });
-  expect(machine.isAskedAtItsTurn(question)).toBe(true);
+  expect(machine.ahead.isAskedAtItsTurn(question)).toBe(true);
 });
 
 test("questions have less time once those of later tasks are among them (rule: silent ahead)", async () => {

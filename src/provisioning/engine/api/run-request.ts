@@ -48,6 +48,8 @@ export interface RunRequest {
   readonly templates?: TemplateSettings;
   /** The ansible.cfg that was read. */
   readonly configFile?: string | undefined;
+  /** Modules that gather facts, for hosts without `ansible_facts_modules`. */
+  readonly factsModules?: readonly string[];
   /** Facts of earlier runs. With it every play that gathers does so at once, for later runs. */
   readonly factCache?: FactCache | undefined;
   readonly verbosity: number;

@@ -71,7 +71,7 @@ function gathererOf(play: PlayState, host: HostState, variables: TaskVariables):
   }
 }
 
-const namesIn = (value: JsonValue): readonly string[] =>
+export const namesIn = (value: JsonValue): readonly string[] =>
   (Array.isArray(value) ? value.map(String) : String(value ?? "").split(","))
     .map((name) => name.trim())
     .filter((name) => name !== "");

@@ -12,13 +12,18 @@ import { readGatherKeywords } from "./gather-keywords.ts";
 const mentions = (text: string): boolean =>
   [...text.matchAll(/\bansible_\w+/g)].some(([name]) => !isNoFact(name));
 
-export function wantsFacts(state: PlayState): boolean {
+export function gathersFacts(state: PlayState): boolean {
   const { play, run, batch, around } = state;
   const [first] = batch;
   if (first === undefined) return false;
   const point = { play: state, host: first, around };
   const { gathersExplicitly = false } = run.request;
-  if (play.gatherFacts === undefined ? gathersExplicitly : !flagOf(play.gatherFacts, point)) return false;
+  return play.gatherFacts === undefined ? !gathersExplicitly : flagOf(play.gatherFacts, point);
+}
+
+/** Of a play that gathers. */
+export function wantsFacts(state: PlayState): boolean {
+  const { play, run, batch } = state;
   readGatherKeywords(state);
   for (const host of batch) host.gathersOnDemand = true;
   if (run.request.factCache !== undefined) return true;

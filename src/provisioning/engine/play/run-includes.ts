@@ -14,7 +14,7 @@ import type {
 } from "../../playbook/model.ts";
 import { readInherited } from "../../playbook/read-inherited.ts";
 import { nodeAt, readSeveral } from "../../playbook/read-values.ts";
-import { dependenciesOf } from "../../playbook/role-dependencies.ts";
+import { dependenciesOf, signatureAmongTasks } from "../../playbook/role-dependencies.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { layerOf } from "../../vars/precedence.ts";
@@ -102,7 +102,7 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
   for (const { request, invocation, vars, hosts, through } of loaded) {
     if (invocation === undefined) continue;
     for (const host of hosts) noteRole(play, point.around, host);
-    const once = inclusionKey(include, request.load);
+    const once = signatureAmongTasks(invocation.role, request.load, include);
     const takers = request.allowDuplicates ? through : withoutRole(play, once, through);
     if (takers.length === 0) continue;
     const around = innerContext(include, point.around, vars);
@@ -110,10 +110,6 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     await enterRoleOf(work, { ...invocation, once }, { ...point, hosts: takers, around });
   }
 }
-
-/** Equal if the same role is included with the same variables, for allow_duplicates. */
-const inclusionKey = (include: IncludeRole, request: RoleRequest["load"]): string =>
-  JSON.stringify([request, include.vars, include.when, include.tags], withoutSpans);
 
 async function enterRoleOf(work: IncludeWork, invocation: RoleInvocation, point: Point): Promise<void> {
   const { play } = work;

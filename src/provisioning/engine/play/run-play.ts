@@ -5,7 +5,7 @@ import { matchPattern } from "../../inventory/match-pattern.ts";
 import type { Play } from "../../playbook/model.ts";
 import { toPlain } from "../../source/to-plain.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
-import { wantsFacts } from "../facts/wants-facts.ts";
+import { gathersFacts, wantsFacts } from "../facts/wants-facts.ts";
 import { handlersOf } from "../handlers/play-handlers.ts";
 import { playBeforeHosts, variablesOfPlay } from "../scope/play-scope.ts";
 import { readPlayVarsFiles } from "../scope/read-vars-files.ts";
@@ -19,6 +19,7 @@ import { aroundPlay } from "../state/statement-context.ts";
 import { askVarsPrompt } from "./ask-vars-prompt.ts";
 import { contactAll } from "./first-contact.ts";
 import { modulesOf, tellMissing } from "./modules-in-use.ts";
+import { runFactModules } from "./run-fact-modules.ts";
 import { runSections, type Section, sectionsOf, upcomingFrom } from "./run-sections.ts";
 import { batchesOf } from "./serial-batches.ts";
 
@@ -102,12 +103,14 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
   for (const { statements, around } of sections) checkTags(state, around, statements);
   // Modules are read from disk while the hosts are connected to.
   const hasModules = state.run.loadModules(modulesOf(play));
-  const start = { wantsFacts: wantsFacts(state), upcoming: upcomingFrom(sections), hasModules };
+  const gathers = gathersFacts(state);
+  const start = { wantsFacts: gathers && wantsFacts(state), upcoming: upcomingFrom(sections), hasModules };
   if (state.run.request.check) {
     await hasModules;
     tellMissing(state.run, play);
   }
   await Promise.all([contactAll(state, start), hasModules, state.run.request.admission]);
+  if (gathers) await runFactModules(state);
   for (const host of [...state.lackVarsFiles]) {
     if (host.isActive && host.gathersOnDemand)
       await withFacts(state, async () => readPlayVarsFiles(state, host, false));

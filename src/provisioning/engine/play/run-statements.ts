@@ -53,7 +53,9 @@ function runStatement(play: PlayState, statement: Statement, point: Point): Prom
     case "block":
       return runBlock(play, statement, {
         ...point,
-        hosts: withoutRole(play, statement.invocation?.once, point.hosts),
+        hosts: statement.allowDuplicates
+          ? point.hosts
+          : withoutRole(play, statement.invocation?.once, point.hosts),
       });
     case "include-tasks":
       return runIncludedTasks({ play, include: statement, runStatements }, point);

@@ -1,0 +1,19 @@
+/** Modules that gather facts besides setup (`facts_modules`) run before the first task of a play that gathers. */
+import { namesIn } from "../facts/gather-keywords.ts";
+import { hostVariables } from "../scope/variable-layers.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { PlayState } from "../state/play-state.ts";
+import { modulesIn } from "./modules-in-use.ts";
+import { runStatements } from "./run-statements.ts";
+
+export async function runFactModules(state: PlayState): Promise<void> {
+  const { run, play, batch, around } = state;
+  const modulesOf = (host: HostState): string =>
+    namesIn(hostVariables(state, host).get("ansible_facts_modules") ?? run.request.factsModules ?? []).join();
+  for (const [modules, hosts] of Map.groupBy(batch, modulesOf)) {
+    const tasks = play.factTasks?.(namesIn(modules)) ?? [];
+    if (tasks.length === 0) continue;
+    await run.loadModules(modulesIn(tasks));
+    await runStatements(state, tasks, { hosts, around, upcoming: undefined });
+  }
+}
