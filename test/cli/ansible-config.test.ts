@@ -99,6 +99,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
     { validGroupNames: true },
   ],
   ["defaults", "gathering", "ANSIBLE_GATHERING", "explicit", { gathersExplicitly: true }],
+  ["defaults", "facts_modules", "ANSIBLE_FACTS_MODULES", "smart, rack", { factsModules: ["smart", "rack"] }],
   ["defaults", "remote_user", "ANSIBLE_REMOTE_USER", "bob", { remoteUser: "bob" }],
   ["defaults", "remote_user", "ANSIBLE_REMOTE_USER", "bob ; not alice", { remoteUser: "bob" }],
   ["defaults", "remote_port", "ANSIBLE_REMOTE_PORT", "2222", { remotePort: 2222 }],
