@@ -109,7 +109,8 @@ function labelled(work: HostTask, item: JsonValue, variables: TaskVariables, out
   const { label } = work.task.loop ?? {};
   if (label === undefined) return { label: labelOf(item), outcome };
   try {
-    return { label: String(variables.value(label)), outcome };
+    const seeing = outcome.skipped ? variables : variablesWithResult(work, variables, outcome.result);
+    return { label: String(seeing.value(label)), outcome };
   } catch (error) {
     if (!(error instanceof ProvisionError || error instanceof MissingFacts)) throw error;
     const isOpen = error instanceof MissingFacts || unsureOutcomeOf(work, error) !== undefined;
