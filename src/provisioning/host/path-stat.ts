@@ -4,10 +4,11 @@ import type { PathStat } from "./question.ts";
 import { badAnswer } from "./sections.ts";
 
 /** "/" parts the names of owner and group, which cannot hold one, from the path. */
-export const statFormat = "%f %u %g %s %Y %X %Z %i %d %h/%U/%G/%n";
+export const statFormat = "%f %u %g %s %.9Y %.9X %.9Z %i %d %h/%U/%G/%n";
 
-/** Some stats print a fraction behind the seconds. */
-const seconds = (name: string): string => String.raw`(?<${name}>-?\d+)(?:[^\d\s]\S*)?`;
+/** Playbooks ask which of two files is newer, and many tasks run in one second. busybox prints no fraction, some locales a comma. */
+const seconds = (name: string): string => String.raw`(?<${name}>-?\d+(?:[.,]\d+)?)(?:[^\d\s]\S*)?`;
+const timeOf = (text = ""): number => Number(text.replace(",", "."));
 const line = new RegExp(
   String.raw`^(?<mode>[0-9a-f]+) (?<uid>\d+) (?<gid>\d+) (?<size>\d+) ${seconds("mtime")} ${seconds("atime")} ${seconds("ctime")} ` +
     String.raw`(?<inode>\d+) (?<device>\d+) (?<nlink>\d+)/(?<owner>[^/\n]*)/(?<group>[^/\n]*)/(?<name>.*)$`,
@@ -30,9 +31,9 @@ export function parseStat(text: string): { readonly name: string; readonly stat:
     owner: nameOr(uid, owner),
     group: nameOr(gid, group),
     size: Number(size),
-    mtime: Number(mtime),
-    atime: Number(atime),
-    ctime: Number(ctime),
+    mtime: timeOf(mtime),
+    atime: timeOf(atime),
+    ctime: timeOf(ctime),
     inode: Number(inode),
     device: Number(device),
     nlink: Number(nlink),

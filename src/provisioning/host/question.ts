@@ -83,7 +83,7 @@ export interface PathStat {
   readonly owner: string;
   readonly group: string;
   readonly size: number;
-  /** Seconds since the epoch. */
+  /** Seconds since the epoch, with a fraction where the host's stat tells one. */
   readonly mtime: number;
   readonly atime: number;
   readonly ctime: number;

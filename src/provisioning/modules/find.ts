@@ -196,7 +196,7 @@ function select(given: FindArgs, state: Seen, context: ModuleContext): readonly 
   const bits = given.mode && resolveMode(given.mode, { bits: 0, isDirectory: false });
   const chosen = state.found.filter(({ path, stat }) => {
     const name = baseName(path);
-    const old = context.now / 1000 - stat[given.age_stamp];
+    const old = context.now / 1000 - Math.floor(stat[given.age_stamp]);
     return (
       (given.file_type === "any" || stat.type === given.file_type) &&
       (given.hidden || !name.startsWith(".")) &&

@@ -12,7 +12,7 @@ test.each([
     { type: "directory", mode: 0o755, uid: 1, gid: 2, group: "b" },
     "x/y\nz",
   ],
-  ["a1ff 0 0 5 1.5 -2.5 3.5 10 11 1/a/b/l", { type: "link", mtime: 1, atime: -2, ctime: 3 }, "l"],
+  ["a1ff 0 0 5 1.5 -2,5 000000003 10 11 1/a/b/l", { type: "link", mtime: 1.5, atime: -2.5, ctime: 3 }, "l"],
   ["89ed 0 0 5 1 2 3 10 11 1///x", { type: "file", mode: 0o4755, owner: "", group: "" }, "x"],
 ])("%j is a line of stat", (line, stat, name) => {
   expect(parseStat(line)).toMatchObject({ name, stat });

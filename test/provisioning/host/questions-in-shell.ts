@@ -109,7 +109,11 @@ export function testQuestions({ name, argv }: TestShell): void {
       inode: real.ino,
       device: real.dev,
       nlink: real.nlink,
-      mtime: Math.floor(real.mtimeMs / 1000),
+      // Some builds of busybox call their own stat, which knows whole seconds.
+      mtime: expect.toBeOneOf([
+        expect.closeTo(real.mtimeMs / 1000, 5),
+        ...(argv[0]?.includes("busybox") ? [Math.floor(real.mtimeMs / 1000)] : []),
+      ]),
     });
   });
 
