@@ -1,0 +1,34 @@
+import { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
+import { expect, test } from "vitest";
+import { calledRightly } from "../../../src/cluster/operations/door-names.ts";
+
+const through = (...chunks: string[]) => text(Readable.from(chunks).pipe(calledRightly(["ours.example"])));
+const request = (host: string): string => `GET / HTTP/1.1\r\nhOsT:\t${host}\r\n\r\n`;
+
+test.each(["localhost:8080", "127.0.0.1", "[::1]:80", "ours.example", ""])(
+  "a request for %j passes whole, however it is cut",
+  async (host) => {
+    expect(await through(...request(host), "body")).toBe(`${request(host)}body`);
+  },
+);
+
+test.each(["evil.example", "printer.local", "localhost.evil.example"])(
+  "one for %j never does",
+  async (host) => {
+    await expect(through(request(host))).rejects.toThrow(`"${host}" is no known name`);
+    await expect(through("\r\n", ...request(host))).rejects.toThrow(`"${host}" is no known name`);
+  },
+);
+
+test.each([
+  ["a body", "POST / HTTP/1.0\n\nx\nHost: evil.example\n\n"],
+  ["a greeting of TLS", "\x16\x03\x01"],
+])("%s is not searched for a name", async (_, bytes) => {
+  expect(await through(bytes)).toBe(bytes);
+});
+
+test("a head without an end is held back up to 64 KiB, and refused beyond", async () => {
+  expect(await through("x".repeat(65_536))).toBe("");
+  await expect(through("x".repeat(65_536), "x")).rejects.toThrow("too long");
+});

@@ -1,0 +1,68 @@
+/** What tasks do to the run itself, and what includes leave behind: none of it needs a host. */
+import { expect, test } from "vitest";
+import { failures, type PlaybookText, runWithoutHosts, shown } from "../../support/run-playbook.ts";
+
+const say = (text: string): string => `{debug: {msg: "${text}"}}`;
+const run = (tasks: readonly string[], rest: Partial<PlaybookText> = {}) =>
+  runWithoutHosts({
+    playbook: `- {hosts: a, gather_facts: false, vars: {base: /srv}, tasks: [${tasks.join(", ")}]}`,
+    ...rest,
+  });
+async function said(...call: Parameters<typeof run>): Promise<string[]> {
+  const ran = await run(...call);
+  return [...shown(ran), ...failures(ran)];
+}
+
+test.each([
+  [`"{{ given | default('{{ base }}/logs') }}"`, '"/srv/logs"'],
+  [`[1, {b: "{{ '{{ base }}' }}"}]`, '[1, {"b": "/srv"}]'],
+  [`"{{ '{{.Id}}' }}"`, '"{{.Id}}"'],
+  [`"{{ base }} {{ 'e3sgYmFzZSB9fQ==' | b64decode }}"`, '"/srv {{ base }}"'],
+  [`!unsafe "{{ '{{ base }}' }}"`, `"{{ '{{ base }}' }}"`],
+])("set_fact renders only those braces again that it has within others: %s", async (value, json) => {
+  expect(await said([`{set_fact: {x: ${value}}}`, say("is {{ x | to_json }}")])).toEqual([`a: is ${json}`]);
+});
+
+test("group_by puts its group below its parents, over whose variables it wins, and changes once", async () => {
+  const group = (name: string) => `{group_by: {key: child, parents: [parent]}, register: ${name}}`;
+  const files = { "group_vars/child.yml": "v: child", "group_vars/parent.yml": "v: parent" };
+  const told = say("{{ v }} {{ groups.parent }} {{ first.changed }} {{ second.changed }}");
+  expect(await said([group("first"), group("second"), told], { files })).toEqual([
+    "a: child ['a'] True False",
+  ]);
+});
+
+test("an included role follows what it depends on, and is left out where it allows no duplicates", async () => {
+  const files = {
+    "roles/base/tasks/main.yml": `- ${say("{{ ansible_role_name }}")}`,
+    "roles/web/meta/main.yml": "dependencies: [base]",
+    "roles/web/tasks/main.yml": `- ${say("{{ ansible_role_name }} {{ ansible_collection_name is none }}")}`,
+  };
+  const include = "{include_role: {name: web, allow_duplicates: false}}";
+  expect(await said([include, include], { files })).toEqual(["a: base", "a: web True"]);
+});
+
+test.each([
+  ["item == 2", "False [1] ['none.yml']"],
+  ["item == 3", "True [1, 2] []"],
+])("an include in a loop registers each item, and is skipped only if all are: %s", async (when, told) => {
+  const tasks = [
+    `{include_tasks: none.yml, loop: [1, 2], when: ${when}, register: r}`,
+    say(
+      "{{ r is skipped }} {{ r.results | select('skipped') | map(attribute='item') | list }} " +
+        "{{ r.results | reject('skipped') | map(attribute='include') | list }}",
+    ),
+  ];
+  expect(await said(tasks, { files: { "none.yml": "[]" } })).toEqual([`a: ${told}`]);
+});
+
+test("a delegated task sees its delegate's variables", async () => {
+  const task = `{debug: {msg: "{{ ansible_delegated_vars.b.v }}"}, delegate_to: b}`;
+  expect(await said([task], { inventory: "a v=own\nb v=other\n" })).toEqual(["a: other"]);
+});
+
+test("a question that nobody can be asked is warned of, and answered with nothing", async () => {
+  const ran = await run(["{pause: {prompt: Sure}, register: r}", say("<{{ r.user_input }}>")]);
+  expect(shown(ran)).toEqual(["a: <>"]);
+  expect(ran.events.filter(({ type }) => type === "warning")).toHaveLength(1);
+});

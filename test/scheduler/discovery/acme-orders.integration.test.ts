@@ -1,0 +1,87 @@
+/** What the front keeps and removes around an order. A line of shell stands for the authority. */
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { AcmeCertificates } from "../../../src/scheduler/discovery/acme-certificates.ts";
+import { inNewFolders } from "../../support/run-playbook.ts";
+
+const [minuteMs, dayMs] = [60_000, 86_400_000];
+const wanted = [{ host: "shop.example", app: "/shop" }];
+let folder = "";
+let now = 0;
+inNewFolders((made) => {
+  folder = made;
+  now = Date.now();
+});
+
+const front = (script: string) =>
+  new AcmeCertificates({
+    folder,
+    order: ["sh", "-c", `cd "$0"; ${script}`],
+    checksHosts: false,
+    clock: { now: () => now, monotonic: () => now },
+  });
+const issues = (host: string, key = "-key key.pem"): string =>
+  `openssl req -x509 ${key} -days 90 -subj /CN=x -addext subjectAltName=DNS:${host} -out issued.pem`;
+const attempts = (): unknown => JSON.parse(readFileSync(join(folder, "attempts.json"), "utf8"));
+
+test("a certificate is its owner's alone, and goes when nobody wants it and two thirds of its time are over", async () => {
+  const acme = front(issues("shop.example"));
+  expect([await acme.obtain(wanted), await acme.obtain(wanted), acme.problems]).toEqual([
+    "obtained",
+    "idle",
+    [],
+  ]);
+  expect(statSync(join(acme.certificates, "shop.example.pem")).mode & 0o777).toBe(0o600);
+  expect(readdirSync(folder)).toEqual(["attempts.json", "hosts"]);
+  expect(attempts()).toMatchObject([{ failures: 0, retryAtMs: now + 10 * minuteMs }]);
+  now += 59 * dayMs;
+  expect([await acme.obtain([]), readdirSync(acme.certificates)]).toEqual(["idle", ["shop.example.pem"]]);
+  now += 2 * dayMs;
+  expect([await acme.obtain([]), readdirSync(acme.certificates)]).toEqual(["obtained", []]);
+});
+
+const somethingElse = "the authority answered with a certificate for something else";
+test.each([
+  ["names another host", issues("other.example"), 60, somethingElse],
+  ["signs another key", issues("shop.example", "-newkey ed25519 -nodes -keyout other"), 60, somethingElse],
+  [
+    "refuses",
+    `echo '{"detail": "no acme-challenge/a-1 here"}'; echo more; false`,
+    60,
+    "no acme-challenge/… here",
+  ],
+  ["says too much", `echo first; echo ${"x".repeat(301)}; false`, 60, "x".repeat(300)],
+  ["says nothing", "exit 3", 60, "(exit code 3)"],
+  [
+    "is away",
+    "echo '<urlopen error [Errno -2] unknown>'; false",
+    1,
+    "the authority cannot be reached: unknown",
+  ],
+  ["is cut off", "kill $$", 5, "the last try was cut off"],
+])(
+  "where the authority %s nothing is kept, and it is left alone for a while",
+  async (_, script, minutes, why) => {
+    const acme = front(script);
+    expect([await acme.obtain(wanted), readdirSync(acme.certificates)]).toEqual(["tried", []]);
+    expect(attempts()).toMatchObject([{ ...wanted[0], failures: 1, why }]);
+    now += minutes * minuteMs - 1;
+    expect(await acme.obtain(wanted)).toBe("idle");
+    now += 1;
+    expect(await acme.obtain(wanted)).toBe("tried");
+    expect(attempts()).toMatchObject([{ failures: 2 }]);
+  },
+);
+
+test.each(["{", "[1]"])("notes that are damaged (%s) hold nothing up", async (text) => {
+  writeFileSync(join(folder, "attempts.json"), text);
+  expect(await front("false").obtain(wanted)).toBe("tried");
+});
+
+test("a folder that cannot be used is a problem, and no end of the front", async () => {
+  writeFileSync(join(folder, "hosts"), "");
+  const acme = front("false");
+  expect(await acme.obtain(wanted)).toBe("idle");
+  expect(acme.problems).toMatchObject([{ matter: "no certificates are asked for" }]);
+});

@@ -1,0 +1,132 @@
+/** Whom a host's certificate lets in, and until when. The certificates are real, connections and the clock are played. */
+import { X509Certificate } from "node:crypto";
+import { EventEmitter } from "node:events";
+import { cpSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { Server } from "node:https";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { HostTls } from "../../src/scheduler/host-tls.ts";
+import { endOutlivedConnections } from "../../src/scheduler/http/outlived-connections.ts";
+import { TestAuthority } from "../support/certificates.ts";
+
+const [ours, theirs] = [new TestAuthority(), new TestAuthority()];
+const master = ours.certify({ role: "master", names: "DNS:m1,IP:10.0.0.1" });
+const slave = ours.certify({ role: "slave", names: "DNS:s1" });
+const pemOf = (host: string): string => readFileSync(join(host, "host.pem"), "utf8");
+const certificateOf = (host: string) => new X509Certificate(pemOf(host));
+let folder = "";
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  folder = mkdtempSync(join(ours.folder, "host-"));
+  cpSync(master, folder, { recursive: true });
+  // A file that is written within the same tick of the kernel's clock would look unchanged.
+  for (const name of ["host.pem", "ca.pem"]) utimesSync(join(folder, name), 1, 1);
+});
+afterEach(() => vi.useRealTimers());
+afterAll(() => {
+  ours.remove();
+  theirs.remove();
+});
+
+const write = (name: string, text = ""): void => writeFileSync(join(folder, name), text);
+
+test.each([
+  ["masters", "anywhere", "master", true],
+  ["masters", "s1", "slave", false],
+  ["hosts", "s1", "slave", true],
+  ["hosts", "s2", "slave", false],
+  ["hosts", "s2", "master", true],
+] as const)("who dials %s at %s believes the %s: %s", (kind, host, role, believes) => {
+  const shown = certificateOf({ master, slave }[role]).toLegacyObject();
+  expect(new HostTls(folder)[kind].options().checkServerIdentity(host, shown) === undefined).toBe(believes);
+});
+
+test("a daemon starts until the moment at which its certificate ends", () => {
+  const endsAt = certificateOf(master).validToDate.getTime();
+  vi.setSystemTime(endsAt - 1);
+  expect(HostTls.in(folder)?.holder).toEqual({ role: "master", names: ["m1", "10.0.0.1"] });
+  vi.setSystemTime(endsAt);
+  expect(() => HostTls.in(folder)).toThrow("host.pem has expired");
+});
+
+test.each(["host.pem", "ca.pem"])("a damaged %s starts no daemon, and ends none", (name) => {
+  const tls = new HostTls(folder);
+  const { files } = tls;
+  write(name, "half");
+  vi.advanceTimersByTime(1_000);
+  expect(tls.files).toBe(files);
+  expect(() => new HostTls(folder)).toThrow(expect.objectContaining({ code: "bad-flag" }));
+});
+
+test("a new certificate counts a second after the last look, and gets connections of its own", () => {
+  const { hosts } = new HostTls(folder);
+  const pool = hosts.agent(5);
+  vi.advanceTimersByTime(1_000);
+  expect(hosts.agent(5)).toBe(pool);
+  write("host.pem", pemOf(slave));
+  vi.advanceTimersByTime(999);
+  expect(hosts.ownRole()).toBe("master");
+  vi.advanceTimersByTime(1);
+  expect(hosts.ownRole()).toBe("slave");
+  expect(hosts.agent(5)).not.toBe(pool);
+});
+
+test("plain text is taken, and spoken, each only while its own file is there", () => {
+  const tls = new HostTls(folder);
+  write("plain-text");
+  expect([tls.takesPlainText, tls.hosts.isPlainText]).toEqual([true, false]);
+  rmSync(join(folder, "plain-text"));
+  write("plain-text-spoken");
+  expect([tls.takesPlainText, tls.hosts.isPlainText]).toEqual([false, true]);
+});
+
+describe("an open connection", () => {
+  function connect(authorized = true) {
+    const server = new Server().removeAllListeners();
+    endOutlivedConnections(server, new HostTls(folder));
+    const socket = Object.assign(new EventEmitter(), {
+      authorized,
+      destroy: vi.fn(),
+      getPeerX509Certificate: () => certificateOf(slave),
+    });
+    server.emit("secureConnection", socket);
+    const isKeptAfter = (ms: number): boolean => {
+      vi.advanceTimersByTime(ms);
+      const response = { shouldKeepAlive: true };
+      server.emit("request", { socket }, response);
+      return response.shouldKeepAlive;
+    };
+    return { server, socket, isKeptAfter };
+  }
+
+  test("ends with its certificate, after 30 seconds for a last answer", () => {
+    vi.setSystemTime(certificateOf(slave).validToDate.getTime() - 1_000);
+    const { socket, isKeptAfter } = connect();
+    expect([isKeptAfter(1_000), isKeptAfter(1_000)]).toEqual([true, false]);
+    const endings = [29_999, 1, 60_000].map((ms) => {
+      vi.advanceTimersByTime(ms);
+      return socket.destroy.mock.calls.length;
+    });
+    expect(endings).toEqual([0, 1, 1]);
+  });
+
+  test.each([
+    ["ends when its authority is replaced", [theirs], true, false],
+    ["stays when another is added", [theirs, ours], true, true],
+    ["stays if it came without a certificate", [theirs], false, true],
+  ])("%s", (_, trusted, authorized, isKept) => {
+    const { isKeptAfter } = connect(authorized);
+    write("ca.pem", trusted.map(({ certificates }) => certificates.all).join(""));
+    expect(isKeptAfter(1_000)).toBe(isKept);
+  });
+
+  test("is forgotten once it closes, and a closed server leaves no timer", () => {
+    const { server, socket } = connect();
+    socket.emit("close");
+    write("ca.pem", theirs.certificates.all);
+    vi.advanceTimersByTime(1_000);
+    server.emit("close");
+    expect(vi.getTimerCount()).toBe(0);
+  });
+});

@@ -1,0 +1,64 @@
+/** In which order the processes of a check that hangs in a container are ended. The table of processes is played. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { dockerCheck } from "../../../../src/scheduler/mesos/agent/docker-check.ts";
+
+const [shell, subshell, command, app] = [10, 11, 12, 2];
+const fresh = () => ({
+  parents: new Map([
+    [app, 1],
+    [shell, 1],
+    [subshell, shell],
+    [command, subshell],
+  ]),
+  argv: [] as readonly string[],
+  undying: 0,
+  signals: [] as string[],
+});
+let host = fresh();
+
+vi.mock("../../../../src/scheduler/mesos/agent/process-table.ts", () => ({
+  // The command has cleared its environment, and is known by its parent alone.
+  markedBy: (marks: Set<string>) => (host.argv.some((word) => marks.has(word)) ? [shell, subshell] : []),
+  childrenOf: (pid: number) => [...host.parents.keys()].filter((child) => host.parents.get(child) === pid),
+  identifyProcess: (pid: number) => (host.parents.has(pid) ? { pid } : undefined),
+  isAlive: ({ pid }: { pid: number }) => host.parents.has(pid),
+  sessionOf: () => shell,
+  readProc: () => host.argv.join("\0"),
+  signalOne: (pid: number, signal: string) => {
+    host.signals.push(`${Date.now()} ms: ${signal} ${pid}`);
+    if (signal === "SIGKILL" && pid !== host.undying) host.parents.delete(pid);
+  },
+}));
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: 0 });
+  host = fresh();
+});
+afterEach(() => vi.useRealTimers());
+
+async function cutShort(hasShell: boolean): Promise<string[]> {
+  const { argv, endRest } = dockerCheck("docker", "c", { value: "check", shell: hasShell });
+  host.argv = argv;
+  await Promise.all([endRest?.(), vi.runAllTimersAsync()]);
+  return host.signals;
+}
+const fromBelow = ["0 ms: SIGKILL 12", "20 ms: SIGKILL 11", "40 ms: SIGKILL 10"];
+
+test("the shell is told not to go on, then children die before their parents, and never the app", async () => {
+  expect(await cutShort(true)).toEqual(["0 ms: SIGALRM 10", ...fromBelow]);
+  expect(Date.now()).toBe(60);
+});
+
+test("a program without our trap gets no alarm, of which it would die before its children", async () => {
+  expect(await cutShort(false)).toEqual(fromBelow);
+});
+
+test("parents of a child that does not go are killed after a second", async () => {
+  host.undying = command;
+  expect((await cutShort(false)).slice(-4)).toEqual([
+    "980 ms: SIGKILL 12",
+    "1000 ms: SIGKILL 10",
+    "1000 ms: SIGKILL 11",
+    "1000 ms: SIGKILL 12",
+  ]);
+});

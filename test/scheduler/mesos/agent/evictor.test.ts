@@ -1,0 +1,136 @@
+/** What is measured before a task is ended for its disk, and when none is. The disk and du are played. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
+import { type Disk, lookAtDisk, mb } from "../../../../src/scheduler/mesos/agent/disk-space.ts";
+import { Evictor } from "../../../../src/scheduler/mesos/agent/eviction.ts";
+import { runTool } from "../../../../src/scheduler/mesos/agent/run-tool.ts";
+import { Desk } from "./desk.ts";
+
+vi.mock("../../../../src/scheduler/mesos/agent/disk-space.ts", { spy: true });
+vi.mock("../../../../src/scheduler/mesos/agent/run-tool.ts", { spy: true });
+
+const disk = (bytesMb: number, filesMb = 1000): Disk => ({
+  size: { bytes: 1000 * mb, files: 1000 * mb },
+  free: { bytes: bytesMb * mb, files: filesMb * mb },
+});
+let desk: Desk;
+let evicted: string[];
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: 0 });
+  vi.clearAllMocks();
+  vi.mocked(lookAtDisk).mockResolvedValue(disk(10));
+  desk = new Desk();
+  desk.link();
+  evicted = [];
+});
+afterEach(() => vi.useRealTimers());
+
+function start(name: string): void {
+  desk.launch(name);
+  desk.started(name);
+}
+function duSays(sizes: Record<string, number>): void {
+  const stdout = Object.entries(sizes)
+    .map(([folder, size]) => `${size}\t${folder}\0`)
+    .join("");
+  vi.mocked(runTool).mockResolvedValue({ exitCode: 1, stdout, stderr: "cannot read" });
+}
+const die = ({ info }: AgentTask): void => void desk.ended(info.name, { signal: "Killed" });
+const evictorAt = (first: Disk, end = die) =>
+  new Evictor(
+    {
+      workDir: "/work",
+      reserveBytes: 64 * mb,
+      tasks: () => [...desk.state.tasks.values()],
+      foldersOf: ({ info }) => [`/${info.name}`, `/${info.name}.logs`],
+      evict: ({ task, why }) => {
+        evicted.push(`${task.info.name}: ${why}`);
+        end(task);
+      },
+    },
+    first,
+  );
+const duCalls = () => vi.mocked(runTool).mock.calls.map(([, args]) => args);
+
+test("of the tasks that run or are being killed, the one goes whose sandbox and logs together hold most", async () => {
+  start("a");
+  start("b");
+  desk.kill("b");
+  desk.launch("starting");
+  duSays({ "/a": 400 * mb, "/b": 300 * mb, "/b.logs": 200 * mb });
+  expect(await evictorAt(disk(1000)).evictOne()).toBe(true);
+  expect(duCalls()).toEqual([["-sx0", "--block-size=1", "--", "/a", "/a.logs", "/b", "/b.logs"]]);
+  expect(evicted).toEqual([expect.stringMatching(/^b: .* held 500 MB, .* room for 10 MB/)]);
+});
+
+test("where files run out, files are counted", async () => {
+  start("a");
+  vi.mocked(lookAtDisk).mockResolvedValue(disk(1000, 1));
+  duSays({ "/a": 200_000 });
+  await evictorAt(disk(1000)).evictOne();
+  expect(duCalls()).toEqual([["-sx0", "--inodes", "--", "/a", "/a.logs"]]);
+  expect(evicted).toEqual([expect.stringMatching(/^a: .* held 200000 files, .* room for 256 files/)]);
+});
+
+test.each([
+  ["has its reserve", disk(64), disk(64), 0],
+  ["has room again once all is measured", disk(63), disk(64), 1],
+  ["is short of something else by then", disk(63), disk(1000, 1), 1],
+])("nobody goes from a disk that %s", async (_, before, after, measured) => {
+  start("a");
+  duSays({ "/a": 900 * mb });
+  vi.mocked(lookAtDisk).mockResolvedValueOnce(before).mockResolvedValue(after);
+  expect(await evictorAt(disk(1000)).evictOne()).toBe(false);
+  expect([evicted, duCalls().length]).toEqual([[], measured]);
+});
+
+test.each([
+  [410, [], true],
+  [411, [], false],
+  [411, [10], false],
+  [100, [410, 10], true],
+  [100, [411, 10], false],
+])(
+  "a task of 200 MB that began with %d MB free, then saw %j, took half of what went: %s",
+  async (before, since, goes) => {
+    const evictor = evictorAt(disk(1000));
+    evictor.note(disk(before));
+    start("a");
+    for (const free of since) evictor.note(disk(free));
+    duSays({ "/a": 200 * mb });
+    expect(await evictor.evictOne()).toBe(goes);
+  },
+);
+
+test("a task that is older than its agent may have begun on an empty disk", async () => {
+  start("a");
+  duSays({ "/a": 200 * mb });
+  expect(await evictorAt(disk(10)).evictOne()).toBe(false);
+});
+
+test("a task that does not die is waited for three seconds", async () => {
+  start("a");
+  duSays({ "/a": 900 * mb });
+  const endedAt = evictorAt(disk(1000), () => undefined)
+    .evictOne()
+    .then(() => Date.now());
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(await endedAt).toBe(3_000);
+});
+
+test.each([
+  [200, [400]],
+  [201, [400, 2]],
+])("the folders of %d tasks are measured in portions of %j", async (count, portions) => {
+  for (let number = 0; number < count; number++) start(`t${number}`);
+  duSays({ "/t0": 1 });
+  await evictorAt(disk(1000)).evictOne();
+  expect(duCalls().map((args) => args.filter((word) => word.startsWith("/")).length)).toEqual(portions);
+});
+
+test("a du that tells nothing is never taken for empty sandboxes", async () => {
+  start("a");
+  duSays({});
+  await expect(evictorAt(disk(1000)).evictOne()).rejects.toThrow("du: cannot read");
+});
