@@ -114,14 +114,14 @@ const stat = {
 
 function pathValue(given: JsonObject | undefined): JsonObject {
   if (given === undefined) return { stat: { exists: false } };
-  const { content, sha256, linkTarget, ...own } = given;
+  const { content, sha256, linkTarget, denied, distrust, contentTooLarge, ...own } = given;
   const mode = typeof own.mode === "string" ? Number.parseInt(own.mode, 8) : (own.mode ?? stat.mode);
   return {
     stat: { ...stat, ...own, mode },
     ...(typeof content === "string"
       ? { content: bytes(content) as unknown as JsonValue, sha256: digestOf(content, "sha256") }
       : {}),
-    ...compact<JsonObject>({ sha256, linkTarget }),
+    ...compact<JsonObject>({ sha256, linkTarget, denied, distrust, contentTooLarge }),
   };
 }
 

@@ -1,7 +1,11 @@
-/** Archives that Python's tarfile has made. */
+/** Archives that Python's tarfile and zipfile have made. */
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { kindOfArchive, listArchive } from "../../../src/provisioning/modules/parts/archive-listing.ts";
+import {
+  kindOfArchive,
+  listArchive,
+  listZip,
+} from "../../../src/provisioning/modules/parts/archive-listing.ts";
 
 const archives = {
   pax: "H4sIAAAAAAACA+3XMQ6CMBgF4M6eoieg7U9LJxPdHL1CDSQaiTGoSY9vw2ACookxLSjvY4Ctw+PvazPBopOBNaZ9B/33wHehJDFuWAK3y9U1YUk2T5lwSfIvtHyVvyKr+/mTNoxL5B/dGuBHMfjaLsEabf9b+0n/k1GMk8P+H7//M7HaOr+pXFk18fIfyP2ROcm8m384/SnJuEf/R6dyxc/uul+WYpzHL7AJjyhFxO35/838hytAd/5Jk9I4/6fgMQKzNo3+t8/9r9H/afrf8PpwOuIMME81TfD+R1pbCve/FP/ezOcfAAAAAAAAAP7fHaiz8mMAKAAA",
@@ -47,4 +51,37 @@ test.each([
   ["unknown", [0x50, 0x4b, 7, 8]],
 ])("%s is known by its first bytes", (kind, bytes) => {
   expect(kindOfArchive(Uint8Array.from(bytes))).toBe(kind);
+});
+
+const zip = () =>
+  Buffer.from(
+    "UEsDBBQAAAAIAAAAIQCDFtyMAwAAAAEAAAABAAQAYf7KAACrAABQSwMEFAAAAAAAAAAhAAAAAAAAAAAAAAAAAAIAAABkL1BLAwQUAAAAAAAAACEAQ7636AEAAAABAAAAAQAAAGxhUEsDBBQAAAAAAAAAIQCDFtyMAQAAAAEAAAABAAAAd3hQSwECFAMUAAAACAAAACEAgxbcjAMAAAABAAAAAQAEAAIAAAAAAAAAoIEAAAAAYf7KAABoaVBLAQIUAxQAAAAAAAAAIQAAAAAAAAAAAAAAAAACAAAAAAAAAAAAAADoQSYAAABkL1BLAQIUAxQAAAAAAAAAIQBDvrfoAQAAAAEAAAABAAAAAAAAAAAAAAD/oUYAAABsUEsBAhQAFAAAAAAAAAAhAIMW3IwBAAAAAQAAAAEAAAAAAAAAAAAAAKSBZgAAAHdQSwUGAAAAAAQABADDAAAAhgAAAAAA",
+    "base64",
+  );
+
+test("a zip is listed with the modes and links of Unix, and without where it is from Windows", () => {
+  const x = {
+    type: "file",
+    sizeBytes: 1,
+    sha256: "2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881",
+  };
+  expect(listZip(zip())).toEqual([
+    { path: "a", mode: 0o640, ...x },
+    { path: "d", type: "directory", mode: 0o750 },
+    { path: "l", type: "link", mode: 0o777, target: "a" },
+    { path: "w", mode: undefined, ...x },
+  ]);
+});
+
+const [member, end] = ["PK\x01\x02", "PK\x05\x06"];
+test.each([
+  ["is encrypted", member, 8, 1],
+  ["is packed by bzip2", member, 10, 12],
+  ["has a damaged directory", member, 0, 0],
+  ["is a zip64", end, 10, 0xffff],
+  ["has no end", end, 0, 0],
+])("a zip that %s is left to the host", (_, record, offset, value) => {
+  const bytes = zip();
+  bytes.writeUInt16LE(value, bytes.indexOf(record) + offset);
+  expect(listZip(bytes)).toBeUndefined();
 });

@@ -1,0 +1,43 @@
+/** Where a module that writes or removes files must take no step. */
+import { expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { tried } from "./tried.ts";
+
+const line = { path: "/x", line: "a" };
+const copy = { dest: "/x", content: "a" };
+const parents = { "path /": { type: "directory" } };
+
+test.each<[string, JsonObject, JsonObject, string]>([
+  ["lineinfile", line, { denied: true }, "may not be read by this user"],
+  ["lineinfile", line, { contentTooLarge: true }, "too large to be edited"],
+  ["lineinfile", line, { content: "", distrust: "a stranger's link" }, "a stranger's link"],
+  ["lineinfile", line, { type: "fifo" }, "not a file but a fifo"],
+  ["copy", copy, { denied: true }, "may not be read by this user"],
+  ["copy", copy, { denied: true, distrust: "a stranger's link" }, "a stranger's link"],
+  ["copy", { ...copy, validate: "check '%s" }, {}, "cannot read validate"],
+  ["file", { path: "/x", state: "absent" }, { exists: false, denied: true }, "may not look at"],
+  ["file", { path: "/x/", state: "touch" }, {}, "can only be a folder"],
+  ["file", { path: "/x/", state: "file", mode: "0600" }, {}, "can only be a folder"],
+])("%s %j is refused where the path is %j", async (name, args, found, why) => {
+  expect(await tried(name, args, { ...parents, "path /x": found })).toMatchObject({
+    steps: [],
+    fail: expect.stringContaining(why),
+  });
+});
+
+test.each([
+  ["/x/", "file", 0],
+  ["/x/", "directory", 1],
+  ["/x", "file", 1],
+])("to remove %s, a %s, takes %d steps", async (path, type, count) => {
+  const { steps, fail } = await tried("file", { path, state: "absent" }, { "path /x": { type } });
+  expect([steps.length, fail]).toEqual([count, undefined]);
+});
+
+test("fragments that cannot be read are never assembled into an empty file", async () => {
+  const answers = { "script 0": { code: 1, stderr: "Permission denied\n" } };
+  expect(await tried("assemble", { src: "/parts", dest: "/x" }, answers)).toMatchObject({
+    steps: [],
+    fail: "Permission denied",
+  });
+});

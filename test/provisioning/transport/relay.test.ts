@@ -1,0 +1,71 @@
+/** A connection that the host's bash passes on. The channel is played. */
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
+import { expect, test, vi } from "vitest";
+import type { Channel } from "../../../src/provisioning/transport/channel.ts";
+import { NoWayOut } from "../../../src/provisioning/transport/dial.ts";
+import { dialByRelay } from "../../../src/provisioning/transport/relay.ts";
+
+async function dial(signal = new AbortController().signal) {
+  const listening = Promise.withResolvers<Parameters<Channel["listen"]>[0]>();
+  const channel = {
+    listen: listening.resolve,
+    write: vi.fn(async () => undefined),
+    hold: vi.fn(),
+    end: vi.fn(),
+    close: vi.fn(),
+  };
+  let mark = "";
+  const opened = dialByRelay(async (request) => {
+    mark = request?.command?.split(" ").at(-1) ?? "";
+    return channel as unknown as Channel;
+  }, "sshd forwards nothing")("db", 5432, signal);
+  const host = await listening.promise;
+  return { opened, channel, host, mark, print: (said: string) => host.stdout(Buffer.from(said)) };
+}
+
+test.each([0, 1, 35, 36])(
+  "only what follows the mark is the peer's, though the mark is cut at %d",
+  async (cut) => {
+    const { opened, host, mark, print } = await dial();
+    for (const piece of [`Welcome!\n${mark.slice(0, cut)}`, `${mark.slice(cut)}one `, "two"]) print(piece);
+    host.closed(0, "ended");
+    expect(await text(await opened)).toBe("one two");
+  },
+);
+
+test("what is written goes to the channel, which ends and closes with the connection", async () => {
+  const { opened, channel, mark, print } = await dial();
+  print(mark);
+  const socket = await opened;
+  await once(socket.end("hello"), "finish");
+  expect(channel.write.mock.calls).toEqual([[Buffer.from("hello")]]);
+  expect([channel.end.mock.calls.length, channel.close.mock.calls.length]).toEqual([1, 0]);
+  await once(socket.destroy(), "close");
+  expect(channel.close).toHaveBeenCalledOnce();
+});
+
+test("the channel is held while nobody reads", async () => {
+  const { opened, channel, mark, print } = await dial();
+  print(mark);
+  const socket = await opened;
+  print("x".repeat(socket.readableHighWaterMark - 1));
+  expect(channel.hold).not.toHaveBeenCalledWith(true);
+  print("x");
+  expect(channel.hold).toHaveBeenLastCalledWith(true);
+  socket.read();
+  expect(channel.hold).toHaveBeenLastCalledWith(false);
+  socket.destroy();
+});
+
+test.each([
+  [127, "", new NoWayOut("sshd forwards nothing, and there is no bash that could open one")],
+  [1, "motd\nprovision-relay: connect: Connection refused\n", new Error("Connection refused")],
+  [1, "motd\n", new Error("ended")],
+])("a relay that ends with %d and %j before the mark tells why", async (code, said, error) => {
+  const { opened, channel, host } = await dial();
+  host.stderr(Buffer.from(said));
+  host.closed(code, "ended");
+  await expect(opened).rejects.toEqual(error);
+  expect(channel.close).toHaveBeenCalledOnce();
+});

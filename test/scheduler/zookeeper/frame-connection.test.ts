@@ -1,0 +1,105 @@
+/** How a talk with one server of ZooKeeper ends, and what is told of it. The socket is played. */
+import { getEventListeners } from "node:events";
+import { Duplex } from "node:stream";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
+import {
+  type FrameConnectionOptions,
+  openConnection,
+} from "../../../src/scheduler/zookeeper/frame-connection.ts";
+import type { ConnectRequest } from "../../../src/scheduler/zookeeper/protocol.ts";
+import { askServer } from "../../../src/scheduler/zookeeper/server-state.ts";
+
+let socket: Duplex;
+/** One entry for each call of the system. */
+let sent: string[];
+vi.mock("node:net", async (real) => ({ ...(await real<object>()), connect: () => socket }));
+vi.mock("node:tls", async (real) => ({ ...(await real<object>()), connect: () => socket }));
+vi.mock("../../../src/scheduler/zookeeper/protocol.ts", () => ({
+  encodeConnect: () => Buffer.from("hi"),
+  decodeConnect: String,
+}));
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  sent = [];
+  socket = new Duplex({
+    read: () => undefined,
+    writev: (pieces, done) => {
+      sent.push(pieces.map(({ chunk }) => chunk).join(""));
+      done();
+    },
+  });
+});
+afterEach(() => vi.useRealTimers());
+
+const dialled = { server: { host: "z", port: 2181 }, tls: undefined };
+const frame = (text: string): string => `\0\0\0${String.fromCharCode(text.length)}${text}`;
+const tlsOf = (role: string) => ({ options: () => ({}), ownRole: () => role }) as TlsPeers;
+const open = (more: Partial<FrameConnectionOptions> = {}) =>
+  openConnection({
+    ...dialled,
+    hello: {} as ConnectRequest,
+    connectTimeoutMs: 1_000,
+    maxAnswerBytes: 9,
+    signal: new AbortController().signal,
+    onFrame: () => undefined,
+    ...more,
+  });
+
+test("the greeting waits for TLS, requests of one moment go together, and nothing is heard after the end", async () => {
+  const { signal } = new AbortController();
+  const onFrame = vi.fn((): void => connection.destroy("enough"));
+  const opening = open({ tls: tlsOf("master"), signal, onFrame });
+  socket.emit("connect");
+  expect(sent).toEqual([]);
+  socket.emit("secureConnect");
+  socket.push(frame("welcome"));
+  const connection = await opening;
+  for (const request of "ab") connection.write(Buffer.from(request));
+  await vi.advanceTimersByTimeAsync(5_000);
+  socket.push(frame("one") + frame("two"));
+  expect(await connection.closed).toEqual(new Error("enough"));
+  expect([sent, onFrame.mock.calls]).toEqual([[frame("hi"), "ab"], [[Buffer.from("one")]]]);
+  expect(getEventListeners(signal, "abort")).toEqual([]);
+});
+
+test.each<[string, (stop: AbortController) => unknown]>([
+  ["z:2181 did not answer within 1000 ms", () => vi.advanceTimersByTime(1_000)],
+  ["z:2181 closed the connection", () => socket.destroy()],
+  ["An answer of 10 bytes is refused", () => socket.push(frame("0123456789"))],
+  ["given up", (stop) => stop.abort()],
+])("an attempt ends, and leaves no timer: %s", async (why, happen) => {
+  const stop = new AbortController();
+  const opening = open({ signal: stop.signal });
+  happen(stop);
+  await expect(opening).rejects.toThrow(why);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test.each([
+  [
+    "master",
+    { message: "ssl/tls alert bad certificate:x.c" },
+    /\(bad certificate\).*certificates,zookeeper$/,
+  ],
+  ["slave", { message: "ssl/tls alert bad certificate:x.c" }, /certificates,mesos-slave$/],
+  ["master", { code: "ERR_SSL_WRONG_VERSION_NUMBER" }, /plain text/],
+  ["master", { message: "reset" }, /^reset$/],
+])("a %s is told what %j means", async (role, error, told) => {
+  const opening = open({ tls: tlsOf(role) });
+  socket.destroy(Object.assign(new Error(), error));
+  await expect(opening).rejects.toThrow(told);
+});
+
+test.each([
+  ["Connections: 3\nMode: leader\nNode count: 7\n", { mode: "leader", nodes: 7, connections: 3 }],
+  ["not serving\nmore", { trouble: "not serving" }],
+  ["\n", { trouble: "it says nothing" }],
+  ["", { trouble: "no answer within 2 s" }],
+])("a server that answers srvr with %j, and never hangs up, is %j", async (said, state) => {
+  const asking = askServer(dialled);
+  socket.push(said);
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect([sent, await asking]).toEqual([["srvr"], { server: "z:2181", ...state }]);
+});
