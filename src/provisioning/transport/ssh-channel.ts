@@ -29,7 +29,7 @@ export class SshChannel implements Channel, FirstInput {
     stream.on("error", () => undefined);
     stream.on("exit", (code: number | null, signal?: string) => {
       this.#code = code ?? -1;
-      this.#why = signal === undefined ? `exit code ${code}` : `ended by SIG${signal}`;
+      this.#why = signal === undefined ? `exit code ${code}` : `ended by ${signal}`;
     });
     stream.on("close", () => this.lost(this.#why));
     stream.on("data", (bytes: Buffer) => this.#isClosed || this.#events?.stdout(bytes));
