@@ -251,3 +251,14 @@ describe("what the daemons' stores and queues are made of", () => {
     expect(make).toThrow("everybody may write there");
   });
 });
+
+test("a journal that is written anew in several records holds each value, and once", async () => {
+  const options = { folder: await newFolder(), compactFromBytes: 1 };
+  const store = await open(options);
+  const large = (name: string) => put(`/${name}`, name.repeat(400_000));
+  await store.commit([..."abcdefghijklmnopqrst"].map(large));
+  await store.commit([..."efghijklmnopqrst"].map((name) => ({ op: "delete", key: `/${name}` })));
+  const again = await reopen(store, options);
+  expect(await again.list("/")).toEqual([..."abcd"]);
+  expect(Math.round((await stat(join(options.folder, "journal"))).size / 400_000)).toBe(4);
+});

@@ -28,7 +28,7 @@ export class FencedStore {
   readonly #store: Store;
   readonly #name: string;
   readonly #holder: Uint8Array;
-  #version: number | undefined;
+  #version = -1;
 
   private constructor(store: Store, holder: string, after: Fence["after"]) {
     this.#store = store;
@@ -89,8 +89,7 @@ export class FencedStore {
           cause instanceof StoreConflict || (cause instanceof StoreUnavailable && !cause.mayHaveHappened);
         throw index === 0 && isRefused ? new NothingStored(cause.message, { cause }) : cause;
       });
-      if (version === undefined) await this.#look();
-      else this.#version = version + 1;
+      this.#version = version + 1;
     }
   }
 
@@ -100,7 +99,7 @@ export class FencedStore {
     try {
       await this.#store.commit(operations);
     } catch (lost) {
-      if (!(lost instanceof StoreUnavailable && lost.mayHaveHappened) || version === undefined) throw lost;
+      if (!(lost instanceof StoreUnavailable && lost.mayHaveHappened)) throw lost;
       await this.#store.commit(operations).catch(async (again: unknown) => {
         // A store that is broken may show what it never wrote.
         if (!(again instanceof StoreConflict)) throw lost;

@@ -8,10 +8,6 @@ export class Ring<T> implements Iterable<T> {
     this.#capacity = capacity;
   }
 
-  get size(): number {
-    return this.#items.length;
-  }
-
   push(item: T): void {
     if (this.#capacity === 0) return;
     if (this.#items.length < this.#capacity) {

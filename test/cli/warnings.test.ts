@@ -1,0 +1,51 @@
+/** What is passed over is said, and what counts is not warned of. */
+import { writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, test } from "vitest";
+import { makeFolder } from "../../src/base/make-folder.ts";
+import { runHere } from "../support/run-here.ts";
+import { inNewFolders } from "../support/run-playbook.ts";
+
+let folder = "";
+inNewFolders((made) => {
+  folder = made;
+});
+
+type Files = Readonly<Record<string, string>>;
+const play = (task: string): string => `- {hosts: a, gather_facts: false, tasks: [{${task}}]}`;
+const plain = play("debug: {msg: x}");
+const site = (task: string): Files => ({ "site.yml": play(task) });
+const imports = (keyword: string): Files => ({
+  "site.yml": `- {import_playbook: other.yml, ${keyword}}`,
+  "other.yml": plain,
+});
+const cache = (kind: string): Files => ({ "ansible.cfg": `[defaults]\nfact_caching = ${kind}\n` });
+
+async function told(files: Files): Promise<string> {
+  for (const [name, text] of Object.entries({
+    "hosts.ini": "a ansible_connection=local",
+    "site.yml": plain,
+    ...files,
+  })) {
+    makeFolder(dirname(join(folder, name)));
+    writeFileSync(join(folder, name), text);
+  }
+  const { code, text, errors } = await runHere(folder, ["hosts.ini", "site.yml"], { HOME: folder });
+  expect(code, errors).toBe(0);
+  return text + errors;
+}
+
+test.each<[string, Files, Files]>([
+  ["is not used here: jsonfile is", cache("memory"), cache("redis")],
+  ['all.yaml" is not read', { "group_vars/all.yml": "a: 1" }, { "group_vars/all.yaml": "a: 2" }],
+  ["has no effect on an import", imports("tags: x"), imports("become: true")],
+  ["a mapping, which is always true", site("debug: {}, when: {}"), site("debug: {}, when: {a: b}")],
+  [
+    "ignore_errors cannot be read",
+    site("fail: {}, ignore_errors: true"),
+    site("fail: {}, ignore_errors: '{{ nothing }}'"),
+  ],
+])("%s", async (warning, without, deserving) => {
+  expect(await told(without)).not.toContain(warning);
+  expect(await told(deserving)).toContain(warning);
+});
