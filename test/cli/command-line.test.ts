@@ -103,8 +103,8 @@ describe("what is said", () => {
   });
 
   test("--syntax-check only warns of files and roles that may come before the run", async () => {
-    const { code, err } = await provision("hosts.ini", "late.yml", "--syntax-check");
-    expect(code).toBe(0);
+    const { code, out, err } = await provision("hosts.ini", "late.yml", "--syntax-check");
+    expect([code, out]).toEqual([0, "\nplaybook: late.yml\n"]);
     expect(err.match(/there is no .*?"(?= )/g)).toEqual([
       'there is no file "nope.yml"',
       'there is no role "nope"',

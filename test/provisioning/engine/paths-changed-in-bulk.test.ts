@@ -193,3 +193,14 @@ describe("the frames of a bulk", () => {
     expect([passes("chmod", [linked, "/"]), passes("rm", ["/", "/not/there/yet"])]).toEqual([false, true]);
   });
 });
+
+test.each([
+  ["/", false],
+  ["/etc", false],
+  ["/var", true],
+])("after a write to /etc/x the folder %s is as it was: %s", (path, isKnown) => {
+  const changed = new ChangedPaths();
+  changed.add([{ do: "write", path: "/etc/x" } as Step]);
+  const folder = answerWith({ type: "directory" });
+  expect(changed.foresee({ ...question, path }, folder, [])).toBe(isKnown ? folder : undefined);
+});

@@ -337,3 +337,14 @@ test("a port keeps its service port by its name, when another is put before it",
   const after = ports.assign(named("metrics", "http", "admin"), before);
   expect(portsOf(after).map(({ servicePort }) => servicePort)).toEqual([10_002, 10_000, 10_001]);
 });
+
+test.each([
+  [65_536, 1],
+  [65_537, undefined],
+])("of a group's earlier dependencies of %d characters %s is kept", (chars, kept) => {
+  const draft = draftOf();
+  const around = JSON.stringify([{ until: "2", dependencies: [""] }]).length;
+  putGroups(draft, new Map([["/g", { id: "/g", dependencies: ["/".padEnd(chars - around, "x")] }]]), "1");
+  putGroups(draft, new Map([["/g", { id: "/g", dependencies: [] }]]), "2");
+  expect(draft.state.groups.get("/g")?.earlier?.length).toBe(kept);
+});
