@@ -2,6 +2,8 @@
 import { resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
+import type { HostReport } from "../cluster/operations/cluster-report.ts";
+import { isYoung } from "../cluster/operations/findings/around.ts";
 import { quorumOf } from "../cluster/operations/quorum.ts";
 import { services } from "../cluster/services/services.ts";
 import { decodeToRestore, describeBackup } from "../scheduler/marathon/backup/backup-file.ts";
@@ -67,7 +69,8 @@ export async function restoreCommand(argv: readonly string[], io: CliIo): Promis
       io,
     });
     const staying = withoutLeft(prepared, report, { action, io });
-    if (quorumOf(report).stands === false)
+    const settled = report.hosts.filter((host) => !isZooKeeperStarting(host, report.at));
+    if (quorumOf({ ...report, hosts: settled }).stands === false)
       throw new ProvisionError({
         code: "zookeeper-refused",
         action,
@@ -84,6 +87,12 @@ export async function restoreCommand(argv: readonly string[], io: CliIo): Promis
     return code;
   });
 }
+
+/** Who has emptied ZooKeeper starts it, and restores at once. One that systemd starts again and again will not serve. */
+const isZooKeeperStarting = (host: HostReport, now: number): boolean =>
+  host.services.some(
+    (one) => one.service === "zookeeper" && one.state === "active" && one.restarts === 0 && isYoung(one, now),
+  );
 
 const brokenOff = `The restore was broken off. Apps run on, but Marathon and the Mesos masters may be stopped.
   fix: type the same again; or, to go on with what ZooKeeper has now (the backup, if its turn had come):

@@ -31,6 +31,7 @@ const fresh = () => ({
   left: [] as string[],
   /** Services that run on hosts. */
   running: {} as Record<string, string[]>,
+  started: {} as { startedAt?: number; restarts?: number },
   /** Who has the port of a host's services. */
   rivals: {} as Record<string, Rival>,
 });
@@ -96,6 +97,7 @@ vi.mock("../../src/cluster/operations/look/look-at-hosts.ts", () => ({
               service,
               state: name in world.rivals ? "activating" : "active",
               rival: world.rivals[name],
+              ...world.started,
               enabled: true,
             })),
           },
@@ -245,6 +247,17 @@ describe("masters", () => {
       errors: expect.stringMatching(/ZooKeeper has no quorum.*fix: provision doctor/s),
     });
     expect(world.done.slice(1)).toEqual(["release"]);
+  });
+
+  test.each([
+    ["has just been started is restored into", 0, 0, 0],
+    ["has served nobody for a minute is not", 60_000, 0, 1],
+    ["keeps crashing is not", 0, 1, 1],
+  ])("a ZooKeeper that %s", async (_, agoMs, restarts, code) => {
+    world.zooKeepers = { m1: "none", m2: "none", m3: "none" };
+    world.running = { m1: ["zookeeper"], m2: ["zookeeper"] };
+    world.started = { startedAt: Date.now() - agoMs, restarts };
+    expect((await provision("restore empty.backup")).code).toBe(code);
   });
 
   test("a service of masters and slaves is started on the masters where there are no slaves", async () => {
