@@ -1,8 +1,6 @@
-import { globSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
-import { needsOwnProcess } from "./test/support/needs-own-process.ts";
 
 interface Tier {
   readonly name: string;
@@ -14,11 +12,9 @@ interface Tier {
    * what stands at 0 behind all the rest.
    */
   readonly groupOrder: number;
-  /** To start a process and load the sources takes longer than the tests of most files. */
-  readonly sharesProcesses?: boolean;
 }
 
-const tier = ({ name, include, exclude = [], testTimeout, groupOrder, sharesProcesses = false }: Tier) => ({
+const tier = ({ name, include, exclude = [], testTimeout, groupOrder }: Tier) => ({
   // As tests of other teams import it; theirs find the bundle.
   resolve: { alias: { provision: join(import.meta.dirname, "src/cluster/rehearsal/library.ts") } },
   test: {
@@ -29,8 +25,6 @@ const tier = ({ name, include, exclude = [], testTimeout, groupOrder, sharesProc
     hookTimeout: testTimeout * 6,
     // Vitest waits a second, which a busy machine takes for anything.
     expect: { poll: { timeout: 30_000 } },
-    isolate: !sharesProcesses,
-    setupFiles: sharesProcesses ? ["test/support/leave-no-trace.ts"] : [],
     sequence: { groupOrder },
     // Vitest would keep a core for itself, which it hardly uses.
     ...(name === "rehearsal"
@@ -38,12 +32,6 @@ const tier = ({ name, include, exclude = [], testTimeout, groupOrder, sharesProc
       : { maxWorkers: Math.max(2, availableParallelism()) }),
   },
 });
-
-const allTests = ["test/**/*.test.ts"];
-const otherTiers = ["test/**/*.{integration,slow}.test.ts", "test/rehearsal/**", "test/architecture.test.ts"];
-const isolatedUnits = globSync(allTests, { cwd: import.meta.dirname, exclude: otherTiers }).filter((file) =>
-  needsOwnProcess(join(import.meta.dirname, file)),
-);
 
 /**
  * Time limits end what hangs, on a busy machine too; they say nothing of how long a test may take.
@@ -63,15 +51,8 @@ export default defineConfig({
       }),
       tier({
         name: "unit",
-        include: allTests,
-        exclude: [...otherTiers, ...isolatedUnits],
-        testTimeout: 60_000,
-        groupOrder: 1,
-        sharesProcesses: true,
-      }),
-      tier({
-        name: "unit-isolated",
-        include: isolatedUnits,
+        include: ["test/**/*.test.ts"],
+        exclude: ["test/**/*.{integration,slow}.test.ts", "test/rehearsal/**", "test/architecture.test.ts"],
         testTimeout: 60_000,
         groupOrder: 1,
       }),

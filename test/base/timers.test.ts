@@ -7,8 +7,6 @@ beforeEach(() => {
   vi.useFakeTimers();
 });
 afterEach(() => {
-  // First, for a spy puts back what it found: the fake timer.
-  vi.restoreAllMocks();
   vi.useRealTimers();
 });
 
