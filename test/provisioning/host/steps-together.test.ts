@@ -44,7 +44,10 @@ test("new files of a folder are of one kind, whatever they hold", () => {
 });
 
 test("a file that is there keeps what is not named, without setuid", () => {
-  expect(kind({}, file)).toBe(
+  expect(kind({}, file)).not.toBe(kind({}, { ...file, uid: 8 }));
+  // A named owner decides whether an ACL is kept.
+  expect(kind({}, file)).not.toBe(kind({ owner: "1" }, file));
+  expect(kind({ owner: "1" }, file)).toBe(
     kind({ owner: "1", group: "2", mode: "0640" }, { ...file, uid: 8, gid: 9, mode: 0 }),
   );
 });

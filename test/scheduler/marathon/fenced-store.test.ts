@@ -1,5 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { FencedStore, NothingStored } from "../../../src/scheduler/marathon/storage/fenced-store.ts";
+import {
+  CommitInDoubt,
+  FencedStore,
+  NothingStored,
+} from "../../../src/scheduler/marathon/storage/fenced-store.ts";
 import { StoreConflict, StoreUnavailable } from "../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 
@@ -58,15 +62,15 @@ test.each<[string, boolean, (store: MemoryStore) => unknown]>([
   ["the fence cannot be read", true, (store) => vi.spyOn(store, "get").mockRejectedValue(new Error("away"))],
 ])("it stays in doubt where %s", async (_, arrives, meanwhile) => {
   const { fenced } = await losingAnswer(arrives, meanwhile);
-  await expect(fenced.commit([put])).rejects.toBe(lost);
+  await expect(fenced.commit([put])).rejects.toThrow(CommitInDoubt);
 });
 
-test("of two who take over at once the later leads, and the leader before stores nothing", async () => {
+test("of two who take over at once only the first leads, and the leader before stores nothing", async () => {
   const store = new MemoryStore();
   const before = await FencedStore.take(store, "before");
   const [first, second] = [FencedStore.take(store, "first"), FencedStore.take(store, "second")];
-  await expect(first).rejects.toThrow(StoreConflict);
+  await expect(second).rejects.toThrow(StoreConflict);
   await expect(before.commit([put])).rejects.toThrow(NothingStored);
-  await (await second).commit([put]);
+  await (await first).commit([put]);
   expect(store.values.get("/a")?.version).toBe(0);
 });
