@@ -144,7 +144,10 @@ export class JournalStore implements Store {
   #refuseIfBroken(): void {
     if (this.#broken === undefined) return;
     const state = this.#broken instanceof Error ? this.#broken.message : String(this.#broken);
-    throw new StoreUnavailable(`Cannot write "${this.#path}": ${state}`, { cause: this.#broken });
+    throw new StoreUnavailable(`Cannot write "${this.#path}": ${state}`, {
+      cause: this.#broken,
+      isFinal: true,
+    });
   }
 
   #decide(operation: StoreOperation): JournalEntry[] {
@@ -261,7 +264,11 @@ async function holdRoomIfPlenty(path: string): Promise<void> {
 const unavailable = (path: string, cause: unknown): StoreUnavailable => {
   if (cause instanceof StoreUnavailable) return cause;
   const state = cause instanceof Error ? cause.message : String(cause);
-  return new StoreUnavailable(`Cannot write "${path}": ${state}`, { cause, mayHaveHappened: true });
+  return new StoreUnavailable(`Cannot write "${path}": ${state}`, {
+    cause,
+    mayHaveHappened: true,
+    isFinal: true,
+  });
 };
 
 function ignoreMissing(error: unknown): Buffer {

@@ -37,13 +37,20 @@ export class StoreUnavailable extends Error {
   override readonly name = "StoreUnavailable";
   /** Whether the commit may have been written all the same: read again before deciding on. */
   readonly mayHaveHappened: boolean;
+  /** The store takes no more commits, from anybody: waiting is in vain. */
+  readonly isFinal: boolean;
 
   constructor(
     message: string,
-    options: { readonly cause?: unknown; readonly mayHaveHappened?: boolean } = {},
+    options: {
+      readonly cause?: unknown;
+      readonly mayHaveHappened?: boolean;
+      readonly isFinal?: boolean;
+    } = {},
   ) {
     super(message, { cause: options.cause });
     this.mayHaveHappened = options.mayHaveHappened ?? false;
+    this.isFinal = options.isFinal ?? false;
   }
 }
 

@@ -83,7 +83,12 @@ export class FencedStore {
         version,
       };
       await this.#commitOnce([fence, ...part]).catch((cause: unknown) => {
-        if (parts.length === 1 && cause instanceof StoreUnavailable && cause.mayHaveHappened)
+        if (
+          parts.length === 1 &&
+          cause instanceof StoreUnavailable &&
+          cause.mayHaveHappened &&
+          !cause.isFinal
+        )
           throw new CommitInDoubt(cause.message, { cause });
         const isRefused =
           cause instanceof StoreConflict || (cause instanceof StoreUnavailable && !cause.mayHaveHappened);
