@@ -4,6 +4,12 @@ zookeeper_tls: "{{ cluster_tls | default(false) | bool }}"
 zookeeper_certificate: /etc/zookeeper/conf/host.pem
 # While this file is there, masters and Marathon take plain text as well.
 zookeeper_plain_text: /etc/provision/tls/plain-text
+# Of TLS 1.3, and of 1.2 for the hosts' keys. ZooKeeper by itself would take CBC too.
+zookeeper_ciphers:
+  - TLS_AES_128_GCM_SHA256
+  - TLS_AES_256_GCM_SHA384
+  - TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256
+  - TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384
 
 # An ensemble that serves in plain text changes over in three rolling restarts, so that whoever speaks TLS and whoever does
 # not yet find it meanwhile: "listening" (servers take TLS from each other), "both" (they speak it), "locked" (nobody is
@@ -52,9 +58,11 @@ zookeeper_tls_config: >-
     "ssl.keyStore.location": zookeeper_certificate,
     "ssl.trustStore.location": "/etc/provision/tls/" ~ ("masters.pem" if zookeeper_link == "locked" and not zookeeper_awaits_slaves | bool else "ca.pem"),
     "ssl.hostnameVerification": "false",
+    "ssl.ciphersuites": zookeeper_ciphers | join(","),
     "ssl.quorum.keyStore.location": zookeeper_certificate,
     "ssl.quorum.trustStore.location": "/etc/provision/tls/masters.pem",
     "ssl.quorum.hostnameVerification": "false",
+    "ssl.quorum.ciphersuites": zookeeper_ciphers | join(","),
     "sslQuorum": "false" if zookeeper_link == "listening" else "true",
   } | combine({} if zookeeper_link == "locked" else
     {"portUnification": "true", "client.portUnification": "true", "skipACL": "yes"}) }}
