@@ -5,12 +5,12 @@
  */
 import { type Clock, momentOf, type Random } from "../../base/clock.ts";
 import { later, pause } from "../../base/timers.ts";
+import { leaderWait } from "../leader-wait.ts";
 import type { Store } from "../store.ts";
 import type { Command, CommandResult } from "./core/command.ts";
 import { type CoreEvent, type Decision, decide, decideTogether, type Reply, refusal } from "./core/decide.ts";
 import type { Context, MarathonEvent, MesosCall } from "./core/draft.ts";
 import type { MarathonState, Settings } from "./core/state.ts";
-import { leaderWait } from "./leader-wait.ts";
 import { invalidObject, NothingChanged, storageTimeout } from "./model/api-error.ts";
 import { violation } from "./model/violation.ts";
 import { CommitInDoubt, FencedStore, NothingStored } from "./storage/fenced-store.ts";

@@ -10,7 +10,7 @@ import type { Route } from "../http/http-server.ts";
 import { NotDelivered, proxyRequest, timesThrough } from "../http/proxy-request.ts";
 import type { HttpRequest } from "../http/request.ts";
 import type { HttpResponse } from "../http/response.ts";
-import { leaderWait } from "./leader-wait.ts";
+import { leaderWait } from "../leader-wait.ts";
 import { NothingChanged } from "./model/api-error.ts";
 
 export interface Leaders {

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { HttpError } from "../../../src/scheduler/http/http-error.ts";
 import { HttpRequest } from "../../../src/scheduler/http/request.ts";
-import { leaderWait } from "../../../src/scheduler/marathon/leader-wait.ts";
+import { leaderWait } from "../../../src/scheduler/leader-wait.ts";
 import type { Leadership } from "../../../src/scheduler/marathon/leadership.ts";
 import { runMarathon } from "../../../src/scheduler/marathon/marathon.ts";
 import { FencedStore } from "../../../src/scheduler/marathon/storage/fenced-store.ts";

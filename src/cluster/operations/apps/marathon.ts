@@ -8,7 +8,7 @@ import { later, pause } from "../../../base/timers.ts";
 import type { App, QueueEntry } from "../../../console/ui/marathon.ts";
 import { warningsIn } from "../../../console/ui/warnings.ts";
 import { type Answer, HttpCallError, requestBytes } from "../../../scheduler/http/http-client.ts";
-import { leaderWait } from "../../../scheduler/marathon/leader-wait.ts";
+import { leaderWait } from "../../../scheduler/leader-wait.ts";
 import type { Violation } from "./refusal.ts";
 
 export type { App };

@@ -124,6 +124,8 @@ export const askAt =
       method: body === undefined ? "GET" : "POST",
       headers: {
         Accept: "application/json",
+        // That nobody leads is the answer here: a master that waited for the next would seem to hang.
+        Prefer: "wait=0",
         ...basicAuthorization(credentials),
         ...(body && { "Content-Type": "application/json" }),
       },

@@ -6,6 +6,7 @@ import type { ZooKeeperClient } from "../../zookeeper/zookeeper-client.ts";
 import {
   decodeMasterInfo,
   encodeMasterInfo,
+  isSamePlace,
   type MasterInfo,
   masterNodePrefix,
   noMasterAt,
@@ -37,7 +38,7 @@ export function zookeeperElectorate(where: InZooKeeper): ZooKeeperElectorate {
         ...where,
         prefix: masterNodePrefix,
         content: encodeMasterInfo(own),
-        isOwnPast: (content) => isSamePlace(readMasterInfo(content, where.log), own),
+        isOwnPast: (content) => isPastOf(readMasterInfo(content, where.log), own),
         onElected: () => {
           watcher.elected();
           takeOverNodes(where.client, where.path, where.log);
@@ -105,8 +106,5 @@ function readMasterInfo(content: Uint8Array, log: Log): MasterInfo | undefined {
 }
 
 /** Another master with our address is of a process that is gone: we hold its port. */
-const isSamePlace = (other: MasterInfo | undefined, own: MasterInfo): boolean =>
-  other !== undefined &&
-  other.id !== own.id &&
-  other.address?.ip === own.address?.ip &&
-  other.address?.port === own.address?.port;
+const isPastOf = (other: MasterInfo | undefined, own: MasterInfo): boolean =>
+  other !== undefined && other.id !== own.id && isSamePlace(other, own);

@@ -1,32 +1,97 @@
 /** What only the leader answers: the others redirect to it, a leader that is still recovering asks for patience. */
+import { pause } from "../../../base/timers.ts";
 import { HttpError } from "../../http/http-error.ts";
 import type { Handler } from "../../http/http-server.ts";
-import { emptyResponse } from "../../http/response.ts";
-import { masterHostPort } from "../protocol/master-info.ts";
+import { NotDelivered, proxyRequest } from "../../http/proxy-request.ts";
+import type { HttpRequest } from "../../http/request.ts";
+import { emptyResponse, type HttpResponse } from "../../http/response.ts";
+import { leaderWait } from "../../leader-wait.ts";
+import { isSamePlace, type MasterInfo, masterHostPort } from "../protocol/master-info.ts";
 import type { MasterCore } from "./decide.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
 
-export type LeaderHandler = (request: Parameters<Handler>[0], core: MasterCore) => ReturnType<Handler>;
+export type LeaderHandler = (request: HttpRequest, core: MasterCore) => ReturnType<Handler>;
 
-export const leaderUrl = (daemon: MasterDaemon): string | undefined => {
-  if (daemon.leader === undefined) return undefined;
-  const { host, port } = masterHostPort(daemon.leader);
-  return `//${daemon.leader.hostname ?? host}:${port}`;
-};
+export function urlOfMaster(master: MasterInfo): string {
+  const { host, port } = masterHostPort(master);
+  return `//${master.hostname ?? host}:${port}`;
+}
 
-/** Behind `provision open` a redirect leads nowhere, and only a new connection finds the leader. */
+/** Behind `provision open` or a balancer only a new connection finds the leader. */
 const comeAnew = { Connection: "close" };
 
+/** For agents and frameworks, which learn by themselves who leads, and come again. */
 export const onLeader =
   (daemon: MasterDaemon, handle: LeaderHandler): Handler =>
   async (request) => {
     await daemon.tookOver();
-    const { core, leader, own } = daemon;
-    if (core !== undefined) return await handle(request, core);
-    if (daemon.isRecovering)
-      throw new HttpError({ status: 503, message: "Master has not finished recovery" });
-    const url = leader === undefined || leader.id === own.id ? undefined : leaderUrl(daemon);
-    if (url === undefined)
-      throw new HttpError({ status: 503, message: "No leader elected", headers: comeAnew });
-    return emptyResponse(307, { Location: `${url}${request.path}${request.search}`, ...comeAnew });
+    return daemon.core === undefined ? sendAway(daemon, request) : await handle(request, daemon.core);
   };
+
+/**
+ * For people and their tools, which do not come again: they wait through a change of leaders, unless they say
+ * `Prefer: wait=0` (RFC 7240). Never for what a slave may ask, as it may be passed on under this master's certificate.
+ */
+export const onNextLeader =
+  (daemon: MasterDaemon, handle: LeaderHandler): Handler =>
+  async (request) => {
+    const mayWait = request.header("prefer") !== "wait=0";
+    const { clock } = daemon.options;
+    const cameAt = clock.monotonic();
+    for (;;) {
+      if (mayWait) await daemon.tookOver();
+      if (daemon.core !== undefined) return await handle(request, daemon.core);
+      const leader = otherLeader(daemon);
+      if (leader !== undefined && !isTunnelled(request)) break;
+      const answer = leader && (await passOn(daemon, request, leader));
+      if (answer !== undefined) return answer;
+      // Where nobody has led for long, no election is under way: there is nothing to wait for.
+      const since = leader === undefined ? Math.min(cameAt, daemon.leaderChangedAt) : cameAt;
+      if (!mayWait || clock.monotonic() - since >= leaderWait.mostMs) break;
+      await pause(leaderWait.lookAgainMs);
+      // Who has hung up takes his order for failed: it is not carried out behind his back.
+      if (request.socket.destroyed) break;
+    }
+    return sendAway(daemon, request);
+  };
+
+/** One with this master's address is of its last candidacy, or of the process before. */
+const otherLeader = ({ leader, own }: MasterDaemon): MasterInfo | undefined =>
+  leader === undefined || isSamePlace(leader, own) ? undefined : leader;
+
+/** A redirect, or HttpError 503. */
+function sendAway(daemon: MasterDaemon, { path, search }: HttpRequest): HttpResponse {
+  if (daemon.isRecovering) throw new HttpError({ status: 503, message: "Master has not finished recovery" });
+  const leader = otherLeader(daemon);
+  if (leader === undefined)
+    throw new HttpError({ status: 503, message: "No leader elected", headers: comeAnew });
+  return emptyResponse(307, { Location: `${urlOfMaster(leader)}${path}${search}`, ...comeAnew });
+}
+
+const localhost = /^(localhost|\[?::1\]?|(::ffff:)?127\.0\.0\.1)(:\d+)?$/i;
+
+/** He calls us localhost and reaches us at another address, as through `provision open`: a redirect would lead him nowhere. */
+const isTunnelled = (request: HttpRequest): boolean =>
+  localhost.test(request.header("host") ?? "") && !localhost.test(request.socket.localAddress ?? "");
+
+/** Undefined: nothing came of it, as that one leads no more. */
+async function passOn(
+  daemon: MasterDaemon,
+  request: HttpRequest,
+  leader: MasterInfo,
+): Promise<HttpResponse | undefined> {
+  try {
+    const answer = await proxyRequest(request, {
+      ...masterHostPort(leader),
+      tls: daemon.options.tls,
+      viaHeader: "X-Mesos-Via",
+      self: daemon.own.id,
+      isReplaced: () => daemon.leader?.id !== leader.id,
+      body: await request.bytes(),
+    });
+    return answer.status === 307 ? undefined : { ...answer, headers: { ...answer.headers, ...comeAnew } };
+  } catch (error) {
+    if (error instanceof NotDelivered) return undefined;
+    throw error;
+  }
+}

@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { type Clock, momentOf, type Random } from "../../../base/clock.ts";
 import { atMost, every, later, type Timer } from "../../../base/timers.ts";
+import type { TlsPeers } from "../../host-tls.ts";
 import type { Store } from "../../store.ts";
 import { BufferedStream } from "../daemon/buffered-stream.ts";
 import type { Candidacy, Electorate, Log } from "../daemon/coordination.ts";
@@ -27,6 +28,8 @@ export interface MasterDaemonOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
+  /** To the other masters, where the links speak TLS. */
+  readonly tls?: TlsPeers | undefined;
 }
 
 interface Leading {
@@ -45,6 +48,8 @@ export class MasterDaemon {
   readonly startedAt: number;
   /** The leading master's address and id, this one's or another's. */
   leader: MasterInfo | undefined;
+  /** When (monotonic) this master began, stepped down, or heard that another one leads or nobody. */
+  leaderChangedAt: number;
   own: MasterInfo;
   readonly options: MasterDaemonOptions;
   readonly timings = new Timings();
@@ -67,6 +72,7 @@ export class MasterDaemon {
   constructor(options: MasterDaemonOptions) {
     this.options = options;
     this.startedAt = options.clock.now();
+    this.leaderChangedAt = options.clock.monotonic();
     this.own = this.#newInfo();
   }
 
@@ -247,10 +253,15 @@ export class MasterDaemon {
         if (this.own === own) this.#resign(why);
       },
       leaderChanged: (leader) => {
-        this.leader = leader;
+        this.#noteLeader(leader);
         this.leaderNews.tell();
       },
     });
+  }
+
+  #noteLeader(leader: MasterInfo | undefined): void {
+    this.leader = leader;
+    this.leaderChangedAt = this.options.clock.monotonic();
   }
 
   async #recover(own: MasterInfo): Promise<void> {
@@ -283,7 +294,7 @@ export class MasterDaemon {
     const candidacy = this.#candidacy;
     this.#candidacy = undefined;
     this.own = this.#newInfo();
-    this.leader = undefined;
+    this.#noteLeader(undefined);
     const withdrawn = candidacy?.withdraw() ?? Promise.resolve();
     withdrawn
       .catch((error: unknown) => this.options.log(`withdrawing: ${String(error)}`))

@@ -11,7 +11,7 @@ import { get } from "../daemon/common-routes.ts";
 import { ownUrlLabel } from "../protocol/framework.ts";
 import { masterHostPort } from "../protocol/master-info.ts";
 import type { MasterCore } from "./decide.ts";
-import { onLeader } from "./leader-guard.ts";
+import { onNextLeader } from "./leader-guard.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
 import type { Model } from "./models.ts";
 
@@ -35,7 +35,7 @@ export function masterPages(
     ),
     get(
       "/ui/usage",
-      onLeader(daemon, (_request, { state }) => jsonResponse(200, { points: [...state.usage.points] })),
+      onNextLeader(daemon, (_request, { state }) => jsonResponse(200, { points: [...state.usage.points] })),
     ),
     ...mesosRoutes(around),
     ...agentOrders(around),

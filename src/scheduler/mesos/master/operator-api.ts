@@ -11,7 +11,7 @@ import { givenAttributes } from "../protocol/attributes.ts";
 import { id, idSchema, parseWire } from "../protocol/wire.ts";
 import type { Agent, ClusterState, Framework, MesosTask } from "./cluster-state.ts";
 import type { MasterCore } from "./decide.ts";
-import { onLeader } from "./leader-guard.ts";
+import { onNextLeader } from "./leader-guard.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
 import { masterMetrics } from "./metrics.ts";
 import type { Model } from "./models.ts";
@@ -32,7 +32,7 @@ type OperatorCall = z.infer<typeof callSchema>;
 export const operatorApiRoute = (daemon: MasterDaemon, around: StateSurroundings): Route => ({
   method: "*",
   path: "/api/v1",
-  handle: onLeader(daemon, async (request, core) => {
+  handle: onNextLeader(daemon, async (request, core) => {
     const refusal = refuseRequest(request);
     if (refusal !== undefined) return refusal;
     const call = await readJson(request, (json) => parseWire(callSchema, json));

@@ -5,7 +5,7 @@ import type { HttpRequest } from "../../http/request.ts";
 import { jsonResponse, redirectResponse } from "../../http/response.ts";
 import { alsoUnder, commonRoutes, get, post, withHelp } from "../daemon/common-routes.ts";
 import type { MasterCore } from "./decide.ts";
-import { leaderUrl, onLeader } from "./leader-guard.ts";
+import { onNextLeader, urlOfMaster } from "./leader-guard.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
 import { masterMetrics } from "./metrics.ts";
 import type { Model } from "./models.ts";
@@ -27,7 +27,7 @@ export function operatorRoutes(daemon: MasterDaemon, around: StateSurroundings):
     [path, `${path}.json`].map((each) =>
       get(
         each,
-        onLeader(daemon, (request, core) => jsonResponse(200, make(core, request))),
+        onNextLeader(daemon, (request, core) => jsonResponse(200, make(core, request))),
       ),
     );
   return alsoUnder(
@@ -40,13 +40,12 @@ export function operatorRoutes(daemon: MasterDaemon, around: StateSurroundings):
       ...model("/roles", rolesModel),
       ...model("/state-summary", (core) => summaryModel(core, around.cluster)),
       get("/redirect", () => {
-        const url = leaderUrl(daemon);
-        if (url === undefined) throw new HttpError({ status: 503, message: "No leader elected" });
-        return redirectResponse(307, url);
+        if (daemon.leader === undefined) throw new HttpError({ status: 503, message: "No leader elected" });
+        return redirectResponse(307, urlOfMaster(daemon.leader));
       }),
       post(
         "/teardown",
-        onLeader(daemon, async (request) => {
+        onNextLeader(daemon, async (request) => {
           const frameworkId = new URLSearchParams(await request.text()).get("frameworkId");
           if (frameworkId === null)
             throw new HttpError({ status: 400, message: "Missing 'frameworkId' query parameter" });

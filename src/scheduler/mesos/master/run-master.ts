@@ -64,6 +64,7 @@ export async function runMaster(options: MasterOptions): Promise<RunningMaster> 
     clock: options.clock ?? systemClock,
     random: options.random ?? Math.random,
     log: options.log,
+    tls: options.tls?.masters,
   });
   const around = {
     startedAt: daemon.startedAt,

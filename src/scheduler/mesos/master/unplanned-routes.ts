@@ -9,7 +9,7 @@ import type { HttpRequest } from "../../http/request.ts";
 import { emptyResponse, type HttpResponse, jsonResponse, textResponse } from "../../http/response.ts";
 import { get, post } from "../daemon/common-routes.ts";
 import type { MasterCore } from "./decide.ts";
-import { onLeader } from "./leader-guard.ts";
+import { onNextLeader } from "./leader-guard.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
 
 export const noSchedule = {};
@@ -20,7 +20,7 @@ export const weightInfos = ({ state }: MasterCore) =>
 
 export function unplannedRoutes(daemon: MasterDaemon): readonly Route[] {
   const led = (handle: (request: HttpRequest, core: MasterCore) => ReturnType<Handler>): Handler =>
-    onLeader(daemon, handle);
+    onNextLeader(daemon, handle);
   const refusing = (what: string): Handler => led(() => textResponse(501, `This master does not do ${what}`));
   return [
     get(

@@ -58,6 +58,9 @@ export const masterHostPort = (info: MasterInfo): { readonly host: string; reado
   port: info.address?.port ?? info.port,
 });
 
+export const isSamePlace = (one: MasterInfo, other: MasterInfo): boolean =>
+  one.address?.ip === other.address?.ip && one.address?.port === other.address?.port;
+
 /** The node's content as Mesos writes it: keys sorted, no newline. */
 export const encodeMasterInfo = (info: MasterInfo): Uint8Array =>
   new TextEncoder().encode(

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { systemClock } from "../../../../src/base/clock.ts";
 import { jsonPieces } from "../../../../src/scheduler/http/json-text.ts";
 import { Query } from "../../../../src/scheduler/http/query.ts";
 import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
@@ -187,7 +188,8 @@ test("every field of every answer of the operator API, and what its orders becom
     story.tell("asks", event);
     return { status: 200 };
   };
-  const daemon = { core: cluster().core, startedAt: 2_000, tookOver: async () => undefined, ask };
+  const options = { clock: systemClock };
+  const daemon = { options, core: cluster().core, startedAt: 2_000, tookOver: async () => undefined, ask };
   const { handle } = operatorApiRoute(daemon as unknown as MasterDaemon, { ...around, flags: { zk: "z" } });
   const agent = { agent_id: { value: "M-S0" } };
   const orders = { teardown: { framework_id: { value: "F" } }, mark_agent_gone: agent };

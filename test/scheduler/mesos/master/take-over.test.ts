@@ -1,6 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { pause } from "../../../../src/base/timers.ts";
 import type { RecordWriter } from "../../../../src/scheduler/http/record-stream.ts";
 import { requestJson } from "../../../../src/scheduler/http/request-json.ts";
+import { leaderWait } from "../../../../src/scheduler/leader-wait.ts";
 import { type Electorate, soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
 import type { Agent } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
 import { decide } from "../../../../src/scheduler/mesos/master/decide.ts";
@@ -8,6 +10,8 @@ import { defaultMasterSettings } from "../../../../src/scheduler/mesos/master/de
 import { MasterDaemon } from "../../../../src/scheduler/mesos/master/master-daemon.ts";
 import { runMaster } from "../../../../src/scheduler/mesos/master/run-master.ts";
 import type { MasterAction } from "../../../../src/scheduler/mesos/master/turn.ts";
+import { agentLinkPath } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import type { MasterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
 
 vi.mock("../../../../src/scheduler/mesos/master/decide.ts", { spy: true });
@@ -40,6 +44,84 @@ test("whoever asks a master that is taking over is answered as soon as it leads,
   expect((await requestJson({ url: `${master.url}/health` })).status).toBe(200);
   store.mayRead.resolve();
   expect((await asked).status).toBe(200);
+});
+
+describe("between two leaders", () => {
+  type Watcher = Parameters<Electorate["stand"]>[1];
+
+  async function contender(ip = "127.0.0.1") {
+    const time = { ms: 0 };
+    const stood = Promise.withResolvers<{ own: MasterInfo; watcher: Watcher }>();
+    const master = await runMaster({
+      ...{ bindIp: ip, ip, port: 0, hostname: ip },
+      store: new MemoryStore(),
+      electorate: {
+        stand(own, watcher) {
+          stood.resolve({ own, watcher });
+          return { mayLead: () => true, withdraw: async () => undefined };
+        },
+      },
+      clock: { now: Date.now, monotonic: () => time.ms },
+      log: () => undefined,
+    });
+    onTestFinished(() => master.stop());
+    const ask = (path: string, init: RequestInit = {}) =>
+      fetch(`${master.url}${path}`, { redirect: "manual", ...init });
+    /** Resolves when the master has taken the request up. */
+    const begin = async (path: string, init?: RequestInit) => {
+      const tookOver = vi.spyOn(MasterDaemon.prototype, "tookOver");
+      const answer = ask(path, init);
+      await expect.poll(() => tookOver.mock.calls.length).toBeGreaterThan(0);
+      tookOver.mockRestore();
+      return { answer };
+    };
+    return { ...(await stood.promise), url: master.url, time, ask, begin };
+  }
+
+  test("a person waits, and is answered by the master that comes to lead", async () => {
+    const { begin, watcher } = await contender();
+    const { answer } = await begin("/state");
+    watcher.elected();
+    expect((await answer).status).toBe(200);
+  });
+
+  test("or is sent to another, but never to this master's own past", async () => {
+    const [{ begin, watcher, own }, other] = [await contender(), await contender()];
+    watcher.leaderChanged({ ...own, id: "before" });
+    const { answer } = await begin("/state");
+    watcher.leaderChanged(other.own);
+    expect((await answer).headers.get("location")).toBe(`//127.0.0.1:${other.own.port}/state`);
+  });
+
+  test("for 20 s from the change on, and not at all if he says so; frameworks never", async () => {
+    const { ask, begin, time, watcher } = await contender();
+    expect((await ask("/state", { headers: { Prefer: "wait=0" } })).status).toBe(503);
+    expect((await ask("/api/v1/scheduler", { method: "POST" })).status).toBe(503);
+    time.ms = 19_000;
+    const first = await begin("/state");
+    time.ms = 20_000;
+    expect((await first.answer).status).toBe(503);
+    watcher.deposed("outvoted");
+    const second = await begin("/state");
+    time.ms = 39_999;
+    expect(await Promise.race([second.answer, pause(2 * leaderWait.lookAgainMs)])).toBeUndefined();
+    time.ms = 40_000;
+    expect((await second.answer).status).toBe(503);
+  });
+
+  test("through a tunnel his request is passed on, as no redirect would reach the leader; a slave's never is", async () => {
+    const [follower, leader] = [await contender("127.0.0.2"), await contender()];
+    leader.watcher.elected();
+    follower.watcher.leaderChanged(leader.own);
+    const ask = (path: string, Host: string) =>
+      requestJson({ url: `${follower.url}${path}`, headers: { Host }, json: { type: "GET_MASTER" } });
+    expect(await ask("/api/v1", "localhost:5050")).toMatchObject({
+      headers: { connection: "close" },
+      json: { get_master: { master_info: { id: leader.own.id } } },
+    });
+    expect((await ask("/api/v1", "127.0.0.2:5050")).status).toBe(307);
+    expect((await ask(agentLinkPath, "localhost:5050")).status).toBe(307);
+  });
 });
 
 describe("the daemon, around decisions that are played", () => {
