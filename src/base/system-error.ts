@@ -60,8 +60,8 @@ const actions: Readonly<Record<string, string>> = {
   uv_cwd: "tell the folder at hand (was it removed?)",
 };
 
-/** The other side answered a handshake of TLS in plain text. Node has one code for all that OpenSSL finds. */
+/** The other side answered a handshake of TLS in plain text. In a request Node has one code for all that OpenSSL finds. */
 export const isNoTls = (error: unknown): boolean =>
-  hasCode(error, "EPROTO") &&
+  hasCode(error, "EPROTO", "ERR_SSL_WRONG_VERSION_NUMBER", "ERR_SSL_PACKET_LENGTH_TOO_LONG") &&
   error instanceof Error &&
   /wrong version number|packet length too long/.test(error.message);

@@ -9,6 +9,7 @@ import type { OpenCluster } from "../cluster/rehearsal/rehearse.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import { lacksValue, type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-for-commands.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
+import { leaderWait } from "../scheduler/leader-wait.ts";
 import { usualPorts } from "../scheduler/usual-ports.ts";
 import { asRoot, groupsThere, withoutPlace } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
@@ -172,7 +173,14 @@ async function openOne(
   const own = Number(masters[0]?.variable(portVariable) ?? service.port);
   const names = masters.flatMap(aliasesOf);
   const at = (wanted: number): LeaderTunnel =>
-    new LeaderTunnel({ service: { ...service, port: own }, masters, names, port: wanted, say });
+    new LeaderTunnel({
+      service: { ...service, port: own },
+      masters,
+      names,
+      port: wanted,
+      patienceMs: leaderWait.mostMs,
+      say,
+    });
   const tunnel = at(port ?? service.port);
   const opened = await tunnel.open().then(
     (listening) => ({ tunnel, listening }),

@@ -5,7 +5,8 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { z } from "zod";
-import { every, type Timer } from "../../base/timers.ts";
+import { isNoTls } from "../../base/system-error.ts";
+import { every, pause, type Timer } from "../../base/timers.ts";
 import type { HttpAnswer } from "../../provisioning/host/question.ts";
 import { stripControls } from "../../provisioning/reporting/mask-secrets.ts";
 import type { Become } from "../../provisioning/transport/become-methods.ts";
@@ -51,6 +52,8 @@ export interface TunnelOptions {
   readonly port: number;
   /** What it may be called, besides addresses and localhost. */
   readonly names?: readonly string[];
+  /** How long after a leader was lost visitors wait for the next. */
+  readonly patienceMs: number;
   /** Hears of each new leader, and of why there is none. */
   readonly say: (text: string) => void;
 }
@@ -65,6 +68,16 @@ interface Way {
   readonly carried: Set<Duplex>;
   address: string | undefined;
   leader: { readonly address: Promise<Address>; readonly askedAt: number } | undefined;
+}
+
+class NoWay extends Error {
+  /** By ssh. */
+  readonly isMasterReached: boolean;
+
+  constructor(message: string, isMasterReached: boolean) {
+    super(message);
+    this.isMasterReached = isMasterReached;
+  }
 }
 
 const connectTimeoutMs = 30_000;
@@ -91,6 +104,8 @@ export class LeaderTunnel {
   #isLooking = false;
   #said = "";
   #credentials: string | undefined;
+  /** Until when visitors wait. Undefined: a leader was reached last time. Before the first one nobody waits. */
+  #patientUntil: number | undefined = Number.NEGATIVE_INFINITY;
 
   constructor(options: TunnelOptions) {
     this.#options = options;
@@ -124,7 +139,8 @@ export class LeaderTunnel {
     this.#sockets.add(socket);
     socket.on("close", () => this.#sockets.delete(socket)).on("error", () => socket.destroy());
     try {
-      const far = await this.#dialLeader();
+      const far = await this.#dialNextLeader();
+      if (socket.destroyed) return void far.destroy();
       far.on("error", () => socket.destroy()).on("close", () => socket.destroy());
       socket.on("close", () => far.destroy());
       const called = calledRightly(this.#options.names ?? []).on("error", ({ message }) => {
@@ -139,6 +155,22 @@ export class LeaderTunnel {
       const why = messageOf(error);
       this.#say(why);
       socket.end(lastAnswer("503 Service Unavailable", why));
+    }
+  }
+
+  /** Between two leaders, and while the only one restarts, masters are reached and no way leads on from them. */
+  async #dialNextLeader(): Promise<Duplex> {
+    for (;;) {
+      try {
+        const far = await this.#dialLeader();
+        this.#patientUntil = undefined;
+        return far;
+      } catch (error) {
+        this.#patientUntil ??= performance.now() + this.#options.patienceMs;
+        const isBetween = error instanceof NoWay && error.isMasterReached;
+        if (!isBetween || performance.now() >= this.#patientUntil) throw error;
+      }
+      await pause(leaderMemoryMs, this.#closing.signal);
     }
   }
 
@@ -160,11 +192,14 @@ export class LeaderTunnel {
     const { masters, service } = this.#options;
     const known = masters.filter(({ name }) => this.#ways.has(name));
     const troubles = new Map<string, string>();
+    const reached = new Set<string>();
     for (const master of [...known, ...masters.filter((each) => !known.includes(each)), ...known]) {
       this.#closing.signal.throwIfAborted();
       const way = this.#enter(master);
       try {
+        reached.delete(master.name);
         const session = await way.session;
+        reached.add(master.name);
         const { host, port } = await this.#askLeader(way, session);
         const plain = await session.dial(host, port, AbortSignal.timeout(answerTimeoutMs));
         const identity = await way.identity;
@@ -178,9 +213,8 @@ export class LeaderTunnel {
         await this.#giveUp(way);
       }
     }
-    throw new Error(
-      `No way leads to ${service.name}. ${[...troubles.values()].join("; ") || "No master is among the hosts"}`,
-    );
+    const why = [...troubles.values()].join("; ") || "No master is among the hosts";
+    throw new NoWay(`No way leads to ${service.name}. ${why}`, reached.size > 0);
   }
 
   #enter({ name, become, connect }: WayIn): Way {
@@ -283,7 +317,10 @@ function endWhenSilent(far: Duplex): void {
 const lastAnswer = (status: string, why: string): string =>
   `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${why}\n`;
 
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+function messageOf(error: unknown): string {
+  if (isNoTls(error)) return "the leader speaks plain text, and this master TLS";
+  return error instanceof Error ? error.message : String(error);
+}
 
 /** Where a host's own daemon is reached there: it may listen on one address alone. `said` is a line of `ss -Hltn`. */
 export function listeningAt(said: string): string {

@@ -28,6 +28,7 @@ test("the door finds the leader, our commands are let in, and others are asked f
     service: { name: "marathon", port, leaderPath: "/v2/leader", credentialsFile },
     masters: [{ name: "m1", become: () => null, connect: () => openSession(localPlan) }],
     port: 0,
+    patienceMs: 0,
     say: () => undefined,
   });
   const url = `http://127.0.0.1:${await door.open()}`;

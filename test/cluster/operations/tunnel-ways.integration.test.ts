@@ -10,7 +10,7 @@ import type { Frame, Session } from "../../../src/provisioning/transport/session
 
 afterEach(() => vi.restoreAllMocks().useRealTimers());
 
-async function opened({ leaderHangsUp = true } = {}) {
+async function opened({ leaderHangsUp = true, patienceMs = 0 } = {}) {
   const dialled: Duplex[] = [];
   const passed: string[] = [];
   const world = {
@@ -65,6 +65,7 @@ async function opened({ leaderHangsUp = true } = {}) {
     masters: ["m1", "m2"].map(master),
     names: ["proxy.example.com"],
     port: 0,
+    patienceMs,
     say: (said) => void world.course.push(`says: ${said}`),
   });
   const port = await tunnel.open();
@@ -130,6 +131,28 @@ test("the only master, whose connection has ended, is connected to again for the
   world.away.add("m2");
   world.cut.add("m1");
   expect((await visit()).at(-1)).toBe("here is m2");
+});
+
+test("a visitor who comes between two leaders waits for the next", async () => {
+  const { world, visit } = await opened({ patienceMs: 20_000 });
+  await visit();
+  Object.assign(world, { leader: "", ms: 1_000 });
+  const waiting = visit();
+  await expect.poll(() => world.course.filter((each) => each === "m1 is left")).toHaveLength(2);
+  world.leader = "m3";
+  expect((await waiting).at(-1)).toBe("here is m3");
+});
+
+test("nobody waits where no leader was ever seen, where the last is long gone, or where no master is reached", async () => {
+  const { world, visit } = await opened({ patienceMs: 20_000 });
+  const answerWith = async (change: Partial<typeof world>) => {
+    Object.assign(world, change);
+    return (await visit()).at(-1);
+  };
+  expect(await answerWith({ leader: "" })).toContain("nobody leads");
+  expect(await answerWith({ leader: "m2" })).toBe("here is m2");
+  expect(await answerWith({ away: new Set(["m1", "m2"]) })).toContain("it is away");
+  expect(await answerWith({ away: new Set(), leader: "", ms: 20_000 })).toContain("nobody leads");
 });
 
 /** One visitor waits for his answer by m1, and the next one finds that nobody leads. */
