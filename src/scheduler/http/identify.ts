@@ -31,7 +31,7 @@ export async function identify(
   if (["GET", "HEAD"].includes(request.method) && openToAll.includes(request.path)) return undefined;
   const isPlain = !(request.socket instanceof TLSSocket) && tls?.host.takesPlainText === true;
   // Marathon may name itself to Mesos besides: that is for masters of the original.
-  const isDaemon = (isPlain || nameInCertificate(request) !== undefined) && isRoutine?.(request) === true;
+  const isDaemon = isRoutine?.(request) === true && (isPlain || nameInCertificate(request) !== undefined);
   const user = isDaemon ? undefined : await passwords?.check(request);
   if (user !== undefined) return user;
   if (request.header(forPersonHeader) !== undefined)

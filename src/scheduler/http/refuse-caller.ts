@@ -1,4 +1,5 @@
 /** What a host's certificate permits, where all links speak TLS. */
+import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { type Holder, type HostTls, holderOf } from "../host-tls.ts";
 import { HttpError } from "./http-error.ts";
@@ -16,14 +17,14 @@ const reasons: Readonly<Record<string, string>> = {
 };
 
 /** By connection: many requests come on one. */
-const callers = new WeakMap<TLSSocket, Holder>();
+const callers = new WeakMap<Socket, Holder>();
 
 /** Whom the caller's certificate was made for. Undefined: he shows none, or speaks plain text. */
 export function callerOf({ socket }: HttpRequest): Holder | undefined {
-  if (!(socket instanceof TLSSocket)) return undefined;
   const known = callers.get(socket);
-  const certificate = known === undefined ? socket.getPeerX509Certificate() : undefined;
-  if (certificate === undefined) return known;
+  if (known !== undefined || !(socket instanceof TLSSocket)) return known;
+  const certificate = socket.getPeerX509Certificate();
+  if (certificate === undefined) return undefined;
   const caller = holderOf(certificate);
   callers.set(socket, caller);
   return caller;
@@ -54,8 +55,9 @@ export function refuseCaller(request: HttpRequest, { host, slavesMay }: TlsRight
       "provision INVENTORY --tags certificates,zookeeper renews it",
     );
   }
-  const isItself = caller.role === host.holder.role && caller.names.join() === host.holder.names.join();
-  if (caller.role === "master" || isItself || slavesMay.includes(`${method} ${request.path}`)) return;
+  if (caller.role === "master" || slavesMay.includes(`${method} ${request.path}`)) return;
+  const { holder } = host;
+  if (caller.role === holder.role && caller.names.join() === holder.names.join()) return;
   throw forbidden(`A ${caller.role} may not ask for this: ${method} ${request.path}`);
 }
 
