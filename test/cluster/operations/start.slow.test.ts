@@ -10,6 +10,7 @@ import { provision } from "../../support/provision.ts";
 const image = imageOf("provision/host");
 const unit = `[Service]
 ExecStart=/bin/sh -c 'sleep 1; cat /etc/flags && exec sleep 900'
+ExecReload=/bin/sleep 0.5
 Restart=always
 RestartSec=4
 `;
@@ -39,6 +40,8 @@ describe.skipIf(because(image === undefined && "there is no image provision/host
 
     // systemd is waiting to start it again.
     onHost("touch /etc/flags");
+    // A reload is no end: the bridge orders one as soon as its HAProxy is back.
+    docker("exec", "-d", host, "sh", "-c", "while sleep 0.5; do systemctl reload marathon; done");
     const started = await start();
     expect(started.code, started.stdout + started.stderr).toBe(0);
   });

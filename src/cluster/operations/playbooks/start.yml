@@ -28,7 +28,8 @@
               - sh
               - -c
               - |
-                now() { systemctl show -p NRestarts "$0"; systemctl is-active "$0"; }
+                # By the exit code: "reloading" is no end.
+                now() { systemctl show -p NRestarts "$0"; systemctl --quiet is-active "$0"; }
                 # Its last end may be from before it was mended: systemd's next start counts.
                 for _ in $(seq 50); do before=$(now) && break; sleep 0.2; done
                 for _ in $(seq 25); do
