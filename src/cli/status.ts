@@ -64,7 +64,9 @@ function exitCodeOf({ hosts }: ClusterReport): number {
   if (hosts.some(({ trouble }) => trouble?.kind === "unreachable")) return exitCodes.hostUnreachable;
   const isWell = hosts.every(
     ({ trouble, services, zooKeeper }) =>
-      trouble === undefined && zooKeeper !== "none" && services.every(({ state }) => state === "active"),
+      trouble === undefined &&
+      zooKeeper !== "none" &&
+      services.every(({ state }) => state === "active" || state === "reloading"),
   );
   return isWell ? exitCodes.fine : exitCodes.hostFailed;
 }
