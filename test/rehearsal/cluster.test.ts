@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { NodeSSH } from "node-ssh";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { runProgram } from "../../src/base/run-program.ts";
 import { shellQuote } from "../../src/base/shell-quote.ts";
 import { fetchText, fetchUntil } from "../../src/cluster/rehearsal/fetch-text.ts";
@@ -139,6 +139,15 @@ afterAll(async () => {
 });
 
 describe("one inventory in, a working cluster out", { concurrent: false }, () => {
+  // Each test leaves the cluster to the next. After a failure the others would fail slowly, and bury the one that tells why.
+  let hasFailed = false;
+  beforeEach(({ skip, onTestFailed }) => {
+    skip(hasFailed, "a test before has failed");
+    onTestFailed(() => {
+      hasFailed = true;
+    });
+  });
+
   test("bare hosts become a cluster", async () => {
     const ran = await timed("first run on 5 hosts", () => siteRun());
     expect(ran.code, `${ran.stderr}\n${ran.stdout.slice(-4000)}`).toBe(0);
