@@ -1,4 +1,5 @@
 /** Apps that do not get what they ask for, and why. */
+import { exitCodeIn } from "../../../scheduler/mesos/protocol/exit-words.ts";
 import type { Finding } from "../finding.ts";
 import { lengthText, listed, there } from "../finding.ts";
 import type { AppView } from "../look/marathon-view.ts";
@@ -53,8 +54,8 @@ const noexecFindings = (ofApps: readonly Finding[], around: Around): readonly Fi
     };
   });
 
-/** A shell's exit code for a program that it may not execute, as Mesos tells it. */
-const notExecuted = /\bstatus 126\b/;
+/** A shell's exit code for a program that it may not execute. */
+const notExecuted = 126;
 
 const unreadable = (id: string, { type }: Around): Finding => ({
   kind: "app-unreadable",
@@ -113,7 +114,7 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
           }),
         ),
         ...(lastFailure === undefined ? [] : cutOff(lastFailure.host)),
-        ...(notExecuted.test(said) ? [{ kind: "sandbox-noexec", host: lastFailure?.host }] : []),
+        ...(exitCodeIn(said) === notExecuted ? [{ kind: "sandbox-noexec", host: lastFailure?.host }] : []),
       ],
       kind: "app-failing",
       weight: "failure",

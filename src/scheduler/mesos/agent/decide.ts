@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { AgentCommand } from "../protocol/agent-link.ts";
 import { decodeCheckChange } from "../protocol/check-change.ts";
 import { forEngine } from "../protocol/engine-container.ts";
+import { exitedWith } from "../protocol/exit-words.ts";
 import { hasCapability } from "../protocol/framework.ts";
 import { isTerminal, type KillPolicy, pullMessages, shownOf, taskKey } from "../protocol/task.ts";
 import { nanosecondsToMs } from "../protocol/wire.ts";
@@ -132,9 +133,7 @@ function end(turn: AgentTurn, task: AgentTask, ending: Ending): void {
   const subject = task.kind === "docker" ? "Container" : "Command";
   const told =
     problem ??
-    (signal === undefined
-      ? `${subject} exited with status ${exitCode ?? "unknown"}`
-      : `${subject} terminated with signal ${signal}`);
+    (signal === undefined ? exitedWith(subject, exitCode) : `${subject} terminated with signal ${signal}`);
   const state = wasKilled
     ? "TASK_KILLED"
     : exitCode === 0 && problem === undefined

@@ -1,0 +1,9 @@
+/** Mesos' protocol has no field for a task's exit code: it stands in the message of the last status, as in the original. */
+
+export const exitedWith = (subject: "Command" | "Container", code: number | undefined): string =>
+  `${subject} exited with status ${code ?? "unknown"}`;
+
+export function exitCodeIn(message: string): number | undefined {
+  const [, code] = /\bexited with status (\d+)/.exec(message) ?? [];
+  return code === undefined ? undefined : Number(code);
+}
