@@ -257,12 +257,16 @@ export interface HaproxyDetails {
   readonly backends: readonly { readonly name: string; readonly isUp: boolean; readonly since: number }[];
   /** Those that were disabled or shut down through its socket. */
   readonly closedFrontends?: readonly string[];
-  /** Instances whose port neither takes a connection nor refuses it. */
-  readonly silentServers?: readonly {
-    readonly instance: string;
-    readonly port: number;
-    readonly since: number;
-  }[];
+  readonly unreachedServers?: readonly UnreachedServer[];
+}
+
+/** An instance whose port takes no connection of this HAProxy. */
+export interface UnreachedServer {
+  readonly instance: string;
+  readonly port: number;
+  /** It does not refuse them either. */
+  readonly isSilent: boolean;
+  readonly since: number;
 }
 
 export interface ContainerDetails {
@@ -272,4 +276,6 @@ export interface ContainerDetails {
   readonly hasLostLayers?: boolean;
   /** Of tasks, by `docker pause`. */
   readonly paused: readonly { readonly container: string; readonly task: string }[];
+  /** Processes of tasks, in a container or not, that got SIGSTOP. */
+  readonly halted?: readonly { readonly pid: number; readonly task: string }[];
 }

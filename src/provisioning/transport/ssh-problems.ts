@@ -20,7 +20,7 @@ export const timedOut = (settings: SshSettings): ProvisionError =>
     code: "connection-timeout",
     state: `there was no answer within ${settings.connectTimeoutMs / 1000} s`,
     why: "the host must be up, and its port open in every firewall on the way",
-    fix: `ssh -p ${settings.port} ${settings.host} tries the same; -T SECONDS (--timeout) waits longer`,
+    fix: `ssh -p ${settings.port} ${settings.host}  # tries the same; -T SECONDS (--timeout) waits longer`,
   });
 
 export const unresolved = (settings: SshSettings, cause: unknown): ProvisionError =>

@@ -57,21 +57,37 @@ test("a paused task is named, and the check that it fails follows from it", () =
   ]);
 });
 
+test("a task's process that got SIGSTOP is named, and no other", () => {
+  const s1 = slave({ halted: "12 \n77 MESOS_TASK_ID=www.1\n78 MESOS_TASK_ID=www.1" });
+  expect(diagnosed({ hosts: { s1 } })).toMatchObject([
+    {
+      what: "a process of www.1 on s1 was stopped (SIGSTOP)",
+      fix: "provision exec s1 -b -- kill -CONT 77 78",
+    },
+  ]);
+});
+
 const apps = [app("/www", { instances: [instance("www.1", "s1"), instance("www.2", "s2")] })];
-function proxy(silentSeconds?: number): Changes {
-  const silent = silentSeconds === undefined ? "" : `app:www,www.1:31005,DOWN,${silentSeconds},* L4TOUT\n`;
+function proxy(downSeconds?: number, { check = "* L4TOUT", backend = "UP", rule = "" } = {}): Changes {
+  const down = downSeconds === undefined ? "" : `app:www,www.1:31005,DOWN,${downSeconds},${check}\n`;
   const { haproxy } = look({
     "haproxy-check": "code=0",
     "haproxy-mark": "mark=0123456789abcdef\thash=0123456789abcdef",
-    "haproxy-backends": `${silent}app:www,BACKEND,UP,900,`,
+    "haproxy-backends": `${down}app:www,BACKEND,${backend},900,`,
   }).details;
-  return { details: { haproxy } };
+  return { details: { haproxy, refusingRules: rule === "" ? [] : [rule] } };
 }
+
+const refused = { check: "L4CON" };
 
 test.each([
   ["no other host for a minute", { m1: proxy(60), m2: proxy(60), s1: proxy() }, ["tasks-unreached"]],
   ["no other host for some seconds", { m1: proxy(5), m2: proxy(5) }, []],
-  ["one host of two", { m1: proxy(60), m2: proxy() }, []],
+  ["one host of two", { m1: proxy(60), m2: proxy() }, ["proxy-cut"]],
+  ["one host of two for some seconds", { m1: proxy(5), m2: proxy() }, []],
+  ["one host that is about to lose it, too", { m1: proxy(60), m2: proxy(5) }, []],
+  ["no other host, as it refuses", { m1: proxy(60, refused), m2: proxy(60, refused) }, []],
+  ["one host, and refuses the other by no rule", { m1: proxy(60, refused), m2: proxy() }, []],
 ])("an instance that is reached by %s, while another one serves", (_, hosts, kinds) => {
   expect(diagnosed({ apps, hosts }).map(({ kind }) => kind)).toEqual(kinds);
 });
@@ -83,6 +99,28 @@ test("instances that are not reached follow from their slave's network, or name 
   const s1 = { details: { refusingRules: ["-A INPUT -p tcp --dport 31000:32000 -j DROP"] } };
   expect(diagnosed({ apps, hosts: { m1: proxy(60), s1 } })).toMatchObject([
     { fix: "provision exec s1 -b -- iptables -D INPUT -p tcp --dport 31000:32000 -j DROP" },
+  ]);
+});
+
+test.each([
+  ["DROP", "L4TOUT"],
+  ["REJECT", "L4CON"],
+])("a rule that keeps one proxy from the tasks by %s is named, and its 503 follows", (target, check) => {
+  const rule = `-A OUTPUT -p tcp --dport 31000:32000 -j ${target}`;
+  const m1 = proxy(60, { check, backend: "DOWN", rule });
+  expect(diagnosed({ apps, hosts: { m1, m2: proxy() } })).toMatchObject([
+    {
+      what: `HAProxy on m1 does not get through to /www on s1, while others do: ${rule}`,
+      fix: `provision exec m1 -b -- iptables -D OUTPUT -p tcp --dport 31000:32000 -j ${target}`,
+      follows: [{ kind: "app-unserved" }],
+    },
+  ]);
+});
+
+test("a slave's rule against two proxies of three is one finding", () => {
+  const s1 = { details: { refusingRules: ["-A INPUT -p tcp --dport 31000:32000 -j DROP"] } };
+  expect(diagnosed({ apps, hosts: { m1: proxy(60), m2: proxy(60), m3: proxy(), s1 } })).toMatchObject([
+    { kind: "proxy-cut", hosts: ["s1"], what: expect.stringContaining("on m1, m2 does not") },
   ]);
 });
 

@@ -608,6 +608,13 @@ describe("services", () => {
     );
   });
 
+  test("a runtime that was mended seconds ago is left alone, whatever the journal still says", () => {
+    const said = "exec: /opt/provision/current/bin/node: Permission denied";
+    const restartedAt = [ago(23), ago(20), ago(17)];
+    const services = { "mesos-slave": { restarts: 9, restartedAt, startedAt: ago(17), said } };
+    expect(diagnosed({ hosts: { s1: { services } } })).toEqual([]);
+  });
+
   test("daemons that still run are restarted with the one whose runtime is brought anew", () => {
     const said = "exec: /opt/provision/current/bin/node: Permission denied";
     const services = { marathon: { state: "activating", restarts: 5, startedAt: ago(3), said } };

@@ -173,9 +173,14 @@ function unservedHere({ host, details }: DetailedHost, around: Around): readonly
           kind,
           subject: "haproxy-bridge",
         })),
-        ...["host-cut", "port-shut", "traffic-dropped", "connections-exhausted", "not-routed"].map(
-          (kind) => ({ kind }),
-        ),
+        ...[
+          "host-cut",
+          "proxy-cut",
+          "port-shut",
+          "traffic-dropped",
+          "connections-exhausted",
+          "not-routed",
+        ].map((kind) => ({ kind })),
         ...lostSlaves(around),
         ...report.slaves.flatMap(cutOff),
         ...apps.flatMap((subject) => ["app-failing", "app-unhealthy"].map((kind) => ({ kind, subject }))),

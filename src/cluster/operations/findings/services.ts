@@ -324,7 +324,8 @@ function lostPrograms(
     // What one said that runs again is still in its journal.
     (service) =>
       brokenRuntime.test(service.said ?? "") &&
-      (service.state !== "active" || isYoung(service, around.report.at)),
+      (service.state !== "active" ||
+        (isYoung(service, around.report.at) && isInLoop(service, around.report.at))),
   );
   const isGone = ({ program = "" }: ServiceReport): boolean =>
     /^\/opt\/provision\/[^/]+\/bin\//.test(program) &&

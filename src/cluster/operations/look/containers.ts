@@ -33,7 +33,10 @@ if [ -n "$p" ] && [ -d "/proc/$p" ]; then
   # It may be what was left behind when Docker got another folder or driver.
   [ $? != 3 ] || { m docker-layers-lost; timeout 2 docker info -f '{{.Driver}} {{.DockerRootDir}}' 2>/dev/null; }
   m paused; timeout 2 docker ps --no-trunc --filter status=paused --filter label=${ownerLabel} --format '{{.Names}} {{.Mounts}}' 2>/dev/null
-fi`;
+fi
+m halted; for each in $(timeout 2 grep -ls '^State:.T' /proc/[0-9]*/status | head -n 20); do
+  each=\${each%/*}; echo "\${each#/proc/} $(timeout 1 grep -sazom 1 '^MESOS_TASK_ID=[[:alnum:]_.-]*' "$each/environ" | tr -d '\\0')"
+done`;
 
 /** Of a network card's flags. */
 const isUpFlag = 1;
@@ -55,6 +58,9 @@ export function readContainers(text: (section: string) => string): ContainerDeta
     // Its sandbox is mounted into it, and is named after the task.
     paused: [...text("paused").matchAll(/^(mesos-[\w-]+) .*\/executors\/([^/\s]+)\/runs\//gm)].map(
       ([, container = "", task = ""]) => ({ container, task }),
+    ),
+    halted: [...text("halted").matchAll(/^(\d+) MESOS_TASK_ID=([\w.-]{1,300})$/gm)].map(
+      ([, pid, task = ""]) => ({ pid: Number(pid), task }),
     ),
   };
 }

@@ -16,8 +16,8 @@ export function readHaproxy(reading: Reading, writtenAt: number): HaproxyDetails
   const rows = text("haproxy-backends")
     .split("\n")
     .map((line) => {
-      const [name = "", server = "", status = "", seconds = ""] = line.split(",");
-      return { name, server, status, since: now - Number(seconds) * 1000 };
+      const [name = "", server = "", status = "", seconds = "", check = ""] = line.split(",");
+      return { name, server, status, check, since: now - Number(seconds) * 1000 };
     })
     .filter(({ status }) => status !== "");
   const closed = rows.filter(({ server }) => server === "FRONTEND").map(({ name }) => name);
@@ -38,9 +38,10 @@ export function readHaproxy(reading: Reading, writtenAt: number): HaproxyDetails
       .map(({ name, status, since }) => ({ name, isUp: status !== "DOWN", since })),
     // A worker that hands over in a reload has closed all, the page that it answers by too.
     closedFrontends: closed.includes("stats") ? [] : closed,
-    silentServers: rows.flatMap(({ server, since }) => {
+    unreachedServers: rows.flatMap(({ server, check, since }) => {
       const [, instance, port] = /^(.+):(\d+)$/.exec(server) ?? [];
-      return instance === undefined ? [] : [{ instance, port: Number(port), since }];
+      const isSilent = check.includes("L4TOUT");
+      return instance === undefined ? [] : [{ instance, port: Number(port), isSilent, since }];
     }),
   };
 }
