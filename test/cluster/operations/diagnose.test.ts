@@ -281,6 +281,12 @@ describe("names and ports between hosts", () => {
     [m1, m2, m3].map((addresses, n) => ({ name: `m${n + 1}`, addresses, isSlow: false }));
   const found = { names: knows(["10.0.0.1"], ["10.0.0.2"], ["10.0.0.3"]), resolver: resolver("10.0.0.53") };
 
+  test("a dead name server is one finding, though a name stands in /etc/hosts", () => {
+    const pinned = { details: { ...found, names: knows([], ["10.0.0.2"], []) } };
+    const well = { details: found };
+    expect(wrong({ hosts: { m1: well, m2: well, m3: well, s1: pinned } })).toEqual(["names-lost s1"]);
+  });
+
   test("masters that a host cannot connect to follow from names that it does not find", () => {
     const shutPorts = [2181, 5050].map((port, n) => ({
       host: "m1",

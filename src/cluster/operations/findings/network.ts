@@ -111,7 +111,8 @@ interface Lookup {
 
 function namesApart(around: Around): readonly Finding[] {
   const hosts = detailed(around);
-  const lost = hosts.filter((host) => isLost(host, hosts));
+  // One name alone is a finding of its own.
+  const lost = hosts.filter((host) => unfoundBy(host, around).length > 1);
   const byHand = mendNames(around);
   const slow = hosts.filter(({ details }) => details.names.some(({ isSlow }) => isSlow));
   const others = hosts.filter((host) => !lost.includes(host) && !slow.includes(host));
@@ -134,7 +135,7 @@ function namesApart(around: Around): readonly Finding[] {
         ...common,
         kind: "names-lost",
         host: host.host,
-        what: `${there} finds no other host by its name`,
+        what: `${there} does not find other hosts by their names`,
         fix: mendResolver(host, others, around) ?? byHand ?? tellNames("the masters are"),
       }),
     ),
@@ -159,8 +160,7 @@ function namesApart(around: Around): readonly Finding[] {
 
 /** Of slaves that Mesos has by the inventory's name: by that, Marathon and every HAProxy look for their tasks. */
 function slaveNameFindings(hosts: readonly DetailedHost[], around: Around): readonly Finding[] {
-  const agents = around.report.hosts.flatMap(({ mesos }) => mesos?.led?.agents ?? []);
-  return [...new Set(agents.map(({ hostname }) => hostname))].flatMap((name) => {
+  return [...agentNames(around)].flatMap((name) => {
     const lookups = hosts.flatMap(({ host, details: { slaveNames = [] } }) =>
       slaveNames
         .filter((each) => each.name === name)
@@ -170,6 +170,9 @@ function slaveNameFindings(hosts: readonly DetailedHost[], around: Around): read
     return nameFindings(name, lookups, around).map((finding) => ({ ...finding, why }));
   });
 }
+
+const agentNames = ({ report }: Around): ReadonlySet<string> =>
+  new Set(report.hosts.flatMap(({ mesos }) => mesos?.led?.agents ?? []).map(({ hostname }) => hostname));
 
 const knowing = (name: string, hosts: readonly DetailedHost[]): readonly string[] =>
   usualAddresses(
@@ -184,12 +187,24 @@ const knowing = (name: string, hosts: readonly DetailedHost[]): readonly string[
 const mustKnow = ({ toldMasters }: HostDetails, name: string, hosts: readonly DetailedHost[]): boolean =>
   toldMasters.includes(name) && hosts.some(({ host }) => host === name);
 
-/** It knows none of the names that others know, or that its daemons need. One alone is a finding of its own. */
-function isLost({ host, details }: DetailedHost, hosts: readonly DetailedHost[]): boolean {
-  const known = details.names.filter(
-    ({ name }) => name !== host && (knowing(name, hosts).length > 0 || mustKnow(details, name, hosts)),
+/** Names that others know, or that its daemons need. Some may stand in its /etc/hosts, while its name server is dead. */
+function unfoundBy({ host, details }: DetailedHost, around: Around): readonly string[] {
+  const hosts = detailed(around);
+  const masters = details.names.filter(
+    ({ name }) => knowing(name, hosts).length > 0 || mustKnow(details, name, hosts),
   );
-  return known.length > 1 && known.every(({ addresses, isSlow }) => addresses.length === 0 && !isSlow);
+  const agents = agentNames(around);
+  const isKnown = (name: string): boolean =>
+    agents.has(name) &&
+    hosts.some(
+      (other) =>
+        other.host !== name &&
+        other.details.slaveNames?.some((each) => each.name === name && each.addresses.length > 0),
+    );
+  const names = [...masters, ...(details.slaveNames ?? []).filter(({ name }) => isKnown(name))]
+    .filter(({ name, addresses, isSlow }) => name !== host && addresses.length === 0 && !isSlow)
+    .map(({ name }) => name);
+  return [...new Set(names)];
 }
 
 /** Of another host: a program of its own, which this one may not have. */
