@@ -75,10 +75,23 @@ function titleOf(state: PlayState): string {
 /** Hosts of the play within --limit, in order. Those that an earlier play lost are among them. */
 export function targetsOf(run: RunState, play: Play, answers?: PlayState["playVars"]): readonly HostState[] {
   const pattern = variablesOfPlay(playBeforeHosts(run, play, answers)).value(play.hosts);
-  const names = matchPattern([pattern].flat().map(String), run.inventory, {
+  const patterns = [pattern].flat().map((each) => String(each ?? ""));
+  const action = `choose the hosts of play "${play.name}"`;
+  // To matchPattern no word at all means all hosts, as `!web` begins with them.
+  if (patterns.length === 0) return [];
+  if (patterns.every((each) => each.trim() === "")) {
+    throw new ProvisionError({
+      code: "bad-play",
+      action,
+      state: '"hosts" is empty',
+      span: play.hosts.span,
+      fix: 'name hosts or groups, or "all"; an empty list means none',
+    });
+  }
+  const names = matchPattern(patterns, run.inventory, {
     onUnmatched: (unmatched) => run.passOver(unmatched),
     span: play.hosts.span,
-    action: `choose the hosts of play "${play.name}"`,
+    action,
     cwd: run.request.environment.cwd,
   });
   return [...new Set(run.limited(names).map((name) => run.hostNamed(name)))];
