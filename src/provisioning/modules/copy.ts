@@ -59,7 +59,7 @@ const args = defineArgs(
     force: flag("Replace a file that differs; otherwise only copy what is missing.", { default: true }),
     follow: flag("Write through a link at dest instead of replacing it.", { default: false }),
     local_follow: flag(
-      "Copy what links of a folder lead to, not the links. Default: true, but with remote_src false; there true is left to the installed Ansible's module.",
+      "Copy what links of a folder lead to, not the links. Default: true, but with remote_src false.",
     ),
     directory_mode: directoryMode("Mode of the folders that are made."),
     checksum: text("SHA-1 that src must have.", { emptyIsNone: true }),
@@ -68,11 +68,7 @@ const args = defineArgs(
     ...attributeArgs,
   },
   {
-    check({ src, content, remote_src, local_follow }) {
-      if (remote_src && local_follow === true) {
-        const fix = "leave out local_follow, or: apt-get install ansible";
-        return { message: "links in a folder of the host are copied as links", fix, isForAnsible: true };
-      }
+    check({ src, content }) {
       if (src !== undefined && content !== undefined) {
         const says = "src and content are mutually exclusive";
         return { message: "only one of src, content may be given", fix: "keep one of them", says };

@@ -161,7 +161,6 @@ export const catalogue = {
     moduleArguments[module]?.names?.split(" "),
   passesOver: (module: string): boolean => moduleArguments[module]?.passesOver === true,
   isForAnsible(module: string, argument: string, value: string): boolean {
-    if (module === "copy" && argument === "local_follow") return true;
     const names = moduleArguments[module]?.forAnsible?.split(" ");
     if (names === undefined) return false;
     if (argument === "url") return /^(?:ftp|file):/.test(value);

@@ -120,6 +120,19 @@ ln -s ../../closed/file opt/app; chown -hR 4321 opt/app`);
     }
   });
 
+  test.each([
+    ["../etc/secret", false],
+    ["../closed", false],
+    ["../etc", false],
+    ["../etc/open", true],
+  ])("copy with local_follow takes what his link to %s leads to: %s", async (target, isTaken) => {
+    sh(`rm -rf links followed; mkdir links; ln -s ${target} links/link; chown -hR 4321 links`);
+    const args = { src: `${root}/links/`, dest: `${root}/followed`, remote_src: true, local_follow: true };
+    const { fail } = await host.run("copy", args);
+    if (!isTaken) expect(fail).toContain("by a link that others can put into");
+    expect(sh("[ ! -e followed ] || find followed -type f -exec cat {} +")).toBe(isTaken ? "open\n" : "");
+  });
+
   test("the backup of his link is a link, and no copy of what it leads to", async () => {
     sh("mkdir other; ln -s ../closed/file other/file; chown -hR 4321 other");
     const { fail } = await host.run("copy", { content: "new", dest: `${root}/other/file`, backup: true });

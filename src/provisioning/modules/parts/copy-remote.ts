@@ -1,7 +1,7 @@
 /** copy with remote_src: from one path of the host to another. A file goes as any other, a folder with all that is in it. */
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { PathAnswer, PathStat } from "../../host/question.ts";
-import { directSh } from "../../host/safe-paths.ts";
+import { directSh, safeReadsSh, vetSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Step } from "../../host/step.ts";
 import { textOf } from "../../module-kit/answers.ts";
@@ -38,6 +38,7 @@ import { fileQuestion } from "../../module-kit/plan-file.ts";
 export interface RemoteArgs extends Omit<CopyGoal, "fileName"> {
   readonly src: string;
   readonly checksum?: string | undefined;
+  readonly local_follow?: boolean | undefined;
 }
 
 export interface RemoteState {
@@ -50,23 +51,26 @@ export interface RemoteState {
   readonly sha1: string;
 }
 
-/** Prints "differs" when something of folder $1 is missing in $2, is not the same, or is not owned by $3 and group $4. */
+/**
+ * Prints "differs" when something of folder $1 is missing in $2, is not the same, or is not owned by $3 and group $4.
+ * $5 is -L where links stand for what they lead to.
+ */
 const compareSh = `[ -d "$1" ] || exit 0
 cd -- "$1" || exit 1
-find . -type f -exec sh -c '
+find $5 . -type f -exec sh -c '
   to=$1; shift
   for f do [ -f "$to/$f" ] || { echo differs; exit; }; done
   for look in "stat -Lc %s" sha256sum; do
     [ "$($look "$@" || echo unread)" = "$(cd -- "$to" && $look "$@")" ] || { echo differs; exit; }
   done' sh "$2" {} + | head -n 1
-find . ! -type d ! -type f -exec sh -c '
+find $5 . ! -type d ! -type f -exec sh -c '
   to=$1; shift
   for f do
     if [ -L "$f" ]; then [ "$(readlink -- "$f")" = "$(readlink -- "$to/$f")" ] || echo differs
     else [ "$(stat -c %F:%t:%T -- "$f")" = "$(stat -c %F:%t:%T -- "$to/$f" 2>/dev/null)" ] || echo differs; fi
   done' sh "$2" {} + | head -n 1
-find . -type d -exec sh -c 'to=$1; shift; for f do [ -d "$to/$f" ] || echo differs; done' sh "$2" {} + | head -n 1
-[ -z "$3$4" ] || find . -exec sh -c '
+find $5 . -type d -exec sh -c 'to=$1; shift; for f do [ -d "$to/$f" ] || echo differs; done' sh "$2" {} + | head -n 1
+[ -z "$3$4" ] || find $5 . -exec sh -c '
   to=$1 o=$2 g=$3; shift 3; cd -- "$to" 2>/dev/null || exit 0
   stat -c "%U %u %G %g" -- "$@" 2>/dev/null | while read -r user uid group gid; do
     [ -z "$o" ] || [ "$user" = "$o" ] || [ "$uid" = "$o" ] || echo differs
@@ -79,12 +83,15 @@ const paths = (args: RemoteArgs, context: ModuleContext) => {
   return { src, dest, inside: joinPath(dest, baseName(src)) };
 };
 
+/** The option of find and cp. */
+const following = ({ local_follow }: RemoteArgs): readonly string[] => (local_follow === true ? ["-L"] : []);
+
 const goalOf = (args: RemoteArgs): CopyGoal => ({ ...args, fileName: baseName(args.src) });
 
 export function askRemote(args: RemoteArgs, context: ModuleContext) {
   const { src, dest, inside } = paths(args, context);
-  const compare = (to: string) =>
-    ({ of: "script", sh: compareSh, args: [src, to, args.owner ?? "", args.group ?? ""] }) as const;
+  const how = [args.owner ?? "", args.group ?? "", ...following(args)];
+  const compare = (to: string) => ({ of: "script", sh: compareSh, args: [src, to, ...how] }) as const;
   return {
     src: fileQuestion(src, { diff: false, follow: true }),
     differs: compare(dest),
@@ -221,27 +228,48 @@ E
 rm -f -- "$@"; }`;
 
 /**
- * $1 from, $2 to, $3 whose all that is copied shall be; what else is in $2 stays as it is. The copy gets its modes in a private
- * folder, where one that everybody may write to is filled in peace. Only root can move a folder that may not be written to.
+ * $1 from, $2 to, $3 whose all that is copied shall be, $4 -L to follow links; what else is in $2 stays as it is. The copy
+ * gets its modes in a private folder, where one that everybody may write to is filled in peace. Only root can move a folder
+ * that may not be written to.
  */
 const copyFolderSh = `${safeTreesSh}
 ${meetSh}
 who=$3 start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
-reach "$2/."; [ -w . ] || ! ours || [ -n "$who" ] || exec cp -R -P -- "$from/." .
+reach "$2/."; [ -w . ] || ! ours || [ -n "$who" ] || exec cp -R \${4:--P} -- "$from/." .
 stage . always || exit
-(cd -P "$from/." && find . -type d) | inherit 'IFS= read -r n'
-(umask 0; cp -R -P -- "$from/." .) && chmod 700 . && exec 8<. || exit
+(cd -P "$from/." && find $4 . -type d) | inherit 'IFS= read -r n'
+(umask 0; cp -R \${4:--P} -- "$from/." .) && chmod 700 . && exec 8<. || exit
 [ "$(id -u)" = 0 ] || find . -type d ! -perm -200 -exec chmod u+w {} + || exit
 [ -z "$who" ] || chown -R -h -- "$who" . || exit
 case $who in :*) others='! -group %g';; *:*) others='! -user %u -o ! -group %g';; *) others='! -user %u';; esac; others=$(stat -c "$others" .)
 (cd -P "$from/." && find . \\( -perm -2000 -o -type f -perm -4000 \\) -exec sh -c ${shellQuote(specialBitsSh)} sh {} +) || exit
 settle meet`;
 
-function copyFolder(
-  { owner = "", group, mode }: WantedAttributes,
-  src: string,
-  path: string,
-): readonly Step[] {
+/** cp follows anybody's link. A folder that everybody may read can hold what nobody may. */
+const vetLinksSh = `${safeReadsSh}
+${vetSh}
+for f do [ -L "$f" ] || continue; if [ -d "$f" ]; then vet "$f" use; else vet "$f" read; fi || exit; done`;
+
+const vetLinks = (src: string): Step => ({
+  do: "run",
+  why: `follow the links in ${src}`,
+  argv: [
+    "find",
+    "-L",
+    src.startsWith("/") ? src : `./${src}`,
+    "-exec",
+    "sh",
+    "-c",
+    vetLinksSh,
+    "sh",
+    "{}",
+    "+",
+  ],
+  touches: [],
+});
+
+function copyFolder(args: RemoteArgs, src: string, path: string): readonly Step[] {
+  const { owner = "", group, mode } = args;
   const who = `${owner}${group === undefined ? "" : `:${group}`}`;
   const set = (what: string, ...argv: readonly string[]): Step => ({
     do: "run",
@@ -251,8 +279,13 @@ function copyFolder(
   });
   const letters = modeLetters(mode);
   return [
+    ...(args.local_follow === true ? [vetLinks(src)] : []),
     makeFolder(path),
-    { do: "run", why: `copy ${src} to ${path}`, argv: ["sh", "-c", copyFolderSh, "sh", src, path, who] },
+    {
+      do: "run",
+      why: `copy ${src} to ${path}`,
+      argv: ["sh", "-c", copyFolderSh, "sh", src, path, who, ...following(args)],
+    },
     ...(who === "" ? [] : [set("owner", "chown", who)]),
     ...(letters === "" ? [] : [set("mode", "chmod", letters)]),
   ];
