@@ -56,6 +56,7 @@ export function parseConfig(text: string, file: string): Map<string, Setting> {
   const values = new Map<string, Setting>();
   let section = "";
   let last: string | undefined;
+  let indent = 0;
   for (const [index, raw] of text.split(/\r?\n/).entries()) {
     const line = raw.replace(/\s[;#].*$/, "");
     const header = /^\s*\[([^\]]+)\]\s*$/.exec(line);
@@ -66,14 +67,17 @@ export function parseConfig(text: string, file: string): Map<string, Setting> {
       continue;
     }
     const before = last === undefined ? undefined : values.get(last);
-    const pair = /^([\w.-]+)\s*[=:]\s*(.*)$/.exec(line);
-    if (pair !== null) {
+    const pair = /^\s*([\w.-]+)\s*[=:]\s*(.*)$/.exec(line);
+    // Settings may be indented: a line goes on with the one before only if it begins further right.
+    const goesOn = before !== undefined && line.search(/\S/) > indent;
+    if (pair !== null && !goesOn) {
+      indent = line.search(/\S/);
       last = `${section}.${pair[1]?.toLowerCase()}`;
       const span = { file, line: index + 1, column: 1, length: raw.length, sourceLine: raw };
       const earlier = values.get(last);
       if (earlier !== undefined) throw settingTwice(last, span, earlier.span);
       values.set(last, { text: unquote((pair[2] ?? "").trim()), span });
-    } else if (/^\s/.test(line) && before !== undefined && last !== undefined) {
+    } else if (goesOn && last !== undefined) {
       values.set(last, { text: `${before.text} ${line.trim()}`.trim(), span: before.span });
     } else {
       throw new ProvisionError({

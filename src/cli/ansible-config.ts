@@ -6,6 +6,8 @@ import { ProvisionError } from "../base/errors.ts";
 import { expandHome } from "../base/expand-home.ts";
 import { nearest } from "../base/nearest.ts";
 import type { ConnectionDefaults } from "../provisioning/engine/api/run-request.ts";
+import type { LoadInventoryOptions } from "../provisioning/inventory/load-inventory.ts";
+import { unquote } from "../provisioning/source/split-key-values.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
 import { findConfig, parseConfig, type Setting } from "./ansible-config-file.ts";
 import type { FactCacheSettings } from "./fact-cache.ts";
@@ -33,8 +35,10 @@ export interface AnsibleConfig {
   readonly forks?: number;
   readonly timeoutSeconds?: number;
   readonly taskTimeoutSeconds?: number;
-  /** force_valid_group_names = always. */
-  readonly validGroupNames: boolean;
+  readonly inventoryOptions: Pick<
+    LoadInventoryOptions,
+    "validGroupNames" | "ignoredEndings" | "ignoredPatterns"
+  >;
   readonly sshArguments: NonNullable<ConnectionDefaults["sshArguments"]>;
   readonly askPass: boolean;
   readonly askBecomePass: boolean;
@@ -100,6 +104,10 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.fact_caching_timeout": "ANSIBLE_CACHE_PLUGIN_TIMEOUT",
   "defaults.task_timeout": "ANSIBLE_TASK_TIMEOUT",
   "defaults.force_valid_group_names": "ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS",
+  "defaults.inventory_ignore_extensions": "",
+  "defaults.inventory_ignore_patterns": "",
+  "inventory.ignore_extensions": "ANSIBLE_INVENTORY_IGNORE",
+  "inventory.ignore_patterns": "ANSIBLE_INVENTORY_IGNORE_REGEX",
   "defaults.strategy": "ANSIBLE_STRATEGY",
   "defaults.error_on_missing_handler": "ANSIBLE_ERROR_ON_MISSING_HANDLER",
   "defaults.remote_user": "ANSIBLE_REMOTE_USER",
@@ -159,6 +167,17 @@ function factCacheOf(read: Settings, io: CliIo): FactCacheSettings | undefined {
   return { folder, prefix, keptMs: seconds > 0 ? seconds * 1000 : Number.POSITIVE_INFINITY };
 }
 
+function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
+  const [endings = "", patterns = ""] = ["ignore_extensions", "ignore_patterns"].map((name) =>
+    read.has(`inventory.${name}`) ? `inventory.${name}` : `defaults.inventory_${name}`,
+  );
+  return {
+    validGroupNames: /^(?:always|silently)$/.test(read.text("defaults.force_valid_group_names") ?? ""),
+    ignoredEndings: read.has(endings) ? read.items(endings) : undefined,
+    ignoredPatterns: read.patterns(patterns),
+  };
+}
+
 function configOf(read: Settings): AnsibleConfig {
   return {
     inventory: read.paths(read.has("defaults.inventory") ? "defaults.inventory" : "defaults.hostfile", /,/),
@@ -195,7 +214,7 @@ function configOf(read: Settings): AnsibleConfig {
     connection: read.text("defaults.transport"),
     forks: read.number("defaults.forks"),
     taskTimeoutSeconds: read.number("defaults.task_timeout"),
-    validGroupNames: /^(?:always|silently)$/.test(read.text("defaults.force_valid_group_names") ?? ""),
+    inventoryOptions: inventoryOptionsOf(read),
     timeoutSeconds: read.number("ssh_connection.timeout") ?? read.number("defaults.timeout"),
     remotePort: read.number("defaults.remote_port"),
     passwordFile: read.path("defaults.connection_password_file"),
@@ -244,6 +263,20 @@ class Settings {
 
   words(key: string): readonly string[] {
     return (this.text(key) ?? "").split(/[,\s]+/).filter((word) => word !== "");
+  }
+
+  /** Only commas part them. */
+  items(key: string): readonly string[] {
+    return (this.text(key) ?? "").split(",").flatMap((item) => unquote(item.trim()) || []);
+  }
+
+  patterns(key: string): readonly RegExp[] {
+    try {
+      return this.items(key).map((item) => new RegExp(item));
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      throw this.#bad(key, "it is a list of regular expressions", "^README, \\.tf$");
+    }
   }
 
   /** Whoever counts on merged maps would get other values: no setting to pass over. */

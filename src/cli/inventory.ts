@@ -83,7 +83,7 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
   const inventory = await loadInventory(sources, {
     cwd: io.cwd,
     warn,
-    validGroupNames: config.validGroupNames,
+    ...config.inventoryOptions,
     ...decrypt,
   });
   const playbookDir = resolve(io.cwd, given.value("playbook-dir") ?? ".");

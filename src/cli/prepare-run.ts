@@ -65,7 +65,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   const vaults = await openVaults(options, io, config);
   const warn = warnOn(io);
   const reload = (): Promise<Inventory> =>
-    loadInventory(sources, { cwd: io.cwd, warn, validGroupNames: config.validGroupNames, ...vaults.decrypt });
+    loadInventory(sources, { cwd: io.cwd, warn, ...config.inventoryOptions, ...vaults.decrypt });
   const inventory = await reload();
   const given = options.all("module-path").flatMap((text) => text.split(":"));
   const library = [...given.map((folder) => resolve(io.cwd, folder)), ...config.library];

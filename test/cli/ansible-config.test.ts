@@ -96,7 +96,21 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
     "force_valid_group_names",
     "ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS",
     "always",
-    { validGroupNames: true },
+    { inventoryOptions: { validGroupNames: true } },
+  ],
+  [
+    "inventory",
+    "ignore_extensions",
+    "ANSIBLE_INVENTORY_IGNORE",
+    "~, '.gpg'",
+    { inventoryOptions: { ignoredEndings: ["~", ".gpg"] } },
+  ],
+  [
+    "inventory",
+    "ignore_patterns",
+    "ANSIBLE_INVENTORY_IGNORE_REGEX",
+    "^old hosts,tf$",
+    { inventoryOptions: { ignoredPatterns: [/^old hosts/, /tf$/] } },
   ],
   ["defaults", "gathering", "ANSIBLE_GATHERING", "explicit", { gathersExplicitly: true }],
   ["defaults", "facts_modules", "ANSIBLE_FACTS_MODULES", "smart, rack", { factsModules: ["smart", "rack"] }],
@@ -195,6 +209,7 @@ test("each setting that is understood is tried above", () => {
 const mistakes: readonly (readonly [string, string, string])[] = [
   ["[defaults]\nforks = many\n", "ansible.cfg:2", "whole number"],
   ["[defaults]\nforks = 1\nFORKS = 2\n", "ansible.cfg:3", "stands twice"],
+  ["[inventory]\nignore_patterns = *.tf\n", "ansible.cfg:2", "regular expressions"],
   ["[defaults]\nbecome\n", "ansible.cfg:2", "neither a section nor a setting"],
   ["[privilege_escalation]\nbecome = perhaps\n", "ansible.cfg:2", 'become is "perhaps"'],
 ];

@@ -26,6 +26,9 @@ export interface LoadInventoryOptions {
   readonly warn?: Warn | undefined;
   /** What is no letter, digit or _ in the name of a group becomes _. */
   readonly validGroupNames?: boolean;
+  /** Of the files in a folder that are passed over, instead of the usual ones. */
+  readonly ignoredEndings?: readonly string[] | undefined;
+  readonly ignoredPatterns?: readonly RegExp[];
   /** Programs and plugins are passed over: who waits for an answer at once does not wait for a cloud. */
   readonly filesOnly?: boolean;
 }
@@ -102,7 +105,15 @@ function readHostList(list: string, builder: InventoryBuilder): void {
 }
 
 const ignoredNames = new Set(["host_vars", "group_vars", "vars_plugins"]);
-const ignoredEndings = /(?:\.pyc|\.pyo|\.swp|\.bak|~|\.rpm|\.md|\.txt|\.rst|\.orig|\.ini|\.cfg|\.retry)$/;
+const usuallyIgnored = ".pyc .pyo .swp .bak ~ .rpm .md .txt .rst .orig .ini .cfg .retry".split(" ");
+
+/** Ansible passes over whatever it cannot read. Here only the name can tell, or one slip in a file would cost its hosts. */
+const neverInventories = new Set(["README", "LICENSE", "Makefile", "Vagrantfile"]);
+
+const isIgnored = (name: string, { ignoredEndings, ignoredPatterns = [] }: LoadInventoryOptions): boolean =>
+  neverInventories.has(name) ||
+  (ignoredEndings ?? usuallyIgnored).some((ending) => name.endsWith(ending)) ||
+  ignoredPatterns.some((pattern) => pattern.test(name));
 
 async function readFolder(
   folder: string,
@@ -115,8 +126,8 @@ async function readFolder(
   const names = (await readdir(folder))
     .filter((name) => !name.startsWith(".") && !ignoredNames.has(name))
     .sort(byBytes);
-  const read = names.filter((name) => !ignoredEndings.test(name));
-  const [ignored] = names.filter((name) => ignoredEndings.test(name));
+  const read = names.filter((name) => !isIgnored(name, options));
+  const [ignored] = names.filter((name) => isIgnored(name, options));
   if (read.length === 0 && depth === 0) {
     throw inventoryError(folder, undefined, "it holds no inventory", {
       why: "in a folder, files that end in .ini, .cfg, .txt, .md and the like are passed over, as in Ansible",
@@ -156,10 +167,10 @@ async function readSource(
   if (extname(file) === ".toml")
     return options.filesOnly === true ? undefined : parseYamlInventory(await readToml(file), file, builder);
   if (!isYaml(text, file)) return parseIni(text, file, builder);
-  const node = yamlOf(text, file, options.warn);
+  const node = parseYaml(text, file, options.warn);
   if (isPluginSetup(node))
     return options.filesOnly === true ? undefined : runInventoryPlugin(file, before, builder);
-  parseYamlInventory(node, file, builder);
+  parseYamlInventory(node, file, builder, options.warn);
 }
 
 function clearText(text: string, file: string, decrypt: DecryptText | undefined): string {
@@ -189,30 +200,14 @@ const isPluginSetup = (node: SourceNode): boolean =>
     ({ key, value }) => key.value === "plugin" && value.kind === "scalar" && value.value !== null,
   );
 
-/** Ansible reads such a file as INI after all, whatever its ending says. */
-function yamlOf(text: string, file: string, warn: Warn | undefined): SourceNode {
-  try {
-    return parseYaml(text, file, warn);
-  } catch (error) {
-    if (!(error instanceof ProvisionError) || !/^\[[^\]]+\]\s*$/m.test(text)) throw error;
-    const { action, state, span, cause } = error;
-    throw new ProvisionError({
-      code: "bad-inventory",
-      action,
-      state,
-      span,
-      why: `its ending "${extname(file)}" says YAML, and it looks like INI`,
-      fix: `mv ${basename(file)} ${basename(file, extname(file))}.ini`,
-      cause,
-    });
-  }
-}
-
-/** By the ending; without one that says it, by the first line that counts. */
+/**
+ * By the ending; without one that says it, by the first line that counts. As in Ansible, INI may be called hosts.yml: a
+ * section tells it then.
+ */
 function isYaml(text: string, file: string): boolean {
   const ending = extname(file);
-  if (ending === ".yml" || ending === ".yaml" || ending === ".json") return true;
   if (ending === ".ini") return false;
+  if ([".yml", ".yaml", ".json"].includes(ending) && !/^\[[\w.:-]+\]\s*$/m.test(text)) return true;
   const first = text.split("\n").find((line) => line.trim() !== "" && !/^\s*[#;]/.test(line)) ?? "";
   return /^(?:---|\{|[^\s=[\]]+:\s*(?:#.*)?$)/.test(first.trimEnd());
 }

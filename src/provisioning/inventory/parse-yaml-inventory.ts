@@ -1,5 +1,6 @@
 import { ErrorCollector } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
+import type { Warn } from "../../base/warn.ts";
 import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
 import { isNull } from "../source/node.ts";
 import { keyText } from "../source/to-plain.ts";
@@ -10,7 +11,12 @@ import { inventoryError } from "./inventory-errors.ts";
 const sections = ["hosts", "children", "vars"] as const;
 
 /** Tells the builder what a YAML inventory says: groups that hold `hosts`, `children` and `vars`. */
-export function parseYamlInventory(root: SourceNode, file: string, builder: InventoryBuilder): void {
+export function parseYamlInventory(
+  root: SourceNode,
+  file: string,
+  builder: InventoryBuilder,
+  warn?: Warn,
+): void {
   if (root.kind !== "map") {
     throw inventoryError(file, root.span, "it holds no groups", {
       why: "a YAML inventory is a map of groups, most often all:, with hosts:, children: and vars: in them",
@@ -20,15 +26,27 @@ export function parseYamlInventory(root: SourceNode, file: string, builder: Inve
           : "begin with all:",
     });
   }
-  const reading = { file, builder, errors: new ErrorCollector() };
-  for (const entry of root.entries) reading.errors.attempt(() => readGroup(entry, reading));
+  const reading = { file, builder, warn, errors: new ErrorCollector() };
+  const hasGroups = root.entries.some(({ value }) => value.kind === "map");
+  for (const entry of root.entries) {
+    if (hasGroups && isRemark(entry.value))
+      warn?.(`"${keyText(entry.key)}" is no group, and is passed over`, entry.key.span);
+    else reading.errors.attempt(() => readGroup(entry, reading));
+  }
   reading.errors.throwIfAny();
 }
+
+/** Ansible passes over whatever it does not know. We do so with a single value only: a list or a map may hold hosts. */
+const isRemark = (node: SourceNode): boolean => node.kind === "scalar" && !isNull(node);
+
+const isEmpty = (node: SourceNode): boolean =>
+  node.kind === "list" ? node.items.length === 0 : node.kind === "scalar" && !node.value;
 
 interface Reading {
   readonly file: string;
   readonly builder: InventoryBuilder;
   readonly errors: ErrorCollector;
+  readonly warn: Warn | undefined;
 }
 
 function readGroup({ key, value }: MapEntry, reading: Reading): void {
@@ -52,6 +70,11 @@ function readSection(group: string, { key, value }: MapEntry, reading: Reading):
   const section = sections.find((each) => each === keyText(key));
   if (section === undefined) {
     const near = nearest(keyText(key), sections);
+    if (near === undefined && isRemark(value)) {
+      const passed = `"${keyText(key)}" of group "${group}" is passed over: its variables stand below "vars:"`;
+      reading.warn?.(passed, key.span);
+      return;
+    }
     throw inventoryError(file, key.span, `group "${group}" has no section "${keyText(key)}"`, {
       why: "a group holds hosts:, children: and vars:",
       fix: near === undefined ? `if it is a host: indent it below "hosts:"` : `write "${near}:"`,
@@ -97,7 +120,7 @@ function readHost(group: string, { key, value }: MapEntry, { file, builder }: Re
     });
   }
   const { names, port } = hostNames(key.value, key.span);
-  if (!isNull(value) && value.kind !== "map") {
+  if (!isEmpty(value) && value.kind !== "map") {
     throw inventoryError(
       file,
       value.span,

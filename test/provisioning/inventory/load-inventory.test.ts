@@ -29,6 +29,7 @@ const mistakes: readonly (readonly [string, string, string, string])[] = [
   ["h.yml", "all:\n  hosts:\n    a: text", "3:8", 'host "a" is text'],
   ["h.yml", "all:\n  hosts:\n    1:", "3:5", "is no text"],
   ["h.yml", "1:\n  hosts:\n    a:", "1:1", "the group 1 is no text"],
+  ["h.json", '["a"]', "1:1", "it holds no groups"],
   ["h.yml", "- all", "1:1", "it holds no groups"],
   ["h.yml", "a:\n  children:\n    b:\n      children:\n        a:", "3:5", "would hold itself"],
   ["h.yml", "all:\n  hosts:\n    a[1:]:", "3:5", "has no end"],
@@ -97,9 +98,21 @@ describe("an inventory", () => {
     ]);
   });
 
-  test("that is INI under a YAML ending says so", async () => {
+  test("that is INI under a YAML ending is read as INI", async () => {
     const folder = filesIn({ "h.yml": "[g]\na\n" });
-    await expect(loadInventory(["h.yml"], { cwd: folder })).rejects.toMatchObject({ fix: "mv h.yml h.ini" });
+    expect([...(await loadInventory(["h.yml"], { cwd: folder })).hosts.keys()]).toEqual(["a"]);
+  });
+
+  test("in a folder is never passed over for a slip in it", async () => {
+    const folder = filesIn({ db: "c", web: "a 10.0.0.1\nb" });
+    await expect(loadInventory([folder])).rejects.toMatchObject({ span: { file: `${folder}/web`, line: 1 } });
+  });
+
+  test("in YAML warns of each single value that is passed over", async () => {
+    const folder = filesIn({ "h.yml": "version: 2\ndb:\n  owner: me\n  hosts: {a: }" });
+    const said: string[] = [];
+    await loadInventory(["h.yml"], { cwd: folder, warn: (message) => said.push(message) });
+    expect(said).toEqual([expect.stringContaining('"version"'), expect.stringContaining('"owner"')]);
   });
 
   test("takes the variables of several folders in the order of the sources, the playbook's last", async () => {
