@@ -24,25 +24,49 @@ const older: Readonly<Record<string, string>> = {
   ansible_ssh_host: "ansible_host",
   ansible_ssh_port: "ansible_port",
   ansible_ssh_user: "ansible_user",
+  ansible_ssh_pass: "ansible_password",
+  ansible_ssh_private_key_file: "ansible_private_key_file",
 };
+const otherSpelling: ReadonlyMap<string, string> = new Map(
+  Object.entries(older).flatMap(([old, name]) => [
+    [old, name],
+    [name, old],
+  ]),
+);
 const programs = {
   ansible_shell_executable: "shellExecutable",
   ansible_python_interpreter: "pythonInterpreter",
 } as const;
-const names = ["ansible_host", ...Object.keys(keywords), ...Object.keys(older), ...Object.keys(programs)];
+const names = [...new Set([...otherSpelling.keys(), ...Object.keys(keywords), ...Object.keys(programs)])];
 
 const isProgram = (name: string): name is keyof typeof programs => Object.hasOwn(programs, name);
 const isKeyword = (name: string): name is keyof typeof keywords => Object.hasOwn(keywords, name);
 
-export function impliedVariables({ play, host, around, task }: HostPoint): Layer {
+type Written = (name: string) => Variable | undefined;
+
+/** Vagrant writes ansible_ssh_host, and roles read ansible_host. One that is made of the other says nothing of it. */
+function byOtherSpelling(name: string, written: Written): Variable | undefined {
+  const other = otherSpelling.get(name);
+  const found = other === undefined ? undefined : written(other);
+  if (found === undefined) return undefined;
+  const text = found.kind === "template" && found.node.kind === "scalar" ? String(found.node.value) : "";
+  return text.split(/\W/).includes(name) ? undefined : { ...found, origin };
+}
+
+/** `written` finds a variable in all other layers. */
+export function impliedVariables({ play, host, around, task }: HostPoint, written: Written): Layer {
   const { run } = play;
-  const { connection, port, user } = run.request.connection;
+  const { connection, port, user, privateKeyFile } = run.request.connection;
   const get = (given: string): Variable | undefined => {
+    const spelt = byOtherSpelling(given, written);
+    if (spelt !== undefined) return spelt;
     const name = older[given] ?? given;
     const isController = isImplicitLocalhost(host.name, run.inventory);
     if (name === "ansible_host") return dataVariable(isController ? "127.0.0.1" : host.name, origin.layer);
     if (name === "ansible_timeout")
       return dataVariable((run.request.connection.timeoutMs ?? 10_000) / 1000, origin.layer);
+    if (name === "ansible_private_key_file")
+      return privateKeyFile === undefined ? undefined : dataVariable(privateKeyFile, origin.layer);
     if (isProgram(name)) {
       const program = run.request.connection[programs[name]];
       if (program !== undefined) return dataVariable(program, origin.layer);

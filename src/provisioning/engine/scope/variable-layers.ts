@@ -96,9 +96,14 @@ function contextOf(
     roleDefaults: [...defaultsFirst(own, roles), ...others].map(({ role }) =>
       layerOf(role.defaults, `defaults of role ${role.name}`),
     ),
-    implied: impliedVariables({ play, host, around, task }),
+    implied: impliedVariables({ play, host, around, task }, (name) =>
+      scope.layers.reduce<Variable | undefined>(
+        (found, layer) => found ?? (layer === parts.implied ? undefined : layer.get(name)),
+        undefined,
+      ),
+    ),
   };
-  const scope = new LayeredScope(parts, missingFact(host), run.request.mergesMaps);
+  const scope: LayeredScope = new LayeredScope(parts, missingFact(host), run.request.mergesMaps);
   return renderContext(run, {
     scope,
     searchPath: searchPath(play, around, task),
