@@ -19,7 +19,10 @@ export const attributeArgs = {
   serole: selinux("role"),
   setype: selinux("type"),
   seuser: selinux("user"),
-  attributes: text("Flags of the file, as chattr takes them: +i, -i, =e.", { aliases: ["attr"] }),
+  attributes: text("Flags of the file, as chattr takes them: +i, -i, =e.", {
+    aliases: ["attr"],
+    emptyIsNone: true,
+  }),
   unsafe_writes: flag(
     "Write into the existing file where its folder takes no new one. A file that is mounted, as into a container, always is written into.",
     { default: false },

@@ -75,6 +75,7 @@ function readOldAction(entry: MapEntry, map: MapNode, context: LoadContext): Act
     const args = { ...inner, map: { ...value, entries: [...own, ...inner.map.entries] } };
     return { action: written, module, isLocal, args: withArgs(args, map) };
   }
+  if (value.kind === "list") throw wrongShape(keyOf(entry), "text", value);
   const text = ofThisHost(readText(keyOf(entry), value));
   const [, written = "", rest = ""] = /^\s*(\S+)\s*([\s\S]*)$/.exec(text) ?? [];
   const module =
@@ -84,7 +85,10 @@ function readOldAction(entry: MapEntry, map: MapNode, context: LoadContext): Act
     action: written,
     module,
     isLocal,
-    args: withArgs(readArgs(module, textNode(rest, partSpan(value.span, rest)), context), map),
+    args: withArgs(
+      readArgs(module, { ...value, value: rest, span: partSpan(value.span, rest) }, context),
+      map,
+    ),
   };
 }
 
@@ -150,7 +154,16 @@ function readArgs(module: string, value: SourceNode, context: LoadContext): Task
     return { map: empty, freeForm: value, variable: undefined };
   const takesText = context.options.catalogue.takesFreeForm(module);
   if (!takesText && wholeTemplate.test(text)) return { map: empty, freeForm: undefined, variable: value };
-  return splitText(module, text, value, context);
+  const args = splitText(module, text, value, context);
+  return value.tag === "!unsafe" ? asUnsafe(args) : args;
+}
+
+/** The pieces of `!unsafe docker ps --format {{.Names}}` are no templates either. */
+function asUnsafe({ map, freeForm, variable }: TaskArgs): TaskArgs {
+  const marked = (node: SourceNode): SourceNode =>
+    node.kind === "scalar" ? { ...node, tag: "!unsafe" } : node;
+  const entries = map.entries.map(({ key, value }) => ({ key, value: marked(value) }));
+  return { map: { ...map, entries }, freeForm: freeForm && marked(freeForm), variable };
 }
 
 /** Never taken out of a command's text: `cmd=$1; …` is sh. */

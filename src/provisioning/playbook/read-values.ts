@@ -106,8 +106,12 @@ export function readText(what: string, node: SourceNode): string {
   return String(node.value);
 }
 
+/** Nothing, `[]` or `{}`: who has nothing to say takes either for the other. */
+const isEmpty = (node: SourceNode): boolean =>
+  node.kind === "scalar" ? isNull(node) : (node.kind === "list" ? node.items : node.entries).length === 0;
+
 export function readMap(what: string, node: SourceNode): MapNode {
-  if (isNull(node)) return { kind: "map", entries: [], span: node.span };
+  if (isEmpty(node)) return { kind: "map", entries: [], span: node.span };
   if (node.kind !== "map") throw wrongShape(what, "mapping", node);
   return node;
 }
@@ -165,7 +169,7 @@ export function overlay(under: MapNode | undefined, over: MapNode | undefined): 
 }
 
 export function readList(what: string, node: SourceNode): ListNode {
-  if (isNull(node)) return { kind: "list", items: [], span: node.span };
+  if (isEmpty(node)) return { kind: "list", items: [], span: node.span };
   if (node.kind !== "list") throw wrongShape(what, "list", node);
   return node;
 }
