@@ -2,8 +2,8 @@
  * Questions about users and groups: one awk over passwd, group and (as root) shadow. What is not in the files is asked
  * of getent, but only where nsswitch.conf names a directory service.
  */
+import { decodeHostText } from "../../base/host-text.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
-import { decodeHostText } from "./host-text.ts";
 import type { GroupAnswer, Question, UserAnswer } from "./question.ts";
 import { badAnswer, type Sections } from "./sections.ts";
 

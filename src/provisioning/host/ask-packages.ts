@@ -1,7 +1,7 @@
 /** Questions about packages: one dpkg-query (rpm, apk) for all, and apt-cache policy only for those that want it. */
+import { decodeHostText } from "../../base/host-text.ts";
 import { namedFields } from "../../base/named-fields.ts";
 import { shellWords } from "../../base/shell-quote.ts";
-import { decodeHostText } from "./host-text.ts";
 import type { PackageAnswer, Question } from "./question.ts";
 import type { Sections } from "./sections.ts";
 

@@ -5,8 +5,8 @@
  */
 
 import { ProvisionError } from "../../base/errors.ts";
+import { decodeHostText } from "../../base/host-text.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
-import { decodeHostText } from "./host-text.ts";
 import { limits } from "./limits.ts";
 import { parseListing, parseStat, statFormat } from "./path-stat.ts";
 import type { PathAnswer, PathQuestion, PathStat } from "./question.ts";

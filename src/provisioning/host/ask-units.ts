@@ -1,6 +1,6 @@
 /** Questions about services: one `systemctl show` for all; elsewhere each init script says its own status. */
+import { decodeHostText } from "../../base/host-text.ts";
 import { shellWords } from "../../base/shell-quote.ts";
-import { decodeHostText } from "./host-text.ts";
 import type { Question, UnitAnswer } from "./question.ts";
 import { badAnswer, type Sections } from "./sections.ts";
 

@@ -1,7 +1,7 @@
 /** What is always learnt of a host, in its first message: the few things that modules and the engine decide by. */
+import { decodeHostText } from "../../base/host-text.ts";
 import type { HostScript } from "./compile-questions.ts";
 import type { HostFacts } from "./host-facts.ts";
-import { decodeHostText } from "./host-text.ts";
 import { badAnswer } from "./sections.ts";
 
 /** Programs that make a difference to how something is done; found by the shell itself, without a process. */

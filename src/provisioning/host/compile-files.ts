@@ -3,8 +3,8 @@
  * all. They are written into a private folder beside their places, get owner and mode, are synced together, and are
  * renamed in one go. Where a path turned out to be something else than was known of it, nothing is done.
  */
+import { decodeHostText } from "../../base/host-text.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
-import { decodeHostText } from "./host-text.ts";
 import { keepAclSh } from "./keep-acl.ts";
 import { printfFormat } from "./printf-format.ts";
 import type { PathStat } from "./question.ts";

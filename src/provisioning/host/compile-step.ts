@@ -3,11 +3,11 @@
  * folder beside its place, is synced and validated, and only then takes the old one's name.
  */
 import { ProvisionError } from "../../base/errors.ts";
+import { decodeHostText } from "../../base/host-text.ts";
 import { isPlainName } from "../../base/is-plain-name.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { type HostScript, newNonce } from "./compile-questions.ts";
 import { changesPaths, compileChange, isOwnProgram } from "./compile-runs.ts";
-import { decodeHostText } from "./host-text.ts";
 import { keepAclSh } from "./keep-acl.ts";
 import { limits } from "./limits.ts";
 import { obstacleCodes, safePathsSh, sameOwnerSh, takeSh } from "./safe-paths.ts";

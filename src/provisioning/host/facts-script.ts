@@ -2,6 +2,7 @@
  * Ansible's facts from a POSIX sh, in one script: nearly all is read from /proc, /sys and /etc by a single process,
  * and understood here. Three short programs say the rest (uname, id, date; ip where the host has it).
  */
+import { decodeHostText } from "../../base/host-text.ts";
 import type { JsonObject } from "../../base/json.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { type HostScript, newNonce } from "./compile-questions.ts";
@@ -12,7 +13,6 @@ import { networkFacts } from "./facts-network.ts";
 import type { RawFacts } from "./facts-output.ts";
 import { systemFacts } from "./facts-system.ts";
 import { virtualFacts } from "./facts-virtual.ts";
-import { decodeHostText } from "./host-text.ts";
 import type { HostOutput } from "./read-answers.ts";
 import { directSh, safeReadsSh, vetSh } from "./safe-paths.ts";
 import { badAnswer, nonceOf, type Sections, sectionPrologue, splitSections } from "./sections.ts";

@@ -1,5 +1,5 @@
 /** One line of `stat -c`, as GNU coreutils, busybox and toybox print it alike; and of `ls -l` where stat has no -c. */
-import { decodeHostText } from "./host-text.ts";
+import { decodeHostText } from "../../base/host-text.ts";
 import type { PathStat } from "./question.ts";
 import { badAnswer } from "./sections.ts";
 

@@ -1,12 +1,14 @@
 /** The text forms of what a host says. */
+import { decodeHostText, encodeHostText } from "../../base/host-text.ts";
 import type { JsonObject } from "../../base/json.ts";
-import { decodeHostText } from "../host/host-text.ts";
 import type { ScriptAnswer } from "../host/question.ts";
 import { splitLines } from "../python/split-lines.ts";
 import type { Outcome } from "./module.ts";
 
 export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
-export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+/** What `b64decode` or a lookup made of bytes that are no UTF-8 becomes those bytes again. */
+export const bytesOf = (text: string): Uint8Array =>
+  text.isWellFormed() ? new TextEncoder().encode(text) : encodeHostText(text);
 
 /** In one pass: a program may print blank lines by the hundred thousand, and each may begin what stands at the end. */
 export const withoutLastLineEnds = (text: string): string => text.replace(/(?<![\r\n])[\r\n]+$/, "");

@@ -1,6 +1,6 @@
 /** File contents as text and back, byte for byte, and as something that a diff can show. */
 import { isUtf8 } from "node:buffer";
-import { decodeHostText, encodeHostText } from "../host/host-text.ts";
+import { decodeHostText, encodeHostText } from "../../base/host-text.ts";
 
 /** A byte that is no UTF-8 stays as it is, and says nothing of the rest: one old comment does not make a file Latin-1. */
 export const decodeFile = (bytes: Uint8Array, isLatin1 = false): string =>

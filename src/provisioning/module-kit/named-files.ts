@@ -1,5 +1,5 @@
 /** Several small files in one answer: a file's name up to a NUL, a line with its size, then its bytes. */
-import { decodeHostText } from "../host/host-text.ts";
+import { decodeHostText } from "../../base/host-text.ts";
 import { badAnswer } from "../host/sections.ts";
 import type { Fragment } from "./module.ts";
 

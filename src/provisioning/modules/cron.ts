@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import { decodeHostText, encodeHostText } from "../host/host-text.ts";
+import { decodeHostText, encodeHostText } from "../../base/host-text.ts";
 import type { PathStat } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { textOf } from "../module-kit/answers.ts";

@@ -12,6 +12,7 @@ import {
   Scalar,
 } from "yaml";
 import type { Span } from "../../base/errors.ts";
+import { decodeHostText } from "../../base/host-text.ts";
 import { nearest } from "../../base/nearest.ts";
 import type { Warn } from "../../base/warn.ts";
 import { jsonNode } from "./from-json.ts";
@@ -27,16 +28,19 @@ import { type PlainValue, plainValue } from "./yaml-scalar.ts";
 /**
  * Reads a text of one YAML document (or none: null), as Ansible's loader does, or throws a bad-yaml with its place. Of a
  * key that stands twice in a map the last one counts, which is told by `warn`. With `keysAreText`, as in JSON, `on` and `010`
- * stay what is written where they are keys.
+ * stay what is written where they are keys. Without `triesJson`, JSON is read as the YAML that it also is.
  */
 export function parseYaml(
   text: string,
   file: string,
   warn: Warn = () => undefined,
-  { keysAreText = false } = {},
+  { keysAreText = false, triesJson = true } = {},
 ): SourceNode {
   refuseHugeText(text, file);
   const source = new SourceText(text, file);
+  const withExponents =
+    triesJson && /^\s*[[{]/.test(text) && exponent.test(text) ? jsonNode(source) : undefined;
+  if (withExponents !== undefined) return withExponents;
   const strict = composeOne(source, new Lexer());
   if (strict === undefined) return nothing(source, 0);
   const [problem] = strict.errors;
@@ -50,6 +54,9 @@ export function parseYaml(
   if (document === undefined || document.contents === null) return nothing(source, 0);
   return new Conversion(source, warn, keysAreText).convert(document.contents as Node, undefined);
 }
+
+/** `1e-05` is a number to JSON, as which Ansible tries each file first, and text to its YAML. */
+const exponent = /[:,[]\s*-?\d+(?:\.\d+)?[eE][-+]?\d+\s*[,\]}]/;
 
 /** Tags are resolved here and not by the library, whose YAML 1.1 differs from PyYAML's in small things. */
 const composerOptions = { schema: "failsafe", uniqueKeys: false, merge: false, logLevel: "silent" } as const;
@@ -179,8 +186,7 @@ class Conversion {
     const standard = node.tag?.startsWith(standardTag) ? node.tag.slice(standardTag.length) : undefined;
     if (standard === undefined) return node.type === Scalar.PLAIN ? plainValue(text) : { value: text };
     if (standard === "str" || standard === "python/unicode") return { value: text };
-    // Values are text: bytes that are no UTF-8 cannot be kept.
-    if (standard === "binary") return { value: Buffer.from(text, "base64").toString("utf8") };
+    if (standard === "binary") return { value: decodeHostText(Buffer.from(text, "base64")) };
     if (standard === "timestamp") return plainValue(text);
     if (standard === "null") return { value: null };
     const resolved = plainValue(text);

@@ -3,8 +3,8 @@
  * Files come down this way, by `cat`, with no SFTP server. (They go up inside messages: shell-text.ts.)
  */
 import { ProvisionError } from "../../base/errors.ts";
+import { decodeHostText, encodeHostText } from "../../base/host-text.ts";
 import { newNonce } from "../host/compile-questions.ts";
-import { decodeHostText, encodeHostText } from "../host/host-text.ts";
 import type { Become } from "./become-methods.ts";
 import { becomeFailed, isAsked, type Launch } from "./become-methods.ts";
 import type { Channel } from "./channel.ts";

@@ -4,8 +4,8 @@
  */
 
 import type { ProvisionError } from "../../base/errors.ts";
+import { decodeHostText } from "../../base/host-text.ts";
 import { newNonce } from "../host/compile-questions.ts";
-import { decodeHostText } from "../host/host-text.ts";
 import type { Become } from "./become-methods.ts";
 import { becomeFailed, isAsked, type Launch } from "./become-methods.ts";
 import type { Channel } from "./channel.ts";

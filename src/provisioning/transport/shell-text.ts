@@ -1,7 +1,7 @@
 /** The sh of the frame protocol (docs/engine.md, "Messages"): what a shell is told once, and how a frame is written. */
 
+import { encodeHostText } from "../../base/host-text.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
-import { encodeHostText } from "../host/host-text.ts";
 import { printfFormat } from "../host/printf-format.ts";
 import type { Frame, ShellProcess, StreamedInput } from "./session.ts";
 

@@ -12,13 +12,13 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
+import { encodeHostText } from "../../../src/base/host-text.ts";
 import {
   compileFiles,
   fileKind,
   type NewContent,
   readDone,
 } from "../../../src/provisioning/host/compile-files.ts";
-import { encodeHostText } from "../../../src/provisioning/host/host-text.ts";
 import type { PathStat } from "../../../src/provisioning/host/question.ts";
 import { shells } from "./shells.ts";
 

@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process";
 import { describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
+import { decodeHostText, encodeHostText } from "../../../src/base/host-text.ts";
 import { compileQuestions } from "../../../src/provisioning/host/compile-questions.ts";
 import { gatherFactsScript, readGatheredFacts } from "../../../src/provisioning/host/facts-script.ts";
-import { decodeHostText, encodeHostText } from "../../../src/provisioning/host/host-text.ts";
 import { parseListing, permissionBits } from "../../../src/provisioning/host/path-stat.ts";
 import type { AnswerOf, Question } from "../../../src/provisioning/host/question.ts";
 import { readAnswers } from "../../../src/provisioning/host/read-answers.ts";

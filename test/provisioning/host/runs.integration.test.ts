@@ -12,9 +12,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
+import { encodeHostText } from "../../../src/base/host-text.ts";
 import { readDone } from "../../../src/provisioning/host/compile-files.ts";
 import { compileRuns, isRepeatable } from "../../../src/provisioning/host/compile-runs.ts";
-import { encodeHostText } from "../../../src/provisioning/host/host-text.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 import { shells } from "./shells.ts";
 

@@ -6,10 +6,10 @@
  */
 
 import { ProvisionError } from "../../../base/errors.ts";
+import { decodeHostText, encodeHostText } from "../../../base/host-text.ts";
 import { shellQuote, shellWords } from "../../../base/shell-quote.ts";
 import { later } from "../../../base/timers.ts";
 import { newNonce } from "../../host/compile-questions.ts";
-import { decodeHostText, encodeHostText } from "../../host/host-text.ts";
 import { vetRsyncSh } from "../../host/safe-paths.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 import type { Become } from "../../transport/become-methods.ts";

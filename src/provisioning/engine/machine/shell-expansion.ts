@@ -1,5 +1,5 @@
 /** What paths with ~ or $NAME in them mean to the users who act on a machine: each user's own shell is asked, once. */
-import { decodeHostText } from "../../host/host-text.ts";
+import { decodeHostText } from "../../../base/host-text.ts";
 import { joinPath } from "../../module-kit/host-path.ts";
 import { expandingWord } from "../../module-kit/split-words.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";

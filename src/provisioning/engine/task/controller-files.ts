@@ -20,6 +20,7 @@ import { homedir } from "node:os";
 import { extname, isAbsolute, join } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { fileFix } from "../../../base/file-fix.ts";
+import { decodeHostText, encodeHostText } from "../../../base/host-text.ts";
 import { statPath } from "../../../base/stat-path.ts";
 import type { SourceAnswer, SourceRequest, Sources, TreeEntry } from "../../module-kit/module.ts";
 import { isVaultText, vaultMark } from "../../source/readable-text.ts";
@@ -119,7 +120,7 @@ function readTemplate(
   const path = find(request.path, "templates", search);
   const stat = statSync(path);
   if (!stat.isFile()) throw noFile(request.path, search);
-  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(opened(path, search));
+  const text = decodeHostText(opened(path, search));
   const language = extname(path) === ".hbs" ? "hbs" : "j2";
   const rendered = renderTemplateFile(
     {
@@ -134,7 +135,7 @@ function readTemplate(
     },
     { ...variables.context, searchPath: [join(path, ".."), ...variables.context.searchPath] },
   );
-  const bytes = Buffer.from(rendered);
+  const bytes = encodeHostText(rendered);
   return { kind: "file", bytes, sha256: sha256(bytes), mode: stat.mode & 0o7777 };
 }
 

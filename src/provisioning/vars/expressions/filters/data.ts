@@ -1,6 +1,7 @@
 /** JSON, YAML and base64. */
 
 import { ProvisionError } from "../../../../base/errors.ts";
+import { decodeHostText, encodeHostText } from "../../../../base/host-text.ts";
 import type { SourceNode } from "../../../source/node.ts";
 import { parseYaml } from "../../../source/parse-yaml.ts";
 import { compileQuery } from "../compile.ts";
@@ -86,7 +87,7 @@ function guarded<T>(what: string, work: () => T): T {
 /** Read as playbooks are read, so that yes is true and 010 is 8, and in any depth and size a playbook may have. */
 function yamlValue(text: string): Value {
   try {
-    return ofNode(parseYaml(text, "text"));
+    return ofNode(parseYaml(text, "text", undefined, { triesJson: false }));
   } catch (error) {
     if (!(error instanceof ProvisionError)) throw error;
     const { state, span } = error;
@@ -110,16 +111,30 @@ const fromYamlAll: Filter = (input) => {
   return [...(first.trim() === "" ? [] : [first]), ...rest].map(yamlValue);
 };
 
+/**
+ * As Python reads it: other characters are passed over, such as the quotes that a command prints around it, and so is a `=`
+ * that closes no group of four. Unlike there, the last `=` may be missing, and `-` and `_` are the letters that they are in addresses.
+ */
+function base64Bytes(given: string): Buffer {
+  const isUrlSafe = /^[\w-]+=*$/.test(given) && given.replace(/=+$/, "").length % 4 !== 1;
+  let letters = "";
+  for (const [, run = "", padding = ""] of given
+    .replace(isUrlSafe ? /\s/g : /[^A-Za-z0-9+/=]/g, "")
+    .matchAll(/([^=]+)(=*)/g)) {
+    letters += run;
+    const open = letters.length % 4;
+    if (open >= 2 && open + padding.length >= 4) break;
+  }
+  if (letters.length % 4 === 1) throw new Fault("the text is no base64: a letter is left over");
+  return Buffer.from(letters, "base64");
+}
+
 const decodeBase64: Filter = (input, call) => {
   const [encoding] = parameters(call, ["encoding", "urlsafe"]);
-  const given = asText(input).replace(/\s+/g, "");
-  // Python passes over other characters, such as the quotes that a command prints around it.
-  const text = given.replace(/[^\w+/=-]/g, "");
-  const isBroken = text !== given && (text === "" || text.length % 4 !== 0);
-  if (isBroken || !/^[\w+/-]*={0,2}$/.test(text)) throw new Fault("the text is no base64");
-  const bytes = Buffer.from(text, "base64");
+  const bytes = base64Bytes(asText(input));
   // Python's name for it has one more hyphen.
   const name = textOf(encoding, "utf-8").replace(/^utf[-_]?16[-_]?le$/i, "utf-16le");
+  if (/^utf[-_]?8$/i.test(name)) return decodeHostText(bytes);
   return new TextDecoder(name, { fatal: true, ignoreBOM: true }).decode(bytes);
 };
 
@@ -148,7 +163,9 @@ export const dataFilters: Readonly<Record<string, Filter>> = {
     const [encoding, urlsafe] = parameters(call, ["encoding", "urlsafe"]);
     const latin = /^(?:latin-?1|iso-8859-1)$/i.test(textOf(encoding, "utf-8"));
     const wide = /^utf-?16-?le$/i.test(textOf(encoding, "utf-8"));
-    const text = Buffer.from(asText(input), latin ? "latin1" : wide ? "utf16le" : "utf8").toString("base64");
+    const given = asText(input);
+    const bytes = latin || wide ? Buffer.from(given, latin ? "latin1" : "utf16le") : encodeHostText(given);
+    const text = bytes.toString("base64");
     return flagOf(urlsafe, false) ? text.replaceAll("+", "-").replaceAll("/", "_") : text;
   },
   b64decode: (input, call) => guarded("base64", () => decodeBase64(input, call)),

@@ -1,5 +1,6 @@
 /** Digests, password hashes and UUIDs. */
 import { createHash, getHashes } from "node:crypto";
+import { encodeHostText } from "../../../../base/host-text.ts";
 import { bcrypt, type PasswordScheme, schemeNames, schemeOf } from "../../../python/password-schemes.ts";
 import { callForeign } from "../foreign.ts";
 import { expressionLimits } from "../limits.ts";
@@ -7,7 +8,7 @@ import { asText, type Filter, type Invocation, parameters, textOf, wholeOf } fro
 import { Fault } from "../value.ts";
 
 const digest = (algorithm: string, text: string): string =>
-  createHash(algorithm).update(text, "utf8").digest("hex");
+  createHash(algorithm).update(encodeHostText(text)).digest("hex");
 
 /** The namespace that Ansible's to_uuid starts from. */
 const ansibleNamespace = "361E6D51-FAEC-444A-9079-341386DA8E2E";

@@ -3,6 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { constants, readFileSync, statSync, writeFileSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
+import { decodeHostText } from "../../../../base/host-text.ts";
 import { holdFile } from "../../../../base/named-place.ts";
 import { statPath } from "../../../../base/stat-path.ts";
 import { type PasswordScheme, schemeNames, schemeOf } from "../../../python/password-schemes.ts";
@@ -61,7 +62,7 @@ function readText(file: string, call: LookupCall): string {
   if (!stats.isFile()) throw new Fault(`"${file}" is no file`);
   if (stats.size > expressionLimits.lookupBytes)
     throw new Fault(`"${file}" has more than ${expressionLimits.lookupBytes} bytes`);
-  const text = readFileSync(file, "utf8");
+  const text = decodeHostText(readFileSync(file));
   if (!isVaultText(text)) return text;
   return call.renderer.openVault(text, { file, line: 1, column: 1 });
 }
