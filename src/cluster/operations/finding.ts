@@ -30,11 +30,12 @@ export interface Finding {
   readonly after?: readonly Cause[] | undefined;
 }
 
-/** A finding of that kind; of that host or about that subject, if they are said. */
+/** A finding of that kind; of that host, about that subject or with that fix, if they are said. */
 export interface Cause {
   readonly kind: string;
   readonly host?: string | undefined;
   readonly subject?: string | undefined;
+  readonly fix?: string | undefined;
 }
 
 /** What several hosts may have in common. */
@@ -113,10 +114,11 @@ function causeOf(fault: Fault, faults: readonly Fault[]): Fault | undefined {
   return undefined;
 }
 
-const isOf = (fault: Fault, { kind, host, subject }: Cause): boolean =>
+const isOf = (fault: Fault, { kind, host, subject, fix }: Cause): boolean =>
   fault.kind === kind &&
   (host === undefined || fault.hosts.includes(host)) &&
-  (subject === undefined || fault.subject === subject);
+  (subject === undefined || fault.subject === subject) &&
+  (fix === undefined || fault.fix === fix);
 
 /** For programs: times as text, and nothing of how it was worked out. */
 export function diagnosisJson({ follows, ...own }: Diagnosis): object {

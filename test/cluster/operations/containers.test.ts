@@ -117,6 +117,17 @@ test.each([
   ]);
 });
 
+test("a rule that is known does not follow from what cuts other hosts apart", () => {
+  const m1 = proxy(60, { rule: "-A OUTPUT -p tcp --dport 31000:32000 -j DROP" });
+  const shutPorts = [
+    { host: "m2", port: 2181, service: "zookeeper", isSilent: true },
+    { host: "m2", port: 5050, service: "mesos-master", isSilent: true },
+    { host: "m2", port: 8080, service: "marathon", isSilent: true },
+  ];
+  const found = diagnosed({ apps, hosts: { m1, m2: proxy(), m3: { details: { shutPorts } } } });
+  expect(found.map(({ kind }) => kind)).toEqual(["host-cut", "proxy-cut"]);
+});
+
 test("a slave's rule against two proxies of three is one finding", () => {
   const s1 = { details: { refusingRules: ["-A INPUT -p tcp --dport 31000:32000 -j DROP"] } };
   expect(diagnosed({ apps, hosts: { m1: proxy(60), m2: proxy(60), m3: proxy(), s1 } })).toMatchObject([

@@ -174,8 +174,8 @@ function unservedHere({ host, details }: DetailedHost, around: Around): readonly
           subject: "haproxy-bridge",
         })),
         ...[
-          "host-cut",
           "proxy-cut",
+          "host-cut",
           "port-shut",
           "traffic-dropped",
           "connections-exhausted",

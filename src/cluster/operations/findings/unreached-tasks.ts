@@ -3,7 +3,7 @@ import type { UnreachedServer } from "../cluster-report.ts";
 import { type Cause, type Finding, listed, there } from "../finding.ts";
 import { type Around, detailed, lostSlaves } from "./around.ts";
 import { downMs } from "./haproxy.ts";
-import { mendRule, ruleBetween } from "./rules.ts";
+import { mendRule, type Rule, ruleBetween } from "./rules.ts";
 
 interface Instance {
   readonly app: string;
@@ -71,7 +71,7 @@ function slaveCut(host: string, misses: readonly Miss[], around: Around): Findin
       rule === undefined
         ? `${around.type(`stop mesos-slave -l ${there}`)}  # its tasks go elsewhere; then look for what drops packets to port ${listed(ports.map(String))}`
         : mendRule(rule, around),
-    after: causesOf([host], around),
+    after: causesOf([host], rule, around),
   };
 }
 
@@ -101,7 +101,7 @@ function proxiesCut(misses: readonly Miss[], around: Around): readonly Finding[]
       fix:
         fix ??
         `${around.type(`exec ${[from, ...slaves].join(",")}`, "-b -- nft list ruleset")}  # shows their firewalls; another between them may drop packets to port ${listed(distinct(same, "port").map(String))}`,
-      after: causesOf(slaves, around),
+      after: causesOf(slaves, rule, around),
     };
   });
 }
@@ -110,10 +110,13 @@ const distinct = <Key extends keyof Miss>(misses: readonly Miss[], key: Key): re
   ...new Set(misses.map((miss) => miss[key])),
 ];
 
-const causesOf = (slaves: readonly string[], around: Around): readonly Cause[] => [
+/** A rule that is known is the cause, unless it is told already for keeping daemons apart. */
+const causesOf = (slaves: readonly string[], rule: Rule | undefined, around: Around): readonly Cause[] => [
   ...slaves.map((host) => ({ kind: "containers-cut", host })),
+  ...slaves.map((host) => ({ kind: "port-shut", host, fix: rule && mendRule(rule, around) })),
   ...lostSlaves(around).filter(({ host }) => slaves.some((slave) => slave === host)),
   ...["host-cut", "traffic-dropped", "packets-lost", "connections-exhausted", "name-apart"].map((kind) => ({
     kind,
+    fix: rule && mendRule(rule, around),
   })),
 ];
