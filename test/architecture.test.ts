@@ -184,6 +184,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   "provisioning/transport/ssh-auth.ts": "the package ssh2",
   "provisioning/vars/expressions/locate-faults.ts": "V8",
   "scheduler/marathon/model/like-pattern.ts": "V8",
+  "scheduler/mesos/protocol/exit-words.ts": "Mesos, whose protocol has no field for an exit code",
   "scheduler/mesos/protocol/refusal-words.ts": "Mesos, whose protocol has no codes",
   "scheduler/zookeeper/frame-connection.ts": "OpenSSL",
 };
