@@ -10,6 +10,9 @@ import { openSync } from "node:fs";
 import { createServer } from "node:net";
 import { probe } from ${JSON.stringify(join(folder, "http/probe.ts"))};
 import { runCheck } from ${JSON.stringify(join(folder, "mesos/agent/run-check.ts"))};
+import { identifyProcess } from ${JSON.stringify(join(folder, "mesos/agent/process-table.ts"))};
+import { waitUntilGone } from ${JSON.stringify(join(folder, "mesos/agent/supervisor.ts"))};
+const living = identifyProcess(process.pid);
 const server = createServer((socket) => socket.end());
 await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
 const target = { host: "127.0.0.1", port: server.address().port, path: "/", timeoutMs: 20_000 };
@@ -23,10 +26,13 @@ try {
 const outcomes = [];
 for (const protocol of ["TCP", "HTTP", "HTTPS"]) outcomes.push((await probe({ ...target, protocol })).isMissed);
 outcomes.push(await runCheck(command, limits).catch(({ code }) => code));
+const watching = AbortSignal.timeout(1);
+await waitUntilGone(living, watching);
+outcomes.push(watching.aborted ? "watched on" : "given up");
 process.stdout.write(JSON.stringify(outcomes), () => process.exit());
 `;
 
-test("a check that finds no file left to look with says so, instead of blaming the task", async () => {
+test("an agent that finds no file left to look with blames no task, and gives none up", async () => {
   const argv = [
     "-c",
     'ulimit -n 100; exec "$0" --input-type=module-typescript -e "$1"',
@@ -34,5 +40,5 @@ test("a check that finds no file left to look with says so, instead of blaming t
     script,
   ];
   const { stdout } = await promisify(execFile)("sh", argv);
-  expect(JSON.parse(stdout)).toEqual([true, true, true, "EMFILE"]);
+  expect(JSON.parse(stdout)).toEqual([true, true, true, "EMFILE", "watched on"]);
 });

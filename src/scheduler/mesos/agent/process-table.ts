@@ -1,7 +1,7 @@
 /** What /proc says of processes: enough to know one again after a restart. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { hasCode } from "../../../base/system-error.ts";
+import { hasCode, isExhausted } from "../../../base/system-error.ts";
 import type { RunningProcess } from "./agent-state.ts";
 
 export const readProc = (path: string): string | undefined => {
@@ -25,16 +25,28 @@ export const ownerOf = (pid: number): number | undefined =>
   statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.uid;
 
 /** Undefined when the process is gone or has ended. */
-export function identifyProcess(pid: number): RunningProcess | undefined {
-  const fields = statFields(pid);
+export const identifyProcess = (pid: number): RunningProcess | undefined => processIn(pid, statFields(pid));
+
+function processIn(pid: number, fields: readonly string[] | undefined): RunningProcess | undefined {
   const startTicks = fields?.[19];
   if (startTicks === undefined || fields?.[0] === "Z" || fields?.[0] === "X") return undefined;
   return { pid, startTicks, bootId: thisBoot() };
 }
 
-export function isAlive(process: RunningProcess): boolean {
-  const now = identifyProcess(process.pid);
-  return now !== undefined && now.startTicks === process.startTicks && now.bootId === process.bootId;
+const isSame = (process: RunningProcess, now: RunningProcess | undefined): boolean =>
+  now !== undefined && now.startTicks === process.startTicks && now.bootId === process.bootId;
+
+/** For certain: it may be sent a signal. */
+export const isAlive = (process: RunningProcess): boolean => isSame(process, identifyProcess(process.pid));
+
+/** For certain. Who has no file left to look with sees neither this nor the opposite. */
+export function isGone(process: RunningProcess): boolean {
+  try {
+    const fields = fieldsIn(readFileSync(`/proc/${process.pid}/stat`, "utf8"));
+    return !isSame(process, processIn(process.pid, fields));
+  } catch (error) {
+    return !isExhausted(error);
+  }
 }
 
 /** Undefined when the process is gone. */
@@ -49,8 +61,10 @@ function numberIn(pid: number, field: number): number | undefined {
 /** The fields of /proc/<pid>/stat after the name, which may hold blanks and brackets: state is the first. */
 export function statFields(pid: number): string[] | undefined {
   const text = readProc(`/proc/${pid}/stat`);
-  return text?.slice(text.lastIndexOf(")") + 2).split(" ");
+  return text === undefined ? undefined : fieldsIn(text);
 }
+
+const fieldsIn = (stat: string): string[] => stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 
 /** Whether a shell has started its command: it has a child that is no copy of itself any more. */
 export function hasStartedOne(shell: number): boolean {
@@ -103,8 +117,8 @@ function sharesRoot(pid: string): boolean {
  * in a container never.
  */
 export function findOrphan(leader: RunningProcess): RunningProcess | undefined {
-  const isGone = leader.bootId === thisBoot() && identifyProcess(leader.pid) === undefined;
-  if (!isGone || !signalGroup(leader.pid, 0)) return undefined;
+  const hasEnded = leader.bootId === thisBoot() && identifyProcess(leader.pid) === undefined;
+  if (!hasEnded || !signalGroup(leader.pid, 0)) return undefined;
   const members = allPids()
     .map(Number)
     .filter((pid) => groupOf(pid) === leader.pid);

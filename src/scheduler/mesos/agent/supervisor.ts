@@ -14,7 +14,7 @@ import { hasCode } from "../../../base/system-error.ts";
 import { pause } from "../../../base/timers.ts";
 import type { RunningProcess } from "./agent-state.ts";
 import { pastShell } from "./past-shell.ts";
-import { identifyProcess, isAlive, nameOfSupervisor } from "./process-table.ts";
+import { identifyProcess, isGone, nameOfSupervisor } from "./process-table.ts";
 import { processTurn } from "./process-turn.ts";
 import { type LogLimits, openTaskLogs } from "./task-logs.ts";
 
@@ -85,7 +85,7 @@ const adoptedPollMs = 500;
 
 /** Resolves when a process that is not our child is gone. */
 export async function waitUntilGone(process: RunningProcess, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted && isAlive(process)) await pause(adoptedPollMs, signal);
+  while (!signal.aborted && !isGone(process)) await pause(adoptedPollMs, signal);
 }
 
 const statusOfSignal = 128;
