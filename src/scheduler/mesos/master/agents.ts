@@ -46,36 +46,39 @@ interface Hello {
 
 export function welcome(turn: Turn, said: Hello): Answer {
   const { state } = turn;
-  const { session, from, hello } = said;
+  const { session, from, certified, hello } = said;
   const problem = problemOfHello(hello);
   if (problem !== undefined) return { status: 400, message: `This agent is not let in: ${problem}` };
   const known = hello.agent_id?.value;
-  const foreign = foreignNameIn(turn, said);
+  const foreign = certified && [hello.info.hostname, hello.info.ip].find((name) => !certified.includes(name));
   if (foreign !== undefined)
     return { status: 403, message: `This agent is not let in: its certificate does not name ${foreign}` };
   if (known === undefined) return introduce(turn, said, state.newAgentId());
   if (state.admitting.has(known)) return retryLater;
+  // Nobody takes over another's id. A host that was made from another's disk, or got a new name, has one by mistake.
+  const owner = hostOf(turn, known);
+  if (owner !== undefined && certified?.includes(owner) === false)
+    return startAnew(turn, said, `agent ${known} is ${owner}, which its certificate does not name`);
   const agent = state.agents.get(known);
   if (agent !== undefined) return welcomeBack(turn, agent, said);
+  if (state.gone.has(known)) return startAnew(turn, said, `agent ${known} was marked gone`);
   state.openSessions.set(session, from);
-  if (state.gone.has(known)) {
-    const message = `agent ${known} was marked gone`;
-    turn.act({ do: "send-command", session, command: { type: "SHUTDOWN", message } });
-    return accepted;
-  }
   const awaited = state.awaited.get(known);
   if (awaited?.record.standing !== "admitted") return introduce(turn, said, known);
   admit(turn, { record: awaited.record, session, hello, wasGivenUp: false });
   return accepted;
 }
 
-/** An agent is the host of its certificate, and nobody takes over another's id. */
-function foreignNameIn({ state }: Turn, { certified, hello }: Hello): string | undefined {
-  const id = hello.agent_id?.value ?? "";
+function hostOf({ state }: Turn, id: string): string | undefined {
   const absent = state.awaited.get(id) ?? state.unreachable.get(id) ?? state.gone.get(id);
-  const before = state.agents.get(id) ?? absent?.record;
-  const said = [hello.info.hostname, hello.info.ip, ...(before === undefined ? [] : [before.hostname])];
-  return certified && said.find((name) => !certified.includes(name));
+  return (state.agents.get(id) ?? absent?.record)?.hostname;
+}
+
+/** It ends its tasks, forgets its id, and comes again as a new agent. */
+function startAnew(turn: Turn, { session, from }: Hello, message: string): Answer {
+  turn.state.openSessions.set(session, from);
+  turn.act({ do: "send-command", session, command: { type: "SHUTDOWN", message } });
+  return accepted;
 }
 
 /** Into the registrar first; only then is the agent told that it belongs to the cluster. */

@@ -116,18 +116,31 @@ describe("an agent with a certificate", () => {
     { what: "its own host", info: own, name: undefined },
     { what: "another host", info: { ...own, hostname: "s1" }, name: "s1" },
     { what: "another address", info: { ...own, ip: "10.0.0.1" }, name: "10.0.0.1" },
-    { what: "the agent of another host", info: own, takes: "s1", name: "s1" },
-  ])("that says it is $what", ({ info, takes, name }) => {
+  ])("that says it is $what", ({ info, name }) => {
     const stage = new Stage();
     stage.agent("s1");
-    const [known] = [...stage.core.state.agents.values()].filter(({ hostname }) => hostname === takes);
-    const hello = { ...helloOf(info), ...(known && { agent_id: { value: known.id } }) };
+    const hello = helloOf(info);
     const answer = stage.happen({ is: "agent-hello", session: "s", from: "10.0.0.2", certified, hello });
     const refusal = {
       status: 403,
       message: `This agent is not let in: its certificate does not name ${name}`,
     };
     expect(answer).toEqual(name === undefined ? { status: 202 } : refusal);
+  });
+
+  test("and the id of another host's agent, as a copy of its disk has, is told to start anew, and takes nothing over", () => {
+    const stage = new Stage();
+    stage.agent("s1");
+    const before = structuredClone([...stage.core.state.agents.values()]);
+    stage.take();
+    const hello = { ...helloOf(own), agent_id: { value: "M-S0" } };
+    stage.happen({ is: "agent-hello", session: "s", from: "10.0.0.2", certified, hello });
+    const message = "agent M-S0 is s1, which its certificate does not name";
+    expect(stage.take()).toEqual([
+      { do: "send-command", session: "s", command: { type: "SHUTDOWN", message } },
+    ]);
+    stage.happen({ is: "agent-closed", session: "s" });
+    expect(structuredClone([...stage.core.state.agents.values()])).toEqual(before);
   });
 });
 
