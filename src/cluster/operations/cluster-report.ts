@@ -157,6 +157,8 @@ export interface HostDetails {
   readonly address?: string | undefined;
   /** The one on which its mesos-master listens. */
   readonly masterAddress?: string | undefined;
+  /** Of its mesos-slave, by /etc/default. */
+  readonly agentPort?: string | undefined;
   /** The card by which it reaches others, and the size of its packets in bytes. */
   readonly card?: { readonly name: string; readonly mtu: number } | undefined;
   /** That Linux follows, as its firewall wants. */
@@ -200,7 +202,15 @@ export interface FileSystem {
   /** Of one that is nearly full. */
   readonly largestFile?: { readonly path: string; readonly kb: number } | undefined;
   /** The folders that have the most in files of their own: by size, and by number. */
-  readonly fullFolders?: readonly { readonly path: string; readonly kb: number; readonly files: number }[];
+  readonly fullFolders?: readonly FullFolder[];
+  /** Those that have more than half of all, by size or by number, with all that is below them; none holds what is needed. */
+  readonly fullTrees?: readonly FullFolder[];
+}
+
+export interface FullFolder {
+  readonly path: string;
+  readonly kb: number;
+  readonly files: number;
 }
 
 interface LookedUpName {

@@ -941,6 +941,16 @@ describe("Mesos and Marathon", () => {
       ["agent-twice s1"],
     ],
     [
+      "a second agent on one host",
+      { mesos: { agents: [agent("s1"), agent("s1", { port: 5052 }), agent("s2")] } },
+      ["agent-twice s1"],
+    ],
+    [
+      "a second agent that was ended",
+      { mesos: { agents: [agent("s1"), agent("s1", { port: 5052, isActive: false }), agent("s2")] } },
+      [],
+    ],
+    [
       "a framework without a connection",
       { mesos: { frameworks: [{ name: "marathon", hostname: "m1", isConnected: false }] } },
       ["framework-apart marathon"],

@@ -3,7 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { removeFiles } from "../../../src/cluster/operations/findings/make-room.ts";
 import { lookScript } from "../../../src/cluster/operations/look/look-script.ts";
+import { readFileSystems } from "../../../src/cluster/operations/look/read-file-systems.ts";
 
 test("who fills a disk cannot have doctor name another's file to be emptied", () => {
   const place = mkdtempSync(join(tmpdir(), "provision-large-"));
@@ -36,4 +38,27 @@ test("a database or a volume that was moved behind a link is not named to be emp
   const said = execFileSync("sh", ["-c", `place=$0; ${here}`, place], { encoding: "utf8" });
   expect(said).toContain(`${place}/log\n`);
   expect(said).not.toMatch(/\/db|volumes/);
+});
+
+test.each([
+  ["a cache", "app/cache", "", "app/cache -xdev -type f"],
+  ["a cache in a sandbox", "slaves/S/runs/r/cache", "", "slaves/S/runs/r/cache -xdev -type f"],
+  ["the sandboxes of many tasks", "slaves/S/executors", "", "slaves/S/executors/0 -maxdepth 1 -type f"],
+  ["a tree that holds what is needed", "app/data", "app/data/3/version-2", "app/data/0 -maxdepth 1 -type f"],
+])("files that are spread over many folders, as in %s", (_, tree, needed, wanted) => {
+  const place = mkdtempSync(join(tmpdir(), "provision-large-"));
+  onTestFinished(() => rmSync(place, { recursive: true }));
+  for (let folder = 0; folder < 20; folder += 1) {
+    mkdirSync(join(place, tree, `${folder}`), { recursive: true });
+    for (const file of folder === 0 ? "abc" : "ab") writeFileSync(join(place, tree, `${folder}`, file), "");
+  }
+  mkdirSync(join(place, needed), { recursive: true });
+  const script = lookScript({ services: [], names: [], depth: "doctor", busyMs: 1_000 });
+  const [search = ""] = /find "\$place".*?\n *\}'/s.exec(script) ?? [];
+  const sections: Record<string, string> = {
+    disks: `1% 99% 9 ${place}`,
+    [`large ${place}`]: execFileSync("sh", ["-c", `place=$0; ${search}`, place], { encoding: "utf8" }),
+  };
+  const fixes = readFileSystems((name) => sections[name] ?? "").map(removeFiles);
+  expect(fixes).toEqual([expect.stringContaining(`find ${place}/${wanted} -delete`)]);
 });

@@ -1,9 +1,9 @@
 /** Hosts that are gone, do not answer, or run out of something. */
-import { shellQuote } from "../../../base/shell-quote.ts";
 import type { FileSystem, Trouble } from "../cluster-report.ts";
 import { type Finding, listed, there } from "../finding.ts";
 import type { Quorum } from "../quorum.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
+import { makeRoom, removeFiles, sizeText } from "./make-room.ts";
 
 export const hostFindings = (around: Around): readonly Finding[] => [
   ...allUnreachable(around),
@@ -181,35 +181,6 @@ function immutableFindings({ host, details }: DetailedHost, { type }: Around): r
     },
   ];
 }
-
-/** Less than this is no reason for a full disk. */
-const leastHogKb = 1024;
-
-/** The one file that fills it, or a folder of many. What is deleted while somebody has it open takes its room until it is empty. */
-function makeRoom({ mount, largestFile, fullFolders = [] }: FileSystem, hasDocker: boolean): string {
-  const folder = fullFolders.toSorted((a, b) => b.kb - a.kb)[0];
-  if (largestFile !== undefined && largestFile.kb * 2 >= Math.max(folder?.kb ?? 0, leastHogKb))
-    return `truncate -s 0 ${shellQuote(largestFile.path)}  # empties its largest file (${sizeText(largestFile.kb)}): only if nobody needs it`;
-  if (folder !== undefined && folder.kb >= leastHogKb) return emptied(folder);
-  return hasDocker && "/var/lib/docker/".startsWith(mount.replace(/\/?$/, "/"))
-    ? "docker image prune --all --force  # images that nobody uses"
-    : `du -xh --max-depth=3 --threshold=10M ${mount}`;
-}
-
-function removeFiles({ mount, fullFolders = [] }: FileSystem): string {
-  const folder = fullFolders.toSorted((a, b) => b.files - a.files)[0];
-  return folder === undefined ? `du --inodes -x --max-depth=3 --threshold=1000 ${mount}` : emptied(folder);
-}
-
-function emptied({ path, kb, files }: NonNullable<FileSystem["fullFolders"]>[number]): string {
-  // What lies beside the logs of a container is the container itself, wherever Docker's folder was moved to.
-  const isContainer = /^\/var\/lib\/docker\/containers\/|\/containers\/[0-9a-f]{64}$/.test(path);
-  const which = isContainer ? "-type f -name '*.log*'" : "-type f";
-  return `find ${shellQuote(path)} -maxdepth 1 ${which} -delete  # its ${files} files (${sizeText(kb)}): only if nobody needs them`;
-}
-
-const sizeText = (kb: number): string =>
-  kb < 10 * 1024 * 1024 ? `${Math.round(kb / 1024)} MB` : `${Math.round(kb / 1024 / 1024)} GB`;
 
 const leastAvailable = 0.05;
 const killShownMs = 60 * 60_000;

@@ -15,6 +15,7 @@ export const mesosFindings = (around: Around): readonly Finding[] => [
       ? []
       : [
           ...agentFindings(mesos.led, around),
+          ...secondAgents(mesos.led, around),
           ...unlistedFindings(mesos.led, around),
           ...drainedFindings(mesos.led, around),
           ...frameworkFindings(mesos.led, around),
@@ -141,6 +142,24 @@ function agentFindings({ agents, awaited, electedAt }: LedMesos, around: Around)
 
 export const isAgentOf = ({ host, details }: HostReport, { hostname, ip }: AgentView): boolean =>
   hostname === host || (ip !== undefined && ip === details?.address);
+
+/** Beside the one of its unit. One that is not connected is gone already, and Mesos forgets it by itself. */
+const secondAgents = ({ agents }: LedMesos, around: Around): readonly Finding[] =>
+  detailed(around).flatMap((slave) => {
+    const own = Number(slave.details.agentPort ?? usualPorts.agent);
+    const ports = agents.filter((agent) => agent.isActive && isAgentOf(slave, agent)).map(({ port }) => port);
+    if (!ports.includes(own)) return [];
+    return ports
+      .filter((port) => port !== own)
+      .map((port) => ({
+        kind: "agent-twice",
+        weight: "risk",
+        host: slave.host,
+        what: `a second agent runs on ${there}, on port ${port}`,
+        why: "the host's CPUs, memory and ports are given away twice",
+        fix: `${around.type(`exec ${there}`, `-b -- sh -c 'kill $(ss -Hltnp sport = :${port} | grep -o "pid=[0-9]*" | cut -c 5-)'`)}  # its tasks are started elsewhere; their processes here stay`,
+      }));
+  });
 
 /** Agents may have other names than their hosts: only where each slave is found among them are the rest nobody's. */
 function unlistedFindings({ agents }: LedMesos, { report, type }: Around): readonly Finding[] {

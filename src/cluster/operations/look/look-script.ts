@@ -242,14 +242,16 @@ const daemonsPlaces =
 /** What no command of ours may name to make room: programs, and what daemons keep. */
 const neededPlaces =
   "/usr /boot /etc /opt /var/lib/dpkg /var/lib/docker/[!c]* /var/lib/containerd /var/lib/mesos/meta /var/lib/mysql /var/lib/postgresql /var/lib/mongodb /var/lib/redis /var/lib/elasticsearch /var/lib/prometheus /var/lib/influxdb /var/lib/etcd /var/lib/libvirt */version-2 */swap*";
+/** No tree that holds one is named either. */
+const spared = "-prune -printf 'needed %h\\n'";
 /** Nor a name with a newline or a tab: whoever chose it would write a line of his own, with a path of his choice. */
 const needed = `\\( -name '*[[:cntrl:]]*' -o ${neededPlaces
   .split(" ")
   .map((place) => `-path '${place}'`)
-  .join(" -o ")} \\) -prune`;
+  .join(" -o ")} \\) ${spared}`;
 
 /** Data that was moved to a larger disk, behind a link or a bind mount, is met there by another path. Sets arguments for find. */
-const neededElsewhere = `set --; while IFS= read -r each; do [ -z "$each" ] || set -- "$@" -samefile "$each" -prune -o; done <<END
+const neededElsewhere = `set --; while IFS= read -r each; do [ -z "$each" ] || set -- "$@" -samefile "$each" ${spared} -o; done <<END
 $(timeout 1 realpath -eq ${neededPlaces.replace(/ \*\S+/g, "")} 2>/dev/null)
 END`;
 
@@ -269,14 +271,19 @@ printf '%s\\n' "$disks" | while read -r used inodes free place; do
     9?%* | 100%* | *' 9'?% | *' 100%')
       m "large $place"
       ${neededElsewhere}
-      timeout 2 find "$place" -xdev "$@" ${needed} -o -type f -printf '%k %h\\t%f\\n' 2>/dev/null | awk -F '\\t' '{
-        kb = $1 + 0; sub(/^[0-9]+ /, "", $1); size[$1] += kb; files[$1]++
+      timeout 2 find "$place" -xdev "$@" ${needed} -o -type f -printf '%k %h\\t%f\\n' 2>/dev/null | awk -F '\\t' '
+      sub(/^needed /, "") { do needed[$0] = 1; while (sub(/\\/[^\\/]*$/, "")); next }
+      {
+        kb = $1 + 0; sub(/^[0-9]+ /, "", $1); size[$1] += kb; files[$1]++; allKb += kb; allFiles++
         if (kb > most) { most = kb; file = $1 "/" $2 }
       } END {
         if (file) print "file", most, file
         for (each in size) { if (size[each] > size[full]) full = each; if (files[each] > files[many]) many = each }
         if (full) print "folder", size[full], files[full], full
         if (many) print "folder", size[many], files[many], many
+        for (each in size) { up = each; do { below[up] += size[each]; among[up] += files[each] } while (sub(/\\/[^\\/]*$/, "", up)) }
+        for (each in below) if (!(each in needed) && (2 * below[each] > allKb || 2 * among[each] > allFiles))
+          print "tree", below[each], among[each], each
       }'
       device=$(stat -c %d "$place")
       timeout 2 find -L /proc/[0-9]*/fd -maxdepth 1 -type f -links 0 -size +10M -printf '%D file %k %p\\n' 2>/dev/null | sed -n "s/^$device //p" ;;

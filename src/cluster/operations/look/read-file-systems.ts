@@ -22,19 +22,23 @@ export function readFileSystems(text: (section: string) => string): readonly Fil
   return [...new Map(found.map((each) => [each.mount, each])).values()];
 }
 
-/** `file KB PATH`, `folder KB FILES PATH` */
-function hogsIn(found: string): Pick<FileSystem, "largestFile" | "fullFolders"> {
+/** `file KB PATH`, `folder KB FILES PATH`, and `tree` likewise. */
+function hogsIn(found: string): Pick<FileSystem, "largestFile" | "fullFolders" | "fullTrees"> {
   const files = [...found.matchAll(/^file (\d+) (.+)$/gm)].map(([, kb, path = ""]) => ({
     path,
     kb: Number(kb),
   }));
-  const folders = [...found.matchAll(/^folder (\d+) (\d+) (.+)$/gm)].map(([, kb, count, path = ""]) => ({
-    path,
-    kb: Number(kb),
-    files: Number(count),
-  }));
+  const [folders = [], trees = []] = [/^folder (\d+) (\d+) (.+)$/gm, /^tree (\d+) (\d+) (.+)$/gm].map(
+    (line) =>
+      [...found.matchAll(line)].map(([, kb, count, path = ""]) => ({
+        path,
+        kb: Number(kb),
+        files: Number(count),
+      })),
+  );
   return {
     ...(files.length > 0 && { largestFile: files.reduce((a, b) => (b.kb > a.kb ? b : a)) }),
     ...(folders.length > 0 && { fullFolders: folders }),
+    ...(trees.length > 0 && { fullTrees: trees }),
   };
 }

@@ -14,7 +14,7 @@ import {
   zooKeeperCertificate,
 } from "../host-identity.ts";
 import { readRoutingProblems } from "../routing-problems.ts";
-import { type Addresses, settingsIn } from "./addresses.ts";
+import { type Addresses, portOf, settingsIn } from "./addresses.ts";
 import { readContainers } from "./containers.ts";
 import { readFileSystems } from "./read-file-systems.ts";
 import { readHaproxy } from "./read-haproxy.ts";
@@ -104,6 +104,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       toldMasters: [...text("told").matchAll(/([\w.-]+):\d+/g)].map(([, name = ""]) => name),
       address: settingsIn(text("address")).get("ip"),
       masterAddress: settingsIn(text("address")).get("mesos-master-ip"),
+      agentPort: portOf(settingsIn(text("address")), "mesos-slave"),
       ...networkIn(settingsIn(text("network"))),
       zone: zoneIn(settingsIn(text("zone"))),
       resolver: linesOf(text("resolver")).filter((line) =>
