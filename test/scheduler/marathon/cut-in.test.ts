@@ -4,6 +4,7 @@ import { failuresOf } from "../../../src/scheduler/marathon/core/state.ts";
 import { isLeftUndone } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import type { Move, Name } from "./support/course.ts";
 import { Team } from "./support/team.ts";
+import { World } from "./support/world.ts";
 
 function teamAfter(...course: readonly Move[]): Team {
   const team = new Team();
@@ -104,6 +105,24 @@ test.each<[readonly Move[]]>([
   const all = teamAfter(stuck, ...moves).world.state.versions.get("/shop/db") ?? [];
   const givenUp = all.filter(({ version }) => all.some((one) => one.givenUp === version));
   expect(givenUp.map(({ cmd }) => cmd)).toEqual(["deaf"]);
+});
+
+test.each([
+  ["TASK_FAILED", ["crash"]],
+  ["TASK_RUNNING", []],
+] as const)("who goes back by name from a release whose instance is %s gives up %j", (state, named) => {
+  const world = new World();
+  world.up({ id: "www", cmd: "serve", instances: 1 }, { a: {} });
+  const { version } = world.state.apps.get("/www") ?? expect.fail();
+  world.update("/www", { cmd: "crash" });
+  world.offer({ a: {} });
+  world.runAll("/www");
+  world.killAll("/www");
+  world.status(world.living("/www")[0] ?? expect.fail(), state);
+  world.update("/www", { version }, { force: true });
+  const all = world.state.versions.get("/www") ?? [];
+  const givenUp = all.filter((each) => all.some((one) => one.givenUp === each.version));
+  expect(givenUp.map(({ cmd }) => cmd)).toEqual(named);
 });
 
 test("a readiness check that never passed is told of after its deployment was stopped", () => {

@@ -19,7 +19,7 @@ import {
 import { type Instance, isToLive } from "../model/instance.ts";
 import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
 import { cyclicDependencies, violation } from "../model/violation.ts";
-import { resetBackoff } from "./backoff.ts";
+import { launchableAt, resetBackoff } from "./backoff.ts";
 import { groupsInTheWay, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
 import { moveResults } from "./changed-checks.ts";
 import type { CommandResult } from "./command.ts";
@@ -305,7 +305,13 @@ function changeOf(
   const configVersion =
     from === undefined ? wanted.configVersion : keptConfig(draft.state, { ...wanted, spec }, from, living);
   const hasBetter = unfinished?.worked !== undefined && unfinished.worked !== from?.version;
-  const givenUp = isBack || hasBetter || unfinished?.hasFailedCheck === true ? from?.version : undefined;
+  // Who goes back from a version that keeps failing must not come to it again by the next step back.
+  const isFled =
+    from !== undefined &&
+    (wanted.configVersion ?? from.lastConfigChangeAt) !== from.lastConfigChangeAt &&
+    launchableAt(draft.state, from) > 0;
+  const givenUp =
+    isBack || isFled || hasBetter || unfinished?.hasFailedCheck === true ? from?.version : undefined;
   const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp };
   if (from === undefined) return [{ id, from, to, hasLeftovers: living.length > 0 }];
   // A deployment that was given up left some of before: whoever asks for the same again wants it finished, and so does who
