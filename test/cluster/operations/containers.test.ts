@@ -86,7 +86,7 @@ test.each([
   ["one host of two", { m1: proxy(60), m2: proxy() }, ["proxy-cut"]],
   ["one host of two for some seconds", { m1: proxy(5), m2: proxy() }, []],
   ["one host that is about to lose it, too", { m1: proxy(60), m2: proxy(5) }, []],
-  ["no other host, as it refuses", { m1: proxy(60, refused), m2: proxy(60, refused) }, []],
+  ["no other host, as it refuses", { m1: proxy(60, refused), m2: proxy(60, refused) }, ["tasks-unreached"]],
   ["one host, and refuses the other by no rule", { m1: proxy(60, refused), m2: proxy() }, []],
 ])("an instance that is reached by %s, while another one serves", (_, hosts, kinds) => {
   expect(diagnosed({ apps, hosts }).map(({ kind }) => kind)).toEqual(kinds);
@@ -115,6 +115,16 @@ test.each([
       follows: [{ kind: "app-unserved" }],
     },
   ]);
+});
+
+test("an instance that refuses everybody is replaced, unless it may still be starting, or is all of its app", () => {
+  const hosts = { m1: proxy(60, refused), m2: proxy(60, refused) };
+  const fixes = (...instances: ReturnType<typeof instance>[]) =>
+    diagnosed({ hosts, apps: [app("/www", { instances })] }).map(({ fix }) => fix);
+  const [deaf, other] = [instance("www.1", "s1"), instance("www.2", "s2")];
+  expect(fixes(deaf, other)).toEqual(["provision app kill /www www.1  # another takes its place"]);
+  expect(fixes({ ...deaf, stagedAt: ago(90) }, other)).toEqual([]);
+  expect(fixes(deaf)).toEqual([]);
 });
 
 test("a rule that is known does not follow from what cuts other hosts apart", () => {

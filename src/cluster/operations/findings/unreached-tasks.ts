@@ -1,4 +1,5 @@
 /** What stands between the hosts' HAProxies and tasks, by the checks that each proxy makes of each instance. */
+import { shellWords } from "../../../base/shell-quote.ts";
 import type { UnreachedServer } from "../cluster-report.ts";
 import { type Cause, type Finding, listed, there } from "../finding.ts";
 import { type Around, detailed, lostSlaves } from "./around.ts";
@@ -9,6 +10,7 @@ interface Instance {
   readonly app: string;
   readonly id: string;
   readonly host: string;
+  readonly stagedAt: number | undefined;
 }
 
 interface Proxy {
@@ -33,11 +35,12 @@ export function unreachedFindings(around: Around): readonly Finding[] {
     }));
   const instances: readonly Instance[] = report.hosts
     .flatMap(({ marathon }) => marathon?.led?.apps ?? [])
-    .flatMap((app) => app.instances.map(({ id, host }) => ({ app: app.id, id, host })))
+    .flatMap((app) => app.instances.map(({ id, host, stagedAt }) => ({ app: app.id, id, host, stagedAt })))
     // With -l nothing is said of other hosts, and one that is lost has its own finding.
     .filter(({ host }) => hosts.some((each) => each.host === host));
   const byAll: Miss[] = [];
   const bySome: Miss[] = [];
+  const refusing: Miss[] = [];
   for (const instance of instances) {
     // The proxy of its own host takes another way.
     const others = proxies.filter(({ host }) => host !== instance.host);
@@ -48,13 +51,47 @@ export function unreachedFindings(around: Around): readonly Finding[] {
         : { ...server, ...instance, from };
     });
     if (others.some(({ unreached }) => !unreached.has(instance.id))) bySome.push(...misses);
-    // An app that does not listen refuses.
-    else if (misses.filter(({ isSilent }) => isSilent).length === others.length) byAll.push(...misses);
+    else if (misses.length < others.length) continue;
+    else if (misses.every(({ isSilent }) => isSilent)) byAll.push(...misses);
+    else refusing.push(...misses.slice(0, 1));
   }
+  // Where none of an app is reached, that is told of the app.
+  const served = new Set(
+    instances.filter(({ id }) => proxies.some(({ unreached }) => !unreached.has(id))).map(({ app }) => app),
+  );
   return [
     ...[...Map.groupBy(byAll, ({ host }) => host)].map(([host, misses]) => slaveCut(host, misses, around)),
     ...proxiesCut(bySome, around),
+    ...refusing
+      .filter(({ app, stagedAt = report.at }) => served.has(app) && report.at - stagedAt > listensWithinMs)
+      .map((miss) => deafInstance(miss, around)),
   ];
+}
+
+/** An app without a health check counts as running while it still starts. */
+const listensWithinMs = 2 * 60_000;
+
+function deafInstance({ app, id, host, port, since }: Miss, around: Around): Finding {
+  const rule = ruleBetween({ host, from: [], ports: [port] }, around);
+  const isBarred = rule !== undefined && /reject/i.test(rule.text);
+  return {
+    kind: "tasks-unreached",
+    weight: "failure",
+    host,
+    subject: app,
+    what: isBarred
+      ? `no HAProxy of another host gets through to ${app} on ${there}: ${rule.text}`
+      : `${id} on ${there} runs, and refuses connections to port ${port}, while other instances of ${app} take them`,
+    since,
+    why: "it counts as running, and serves nobody",
+    fix: isBarred
+      ? mendRule(rule, around)
+      : `${around.type(`app kill ${shellWords([app, id])}`)}  # another takes its place`,
+    after: [
+      ...causesOf([host], rule, around),
+      ...["app-unhealthy", "app-failing", "app-unserved"].map((kind) => ({ kind, subject: app })),
+    ],
+  };
 }
 
 function slaveCut(host: string, misses: readonly Miss[], around: Around): Finding {
