@@ -70,7 +70,7 @@ function together(findings: readonly Finding[]): readonly Fault[] {
   const [first] = findings;
   if (first === undefined) return [];
   const { host: _host, ...common } = first;
-  const hosts = findings.flatMap(({ host }) => host ?? []);
+  const hosts = [...new Set(findings.flatMap(({ host }) => host ?? []))];
   const times = findings.flatMap(({ since }) => since ?? []);
   return [
     {

@@ -158,3 +158,13 @@ test("an app is not blamed for images whose files were removed", () => {
     { kind: "data-removed", hosts: ["s1"], follows: [{ kind: "app-failing" }] },
   ]);
 });
+
+test.each([
+  ["on one slave alone", ["s1", "s1", "s1"], 900, "slave-failing"],
+  ["on several", ["s1", "s2", "s1"], 900, "app-failing"],
+  ["on one slave, and only its release before runs elsewhere", ["s1", "s1", "s1"], 100, "app-failing"],
+])("an app that ends %s", (_, on, changedSeconds, kind) => {
+  const ended = on.map((host, n) => ({ app: "/www", host, at: ago(5 + 20 * n) }));
+  const www = app("/www", { changedAt: ago(changedSeconds), instances: [instance("www.2", "s2")] });
+  expect(diagnosed({ apps: [www], mesos: { ended } }).map((each) => each.kind)).toEqual([kind]);
+});

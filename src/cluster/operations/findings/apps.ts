@@ -3,6 +3,7 @@ import { exitCodeIn } from "../../../scheduler/mesos/protocol/exit-words.ts";
 import type { Finding } from "../finding.ts";
 import { lengthText, listed, there } from "../finding.ts";
 import type { AppView } from "../look/marathon-view.ts";
+import type { LedMesos } from "../look/mesos-view.ts";
 import { type Around, cutOff, detailed, lostSlaves } from "./around.ts";
 import { turnMsOf } from "./crash-loop.ts";
 
@@ -29,11 +30,47 @@ export function appFindings(around: Around): readonly Finding[] {
   const findings = around.report.hosts.flatMap(({ marathon }) => [
     ...(marathon?.led?.unreadable ?? []).map((id) => unreadable(id, around)),
     ...(marathon?.led?.apps ?? []).flatMap((app) => {
-      const ends = ended.filter((each) => each.app === app.id && isRecent(each)).map(({ at }) => at);
-      return findingOf(app, ends, around) ?? [];
+      const ends = ended.filter((each) => each.app === app.id && isRecent(each));
+      const finding = findingOf(
+        app,
+        ends.map(({ at }) => at),
+        around,
+      );
+      if (finding?.kind !== "app-failing") return finding ?? [];
+      return blamingHost(finding, soleHostOf(app, ends, around), around);
     }),
   ]);
   return [...noexecFindings(findings, around), ...findings];
+}
+
+/** The slave on which alone an app ends, while what it is now has run on others for a while. */
+function soleHostOf(app: AppView, ends: LedMesos["ended"], { report }: Around): string | undefined {
+  const host = report.slaves.find((slave) => ends.every((end) => end.host === slave));
+  const runsElsewhere = app.instances.some(
+    ({ host: other, state, stagedAt = 0 }) =>
+      other !== host &&
+      state === "TASK_RUNNING" &&
+      stagedAt >= (app.changedAt ?? 0) &&
+      report.at - stagedAt > togetherMs,
+  );
+  return ends.length >= flapping && runsElsewhere ? host : undefined;
+}
+
+/** No rollback mends a host. What is known of that host comes before this guess. */
+function blamingHost(ofApp: Finding, host: string | undefined, around: Around): readonly Finding[] {
+  if (host === undefined) return [ofApp];
+  const { after = [], since } = ofApp;
+  const ofHost: Finding = {
+    kind: "slave-failing",
+    weight: "failure",
+    host,
+    what: `tasks fail on ${there} alone, and the same ones run on other slaves`,
+    since,
+    why: "it is given tasks all the same, and deployments wait for them",
+    fix: `${around.type(`stop mesos-slave -l ${there}`)}  # its tasks go elsewhere, until you have mended what their failures name, and start it`,
+    after: [...after, ...lostSlaves(around).filter((cause) => cause.host === host)],
+  };
+  return [ofHost, { ...ofApp, after: [...after, { kind: ofHost.kind, host }] }];
 }
 
 /** Many harden /var so, and most apps never notice: it is told only where one fails of it. */

@@ -27,7 +27,11 @@ export interface LedMesos {
     readonly isConnected: boolean;
   }[];
   /** Tasks of late that ended by themselves, by the ids of Marathon's apps; the newest 500 tasks are looked at. */
-  readonly ended: readonly { readonly app: string; readonly at: number }[];
+  readonly ended: readonly {
+    readonly app: string;
+    readonly at: number;
+    readonly host?: string | undefined;
+  }[];
 }
 
 export interface AgentView {
@@ -50,6 +54,7 @@ const resources = z.object({ cpus: z.number().default(0), mem: z.number().defaul
 const slavesSchema = z.object({
   slaves: z.array(
     z.object({
+      id: z.string().optional(),
       hostname: z.string(),
       pid: z.string().default(""),
       port: z.number().default(usualPorts.agent),
@@ -84,6 +89,7 @@ const tasksSchema = z.object({
     z.object({
       id: z.string(),
       state: z.string(),
+      slave_id: z.string().default(""),
       statuses: z.array(z.object({ timestamp: z.number().default(0) })).default([]),
     }),
   ),
@@ -112,6 +118,7 @@ export async function askMesos(ask: Ask, toHere: (ms: number) => number): Promis
   if (known === undefined)
     return { leader: /^(?:\w+:)?\/\/([^/]+)/.exec(slaves.headers["location"] ?? "")?.[1] };
   const { elected_time: elected, master_info: info } = readJsonAnswer(masterSchema, master)?.get_master ?? {};
+  const hosts = new Map(known.slaves.map(({ id, hostname }) => [id, hostname]));
   return {
     // As the others name it when they redirect to it.
     leader: info?.hostname === undefined ? unnamedLeader : `${info.hostname}:${info.port}`,
@@ -137,8 +144,9 @@ export async function askMesos(ask: Ask, toHere: (ms: number) => number): Promis
       })),
       ended: (readJsonAnswer(tasksSchema, tasks)?.tasks ?? [])
         .filter(({ state }) => endedByItself.has(state))
-        .map(({ id, statuses }) => ({
+        .map(({ id, slave_id, statuses }) => ({
           app: appOf(id),
+          host: hosts.get(slave_id),
           at: toHere((statuses.at(-1)?.timestamp ?? 0) * 1000),
         })),
     },
