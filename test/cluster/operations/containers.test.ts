@@ -86,7 +86,7 @@ test.each([
   ["one host of two", { m1: proxy(60), m2: proxy() }, ["proxy-cut"]],
   ["one host of two for some seconds", { m1: proxy(5), m2: proxy() }, []],
   ["one host that is about to lose it, too", { m1: proxy(60), m2: proxy(5) }, []],
-  ["no other host, as it refuses", { m1: proxy(60, refused), m2: proxy(60, refused) }, ["tasks-unreached"]],
+  ["no other host, as it refuses", { m1: proxy(60, refused), m2: proxy(60, refused) }, ["task-deaf"]],
   ["one host, and refuses the other by no rule", { m1: proxy(60, refused), m2: proxy() }, []],
 ])("an instance that is reached by %s, while another one serves", (_, hosts, kinds) => {
   expect(diagnosed({ apps, hosts }).map(({ kind }) => kind)).toEqual(kinds);

@@ -75,7 +75,7 @@ function deafInstance({ app, id, host, port, since }: Miss, around: Around): Fin
   const rule = ruleBetween({ host, from: [], ports: [port] }, around);
   const isBarred = rule !== undefined && /reject/i.test(rule.text);
   return {
-    kind: "tasks-unreached",
+    kind: isBarred ? "tasks-unreached" : "task-deaf",
     weight: "failure",
     host,
     subject: app,
