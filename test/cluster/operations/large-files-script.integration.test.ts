@@ -1,7 +1,15 @@
-import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { removeFiles } from "../../../src/cluster/operations/findings/make-room.ts";
 import { lookScript } from "../../../src/cluster/operations/look/look-script.ts";
@@ -41,8 +49,8 @@ test("a database or a volume that was moved behind a link is not named to be emp
 });
 
 test.each([
-  ["a cache", "app/cache", "", "app/cache -xdev -type f"],
-  ["a cache in a sandbox", "slaves/S/runs/r/cache", "", "slaves/S/runs/r/cache -xdev -type f"],
+  ["a cache", "app/cache", "", "app/cache  # its 41 files"],
+  ["a cache in a sandbox", "slaves/S/runs/r/cache", "", "slaves/S/runs/r/cache  # its 41 files"],
   ["the sandboxes of many tasks", "slaves/S/executors", "", "slaves/S/executors/0 -maxdepth 1 -type f"],
   ["a tree that holds what is needed", "app/data", "app/data/3/version-2", "app/data/0 -maxdepth 1 -type f"],
 ])("files that are spread over many folders, as in %s", (_, tree, needed, wanted) => {
@@ -60,5 +68,22 @@ test.each([
     [`large ${place}`]: execFileSync("sh", ["-c", `place=$0; ${search}`, place], { encoding: "utf8" }),
   };
   const fixes = readFileSystems((name) => sections[name] ?? "").map(removeFiles);
-  expect(fixes).toEqual([expect.stringContaining(`find ${place}/${wanted} -delete`)]);
+  expect(fixes).toEqual([expect.stringContaining(`${place}/${wanted}`)]);
+});
+
+test("a tree is emptied where it lies, and not behind a link that was put on the way since", () => {
+  const place = realpathSync(mkdtempSync(join(tmpdir(), "provision-large-")));
+  onTestFinished(() => rmSync(place, { recursive: true }));
+  const file = join(place, "app/cache/1/file");
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, "");
+  symlinkSync("app", join(place, "link"));
+  const isLeftBy = (tree: string): boolean => {
+    const path = join(place, tree);
+    const fullFolders = [{ path: `${path}/1`, kb: 0, files: 1 }];
+    const fileSystem = { mount: place, usedPercent: 1, freeKb: 9, isReadOnly: false, fullFolders };
+    spawnSync("sh", ["-c", removeFiles({ ...fileSystem, fullTrees: [{ path, kb: 0, files: 99 }] })]);
+    return existsSync(file);
+  };
+  expect([isLeftBy("link/cache"), isLeftBy("app/cache")]).toEqual([true, false]);
 });

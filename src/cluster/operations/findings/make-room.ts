@@ -1,5 +1,5 @@
 /** What to type on a host whose file system is full of bytes, or of files. */
-import { shellQuote } from "../../../base/shell-quote.ts";
+import { shellQuote, shellWords } from "../../../base/shell-quote.ts";
 import type { FileSystem, FullFolder } from "../cluster-report.ts";
 
 /** Less than this is no reason for a full disk. */
@@ -47,11 +47,17 @@ const isOneThing = (path: string): boolean =>
   !/\/containers(?:\/|$)/.test(path) &&
   (!/\/slaves(?:\/|$)/.test(path) || /\/runs\/[^/]+\/./.test(path));
 
+/** Whoever filled it may have put a link on the way there by the time that this is typed. */
+const emptyTreeSh = 'cd -P "$0" && [ "$PWD" = "$0" ] && find . -xdev -type f -delete';
+
 function emptied({ path, kb, files, isTree }: Hog): string {
   // What lies beside the logs of a container is the container itself, wherever Docker's folder was moved to.
   const isContainer = /^\/var\/lib\/docker\/containers\/|\/containers\/[0-9a-f]{64}$/.test(path);
   const which = isContainer ? "-type f -name '*.log*'" : "-type f";
-  return `find ${shellQuote(path)} ${isTree ? "-xdev" : "-maxdepth 1"} ${which} -delete  # its ${files} files (${sizeText(kb)}): only if nobody needs them`;
+  const command = isTree
+    ? shellWords(["sh", "-c", emptyTreeSh, path])
+    : `find ${shellQuote(path)} -maxdepth 1 ${which} -delete`;
+  return `${command}  # its ${files} files (${sizeText(kb)}): only if nobody needs them`;
 }
 
 export const sizeText = (kb: number): string =>
