@@ -47,8 +47,11 @@ const isOneThing = (path: string): boolean =>
   !/\/containers(?:\/|$)/.test(path) &&
   (!/\/slaves(?:\/|$)/.test(path) || /\/runs\/[^/]+\/./.test(path));
 
-/** Whoever filled it may have put a link on the way there by the time that this is typed. */
-const emptyTreeSh = 'cd -P "$0" && [ "$PWD" = "$0" ] && find . -xdev -type f -delete';
+/**
+ * Whoever filled it may have put a link on the way there by the time that this is typed. Not by $PWD: `provision exec`
+ * fills in the variables of the environment before sh sees them.
+ */
+const emptyTreeSh = 'cd "$0" && [ "$(pwd -P)" = "$0" ] && find . -xdev -type f -delete';
 
 function emptied({ path, kb, files, isTree }: Hog): string {
   // What lies beside the logs of a container is the container itself, wherever Docker's folder was moved to.
