@@ -1,4 +1,4 @@
-/** What Docker does not miss by itself: the network that it set up at its start, the files of its images, and tasks that somebody paused. */
+/** What Docker does not miss by itself: the network that it set up at its start, the files of its images, and tasks that somebody paused or stopped, in a container or not. */
 import { namedFields } from "../../../base/named-fields.ts";
 import { shellWords } from "../../../base/shell-quote.ts";
 import { ownerLabel } from "../../../scheduler/mesos/agent/docker-command.ts";

@@ -1,4 +1,4 @@
-import type { FileSystem } from "../cluster-report.ts";
+import type { FileSystem, FullFolder } from "../cluster-report.ts";
 
 /** `df`: used, used inodes or "-", free, mount point. Each once, however many of the places asked about it holds. */
 export function readFileSystems(text: (section: string) => string): readonly FileSystem[] {
@@ -28,17 +28,18 @@ function hogsIn(found: string): Pick<FileSystem, "largestFile" | "fullFolders" |
     path,
     kb: Number(kb),
   }));
-  const [folders = [], trees = []] = [/^folder (\d+) (\d+) (.+)$/gm, /^tree (\d+) (\d+) (.+)$/gm].map(
-    (line) =>
-      [...found.matchAll(line)].map(([, kb, count, path = ""]) => ({
-        path,
-        kb: Number(kb),
-        files: Number(count),
-      })),
-  );
+  const folders = foldersIn(found, /^folder (\d+) (\d+) (.+)$/gm);
+  const trees = foldersIn(found, /^tree (\d+) (\d+) (.+)$/gm);
   return {
     ...(files.length > 0 && { largestFile: files.reduce((a, b) => (b.kb > a.kb ? b : a)) }),
     ...(folders.length > 0 && { fullFolders: folders }),
     ...(trees.length > 0 && { fullTrees: trees }),
   };
 }
+
+const foldersIn = (found: string, line: RegExp): readonly FullFolder[] =>
+  [...found.matchAll(line)].map(([, kb, files, path = ""]) => ({
+    path,
+    kb: Number(kb),
+    files: Number(files),
+  }));

@@ -47,6 +47,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
   const aheadMs = Math.min(Math.max(0, clockAheadMs.least), Math.max(clockAheadMs.least, clockAheadMs.most));
   const toHere = (ms: number): number => ms - aheadMs;
   const zooCfg = settingsIn(text("zoo.cfg"));
+  const addresses = settingsIn(text("address"));
   const reading = { text, services, toHere, now: travelled.heardAt };
   const written = (pattern: string): number =>
     Math.max(0, ...writtenIn(text("files"), [pattern]).map(({ at }) => at));
@@ -57,7 +58,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
   );
   return {
     services: readServices(reading),
-    addresses: settingsIn(text("address")),
+    addresses,
     identity,
     credentials: text("credentials") || undefined,
     toHere,
@@ -102,9 +103,9 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
         .map(([name, body]) => lookedUp(name, body.toString("utf8")))
         .filter(({ isSlow }) => !isSlow),
       toldMasters: [...text("told").matchAll(/([\w.-]+):\d+/g)].map(([, name = ""]) => name),
-      address: settingsIn(text("address")).get("ip"),
-      masterAddress: settingsIn(text("address")).get("mesos-master-ip"),
-      agentPort: portOf(settingsIn(text("address")), "mesos-slave"),
+      address: addresses.get("ip"),
+      masterAddress: addresses.get("mesos-master-ip"),
+      agentPort: portOf(addresses, "mesos-slave"),
       ...networkIn(settingsIn(text("network"))),
       zone: zoneIn(settingsIn(text("zone"))),
       resolver: linesOf(text("resolver")).filter((line) =>
