@@ -47,6 +47,7 @@ export async function execCommand(argv: readonly string[], io: CliIo): Promise<n
   const task: Readonly<Record<string, SourceNode>> =
     more.length === 0
       ? { shell: mapOf({ cmd: scalar(only ?? "", true) }) }
-      : { command: mapOf({ argv: list }) };
+      : // A $PWD in the script of `sh -c` is for that shell to fill in, after its cd.
+        { command: mapOf({ argv: list, expand_argument_vars: scalar("false") }) };
   return runAdHoc(pattern, task, { options, io });
 }
