@@ -137,12 +137,12 @@ function patternOf(text: string | undefined): RegExp | undefined {
 /** journalctl's forms: "-10min", "@SECONDS". A time is of this machine's zone, as those that are shown: hosts may have another. */
 function sinceOf(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
-  if (/^\d+ ?(?:s|m|min|h|d|w)$/.test(text)) return `-${text.replace(/m$/, "min")}`;
+  if (/^(?:\d+ ?(?:s|min|m|h|d|w) ?){1,5}$/.test(text)) return `-${text.replace(/m(?!in)/g, "min")}`;
   const at = timeOf(text);
   if (at > Date.now())
     throw badUsage(
       `--since is "${text}", which is still to come`,
-      "a time without a day is of today, in this machine's zone",
+      "times are of this machine's zone, and one without a day is of today",
       '--since 8h, or with its day: --since "2026-01-02 23:00"',
     );
   if (at >= 0) return `@${Math.floor(at / 1000)}`;

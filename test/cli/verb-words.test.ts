@@ -53,7 +53,7 @@ const part = <T>(some: object): T => some as T;
 
 test.each<[string[], object]>([
   [["exec", "h", "--", "a | b"], { shell: { cmd: "a | b" } }],
-  [["exec", "h", "--", "a", "|"], { command: { argv: ["a", "|"] } }],
+  [["exec", "h", "--", "a", "|"], { command: { argv: ["a", "|"], expand_argument_vars: "false" } }],
   [["exec", "h", "--list-hosts"], { shell: { cmd: "true" } }],
   [["task", "h", "-a", " ls "], { command: "ls" }],
   [["task", "h", "-m", "file", "-a", '{"path": "/a"}'], { file: { path: "/a" } }],
@@ -104,6 +104,7 @@ describe("logs", () => {
     ["marathon /a --grep x", { lines: undefined, appLines: 10_000 }],
     ["marathon --since 10m", { lines: undefined, since: "-10min" }],
     ["marathon --since 2h", { since: "-2h" }],
+    ["marathon --since 1h30m5s", { since: "-1h30min5s" }],
   ])("%s asks for %j", async (words, wanted) => {
     having([]);
     await provision(`logs -i c.ini ${words}`);
