@@ -7,6 +7,7 @@ import { services, staysOnLeaving } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, withVars } from "./gather-cluster.ts";
+import { howToType } from "./how-to-type.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { patienceOf } from "./patience.ts";
@@ -122,7 +123,8 @@ async function refuseIfNeeded(
     patience: patienceOf(options),
     io,
   });
-  for (const service of carried) planInterruption({ verb: "stop", service, report, chosen });
+  const type = howToType(options);
+  for (const service of carried) planInterruption({ verb: "stop", service, report, chosen, type });
 }
 
 function nextStep(prepared: Prepared, hosts: readonly string[]): string {

@@ -1,10 +1,9 @@
 /** `provision doctor`: what is wrong with the cluster, the worst first, and what to type. */
 
 import { exitCodes } from "../base/exit-codes.ts";
-import { shellQuote } from "../base/shell-quote.ts";
 import { pause } from "../base/timers.ts";
 import { diagnose } from "../cluster/operations/diagnose.ts";
-import { diagnosisJson, diagnosisText, type HowToType } from "../cluster/operations/finding.ts";
+import { diagnosisJson, diagnosisText } from "../cluster/operations/finding.ts";
 import { unseenIn } from "../cluster/operations/findings/unseen.ts";
 import { type SecondLook, withoutPastLoops } from "../cluster/operations/look/look-again.ts";
 import { services } from "../cluster/services/services.ts";
@@ -13,11 +12,11 @@ import { jsonLine, stripControls } from "../provisioning/reporting/mask-secrets.
 import { defaultPlaybook } from "./default-playbook.ts";
 import { findDrifts } from "./find-drifts.ts";
 import { gatherCluster, withoutPlace } from "./gather-cluster.ts";
+import { howToType } from "./how-to-type.ts";
 import type { CliIo } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import { type Patience, patienceOf } from "./patience.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
-import { connectionOptions, inventoryOptions, variableOptions } from "./run-options.ts";
 
 export async function doctorCommand(options: ParsedOptions, io: CliIo): Promise<number> {
   const prepared = await prepareRun({ options, io, playbooks: () => [] });
@@ -68,19 +67,4 @@ function secondLook(prepared: Prepared, { doneMs }: Patience, io: CliIo): Second
       });
     },
   };
-}
-
-/** What commands that are printed do without. */
-const ownOfDoctor: ReadonlySet<string> = new Set(["limit", "timeout"]);
-
-/** With the inventories and the way to the hosts that this command was given. */
-export function howToType(options: ParsedOptions): HowToType {
-  const given = [...inventoryOptions, ...variableOptions, ...connectionOptions]
-    .filter(({ long, hidden }) => options.has(long) && !ownOfDoctor.has(long) && hidden !== true)
-    .flatMap(({ long, short, takes }) => {
-      const name = short === undefined ? `--${long}` : `-${short}`;
-      return takes === undefined ? [name] : options.all(long).flatMap((value) => [name, shellQuote(value)]);
-    });
-  return (command, after) =>
-    ["provision", command, ...given, ...(after === undefined ? [] : [after])].join(" ");
 }

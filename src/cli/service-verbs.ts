@@ -6,6 +6,7 @@ import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import { offerStarted, slavesOf, withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, groupsThere, withoutPlace, withVars } from "./gather-cluster.ts";
+import { howToType } from "./how-to-type.ts";
 import type { CliIo } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import { patienceOf } from "./patience.ts";
@@ -134,7 +135,13 @@ async function hostsInOrder({ verb, service, options, io }: VerbRun, prepared: P
   });
   const limited = request.limit === undefined ? undefined : matchPattern(request.limit, inventory);
   const chosen = report.hosts.map(({ host }) => host).filter((host) => limited?.includes(host) ?? true);
-  const { down, healthy, lost } = planInterruption({ verb, service, report, chosen });
+  const { down, healthy, lost } = planInterruption({
+    verb,
+    service,
+    report,
+    chosen,
+    type: howToType(options),
+  });
   const all = [...down, ...healthy, ...lost];
   if (all.length === 0) return usual;
   return { hosts: all.join(","), batches: down.length > 0 ? [down.length, 1] : [1] };

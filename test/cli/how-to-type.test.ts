@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { howToType } from "../../src/cli/doctor.ts";
+import { howToType } from "../../src/cli/how-to-type.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { connectionOptions, inventoryOptions, variableOptions } from "../../src/cli/run-options.ts";
 

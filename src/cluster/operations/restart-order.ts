@@ -2,6 +2,7 @@
 import { ProvisionError } from "../../base/errors.ts";
 import type { Service } from "../services/services.ts";
 import type { ClusterReport, HostReport } from "./cluster-report.ts";
+import type { HowToType } from "./finding.ts";
 import { hasLeft } from "./findings/left.ts";
 import { majorityOf } from "./quorum.ts";
 
@@ -12,6 +13,8 @@ export interface Interruption {
   readonly report: Pick<ClusterReport, "hosts">;
   /** The hosts that are meant. */
   readonly chosen: readonly string[];
+  /** For what a refusal advises. */
+  readonly type: HowToType;
 }
 
 export interface Order {
@@ -68,7 +71,7 @@ function stillNeeded(
   plan: Interruption,
   { host, left }: { readonly host: string; readonly left: readonly string[] },
 ): ProvisionError {
-  const { verb, service, report, chosen } = plan;
+  const { verb, service, report, chosen, type } = plan;
   const missing = report.hosts.filter((each) => !serves(service, each) && !left.includes(each.host));
   const needed = neededOf(plan);
   const off = missing.filter(({ trouble }) => trouble !== undefined).map((each) => each.host);
@@ -90,12 +93,12 @@ function stillNeeded(
         : reasons.join("; "),
     fix:
       down.length > 0
-        ? `provision restart ${service.name} -l ${down.join(",")}`
+        ? type(`restart ${service.name} -l ${down.join(",")}`)
         : off.length > 0
           ? `start the hosts first: ${off.join(", ")}`
           : gone.length > 0
             ? // It has no keys any more: a restart would not bring it back.
               `put another host in the place of ${gone.join(", ")} in the inventory, and run provision for all first`
-            : `name fewer hosts; provision stop ${service.name} stops all of it`,
+            : `name fewer hosts; ${type(`stop ${service.name}`)} stops all of it`,
   });
 }

@@ -1,5 +1,6 @@
 /** Why a shell cannot be had, or no longer. */
 import { ProvisionError } from "../../base/errors.ts";
+import { shellQuote } from "../../base/shell-quote.ts";
 import type { Become } from "./become-methods.ts";
 import { limits } from "./limits.ts";
 
@@ -33,8 +34,8 @@ export const neverSpoke = (host: string): ProvisionError =>
     code: "connection-timeout",
     action: `open a shell on "${host}"`,
     state: `it said nothing for ${limits.shellOpenTimeoutMs / 1000} s`,
-    why: "a start-up file of the login (.bashrc), or sudo, waits for something",
-    fix: "log in by hand and see what it waits for: ssh HOST true",
+    why: "a start-up file of the login (.bashrc), or sudo, waits for something: a mount, a name server, journald",
+    fix: `ssh -v ${shellQuote(host)} true  # logs in by hand, and shows how far it gets`,
   });
 
 interface Asked {

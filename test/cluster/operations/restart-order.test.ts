@@ -5,6 +5,8 @@ import type { HostReport } from "../../../src/cluster/operations/cluster-report.
 import { type Interruption, planInterruption } from "../../../src/cluster/operations/restart-order.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 
+const type = (command: string): string => `provision ${command} -i hosts`;
+
 type State = "serves" | "leads" | "down" | "off";
 
 function reportOf(host: string, name: string, state: State): HostReport {
@@ -25,7 +27,7 @@ function plan(verb: Interruption["verb"], name: string, states: readonly State[]
   const all = hosts.map(({ host }) => host);
   const report = { hosts, ensemble: all };
   try {
-    const order = planInterruption({ verb, service, report, chosen: chosen?.split(" ") ?? all });
+    const order = planInterruption({ verb, service, report, chosen: chosen?.split(" ") ?? all, type });
     return `${order.down.join(" ")} | ${order.healthy.join(" ")} | ${order.lost.join(" ")}`.trim();
   } catch (error) {
     const { code, state, fix } = error as ProvisionError;
@@ -104,7 +106,7 @@ test("a master that was decommissioned is to be replaced before the next one goe
     { host: "m3", services: ended },
   ];
   const stop = (service: Interruption["service"]) =>
-    planInterruption({ verb: "stop", service, report: { hosts }, chosen: ["m2"] });
+    planInterruption({ verb: "stop", service, report: { hosts }, chosen: ["m2"], type });
   expect(() => carried.map(stop)).toThrow(
     expect.objectContaining({ fix: expect.stringContaining("another host in the place of m3") }),
   );
@@ -125,7 +127,7 @@ test.each([
   }));
   const chosen = ["m1", "m2", "m3"];
   expect(
-    planInterruption({ verb: "restart", service: serviceOf(name), report: { hosts }, chosen }).healthy,
+    planInterruption({ verb: "restart", service: serviceOf(name), report: { hosts }, chosen, type }).healthy,
   ).toEqual(healthy);
 });
 
@@ -160,6 +162,7 @@ test.each<[Interruption["verb"], State[], string, object]>([
     service: serviceOf("zookeeper"),
     report: { hosts },
     chosen: chosen.split(" "),
+    type,
   };
   expect(() => planInterruption(interruption)).toThrow(expect.objectContaining(fields));
 });

@@ -1,0 +1,20 @@
+/** Commands that are printed to be pasted. */
+import { shellQuote } from "../base/shell-quote.ts";
+import type { HowToType } from "../cluster/operations/finding.ts";
+import type { ParsedOptions } from "./parse-options.ts";
+import { connectionOptions, inventoryOptions, variableOptions } from "./run-options.ts";
+
+/** What commands that are printed do without. */
+const leftOut: ReadonlySet<string> = new Set(["limit", "timeout"]);
+
+/** With the inventories and the way to the hosts that this command was given. */
+export function howToType(options: ParsedOptions): HowToType {
+  const given = [...inventoryOptions, ...variableOptions, ...connectionOptions]
+    .filter(({ long, hidden }) => options.has(long) && !leftOut.has(long) && hidden !== true)
+    .flatMap(({ long, short, takes }) => {
+      const name = short === undefined ? `--${long}` : `-${short}`;
+      return takes === undefined ? [name] : options.all(long).flatMap((value) => [name, shellQuote(value)]);
+    });
+  return (command, after) =>
+    ["provision", command, ...given, ...(after === undefined ? [] : [after])].join(" ");
+}
