@@ -6,7 +6,7 @@ import type { Comparison } from "../../../src/cluster/operations/findings/drift.
 import { unseenIn } from "../../../src/cluster/operations/findings/unseen.ts";
 import { withoutPastLoops } from "../../../src/cluster/operations/look/look-again.ts";
 import { withDetails } from "../../../src/scheduler/discovery/problem.ts";
-import { ago, app, type Changes, type Cluster, diagnosed, reportOf } from "./support/cluster.ts";
+import { agent, ago, app, type Changes, type Cluster, diagnosed, reportOf } from "./support/cluster.ts";
 import { look, seconds, unit } from "./support/printed-look.ts";
 
 const type = (command: string, after = ""): string => `${command} ${after}`.trim();
@@ -118,6 +118,40 @@ describe("between hosts", () => {
       expect(told({ hosts })).toHaveLength(count);
     },
   );
+
+  test("a slave that a route for each keeps from all masters", () => {
+    const ports = (host: string) =>
+      ["zookeeper", "mesos-master", "marathon"].map((service) => shut(host, { service }));
+    const refusingRules = [1, 2, 3].map((n) => `blackhole 10.0.0.${n}`);
+    const cutFrom = (names: readonly string[]): Cluster => ({
+      hosts: {
+        ...Object.fromEntries(masters.map((name, n) => [name, { details: { address: `10.0.0.${n + 1}` } }])),
+        s1: { details: { refusingRules, shutPorts: names.flatMap(ports) } },
+      },
+    });
+    const fixes = refusingRules.map((rule) => `exec s1 -b -- ip route del ${rule}`);
+    expect(told({ ...cutFrom(masters), mesos: { agents: [agent("s2")] } })).toEqual([
+      `slave-cut s1: ${fixes.join(" && ")}`,
+    ]);
+    expect(told(cutFrom(["m1", "m2"]))).toEqual([`host-cut m1: ${fixes[0]}`, `host-cut m2: ${fixes[1]}`]);
+  });
+
+  test.each([
+    [{ state: "unhealthy", isHalted: true }, 1],
+    [{ state: "inactive", since: ago(5) }, 1],
+    [{ state: "inactive", since: ago(500) }, 2],
+  ] as const)("a master that is late beside one that is %j: %d findings", (gone, count) => {
+    const late = { services: { "mesos-master": { state: "unhealthy" } } } as const;
+    const found = diagnosed({ hosts: { m2: late, m3: { services: { "mesos-master": gone } } } });
+    expect(found.map(({ hosts }) => hosts.join()).toSorted()).toEqual(["m2", "m3"].slice(-count));
+  });
+
+  test("what ended before an app was last changed does not count against it", () => {
+    const ended = [100, 80, 60].map((seconds) => ({ app: "/www", at: ago(seconds) }));
+    const changed = (seconds: number) => [app("/www", { changedAt: ago(seconds), running: 1 })];
+    expect(told({ mesos: { ended }, apps: changed(200) })).toHaveLength(1);
+    expect(told({ mesos: { ended }, apps: changed(50) })).toEqual([]);
+  });
 
   test("a range of addresses, with a Marathon that is cut off by it", () => {
     const refusingRules = ["nft delete rule inet f in handle 4 # ip saddr 10.0.0.1-10.0.0.3 drop # handle 4"];

@@ -30,7 +30,10 @@ export function appFindings(around: Around): readonly Finding[] {
   const findings = around.report.hosts.flatMap(({ marathon }) => [
     ...(marathon?.led?.unreadable ?? []).map((id) => unreadable(id, around)),
     ...(marathon?.led?.apps ?? []).flatMap((app) => {
-      const ends = ended.filter((each) => each.app === app.id && isRecent(each));
+      // What ended before was another release, or another app of that name.
+      const ends = ended.filter(
+        (each) => each.app === app.id && isRecent(each) && each.at >= (app.changedAt ?? 0),
+      );
       const finding = findingOf(
         app,
         ends.map(({ at }) => at),

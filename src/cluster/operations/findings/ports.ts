@@ -45,8 +45,11 @@ export function portFindings(around: Around): readonly Finding[] {
     ...[...byHost.values()].flatMap((same) => cutOff(same, around)),
     ...[...byPort.values()].flatMap((same) => shutPort(same, around)),
   ];
+  const isolated = around.report.slaves.filter((slave) => isIsolated(slave, barred, around));
+  const others = barred.filter((each) => !isolated.some((slave) => barsOnly(each, slave)));
   return [
-    ...[...Map.groupBy(barred, (each) => commonOf(each, around)).values()].flatMap(underOneCause),
+    ...isolated.flatMap((host) => isolationOf(host, barred, around)),
+    ...[...Map.groupBy(others, (each) => commonOf(each, around)).values()].flatMap(underOneCause),
     ...hosts.flatMap((leader) => shutAgents(leader, all, around)),
     ...members.flatMap((master) => shutFront(master, members, around)),
     ...largePacketsLost(
@@ -122,6 +125,37 @@ function listensElsewhere({ service, host, from }: Shut, around: Around): boolea
   return (
     service === "mesos-master" && listening !== "0.0.0.0" && tried.length > 0 && !tried.includes(listening)
   );
+}
+
+const barsOnly = ({ from }: Barred, host: string): boolean => from.every((each) => each === host);
+
+/** It gets through to no master's Mesos, and not because of one and the same rule. */
+function isIsolated(slave: string, barred: readonly Barred[], around: Around): boolean {
+  const own = barred.filter(
+    (each) => barsOnly(each, slave) && (each.finding.subject ?? "mesos-master") === "mesos-master",
+  );
+  return (
+    new Set(own.map((each) => commonOf(each, around))).size > 1 &&
+    around.report.ensemble.every((master) => own.some(({ finding }) => finding.host === master))
+  );
+}
+
+function isolationOf(slave: string, barred: readonly Barred[], around: Around): readonly Finding[] {
+  const own = barred.filter((each) => barsOnly(each, slave));
+  const cause = { kind: "slave-cut", host: slave };
+  return [
+    {
+      ...cause,
+      weight: "failure",
+      what: `${slave} cannot connect to any master`,
+      why: "no task is started there, and those that run there count as lost",
+      fix: [...new Set(own.flatMap(({ rule }) => (rule === undefined ? [] : mendRule(rule, around))))].join(
+        " && ",
+      ),
+      after: own.flatMap(({ finding }) => finding.after ?? []),
+    },
+    ...own.map(({ finding }) => ({ ...finding, after: [...(finding.after ?? []), cause] })),
+  ];
 }
 
 /** The same rule; where none is known, the one host that does not get through, or else the one that is not reached. */

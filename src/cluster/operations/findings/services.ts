@@ -77,7 +77,10 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
         ...common,
         kind: "service-hung",
         weight: "failure",
-        after: isHalted === true ? [] : [...shut, ...walled, ...reasons(host, name), ...busy],
+        after:
+          isHalted === true
+            ? []
+            : [...shut, ...walled, ...reasons(host, name), ...busy, ...predecessors(name, report)],
         what: `${name} on ${there} runs and does not answer${words}`,
         fix:
           isHalted === true
@@ -108,6 +111,16 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
     },
   ];
 }
+
+/** Who takes over from a leader that has just gone answers late for some seconds. A restart would be one more election. */
+const predecessors = (name: string, { hosts, at }: ClusterReport): readonly Cause[] =>
+  name !== "mesos-master" && name !== "marathon"
+    ? []
+    : hosts.flatMap(({ host, services }) => {
+        const peer = services.find(({ service }) => service === name);
+        if (peer?.isHalted === true) return { kind: "service-hung", host, subject: name };
+        return isYoung({ startedAt: peer?.since }, at) ? { kind: "service-down", host, subject: name } : [];
+      });
 
 /** Masters and Marathons that wait for ZooKeeper are not ill themselves. */
 const reasons = (host: string, service: string): readonly Cause[] => [

@@ -55,7 +55,7 @@ function quorumFindings(around: Around): readonly Finding[] {
         kind: "server-apart",
         weight: "failure",
         host,
-        what: `ZooKeeper on ${there} runs and follows nobody`,
+        what: `ZooKeeper on ${there} runs and does not serve: it follows nobody, or hangs`,
         why: "the quorum has one server less, and who asks this one gets no answer",
         fix: type(`restart zookeeper -l ${there}`),
         after: [...notInstalled([host], around), ...reasonsOf([host]), { kind: "host-busy", host }],
