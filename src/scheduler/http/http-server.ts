@@ -163,7 +163,8 @@ export function createServer(options: ServerOptions): HttpServer {
     listen: (port, host) =>
       new Promise((resolve, reject) => {
         node.once("error", reject);
-        node.listen(port, host, () => {
+        // All agents come to a new leader at once. Beyond Node's 511 they would be dropped, and try again after 1, 3 and 7 s.
+        node.listen({ port, host, backlog: limits.maxConnections }, () => {
           node.removeListener("error", reject);
           node.on("error", (error) => options.log?.("HTTP server", error));
           const found = address() as AddressInfo;
