@@ -5,7 +5,7 @@ import { nearest } from "../base/nearest.ts";
 import { pause } from "../base/timers.ts";
 import { inTime, type LogLine, lineText } from "../cluster/operations/logs/log-line.ts";
 import { marathonFramework } from "../cluster/operations/logs/marathon-framework.ts";
-import { type LogRequest, readLogs } from "../cluster/operations/logs/read-logs.ts";
+import { type LogRequest, type LostLog, readLogs } from "../cluster/operations/logs/read-logs.ts";
 import { services } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { palette } from "../provisioning/reporting/colour.ts";
@@ -38,6 +38,8 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   const patience = patienceOf(options);
   const framework = named.apps.length === 0 ? null : await frameworkOf(prepared, io);
   const { hosts, signal: connecting } = reach(prepared, named, { patience, io });
+  const tell = ({ host, why }: Pick<LostLog, "host" | "why">): void =>
+    io.stderr(`${stripControls(`${host}: ${why}`)}\n`);
   const logs = readLogs(hosts, {
     ...named,
     framework,
@@ -47,7 +49,8 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
     signal: io.signal,
     // A journal may be gigabytes that nobody has read for long.
     silentMs: 3 * patience.toldMs,
-    onGone: ({ host, why }) => io.stderr(`${stripControls(`${host}: ${why}; going on once it is back`)}\n`),
+    onGone: ({ host, why }) => tell({ host, why: `${why}; going on once it is back` }),
+    onLost: (lost) => follow && tell(lost),
     slaves: inventory.groups.has("mesos_slaves") ? matchPattern("mesos_slaves", inventory) : [],
     appLines: isSearch ? Math.max(searchedLines, lines ?? 0) : undefined,
     lines: isSearch
@@ -81,7 +84,7 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   if (io.signal.aborted) return exitCodes.fine;
   const lost = await done;
   print();
-  for (const { host, why } of lost) io.stderr(`${stripControls(`${host}: ${why}`)}\n`);
+  if (!follow) lost.forEach(tell);
   if (isEmpty && lost.length === 0 && pattern === undefined && lines !== 0) io.stderr(noLines(named, since));
   if (lost.some(({ isUnreachable }) => isUnreachable)) return exitCodes.hostUnreachable;
   return lost.length === 0 ? exitCodes.fine : exitCodes.hostFailed;

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { pause } from "../../../src/base/timers.ts";
 import { marathonFramework } from "../../../src/cluster/operations/logs/marathon-framework.ts";
@@ -27,6 +27,7 @@ const request: LogRequest = {
   signal: new AbortController().signal,
   silentMs: 20,
   onGone: ({ why }) => expect.fail(why),
+  onLost: () => undefined,
 };
 
 test("a host that says nothing is given up, and the others are not waited for in vain", async () => {
@@ -72,6 +73,32 @@ describe("apps", () => {
     expect(await done).toEqual([]);
     expect(sources.flat().map(({ source }) => source)).toEqual(["web.F stdout", "web.F stderr"]);
   });
+
+  test.each(["host", "agent"])(
+    "are followed from when their %s is back, which was away at the start",
+    async (away) => {
+      vi.useFakeTimers();
+      onTestFinished(() => void vi.useRealTimers());
+      const user = new AbortController();
+      const onGone = vi.fn();
+      const refused = { ...session, http: async () => ({ failure: "refused" }) } as unknown as Session;
+      const connect = vi.fn(host.connect);
+      if (away === "agent") connect.mockResolvedValueOnce(refused);
+      else
+        connect.mockRejectedValueOnce(
+          new ProvisionError({ code: "connection-failed", action: "", state: "" }),
+        );
+      const hosts = [
+        { ...host, connect },
+        { ...host, name: "other" },
+      ];
+      const wanted = { services: [], apps: ["/web"], slaves: ["m1"], follow: true, signal: user.signal };
+      const { done, sources } = readLogs(hosts, { ...request, ...wanted, framework: "F", onGone });
+      await vi.advanceTimersByTimeAsync(2_500);
+      user.abort();
+      expect([await done, sources.flat().length, onGone.mock.calls.length]).toEqual([[], 2, 1]);
+    },
+  );
 
   test("do not depend on a Marathon that answers", async () => {
     const away = { ...silent, connect: () => Promise.reject(new Error("away")) };
@@ -120,7 +147,7 @@ describe("over time", () => {
     ["one that is cut off is lost", ["lx", "l"], false, [1, 0, "cut"]],
     ["but is followed on when it is back, and missed once", ["lx", "-", "-", "l"], true, [2, 1]],
     ["and again after it was heard", ["x", "lx", "l"], true, [2, 2]],
-    ["one that was never there is not waited for", ["-", "l"], true, [0, 0, "unreachable"]],
+    ["where none was ever there, none is waited for", ["-", "l"], true, [0, 0, "unreachable"]],
     ["nor one whose journal fails", ["l!", "l"], true, [1, 0, "fault"]],
   ])("%s", async (_, connections, follow, linesAndMisses) => {
     expect(await read(connections, follow)).toEqual(linesAndMisses);

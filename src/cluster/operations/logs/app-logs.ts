@@ -58,6 +58,10 @@ export interface FileState {
   last?: { readonly range: string; readonly data: string };
 }
 
+export class AgentAway extends Error {
+  override readonly name = "AgentAway";
+}
+
 /** With `follow` for ever, new instances included. */
 export async function* appLogsOf(request: AppLogRequest): AsyncGenerator<LogLine> {
   const { files = new Map<string, FileState>() } = request;
@@ -81,7 +85,7 @@ async function sandboxesOf({
   if (answer.status === 403 && knownSandboxes !== undefined) return await knownSandboxes();
   const state = readJsonAnswer(stateSchema, answer);
   if (state === undefined)
-    throw new Error(`mesos-slave does not answer: ${answer.failure ?? `HTTP ${answer.status}`}`);
+    throw new AgentAway(`mesos-slave does not answer: ${answer.failure ?? `HTTP ${answer.status}`}`);
   const isMeant = ({ id }: Sandbox): boolean =>
     apps.some((app) => `${appOfInstance(id)}/`.startsWith(app.replace(/\/?$/, "/")));
   const frameworks = [...state.completed_frameworks, ...state.frameworks].filter(

@@ -9,7 +9,7 @@ import type { Service } from "../../services/services.ts";
 import { identityOf } from "../host-identity.ts";
 import { addressScript, settingsIn, urlOf } from "../look/addresses.ts";
 import { askAt } from "../look/ask-daemons.ts";
-import { appLogsOf, type FileState } from "./app-logs.ts";
+import { AgentAway, appLogsOf, type FileState } from "./app-logs.ts";
 import { type JournalPlace, journalOf } from "./journal.ts";
 import type { LogLine } from "./log-line.ts";
 
@@ -32,8 +32,10 @@ export interface LogRequest {
   readonly signal: AbortSignal;
   /** Without `follow`: a host that has nothing new for so long is given up. */
   readonly silentMs: number;
-  /** With `follow`: a host that was read is out of reach, and is tried again until it is back. */
+  /** With `follow`: a host or its agent is out of reach, and is tried again until it is back. */
   readonly onGone: (lost: Pick<LostLog, "host" | "why">) => void;
+  /** A host is given up. Who follows must not take its silence for that of its services. */
+  readonly onLost: (lost: LostLog) => void;
 }
 
 export interface Logs {
@@ -41,7 +43,7 @@ export interface Logs {
   /** Which hosts could not be read to their end, and why. */
   readonly done: Promise<readonly LostLog[]>;
 }
-interface LostLog {
+export interface LostLog {
   readonly host: string;
   readonly why: string;
   readonly isUnreachable: boolean;
@@ -49,43 +51,49 @@ interface LostLog {
 
 export function readLogs(hosts: readonly ReachableHost[], request: LogRequest): Logs {
   const sources: LogLine[][] = [];
+  const firsts = hosts.map((host) => ({ host, first: host.connect(request.connecting) }));
+  const isAnyThere = Promise.any(firsts.map(({ first }) => first)).then(
+    () => true,
+    () => false,
+  );
   const done = Promise.all(
-    hosts.map(async (host): Promise<readonly LostLog[]> => {
-      const reading: Reading = {
-        host,
-        request,
-        sources,
-        journal: {},
-        files: new Map(),
-        isGone: false,
-        heard: 0,
-      };
-      let hasConnected = false;
-      for (;;) {
-        let session: Session | undefined;
-        try {
-          session = await host.connect(hasConnected ? request.signal : request.connecting);
-          hasConnected = true;
-          await unlessSilent(readHost(session, reading), reading);
-          return [];
-        } catch (error) {
-          if (request.signal.aborted) return [];
-          const isOfConnection = error instanceof ProvisionError;
-          const why = isOfConnection ? error.state : String((error as Error).message);
-          // An agent that does not answer any more is being restarted.
-          const comesBack = hasConnected && (isOfConnection || reading.files.size > 0);
-          if (!request.follow || !comesBack)
-            return [{ host: host.name, why, isUnreachable: session === undefined }];
-          if (!reading.isGone) request.onGone({ host: host.name, why });
-          reading.isGone = true;
-        } finally {
-          await session?.close();
-        }
-        await pause(tryAgainMs, request.signal);
-      }
+    firsts.map(({ host, first }) => {
+      const reading = { host, request, sources, journal: {}, files: new Map(), isGone: false, heard: 0 };
+      return readToEnd(reading, first, isAnyThere);
     }),
   );
   return { sources, done: done.then((lost) => lost.flat()) };
+}
+
+/** Who follows waits for a host or an agent that is away, also from the start: unless no host is there at all. */
+async function readToEnd(
+  reading: Reading,
+  first: Promise<Session>,
+  isAnyThere: Promise<boolean>,
+): Promise<readonly LostLog[]> {
+  const { host, request } = reading;
+  for (let connecting = first; ; connecting = host.connect(request.signal)) {
+    let session: Session | undefined;
+    try {
+      session = await connecting;
+      await unlessSilent(readHost(session, reading), reading);
+      return [];
+    } catch (error) {
+      if (request.signal.aborted) return [];
+      const why = error instanceof ProvisionError ? error.state : String((error as Error).message);
+      const mayComeBack = error instanceof ProvisionError || error instanceof AgentAway;
+      if (!request.follow || !mayComeBack || !(await isAnyThere)) {
+        const lost = { host: host.name, why, isUnreachable: session === undefined };
+        request.onLost(lost);
+        return [lost];
+      }
+      if (!reading.isGone) request.onGone({ host: host.name, why });
+      reading.isGone = true;
+    } finally {
+      await session?.close();
+    }
+    await pause(tryAgainMs, request.signal);
+  }
 }
 
 const tryAgainMs = 2_000;
