@@ -125,6 +125,31 @@ test.each([
   expect(givenUp.map(({ cmd }) => cmd)).toEqual(named);
 });
 
+test.each([
+  ["keeps ending from the start", { afterMs: 0, failures: 2, lastRunMs: 0 }, ["crash"]],
+  ["ended once", { afterMs: 0, failures: 1, lastRunMs: 0 }, []],
+  ["came to stay in the end", { afterMs: 0, failures: 2, lastRunMs: 5_000 }, []],
+  ["had worked for an hour", { afterMs: 3_600_000, failures: 2, lastRunMs: 0 }, []],
+])(
+  "who replaces a release that %s gives up what never worked",
+  (_, { afterMs, failures, lastRunMs }, named) => {
+    const world = new World();
+    world.up({ id: "www", cmd: "crash", instances: 1 }, { a: {} });
+    world.wait(afterMs);
+    for (let failure = 0; failure < failures; failure += 1) {
+      world.status(world.living("/www")[0] ?? expect.fail(), "TASK_FAILED");
+      world.wait(2_000);
+      world.offer({ a: {} });
+      world.runAll("/www");
+    }
+    world.wait(lastRunMs);
+    world.update("/www", { cmd: "serve" });
+    const all = world.state.versions.get("/www") ?? [];
+    const givenUp = all.filter((each) => all.some((one) => one.givenUp === each.version));
+    expect(givenUp.map(({ cmd }) => cmd)).toEqual(named);
+  },
+);
+
 test("a readiness check that never passed is told of after its deployment was stopped", () => {
   const team = teamAfter(
     { does: "file", web: { ready: "wrong" }, seconds: 12 },

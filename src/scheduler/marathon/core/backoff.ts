@@ -1,7 +1,8 @@
 /** Launches of an app that keeps failing wait longer and longer; a quiet while or a new configuration forgets it. */
 import type { AppDefinition, AppId } from "../model/app.ts";
 import type { Draft } from "./draft.ts";
-import type { Backoff, MarathonState } from "./state.ts";
+import { provenMs } from "./readiness.ts";
+import { type Backoff, instancesOf, type MarathonState } from "./state.ts";
 
 /**
  * So long each failure keeps an app from its next launches, however little it asks to wait: hundreds of instances that
@@ -28,6 +29,7 @@ export function increaseBackoff(draft: Draft, definition: AppDefinition, agentId
     terms: termsOf(definition),
     delayMs,
     pacedUntil,
+    beganAt: known?.beganAt ?? draft.date,
     until: Math.max(draft.monotonic + delayMs, pacedUntil),
     failedOn: failedMore(agentId, 1, known),
   });
@@ -45,6 +47,7 @@ export function noteIllness(draft: Draft, definition: AppDefinition, agentId: st
     terms: termsOf(definition),
     delayMs: 0,
     pacedUntil: 0,
+    beganAt: draft.date,
     until: draft.monotonic,
     ...known,
     failedOn: failedMore(agentId, fewestFailures, known),
@@ -73,6 +76,22 @@ export function launchableAt(state: MarathonState, definition: AppDefinition): n
 export function failuresOn(draft: Draft, definition: AppDefinition, agentId: string): number {
   const failures = knownBackoff(draft, definition)?.failedOn.get(agentId) ?? 0;
   return failures < fewestFailures ? 0 : failures;
+}
+
+/** Time enough to pull an image. What fails only later has worked, and may fail of something else, as of its database. */
+const firstTriesMs = 5 * 60_000;
+
+/** Its instances have ended again and again from its release on. Without checks its deployment succeeds all the same. */
+export function neverWorked(draft: Draft, definition: AppDefinition): boolean {
+  const { id, lastConfigChangeAt: release } = definition;
+  const known = knownBackoff(draft, definition);
+  if (known === undefined || known.beganAt - Date.parse(release) > firstTriesMs) return false;
+  const failures = [...known.failedOn.values()].reduce((sum, count) => sum + count, 0);
+  const stays = [...instancesOf(draft.state, id).values()].some(
+    ({ configVersion, condition, since }) =>
+      configVersion === release && condition === "running" && draft.monotonic - since >= provenMs,
+  );
+  return failures >= fewestFailures && !stays;
 }
 
 export const resetBackoff = (draft: Draft, appId: AppId): void => draft.set("backoffs", appId, undefined);

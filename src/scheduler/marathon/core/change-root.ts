@@ -19,7 +19,7 @@ import {
 import { type Instance, isToLive } from "../model/instance.ts";
 import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
 import { cyclicDependencies, violation } from "../model/violation.ts";
-import { launchableAt, resetBackoff } from "./backoff.ts";
+import { launchableAt, neverWorked, resetBackoff } from "./backoff.ts";
 import { groupsInTheWay, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
 import { moveResults } from "./changed-checks.ts";
 import type { CommandResult } from "./command.ts";
@@ -305,14 +305,15 @@ function changeOf(
   const configVersion =
     from === undefined ? wanted.configVersion : keptConfig(draft.state, { ...wanted, spec }, from, living);
   const hasBetter = unfinished?.worked !== undefined && unfinished.worked !== from?.version;
-  // Who goes back from a version that keeps failing must not come to it again by the next step back.
+  const made = stamped(spec, from, { ...wanted, configVersion }, version);
+  // Who leaves a version that keeps failing must not come to it again by a step back.
   const isFled =
     from !== undefined &&
-    (wanted.configVersion ?? from.lastConfigChangeAt) !== from.lastConfigChangeAt &&
-    launchableAt(draft.state, from) > 0;
+    made.lastConfigChangeAt !== from.lastConfigChangeAt &&
+    (wanted.configVersion === undefined ? neverWorked(draft, from) : launchableAt(draft.state, from) > 0);
   const givenUp =
     isBack || isFled || hasBetter || unfinished?.hasFailedCheck === true ? from?.version : undefined;
-  const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp };
+  const to = { ...made, givenUp };
   if (from === undefined) return [{ id, from, to, hasLeftovers: living.length > 0 }];
   // A deployment that was given up left some of before: whoever asks for the same again wants it finished, and so does who
   // changes it in place. Not who only scales it, be it to the number that it has.

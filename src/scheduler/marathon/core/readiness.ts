@@ -39,7 +39,7 @@ export const limitsOf = ({ settings }: MarathonState, { upgradeStrategy }: AppDe
   maxFailures: upgradeStrategy.maxFailures ?? settings.maxFailures,
 });
 
-const provenMs = 5_000;
+export const provenMs = 5_000;
 
 /**
  * Whether instances have to run for a while before they count: without health checks nothing else tells one that works from

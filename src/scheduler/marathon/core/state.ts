@@ -31,6 +31,8 @@ export interface Backoff {
   readonly terms: string;
   readonly delayMs: number;
   readonly pacedUntil: number;
+  /** The date of the first of these failures. */
+  readonly beganAt: number;
   /** No launch before. */
   readonly until: number;
   /** How many instances failed on which agent. */
