@@ -128,13 +128,14 @@ export const isFirstOfApp = (port: AppPort, at: number, ports: readonly AppPort[
 /** What a backend and a service have in common. */
 export function poolOf(port: AppPort, name: string, rules: readonly string[]): PoolView {
   const { wishes, app, index } = port;
-  const { healthPath, healthTimeoutS = 0 } = app.ports[wishes.healthPortIndex ?? index] ?? port.definition;
+  const checked = app.ports[wishes.healthPortIndex ?? index] ?? port.definition;
+  const { healthPath = "", healthTimeoutS = 0, isHealthUnproven } = checked;
   return {
     name,
     app: app.id,
     balance: wishes.balance,
     cookie: wishes.isSticky,
-    healthPath: healthPath !== undefined && healthPathPattern.test(healthPath) ? healthPath : null,
+    healthPath: isHealthUnproven !== true && healthPathPattern.test(healthPath) ? healthPath : null,
     // As Marathon does: an app that is well for it is served. Whoever waits longer for a page has given up.
     healthTimeoutS: Math.min(Math.max(healthTimeoutS, 2), 60),
     rules,

@@ -20,6 +20,8 @@ export interface ServedPort {
   readonly healthPath: string | undefined;
   /** How long it may take to answer that. */
   readonly healthTimeoutS?: number | undefined;
+  /** Some that serve have never passed that check: it is new. The original Marathon does not say. */
+  readonly isHealthUnproven?: boolean;
 }
 
 export interface ServedInstance {
@@ -51,6 +53,7 @@ function readApp(app: JsonObject): ServedApp {
       protocol: text(port["protocol"]) || "tcp",
       healthPath: check && (text(check["path"]) || "/"),
       healthTimeoutS: number(check?.["timeoutSeconds"]),
+      isHealthUnproven: check?.["isUnproven"] === true,
     };
   });
   const containerPorts = isOnContainerNetwork(app)

@@ -1,5 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { planHaproxy } from "../../../src/scheduler/discovery/plan-haproxy.ts";
+import { readServedApps } from "../../../src/scheduler/discovery/served-app.ts";
+import { routingInfo } from "../../../src/scheduler/marathon/api/app-info.ts";
 import { changedValues } from "../../../src/scheduler/marathon/core/changed-values.ts";
 import { planJson } from "../../../src/scheduler/marathon/core/plan-words.ts";
 import { healthOf } from "../../../src/scheduler/marathon/core/readiness.ts";
@@ -34,6 +37,36 @@ function running(more: JsonObject = {}): World {
   expect(world.deployments()).toBe(0);
   return world;
 }
+
+describe("the path that HAProxy asks for", () => {
+  function pathOf({ state }: World): string | null | undefined {
+    const told = routingInfo(state, state.apps.get("/www") ?? expect.fail());
+    const apps = readServedApps(JSON.parse(JSON.stringify({ apps: [{ ...told, tasks: [] }] })));
+    return planHaproxy(apps ?? [], { frontPort: 80 }).view.backends[0]?.healthPath;
+  }
+
+  test("is none until all instances have passed a new check", () => {
+    const world = running(http("/"));
+    world.update("/www", http("/typo"));
+    const [first, second] = world.living("/www");
+    look(world, first ?? expect.fail(), true);
+    look(world, second ?? expect.fail(), false);
+    expect(pathOf(world)).toBeNull();
+    look(world, second ?? expect.fail(), true);
+    expect(pathOf(world)).toBe("/typo");
+  });
+
+  test.each([
+    ["/", "/"],
+    ["/next", null],
+  ])("beside instances of before, for a release that is checked at %s, is %s", (path, asked) => {
+    const world = running(http("/"));
+    world.update("/www", { cmd: "next", ...http(path) });
+    world.offer({ a1: {} });
+    world.runAll("/www");
+    expect(pathOf(world)).toBe(asked);
+  });
+});
 
 const changes: readonly JsonObject[] = [
   { labels: { team: "a" } },

@@ -2,6 +2,7 @@
 import type { Moment } from "../../../base/clock.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { JsonList } from "../../http/json-text.ts";
+import { isUnproven } from "../core/changed-checks.ts";
 import { readinessJson } from "../core/deployment-json.ts";
 import { healthOf } from "../core/readiness.ts";
 import { isFresh } from "../core/reconcile-app.ts";
@@ -75,7 +76,11 @@ export function routingInfo(state: MarathonState, app: AppDefinition): object {
     portDefinitions,
     networks,
     container: { portMappings: app.container?.portMappings },
-    healthChecks: app.healthChecks.map((check) => ({ ...check, command: undefined })),
+    healthChecks: app.healthChecks.map((check) => ({
+      ...check,
+      command: undefined,
+      isUnproven: isUnproven(state, app, check) || undefined,
+    })),
     labels: Object.fromEntries(Object.entries(app.labels).filter(([name]) => /^haproxy_/i.test(name))),
     deployments: deploymentsOf(state, app.id),
     tasks: tasksOf(state, app.id),

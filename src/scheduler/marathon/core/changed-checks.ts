@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { type AppDefinition, type HealthCheck, isRunByAgent } from "../model/app.ts";
-import type { Instance } from "../model/instance.ts";
+import { type Instance, isToLive } from "../model/instance.ts";
 import type { Draft } from "./draft.ts";
 import { checksOf, healthOf, isUnjudged, rulesFor } from "./readiness.ts";
 import { type CheckResult, definitionOf, instancesOf, type MarathonState } from "./state.ts";
@@ -40,6 +40,15 @@ export function resultOf(state: MarathonState, instance: Instance, index: number
     checksOf(state, instance)?.health[index] ?? (cameLater(state, instance, check) ? trusted : undefined)
   );
 }
+
+/** Instances that are to stay run by another check, or have not passed this one yet. A proxy that put it to them would serve none. */
+export const isUnproven = (state: MarathonState, { id }: AppDefinition, check: HealthCheck): boolean =>
+  [...instancesOf(state, id).values()].some((instance) => {
+    if (instance.condition !== "running" || !isToLive(instance)) return false;
+    const index = rulesFor(state, instance)?.healthChecks.findIndex((one) => looksAlike(one, check)) ?? -1;
+    const result = resultOf(state, instance, index);
+    return index === -1 || (result?.alive === true && result.firstSuccess === undefined);
+  });
 
 const questionOf = ({ readinessChecks }: AppDefinition): unknown =>
   readinessChecks.map((one) => [
