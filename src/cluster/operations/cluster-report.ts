@@ -239,6 +239,8 @@ interface EnsembleFiles {
   readonly servers: ReadonlyMap<string, string>;
   readonly dataKb: number;
   readonly dataFolder?: string;
+  /** Counts the leaders that its data has seen. */
+  readonly epoch?: number | undefined;
   /** What java says of itself, where a server ends and java is no Java. */
   readonly badJava?: string | undefined;
   /** What its server says of data that it cannot read. */

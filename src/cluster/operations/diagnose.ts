@@ -21,6 +21,7 @@ import { removedDataFindings } from "./findings/removed-data.ts";
 import { routingFindings } from "./findings/routing.ts";
 import { owedFindings } from "./findings/runs.ts";
 import { serviceFindings } from "./findings/services.ts";
+import { strandedDataFindings } from "./findings/stranded-data.ts";
 import { unseenFindings } from "./findings/unseen.ts";
 import { versionFindings } from "./findings/versions.ts";
 import { zooKeeperFindings } from "./findings/zookeeper.ts";
@@ -44,6 +45,7 @@ export function diagnose(
     ...driftFindings(drifts, around),
     ...staleUserFindings(staleUsers, around),
     ...versionFindings(around),
+    ...strandedDataFindings(around),
     ...zooKeeperFindings(around),
     ...removedDataFindings(around),
     ...serviceFindings(around),

@@ -17,6 +17,42 @@ const toldOf = (report: ClusterReport, comparison?: Comparison): readonly string
 const told = (cluster: Cluster): readonly string[] => toldOf(reportOf(cluster));
 const masters = ["m1", "m2", "m3"];
 
+describe("two ZooKeepers that began anew", () => {
+  const at = (epoch: number): Changes => ({
+    details: { ensemble: { myId: undefined, servers: new Map(), dataKb: 1, dataFolder: "/z", epoch } },
+  });
+  const kindsBeside = (epoch: number, zookeeper: object) => {
+    const hosts = {
+      m1: at(1),
+      m2: at(1),
+      m3: { ...at(epoch), zooKeeper: "none", services: { zookeeper } },
+    } as const;
+    const frameworks = [true, false].map((isConnected) => ({
+      name: "marathon",
+      hostname: "m1",
+      isConnected,
+    }));
+    return told({ hosts, mesos: { frameworks } }).filter((line) => !line.startsWith("id-wrong"));
+  };
+
+  test.each([{}, { state: "inactive" }])(
+    "take the data of the third, which is %j, and no backup",
+    (third) => {
+      expect(kindsBeside(4, third)).toEqual([
+        "data-stranded m3: exec m1,m2 -b -- sh -c 'systemctl stop zookeeper && cd /z && mv version-2 anew-$(date +%s)'" +
+          " && start zookeeper -l m3,m1 && start zookeeper",
+      ]);
+    },
+  );
+
+  test.each([
+    [1, {}],
+    [2, { since: ago(3) }],
+  ])("do not where its epoch is %d and it is %j", (epoch, third) => {
+    expect(kindsBeside(epoch, third)[0]).toMatch(/^data-lost/);
+  });
+});
+
 describe("what was not looked at", () => {
   test.each<[Comparison["gap"], string]>([
     ["slow", "not-looked-at : doctor -T 60"],

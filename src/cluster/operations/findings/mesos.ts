@@ -245,6 +245,7 @@ function formerMarathon(id: string | undefined, { report, type }: Around): Findi
       what: "ZooKeeper has lost its data: Marathon has no apps, and slaves still run the tasks that it had",
       why: "no app is served, and none of those tasks is looked after",
       fix: `${type("exec mesos_masters", keptBackups)}  # fetch the last one from before the loss, then: provision restore FILE`,
+      after: [{ kind: "data-stranded" }],
     };
   const { host = "", details, mesos } = report.hosts.find((each) => each.mesos?.led !== undefined) ?? {};
   const port = /:(\d+)$/.exec(mesos?.leader ?? "")?.[1] ?? usualPorts.master;
@@ -261,5 +262,6 @@ function formerMarathon(id: string | undefined, { report, type }: Around): Findi
     what: "slaves run tasks of a former Marathon, from before ZooKeeper's data was lost or restored",
     why: "they take room, and nobody serves them or looks after them",
     fix: `${type(`task ${host}`, `-b -m uri -a ${shellQuote(request.join(" "))}`)}  # ends them; if their apps are missed: provision restore FILE instead`,
+    after: [{ kind: "data-stranded" }],
   };
 }

@@ -92,6 +92,7 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
       },
     ];
   const isMasked = state === "masked";
+  const stranded = name === "zookeeper" ? [{ kind: "data-stranded", host }] : [];
   return [
     {
       ...common,
@@ -99,7 +100,7 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
       weight: "failure",
       since,
       // Somebody did that, and no run undoes it.
-      after: state === "inactive" || isMasked ? [] : reasons(host, name),
+      after: state === "inactive" || isMasked ? stranded : reasons(host, name),
       what:
         state === "inactive" ? `${name} on ${there} is stopped` : `${name} on ${there} is ${state}${words}`,
       fix: isMasked

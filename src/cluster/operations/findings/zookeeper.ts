@@ -97,6 +97,7 @@ const missing = (hosts: readonly string[]): readonly Cause[] =>
 /** Where the unit itself is down, that is said; it may be the reason for others. */
 const reasonsOf = (hosts: readonly string[]): readonly Cause[] =>
   hosts.flatMap((host) => [
+    { kind: "data-stranded" },
     { kind: "id-wrong", host },
     { kind: "data-damaged", host },
     { kind: "java-wrong", host },

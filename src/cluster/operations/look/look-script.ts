@@ -190,6 +190,7 @@ if [ -r /etc/zookeeper/conf/zoo.cfg ]; then
     case $key in server.*) printf '%s=%s\\n' "$key" "$value" ;; dataDir) z=$value; printf 'dataDir=%s\\n' "$z" ;; esac
   done </etc/zookeeper/conf/zoo.cfg
   m myid; read -r id <"$z/myid" && printf '%s\\n' "$id"
+  m zookeeper-epoch; cat "$z/version-2/currentEpoch"; echo
   m zookeeper-foreign; find "$z/version-2" ! -user zookeeper -print -quit
   m zookeeper-shut; find "$z/version-2" ! -perm -u+rw -print -quit
   m zookeeper-gone; set -- "$z"/version-2/snapshot.*

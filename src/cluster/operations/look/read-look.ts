@@ -199,6 +199,7 @@ function ensembleIn(
     dataFolder: zooCfg.get("dataDir") ?? "/var/lib/zookeeper",
     badJava: badJavaIn(text("java"), text("words zookeeper.service")),
     damage: damageIn(text("words zookeeper.service")),
+    epoch: /^\d{1,10}$/.test(text("zookeeper-epoch")) ? Number(text("zookeeper-epoch")) : undefined,
     foreignFile: text("zookeeper-foreign") || undefined,
     isDataGone: text("zookeeper-gone") === "" ? undefined : true,
     shutFile: text("zookeeper-shut") || undefined,
