@@ -101,8 +101,10 @@ function serverOf(instance: ServedInstance, { app, index, wishes, options, tell 
     return [];
   }
   const name = `${id}:${port}`;
-  const isWell = isHealthy ?? options.before?.has(`server ${name}`) ?? false;
-  if (app.hasHealthChecks && !isWell) return [];
+  // A new leader has asked nobody yet: who was served stays so.
+  const wasServed = options.before?.has(`server ${name}`) ?? false;
+  if (app.hasHealthChecks && !(isHealthy ?? wasServed)) return [];
+  if (instance.isUnready === true && !wasServed) return [];
   const found = options.addresses === undefined ? host : options.addresses.get(host);
   if (found === undefined) {
     tell(`instance "${id}" is not served: the address of its host "${host}" is not known here`, {

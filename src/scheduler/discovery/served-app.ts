@@ -31,6 +31,8 @@ export interface ServedInstance {
   readonly ports: readonly (number | undefined)[];
   /** Undefined: nobody has asked it yet. */
   readonly isHealthy: boolean | undefined;
+  /** It has not passed its readiness check, as far as this Marathon knows. The original does not say. */
+  readonly isUnready?: boolean;
   /** About to be killed: it gets requests only when nobody else can. */
   readonly isLeaving?: boolean;
 }
@@ -60,6 +62,7 @@ function readApp(app: JsonObject): ServedApp {
     ? definitions.map((port) => number(port["containerPort"]))
     : undefined;
   const hasHealthChecks = checks.length > 0;
+  const unready = new Set(list(app["unreadyTasks"]));
   return {
     id: text(app["id"]),
     labels: labelsOf(app["labels"]),
@@ -68,7 +71,10 @@ function readApp(app: JsonObject): ServedApp {
     isChanging: list(app["deployments"]).length > 0,
     instances: objects(app["tasks"])
       .filter((task) => ["TASK_RUNNING", "TASK_KILLING"].includes(stateOf(task)))
-      .map((task) => readInstance(task, hasHealthChecks, containerPorts)),
+      .map((task) => ({
+        ...readInstance(task, hasHealthChecks, containerPorts),
+        isUnready: unready.has(text(task["id"])),
+      })),
   };
 }
 

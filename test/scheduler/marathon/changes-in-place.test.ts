@@ -3,9 +3,11 @@ import type { JsonObject } from "../../../src/base/json.ts";
 import { planHaproxy } from "../../../src/scheduler/discovery/plan-haproxy.ts";
 import { readServedApps } from "../../../src/scheduler/discovery/served-app.ts";
 import { routingInfo } from "../../../src/scheduler/marathon/api/app-info.ts";
+import { taskJson } from "../../../src/scheduler/marathon/api/task-json.ts";
 import { changedValues } from "../../../src/scheduler/marathon/core/changed-values.ts";
 import { planJson } from "../../../src/scheduler/marathon/core/plan-words.ts";
 import { healthOf } from "../../../src/scheduler/marathon/core/readiness.ts";
+import { waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import { parseGroupUpdate } from "../../../src/scheduler/marathon/model/group.ts";
 import type { Instance } from "../../../src/scheduler/marathon/model/instance.ts";
 import { World } from "./support/world.ts";
@@ -38,12 +40,41 @@ function running(more: JsonObject = {}): World {
   return world;
 }
 
+/** `before`: what the last haproxy.cfg had. */
+function backendOf(world: World, before: readonly string[] = []) {
+  const { state } = world;
+  const told = routingInfo(state, state.apps.get("/www") ?? expect.fail());
+  const tasks = world.instances("/www").map((one) => taskJson(state, one));
+  const apps = readServedApps(JSON.parse(JSON.stringify({ apps: [{ ...told, tasks }] })));
+  return planHaproxy(apps ?? [], { frontPort: 80, before: new Set(before) }).view.backends[0];
+}
+
+test("HAProxy gets an instance when it is ready, and hears of that; one that it has stays", () => {
+  const world = new World();
+  const portDefinitions = [{ port: 0, name: "http" }];
+  world.create({ ...app, portDefinitions, readinessChecks: [{ path: "/ok", portName: "http" }] });
+  world.offer({ a1: {} });
+  world.runAll("/www");
+  const [first = expect.fail(), second = expect.fail()] = world.living("/www");
+  const nameOf = ({ id, hostPorts }: Instance): string => `${id}:${hostPorts[0]}`;
+  const served = (before?: string[]) => backendOf(world, before)?.servers.map(({ name }) => name);
+  const says = ({ id }: Instance, ready: boolean) =>
+    world.send({
+      type: "readiness",
+      result: { appId: "/www", instanceId: id, ready, cause: "answered 404" },
+    });
+  expect(served()).toEqual([]);
+  expect(says(first, false).events).toEqual([]);
+  expect(says(second, true).events).toMatchObject([{ eventType: "instance_changed_event" }]);
+  expect(served()).toEqual([nameOf(second)]);
+  expect(served([`server ${nameOf(first)}`])).toHaveLength(2);
+  expect(waitsFor(world.state, "/www", { monotonic: first.since + 12_000, date: 0 })).toEqual([
+    "a1.local: not ready since 12 s, says /ok: answered 404",
+  ]);
+});
+
 describe("the path that HAProxy asks for", () => {
-  function pathOf({ state }: World): string | null | undefined {
-    const told = routingInfo(state, state.apps.get("/www") ?? expect.fail());
-    const apps = readServedApps(JSON.parse(JSON.stringify({ apps: [{ ...told, tasks: [] }] })));
-    return planHaproxy(apps ?? [], { frontPort: 80 }).view.backends[0]?.healthPath;
-  }
+  const pathOf = (world: World) => backendOf(world)?.healthPath;
 
   test("is none until all instances have passed a new check", () => {
     const world = running(http("/"));

@@ -81,6 +81,7 @@ export function readinessJson(state: MarathonState, app: string): readonly JsonO
     if (check === undefined || readiness === undefined) return [];
     // Proxies that read this would drop all that serves, for a mistake in a check that came in place.
     if (failsNewReadiness(state, instance)) return [];
-    return [{ name: check.name, taskId: instance.id, ...readiness }];
+    const { cause: _ours, ...asOriginal } = readiness;
+    return [{ name: check.name, taskId: instance.id, ...asOriginal }];
   });
 }

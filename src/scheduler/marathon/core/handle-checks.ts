@@ -17,6 +17,7 @@ import {
   type MarathonState,
   type Readiness,
 } from "./state.ts";
+import { tellChange } from "./tell-change.ts";
 
 export interface HealthResult {
   readonly appId: string;
@@ -204,8 +205,8 @@ export function handleReadiness(draft: Draft, result: ReadinessResult): void {
   if (instance === undefined) return;
   const checks = checksOf(draft.state, instance) ?? { health: [] };
   if (checks.readiness?.ready === true) return;
-  draft.putChecks(instance, {
-    ...checks,
-    readiness: { ready: result.ready, lastResponse: result.lastResponse },
-  });
+  const { ready, cause, lastResponse } = result;
+  draft.putChecks(instance, { ...checks, readiness: { ready, cause, lastResponse } });
+  // The original has no event for it, and proxies are to hear of it now.
+  if (ready) tellChange(draft, instance, instance.condition);
 }

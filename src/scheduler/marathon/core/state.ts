@@ -72,6 +72,8 @@ export interface CheckResult {
 
 export interface Readiness {
   readonly ready: boolean;
+  /** Why not: "answered 404". */
+  readonly cause?: string | undefined;
   readonly lastResponse?:
     | { readonly status: number; readonly body: string; readonly contentType: string }
     | undefined;

@@ -156,7 +156,7 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
   if (condition === "unreachable") return told((since) => `cannot be reached ${since}`);
   if (isLyingThere(instance, now))
     return told((since) => `an instance waits ${since} for the agent, which is busy or silent`);
-  const { complaint, health = [], pullsSince } = checksOf(state, instance) ?? {};
+  const { complaint, health = [], pullsSince, readiness: answer } = checksOf(state, instance) ?? {};
   if (condition === "starting" && pullsSince !== undefined) {
     const image = rulesFor(state, instance)?.container?.docker?.image ?? "its image";
     return told((since) => `pulling ${image} ${since}`, pullsSince);
@@ -186,7 +186,8 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
       () => `the check ${checkName(open)} begins ${open.delaySeconds} s after the start (delaySeconds)`,
     );
   if (open !== undefined) return told(() => `the check ${checkName(open)} has not passed yet`);
-  if (readiness !== undefined) return told(() => `not ready yet, says ${readiness.path}`);
+  const why = answer?.cause === undefined ? "" : `: ${answer.cause}`;
+  if (readiness !== undefined) return told((since) => `not ready ${since}, says ${readiness.path}${why}`);
   return told((since) => `an instance runs ${since}, and counts when it has done so for a while`);
 }
 

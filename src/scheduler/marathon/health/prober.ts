@@ -180,6 +180,7 @@ export class Prober {
     const timeoutMs = check.timeoutSeconds * 1000;
     const {
       status,
+      failure,
       body = "",
       contentType = "",
     } = await this.#probe({
@@ -193,6 +194,7 @@ export class Prober {
       appId: app.id,
       instanceId: instance.id,
       ready: status !== undefined && check.httpStatusCodesForReady.includes(status),
+      cause: failure ?? `answered ${status}`,
       lastResponse:
         status === undefined || !check.preserveLastResponse ? undefined : { status, body, contentType },
     });
