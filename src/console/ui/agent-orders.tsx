@@ -4,6 +4,7 @@ import { State } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { Task } from "./marathon.ts";
 import { type AbsentAgent, offerOf } from "./mesos.ts";
+import { linkTo } from "./route.ts";
 import { useShell } from "./shell.tsx";
 
 interface AgentOrdersProps {
@@ -57,6 +58,7 @@ export function AgentOrders({ id, marathon, isAway }: AgentOrdersProps) {
     <div class="actions">
       {isAway ? <h1>{agent.hostname}</h1> : null}
       <State mood={mood}>{word}</State>
+      {isAway ? <a href={linkTo(["cluster", "tasks"], { search: agent.hostname })}>Its tasks</a> : null}
       {agent.deactivated === true ? (
         <button type="button" onClick={() => void act(bringBack)}>
           Bring back

@@ -136,8 +136,9 @@ async function newLines(followed: Followed, file: string): Promise<string> {
   const [first] = pieces;
   followed.last = pieces.at(-1) ?? (isAnew ? { text: "", start: 0, end: 0 } : last);
   const lines = `${isAnew ? "" : rest}${pieces.map(({ text }) => text).join("")}`.split("\n");
-  // What has no end yet waits for it, but not for ever.
-  const isHeld = first !== undefined && (lines.at(-1) ?? "").length < mostAtOnce;
+  // What has no end yet waits for it, but not for ever: a bar of progress draws itself anew, and never ends.
+  const open = lines.at(-1) ?? "";
+  const isHeld = first !== undefined && open.length < mostAtOnce && !/\r./.test(open);
   followed.rest = isHeld ? (lines.pop() ?? "") : "";
   if (lines.at(-1) === "" && !isHeld) lines.pop();
   const isCut = isAnew && (first?.start ?? 0) > 0;

@@ -316,7 +316,7 @@ describe("an agent", () => {
 
   test("that does not answer can still be marked gone", async () => {
     await visitCluster({ "/ui/mesos/slaves": ofAgent["/ui/mesos/slaves"] }, "#/agent/S1");
-    await sees("slave1activeDrainMark gone");
+    await sees("slave1activeIts tasksDrainMark gone");
     await sees("nothing at /ui/mesos/agents/S1/state");
   });
 
