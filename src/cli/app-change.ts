@@ -81,6 +81,17 @@ export async function rollBackApp(call: AppCall): Promise<number> {
     );
   const then =
     version === undefined ? await versionBefore(call, app, known) : await readVersion(call, app, version);
+  const tell = (how: string): void => {
+    for (const line of [
+      `${app.id} ${how} back to what it was at ${then.version}`,
+      ...changedLines(app, then),
+    ])
+      io.stdout(`${stripControls(line)}\n`);
+  };
+  if (call.options.has("dry-run")) {
+    tell("would go");
+    return exitCodes.fine;
+  }
   const suspended = await countsBeforeFailure(call, app.instances === 0 ? [app] : []);
   const counted = { ...app, instances: suspended.get(app.id) ?? app.instances };
   const started = await marathon.ask(`${pathOf(app)}?partialUpdate=false&${forced(call)}`, schemas.started, {
@@ -89,8 +100,7 @@ export async function rollBackApp(call: AppCall): Promise<number> {
     isChange: true,
     body: rollbackBody(counted, then),
   });
-  io.stdout(`${stripControls(`${app.id} goes back to what it was at ${then.version}`)}\n`);
-  for (const line of changedLines(app, then)) io.stdout(`${stripControls(line)}\n`);
+  tell("goes");
   return await followToEnd(call, { started, ids: [app.id] });
 }
 

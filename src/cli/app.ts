@@ -69,7 +69,7 @@ const verbs: Readonly<Record<string, Verb>> = {
   rollback: {
     takes: "APP [VERSION]",
     summary: "go back to that version, or to the configuration before this one",
-    specs: changing,
+    specs: [{ long: "dry-run", help: "change nothing: show what it would go back to" }, ...changing],
     load: async () => (await change()).rollBackApp,
   },
   logs: {

@@ -119,6 +119,10 @@ describe("an app", () => {
     const { versions, ...more } = (await answer.json()) as { readonly versions: readonly string[] };
     expect(more).toEqual({ givenUp: [] });
     const [, failed = ""] = versions;
+    expect((await app("rollback", "past", "--dry-run")).out).toContain(
+      `would go back to what it was at ${failed}`,
+    );
+    expect(await shown("past")).toMatchObject({ labels: { team: "c" } });
     const told = { id: "d", appId: "/past", version: failed, reason: "x", onFailure: "rollback" };
     const { code } = await (how === "failed"
       ? afterFailure(told, "rollback", "past")

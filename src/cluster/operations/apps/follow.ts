@@ -46,6 +46,8 @@ export type Outcome = Unfinished | Done | { readonly kind: "interrupted" };
 const pollMs = 500;
 /** After a line: what passes sooner is not worth another. */
 const quietMs = 3_000;
+/** As long as Marathon watches an instance without health checks, where its app has a limit. */
+const provenMs = 5_000;
 
 export async function follow(marathon: Marathon, what: Followed, how: Following): Promise<Outcome> {
   const { isRemoval = false } = what;
@@ -53,6 +55,9 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
   let said = "";
   let isSettled = isRemoval;
   let last: Deployment | undefined;
+  const seenRunning = new Set<string>();
+  let lastBeganAt = Number.NEGATIVE_INFINITY;
+  let provenAt: number | undefined;
   // An app that fails again and again goes round the same few states.
   const told = new Set<string>();
   let quietUntil = 0;
@@ -70,6 +75,9 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
     const look = await lookAt(marathon, what).catch((error: unknown) => troubleIn(error, how.signal));
     if (how.signal.aborted) return { kind: "interrupted" };
     last = look.deployment ?? last;
+    const { size } = seenRunning;
+    for (const id of uncheckedOf(look.apps, what.started)) seenRunning.add(id);
+    if (seenRunning.size > size) lastBeganAt = performance.now();
     if (look.lines !== undefined) tell(look.lines);
     if (look.lines === undefined) {
       const { failed, remedy } = look;
@@ -83,8 +91,11 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
         };
       const why = whyNotDone(what, last, look);
       if (why !== undefined) return { kind: "failed", why, apps: look.apps };
-      // Without health checks an instance counts as soon as it runs: one that fails at once is seen by a second look.
-      if (isSettled || look.apps.every(({ healthChecks }) => healthChecks.length > 0)) return done(look.apps);
+      // Without health checks an instance counts as soon as it runs. A second look sees one that fails at once, and further
+      // ones one that misses its database. Only those of the first look are waited for, or there might be no end.
+      provenAt ??= lastBeganAt + provenMs;
+      const isChecked = look.apps.every(({ healthChecks }) => healthChecks.length > 0);
+      if (isChecked || (isSettled && performance.now() >= provenAt)) return done(look.apps);
       isSettled = true;
     } else if (performance.now() >= until) {
       const lacking = look.apps.find(({ tasksRunning, instances }) => tasksRunning < instances);
@@ -94,6 +105,13 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
     await pause(pollMs, how.signal);
   }
 }
+
+/** Ids of the tasks that the deployment has brought to run, and that no health check looks at. */
+const uncheckedOf = (apps: readonly App[], { version }: Started): readonly string[] =>
+  apps
+    .flatMap(({ healthChecks, tasks = [] }) => (healthChecks.length > 0 ? [] : tasks))
+    .filter((task) => task.state === "TASK_RUNNING" && task.version >= version)
+    .map(({ id }) => id);
 
 /** Of a deployment that is over and has not failed for a reason of its own. `last`: as it was last seen. */
 function whyNotDone(

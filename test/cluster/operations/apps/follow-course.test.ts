@@ -62,12 +62,31 @@ const waitsFor = (reason: string, ids = ["/www"]): Moment => ({
   ],
 });
 const checked = appOf({ healthChecks: [{}] as App["healthChecks"] });
+const released = (version: string): Moment => ({
+  apps: [appOf({ tasks: [{ id: "t", state: "TASK_RUNNING", version }] as unknown as App["tasks"] })],
+});
 const refusal = (status: number) => new MarathonRefused("ask", status, "");
 
 test.each<[string, Moment[], boolean, number, string]>([
   ["an app with a health check is done at once", [{ apps: [checked] }], false, 1, "done"],
   ["one without is looked at again", [{}], false, 2, "done"],
   ["and so is seen to fail", [{}, { apps: [appOf({ tasksRunning: 1 })] }], false, 2, "failed"],
+  ["its new instances are watched for 5 s", [released(versions.now)], false, 11, "done"],
+  [
+    "also those that came before the end",
+    [{ ...waitsFor("x"), ...released(versions.now) }, released(versions.now)],
+    false,
+    11,
+    "done",
+  ],
+  [
+    "so one is seen that fails after a while",
+    [...Array(4).fill(released(versions.now)), { apps: [appOf({ tasksRunning: 1 })] }],
+    false,
+    5,
+    "failed",
+  ],
+  ["those of before are not", [released(versions.old)], false, 2, "done"],
   ["one that is gone needs no second look", [{ apps: [] }], true, 1, "done"],
 ])("%s", async (_, moments, isRemoval, looks, kind) => {
   expect(await followed(moments, { isRemoval })).toMatchObject({ looks, outcome: { kind } });
