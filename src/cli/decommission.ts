@@ -1,5 +1,6 @@
 /** `provision decommission HOST…`: hosts leave the cluster, and nobody notices. */
 
+import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import type { HostReport } from "../cluster/operations/cluster-report.ts";
 import { planInterruption } from "../cluster/operations/restart-order.ts";
@@ -33,6 +34,7 @@ const specs = [
   ...outputOptions,
   ...changeOptions,
   ...lockOptions,
+  { long: "all-masters", help: "no master is to stay: the cluster ends" },
 ];
 
 export async function decommissionCommand(argv: readonly string[], io: CliIo): Promise<number> {
@@ -50,6 +52,14 @@ export async function decommissionCommand(argv: readonly string[], io: CliIo): P
   });
   const hosts = matchPattern(options.rest, loaded.inventory, { isForGood: true });
   const prepared = { ...loaded, request: { ...loaded.request, limit: hosts } };
+  if (endsCluster(prepared, hosts) && !options.has("all-masters"))
+    throw new ProvisionError({
+      code: "still-needed",
+      action: `decommission ${hosts.join(", ")}`,
+      state: "no master would be left",
+      why: "no app would be served or replaced, and new masters would begin without the data",
+      fix: "add other masters first, or take one at a time; --all-masters ends the cluster",
+    });
   return await whileLocked(
     prepared,
     { what: `decommission ${hosts.join(" ")}`, options, io },
@@ -95,6 +105,11 @@ async function takeOut(
 const membersOf = ({ inventory }: Prepared, group: string): readonly string[] =>
   inventory.groups.has(group) ? matchPattern(group, inventory) : [];
 
+function endsCluster(prepared: Prepared, hosts: readonly string[]): boolean {
+  const masters = membersOf(prepared, "mesos_masters");
+  return masters.length > 0 && masters.every((master) => hosts.includes(master));
+}
+
 function unitsOn(prepared: Prepared, { host, services: found }: HostReport): readonly string[] {
   const has = (name: string): boolean => found.some(({ service }) => service === name);
   const isOfGroup = (group: string): boolean => membersOf(prepared, group).includes(host);
@@ -128,6 +143,8 @@ async function refuseIfNeeded(
 }
 
 function nextStep(prepared: Prepared, hosts: readonly string[]): string {
+  if (endsCluster(prepared, hosts))
+    return "The cluster has ended. Its data stays on the masters' disks, and a run for them brings it back.";
   const masters = hosts.filter((host) => membersOf(prepared, "mesos_masters").includes(host));
   const slaves = hosts.filter((host) => !masters.includes(host));
   const edits = [

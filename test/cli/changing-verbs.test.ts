@@ -228,6 +228,12 @@ describe("masters", () => {
     expect(world.done.slice(1)).toEqual(["release"]);
   });
 
+  test("all of them leave only where that is said", async () => {
+    expect((await provision("decommission mesos_masters")).errors).toContain("no master would be left");
+    expect(world.done).toEqual([]);
+    expect((await provision("decommission mesos_masters --all-masters")).errors).toContain("has ended");
+  });
+
   test.each(["start", "restart"])("%s fails where another process has the port", async (verb) => {
     world.running = { m1: ["marathon"], m2: ["marathon"], m3: ["marathon"] };
     world.rivals = { m2: { port: 8080, pid: 13, program: "marathon", unit: undefined } };
