@@ -3,12 +3,14 @@ import { resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import type { HostReport } from "../cluster/operations/cluster-report.ts";
+import type { HowToType } from "../cluster/operations/finding.ts";
 import { isYoung } from "../cluster/operations/findings/around.ts";
 import { quorumOf } from "../cluster/operations/quorum.ts";
 import { services } from "../cluster/services/services.ts";
 import { decodeToRestore, describeBackup } from "../scheduler/marathon/backup/backup-file.ts";
 import { findBackupProgram } from "./backup.ts";
 import { clusterPlaybook, gatherCluster, withVars } from "./gather-cluster.ts";
+import { howToType } from "./how-to-type.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, parseOptions } from "./parse-options.ts";
 import { patienceOf } from "./patience.ts";
@@ -83,7 +85,7 @@ export async function restoreCommand(argv: readonly string[], io: CliIo): Promis
       find_backup_program: findBackupProgram,
     });
     const code = await reportRun({ ...staying, request }, options, io);
-    if (io.signal.aborted && !request.check) io.stderr(brokenOff);
+    if (io.signal.aborted && !request.check) io.stderr(brokenOff(howToType(options)));
     return code;
   });
 }
@@ -94,7 +96,9 @@ const isZooKeeperStarting = (host: HostReport, now: number): boolean =>
     (one) => one.service === "zookeeper" && one.state === "active" && one.restarts === 0 && isYoung(one, now),
   );
 
-const brokenOff = `The restore was broken off. Apps run on, but Marathon and the Mesos masters may be stopped.
+const brokenOff = (
+  type: HowToType,
+): string => `The restore was broken off. Apps run on, but Marathon and the Mesos masters may be stopped.
   fix: type the same again; or, to go on with what ZooKeeper has now (the backup, if its turn had come):
-       provision start mesos-master && provision start marathon
+       ${type("start mesos-master")} && ${type("start marathon")}
 `;

@@ -48,7 +48,7 @@ async function act(run: VerbRun, asTyped: Prepared): Promise<number> {
     const request = withVars(prepared.request, {
       service_name: service.name,
       service_unit: service.unit,
-      service_has_socket: service.socket !== undefined,
+      service_socket: service.socket ?? "",
       service_hosts: hosts,
       service_batches: batches,
       service_role: service.role,

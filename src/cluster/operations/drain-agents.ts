@@ -108,10 +108,30 @@ async function untilEmpty(drain: Drain, agents: ReadonlySet<string>): Promise<vo
     const text = `${plural(left.length, "task")} of ${apps.join(", ")} to go from ${hosts.join(", ")}`;
     if (`${text}${gist}` !== said) say(`${text}${why && `; ${why}`}`);
     said = `${text}${gist}`;
-    if (performance.now() - movedAt >= patienceMs) throw stuck(drain, apps, why);
+    if (performance.now() - movedAt >= patienceMs) {
+      const areReplaced = why === "" && left.every(({ state }) => state === "TASK_KILLING");
+      if (!areReplaced) throw stuck(drain, apps, why);
+      // They may take as long as their apps allow. What does not end then never will, as where Docker is out of reach.
+      if (performance.now() - movedAt >= (await longestGraceMs(marathon, apps))) {
+        say("they are replaced, and do not end: they are not waited for");
+        return;
+      }
+    }
     await pause(pollMs, signal);
     signal.throwIfAborted();
   }
+}
+
+const gracesSchema = z.object({
+  apps: z.array(z.object({ id: z.string(), taskKillGracePeriodSeconds: z.number().nullish() })),
+});
+
+async function longestGraceMs(marathon: Marathon, ids: readonly string[]): Promise<number> {
+  const { apps } = await marathon.ask("/v2/apps", gracesSchema, {
+    action: "ask how long tasks may take to end",
+  });
+  const graces = apps.filter(({ id }) => ids.includes(id)).map((app) => app.taskKillGracePeriodSeconds ?? 0);
+  return Math.max(0, ...graces) * 1000;
 }
 
 async function replaceTasks(marathon: Marathon, ids: readonly string[]): Promise<void> {

@@ -17,6 +17,8 @@ let lists: (readonly ReturnType<typeof task>[])[];
 /** What Mesos lists, likewise. */
 let agents: string[][];
 let refusal: string | undefined;
+let queue: readonly object[];
+let graceSeconds = 0;
 /** How many more orders come while nobody leads. */
 let leaderless = 0;
 let server: HttpServer;
@@ -27,6 +29,7 @@ beforeEach(async () => {
   lists = [[]];
   agents = [["s1", "s2"]];
   refusal = undefined;
+  queue = [entry];
   server = createServer({
     limits: { closeGraceMs: 20 },
     routes: [
@@ -76,7 +79,12 @@ beforeEach(async () => {
           return emptyResponse(204);
         },
       },
-      { method: "GET", path: "/v2/queue", handle: () => jsonResponse(200, { queue: [entry] }) },
+      { method: "GET", path: "/v2/queue", handle: () => jsonResponse(200, { queue }) },
+      {
+        method: "GET",
+        path: "/v2/apps",
+        handle: () => jsonResponse(200, { apps: [{ id: "/www", taskKillGracePeriodSeconds: graceSeconds }] }),
+      },
     ],
   });
   url = `http://127.0.0.1:${(await server.listen(0, "127.0.0.1")).port}`;
@@ -115,6 +123,16 @@ test("tasks that can go nowhere keep the agent, which is offered again", async (
     why: "/www waits: a slave",
   });
   expect(told.slice(-2)).toEqual(["keep a", "REACTIVATE_AGENT s1"]);
+});
+
+test.each([
+  [0, "they are replaced, and do not end: they are not waited for"],
+  [600, "1 task of /www to go from s1"],
+])("a task that is replaced is waited for as long as its grace of %d s", async (seconds, last) => {
+  const ending = { ...task("a", "s1"), state: "TASK_KILLING" };
+  [lists, queue, graceSeconds] = [[[ending], []], [], seconds];
+  await drain(0);
+  expect(told.at(-1)).toBe(last);
 });
 
 test("an agent is offered again although nobody leads just then", async () => {

@@ -21,7 +21,7 @@ describe("two ZooKeepers that began anew", () => {
   const at = (epoch: number): Changes => ({
     details: { ensemble: { myId: undefined, servers: new Map(), dataKb: 1, dataFolder: "/z", epoch } },
   });
-  const kindsBeside = (epoch: number, zookeeper: object) => {
+  const kindsBeside = (epoch: number, zookeeper: object, apps: Cluster["apps"] = []) => {
     const hosts = {
       m1: at(1),
       m2: at(1),
@@ -32,18 +32,24 @@ describe("two ZooKeepers that began anew", () => {
       hostname: "m1",
       isConnected,
     }));
-    return told({ hosts, mesos: { frameworks } }).filter((line) => !line.startsWith("id-wrong"));
+    return told({ hosts, apps, mesos: { frameworks } }).filter((line) => !line.startsWith("id-wrong"));
   };
 
   test.each([{}, { state: "inactive" }])(
     "take the data of the third, which is %j, and no backup",
     (third) => {
       expect(kindsBeside(4, third)).toEqual([
-        "data-stranded m3: exec m1,m2 -b -- sh -c 'systemctl stop zookeeper && cd /z && mv version-2 anew-$(date +%s)'" +
+        "data-stranded m3: exec m1,m2 -b -- sh -c 'systemctl stop zookeeper && cd /z && mv version-2 aside-$(date +%s)'" +
           " && start zookeeper -l m3,m1 && start zookeeper",
       ]);
     },
   );
+
+  test("keep what was restored since", () => {
+    expect(kindsBeside(4, {}, [app("/www")])).toEqual([
+      expect.stringMatching(/^data-stranded m3: exec m3 .* && start zookeeper$/),
+    ]);
+  });
 
   test.each([
     [1, {}],

@@ -148,7 +148,7 @@ test("a Docker that runs and has lost its socket gets it back", () => {
   // No load removes a file.
   const details = { load: { waiting: 77, cpus: 2 } };
   expect(diagnosed({ hosts: { s1: { details, services: { docker: { ...docker } } } } })).toMatchObject([
-    { kind: "service-hung", fix: "provision exec s1 -b -- systemctl restart docker.socket" },
+    { kind: "service-hung", fix: expect.stringMatching(/^provision restart docker -l s1 {2}#/) },
   ]);
 });
 

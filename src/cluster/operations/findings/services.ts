@@ -41,7 +41,7 @@ export const serviceFindings = (around: Around): readonly Finding[] => [
 const unitOf = (service: string): string => services.find(({ name }) => name === service)?.unit ?? service;
 
 function notServing(host: string, service: ServiceReport, { report, type }: Around): readonly Finding[] {
-  const { service: name, state, said, advice, since, waitsFor, isHalted } = service;
+  const { service: name, state, said, advice, since, isHalted } = service;
   const common = { host, subject: name, why: lossOf(name, report) };
   const words = said === undefined ? "" : `: ${said}`;
   // A Docker that does not serve could not hand its containers over.
@@ -82,13 +82,7 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
             ? []
             : [...shut, ...walled, ...reasons(host, name), ...busy, ...predecessors(name, report)],
         what: `${name} on ${there} runs and does not answer${words}`,
-        fix:
-          isHalted === true
-            ? // At once. Of several processes, as HAProxy's, a restart wakes the first alone, which waits in vain for the others' end.
-              type(`exec ${there}`, `-b -- systemctl kill --signal=CONT ${unitOf(name)}`)
-            : waitsFor === undefined
-              ? restart
-              : type(`exec ${there}`, `-b -- systemctl restart ${waitsFor}`),
+        fix: mendHung(service, restart, type),
       },
     ];
   const isMasked = state === "masked";
@@ -111,6 +105,20 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
           : `${clear}${restart}`,
     },
   ];
+}
+
+function mendHung(
+  { service, isHalted, waitsFor }: ServiceReport,
+  restart: string,
+  type: Around["type"],
+): string {
+  // At once. Of several processes, as HAProxy's, a restart wakes the first alone, which waits in vain for the others' end.
+  if (isHalted === true)
+    return type(`exec ${there}`, `-b -- systemctl kill --signal=CONT ${unitOf(service)}`);
+  if (waitsFor === undefined) return restart;
+  return waitsFor.endsWith(".socket")
+    ? `${type(`restart ${service} -l ${there}`)}  # its containers serve, and would end with it: others take over first, in two minutes`
+    : type(`exec ${there}`, `-b -- systemctl restart ${waitsFor}`);
 }
 
 /** Who takes over from a leader that has just gone answers late for some seconds. A restart would be one more election. */

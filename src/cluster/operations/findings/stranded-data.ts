@@ -27,22 +27,26 @@ export function strandedDataFindings(around: Around): readonly Finding[] {
   );
   const [keeper] = keepers;
   if (keeper === undefined) return [];
-  const folder = keeper.details.ensemble?.dataFolder;
-  const layAside = `-b -- sh -c 'systemctl stop zookeeper && cd ${folder} && mv version-2 anew-$(date +%s)'`;
+  const layAside = (those: readonly DetailedHost[]): string =>
+    type(
+      `exec ${names(those).join(",")}`,
+      `-b -- sh -c 'systemctl stop zookeeper && cd ${keeper.details.ensemble?.dataFolder} && mv version-2 aside-$(date +%s)'`,
+    );
   // No quorum without one that has the data: so that one leads.
   const first = [...keepers, ...empty.slice(0, quorum.needed - keepers.length)];
+  const start = type("start zookeeper");
+  const toOld = [layAside(empty), type(`start zookeeper -l ${names(first).join(",")}`), start].join(" && ");
+  const toNew = `${layAside(keepers)} && ${start}`;
+  // Somebody has restored a backup since, or deployed anew.
+  const hasApps = report.hosts.some(({ marathon }) => (marathon?.led?.apps.length ?? 0) > 0);
   return [
     {
       kind: "data-stranded",
-      weight: "outage",
+      weight: hasApps ? "failure" : "outage",
       host: keeper.host,
-      what: `ZooKeeper on ${listed(names(empty))} has begun anew, and ${listed(names(keepers))} alone still has the data`,
-      why: "the cluster runs without its apps, and after some more elections that data is given up too: restart nothing before this",
-      fix: `${[
-        type(`exec ${names(empty).join(",")}`, layAside),
-        type(`start zookeeper -l ${names(first).join(",")}`),
-        type("start zookeeper"),
-      ].join(" && ")}  # what was stored since, by a restore too, is laid aside`,
+      what: `ZooKeeper on ${listed(names(empty))} has begun anew, and ${listed(names(keepers))} alone has the data of before`,
+      why: "it does not follow them; after some more elections it does, and gives that data up: restart nothing before this",
+      fix: hasApps ? `${toNew}  # keeps the apps of now; for those of before instead: ${toOld}` : toOld,
     },
   ];
 }

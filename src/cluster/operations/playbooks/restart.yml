@@ -13,6 +13,12 @@
       # A unit that is not loaded has no count.
       failed_when: false
 
+    # No restart of the service makes it anew.
+    - name: "the socket of {{ service_name }} is there"
+      shell: "test -S {{ service_socket }} || systemctl restart {{ service_unit }}.socket"
+      changed_when: false
+      when: service_socket != "" and not ansible_check_mode
+
     - include_role:
         name: "{{ service_role }}"
         tasks_from: "{{ service_restart_tasks }}"

@@ -9,7 +9,7 @@
       service:
         name: "{{ service_unit }}.socket"
         state: stopped
-      when: service_has_socket
+      when: service_socket != ""
 
     - name: "{{ service_name }} is stopped"
       service:
