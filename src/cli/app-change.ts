@@ -116,11 +116,17 @@ async function versionBefore(
   { versions, givenUp }: Readonly<Record<"versions" | "givenUp", readonly string[]>>,
 ): Promise<App> {
   const failed = new Set([...failedVersions(app, await failedDeployments(call.marathon)), ...givenUp]);
+  let idle: App | undefined;
   for (const version of versions) {
     if (version >= app.version || failed.has(version)) continue;
     const then = await readVersion(call, app, version);
-    if (isWayBack(then, app)) return then;
+    if (!isWayBack(then, app)) continue;
+    if (then.instances > 0) return idle !== undefined && isSameRelease(idle, then) ? idle : then;
+    // Nothing of it ran. Only an earlier version tells whether it is a release that works, and was suspended.
+    if (app.instances === 0 || isSameRelease(then, app)) return then;
+    idle ??= then;
   }
+  if (idle !== undefined) return idle;
   throw notThere(
     `roll ${app.id} back`,
     `${app.id} never had another configuration${failed.size === 0 ? "" : " but such as failed"}`,
@@ -128,6 +134,9 @@ async function versionBefore(
     "mend its file, and provision app deploy FILE",
   );
 }
+
+const isSameRelease = (a: App, b: App): boolean =>
+  a.versionInfo.lastConfigChangeAt === b.versionInfo.lastConfigChangeAt;
 
 export async function killInstance({ marathon, words, io }: AppCall): Promise<number> {
   const [name, part = ""] = words;

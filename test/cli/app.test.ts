@@ -132,6 +132,32 @@ describe("an app", () => {
     await app("destroy", "past");
   });
 
+  test.each([
+    ["another release of which nothing ran", { cmd: "never" }, "cmd: last → first"],
+    ["a label that a suspended release got", { labels: { a: "b" } }, "labels.a"],
+  ])("from behind %s", async (_, change, told) => {
+    const put = (body: object) =>
+      fetch(`${marathon.url}/v2/apps/rested?force=true`, {
+        method: "PUT",
+        headers: { "Content-Type": "application/json" },
+        body: JSON.stringify(body),
+      });
+    for (const body of [
+      { cmd: "first", instances: 1 },
+      { instances: 0, ...change },
+      { cmd: "last", instances: 1, labels: {} },
+    ])
+      await put(body);
+    const { versions } = (await (await fetch(`${marathon.url}/v2/apps/rested/versions`)).json()) as {
+      versions: string[];
+    };
+    const known = { versions: versions.slice(0, 3), givenUp: [] };
+    expect(
+      (await whereTold("/v2/apps/rested/versions", known, ["rollback", "rested", "--dry-run"])).out,
+    ).toContain(told);
+    await app("destroy", "rested", "--force");
+  });
+
   test("gets its number back where a failed deployment suspended it, and else stays suspended", async () => {
     const uncounted = "{id: /halt/web, cmd: serve}";
     const put = (instances: number) =>

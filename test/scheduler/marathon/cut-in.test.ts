@@ -150,6 +150,19 @@ test.each([
   },
 );
 
+test.each([{ instances: 3 }, { instances: 0 }, { labels: { a: "b" } }])(
+  "a release that never worked is given up with its change %j",
+  (change) => {
+    const world = new World();
+    world.up({ id: "www", cmd: "crash", instances: 2 }, { a: {} });
+    for (const instance of world.living("/www")) world.status(instance, "TASK_FAILED");
+    world.update("/www", change);
+    world.update("/www", { cmd: "serve" }, { force: true });
+    const [first, second, last] = world.state.versions.get("/www") ?? [];
+    expect([second?.givenUp, last?.givenUp]).toEqual([first?.version, second?.version]);
+  },
+);
+
 test("a readiness check that never passed is told of after its deployment was stopped", () => {
   const team = teamAfter(
     { does: "file", web: { ready: "wrong" }, seconds: 12 },

@@ -14,6 +14,7 @@ export const losses: Readonly<Record<string, string>> = {
 };
 
 const lossesOfAll: Readonly<Record<string, string>> = {
+  zookeeper: "no server is left: masters and Marathon wait, and nothing can be scheduled",
   "mesos-master": "no master is left: no task is started anywhere",
   marathon: "no Marathon is left: no app is started or replaced",
 };

@@ -83,15 +83,18 @@ const firstTriesMs = 5 * 60_000;
 
 /** Its instances have ended again and again from its release on. Without checks its deployment succeeds all the same. */
 export function neverWorked(draft: Draft, definition: AppDefinition): boolean {
-  const { id, lastConfigChangeAt: release } = definition;
+  const { id, version, givenUp, lastConfigChangeAt: release } = definition;
+  // One that was changed in place while it failed begins anew.
+  const triedFrom = Date.parse(givenUp === undefined ? release : version);
   const known = knownBackoff(draft, definition);
-  if (known === undefined || known.beganAt - Date.parse(release) > firstTriesMs) return false;
+  if (known === undefined || known.beganAt - triedFrom > firstTriesMs) return false;
   const failures = [...known.failedOn.values()].reduce((sum, count) => sum + count, 0);
   const stays = [...instancesOf(draft.state, id).values()].some(
     ({ configVersion, condition, since }) =>
       configVersion === release && condition === "running" && draft.monotonic - since >= provenMs,
   );
-  return failures >= fewestFailures && !stays;
+  // A kill for its health counts too, and alone tells nothing: that instance may have served.
+  return known.pacedUntil > 0 && failures >= fewestFailures && !stays;
 }
 
 export const resetBackoff = (draft: Draft, appId: AppId): void => draft.set("backoffs", appId, undefined);

@@ -305,15 +305,15 @@ function changeOf(
   const configVersion =
     from === undefined ? wanted.configVersion : keptConfig(draft.state, { ...wanted, spec }, from, living);
   const hasBetter = unfinished?.worked !== undefined && unfinished.worked !== from?.version;
-  const made = stamped(spec, from, { ...wanted, configVersion }, version);
   // Who leaves a version that keeps failing must not come to it again by a step back.
   const isFled =
     from !== undefined &&
-    made.lastConfigChangeAt !== from.lastConfigChangeAt &&
-    (wanted.configVersion === undefined ? neverWorked(draft, from) : launchableAt(draft.state, from) > 0);
+    ((wanted.configVersion ?? from.lastConfigChangeAt) === from.lastConfigChangeAt
+      ? neverWorked(draft, from)
+      : launchableAt(draft.state, from) > 0);
   const givenUp =
     isBack || isFled || hasBetter || unfinished?.hasFailedCheck === true ? from?.version : undefined;
-  const to = { ...made, givenUp };
+  const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp };
   if (from === undefined) return [{ id, from, to, hasLeftovers: living.length > 0 }];
   // A deployment that was given up left some of before: whoever asks for the same again wants it finished, and so does who
   // changes it in place. Not who only scales it, be it to the number that it has.
