@@ -223,7 +223,7 @@ class Checker {
     const parsed = module.args.safeParse(all);
     if (parsed.success)
       this.doubtful.push(...doubtsOf(module.args, all as JsonObject).map((said) => doubted(task, said)));
-    else if (task.standIn === undefined || !areForAnsible(parsed.error.issues))
+    else if (!areForAnsible(parsed.error.issues) || task.findStandIn?.() === undefined)
       this.#tell(task, badArguments(task, titleOf(task), parsed.error.issues));
   }
 

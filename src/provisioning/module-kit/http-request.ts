@@ -168,7 +168,9 @@ export function wrongUrl(url: string): ArgumentProblem | undefined {
     return { message: `"${url}" is not an address`, fix };
   }
   const isHttp = ["http:", "https:"].includes(parsed.protocol);
-  return isHttp ? undefined : { message: `"${url}" is not http or https`, isForAnsible: true };
+  return isHttp
+    ? undefined
+    : { message: `"${url}" is not http or https`, isForAnsible: /^(?:ftp|file):/.test(url) };
 }
 
 /** Headers as Ansible registers them: lower case, dashes as underscores, a whole address for location, cookies apart. */

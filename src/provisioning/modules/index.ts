@@ -2,7 +2,6 @@
 
 import { ownEntry } from "../../base/own-entry.ts";
 import type { AnyModule } from "../module-kit/module.ts";
-import { wrongVersion } from "./parts/git-version.ts";
 import { moduleArguments } from "./parts/module-arguments.ts";
 
 type Load = () => Promise<{ readonly default: AnyModule }>;
@@ -160,11 +159,4 @@ export const catalogue = {
   argumentNames: (module: string): readonly string[] | undefined =>
     moduleArguments[module]?.names?.split(" "),
   passesOver: (module: string): boolean => moduleArguments[module]?.passesOver === true,
-  isForAnsible(module: string, argument: string, value: string): boolean {
-    const names = moduleArguments[module]?.forAnsible?.split(" ");
-    if (names === undefined) return false;
-    if (argument === "url") return /^(?:ftp|file):/.test(value);
-    if (argument === "version") return wrongVersion(value) !== undefined;
-    return names.includes(argument);
-  },
 };

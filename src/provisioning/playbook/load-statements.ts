@@ -12,7 +12,7 @@ import { importStatement, includeStatement, isImportKeyword, isIncludeKeyword } 
 import { isLoopKeyword, loadLoop } from "./load-loop.ts";
 import { namedByTemplate } from "./load-named-action.ts";
 import type { Block, Statement, Task } from "./model.ts";
-import { newerModule, readAction, standInFor, strayArgument } from "./read-action.ts";
+import { newerModule, readAction, standInFinder, strayArgument } from "./read-action.ts";
 import { inheritedKeywords, isInherited, readInherited } from "./read-inherited.ts";
 import {
   entryOf,
@@ -141,7 +141,6 @@ function loadTask(map: MapNode, context: LoadContext): Task {
   const unknown = slip === undefined ? unknownArguments(shown, module, args, context) : [slip];
   if (!mayFail) for (const error of unknown) context.errors.note(error);
   checkModuleDefaults(inherited.moduleDefaults, context);
-  const standIn = standInFor(module, args, context);
   return {
     kind: "task",
     ...inherited,
@@ -152,7 +151,7 @@ function loadTask(map: MapNode, context: LoadContext): Task {
     span: name?.span ?? map.span,
     action,
     module,
-    standIn,
+    findStandIn: standInFinder(module, context),
     args,
     loop: loadLoop(map, context),
     ...outcome,

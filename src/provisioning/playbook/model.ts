@@ -162,8 +162,8 @@ export interface Task extends Inherited, MayFail {
   /** As written, e.g. "ansible.builtin.apt"; `module` is the short name. */
   readonly action: string;
   readonly module: string;
-  /** Ansible's own module of that name, where the arguments may turn out to be beyond ours. */
-  readonly standIn?: string;
+  /** Ansible's own module of that name. To find it reads many files: ask once arguments have turned out to be beyond ours. */
+  readonly findStandIn?: () => string | undefined;
   readonly args: TaskArgs;
   readonly loop: Loop | undefined;
   readonly register: string | undefined;
@@ -190,9 +190,6 @@ export interface Task extends Inherited, MayFail {
 /** The action of a `meta` task, as it is written. */
 export const metaOf = ({ module, args: { freeForm } }: Task): string | undefined =>
   module === "meta" && freeForm?.kind === "scalar" ? String(freeForm.value).trim() : undefined;
-
-export const modulesOfTask = ({ module, standIn }: Task): readonly string[] =>
-  standIn === undefined ? [module] : [module, standIn];
 
 export interface TaskArgs {
   /** `module: {a: 1}` or `key=value` forms, split. */
@@ -301,6 +298,4 @@ export interface ModuleCatalogue {
   argumentNames(module: string): readonly string[] | undefined;
   /** Other names are no error. */
   passesOver(module: string): boolean;
-  /** Only Ansible's own module carries out this argument, or this value of it. */
-  isForAnsible(module: string, argument: string, value: string): boolean;
 }

@@ -109,17 +109,13 @@ const searchOf = ({ role, playbookDir, collections }: LoadContext): ModuleSearch
   collections,
 });
 
-/** See Task.standIn. It is looked for only where the text of the task gives a reason, as that reads many files. */
-export function standInFor(module: string, { map }: TaskArgs, context: LoadContext): string | undefined {
-  const { catalogue } = context.options;
-  const isBeyond = (entry: MapEntry): boolean =>
-    catalogue.isForAnsible(
-      module,
-      keyOf(entry),
-      entry.value.kind === "scalar" ? String(entry.value.value) : "",
-    );
-  if (!map.entries.some(isBeyond)) return undefined;
-  return catalogue.foreign?.find(module, searchOf(context));
+/** See Task.findStandIn. */
+export function standInFinder(module: string, context: LoadContext): () => string | undefined {
+  let looked: { readonly found: string | undefined } | undefined;
+  return () => {
+    looked ??= { found: context.options.catalogue.foreign?.find(module, searchOf(context)) };
+    return looked.found;
+  };
 }
 
 /** The installed Ansible's module, if it has the arguments that ours has never heard of: it may be newer. */

@@ -13,12 +13,8 @@ async function tableText(): Promise<string> {
       const module = await loadModule(name);
       const infos = argumentsOf(module.args);
       const names = infos && [...infos].flatMap(([argument, { aliases }]) => [argument, ...aliases]);
-      const forAnsible = [...(infos ?? [])]
-        .filter(([, { kind }]) => kind === "refused")
-        .flatMap(([argument, { aliases }]) => [argument, ...aliases]);
       const parts = [
         ...(names === undefined ? [] : [`names: ${JSON.stringify(names.join(" "))}`]),
-        ...(forAnsible.length === 0 ? [] : [`forAnsible: ${JSON.stringify(forAnsible.join(" "))}`]),
         ...(passesOver(module.args) ? ["passesOver: true"] : []),
         ...(module.freeForm === undefined ? [] : [`freeForm: ${JSON.stringify(module.freeForm)}`]),
       ];
@@ -28,7 +24,7 @@ async function tableText(): Promise<string> {
   return `// Made from the modules by test/provisioning/modules/catalogue.test.ts: PROVISION_UPDATE=1 writes it anew.
 // Argument names with their aliases, so that a playbook can be checked without loading a module.
 // biome-ignore-all format: one module a line
-export const moduleArguments: Readonly<Record<string, { readonly names?: string; readonly forAnsible?: string; readonly passesOver?: true; readonly freeForm?: string }>> = {
+export const moduleArguments: Readonly<Record<string, { readonly names?: string; readonly passesOver?: true; readonly freeForm?: string }>> = {
 ${rows.join("")}};
 `;
 }

@@ -283,8 +283,7 @@ describe("beside an installed Ansible", () => {
   const foreign = {
     useRole: () => undefined,
     beside: (name: string) => (name === "mine" ? "library mine" : undefined),
-    find: (name: string) =>
-      /^(theirs|hosts|get_url|stat|ping|fetch)$/.test(name) ? `their ${name}` : undefined,
+    find: (name: string) => (/^(theirs|hosts|stat|fetch)$/.test(name) ? `their ${name}` : undefined),
     takes: (_module: string, names: readonly string[]) => names.join() === "newer",
     miss: (name: string) => `missing ${name}`,
   };
@@ -295,8 +294,7 @@ describe("beside an installed Ansible", () => {
         catalogue: { ...catalogue, foreign },
         rolesPath: [],
       });
-      const { module, standIn } = (plays[0] as Play).tasks[0] as Task;
-      return standIn === undefined ? module : `${module}, or ${standIn}`;
+      return ((plays[0] as Play).tasks[0] as Task).module;
     } catch (error) {
       if (error instanceof ProvisionError) return `refused: ${error.state}`;
       throw error;
@@ -307,10 +305,6 @@ describe("beside an installed Ansible", () => {
     ["mine: ", "library mine"],
     ["theirs: ", "their theirs"],
     ["stat: {path: /a}", "stat"],
-    ["stat: {path: /a, get_md5: true}", "stat, or their stat"],
-    ["get_url: {url: 'ftp://h/a', dest: /a}", "get_url, or their get_url"],
-    ["get_url: {url: 'https://h/a', dest: 'file:a'}", "get_url"],
-    ["ping: {url: 'ftp://h/a'}, ignore_errors: true", "ping"],
     ["stat: {path: /a, newer: 1}", "their stat"],
     ["stat: {path: /a, newest: 1}, ignore_errors: true", "stat"],
     ["fetch: {src: a, dest: b, newer: 1}", "fetch"],

@@ -1,11 +1,5 @@
 /** Modules that statements use. They are loaded before the statements run, so that asking ahead need not wait. */
-import {
-  handlersOfImport,
-  modulesOfTask,
-  type Play,
-  type Statement,
-  type Task,
-} from "../../playbook/model.ts";
+import { handlersOfImport, type Play, type Statement, type Task } from "../../playbook/model.ts";
 import type { RunState } from "../state/run-state.ts";
 
 function* tasksIn(statements: readonly Statement[]): Generator<Task> {
@@ -27,9 +21,10 @@ const tasksOf = (play: Play): readonly Task[] => {
 };
 
 export const modulesIn = (statements: readonly Statement[]): ReadonlySet<string> =>
-  new Set([...tasksIn(statements)].flatMap(modulesOfTask));
+  new Set([...tasksIn(statements)].map(({ module }) => module));
 
-export const modulesOf = (play: Play): ReadonlySet<string> => new Set(tasksOf(play).flatMap(modulesOfTask));
+export const modulesOf = (play: Play): ReadonlySet<string> =>
+  new Set(tasksOf(play).map(({ module }) => module));
 
 /** Warns of every task whose module or arguments there are not, also of those that a plan does not come to. */
 export function tellMissing(run: RunState, play: Play): void {

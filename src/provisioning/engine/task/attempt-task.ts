@@ -34,7 +34,7 @@ import {
   isPretending,
   moduleContext,
   type PreparedTask,
-  prepareTask,
+  prepareAtItsTurn,
 } from "./prepare-task.ts";
 import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.ts";
 import { HostMessages } from "./send-task-messages.ts";
@@ -45,7 +45,7 @@ export async function attemptTask(
   variables: TaskVariables,
   loop?: LoopProgress,
 ): Promise<TaskOutcome> {
-  const prepared = prepareTask(work, variables);
+  const prepared = await prepareAtItsTurn(work, variables);
   const doubts = doubtsOf(prepared.module.args, prepared.given);
   for (const doubt of doubts) work.play.run.tell(doubt, work.task.span);
   // A module that only looks never changes anything, so it notifies nobody, unless changed_when says otherwise.

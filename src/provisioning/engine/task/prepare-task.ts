@@ -125,11 +125,13 @@ function argsOf(
     return { module, args: parsed.data, given };
   }
   const { issues } = parsed.error;
-  if (task.standIn !== undefined && areForAnsible(issues)) {
+  const standIn = areForAnsible(issues) ? task.findStandIn?.() : undefined;
+  if (standIn !== undefined) {
     for (const secret of secretsOf(module.args, given)) play.run.request.secrets?.add(secret);
-    return { module: play.run.module(task.standIn), args: given, given };
+    const loaded = play.run.moduleIfLoaded(standIn);
+    if (loaded !== undefined) return { module: loaded, args: given, given };
   }
-  throw new WrongArguments(
+  throw new (standIn === undefined ? WrongArguments : StandInNotLoaded)(
     badArguments(task, taskTitle(task, variables), issues),
     wordsOfIssues(task.action, module.args, issues),
     { ...("whenRefused" in module ? module.whenRefused : undefined), ...detailsOfIssues(issues) },
@@ -137,6 +139,21 @@ function argsOf(
 }
 
 export class WrongArguments extends ToldError {}
+
+/** To those who only look ahead, the arguments are wrong so far. */
+class StandInNotLoaded extends WrongArguments {}
+
+/** Only the values of the arguments tell whether Ansible's own module is needed, so it is loaded at the task's turn. */
+export async function prepareAtItsTurn(point: TaskPoint, variables: TaskVariables): Promise<PreparedTask> {
+  try {
+    return prepareTask(point, variables);
+  } catch (error) {
+    const standIn = error instanceof StandInNotLoaded ? point.task.findStandIn?.() : undefined;
+    if (standIn === undefined) throw error;
+    await point.play.run.loadModules([standIn]);
+    return prepareTask(point, variables);
+  }
+}
 
 /** `set_fact: {"{{ name }}_port": 80}` */
 function withRenderedNames(task: Task, args: JsonObject, variables: TaskVariables): JsonObject {

@@ -8,7 +8,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import type { MetaAction } from "../../module-kit/meta-actions.ts";
-import { metaOf, modulesOfTask, type Task } from "../../playbook/model.ts";
+import { metaOf, type Task } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
 import type { TaskStatus } from "../api/events.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
@@ -55,7 +55,7 @@ export async function runTask(play: PlayState, task: Task, point: Point): Promis
     taskTitle(task, variablesOf({ play, host: first, around, task })),
   );
   if (task.module !== "meta" && !(await play.run.startAtAndStep.admits(title, task.role?.name))) return [];
-  await play.run.loadModules(modulesOfTask(task));
+  await play.run.loadModules([task.module]);
   play.run.pauses.delete(task);
   return new TaskRun(play, task, point, title).run(first);
 }
