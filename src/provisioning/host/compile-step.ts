@@ -118,6 +118,7 @@ function inputOf({ from }: WriteStep): Pick<CompiledStep, "stdin" | "stream"> {
  * The file gets its own name from the start, in a private folder. dd fsyncs what it wrote, and its summary is shown only
  * when it failed. A rename onto a mount point (a container's /etc/hosts) says "busy": there the content is copied into
  * the file instead, which is the only way. The backup of a program that was replaced for its holes does not stay setuid.
+ * One shell makes many backups of a file within a second, so the number in the name counts on from its process id.
  */
 const writeFunctions = `
 begin() { [ ! -d "./$n" ] || fail "$path is a directory"
@@ -125,7 +126,8 @@ begin() { [ ! -d "./$n" ] || fail "$path is a directory"
 fill() { said=$(umask 077; set -C; dd bs=65536 conv=fsync 2>&1 >"./$n") || fail "$(printf '%s\\n' "$said" | grep -v '^[0-9]*+[0-9]* records ')"; }
 whole() { bytes=$(($(wc -c <"./$n"))); [ $bytes = $1 ] || fail "only $bytes of $1 bytes arrived"; }
 keep() { chown -- "$1" "./$n" 2>/dev/null || [ "$(id -u)" != 0 ] || fail 'the owner could not be kept'; }
-backup() { [ -e "../$n" ] || return 0; old=$n.$$.$(date +%Y-%m-%d@%H:%M:%S)~
+backup() { [ -e "../$n" ] || return 0; second=$(date +%Y-%m-%d@%H:%M:%S) number=$$
+while old=$n.$number.$second~; [ -e "../$old" ] || [ -L "../$old" ]; do number=$((number+1)); done
 how=-a; ! (cd -P .. && ours) || how=-aL; cp $how -- "../$n" "./$old" || exit
 [ -L "./$old" ] || { [ ! -u "./$old" ] && [ ! -g "./$old" ]; } || chmod ug-s "./$old" || exit; mv -f -- "./$old" .. || exit
 printf '%s backup %s\\n' "$1" "\${d%/}/$old"; }
