@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
+import { fnmatch } from "../python/fnmatch.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import { entryOf, toPlain } from "../source/to-plain.ts";
@@ -116,6 +117,7 @@ async function installCollection(wanted: Requirement, options: InstallOptions): 
         continue;
       }
       const target = placeOf(folder, collection);
+      await removeIgnored(root, collection.buildIgnore);
       await moveTo(target, root, workFolder);
       options.tell(`${full} ${collection.version} is installed: ${target}`);
       further.push(
@@ -204,10 +206,23 @@ interface CollectionName {
 interface Collection extends CollectionName {
   readonly version: string;
   readonly dependencies: Readonly<Record<string, string>>;
+  /** Paths in its source that are no part of it. */
+  readonly buildIgnore: readonly RegExp[];
 }
 
 const manifests = ["MANIFEST.json", "galaxy.yml"];
 const isCollection = (folder: string): boolean => manifests.some((file) => existsSync(join(folder, file)));
+
+/** galaxy.yml stays in any case: it says who the collection is. */
+async function removeIgnored(root: string, patterns: readonly RegExp[], within = ""): Promise<void> {
+  if (patterns.length === 0) return;
+  for (const entry of await readdir(join(root, within), { withFileTypes: true })) {
+    const path = join(within, entry.name);
+    if (!manifests.includes(path) && patterns.some((pattern) => pattern.test(path)))
+      await rm(join(root, path), { recursive: true });
+    else if (entry.isDirectory()) await removeIgnored(root, patterns, path);
+  }
+}
 
 /** A repository may hold several, side by side. */
 async function collectionRoots(tree: string, name: string): Promise<string[]> {
@@ -241,9 +256,11 @@ function readCollection(folder: string): Collection {
   if (namespace === undefined || name === undefined || !/^\w+ \w+$/.test(`${namespace} ${name}`))
     throw failed(`read ${file}`, `"${namespace}.${name}" is no name of a collection`);
   const dependencies = entryOf(info, "dependencies");
+  const ignored = entryOf(info, "build_ignore");
   return {
     namespace,
     name,
+    buildIgnore: [ignored === undefined ? [] : (toPlain(ignored) ?? [])].flat().map(String).map(fnmatch),
     version: textAt(info, "version") ?? "0.0.0",
     dependencies:
       dependencies?.kind === "map"

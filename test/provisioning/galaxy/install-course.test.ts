@@ -29,6 +29,12 @@ const trees: Readonly<Record<string, Record<string, string>>> = {
   "a.tools 1.0.0": { "MANIFEST.json": `{collection_info: ${collection("tools", "1.0.0", "{a.lib: '*'}")}}` },
   "a.tools 2.0.0": { "galaxy.yml": collection("tools", "2.0.0") },
   "a.lib 1.0.0": { "one/galaxy.yml": collection("lib", "1.0.0"), "docs/README": "" },
+  "a.tidy 1.0.0": {
+    "galaxy.yml": "{namespace: a, name: tidy, build_ignore: [tests, '*.yml', '*.key']}",
+    "tests/one": "",
+    "roles/tests": "",
+    "roles/my.key": "",
+  },
 };
 
 const want = (kind: Requirement["kind"], name: string, version?: string): Requirement => ({
@@ -116,6 +122,12 @@ test("a collection stays while it fits, and each range that is asked for is heed
     "bring a.tools 2.0.0",
     "a.tools 2.0.0 is installed: a/tools",
   ]);
+});
+
+test("what a collection's source names in build_ignore is not installed", async () => {
+  await courseOf([want("collection", "a.tidy")]);
+  const files = readdirSync(join(folder, "ansible_collections/a/tidy"), { recursive: true });
+  expect(files.sort()).toEqual(["galaxy.yml", "roles", "roles/tests"]);
 });
 
 test("what cannot be had ends it, unless the rest is wanted all the same", async () => {
