@@ -68,9 +68,10 @@ function planUnit(goal: ServiceGoal, unit: UnitAnswer): Plan {
   // systemd knows a file outside of its folders only while it is enabled.
   const isFile = unit.manager === "systemd" && unitName(goal.name) !== goal.name;
   const exists = unit.exists || unit.isUnread === true || isFile;
-  const onlyMasks = goal.masked !== undefined && goal.state === undefined && goal.enabled === undefined;
+  // With a name alone, roles ask whether there is such a unit.
+  const needsUnit = goal.state !== undefined || goal.enabled !== undefined;
   const unmasks = unit.enabled === "masked" && goal.masked === false;
-  if (!exists && !onlyMasks && goal.masked !== true && !unmasks) {
+  if (!exists && needsUnit && goal.masked !== true && !unmasks) {
     const what = unit.manager === "systemd" ? "unit" : "init script";
     return refuse(
       told(
