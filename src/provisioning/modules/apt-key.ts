@@ -47,10 +47,10 @@ const args = defineArgs(
 );
 type KeyArgs = z.infer<typeof args>;
 
-/** The files that hold a key whose fingerprint ends with $1. */
+/** The files that hold a key whose fingerprint ends with $1. Left to itself gpg would make a ~/.gnupg, in a plan too. */
 const findSh = `[ -n "$1" ] && command -v gpg >/dev/null || exit 0
 for f in \${2:-/etc/apt/trusted.gpg /etc/apt/trusted.gpg.d/*}; do [ -f "$f" ] || continue
-gpg --show-keys --with-colons -- "$f" 2>/dev/null | grep -qi "^fpr:.*$1:" && printf '%s\\n' "$f"; done; exit 0`;
+gpg --no-options --no-keyring --trust-model always --show-keys --with-colons -- "$f" 2>/dev/null | grep -qi "^fpr:.*$1:" && printf '%s\\n' "$f"; done; exit 0`;
 
 const idOf = ({ id }: KeyArgs): string => (id ?? "").replace(/^0x/, "").toUpperCase();
 
