@@ -135,6 +135,7 @@ function mountFacts({ file, section }: RawFacts, links: DiskLinks): JsonObject[]
       .map(namedFields)
       .map((row) => [row.path, row]),
   );
+  const bound = boundPlaces(file("/proc/self/mountinfo"));
   const found: JsonObject[] = [];
   for (const line of file("/proc/mounts").split("\n")) {
     const [device = "", at = "", fstype = "", options = ""] = line.split(" ").map(unescapeMount);
@@ -144,7 +145,7 @@ function mountFacts({ file, section }: RawFacts, links: DiskLinks): JsonObject[]
       mount: at,
       device,
       fstype,
-      options,
+      options: bound.has(at) ? `${options},bind` : options,
       uuid: links.uuids.get(device.slice(device.lastIndexOf("/") + 1))?.[0] ?? "N/A",
       dump: 0,
       passno: 0,
@@ -152,6 +153,12 @@ function mountFacts({ file, section }: RawFacts, links: DiskLinks): JsonObject[]
     });
   }
   return found;
+}
+
+/** Where only a part of a file system is mounted. Roles pass over these, so as to search each file system once. */
+function boundPlaces(mountinfo: string): ReadonlySet<string> {
+  const rows = mountinfo.split("\n").map((line) => line.split(" ").map(unescapeMount));
+  return new Set(rows.flatMap(([, , , root, at]) => (at === undefined || root === "/" ? [] : [at])));
 }
 
 function sizeFacts(row: ReturnType<typeof namedFields> = {}): JsonObject {

@@ -65,6 +65,7 @@ const filesOf: Readonly<Record<FactKind, readonly string[]>> = {
     "/proc/meminfo",
     "/proc/cpuinfo",
     "/proc/mounts",
+    "/proc/self/mountinfo",
     "/proc/uptime",
     "/sys/class/dmi/id/*",
     "/sys/block/*/size",

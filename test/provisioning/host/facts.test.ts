@@ -62,6 +62,7 @@ const server: Read = {
       "/dev/sda1 /boot ext4 ro 0 0",
       "/dev/none /none none rw 0 0",
     ].join("\n"),
+    "/proc/self/mountinfo": "21 1 8:2 / / rw - ext4\n22 21 8:1 /one/folder /boot ro - ext4\n",
     ...below("/sys/class/dmi/id", {
       bios_date: "01/02/2024\n",
       sys_vendor: "Dell Inc.\n",
