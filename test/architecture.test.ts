@@ -34,7 +34,13 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   "provisioning/inventory": ["base", "provisioning/source", "provisioning/python", "provisioning/vars"],
   "provisioning/vars": ["base", "provisioning/source", "provisioning/python"],
   "provisioning/playbook": ["base", "provisioning/source", "provisioning/vars"],
-  "provisioning/galaxy": ["base", "provisioning/source", "provisioning/vars", "provisioning/playbook"],
+  "provisioning/galaxy": [
+    "base",
+    "provisioning/source",
+    "provisioning/python",
+    "provisioning/vars",
+    "provisioning/playbook",
+  ],
   "provisioning/host": ["base"],
   "provisioning/module-kit": [
     "base",
