@@ -2,8 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { planHaproxy } from "../../../src/scheduler/discovery/plan-haproxy.ts";
 import { readServedApps } from "../../../src/scheduler/discovery/served-app.ts";
-import { routingInfo } from "../../../src/scheduler/marathon/api/app-info.ts";
-import { taskJson } from "../../../src/scheduler/marathon/api/task-json.ts";
+import { routingInfo } from "../../../src/scheduler/marathon/api/routing-info.ts";
 import { changedValues } from "../../../src/scheduler/marathon/core/changed-values.ts";
 import { planJson } from "../../../src/scheduler/marathon/core/plan-words.ts";
 import { healthOf } from "../../../src/scheduler/marathon/core/readiness.ts";
@@ -40,14 +39,27 @@ function running(more: JsonObject = {}): World {
   return world;
 }
 
-/** `before`: what the last haproxy.cfg had. */
-function backendOf(world: World, before: readonly string[] = []) {
-  const { state } = world;
-  const told = routingInfo(state, state.apps.get("/www") ?? expect.fail());
-  const tasks = world.instances("/www").map((one) => taskJson(state, one));
-  const apps = readServedApps(JSON.parse(JSON.stringify({ apps: [{ ...told, tasks }] })));
-  return planHaproxy(apps ?? [], { frontPort: 80, before: new Set(before) }).view.backends[0];
+function servedOf({ state }: World) {
+  const apps = [routingInfo(state, state.apps.get("/www") ?? expect.fail())];
+  return readServedApps(JSON.parse(JSON.stringify({ apps }))) ?? [];
 }
+
+/** `before`: what the last haproxy.cfg had. */
+const backendOf = (world: World, before: readonly string[] = []) =>
+  planHaproxy(servedOf(world), { frontPort: 80, before: new Set(before) }).view.backends[0];
+
+test.each([
+  ["admin http", [1, 0]],
+  ["metrics http admin", [undefined, 0, 1]],
+  ["web admin more", [0, 1, undefined]],
+  ["admin", [1]],
+])("beside a release with the ports %s, those of before (http admin) are served as %j", (names, places) => {
+  const ports = (all: string) => ({ portDefinitions: all.split(" ").map((name) => ({ port: 0, name })) });
+  const world = running({ instances: 1, ...ports("http admin") });
+  const { hostPorts } = world.living("/www")[0] ?? expect.fail();
+  world.update("/www", ports(names));
+  expect(servedOf(world)[0]?.instances[0]?.ports).toEqual(places.map((at) => hostPorts[at ?? -1]));
+});
 
 test("HAProxy gets an instance when it is ready, and hears of that; one that it has stays", () => {
   const world = new World();

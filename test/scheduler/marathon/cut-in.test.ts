@@ -1,5 +1,6 @@
 /** Somebody cuts in while a release is failing: he scales, stops it, or forces another. */
 import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
 import { failuresOf } from "../../../src/scheduler/marathon/core/state.ts";
 import { isLeftUndone } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import type { Move, Name } from "./support/course.ts";
@@ -150,7 +151,7 @@ test.each([
   },
 );
 
-test.each([{ instances: 3 }, { instances: 0 }, { labels: { a: "b" } }])(
+test.each<JsonObject>([{ instances: 3 }, { instances: 0 }, { labels: { a: "b" } }])(
   "a release that never worked is given up with its change %j",
   (change) => {
     const world = new World();

@@ -2,9 +2,8 @@
 import type { Moment } from "../../../base/clock.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { JsonList } from "../../http/json-text.ts";
-import { failsNewReadiness, isUnproven } from "../core/changed-checks.ts";
 import { readinessJson } from "../core/deployment-json.ts";
-import { checksOf, healthOf, rulesFor } from "../core/readiness.ts";
+import { healthOf } from "../core/readiness.ts";
 import { isFresh } from "../core/reconcile-app.ts";
 import type { MarathonState } from "../core/state.ts";
 import { instancesOf } from "../core/state.ts";
@@ -64,41 +63,10 @@ export function waitsInList(state: MarathonState, now: Moment): (app: AppDefinit
       : {};
 }
 
-/**
- * What proxies need of an app. Each host's asks for all apps at every change, and what only the app itself reads, as its
- * variables, may be most of 64 MB.
- */
-export function routingInfo(state: MarathonState, app: AppDefinition): object {
-  const { id, ports, portDefinitions, networks } = appJson(app);
-  return {
-    id,
-    ports,
-    portDefinitions,
-    networks,
-    container: { portMappings: app.container?.portMappings },
-    healthChecks: app.healthChecks.map((check) => ({
-      ...check,
-      command: undefined,
-      isUnproven: isUnproven(state, app, check) || undefined,
-    })),
-    labels: Object.fromEntries(Object.entries(app.labels).filter(([name]) => /^haproxy_/i.test(name))),
-    deployments: deploymentsOf(state, app.id),
-    tasks: tasksOf(state, app.id),
-    unreadyTasks: app.readinessChecks.length === 0 ? undefined : unreadyIdsOf(state, app.id),
-  };
-}
-
-/** But for those that fail a check which came in place: it may be a mistake. */
-const unreadyIdsOf = (state: MarathonState, appId: AppId): readonly string[] =>
-  [...instancesOf(state, appId).values()]
-    .filter((one) => (rulesFor(state, one)?.readinessChecks.length ?? 0) > 0)
-    .filter((one) => checksOf(state, one)?.readiness?.ready !== true && !failsNewReadiness(state, one))
-    .map(({ id }) => id);
-
 export const tasksOf = (state: MarathonState, appId: AppId): JsonList<Instance> =>
   new JsonList([...instancesOf(state, appId).values()], (instance) => taskText(state, instance));
 
-function deploymentsOf({ deploying }: MarathonState, appId: AppId): readonly JsonObject[] {
+export function deploymentsOf({ deploying }: MarathonState, appId: AppId): readonly JsonObject[] {
   const id = deploying.get(appId);
   return id === undefined ? [] : [{ id }];
 }

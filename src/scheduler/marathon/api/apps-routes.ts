@@ -28,8 +28,9 @@ import {
   restarts,
   warningHeaders,
 } from "./api-context.ts";
-import { appInfo, embedsOf, routingInfo, waitsInList } from "./app-info.ts";
+import { appInfo, embedsOf, waitsInList } from "./app-info.ts";
 import { parseLabelSelector } from "./label-selector.ts";
+import { routingInfo } from "./routing-info.ts";
 import { endpointLines, taskJson, taskText } from "./task-json.ts";
 
 export function appsRoutes(context: ApiContext): readonly Route[] {
