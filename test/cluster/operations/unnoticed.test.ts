@@ -18,6 +18,9 @@ test("a backup that failed is told with the words of its last try", () => {
       what: "the last backup on m1 failed: cannot create a.part: Read-only file system",
     },
   ]);
+  const own =
+    "1.0 m1 sh[9]: error[system-error]: Cannot write: the disk is full\n1.0 m1 sh[9]:   fix: make room";
+  expect(look({ "backup-failed": own }).details.failedBackup?.said).toBe("Cannot write: the disk is full");
   expect(look({}).details.failedBackup).toBeUndefined();
 });
 

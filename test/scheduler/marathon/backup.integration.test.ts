@@ -23,10 +23,12 @@ let client: ZooKeeperClient;
 
 const clusterBackup = async (...argv: readonly string[]): Promise<Buffer> => (await run(argv)).stdout;
 
+const main = join(packageRoot, "src/cluster/runtime/daemon-main.ts");
+const env = { ...process.env, PROVISION_ETC: folder };
+
 async function run(argv: readonly string[]) {
-  const main = join(packageRoot, "src/cluster/runtime/daemon-main.ts");
   const options = {
-    env: { ...process.env, PROVISION_ETC: folder },
+    env,
     encoding: "buffer",
     maxBuffer: 1e8,
   } as const;
@@ -49,6 +51,14 @@ describe.skipIf(because(whyNoZooKeeper))("a backup of what ZooKeeper holds", () 
     await client?.close();
     await ensemble?.stop();
     rmSync(folder, { recursive: true, force: true });
+  });
+
+  test("that finds its disk full says so", async () => {
+    const argv = ["-c", 'exec "$0" "$1" cluster-backup >/dev/full', process.execPath, main];
+    await expect(promisify(execFile)("sh", argv, { env })).rejects.toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/^error\[system-error\]: Cannot write: /),
+    });
   });
 
   test("is of one moment, however fast nodes change that belong together", async () => {

@@ -47,10 +47,7 @@ const isOneThing = (path: string): boolean =>
   !/\/containers(?:\/|$)/.test(path) &&
   (!/\/slaves(?:\/|$)/.test(path) || /\/runs\/[^/]+\/./.test(path));
 
-/**
- * Whoever filled it may have put a link on the way there by the time that this is typed. Not by $PWD: `provision exec`
- * fills in the variables of the environment before sh sees them.
- */
+/** Whoever filled it may have put a link on the way there by the time that this is typed. */
 const emptyTreeSh = 'cd "$0" && [ "$(pwd -P)" = "$0" ] && find . -xdev -type f -delete';
 
 function emptied({ path, kb, files, isTree }: Hog): string {

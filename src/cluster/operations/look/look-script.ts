@@ -242,7 +242,7 @@ const daemonsPlaces =
 
 /** What no command of ours may name to make room: programs, and what daemons keep. */
 const neededPlaces =
-  "/usr /boot /etc /opt /var/lib/dpkg /var/lib/docker/[!c]* /var/lib/containerd /var/lib/mesos/meta /var/lib/mysql /var/lib/postgresql /var/lib/mongodb /var/lib/redis /var/lib/elasticsearch /var/lib/prometheus /var/lib/influxdb /var/lib/etcd /var/lib/libvirt */version-2 */swap*";
+  "/usr /boot /etc /opt /var/lib/dpkg /var/lib/docker/[!c]* /var/lib/containerd /var/lib/mesos/meta /var/lib/mysql /var/lib/postgresql /var/lib/mongodb /var/lib/redis /var/lib/elasticsearch /var/lib/prometheus /var/lib/influxdb /var/lib/etcd /var/lib/libvirt */version-2 */swap* *.backup";
 /** No tree that holds one is named either. */
 const spared = "-prune -printf 'needed %h\\n'";
 /** Nor a name with a newline or a tab: whoever chose it would write a line of his own, with a path of his choice. */
@@ -260,7 +260,8 @@ END`;
 const resourcesScript = `
 m memory; cat /proc/meminfo
 m mounts; cat /proc/mounts
-disks=$(timeout 3 df --output=pcent,ipcent,avail,target ${writtenPlaces} "$z" "$z/version-2" 2>/dev/null | awk '!seen[$4]++')
+backups=$(sed -n 's/^WorkingDirectory=//p' /etc/systemd/system/provision-backup.service 2>/dev/null)
+disks=$(timeout 3 df --output=pcent,ipcent,avail,target ${writtenPlaces} "$z" "$z/version-2" "\${backups:-/}" 2>/dev/null | awk '!seen[$4]++')
 [ -n "$disks" ] || m late
 m disks; printf '%s\\n' "$disks"
 # Only where df came back: a dead mount would hold the shell itself.

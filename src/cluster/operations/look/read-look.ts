@@ -1,6 +1,7 @@
 /** What the script of `look-script.ts` printed → what it says of the host. Nothing in it is trusted to be there. */
 
 import { X509Certificate } from "node:crypto";
+import { lastErrorIn } from "../../../base/error-text.ts";
 import { owedFolder, parseNote } from "../../../provisioning/engine/api/owed-notes-folder.ts";
 import { nonceOf, splitSections } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";
@@ -148,7 +149,11 @@ function failedBackupIn(journal: string, toHere: HostLook["toHere"]): HostDetail
   const lines = [...journal.matchAll(/^(\d+)\.\d+ \S+ (\S+): (.*)$/gm)];
   const last = lines.slice(lines.findLastIndex(([, , , said]) => said?.startsWith("Starting ")) + 1);
   const [, seconds, , said] = last.findLast(([, , who]) => !who?.startsWith("systemd[")) ?? last[0] ?? [];
-  return { at: seconds === undefined ? undefined : toHere(Number(seconds) * 1000), said };
+  const own = lastErrorIn(last.map(([, , , line]) => line).join("\n"));
+  return {
+    at: seconds === undefined ? undefined : toHere(Number(seconds) * 1000),
+    said: own?.message ?? said,
+  };
 }
 
 function memoryIn(text: string): HostDetails["memory"] {

@@ -3,7 +3,9 @@
  * own configuration says where that is. People type `provision backup` and `provision restore`.
  */
 import { readFileSync } from "node:fs";
+import { pipeline } from "node:stream/promises";
 import { ProvisionError } from "../../../base/errors.ts";
+import { systemProblem } from "../../../base/system-error.ts";
 import { pause } from "../../../base/timers.ts";
 import { readDaemonConfiguration } from "../../daemon-configuration.ts";
 import { HostTls, type TlsPeers } from "../../host-tls.ts";
@@ -31,7 +33,7 @@ export async function backupMain(argv: readonly string[], env: DaemonEnvironment
     return await backUpOrRestore(argv, env, (line) => heard.push(line));
   } catch (error) {
     for (const line of heard) logToStderr(line);
-    if (!isUnavailable(error)) throw error;
+    if (!isUnavailable(error)) throw systemProblem(error) ?? error;
     throw new ProvisionError({ code: "connection-timeout", action: error.action, state: error.state });
   }
 }
@@ -63,7 +65,7 @@ async function backUpOrRestore(
         mesos: mesos && (await nodesOf(mesos, values.master)),
         marathon: await nodesOf(marathon, values.zk),
       };
-      process.stdout.write(encodeBackup({ at: new Date(), ...trees }));
+      await pipeline([encodeBackup({ at: new Date(), ...trees })], process.stdout, { end: false });
     } else await restore(file, { mesos, marathon });
   } finally {
     await Promise.all([mesos?.close(), marathon.close()]);
