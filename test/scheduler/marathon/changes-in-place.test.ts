@@ -265,6 +265,31 @@ describe("a health check that is changed", () => {
     expect(world.killed()).toEqual([one.id]);
   });
 
+  test.each([true, false])(
+    "ends an instance that keeps failing it, where another passes it: %s",
+    (passes) => {
+      const world = running(http("/"));
+      world.wait(1_000);
+      world.update("/www", http("/health", { intervalSeconds: 5, timeoutSeconds: 1 }));
+      const [sick, other] = world.living("/www") as [Instance, Instance];
+      look(world, sick, false);
+      look(world, other, passes);
+      world.wait(9_000);
+      expect(world.killed()).toEqual([]);
+      world.wait(1_000);
+      expect(world.killed()).toEqual(passes ? [sick.id] : []);
+    },
+  );
+
+  test("and changed back counts at once, as the instance had passed it", () => {
+    const world = running(http("/"));
+    world.update("/www", http("/helth"));
+    world.update("/www", http("/"), { force: true });
+    const [sick] = world.living("/www") as [Instance];
+    for (const _ of "12") look(world, sick, false);
+    expect(world.killed()).toEqual([sick.id]);
+  });
+
   test("makes nothing healthy that was not", () => {
     const world = new World();
     world.create({ ...app, ...http("/helth", { gracePeriodSeconds: 300 }) });

@@ -7,7 +7,7 @@ import { encodeCheckChange } from "../../mesos/protocol/check-change.ts";
 import { type AppDefinition, isRunByAgent } from "../model/app.ts";
 import { healthCheckJson } from "../model/app-json.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
-import { resultOf, trusted } from "./changed-checks.ts";
+import { isTrusted, resultOf, trusted } from "./changed-checks.ts";
 import type { Draft } from "./draft.ts";
 import { keepInstance, replaceInstance } from "./kill.ts";
 import { checksOf, isUnjudged, rulesFor } from "./readiness.ts";
@@ -75,11 +75,10 @@ function tell(draft: Draft, instance: Instance): void {
     replaceInstance(draft, instance);
     return;
   }
-  const result = resultOf(state, instance, index);
   const data = encodeCheckChange({
     mark: markOf(rules),
     check: healthCheckOf(rules, instance),
-    isTrusted: result?.alive === true && result.firstSuccess === undefined,
+    isTrusted: isTrusted(resultOf(state, instance, index)),
   });
   draft.call({
     type: "MESSAGE",

@@ -21,6 +21,9 @@ const looksAlike = (a: HealthCheck, b: HealthCheck): boolean =>
 /** Of a check that an instance has not passed yet, and needs not to. */
 export const trusted: CheckResult = { alive: true, consecutiveFailures: 0 };
 
+export const isTrusted = (result: CheckResult | undefined): boolean =>
+  result?.alive === true && result.firstSuccess === undefined;
+
 /** Whether the app got the check when the instance was running already. */
 function cameLater(state: MarathonState, instance: Instance, check: HealthCheck): boolean {
   const { startedAt = Number.POSITIVE_INFINITY, appId, version } = instance;
@@ -46,8 +49,7 @@ export const isUnproven = (state: MarathonState, { id }: AppDefinition, check: H
   [...instancesOf(state, id).values()].some((instance) => {
     if (instance.condition !== "running" || !isToLive(instance)) return false;
     const index = rulesFor(state, instance)?.healthChecks.findIndex((one) => looksAlike(one, check)) ?? -1;
-    const result = resultOf(state, instance, index);
-    return index === -1 || (result?.alive === true && result.firstSuccess === undefined);
+    return index === -1 || isTrusted(resultOf(state, instance, index));
   });
 
 const questionOf = ({ readinessChecks }: AppDefinition): unknown =>
@@ -102,11 +104,16 @@ export function moveResults(draft: Draft, to: AppDefinition): void {
   for (const instance of instancesOf(draft.state, to.id).values()) {
     if (instance.configVersion !== to.lastConfigChangeAt || instance.condition !== "running") continue;
     const checks = checksOf(draft.state, instance);
+    const isHealthy = healthOf(draft.state, instance) === true;
     // A request that waited for this leader comes before the first results.
-    const isServing = healthOf(draft.state, instance) === true || isUnjudged(draft.state, instance);
+    const isServing = isHealthy || isUnjudged(draft.state, instance);
+    const launched = definitionOf(draft.state, to.id, instance.version);
     const health = to.healthChecks.map((check) => {
       const before = from.healthChecks.findIndex((one) => looksAlike(one, check));
-      return before === -1 ? { ...trusted, alive: isServing } : checks?.health[before];
+      if (before !== -1) return checks?.health[before];
+      // It came to serve by this one, before another took its place: that is no mistake either.
+      const hasPassed = isHealthy && launched?.healthChecks.some((one) => looksAlike(one, check)) === true;
+      return { ...trusted, alive: isServing, ...(hasPassed && { firstSuccess: draft.date }) };
     });
     const telling = isNewToAgent && { telling: { ...checks?.telling, attempts: 0, nextAt: draft.monotonic } };
     draft.putChecks(instance, { ...checks, ...telling, health, complaint: undefined });

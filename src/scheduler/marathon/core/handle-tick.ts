@@ -8,6 +8,7 @@ import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
 import type { Draft } from "./draft.ts";
 import { firstDeadlineMs, overdueApp } from "./fail-deployment.ts";
 import { forApp } from "./for-app.ts";
+import { endTrust } from "./handle-checks.ts";
 import { expungeIfDue } from "./handle-status.ts";
 import { resumeKill, retryKills, stopInstance } from "./kill.ts";
 import { hasToProveItself, rulesFor } from "./readiness.ts";
@@ -32,6 +33,7 @@ export function handleTick(draft: Draft): void {
   for (const [appId, instances] of draft.state.instances) {
     forApp(draft, appId, () => {
       for (const instance of instances.values()) lookAt(draft, instance, silent);
+      endTrust(draft, appId);
       if (draft.state.link.connected) for (const one of tellChangedChecks(draft, appId)) silent.push(one);
     });
   }
