@@ -93,8 +93,10 @@ export function neverWorked(draft: Draft, definition: AppDefinition): boolean {
     ({ configVersion, condition, since }) =>
       configVersion === release && condition === "running" && draft.monotonic - since >= provenMs,
   );
-  // A kill for its health counts too, and alone tells nothing: that instance may have served.
-  return known.pacedUntil > 0 && failures >= fewestFailures && !stays;
+  // Kills for health count too, and ends with status 0: such instances may have served.
+  const last = draft.state.failures.get(id);
+  const hasFailed = last !== undefined && last.state !== "TASK_KILLED" && last.version >= release;
+  return hasFailed && failures >= fewestFailures && !stays;
 }
 
 export const resetBackoff = (draft: Draft, appId: AppId): void => draft.set("backoffs", appId, undefined);

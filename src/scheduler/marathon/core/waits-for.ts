@@ -34,15 +34,21 @@ export const gistOf = (state: MarathonState, appId: AppId, { monotonic }: Moment
 
 function reasonsOf(state: MarathonState, appId: AppId, telling: Telling): readonly string[] {
   const instances = [...instancesOf(state, appId).values()];
-  const ending = instances.filter((instance) => !isToLive(instance)).length;
   return [
     ...unreadyInWords(state, instances, telling),
     ...launches(state, appId, telling),
-    ...(ending === 0 ? [] : [`${ending} ${ending === 1 ? "instance is" : "instances are"} to end`]),
+    ...ends(instances),
     ...overdueEnds(state, instances, telling),
     ...turn(state, appId),
     ...leftBehind(state, appId, instances),
   ];
+}
+
+function ends(instances: readonly Instance[]): readonly string[] {
+  const ending = instances.filter((instance) => !isToLive(instance));
+  if (ending.length === 0) return [];
+  const hosts = atMost([...new Set(ending.map(({ host }) => host))].sort()).join(", ");
+  return [`${ending.length} ${ending.length === 1 ? "instance is" : "instances are"} to end on ${hosts}`];
 }
 
 /** Of a host that was lost together with the leading master, Mesos says nothing for ten minutes. */
