@@ -228,8 +228,8 @@ export interface ShutPort {
   readonly service: string;
   /** Packets are dropped: nobody even refuses. */
   readonly isSilent: boolean;
-  /** To large packets alone. */
-  readonly isNarrow?: boolean;
+  /** It is open, and loses the large packets, or some of all. */
+  readonly loses?: "large" | "some";
 }
 
 /** What ZooKeeper's files say on a host. */

@@ -237,10 +237,22 @@ describe("between hosts", () => {
   });
 
   test("large packets that get lost are told of the host that all those ways have in common", () => {
-    const details = { shutPorts: [shut("m2", { isNarrow: true })] };
+    const details = { shutPorts: [shut("m2", { loses: "large" })] };
     const m2 = { details: { card: { name: "ens3", mtu: 1500 } } };
     expect(told({ hosts: { s1: { details }, s2: { details }, m2 } })).toEqual([
       "packets-lost m2: exec m2 -b -- ip link set ens3 mtu 1280",
+    ]);
+  });
+
+  test("a way that loses some of all packets is one finding with the ports that seem shut by that", () => {
+    const shutPorts = [
+      ...masters.map((host) => shut(host, { loses: "some" })),
+      shut("m1", { loses: "large" }),
+      shut("m3"),
+    ];
+    const refusingRules = ["nft delete rule inet f in handle 4 # numgen random mod 10 < 3 drop # handle 4"];
+    expect(told({ hosts: { s1: { details: { shutPorts, refusingRules } } } })).toEqual([
+      "packets-lost s1: exec s1 -b -- nft delete rule inet f in handle 4",
     ]);
   });
 

@@ -134,7 +134,7 @@ describe("the doctor", () => {
   ])(
     "takes a long question that ends %j beside a short one that ends %j for %d narrow way",
     async (long, short, count) => {
-      expect((await shutPorts(false, {}, long, short)).filter(({ isNarrow }) => isNarrow)).toHaveLength(
+      expect((await shutPorts(false, {}, long, short)).filter(({ loses }) => loses === "large")).toHaveLength(
         count,
       );
     },

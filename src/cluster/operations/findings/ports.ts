@@ -3,7 +3,8 @@ import type { ShutPort } from "../cluster-report.ts";
 import { type Cause, type Finding, listed } from "../finding.ts";
 import { hostCertificate } from "../host-identity.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
-import { addressOf, mendRule, type Rule, ruleAgainstAll, ruleBetween, ruleOf } from "./rules.ts";
+import { lostPacketFindings } from "./lost-packets.ts";
+import { addressOf, mendRule, type Rule, ruleAgainstAll, ruleBetween } from "./rules.ts";
 
 interface Shut extends ShutPort {
   readonly from: string;
@@ -25,7 +26,7 @@ export function portFindings(around: Around): readonly Finding[] {
       .filter((port) => port.host !== host && listeningOn(port.host, around).includes(port.service))
       .map((port): Shut => ({ ...port, from: host })),
   );
-  const shut = all.filter(({ isNarrow }) => isNarrow !== true);
+  const shut = all.filter(({ loses }) => loses === undefined);
   const own = hosts.flatMap((host) => shutToItself(host, around));
   const pairs = [...Map.groupBy(shut, ({ host, from }) => `${host} ${from}`).values()];
   const isCut = (ports: readonly Shut[]): boolean => {
@@ -52,10 +53,7 @@ export function portFindings(around: Around): readonly Finding[] {
     ...[...Map.groupBy(others, (each) => commonOf(each, around)).values()].flatMap(underOneCause),
     ...hosts.flatMap((leader) => shutAgents(leader, all, around)),
     ...members.flatMap((master) => shutFront(master, members, around)),
-    ...largePacketsLost(
-      all.filter(({ isNarrow }) => isNarrow === true),
-      around,
-    ),
+    ...lostPacketFindings(all, around),
   ];
 }
 
@@ -185,36 +183,6 @@ function underOneCause(same: readonly Barred[]): readonly Finding[] {
   ];
 }
 
-/** What every way has room for. A host that sends no more asks the others for no more, too. */
-const leastMtu = 1280;
-
-/** Told of the host that most of those ways have in common. */
-function largePacketsLost(narrow: readonly Shut[], around: Around): readonly Finding[] {
-  const ends = [...narrow.map(({ from }) => from), ...narrow.map(({ host }) => host)];
-  const [most] = [...Map.groupBy(ends, String).values()].toSorted((a, b) => b.length - a.length);
-  const hosts = detailed(around).filter(({ host }) => ends.includes(host));
-  const common = hosts.find(({ host }) => host === most?.[0]);
-  if (common === undefined) return [];
-  const [rule] = hosts.flatMap(({ host, details }) =>
-    details.refusingRules.filter((each) => each.includes(" length ")).map((each) => ruleOf(host, each)),
-  );
-  const smaller = `-b -- ip link set ${common.details.card?.name ?? "eth0"} mtu ${leastMtu}`;
-  return [
-    {
-      kind: "packets-lost",
-      weight: "failure",
-      host: common.host,
-      what: `large packets get lost between ${common.host} and ${listed(hosts.map(({ host }) => host).filter((host) => host !== common.host))}`,
-      why: "they connect, and short messages arrive; long ones never do",
-      fix:
-        rule === undefined
-          ? `${around.type(`exec ${common.host}`, smaller)}  # until its next boot: something on the way carries less than the cards send`
-          : mendRule(rule, around),
-      after: hosts.map(({ host }) => ({ kind: "mtu-apart", host })),
-    },
-  ];
-}
-
 const askedServices: ReadonlySet<string> = new Set(["zookeeper", "mesos-master", "marathon"]);
 
 const listeningOn = (name: string, around: Around): readonly string[] =>
@@ -280,6 +248,7 @@ function shutPort(same: readonly Shut[], around: Around): readonly Barred[] {
 
 const causesOf = (host: string, from: readonly string[]): readonly Cause[] => [
   { kind: "firewall-edited", host },
+  ...[host, ...from].map((each) => ({ kind: "packets-lost", host: each })),
   ...from.map((each) => ({ kind: "name-apart", host: each, subject: host })),
   ...["names-slow", "names-lost"].flatMap((kind) => from.map((each) => ({ kind, host: each }))),
 ];

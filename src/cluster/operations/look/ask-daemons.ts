@@ -10,6 +10,7 @@ import type { HostReport, ServiceReport, ShutPort, Trouble, ZooKeeperMode } from
 import { basicAuthorization, type HostIdentity, secured } from "../host-identity.ts";
 import { urlOf } from "./addresses.ts";
 import type { Depth } from "./look-script.ts";
+import { findLossyWay, findNarrowWay } from "./lossy-ways.ts";
 import { askMarathon } from "./marathon-view.ts";
 import { askMesos, type MesosView } from "./mesos-view.ts";
 import type { HostLook } from "./read-look.ts";
@@ -30,6 +31,8 @@ export interface Around {
   readonly now: () => number;
   /** For each answer. On a busy host a daemon that is well may need more than is usual. */
   readonly answerMs: number;
+  /** So many hosts are asked at once that a dozen connections from each would be a load for the masters. */
+  readonly isOneOfMany?: boolean;
 }
 
 type Answers = Pick<HostReport, "trouble" | "services" | "zooKeeper" | "mesos" | "marathon"> & {
@@ -59,7 +62,7 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
           hostname: look.addresses.get("marathon-hostname"),
         })
       : undefined,
-    around.depth === "doctor" ? findShutPorts(session, around) : [],
+    around.depth === "doctor" ? findShutPorts(session, look, around) : [],
     around.depth === "doctor" ? askingMesos?.then((view) => findShutAgents(session, view, around)) : [],
   ]);
   const shutPorts = [...ofMasters, ...ofAgents];
@@ -233,8 +236,11 @@ async function tryPort(
 
 async function findShutPorts(
   session: Session,
-  { masters, isMaster, portSetBy, answerMs }: Around,
+  look: HostLook,
+  { masters, isMaster, portSetBy, answerMs, isOneOfMany }: Around,
 ): Promise<readonly ShutPort[]> {
+  const addressOf = (host: string) =>
+    isOneOfMany === true ? undefined : look.details.names.find(({ name }) => name === host)?.addresses[0];
   const checks = masters.flatMap((host) =>
     ports
       .filter(({ isOfMasters }) => isMaster || !isOfMasters)
@@ -242,7 +248,11 @@ async function findShutPorts(
         const port = portSetBy?.(variable) ?? usual;
         const whole = tryPort(session, { host, port, service }, answerMs);
         return service === "mesos-master"
-          ? [whole, findNarrowWay(session, { host, port }, answerMs)]
+          ? [
+              whole,
+              findNarrowWay(session, { host, port }, answerMs),
+              findLossyWay(session, { host, port, address: addressOf(host) }, answerMs),
+            ]
           : [whole];
       }),
   );
@@ -269,29 +279,4 @@ async function findShutAgents(
     .slice(0, mostAgentsTried)
     .map((agent) => tryPort(session, { ...agent, service: "mesos-slave" }, answerMs));
   return (await Promise.all(checks)).flat();
-}
-
-/** More than one packet of the usual size holds, and less than any server takes as a header. */
-const padding = "x".repeat(4_000);
-
-/** The same question twice, short and long. Any answer will do, a refusal too; a daemon that is slow is slow for both. */
-async function findNarrowWay(
-  session: Session,
-  { host, port }: Pick<ShutPort, "host" | "port">,
-  timeoutMs: number,
-): Promise<readonly ShutPort[]> {
-  const ask = (headers: Readonly<Record<string, string>>): Promise<HttpAnswer> =>
-    session.http({
-      url: `http://${host}:${port}/health`,
-      method: "GET",
-      headers,
-      timeoutMs,
-      followRedirects: "none",
-      validateCerts: false,
-      maxBodyBytes,
-    });
-  const [long, short] = await Promise.all([ask({ "X-Padding": padding }), ask({})]);
-  const isNarrow =
-    long.failedBy === "timeout" && short.failure === undefined && short.elapsedMs < timeoutMs / 2;
-  return isNarrow ? [{ host, port, service: "mesos-master", isSilent: true, isNarrow }] : [];
 }

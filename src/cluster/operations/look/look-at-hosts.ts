@@ -20,6 +20,7 @@ const busyShare = 0.6;
 const answerShare = 0.25;
 /** Masters look up all slaves. If each slave did, the name servers would be asked too much. */
 const slavesLookedUpBySlaves = 20;
+const manyHosts = 100;
 
 export interface LookOptions {
   readonly hosts: readonly ReachableHost[];
@@ -136,6 +137,7 @@ async function question(session: Session, host: ReachableHost, options: Looking)
     isMaster,
     now,
     answerMs: answerMsOf(options),
+    isOneOfMany: options.hosts.length > manyHosts,
     portSetBy: (variable) => portSetBy(host, variable),
   };
   const { shutPorts, ...daemons } = await askDaemons(session, look, around);

@@ -1,0 +1,23 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import { pause } from "../../../src/base/timers.ts";
+import { findLossyWay } from "../../../src/cluster/operations/look/lossy-ways.ts";
+import type { Session } from "../../../src/provisioning/transport/session.ts";
+
+/** A dozen connections, of which so many take a second longer. */
+const dozen = (late: number): number[] => Array.from({ length: 12 }, (_, at) => (at < late ? 1_020 : 20));
+
+test.each([
+  ["two are late, twice", [...dozen(2), ...dozen(5)], true, 1],
+  ["one is late", [...dozen(1), ...dozen(5)], true, 0],
+  ["it happens once", [...dozen(5), ...dozen(0)], true, 0],
+  ["all are late", [...dozen(12), ...dozen(12)], true, 0],
+  ["they come one after another", Array.from({ length: 24 }, (_, at) => (at % 12) * 300), true, 0],
+  ["none opens", [...dozen(5), ...dozen(5)], false, 0],
+])("where %s", async (_, times, open, count) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const session = { tcp: () => pause(times.shift() ?? 0).then(() => ({ open })) } as unknown as Session;
+  const finding = findLossyWay(session, { host: "m1", port: 5050, address: "192.0.2.1" }, 3_000);
+  await vi.runAllTimersAsync();
+  expect(await finding).toHaveLength(count);
+});
