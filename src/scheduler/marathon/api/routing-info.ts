@@ -1,10 +1,11 @@
 /** `?view=routing`: apps as the bridges read them (`discovery/served-app.ts`). */
+import { isDeepStrictEqual } from "node:util";
 import { JsonList } from "../../http/json-text.ts";
 import { failsNewReadiness, isUnproven } from "../core/changed-checks.ts";
-import { checksOf, rulesFor } from "../core/readiness.ts";
+import { checksOf, isHealthy, isUnjudged, rulesFor } from "../core/readiness.ts";
 import { isFresh } from "../core/reconcile-app.ts";
 import { instancesOf, type MarathonState } from "../core/state.ts";
-import { type AppDefinition, type AppId, portsOf } from "../model/app.ts";
+import { type AppDefinition, portsOf } from "../model/app.ts";
 import { appJson } from "../model/app-json.ts";
 import type { Instance } from "../model/instance.ts";
 import { deploymentsOf } from "./app-info.ts";
@@ -14,7 +15,9 @@ import { taskJson, taskText } from "./task-json.ts";
  * What proxies need of an app. Each host's asks for all apps at every change, and what only the app itself reads, as its
  * variables, may be most of 64 MB.
  */
-export function routingInfo(state: MarathonState, app: AppDefinition): object {
+export function routingInfo(state: MarathonState, wanted: AppDefinition): object {
+  const app = routedBy(state, wanted);
+  const instances = [...instancesOf(state, app.id).values()];
   const { id, ports, portDefinitions, networks } = appJson(app);
   return {
     id,
@@ -29,21 +32,31 @@ export function routingInfo(state: MarathonState, app: AppDefinition): object {
     })),
     labels: Object.fromEntries(Object.entries(app.labels).filter(([name]) => /^haproxy_/i.test(name))),
     deployments: deploymentsOf(state, app.id),
-    tasks: new JsonList([...instancesOf(state, app.id).values()], (one) =>
+    tasks: new JsonList(instances, (one) =>
       isFresh(one, app)
         ? taskText(state, one)
         : { ...taskJson(state, one), ports: portsAsIn(app, one, state) },
     ),
-    unreadyTasks: app.readinessChecks.length === 0 ? undefined : unreadyIdsOf(state, app.id),
+    unreadyTasks: instances.filter((one) => isUnready(state, one)).map((one) => one.id),
   };
 }
 
-/** But for those that fail a check which came in place: it may be a mistake. */
-const unreadyIdsOf = (state: MarathonState, appId: AppId): readonly string[] =>
-  [...instancesOf(state, appId).values()]
-    .filter((one) => (rulesFor(state, one)?.readinessChecks.length ?? 0) > 0)
-    .filter((one) => checksOf(state, one)?.readiness?.ready !== true && !failsNewReadiness(state, one))
-    .map(({ id }) => id);
+/** A release with other ports counts from when one of its instances may serve: labels and checks name ports by their places. */
+function routedBy(state: MarathonState, app: AppDefinition): AppDefinition {
+  const running = [...instancesOf(state, app.id).values()].filter(({ condition }) => condition === "running");
+  const old = running.findLast((one) => !isFresh(one, app));
+  const before = old && rulesFor(state, old);
+  if (before === undefined || isDeepStrictEqual(portKeysOf(before), portKeysOf(app))) return app;
+  const mayServe = (one: Instance): boolean =>
+    isUnjudged(state, one) || (isHealthy(state, one) && !isUnready(state, one));
+  return running.some((one) => isFresh(one, app) && mayServe(one)) ? app : before;
+}
+
+/** But for one that fails a check which came in place: that may be a mistake. */
+const isUnready = (state: MarathonState, instance: Instance): boolean =>
+  (rulesFor(state, instance)?.readinessChecks.length ?? 0) > 0 &&
+  checksOf(state, instance)?.readiness?.ready !== true &&
+  !failsNewReadiness(state, instance);
 
 const portKeysOf = (app: AppDefinition) =>
   portsOf(app).map(({ name, containerPort }) => name ?? containerPort);
