@@ -55,9 +55,14 @@ test.each([
   ["admin", [1]],
 ])("beside a release with the ports %s, those of before (http admin) are served as %j", (names, places) => {
   const ports = (all: string) => ({ portDefinitions: all.split(" ").map((name) => ({ port: 0, name })) });
-  const world = running({ instances: 1, ...ports("http admin") });
+  const world = running(ports("http admin"));
   const { hostPorts } = world.living("/www")[0] ?? expect.fail();
-  world.update("/www", ports(names));
+  world.update("/www", { ...ports(names), upgradeStrategy: { maximumOverCapacity: 0.5 } });
+  // Until a new one serves, all is as it was.
+  expect(servedOf(world)[0]?.instances[0]?.ports).toEqual(hostPorts);
+  expect(servedOf(world)[0]?.ports).toHaveLength(2);
+  world.offer({ a2: {} });
+  world.runAll("/www");
   expect(servedOf(world)[0]?.instances[0]?.ports).toEqual(places.map((at) => hostPorts[at ?? -1]));
 });
 
@@ -265,21 +270,36 @@ describe("a health check that is changed", () => {
     expect(world.killed()).toEqual([one.id]);
   });
 
-  test.each([true, false])(
-    "ends an instance that keeps failing it, where another passes it: %s",
-    (passes) => {
-      const world = running(http("/"));
-      world.wait(1_000);
-      world.update("/www", http("/health", { intervalSeconds: 5, timeoutSeconds: 1 }));
-      const [sick, other] = world.living("/www") as [Instance, Instance];
-      look(world, sick, false);
-      look(world, other, passes);
-      world.wait(9_000);
-      expect(world.killed()).toEqual([]);
-      world.wait(1_000);
-      expect(world.killed()).toEqual(passes ? [sick.id] : []);
-    },
-  );
+  function failedByOne(isPassedByOther: boolean) {
+    const world = running(http("/"));
+    world.wait(1_000);
+    world.update("/www", http("/health", { intervalSeconds: 5, timeoutSeconds: 1 }));
+    const [sick, other] = world.living("/www") as [Instance, Instance];
+    look(world, sick, false);
+    look(world, other, isPassedByOther);
+    world.wait(9_000);
+    expect(world.state.queue.size).toBe(0);
+    world.wait(1_000);
+    world.offer({ a1: {} });
+    world.runAll("/www");
+    return { world, sick, successor: world.living("/www")[2] };
+  }
+
+  test("gets an instance that keeps failing it a successor, where another passes it", () => {
+    expect(failedByOne(false).successor).toBeUndefined();
+    const { world, sick, successor = expect.fail() } = failedByOne(true);
+    expect(world.killed()).toEqual([]);
+    look(world, successor, true);
+    expect(world.killed()).toEqual([sick.id]);
+  });
+
+  test("ends none for a successor that fails it too, nor when it is taken back", () => {
+    const { world, successor = expect.fail() } = failedByOne(true);
+    look(world, successor, false);
+    world.update("/www", http("/"), { force: true });
+    world.wait(1_000);
+    expect(world.killed()).toEqual([successor.id]);
+  });
 
   test("and changed back counts at once, as the instance had passed it", () => {
     const world = running(http("/"));

@@ -5,7 +5,7 @@ import { healthCheckJson } from "../model/app-json.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { hasRightCheck } from "./agent-checks.ts";
 import { noteIllness } from "./backoff.ts";
-import { isTrusted, resultOf } from "./changed-checks.ts";
+import { resultOf } from "./changed-checks.ts";
 import type { Draft } from "./draft.ts";
 import { countFailure } from "./fail-deployment.ts";
 import { stopInstance } from "./kill.ts";
@@ -106,36 +106,6 @@ function nextResult(
     lastFailure: date,
     lastFailureCause: cause ?? "",
   };
-}
-
-/** A new check that other instances pass is no mistake: one that keeps failing it is ill, and trusted no longer. */
-export function endTrust(draft: Draft, appId: string): void {
-  const { state, monotonic, date } = draft;
-  const app = state.apps.get(appId);
-  if (app === undefined || app.healthChecks.length === 0 || app.version === app.lastConfigChangeAt) return;
-  const all = [...instancesOf(state, appId).values()].filter(
-    (one) => one.condition === "running" && isToLive(one) && one.configVersion === app.lastConfigChangeAt,
-  );
-  for (const [index, check] of app.healthChecks.entries()) {
-    if (all.every((one) => resultOf(state, one, index)?.firstSuccess === undefined)) continue;
-    const patienceMs = Math.max(1, check.maxConsecutiveFailures) * check.intervalSeconds * 1000;
-    for (const instance of all) {
-      const { complaint, ...checks } = checksOf(draft.state, instance) ?? { health: [] };
-      const before = checks.health[index];
-      if (complaint?.check !== index || !isTrusted(before) || monotonic - complaint.since < patienceMs)
-        continue;
-      const { cause } = complaint;
-      const after = nextResult(
-        before,
-        { appId, instanceId: instance.id, check: index, alive: false, cause },
-        date,
-      );
-      const wasHealthy = healthOf(draft.state, instance);
-      draft.putChecks(instance, { ...checks, complaint, health: checks.health.with(index, after) });
-      tellHealth(draft, instance, wasHealthy);
-      if (check.maxConsecutiveFailures > 0) killIll(draft, instance, cause || "health check failed");
-    }
-  }
 }
 
 const maxCauseChars = 300;

@@ -5,10 +5,10 @@ import { root } from "../model/path-id.ts";
 import { tellChangedChecks } from "./agent-checks.ts";
 import { noteIllness } from "./backoff.ts";
 import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
+import { replaceDoubted } from "./doubted-instances.ts";
 import type { Draft } from "./draft.ts";
 import { firstDeadlineMs, overdueApp } from "./fail-deployment.ts";
 import { forApp } from "./for-app.ts";
-import { endTrust } from "./handle-checks.ts";
 import { expungeIfDue } from "./handle-status.ts";
 import { resumeKill, retryKills, stopInstance } from "./kill.ts";
 import { hasToProveItself, rulesFor } from "./readiness.ts";
@@ -33,7 +33,7 @@ export function handleTick(draft: Draft): void {
   for (const [appId, instances] of draft.state.instances) {
     forApp(draft, appId, () => {
       for (const instance of instances.values()) lookAt(draft, instance, silent);
-      endTrust(draft, appId);
+      replaceDoubted(draft, appId);
       if (draft.state.link.connected) for (const one of tellChangedChecks(draft, appId)) silent.push(one);
     });
   }

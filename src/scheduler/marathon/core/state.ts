@@ -85,6 +85,8 @@ export interface InstanceChecks {
   readonly readiness?: Readiness;
   /** What one of the checks has to complain of, whether that counts already or not. */
   readonly complaint?: Complaint;
+  /** It is to be replaced for a new check that it fails, and others pass. */
+  readonly isDoubted?: boolean;
   /** While its agent pulls its image, by the leader's monotonic clock. */
   readonly pullsSince?: number | undefined;
   /** While its agent has not said that it has the new check. `hasGivenUp`: that is why the instance is to be replaced. */

@@ -1,0 +1,45 @@
+/**
+ * An instance is trusted while it fails a check that came in place, as that may be a mistake. Where another one passes it, the
+ * instance may be ill, or the check be of a page that only some have. A successor tells: it serves until that one has passed.
+ */
+import type { AppDefinition, AppId } from "../model/app.ts";
+import { type Instance, isToLive } from "../model/instance.ts";
+import { isTrusted, resultOf } from "./changed-checks.ts";
+import type { Draft } from "./draft.ts";
+import { keepInstance, replaceInstance } from "./kill.ts";
+import { checksOf } from "./readiness.ts";
+import { instancesOf } from "./state.ts";
+
+export function replaceDoubted(draft: Draft, appId: AppId): void {
+  const { state } = draft;
+  const app = state.apps.get(appId);
+  // Of most apps no instance needs a look.
+  const known = [...(state.checks.get(appId)?.values() ?? [])];
+  if (app === undefined || !known.some((one) => one.complaint !== undefined || one.isDoubted === true))
+    return;
+  const all = [...instancesOf(state, appId).values()].filter(
+    (one) => one.condition === "running" && isToLive(one) && one.configVersion === app.lastConfigChangeAt,
+  );
+  const isPassed = app.healthChecks.map((_, index) =>
+    all.some((one) => resultOf(state, one, index)?.firstSuccess !== undefined),
+  );
+  for (const instance of all) {
+    const { isDoubted = false, ...checks } = checksOf(state, instance) ?? { health: [] };
+    const isFailing = isPassed[checks.complaint?.check ?? -1] === true && keepsFailing(draft, app, instance);
+    if (isFailing && instance.isToBeReplaced !== true) {
+      draft.putChecks(instance, { ...checks, isDoubted: true });
+      replaceInstance(draft, instance);
+    } else if (isDoubted && checks.complaint === undefined) {
+      draft.putChecks(instance, checks);
+      keepInstance(draft, instance);
+    }
+  }
+}
+
+/** For as long as would end one that had passed the check before. */
+function keepsFailing({ state, monotonic }: Draft, app: AppDefinition, instance: Instance): boolean {
+  const { complaint, health = [] } = checksOf(state, instance) ?? {};
+  if (complaint === undefined || !isTrusted(health[complaint.check])) return false;
+  const { maxConsecutiveFailures: most = 0, intervalSeconds = 0 } = app.healthChecks[complaint.check] ?? {};
+  return most > 0 && monotonic - complaint.since >= most * intervalSeconds * 1000;
+}
