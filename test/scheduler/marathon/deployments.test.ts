@@ -52,6 +52,20 @@ describe("scaling", () => {
     expect(world.living("/www")[0]?.id).not.toBe(ids[0]);
   });
 
+  test("a task that is to be replaced goes when its successor has proved itself, though nothing else happens", () => {
+    const world = new World();
+    world.up({ ...app, instances: 1, upgradeStrategy: { deadlineSeconds: 300 } }, { a1: {} });
+    world.wait(5_000);
+    const ids = world.instances("/www").map(({ id }) => id);
+    world.run({ kind: "killTasks", ids, scale: false, wipe: false, replace: true, force: false });
+    world.offer({ a1: {} });
+    world.runAll("/www");
+    world.wait(4_000);
+    expect([world.killed(), world.deployments()]).toEqual([[], 0]);
+    world.wait(1_000);
+    expect(world.killed()).toEqual(ids);
+  });
+
   test("a task that is to be replaced serves until another one does, without a deployment", () => {
     const world = new World();
     world.up({ ...app, instances: 2, constraints: [["hostname", "UNIQUE"]] }, { a1: {}, a2: {} });

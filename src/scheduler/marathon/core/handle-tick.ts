@@ -89,6 +89,9 @@ function lookAt(draft: Draft, instance: Instance, silent: Instance[]): void {
     resumeKill(draft, instance);
     return;
   }
+  // Its successor counts when it has run for a while, and no event tells of that.
+  if (instance.isToBeReplaced === true && hasToProveItself(draft.state, draft.state.apps.get(instance.appId)))
+    draft.dirty.add(instance.appId);
   if (instance.startedAt !== undefined) return;
   const waitedMs = draft.monotonic - instance.since;
   if (waitedMs >= draft.state.settings.launchTimeoutMs && draft.state.link.connected) {
