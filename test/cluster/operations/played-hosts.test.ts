@@ -114,6 +114,11 @@ describe("the doctor", () => {
     expect(await shutPorts(true, tcp)).toEqual([refused, { ...refused, port: 3888, isSilent: true }]);
   });
 
+  test("takes the port of ZooKeeper's leader for shut where packets are dropped: a follower refuses", async () => {
+    expect(await shutPorts(true, { 2888: {} })).toEqual([]);
+    expect(await shutPorts(true, { 2888: silent })).toMatchObject([{ port: 2888, service: "zookeeper" }]);
+  });
+
   test("tries the masters' front", async () => {
     const shut = await shutPorts(false, { 80: {}, 81: {}, 443: {} }, {}, {}, { haproxy_front_port: 81 });
     expect(shut.map(({ port }) => port)).toEqual([81, 443]);

@@ -112,6 +112,25 @@ test("a master that was decommissioned is to be replaced before the next one goe
   );
 });
 
+test.each([
+  ["serves", "packets from m1 to port 2888 of m3 are dropped"],
+  ["off", "only m2 would go on"],
+] as const)(
+  "ZooKeeper is not restarted where a server does not get through to one that is: %s",
+  (third, said) => {
+    const details = { shutPorts: [{ host: "m3", port: 2888, service: "zookeeper", isSilent: true }] };
+    const hosts = [
+      { ...reportOf("m1", "zookeeper", "serves"), details } as unknown as HostReport,
+      reportOf("m2", "zookeeper", "leads"),
+      reportOf("m3", "zookeeper", third),
+    ];
+    const service = serviceOf("zookeeper");
+    expect(() =>
+      planInterruption({ verb: "restart", service, report: { hosts }, chosen: ["m1"], type }),
+    ).toThrow(said);
+  },
+);
+
 const serviceOf = (name: string) => services.find((each) => each.name === name) as Interruption["service"];
 
 test.each([

@@ -52,7 +52,7 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
     isDeep && isRunning("mesos-master")
       ? askMesos(ask("mesos-master", usualPorts.master), look.toHere)
       : undefined;
-  const [services, zooKeeper, mesos, marathon, ofMasters, ofAgents = []] = await Promise.all([
+  const [services, zooKeeper, mesos, marathon, ofMasters, ofPeers, ofAgents = []] = await Promise.all([
     Promise.all(look.services.map((service) => withHealth(service, { ask, session, look, around }))),
     around.isMaster ? askZooKeeper(session, look, around.answerMs) : undefined,
     askingMesos,
@@ -63,9 +63,10 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
         })
       : undefined,
     around.depth === "doctor" ? findShutPorts(session, look, around) : [],
+    isDeep && around.isMaster ? findShutPeers(session, around) : [],
     around.depth === "doctor" ? askingMesos?.then((view) => findShutAgents(session, view, around)) : [],
   ]);
-  const shutPorts = [...ofMasters, ...ofAgents];
+  const shutPorts = [...ofMasters, ...ofPeers, ...ofAgents];
   const isForbidden = around.isMaster && zooKeeper === undefined;
   return { ...(isForbidden && { trouble: noForwarding }), services, zooKeeper, mesos, marathon, shutPorts };
 }
@@ -217,10 +218,9 @@ function converse(socket: Duplex, word: string, signal: AbortSignal): Promise<st
   return promise;
 }
 
-/** What a host of the cluster needs of each master; and masters of each other. */
+/** What a host of the cluster needs of each master. */
 const ports = [
   { variable: "zookeeper_client_port", usual: usualPorts.zookeeper, service: "zookeeper" },
-  { variable: "zookeeper_election_port", usual: 3888, service: "zookeeper", isOfMasters: true },
   { variable: "mesos_master_port", usual: usualPorts.master, service: "mesos-master" },
   { variable: "marathon_http_port", usual: usualPorts.marathon, service: "marathon" },
 ];
@@ -237,24 +237,22 @@ async function tryPort(
 async function findShutPorts(
   session: Session,
   look: HostLook,
-  { masters, isMaster, portSetBy, answerMs, isOneOfMany }: Around,
+  { masters, portSetBy, answerMs, isOneOfMany }: Around,
 ): Promise<readonly ShutPort[]> {
   const addressOf = (host: string) =>
     isOneOfMany === true ? undefined : look.details.names.find(({ name }) => name === host)?.addresses[0];
   const checks = masters.flatMap((host) =>
-    ports
-      .filter(({ isOfMasters }) => isMaster || !isOfMasters)
-      .flatMap(({ variable, usual, service }) => {
-        const port = portSetBy?.(variable) ?? usual;
-        const whole = tryPort(session, { host, port, service }, answerMs);
-        return service === "mesos-master"
-          ? [
-              whole,
-              findNarrowWay(session, { host, port }, answerMs),
-              findLossyWay(session, { host, port, address: addressOf(host) }, answerMs),
-            ]
-          : [whole];
-      }),
+    ports.flatMap(({ variable, usual, service }) => {
+      const port = portSetBy?.(variable) ?? usual;
+      const whole = tryPort(session, { host, port, service }, answerMs);
+      return service === "mesos-master"
+        ? [
+            whole,
+            findNarrowWay(session, { host, port }, answerMs),
+            findLossyWay(session, { host, port, address: addressOf(host) }, answerMs),
+          ]
+        : [whole];
+    }),
   );
   // A provider's firewall may drop these for good, which must not slow down each look.
   const ofFronts = masters.flatMap((host) =>
@@ -263,6 +261,25 @@ async function findShutPorts(
     ),
   );
   return (await Promise.all([...checks, ...ofFronts])).flat();
+}
+
+/** What ZooKeeper's servers need of each other. Nobody misses it before the next election. */
+async function findShutPeers(
+  session: Session,
+  { masters, portSetBy, answerMs }: Around,
+): Promise<readonly ShutPort[]> {
+  const tryAll = async (port: number) =>
+    (
+      await Promise.all(
+        masters.map((host) => tryPort(session, { host, port, service: "zookeeper" }, answerMs)),
+      )
+    ).flat();
+  const [ofElections, ofLeader] = await Promise.all([
+    tryAll(portSetBy?.("zookeeper_election_port") ?? 3888),
+    tryAll(portSetBy?.("zookeeper_peer_port") ?? 2888),
+  ]);
+  // Only the one that leads listens there: the others refuse.
+  return [...ofElections, ...ofLeader.filter(({ isSilent }) => isSilent)];
 }
 
 /** Each is a channel of the one connection to the leader, all at once. */
