@@ -35,7 +35,7 @@ describe("two ZooKeepers that began anew", () => {
     return told({ hosts, apps, mesos: { frameworks } }).filter((line) => !line.startsWith("id-wrong"));
   };
 
-  test.each([{}, { state: "inactive" }])(
+  test.each([{}, { state: "inactive" }, { since: ago(3) }])(
     "take the data of the third, which is %j, and no backup",
     (third) => {
       expect(kindsBeside(4, third)).toEqual([
@@ -51,11 +51,9 @@ describe("two ZooKeepers that began anew", () => {
     ]);
   });
 
-  test.each([
-    [1, {}],
-    [2, { since: ago(3) }],
-  ])("do not where its epoch is %d and it is %j", (epoch, third) => {
-    expect(kindsBeside(epoch, third)[0]).toMatch(/^data-lost/);
+  test("do not where it has seen no more elections than they, or one more during its restart", () => {
+    expect(kindsBeside(1, {}).join()).not.toContain("data-stranded");
+    expect(kindsBeside(2, { since: ago(3) }, [app("/www")]).join()).not.toContain("data-stranded");
   });
 });
 

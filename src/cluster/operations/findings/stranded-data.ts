@@ -13,7 +13,11 @@ export function strandedDataFindings(around: Around): readonly Finding[] {
   const hosts = detailed(around);
   const empty = hosts.filter(({ host }) => quorum.serving.includes(host));
   if (empty.length < quorum.needed) return [];
-  // Hosts are not read at the same moment: one that is just being restarted may have seen an election in between.
+  const counts = report.hosts.flatMap(({ marathon }) => marathon?.led?.apps.length ?? []);
+  // Somebody has restored a backup since, or deployed anew.
+  const hasApps = counts.some((count) => count > 0);
+  // Hosts are not read at the same moment: one that is just being restarted may have seen an election in between. But no
+  // restart empties Marathon.
   const isSettled = ({ services }: DetailedHost): boolean =>
     services.some(
       ({ service, since }) => service === "zookeeper" && !isYoung({ startedAt: since }, report.at),
@@ -21,7 +25,7 @@ export function strandedDataFindings(around: Around): readonly Finding[] {
   const keepers = hosts.filter(
     (each) =>
       quorum.idle.includes(each.host) &&
-      isSettled(each) &&
+      (isSettled(each) || counts.includes(0)) &&
       each.details.ensemble?.damage === undefined &&
       empty.every((one) => epochOf(one) < epochOf(each)),
   );
@@ -37,8 +41,6 @@ export function strandedDataFindings(around: Around): readonly Finding[] {
   const start = type("start zookeeper");
   const toOld = [layAside(empty), type(`start zookeeper -l ${names(first).join(",")}`), start].join(" && ");
   const toNew = `${layAside(keepers)} && ${start}`;
-  // Somebody has restored a backup since, or deployed anew.
-  const hasApps = report.hosts.some(({ marathon }) => (marathon?.led?.apps.length ?? 0) > 0);
   return [
     {
       kind: "data-stranded",
