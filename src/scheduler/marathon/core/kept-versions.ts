@@ -2,7 +2,7 @@
  * Which definitions are kept so that apps and groups can go back to them. ZooKeeper holds them all in memory: they are
  * bounded in number and in bytes, and the oldest go first.
  */
-import type { AppDefinition, AppId, Version } from "../model/app.ts";
+import { type AppDefinition, type AppId, isSame, stamps, type Version } from "../model/app.ts";
 import { courseOf } from "../model/deployment.ts";
 import type { Draft } from "./draft.ts";
 import { instancesOf, type MarathonState } from "./state.ts";
@@ -32,7 +32,8 @@ export function keepVersion(draft: Draft, id: AppId, newest: AppDefinition): voi
   const all = [...(draft.state.versions.get(id) ?? []), newest];
   const maxBytes = Math.min(maxBytesOfApp, maxBytesOfApps / draft.state.apps.size);
   const surplus = surplusOf(all, draft.state.settings.maxVersions, maxBytes);
-  const needed = surplus === 0 ? new Set() : versionsInUse(draft.state, id);
+  const needed =
+    surplus === 0 ? new Set() : new Set([...versionsInUse(draft.state, id), wayBackIn(all, newest, surplus)]);
   const dropped = new Set(all.slice(0, surplus).filter(({ version }) => !needed.has(version)));
   forget(draft, id, [...dropped]);
   draft.set(
@@ -40,6 +41,20 @@ export function keepVersion(draft: Draft, id: AppId, newest: AppDefinition): voi
     id,
     all.filter((definition) => !dropped.has(definition)),
   );
+}
+
+/** An autoscaler must not push out the release that a rollback goes to. Not where there is room for the newest alone. */
+function wayBackIn(
+  all: readonly AppDefinition[],
+  newest: AppDefinition,
+  surplus: number,
+): Version | undefined {
+  const failed = new Set(all.map(({ givenUp }) => givenUp));
+  const isAsNow = (one: AppDefinition): boolean =>
+    isSame(one, newest, (key) => key === "instances" || stamps.includes(key));
+  const staying = all.slice(surplus);
+  if (staying.length < 2 || !staying.every(isAsNow)) return undefined;
+  return all.findLast((one) => !failed.has(one.version) && !isAsNow(one))?.version;
 }
 
 /** How many of the oldest are too many; never the newest. */
