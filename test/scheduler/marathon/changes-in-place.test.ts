@@ -66,6 +66,38 @@ test.each([
   expect(servedOf(world)[0]?.instances[0]?.ports).toEqual(places.map((at) => hostPorts[at ?? -1]));
 });
 
+test.each([
+  [{ HAPROXY_1_VHOST: "a" }, { HAPROXY_0_VHOST: "a" }],
+  [
+    { HAPROXY_1_VHOST: "a", HAPROXY_1_AUTH: "x" },
+    { HAPROXY_1_VHOST: "a", HAPROXY_1_AUTH: "x" },
+  ],
+])("before a release with other ports serves, its labels %j hold as %j", (labels, holding) => {
+  const world = running({ labels: { HAPROXY_0_VHOST: "a" } });
+  world.update("/www", {
+    portDefinitions: [
+      { port: 0, name: "m" },
+      { port: 0, name: "http" },
+    ],
+    labels,
+  });
+  expect(servedOf(world)[0]?.labels).toEqual(holding);
+});
+
+test("instances of a release that never served have no say in the ports", () => {
+  const world = running(http("/"));
+  world.update("/www", {
+    portDefinitions: [
+      { port: 0, name: "m" },
+      { port: 0, name: "http" },
+    ],
+  });
+  world.offer({ a2: {} });
+  world.runAll("/www");
+  world.update("/www", { cmd: "again" }, { force: true });
+  expect(servedOf(world)[0]?.ports).toHaveLength(1);
+});
+
 test("HAProxy gets an instance when it is ready, and hears of that; one that it has stays", () => {
   const world = new World();
   const portDefinitions = [{ port: 0, name: "http" }];
@@ -179,6 +211,19 @@ test.each([{ labels: { team: "a" } }, http("/well")])(
     expect(world.killed().toSorted()).toEqual(before.toSorted());
   },
 );
+
+test("no number of scalings pushes the release of before out of the versions", () => {
+  const world = new World({ maxVersions: 3 });
+  world.create({ ...app, cmd: "first", instances: 0 });
+  for (const change of [
+    { cmd: "second" },
+    { cmd: "third" },
+    ...[1, 2, 3, 4].map((instances) => ({ instances })),
+  ] as JsonObject[])
+    world.update("/www", change, { force: true });
+  const kept = world.state.versions.get("/www")?.map(({ cmd, instances }) => `${cmd} ${instances}`);
+  expect(kept).toEqual(["second 0", "third 2", "third 3", "third 4"]);
+});
 
 test("restart=true does as the original: labels restart, scaling does not", () => {
   const world = running();

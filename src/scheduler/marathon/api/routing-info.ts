@@ -30,7 +30,7 @@ export function routingInfo(state: MarathonState, wanted: AppDefinition): object
       command: undefined,
       isUnproven: isUnproven(state, app, check) || undefined,
     })),
-    labels: Object.fromEntries(Object.entries(app.labels).filter(([name]) => /^haproxy_/i.test(name))),
+    labels: Object.fromEntries(Object.entries(app.labels).filter(isForProxy)),
     deployments: deploymentsOf(state, app.id),
     tasks: new JsonList(instances, (one) =>
       isFresh(one, app)
@@ -41,15 +41,30 @@ export function routingInfo(state: MarathonState, wanted: AppDefinition): object
   };
 }
 
-/** A release with other ports counts from when one of its instances may serve: labels and checks name ports by their places. */
+const isForProxy = ([name]: readonly [string, string]): boolean => /^haproxy_/i.test(name);
+
+/** What its labels ask of the proxies, at whichever port. */
+const wishesOf = ({ labels }: AppDefinition): readonly string[] =>
+  Object.entries(labels)
+    .filter(isForProxy)
+    .map(([name, value]) => `${name.replace(/_\d+_/, "_n_")}=${value}`)
+    .sort();
+
+/**
+ * A release with other ports counts from when one of its instances may serve: labels and checks name ports by their places.
+ * Not where its labels ask for something else, as that may be to keep strangers out.
+ */
 function routedBy(state: MarathonState, app: AppDefinition): AppDefinition {
-  const running = [...instancesOf(state, app.id).values()].filter(({ condition }) => condition === "running");
-  const old = running.findLast((one) => !isFresh(one, app));
-  const before = old && rulesFor(state, old);
+  const all = [...instancesOf(state, app.id).values()];
+  if (all.every((one) => isFresh(one, app))) return app;
+  const serving = all.filter(
+    (one) => isUnjudged(state, one) || (isHealthy(state, one) && !isUnready(state, one)),
+  );
+  const old = serving.at(-1);
+  const before =
+    old === undefined || serving.some((one) => isFresh(one, app)) ? undefined : rulesFor(state, old);
   if (before === undefined || isDeepStrictEqual(portKeysOf(before), portKeysOf(app))) return app;
-  const mayServe = (one: Instance): boolean =>
-    isUnjudged(state, one) || (isHealthy(state, one) && !isUnready(state, one));
-  return running.some((one) => isFresh(one, app) && mayServe(one)) ? app : before;
+  return isDeepStrictEqual(wishesOf(before), wishesOf(app)) ? before : app;
 }
 
 /** But for one that fails a check which came in place: that may be a mistake. */
