@@ -84,6 +84,20 @@ test.each([
   expect(servedOf(world)[0]?.labels).toEqual(holding);
 });
 
+test("a port without a name is known again by its host name", () => {
+  const world = running({ labels: { HAPROXY_0_VHOST: "a" } });
+  const { hostPorts } = world.living("/www")[0] ?? expect.fail();
+  const portDefinitions = ["m", "http"].map((name) => ({ port: 0, name }));
+  world.update("/www", {
+    portDefinitions,
+    labels: { HAPROXY_1_VHOST: "a" },
+    upgradeStrategy: { maximumOverCapacity: 0.5 },
+  });
+  world.offer({ a2: {} });
+  world.runAll("/www");
+  expect(servedOf(world)[0]?.instances[0]?.ports[1]).toBe(hostPorts[0]);
+});
+
 test("instances of a release that never served have no say in the ports", () => {
   const world = running(http("/"));
   world.update("/www", {

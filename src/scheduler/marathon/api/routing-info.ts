@@ -73,16 +73,25 @@ const isUnready = (state: MarathonState, instance: Instance): boolean =>
   checksOf(state, instance)?.readiness?.ready !== true &&
   !failsNewReadiness(state, instance);
 
+const hostsAt = ({ labels }: AppDefinition, index: number): string | undefined =>
+  labels[`HAPROXY_${index}_VHOST`];
+
 const portKeysOf = (app: AppDefinition) =>
   portsOf(app).map(({ name, containerPort }) => name ?? containerPort);
 
 /**
  * The ports of an instance of an earlier release, at the places that they have in this one: proxies go by the place, and would
- * send the public to what is now the second port. One is known again by its name, or by its port in the container.
+ * send the public to what is now the second port. One is known again by the host names that lead to it, by its name, or by its
+ * port in the container.
  */
 function portsAsIn(app: AppDefinition, instance: Instance, state: MarathonState): readonly (number | null)[] {
-  const [then, now] = [portKeysOf(rulesFor(state, instance) ?? app), portKeysOf(app)];
+  const before = rulesFor(state, instance) ?? app;
+  const [then, now] = [portKeysOf(before), portKeysOf(app)];
+  const hostsThen = then.map((_, index) => hostsAt(before, index));
   return now.map((key, index) => {
+    const hosts = hostsAt(app, index);
+    if (hosts !== undefined && hosts !== hostsThen[index] && hostsThen.includes(hosts))
+      return instance.hostPorts[hostsThen.indexOf(hosts)] ?? null;
     if (key !== undefined && key !== then[index] && then.includes(key))
       return instance.hostPorts[then.indexOf(key)] ?? null;
     const hasMoved = then[index] !== undefined && then[index] !== key && now.includes(then[index]);
