@@ -59,6 +59,8 @@ export interface ServiceReport {
   readonly enabled: boolean;
   /** By systemd, since somebody started it. */
   readonly restarts: number;
+  /** It had just ended, and did so once more before a second look. */
+  readonly endsAgain?: true;
   /** When systemd did that the last few times, the oldest first, as far as the journal tells. */
   readonly restartedAt?: readonly number[] | undefined;
   /** The first of `restarts`. */

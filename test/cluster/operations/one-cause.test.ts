@@ -381,6 +381,16 @@ test.each<[string, object, number, boolean]>([
 });
 
 test.each([
+  [1, []],
+  [2, [expect.stringMatching(/^service-crashing m2/)]],
+])("a daemon that has just ended once, and %d times at the second look", async (restarts, findings) => {
+  const withIt = (count: number) =>
+    reportOf({ hosts: { m2: { services: { marathon: { restarts: count, startedAt: ago(1) } } } } });
+  const report = await withoutPastLoops(withIt(1), { until: ago(-9), look: async () => withIt(restarts) });
+  expect(toldOf(report)).toEqual(findings);
+});
+
+test.each([
   ["117", []],
   ["", ["service-down s1: start mesos-slave -l s1"]],
 ])("a service that does not run, with the job %j of systemd", (Job, findings) => {

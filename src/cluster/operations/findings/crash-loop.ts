@@ -26,7 +26,8 @@ export function outOfLoopAt({ state, restarts, startedAt, restartedAt = [] }: Se
   return startedAt + Math.max(2 * (turnMs - pauseMs), leastMs);
 }
 
-export const isInLoop = (service: ServiceReport, now: number): boolean => now < outOfLoopAt(service);
+export const isInLoop = (service: ServiceReport, now: number): boolean =>
+  service.endsAgain === true || now < outOfLoopAt(service);
 
 /** Unknown where the first of its ends is too long ago for the loop's pace: that one was an accident. */
 export function loopBegan({ restarts, firstRestartAt, restartedAt = [] }: ServiceReport): number | undefined {

@@ -12,7 +12,7 @@ export interface SecondLook {
   readonly look: (hosts: readonly string[], at: number) => Promise<ClusterReport>;
 }
 
-/** The same report, in which the ends of those that stayed count no more. */
+/** The same report, in which the ends of those that stayed count no more, and those that ended once more do. */
 export async function withoutPastLoops(
   report: ClusterReport,
   { until, look }: SecondLook,
@@ -23,33 +23,43 @@ export async function withoutPastLoops(
       .map((service) => ({ host, service, at: outOfLoopAt({ ...service, state: "active" }) }))
       .filter(({ at }) => at <= until),
   );
-  if (doubted.length === 0) return report;
-  const later = await look(
-    [...new Set(doubted.map(({ host }) => host))],
-    Math.max(...doubted.map(({ at }) => at)),
+  // It has ended by itself just now, too seldom to tell: the next seconds do.
+  const shaky = report.hosts.flatMap(({ host, services }) =>
+    services
+      .filter(
+        (service) => until > report.at && !isInLoop(service, report.at) && hasJustEnded(service, report.at),
+      )
+      .map((service) => ({ host, service, at: Math.min(until, report.at + twoTurnsMs) })),
   );
-  const hasStayed = (host: string, before: ServiceReport): boolean => {
+  const all = [...doubted, ...shaky];
+  if (all.length === 0) return report;
+  const later = await look([...new Set(all.map(({ host }) => host))], Math.max(...all.map(({ at }) => at)));
+  const judged = (host: string, before: ServiceReport): ServiceReport => {
     const now = later.hosts
       .find((each) => each.host === host)
       ?.services.find(({ service }) => service === before.service);
-    return (
-      doubted.some(({ service }) => service === before) &&
-      now?.state === "active" &&
-      now.restarts === before.restarts
-    );
+    if (now === undefined) return before;
+    if (shaky.some(({ service }) => service === before))
+      return now.restarts > before.restarts ? { ...before, ...now, endsAgain: true } : before;
+    const hasStayed = now.state === "active" && now.restarts === before.restarts;
+    return hasStayed && doubted.some(({ service }) => service === before)
+      ? { ...before, restarts: 0, said: undefined, rival: undefined }
+      : before;
   };
   return {
     ...report,
     hosts: report.hosts.map((each) => ({
       ...each,
-      services: each.services.map((service) =>
-        hasStayed(each.host, service)
-          ? { ...service, restarts: 0, said: undefined, rival: undefined }
-          : service,
-      ),
+      services: each.services.map((service) => judged(each.host, service)),
     })),
   };
 }
+
+/** Of a daemon that ends at its start, and is started again two seconds later. */
+const twoTurnsMs = 6_000;
+
+const hasJustEnded = ({ state, restarts, startedAt = 0 }: ServiceReport, now: number): boolean =>
+  restarts > 0 && /^(?:active|starting|activating)$/.test(state) && now - startedAt < twoTurnsMs;
 
 /** Two looks reckon a host's clock a little differently. */
 const sameStartMs = 5_000;
