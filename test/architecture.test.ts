@@ -185,6 +185,7 @@ const readsSentence = new RegExp(
 /** Who reads sentences that are not ours, and whose they are. */
 const readersOfOthers: Readonly<Record<string, string>> = {
   "base/system-error.ts": "Node",
+  "cluster/operations/look/ask-daemons.ts": "why sshd could not connect: strerror of the host",
   "provisioning/inventory/expand-range.ts": "a user: the step of a range",
   "provisioning/source/parse-yaml.ts": "the package yaml",
   "provisioning/transport/ssh-auth.ts": "the package ssh2",

@@ -42,21 +42,26 @@ export function planInterruption(plan: Interruption): Order {
       : serving.filter((host) => !chosen.includes(host));
   if (healthy.length > 0 && isTooFew(plan, left.length))
     throw stillNeeded(plan, { host: healthy[0] ?? "", left });
-  if (healthy.length > 0 && verb === "restart" && service.name === "zookeeper") refuseIfApart(plan, serving);
+  if (healthy.length > 0 && left.length > 0 && service.name === "zookeeper")
+    refuseIfApart(plan, verb === "stop" ? left : serving);
   return { down, healthy, lost };
 }
 
 /** Connections of before hold the quorum, and those of an election would not get through. */
-function refuseIfApart({ report, type }: Interruption, serving: readonly string[]): void {
+function refuseIfApart({ verb, report, type }: Interruption, staying: readonly string[]): void {
   for (const { host: from, details } of report.hosts) {
     const shut = details?.shutPorts.find(
       ({ host, service, isSilent }) =>
-        isSilent && service === "zookeeper" && host !== from && serving.includes(host),
+        isSilent &&
+        service === "zookeeper" &&
+        host !== from &&
+        staying.includes(host) &&
+        staying.includes(from),
     );
     if (shut !== undefined)
       throw new ProvisionError({
         code: "still-needed",
-        action: "restart zookeeper",
+        action: `${verb} zookeeper`,
         state: `packets from ${from} to port ${shut.port} of ${shut.host} are dropped`,
         why: "the servers might not find each other again",
         fix: `${type("doctor")}  # names the rule`,

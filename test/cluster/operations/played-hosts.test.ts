@@ -116,6 +116,7 @@ describe("the doctor", () => {
 
   test("takes the port of ZooKeeper's leader for shut where packets are dropped: a follower refuses", async () => {
     expect(await shutPorts(true, { 2888: {} })).toEqual([]);
+    expect(await shutPorts(true, { 2888: { failure: "No route to host" } })).toHaveLength(1);
     expect(await shutPorts(true, { 2888: silent })).toMatchObject([{ port: 2888, service: "zookeeper" }]);
   });
 

@@ -268,18 +268,19 @@ async function findShutPeers(
   session: Session,
   { masters, portSetBy, answerMs }: Around,
 ): Promise<readonly ShutPort[]> {
-  const tryAll = async (port: number) =>
-    (
-      await Promise.all(
-        masters.map((host) => tryPort(session, { host, port, service: "zookeeper" }, answerMs)),
-      )
-    ).flat();
-  const [ofElections, ofLeader] = await Promise.all([
-    tryAll(portSetBy?.("zookeeper_election_port") ?? 3888),
-    tryAll(portSetBy?.("zookeeper_peer_port") ?? 2888),
-  ]);
-  // Only the one that leads listens there: the others refuse.
-  return [...ofElections, ...ofLeader.filter(({ isSilent }) => isSilent)];
+  const service = "zookeeper";
+  const checks = masters.flatMap((host) => {
+    const port = portSetBy?.("zookeeper_peer_port") ?? 2888;
+    const ofLeader = session.tcp({ host, port, timeoutMs: answerMs }).then(({ failedBy, failure = "" }) =>
+      // Only the one that leads listens there: the others refuse. A firewall that rejects mostly says that there is no route.
+      failedBy === "timeout" || /no route|EHOSTUNREACH/i.test(failure)
+        ? [{ host, port, service, isSilent: true }]
+        : [],
+    );
+    const election = portSetBy?.("zookeeper_election_port") ?? 3888;
+    return [tryPort(session, { host, port: election, service }, answerMs), ofLeader];
+  });
+  return (await Promise.all(checks)).flat();
 }
 
 /** Each is a channel of the one connection to the leader, all at once. */
