@@ -134,7 +134,7 @@ async function refuseIfNeeded(
   const report = await gatherCluster(everywhere, {
     hosts: "mesos_masters",
     services: carried,
-    depth: "status",
+    depth: "election",
     patience: patienceOf(options),
     io,
   });

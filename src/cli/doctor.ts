@@ -5,7 +5,7 @@ import { pause } from "../base/timers.ts";
 import { diagnose } from "../cluster/operations/diagnose.ts";
 import { diagnosisJson, diagnosisText } from "../cluster/operations/finding.ts";
 import { unseenIn } from "../cluster/operations/findings/unseen.ts";
-import { type SecondLook, withoutPastLoops } from "../cluster/operations/look/look-again.ts";
+import { type SecondLook, withLoopsJudged } from "../cluster/operations/look/look-again.ts";
 import { services } from "../cluster/services/services.ts";
 import { playbookKey } from "../provisioning/engine/api/owed-notes-folder.ts";
 import { jsonLine, stripControls } from "../provisioning/reporting/mask-secrets.ts";
@@ -30,7 +30,7 @@ export async function doctorCommand(options: ParsedOptions, io: CliIo): Promise<
   );
   const [comparison, report] = await Promise.all([
     findDrifts(prepared, seen, { doneMs: patience.doneMs, io }),
-    withoutPastLoops(seen, secondLook(prepared, patience, io)),
+    withLoopsJudged(seen, secondLook(prepared, patience, io)),
   ]);
   const playbook = playbookKey(defaultPlaybook(io, prepared.inventory));
   const diagnoses = diagnose(report, howToType(options), { ...comparison, playbook });

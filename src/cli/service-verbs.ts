@@ -129,7 +129,7 @@ async function hostsInOrder({ verb, service, options, io }: VerbRun, prepared: P
     hosts: service.hosts,
     // By all of them it is seen whether a host has left.
     services,
-    depth: "status",
+    depth: "election",
     patience: patienceOf(options),
     io,
   });

@@ -92,6 +92,7 @@ async function untilEmpty(drain: Drain, agents: ReadonlySet<string>): Promise<vo
   const asked = new Set<string>();
   let before: readonly string[] = [];
   let movedAt = performance.now();
+  let graceMs: number | undefined;
   let said = "";
   for (;;) {
     const { tasks } = await marathon.ask("/v2/tasks", schemas.tasks, { action: "list the tasks" });
@@ -112,7 +113,8 @@ async function untilEmpty(drain: Drain, agents: ReadonlySet<string>): Promise<vo
       const areReplaced = why === "" && left.every(({ state }) => state === "TASK_KILLING");
       if (!areReplaced) throw stuck(drain, apps, why);
       // They may take as long as their apps allow. What does not end then never will, as where Docker is out of reach.
-      if (performance.now() - movedAt >= (await longestGraceMs(marathon, apps))) {
+      graceMs ??= await longestGraceMs(marathon, apps);
+      if (performance.now() - movedAt >= graceMs) {
         say("they are replaced, and do not end: they are not waited for");
         return;
       }

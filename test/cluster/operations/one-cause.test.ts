@@ -4,7 +4,7 @@ import type { ClusterReport } from "../../../src/cluster/operations/cluster-repo
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import type { Comparison } from "../../../src/cluster/operations/findings/drift.ts";
 import { unseenIn } from "../../../src/cluster/operations/findings/unseen.ts";
-import { withoutPastLoops } from "../../../src/cluster/operations/look/look-again.ts";
+import { withLoopsJudged } from "../../../src/cluster/operations/look/look-again.ts";
 import { withDetails } from "../../../src/scheduler/discovery/problem.ts";
 import { agent, ago, app, type Changes, type Cluster, diagnosed, reportOf } from "./support/cluster.ts";
 import { look, seconds, unit } from "./support/printed-look.ts";
@@ -370,7 +370,7 @@ test.each<[string, object, number, boolean]>([
   const marathon = { state: "starting", restarts: 3, startedAt: ago(2), restartedAt: [8, 5, 2].map(ago) };
   const withIt = (more: object) =>
     reportOf({ hosts: { m2: { services: { marathon: { ...marathon, ...more } } } } });
-  const report = await withoutPastLoops(withIt({}), {
+  const report = await withLoopsJudged(withIt({}), {
     until: ago(-leftS),
     look: async (hosts, at) => {
       expect([hosts, at]).toEqual([["m2"], ago(-8)]);
@@ -386,7 +386,7 @@ test.each([
 ])("a daemon that has just ended once, and %d times at the second look", async (restarts, findings) => {
   const withIt = (count: number) =>
     reportOf({ hosts: { m2: { services: { marathon: { restarts: count, startedAt: ago(1) } } } } });
-  const report = await withoutPastLoops(withIt(1), { until: ago(-9), look: async () => withIt(restarts) });
+  const report = await withLoopsJudged(withIt(1), { until: ago(-9), look: async () => withIt(restarts) });
   expect(toldOf(report)).toEqual(findings);
 });
 

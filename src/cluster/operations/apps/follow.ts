@@ -2,6 +2,7 @@
 import { isErrorOf, type ProvisionError } from "../../../base/errors.ts";
 import { pause } from "../../../base/timers.ts";
 import type { App } from "../../../console/ui/marathon.ts";
+import { provenMs } from "../../../scheduler/marathon/model/instance.ts";
 import { commonStart } from "../../../scheduler/marathon/model/path-id.ts";
 import {
   type Deployment,
@@ -46,8 +47,6 @@ export type Outcome = Unfinished | Done | { readonly kind: "interrupted" };
 const pollMs = 500;
 /** After a line: what passes sooner is not worth another. */
 const quietMs = 3_000;
-/** As long as Marathon watches an instance without health checks, where its app has a limit. */
-const provenMs = 5_000;
 
 export async function follow(marathon: Marathon, what: Followed, how: Following): Promise<Outcome> {
   const { isRemoval = false } = what;

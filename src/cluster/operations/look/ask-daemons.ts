@@ -63,7 +63,7 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
         })
       : undefined,
     around.depth === "doctor" ? findShutPorts(session, look, around) : [],
-    isDeep && around.isMaster ? findShutPeers(session, around) : [],
+    isDeep && around.depth !== "status" && around.isMaster ? findShutPeers(session, around) : [],
     around.depth === "doctor" ? askingMesos?.then((view) => findShutAgents(session, view, around)) : [],
   ]);
   const shutPorts = [...ofMasters, ...ofPeers, ...ofAgents];
@@ -263,7 +263,7 @@ async function findShutPorts(
   return (await Promise.all([...checks, ...ofFronts])).flat();
 }
 
-/** What ZooKeeper's servers need of each other. Nobody misses it before the next election. */
+/** What ZooKeeper's servers need of each other. Nobody misses it before the next election. Each try leaves a line in their logs. */
 async function findShutPeers(
   session: Session,
   { masters, portSetBy, answerMs }: Around,

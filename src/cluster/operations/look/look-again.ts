@@ -13,7 +13,7 @@ export interface SecondLook {
 }
 
 /** The same report, in which the ends of those that stayed count no more, and those that ended once more do. */
-export async function withoutPastLoops(
+export async function withLoopsJudged(
   report: ClusterReport,
   { until, look }: SecondLook,
 ): Promise<ClusterReport> {

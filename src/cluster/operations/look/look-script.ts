@@ -28,8 +28,11 @@ import { containersScript } from "./containers.ts";
 import { haproxyScript } from "./haproxy-script.ts";
 import { refusalsScript } from "./refusals.ts";
 
-/** How much is wanted: services, for restarts; what stands around them, too; or all that a doctor looks at. */
-export type Depth = "services" | "status" | "doctor";
+/**
+ * How much is wanted: services; what stands around them, too; who leads and whether the others could elect another, before one is
+ * stopped; or all that a doctor looks at.
+ */
+export type Depth = "services" | "status" | "election" | "doctor";
 
 export interface LookRequest {
   readonly services: readonly Service[];

@@ -1,7 +1,7 @@
 /** Launches of an app that keeps failing wait longer and longer; a quiet while or a new configuration forgets it. */
 import type { AppDefinition, AppId } from "../model/app.ts";
+import { provenMs } from "../model/instance.ts";
 import type { Draft } from "./draft.ts";
-import { provenMs } from "./readiness.ts";
 import { type Backoff, instancesOf, type MarathonState } from "./state.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** Whether an instance serves, as health and readiness checks tell. */
 import type { AppDefinition } from "../model/app.ts";
-import type { Instance } from "../model/instance.ts";
+import { type Instance, provenMs } from "../model/instance.ts";
 import type { InstanceChecks, MarathonState } from "./state.ts";
 
 export const checksOf = (state: MarathonState, instance: Instance): InstanceChecks | undefined =>
@@ -38,8 +38,6 @@ export const limitsOf = ({ settings }: MarathonState, { upgradeStrategy }: AppDe
   deadlineSeconds: upgradeStrategy.deadlineSeconds ?? settings.deadlineSeconds,
   maxFailures: upgradeStrategy.maxFailures ?? settings.maxFailures,
 });
-
-export const provenMs = 5_000;
 
 /**
  * Whether instances have to run for a while before they count: without health checks nothing else tells one that works from

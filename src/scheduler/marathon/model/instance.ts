@@ -48,6 +48,9 @@ export function appOfInstance(id: InstanceId): AppId {
 
 export const uuidOfInstance = (id: InstanceId): string => id.slice(id.lastIndexOf(".") + 1);
 
+/** An instance without health checks is taken to work when it has run for so long. */
+export const provenMs = 5_000;
+
 export const isToLive = (instance: Instance): boolean => instance.goal === "running";
 
 /** What Mesos calls its condition. */
