@@ -1281,6 +1281,24 @@ describe("a handler restarts a ZooKeeper server only where the others carry the 
   });
 
   test.each([
+    { modes: ["leader", "follower", "follower"], asked: "master2,master3" },
+    { modes: ["leader", "follower", "", "follower", undefined], asked: "master2,master4" },
+    { modes: ["follower", "leader", "follower"], asked: "" },
+    { modes: [], asked: "" },
+  ])("of $modes the first lets these try each other's ports: $asked", ({ modes, asked }) => {
+    const results = modes.map((mode, n) => ({
+      item: `master${n + 1}`,
+      ...(mode === undefined ? { unreachable: true } : { stdout: mode && `Mode: ${mode}` }),
+    }));
+    const vars = { ...builtin, zookeeper_asked: { results } };
+    const cluster: Cluster = { masters: 5, slaves: 0, vars, serviceManager: "systemd" };
+    const context = contextOf(cluster, "master1", rolesOf(masters));
+    expect(evaluateCondition(`zookeeper_successors | join(",") == "${asked}"`, guard.span, context)).toBe(
+      true,
+    );
+  });
+
+  test.each([
     { what: "that this run has started is waited for", changed: true, attempts: 1, isDone: false },
     { what: "is not waited for without end", changed: true, attempts: 30, isDone: true },
     { what: "that was down before is not waited for", changed: false, attempts: 1, isDone: true },

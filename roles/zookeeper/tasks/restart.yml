@@ -35,4 +35,29 @@
       {{ zookeeper_asked.results | selectattr("rc", "defined") | selectattr("rc", "equalto", 0) | map(attribute="item") | list }}
   when: zookeeper_settled | length > 2 and not ansible_check_mode
 
+# Followers do not use their ways to each other until the leader goes. Only a leader listens at the peer port: there a
+# refusal is as it should be.
+- name: the others could elect a leader
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        from=$0 peer=$1 election=$2
+        for to in $3; do for port in "$peer" "$election"; do
+          said=$(LC_ALL=C timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$to" "$port" 2>&1) && continue
+          case $port:$said in "$peer":*refused*) continue ;; esac
+          echo "the leader is not restarted: $from does not get through to port $port of $to, so they might elect no other." >&2
+          echo "provision doctor names what stands between them; mend that, and run this again" >&2
+          exit 1
+        done; done
+      - "{{ item }}"
+      - "{{ zookeeper_peer_port }}"
+      - "{{ zookeeper_election_port }}"
+      - >-
+        {% for host in zookeeper_successors if host != item %}{{ hostvars[host].zookeeper_address | default(host) }} {% endfor %}
+  delegate_to: "{{ item }}"
+  loop: "{{ zookeeper_successors }}"
+  changed_when: false
+
 - import_tasks: restart-now.yml

@@ -276,7 +276,7 @@ test("of handlers that roll the next host waits for the one before, and is spare
 `),
   );
   expect(outcomes(ran).filter((line) => line.startsWith("one"))).toEqual(["one a ok", "one b ok"]);
-  expect(ran.summary.stopped).toContain('b did not come back from rolling "roll"');
+  expect(ran.summary.stopped).toContain('b did not get through rolling "roll"');
 });
 
 test("a host that is off is waited for by wait_for_connection alone, and not for ever", async () => {

@@ -58,7 +58,7 @@ describe("order", () => {
       { inventory: three },
     );
     expect(read("log").trim().split("\n")).toEqual(["start a", "end a", "start b"]);
-    expect(ran.summary.stopped).toContain('b did not come back from rolling "roll"');
+    expect(ran.summary.stopped).toContain('b did not get through rolling "roll"');
   });
 });
 

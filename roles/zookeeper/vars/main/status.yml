@@ -15,3 +15,9 @@ zookeeper_status_command:
     exit 1
   - sh
   - "{{ zookeeper_certificate }}"
+
+# Of the leader: the followers, by the answers to "which servers serve". Of other servers: nobody.
+zookeeper_answers: '{{ zookeeper_asked.results | default([]) | selectattr("stdout", "defined") | list }}'
+zookeeper_successors: >-
+  {{ zookeeper_answers | selectattr("stdout", "search", "follower") | map(attribute="item") | list
+  if inventory_hostname in zookeeper_answers | selectattr("stdout", "search", "leader") | map(attribute="item") | list else [] }}
