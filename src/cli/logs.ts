@@ -130,8 +130,10 @@ function namedLogs(words: readonly string[]): Named {
 function patternOf(text: string | undefined): RegExp | undefined {
   if (text === undefined) return undefined;
   try {
+    // As Perl's, Python's and Go's patterns say that case does not matter.
+    const source = text.replace(/^\(\?i\)/, "");
     // Unicode mode refuses what grep takes, such as a\-b and \[main], so it is for patterns that need it.
-    return new RegExp(text, /\\[pPu]\{|\P{ASCII}/u.test(text) ? "u" : "");
+    return new RegExp(source, (source === text ? "" : "i") + (/\\[pPu]\{|\P{ASCII}/u.test(text) ? "u" : ""));
   } catch (error) {
     throw badUsage(`--grep is "${text}"`, (error as Error).message, "put a backslash before ( [ { * + ? . |");
   }

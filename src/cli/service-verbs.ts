@@ -1,6 +1,6 @@
 /** `provision restart | start | stop SERVICE`: the playbook of the verb, on hosts in an order that keeps the service up. */
 import { exitCodes } from "../base/exit-codes.ts";
-import { planInterruption } from "../cluster/operations/restart-order.ts";
+import { planInterruption, refuseIfItStaysDown } from "../cluster/operations/restart-order.ts";
 import { type Service, services, staysOnLeaving } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
@@ -12,7 +12,7 @@ import type { ParsedOptions } from "./parse-options.ts";
 import { patienceOf } from "./patience.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
-import { sparingLeft } from "./spare-left.ts";
+import { withoutLeft } from "./spare-left.ts";
 import { whileLocked } from "./while-locked.ts";
 
 export interface VerbRun {
@@ -40,10 +40,7 @@ async function act(run: VerbRun, asTyped: Prepared): Promise<number> {
   const { verb, service, options, io } = run;
   const action = `${verb} ${service.name}`;
   try {
-    const prepared =
-      verb === "stop" || staysOnLeaving.has(service.name)
-        ? asTyped
-        : await sparingLeft(asTyped, { action, hosts: service.hosts, patience: patienceOf(options), io });
+    const prepared = verb === "stop" ? asTyped : await whereItCanStart(run, asTyped);
     const { hosts, batches } = await hostsInOrder(run, prepared);
     const request = withVars(prepared.request, {
       service_name: service.name,
@@ -69,6 +66,22 @@ async function act(run: VerbRun, asTyped: Prepared): Promise<number> {
     const why = `${service.name} runs on the hosts of the group ${service.hosts}`;
     throw withoutPlace(error, action, why);
   }
+}
+
+async function whereItCanStart(
+  { verb, service, options, io }: VerbRun,
+  prepared: Prepared,
+): Promise<Prepared> {
+  const report = await gatherCluster(prepared, {
+    hosts: service.hosts,
+    services,
+    depth: "services",
+    patience: patienceOf(options),
+    io,
+  });
+  if (verb === "restart") refuseIfItStaysDown(service, report, howToType(options));
+  const action = `${verb} ${service.name}`;
+  return staysOnLeaving.has(service.name) ? prepared : withoutLeft(prepared, report, { action, io });
 }
 
 /** systemd calls a unit started before it listens, and a daemon that somebody started by hand answers in its place. */

@@ -2,25 +2,20 @@
 import { ProvisionError } from "../base/errors.ts";
 import type { ClusterReport } from "../cluster/operations/cluster-report.ts";
 import { hasLeft } from "../cluster/operations/findings/left.ts";
-import { services } from "../cluster/services/services.ts";
-import { type GatherRequest, gatherCluster } from "./gather-cluster.ts";
+import type { CliIo } from "./io.ts";
 import type { Prepared } from "./prepare-run.ts";
 
-interface Starting extends Pick<GatherRequest, "hosts" | "patience" | "io"> {
+interface Starting {
   /** "restart zookeeper" */
   readonly action: string;
-}
-
-export async function sparingLeft(prepared: Prepared, { action, ...asked }: Starting): Promise<Prepared> {
-  const report = await gatherCluster(prepared, { ...asked, services, depth: "services" });
-  return withoutLeft(prepared, report, { action, io: asked.io });
+  readonly io: CliIo;
 }
 
 /** The same run without them. A master has no keys any more, and a slave would get tasks until it is switched off. */
 export function withoutLeft(
   prepared: Prepared,
   { hosts }: ClusterReport,
-  { action, io }: Pick<Starting, "action" | "io">,
+  { action, io }: Starting,
 ): Prepared {
   const left = hosts.filter(hasLeft).map(({ host }) => host);
   if (left.length === 0) return prepared;

@@ -168,7 +168,7 @@ describe("logs", () => {
     }
   });
 
-  test.each(["a\\-b", '{"a', "\\[main]", "\\p{Lu}"])("--grep takes %s", async (pattern) => {
+  test.each(["a\\-b", '{"a', "\\[main]", "\\p{Lu}", "(?i)MAIN"])("--grep takes %s", async (pattern) => {
     having(['[main] {"a-b": "Ä"}', "pear"]);
     expect((await provision(`logs -i c.ini marathon --grep ${pattern}`)).out).toMatch(/^[^\n]*"}\n$/);
   });

@@ -228,7 +228,7 @@ export interface ShutPort {
   readonly host: string;
   readonly port: number;
   readonly service: string;
-  /** Packets are dropped: nobody even refuses. At the port of ZooKeeper's leader also where a firewall says "no route". */
+  /** Packets are dropped: nobody even refuses. At the port of ZooKeeper's leader also where a firewall rejects them. */
   readonly isSilent: boolean;
   /** It is open, and loses the large packets, or some of all. */
   readonly loses?: "large" | "some";

@@ -51,6 +51,7 @@ export async function drainAgents(drain: Drain): Promise<Drained> {
   for (const host of drain.hosts)
     if (!slaves.some(({ hostname }) => hostname === host))
       drain.say(`Mesos has no slave ${host}: there is nothing to take elsewhere`);
+  if (ids.length > 0) await needMarathon(drain);
   const orderAll = async (type: string): Promise<void> => {
     for (const id of ids) await order(drain, type, id);
   };
@@ -65,6 +66,25 @@ export async function drainAgents(drain: Drain): Promise<Drained> {
     throw error;
   }
 }
+
+/** Before anything is changed: there is nothing to call off then. */
+async function needMarathon({ marathon, hosts }: Drain): Promise<void> {
+  const action = `take the tasks of ${hosts.join(", ")} elsewhere`;
+  try {
+    await marathon.ask("/v2/queue", schemas.anything, { action });
+  } catch (error) {
+    if (!(error instanceof ProvisionError)) throw error;
+    throw new ProvisionError({
+      code: error.code,
+      action,
+      state: error.state,
+      fix: withoutDrain,
+      cause: error,
+    });
+  }
+}
+
+const withoutDrain = "provision doctor says what is wrong; --now stops without it";
 
 /** Who was drained is offered again once it has started: a `stop` that was killed left it so. */
 export async function offerDrained(drain: Drain): Promise<void> {
@@ -209,7 +229,7 @@ async function askMesos({ mesosUrl, hosts }: Master, path: string, call?: object
     code: "bad-answer",
     action: `take the tasks of ${hosts.join(", ")} elsewhere`,
     state: `Mesos says: ${body.slice(0, 300).trim() || `HTTP ${status}`}`,
-    fix: "provision doctor says what is wrong; --now stops without it",
+    fix: withoutDrain,
   });
 }
 

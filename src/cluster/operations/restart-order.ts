@@ -47,6 +47,25 @@ export function planInterruption(plan: Interruption): Order {
   return { down, healthy, lost };
 }
 
+/** It serves with what it read at its start, and says itself that it does not take the files of now. */
+export function refuseIfItStaysDown(
+  { name }: Service,
+  { hosts }: Pick<ClusterReport, "hosts">,
+  type: HowToType,
+): void {
+  for (const { host, services } of hosts) {
+    const { refusal } = services.find(({ service, state }) => service === name && state === "active") ?? {};
+    if (refusal !== undefined)
+      throw new ProvisionError({
+        code: "still-needed",
+        action: `restart ${name} on ${host}`,
+        state: `it would not start again: ${refusal.said}`,
+        why: "it still runs with what it read before that was written; nothing was restarted",
+        fix: `${type(`doctor -l ${host}`)}  # names the command that mends it`,
+      });
+  }
+}
+
 /** Connections of before hold the quorum, and those of an election would not get through. */
 function refuseIfApart({ verb, report, type }: Interruption, staying: readonly string[]): void {
   for (const { host: from, details } of report.hosts) {
@@ -62,7 +81,7 @@ function refuseIfApart({ verb, report, type }: Interruption, staying: readonly s
       throw new ProvisionError({
         code: "still-needed",
         action: `${verb} zookeeper`,
-        state: `packets from ${from} to port ${shut.port} of ${shut.host} are dropped`,
+        state: `packets from ${from} to port ${shut.port} of ${shut.host} do not get through`,
         why: "the servers might not find each other again",
         fix: `${type("doctor")}  # names the rule`,
       });

@@ -1,5 +1,6 @@
 /** What keeps a connection from being made, as users are told of it. */
 import { ProvisionError } from "../../base/errors.ts";
+import { shellWords } from "../../base/shell-quote.ts";
 import { limits } from "./limits.ts";
 import type { SshSettings } from "./ssh-settings.ts";
 
@@ -20,8 +21,18 @@ export const timedOut = (settings: SshSettings): ProvisionError =>
     code: "connection-timeout",
     state: `there was no answer within ${settings.connectTimeoutMs / 1000} s`,
     why: "the host must be up, and its port open in every firewall on the way",
-    fix: `ssh -p ${settings.port} ${settings.host}  # tries the same; -T SECONDS (--timeout) waits longer`,
+    fix: `${sshCommand(settings)}  # tries the same; -T SECONDS (--timeout) waits longer`,
   });
+
+const sshCommand = ({ host, port, user, identityFiles, namedIdentities, jumps }: SshSettings): string =>
+  shellWords([
+    "ssh",
+    ...(namedIdentities ? identityFiles.flatMap((file) => ["-i", file]) : []),
+    ...(jumps.length > 0 ? ["-J", jumps.join(",")] : []),
+    "-p",
+    String(port),
+    `${user}@${host}`,
+  ]);
 
 export const unresolved = (settings: SshSettings, cause: unknown): ProvisionError =>
   problem(settings, {

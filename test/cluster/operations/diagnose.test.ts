@@ -1138,7 +1138,11 @@ describe("HAProxy", () => {
 describe("a finding as text", () => {
   test("says since when, why it matters, what to type and what follows", () => {
     const waiting = { since: ago(300), delayedMs: 0, rejections: [], offers: 0 };
-    const [finding] = diagnosed({ hosts: { s1: "off" }, apps: [app("/www", { running: 1, waiting })] });
+    const [finding] = diagnosed({
+      hosts: { s1: "off" },
+      mesos: { agents: [agent("s2")] },
+      apps: [app("/www", { running: 1, waiting })],
+    });
     expect(
       diagnosisText(finding ?? expect.fail(), now),
     ).toBe(`s1 cannot be reached: there was no answer within 6 s

@@ -1,8 +1,11 @@
-/** A master that is the only host, and a slave that was one. */
+/** A master that is the only host, and a slave that was one; masters that serve now, and would not after a restart. */
 import { expect, test } from "vitest";
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import { withoutFormerMasters } from "../../../src/cluster/operations/findings/former-masters.ts";
 import { hostCertificate, zooKeeperCertificate } from "../../../src/cluster/operations/host-identity.ts";
+import { withRejectedPeers } from "../../../src/cluster/operations/look/rejected-peers.ts";
+import { refuseIfItStaysDown } from "../../../src/cluster/operations/restart-order.ts";
+import { services } from "../../../src/cluster/services/services.ts";
 import { reportOf } from "./support/cluster.ts";
 
 test.each([
@@ -26,4 +29,33 @@ test.each([
     distrustsMasters: false,
     refusedCertificate: left,
   });
+});
+
+test.each([
+  ["--dport 2888 -j REJECT", [], ["port 2888 of m2 (zookeeper) is shut to m1, m3: connections are refused"]],
+  ["--dport 2888 -j REJECT", ["-A INPUT -s 10.0.0.0/24 -j ACCEPT"], []],
+  ["--dport 2888 -s 192.0.2.7 -j REJECT", [], []],
+  // The next two are told by a try, if they are true.
+  ["--dport 2888 -j DROP", [], []],
+  ["--dport 2888:3888 -j REJECT", [], []],
+])("a follower's rule %s, beside %j: %j", (rule, admittingRules, told) => {
+  const details = { refusingRules: [`-A INPUT -p tcp ${rule}`], admittingRules };
+  const report = reportOf({ hosts: { m2: { details } } });
+  const hosts = withRejectedPeers(report.hosts, report.ensemble, { peer: 2888, election: 3888 });
+  expect(diagnose({ ...report, hosts }, (command) => command).map(({ what }) => what)).toEqual(told);
+});
+
+test.each([
+  ["active", true],
+  ["unhealthy", false],
+])("a service that is %s, and does not take its new files, is kept from a restart: %s", (state, isKept) => {
+  const marathon = services.find(({ name }) => name === "marathon");
+  if (marathon === undefined) throw new Error("there is no such service");
+  const refusal = { said: "no such flag", badFile: undefined };
+  const hosts = [
+    { host: "m1", services: [{ service: "marathon", state, enabled: true, restarts: 0, refusal }] },
+  ];
+  const restart = () => refuseIfItStaysDown(marathon, { hosts }, (command) => command);
+  if (isKept) expect(restart).toThrow(/would not start again: no such flag/);
+  else expect(restart).not.toThrow();
 });

@@ -270,7 +270,8 @@ describe("a service", () => {
     ["zookeeper", "active", [stray], "activating", 13],
     // It ends at the lock of its folder, and says nothing of a port.
     ["mesos-slave", "activating", [stray], "activating", 13],
-    ["marathon", "inactive", [stray], "inactive", undefined],
+    // Somebody started it by hand.
+    ["marathon", "inactive", [stray], "inactive", 13],
     ["marathon", "active", [], "active", undefined],
     // The other one listens at another address.
     ["marathon", "active", [stray, [7, "elsewhere"]], "active", undefined],

@@ -113,7 +113,7 @@ test("a master that was decommissioned is to be replaced before the next one goe
 });
 
 test.each([
-  ["serves", "packets from m1 to port 2888 of m3 are dropped"],
+  ["serves", "packets from m1 to port 2888 of m3 do not get through"],
   ["off", "only m2 would go on"],
 ] as const)(
   "ZooKeeper is not restarted where a server does not get through to one that is: %s",

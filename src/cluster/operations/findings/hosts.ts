@@ -60,6 +60,9 @@ function troubleOf(
       },
     ];
   const isMaster = report.ensemble.includes(host);
+  const isRegistered = report.hosts.some(({ mesos }) =>
+    mesos?.led?.agents.some(({ hostname, isActive }) => hostname === host && isActive),
+  );
   return [
     {
       kind: "host-unreachable",
@@ -68,7 +71,9 @@ function troubleOf(
       what: `${there} cannot be reached: ${trouble.said}`,
       why: isMaster
         ? withoutMaster(quorum, report.ensemble.length)
-        : "what ran there is started on other slaves, as far as they have room",
+        : isRegistered
+          ? "Mesos still counts its tasks as running: if it is off, they are soon started on other slaves; if not, only the login fails"
+          : "what ran there is started on other slaves, as far as they have room",
       fix:
         trouble.advice ??
         `start the host (${type(`exec ${there}`, "-- true")} says whether it answers)${ifSlow(trouble, type)}`,

@@ -231,12 +231,13 @@ function shutPort(same: readonly Shut[], around: Around): readonly Barred[] {
       : [strangers.length === others && others > 1 ? "all others" : listed(strangers)]),
   ].join(" and ");
   const rule = ruleBetween({ host, from, ports: [port] }, around);
+  const isDropped = isSilent && !/reject/i.test(rule?.text ?? "");
   const finding: Finding = {
     kind: "port-shut",
     weight: "failure",
     host,
     subject: service,
-    what: `port ${port} of ${host} (${service}) is shut to ${whom}: ${isSilent ? "packets are dropped" : "connections are refused"}`,
+    what: `port ${port} of ${host} (${service}) is shut to ${whom}: ${isDropped ? "packets are dropped" : "connections are refused"}`,
     why: "the service runs there, and they cannot use it",
     fix:
       (rule && mendRule(rule, around)) ??

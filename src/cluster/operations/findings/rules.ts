@@ -82,7 +82,10 @@ export function ruleBetween({ host, from, ports }: Between, around: Around): Rul
  * A rule that shuts a port by its number, to whoever comes from the world. Where some are let in by their addresses, as a
  * load balancer is, the others are kept out on purpose.
  */
-export function ruleAgainstAll({ host, details }: DetailedHost, port: number): Rule | undefined {
+export function ruleAgainstAll(
+  { host, details }: Pick<DetailedHost, "host" | "details">,
+  port: number,
+): Rule | undefined {
   const isOfPort = (rule: string): boolean | undefined => {
     const named = /dports? (\{.*?\}|\S+)/.exec(rule)?.[1];
     return named === undefined ? undefined : namesPort(named, port);

@@ -94,7 +94,10 @@ function notServing(host: string, service: ServiceReport, { report, type }: Arou
       weight: "failure",
       since,
       // Somebody did that, and no run undoes it.
-      after: state === "inactive" || isMasked ? stranded : reasons(host, name),
+      after:
+        state === "inactive" || isMasked
+          ? [...stranded, { kind: "port-taken", host, subject: name }]
+          : reasons(host, name),
       what:
         state === "inactive" ? `${name} on ${there} is stopped` : `${name} on ${there} is ${state}${words}`,
       fix: isMasked

@@ -263,21 +263,23 @@ async function findShutPorts(
   return (await Promise.all([...checks, ...ofFronts])).flat();
 }
 
+export const peerPorts = ({ portSetBy }: Pick<Around, "portSetBy">): { peer: number; election: number } => ({
+  peer: portSetBy?.("zookeeper_peer_port") ?? 2888,
+  election: portSetBy?.("zookeeper_election_port") ?? 3888,
+});
+
 /** What ZooKeeper's servers need of each other. Nobody misses it before the next election. Each try leaves a line in their logs. */
-async function findShutPeers(
-  session: Session,
-  { masters, portSetBy, answerMs }: Around,
-): Promise<readonly ShutPort[]> {
+async function findShutPeers(session: Session, around: Around): Promise<readonly ShutPort[]> {
+  const { masters, answerMs } = around;
   const service = "zookeeper";
+  const { peer: port, election } = peerPorts(around);
   const checks = masters.flatMap((host) => {
-    const port = portSetBy?.("zookeeper_peer_port") ?? 2888;
     const ofLeader = session.tcp({ host, port, timeoutMs: answerMs }).then(({ failedBy, failure = "" }) =>
       // Only the one that leads listens there: the others refuse. A firewall that rejects mostly says that there is no route.
       failedBy === "timeout" || /no route|EHOSTUNREACH/i.test(failure)
         ? [{ host, port, service, isSilent: true }]
         : [],
     );
-    const election = portSetBy?.("zookeeper_election_port") ?? 3888;
     return [tryPort(session, { host, port: election, service }, answerMs), ofLeader];
   });
   return (await Promise.all(checks)).flat();

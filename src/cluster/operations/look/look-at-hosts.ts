@@ -9,10 +9,11 @@ import { lacksValue, type ReachableHost } from "../../../provisioning/engine/hos
 import type { FrameResult, Session } from "../../../provisioning/transport/session.ts";
 import type { Service } from "../../services/services.ts";
 import type { HostReport, Trouble } from "../cluster-report.ts";
-import { type Around, askDaemons, askOtherMaster, usualAnswerMs } from "./ask-daemons.ts";
+import { type Around, askDaemons, askOtherMaster, peerPorts, usualAnswerMs } from "./ask-daemons.ts";
 import { withRestartsMeanwhile } from "./look-again.ts";
 import { type Depth, lookScript } from "./look-script.ts";
 import { type HostLook, readLook } from "./read-look.ts";
+import { withRejectedPeers } from "./rejected-peers.ts";
 
 /** Of its time; what it has begun then has the rest. */
 const busyShare = 0.6;
@@ -63,7 +64,11 @@ export async function lookAtHosts(given: LookOptions): Promise<readonly HostRepo
       await session?.close();
     }
   });
-  return (await Promise.all([Promise.all(reports), heard]))[0];
+  const [all] = await Promise.all([Promise.all(reports), heard]);
+  const master = options.hosts.find(({ name }) => options.masters.includes(name));
+  if (master === undefined) return all;
+  const ports = peerPorts({ portSetBy: (variable) => portSetBy(master, variable) });
+  return withRejectedPeers(all, options.masters, ports);
 }
 
 /** A master that lets nobody log in may serve, and lead, all the same. Restarts do not count on one. */

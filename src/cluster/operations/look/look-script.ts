@@ -66,9 +66,11 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
     unitsScript(services),
     `m address\n${addressScript}\nm identity\n${identityScript}`,
     `m credentials\n${credentialsScript(marathonCredentials)}`,
+    refusalsScript(services),
   ];
   if (depth !== "services") parts.push(hostScript);
   if (depth === "status") parts.push(packagesScript);
+  if (depth === "election") parts.push(rulesScript);
   if (depth === "doctor")
     parts.push(
       zooKeeperScript,
@@ -78,8 +80,8 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
       certificateCopyScript,
       authorityScript,
       filesScript(services),
-      refusalsScript(services),
       resourcesScript,
+      rulesScript,
       networkScript,
       killsScript,
       backupScript,
@@ -295,7 +297,9 @@ printf '%s\\n' "$disks" | while read -r used inodes free place; do
   esac
 done
 m admits-all; grep -E '^add element inet provision allowed6? .*/0[ ,]' /etc/provision/firewall.nft 2>/dev/null
-m firewall-edited; ${shellWords(["sh", "-c", compareFirewall, "sh", "/etc/provision/firewall.nft"])} 2>/dev/null
+m firewall-edited; ${shellWords(["sh", "-c", compareFirewall, "sh", "/etc/provision/firewall.nft"])} 2>/dev/null`;
+
+const rulesScript = `
 m rules; tables=$(iptables-save 2>/dev/null); ruleset=$(nft -n -a list ruleset 2>/dev/null)
 { printf '%s\\n' "$tables"; ip route; } 2>/dev/null | grep -iE '^-A .* (drop|reject)|^:INPUT DROP|^(blackhole|unreachable|prohibit) '
 printf '%s\\n' "$ruleset" | awk '

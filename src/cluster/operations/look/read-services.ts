@@ -137,6 +137,7 @@ function reportOf(
   const isStopped = (hasOwnChildren ? process?.states : process?.states[0])?.includes("T") === true;
   // A reload waits for the worker that was stopped, fails, and is tried again: it may be reloading for good.
   const isHung = isStopped && (state === "active" || state === "reloading");
+  const sought = state === "inactive" ? [port] : takenPorts(text(`words ${unitName}.service`), port);
   return {
     service: name,
     state: unit.get("LoadState") === "masked" ? "masked" : isHung ? "unhealthy" : state,
@@ -144,7 +145,7 @@ function reportOf(
       ? "its process was stopped (SIGSTOP), and does nothing"
       : lastWords(text(`words ${unitName}.service`)),
     isHalted: isStopped,
-    rival: stranger ?? rivalIn(takenPorts(text(`words ${unitName}.service`), port), text("listeners")),
+    rival: stranger ?? rivalIn(sought, text("listeners")),
     advice: lastErrorIn(text(`words ${unitName}.service`))?.fix,
     badFile: badFileIn(text(`words ${unitName}.service`)),
     enabled: unit.get("UnitFileState") === "enabled",
