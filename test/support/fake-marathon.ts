@@ -11,6 +11,10 @@ export class FakeMarathon {
   leader: string | undefined;
   readonly followers = new Set<EventWriter>();
   url = "";
+  /** Of its streams. */
+  headers: Record<string, string> = {};
+  /** Those of `GET /v2/apps` that say who has served the last answer. */
+  readonly receipts: (string | undefined)[] = [];
   readonly #server: HttpServer;
 
   constructor() {
@@ -20,8 +24,9 @@ export class FakeMarathon {
         {
           method: "GET",
           path: "/v2/apps",
-          handle: () => {
+          handle: ({ query }) => {
             this.asked += 1;
+            if (query.flag("served", false)) this.receipts.push(query.get("proxy"));
             return jsonResponse(this.status, this.answer);
           },
         },
@@ -30,7 +35,7 @@ export class FakeMarathon {
           path: "/v2/events",
           handle: () =>
             this.leader === undefined
-              ? eventStreamResponse({ start: (writer) => this.#follow(writer) })
+              ? eventStreamResponse({ headers: this.headers, start: (writer) => this.#follow(writer) })
               : redirectResponse(302, `${this.leader}/v2/events`),
         },
       ],

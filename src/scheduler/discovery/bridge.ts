@@ -48,6 +48,7 @@ export interface BridgeOptions extends ProblemReportOptions {
   readonly marathons: readonly string[];
   readonly credentials?: string | undefined;
   readonly tls?: HostTls | undefined;
+  readonly proxy?: string | undefined;
   /** /etc/haproxy/haproxy.cfg */
   readonly config: string;
   /** A Handlebars template's text instead of the built-in one. */

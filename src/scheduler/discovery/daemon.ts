@@ -1,3 +1,4 @@
+import { hostname } from "node:os";
 import { pause } from "../../base/timers.ts";
 import { Bridge, type BridgeOptions, type SyncOutcome } from "./bridge.ts";
 import type { MarathonSource } from "./marathon-source.ts";
@@ -44,7 +45,7 @@ export interface RunningBridge {
 
 /** Follows Marathon's events, and polls in case some were missed or nobody streams. */
 export function runBridge(options: RunningOptions): RunningBridge {
-  const bridge = new Bridge(options);
+  const bridge = new Bridge({ proxy: hostname(), ...options });
   const numbers = options.numbers === undefined ? undefined : new NumbersFile(options.numbers, options.log);
   const stop = new AbortController();
   const bell = new Bell(options.quietMs ?? defaultQuietMs);
@@ -60,6 +61,7 @@ export function runBridge(options: RunningOptions): RunningBridge {
       const beganAt = performance.now();
       const outcome = await bridge.sync();
       const tookMs = performance.now() - beganAt;
+      if (outcome.outcome !== "away" && !(await bridge.source.tellServed())) bell.ring();
       rounds += 1;
       await numbers?.note(outcome, bridge.problems);
       await pause(restMs(outcome, tookMs), stop.signal);

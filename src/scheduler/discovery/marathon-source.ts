@@ -1,5 +1,13 @@
+import { isJsonObject } from "../../base/json.ts";
+import { later, type Timer } from "../../base/timers.ts";
 import type { HostTls } from "../host-tls.ts";
-import { type OpenStream, openEventStream, StreamRefused } from "../http/open-stream.ts";
+import { heartbeatHeader } from "../http/event-stream.ts";
+import {
+  type EventStreamCallOptions,
+  type OpenStream,
+  openEventStream,
+  StreamRefused,
+} from "../http/open-stream.ts";
 import { requestJson } from "../http/request-json.ts";
 import { readServedApps, type ServedApp } from "./served-app.ts";
 
@@ -11,12 +19,16 @@ export interface MarathonSourceOptions {
   /** For https addresses that are the cluster's own masters. */
   readonly tls?: HostTls | undefined;
   readonly answerTimeoutMs?: number;
+  /** The name of a proxy that instances are to wait for before they end. */
+  readonly proxy?: string | undefined;
 }
 
 const defaultAnswerTimeoutMs = 10_000;
 const connectTimeoutMs = 2_000;
 /** Marathon shows life every 10 seconds; a stream that is silent for longer is dead. */
 const eventSilenceMs = 30_000;
+/** Of one that says how often it does. */
+const missedBeats = 3;
 const maxRedirects = 3;
 
 /** Nobody gave a usable answer. One line a Marathon. */
@@ -28,6 +40,7 @@ export class NoMarathon extends Error {
 export class MarathonSource {
   readonly #options: MarathonSourceOptions;
   #order: readonly string[];
+  #owesReceipt = false;
 
   constructor(options: MarathonSourceOptions) {
     this.#options = options;
@@ -37,26 +50,66 @@ export class MarathonSource {
   /** Throws NoMarathon. */
   async apps(): Promise<readonly ServedApp[]> {
     return await this.#first(async (base) => {
-      const { status, json } = await requestJson({
-        // The original knows no views, and says all.
-        url: `${base}/v2/apps?embed=apps.tasks&view=routing`,
-        credentials: this.#options.credentials,
-        tls: this.#options.tls?.masters,
-        connectTimeoutMs,
-        timeoutMs: this.#options.answerTimeoutMs ?? defaultAnswerTimeoutMs,
-      });
+      const { status, json } = await this.#ask(base, "embed=apps.tasks");
       const apps = status === 200 ? readServedApps(json) : undefined;
       if (apps === undefined) throw new Error(`${base} answered ${status} without apps`);
+      this.#owesReceipt = isJsonObject(json) && json["wantsReceipt"] === true;
       return apps;
+    });
+  }
+
+  /** HAProxy has what `apps` gave last, as far as it ever will. False: Marathon waits to hear that, and has not. */
+  async tellServed(): Promise<boolean> {
+    if (!this.#owesReceipt) return true;
+    this.#owesReceipt = false;
+    try {
+      return (await this.#first((base) => this.#ask(base, "served=true"))).status === 200;
+    } catch (error) {
+      if (error instanceof NoMarathon) return false;
+      throw error;
+    }
+  }
+
+  async #ask(base: string, query: string) {
+    const { credentials, tls, proxy, answerTimeoutMs = defaultAnswerTimeoutMs } = this.#options;
+    return await requestJson({
+      // The original knows no views, and says all.
+      url: `${base}/v2/apps?${query}&view=routing${proxy === undefined ? "" : `&proxy=${encodeURIComponent(proxy)}`}`,
+      credentials,
+      tls: tls?.masters,
+      connectTimeoutMs,
+      timeoutMs: answerTimeoutMs,
     });
   }
 
   /** Follows the leader's events; a Marathon that does not lead says where it is. Throws NoMarathon. */
   async events(onEvent: () => void, signal: AbortSignal): Promise<OpenStream> {
-    return await this.#first((base) => this.#openEvents(`${base}/v2/events?view=routing`, onEvent, signal));
+    return await this.#first(async (base) => {
+      let silence: Timer | undefined;
+      let listen = (): void => undefined;
+      const url = `${base}/v2/events?view=routing`;
+      const stream = await this.#openEvents(url, { onEvent, onActivity: () => listen(), signal });
+      const beatMs = Number(stream.headers[heartbeatHeader]);
+      if (beatMs >= 1)
+        listen = () => {
+          silence?.stop();
+          silence = later(missedBeats * beatMs, () => {
+            // Its host may be off, and each question to it would wait out its time.
+            this.#order = [...this.#order.filter((other) => other !== base), base];
+            stream.close();
+          });
+        };
+      listen();
+      const stop = (): void => silence?.stop();
+      stream.done.then(stop, stop);
+      return stream;
+    });
   }
 
-  async #openEvents(url: string, onEvent: () => void, signal: AbortSignal): Promise<OpenStream> {
+  async #openEvents(
+    url: string,
+    hearing: Pick<EventStreamCallOptions, "onEvent" | "onActivity" | "signal">,
+  ): Promise<OpenStream> {
     let next = url;
     for (let left = maxRedirects; ; left--) {
       try {
@@ -67,8 +120,7 @@ export class MarathonSource {
           connectTimeoutMs,
           answerTimeoutMs: this.#options.answerTimeoutMs ?? defaultAnswerTimeoutMs,
           silenceTimeoutMs: eventSilenceMs,
-          signal,
-          onEvent,
+          ...hearing,
         });
       } catch (error) {
         const location = error instanceof StreamRefused ? error.headers.location : undefined;

@@ -25,6 +25,9 @@ export interface FrontPlan {
 interface HostRoute extends Route {
   readonly host: string;
   readonly wishes: AppPort["wishes"];
+  /** It has a server that is to stay. */
+  readonly serves: boolean;
+  readonly isSuspended: boolean;
 }
 
 export function planFront(request: FrontRequest, problems: Problem[]): FrontPlan {
@@ -36,7 +39,7 @@ export function planFront(request: FrontRequest, problems: Problem[]): FrontPlan
   const incumbentsFirst = <T extends Route>(routes: readonly T[]): readonly T[] => [
     ...new Set([...routes.filter(wasThere), ...routes]),
   ];
-  const asked = ports.flatMap(hostRoutes).sort(inOrder);
+  const asked = withoutIdle(ports.flatMap(hostRoutes), wasThere).sort(inOrder);
   const hidden = hiddenHosts(incumbentsFirst(asked).toSorted(inOrder), wasThere, problems);
   const labelled = ports.filter(isFirstOfApp).map(labelRoute);
   const labels = labelHolders(incumbentsFirst(labelled), problems);
@@ -85,10 +88,32 @@ function hostRoutes(port: AppPort): HostRoute[] {
   return [...new Set(hosts)].map((host) => ({
     host,
     wishes: port.wishes,
+    serves: port.servers.some(({ backup }) => !backup),
+    isSuspended: port.app.isSuspended === true,
     condition: `${hostCondition(host)}${path}`,
     backend: backendName(port),
     app: port.app.id,
   }));
+}
+
+/**
+ * Two kinds of route that would lead nowhere make way. That of a suspended app, for another of its group that asks for the
+ * same: so blue hands over to green. And a new one for a part of what another app has, until it has an instance.
+ */
+function withoutIdle(routes: readonly HostRoute[], wasThere: (route: Route) => boolean): HostRoute[] {
+  const ofHost = Map.groupBy(routes, ({ host }) => host);
+  const groupOf = ({ app }: HostRoute): string => app.slice(0, app.lastIndexOf("/"));
+  const givesWay = (route: HostRoute, other: HostRoute): boolean =>
+    covers(route, other)
+      ? route.isSuspended && other.serves && groupOf(route) === groupOf(other)
+      : !wasThere(route) && wasThere(other) && !route.wishes.isTooOpen;
+  return routes.filter(
+    (route) =>
+      route.serves ||
+      !ofHost
+        .get(route.host)
+        ?.some((other) => other.app !== route.app && covers(other, route) && givesWay(route, other)),
+  );
 }
 
 const longestPath = ({ wishes }: HostRoute): number =>

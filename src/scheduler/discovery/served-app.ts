@@ -8,6 +8,8 @@ export interface ServedApp {
   readonly hasHealthChecks: boolean;
   /** A deployment has it in hand. */
   readonly isChanging?: boolean;
+  /** It is to have no instance. */
+  readonly isSuspended?: boolean;
   /** Running instances, those that are about to be killed included. */
   readonly instances: readonly ServedInstance[];
 }
@@ -69,6 +71,7 @@ function readApp(app: JsonObject): ServedApp {
     ports,
     hasHealthChecks,
     isChanging: list(app["deployments"]).length > 0,
+    isSuspended: app["instances"] === 0,
     instances: objects(app["tasks"])
       .filter((task) => ["TASK_RUNNING", "TASK_KILLING"].includes(stateOf(task)))
       .map((task) => ({

@@ -16,6 +16,9 @@ export interface EventStreamOptions {
   readonly start: (writer: EventWriter) => void;
 }
 
+/** Of an answer, in milliseconds: for readers that may give up sooner than the usual beat allows. */
+export const heartbeatHeader = "x-heartbeat-ms";
+
 const defaultHeartbeatMs = 10_000;
 
 /** Answers with server-sent events in Jetty's framing, which Marathon's clients know: CR LF line ends. */

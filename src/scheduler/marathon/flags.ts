@@ -68,7 +68,7 @@ export const marathonFlags = {
     kind: "integer",
     default: String(settings.drainMs),
     summary:
-      "Milliseconds between taking a surplus or replaced instance out of the proxies and killing it; 0: none.",
+      "Milliseconds at least between taking a surplus or replaced instance out of the proxies and killing it; 0: none, and no proxy is waited for.",
   },
   local_port_min: {
     kind: "port",

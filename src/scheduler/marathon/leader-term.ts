@@ -8,6 +8,7 @@ import { saysFrameworkRemoved } from "../mesos/protocol/refusal-words.ts";
 import type { Store } from "../store.ts";
 import type { EventHub } from "./api/event-hub.ts";
 import { History } from "./api/history.ts";
+import { Proxies } from "./api/proxies.ts";
 import { coreEventsOf } from "./core/decide.ts";
 import type { MarathonEvent } from "./core/draft.ts";
 import { tickMs } from "./core/handle-tick.ts";
@@ -38,6 +39,7 @@ export interface TermOptions {
 
 export class LeaderTerm {
   readonly history = new History();
+  readonly proxies = new Proxies();
   readonly #options: TermOptions;
   #engine: Engine | undefined;
   #driver: SchedulerDriver | undefined;
@@ -127,7 +129,9 @@ export class LeaderTerm {
       onFault: (appId, error) => engine.post({ type: "fault", appId, error }),
       clock,
     });
-    this.#ticks = every(tickMs, () => engine.post({ type: "tick" }));
+    this.#ticks = every(tickMs, () =>
+      engine.post({ type: "tick", servedUntil: this.proxies.servedUntil(clock.monotonic()) }),
+    );
     this.#driver.start();
     this.#prober.start();
   }

@@ -260,6 +260,7 @@ class Marathon {
         return result;
       },
       hub: this.#hub,
+      proxies: () => this.#term?.proxies,
       history: (appId) => this.#term?.history.of(appId) ?? [],
       hasSucceeded: (id) => this.#term?.history.hasSucceeded(id),
       clock: this.#clock,

@@ -9,7 +9,7 @@ afterEach(async () => {
 async function two(): Promise<readonly [FakeMarathon, FakeMarathon, MarathonSource]> {
   const [first, second] = [await new FakeMarathon().start(), await new FakeMarathon().start()];
   started.push(first, second);
-  return [first, second, new MarathonSource({ marathons: [`${first.url}/`, second.url] })];
+  return [first, second, new MarathonSource({ marathons: [`${first.url}/`, second.url], proxy: "h 1" })];
 }
 
 test("whoever answered last is asked first, and one that says no apps is passed over", async () => {
@@ -38,4 +38,28 @@ test("events come from the leader, wherever that is, and a circle of redirects e
   end.abort();
   second.leader = first.url;
   await expect(source.events(() => undefined, AbortSignal.timeout(10_000))).rejects.toThrow(NoMarathon);
+});
+
+test("a Marathon that wants to hear that its answer is served does so once, and no other", async () => {
+  const [first, second, source] = await two();
+  await source.apps();
+  expect([await source.tellServed(), first.receipts]).toEqual([true, []]);
+  first.answer = { apps: [], wantsReceipt: true };
+  await source.apps();
+  expect([await source.tellServed(), await source.tellServed(), first.receipts]).toEqual([
+    true,
+    true,
+    ["h 1"],
+  ]);
+  await source.apps();
+  await Promise.all([first.stop(), second.stop()]);
+  expect(await source.tellServed()).toBe(false);
+});
+
+test("a stream that misses the beats that it promised is given up, and its Marathon is asked last", async () => {
+  const [first, second, source] = await two();
+  first.headers = { "x-heartbeat-ms": "5" };
+  await (await source.events(() => undefined, new AbortController().signal)).done;
+  await source.apps();
+  expect([first.asked, second.asked]).toEqual([0, 1]);
 });

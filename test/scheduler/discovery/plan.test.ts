@@ -304,3 +304,42 @@ test("the narrower of two wildcards comes first, whatever the other one weighs",
     "/a",
   ]);
 });
+
+describe("a route that would lead nowhere", () => {
+  const one = (isLeaving = false) => ({
+    instances: [{ id: "i", host: "h", ports: [7], isHealthy: true, isLeaving }],
+  });
+  const led = (apps: readonly ServedApp[], had: readonly ServedApp[]) => {
+    const routesOf = (...call: Parameters<typeof plan>) =>
+      (plan(...call).view.front?.routes ?? []).filter(({ condition }) => condition.includes("txn.host"));
+    const before = new Set(routesOf(had).map((each) => `use_backend ${each.backend} if ${each.condition}`));
+    return routesOf(apps, { before }).map((each) => each.app);
+  };
+  const site = { VHOST: "a.example.com" };
+
+  test.each([
+    [
+      "suspended, and its last instance leaves",
+      { isSuspended: true, ...one(true) },
+      "/g/green",
+      one(),
+      "/g/green",
+    ],
+    ["suspended, and still serves", { isSuspended: true, ...one() }, "/g/green", one(), "/g/blue"],
+    ["suspended, and the other is not up", { isSuspended: true }, "/g/green", {}, "/g/blue"],
+    ["suspended, and the other is a stranger", { isSuspended: true }, "/h/green", one(), "/g/blue"],
+    ["only down", {}, "/g/green", one(), "/g/blue"],
+  ])("of an app that is %s", (_, blue, id, green, wanted) => {
+    expect(led([app("/g/blue", site, blue), app(id, site, green)], [app("/g/blue", site)])).toEqual([wanted]);
+  });
+
+  test("takes a path from another app only once it has an instance, and keeps it from then on", () => {
+    const [www, api] = [
+      app("/www", site, one()),
+      (more = {}) => app("/api", { ...site, PATH: "/api" }, more),
+    ];
+    expect(led([www, api()], [www])).toEqual(["/www"]);
+    expect(led([www, api(one())], [www])).toEqual(["/api", "/www"]);
+    expect(led([www, api()], [www, api(one())])).toEqual(["/api", "/www"]);
+  });
+});

@@ -77,7 +77,8 @@ describe("haproxy.cfg", () => {
       instances: [],
     });
     const before = claimsIn(renderHaproxy([app("/shop")], { frontPort: 80 }).text);
-    const apps = [app("/shop"), app("/thief", labels), app("/api", { HAPROXY_0_PATH: "/api" })];
+    const api = { ...app("/api", { HAPROXY_0_PATH: "/api" }), instances: labelled("/api").instances };
+    const apps = [app("/shop"), app("/thief", labels), api];
     const { text, problems } = renderHaproxy(apps, { frontPort: 80, before });
     const routes = [...text.matchAll(/use_backend app:(\w+) if .* www[.]example[.]com/g)];
     expect(routes.map(([, name]) => name)).toEqual(["api", "shop"]);

@@ -16,6 +16,8 @@ const fresh = () => ({
   endStream: (): void => undefined,
   streams: true,
   isAlive: true,
+  /** Whether the next ones arrive. */
+  receipts: [] as boolean[],
   orders: [] as string[],
   logged: [] as string[],
 });
@@ -24,6 +26,7 @@ let world = fresh();
 vi.mock("../../../src/scheduler/discovery/bridge.ts", () => ({
   Bridge: class {
     source = {
+      tellServed: async () => world.receipts.shift() ?? true,
       events: async (onEvent: () => void, signal: AbortSignal) => {
         if (!world.streams) throw new Error("no stream");
         const { promise, resolve } = Promise.withResolvers<void>();
@@ -58,6 +61,12 @@ describe("rounds", () => {
 
   test("without news there is one every 30 s", async () => {
     expect([await roundsIn(29_000), await roundsIn(1_000), await roundsIn(30_100)]).toEqual([0, 1, 1]);
+  });
+
+  test("one whose receipt does not arrive is made again: instances wait for it", async () => {
+    world.receipts = [false];
+    world.tell();
+    expect(await roundsIn(1_000)).toBe(2);
   });
 
   test("events close together make one, and events without end hold it up for a second only", async () => {

@@ -9,6 +9,7 @@ import { healthOf } from "../../../src/scheduler/marathon/core/readiness.ts";
 import { waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import { parseGroupUpdate } from "../../../src/scheduler/marathon/model/group.ts";
 import type { Instance } from "../../../src/scheduler/marathon/model/instance.ts";
+import { parseAppUpdate } from "../../../src/scheduler/marathon/model/parse-app.ts";
 import { World } from "./support/world.ts";
 
 const app = { id: "www", cmd: "serve", cpus: 0.1, mem: 32, instances: 2 };
@@ -84,18 +85,38 @@ test.each([
   expect(servedOf(world)[0]?.labels).toEqual(holding);
 });
 
-test("a port without a name is known again by its host name", () => {
+test("an app that goes to no instances keeps its host name until its turn comes", () => {
+  const world = running({ labels: { HAPROXY_0_VHOST: "a" } });
+  const green = { id: "green", cmd: "serve", cpus: 0.1, mem: 32 };
+  const { cmd, cpus, mem } = world.state.apps.get("/www") ?? expect.fail();
+  const updates = [
+    green,
+    { id: "www", cmd, cpus, mem, instances: 0, labels: {}, dependencies: ["/green"] },
+  ].map((json) => ({ id: `/${json.id}`, update: parseAppUpdate(json as JsonObject, []) }));
+  world.run({ kind: "updateApps", updates, partial: true, create: true, force: false, restart: false });
+  expect(servedOf(world)).toMatchObject([{ labels: { HAPROXY_0_VHOST: "a" }, isSuspended: true }]);
+  world.offer({ a2: {} });
+  world.runAll("/green");
+  expect(servedOf(world)[0]?.labels).toEqual({});
+});
+
+test.each([
+  [{ HAPROXY_1_VHOST: "a" }, true],
+  [{ HAPROXY_1_VHOST: "b,a" }, true],
+  [{ HAPROXY_0_ENABLED: "false" }, true],
+  [{ HAPROXY_1_VHOST: "b" }, false],
+])("a port without a name is known again by %j: %s", (labels, isKnown) => {
   const world = running({ labels: { HAPROXY_0_VHOST: "a" } });
   const { hostPorts } = world.living("/www")[0] ?? expect.fail();
   const portDefinitions = ["m", "http"].map((name) => ({ port: 0, name }));
   world.update("/www", {
     portDefinitions,
-    labels: { HAPROXY_1_VHOST: "a" },
+    labels,
     upgradeStrategy: { maximumOverCapacity: 0.5 },
   });
   world.offer({ a2: {} });
   world.runAll("/www");
-  expect(servedOf(world)[0]?.instances[0]?.ports[1]).toBe(hostPorts[0]);
+  expect(servedOf(world)[0]?.instances[0]?.ports[1]).toBe(isKnown ? hostPorts[0] : undefined);
 });
 
 test("instances of a release that never served have no say in the ports", () => {
@@ -237,6 +258,13 @@ test("no number of scalings pushes the release of before out of the versions", (
     world.update("/www", change, { force: true });
   const kept = world.state.versions.get("/www")?.map(({ cmd, instances }) => `${cmd} ${instances}`);
   expect(kept).toEqual(["second 0", "third 2", "third 3", "third 4"]);
+});
+
+test("nor do releases that were given up", () => {
+  const world = new World({ maxVersions: 3 });
+  world.create({ ...app, cmd: "good", instances: 0 });
+  for (const cmd of ["a", "b", "c", "d"]) world.update("/www", { cmd, instances: 1 }, { force: true });
+  expect(world.state.versions.get("/www")?.map(({ cmd }) => cmd)).toEqual(["good", "b", "c", "d"]);
 });
 
 test("restart=true does as the original: labels restart, scaling does not", () => {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { Proxies } from "../../../src/scheduler/marathon/api/proxies.ts";
 import { taskJson } from "../../../src/scheduler/marathon/api/task-json.ts";
 import { World } from "./support/world.ts";
 
@@ -37,6 +38,31 @@ describe("an instance that others take over from", () => {
     expect(killsOf(world)).toEqual([]);
     world.wait(100);
     expect(killsOf(world)).toEqual([old]);
+  });
+
+  test.each([
+    { what: "until a second after the last proxy has followed", followsAtMs: 5_000, killedAtMs: 5_500 },
+    { what: "as long as ever where all follow at once", followsAtMs: 500, killedAtMs: drainMs },
+    { what: "not for ever where one never does", followsAtMs: Number.POSITIVE_INFINITY, killedAtMs: 20_500 },
+  ])("lives $what", ({ followsAtMs, killedAtMs }) => {
+    const { world } = upgraded();
+    const proxies = new Proxies();
+    const round = (name: string, now: number): void => {
+      proxies.asks(name, now);
+      proxies.serves(name);
+    };
+    round("slow", world.monotonic - 1);
+    round("off", world.monotonic - 60_000);
+    world.runAll("/www");
+    const began = world.monotonic;
+    round("quick", began);
+    proxies.asks("slow", began);
+    while (killsOf(world).length === 0 && world.monotonic - began < 60_000) {
+      const now = world.monotonic + 500;
+      if (now - began >= followsAtMs) proxies.serves("slow");
+      world.wait(500, proxies.servedUntil(now));
+    }
+    expect(world.monotonic - began).toBe(killedAtMs);
   });
 
   test("holds its deployment until it has ended", () => {

@@ -243,7 +243,7 @@ describe("a group that goes back to a version", () => {
   test("never loses an app whose definition of then is no longer kept", () => {
     const world = shop({ maxVersions: 3 });
     const then = version(world);
-    for (const cmd of ["a", "b", "c"]) world.update("/shop/web", { cmd }, { force: true });
+    for (const cmd of ["a", "b", "c"]) world.update("/shop/web", { cmd, instances: 0 }, { force: true });
     expect(refusal(() => world.group("/shop", { version: then }))).toEqual([
       422,
       [{ path: "/version", errors: [expect.stringContaining("What /shop/web was then is no longer kept")] }],

@@ -132,7 +132,7 @@ describe("a term, with an engine that takes notes", () => {
     term.end("again");
     for (const part of parts) expect(part?.stop).toHaveBeenCalled();
     expect([posted, engine.end.mock.calls, term.engine, vi.getTimerCount()]).toEqual([
-      [{ type: "tick" }],
+      [{ type: "tick", servedUntil: Number.POSITIVE_INFINITY }],
       [[new Error("over")]],
       undefined,
       0,

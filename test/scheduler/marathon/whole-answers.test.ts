@@ -57,6 +57,7 @@ const context = {
   clock: { now: () => world.date, monotonic: () => world.monotonic },
   history: () => [],
   hasSucceeded: () => undefined,
+  proxies: () => undefined,
   isLeader: () => leads,
   leader: () => "m1:8080",
   masterUrl: () => "http://m1:5050",

@@ -14,12 +14,15 @@ import { appOfInstance } from "../model/instance.ts";
 import { absoluteId } from "../model/path-id.ts";
 import type { EventHub } from "./event-hub.ts";
 import type { Happening } from "./history.ts";
+import type { Proxies } from "./proxies.ts";
 
 export interface ApiContext {
   /** Throws ApiError 503 while this Marathon does not lead. */
   state(): MarathonState;
   run(command: Command): Promise<CommandResult>;
   readonly hub: Pick<EventHub, "listen" | "publish" | "publishArrival">;
+  /** Undefined for whoever may not have instances wait for him. */
+  proxies(): Pick<Proxies, "asks" | "serves"> | undefined;
   /** What happened to an app since this Marathon leads, the newest first. */
   history(appId: AppId): readonly Happening[];
   /** Undefined: it is not over, or has not ended lately under this leader. */

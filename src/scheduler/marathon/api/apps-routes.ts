@@ -6,6 +6,7 @@ import { JsonList } from "../../http/json-text.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { type HttpResponse, jsonResponse, textResponse } from "../../http/response.ts";
 import type { CommandResult } from "../core/command.ts";
+import { awaitsProxies } from "../core/kill.ts";
 import { definitionOf, instancesOf, isLeftAlone, type MarathonState } from "../core/state.ts";
 import { waitsFor } from "../core/waits-for.ts";
 import { invalidJson, invalidObject, message, unknownApp, unknownTask } from "../model/api-error.ts";
@@ -74,8 +75,16 @@ function appsAt(state: MarathonState, request: HttpRequest): readonly AppDefinit
   return [...state.apps.values()].filter((app) => isWithin(app.id, group));
 }
 
-function listApps({ state, clock }: ApiContext, { query }: HttpRequest): HttpResponse {
+function listApps({ state, clock, proxies }: ApiContext, { query }: HttpRequest): HttpResponse {
   const now = state();
+  const isForProxy = query.get("view") === "routing";
+  const proxy = isForProxy ? query.get("proxy") : undefined;
+  if (proxy !== undefined && query.flag("served", false)) {
+    proxies()?.serves(proxy);
+    return jsonResponse(200, {});
+  }
+  if (proxy !== undefined) proxies()?.asks(proxy, clock.monotonic());
+  const receipt = proxy !== undefined && awaitsProxies(now) ? { wantsReceipt: true } : {};
   const [cmd, id, label] = [query.get("cmd"), query.get("id"), query.get("label")];
   const matches = label === undefined ? () => true : parseLabelSelector(label);
   const view = { embeds: embedsOf(query.all("embed")), now: clock.now() };
@@ -86,13 +95,12 @@ function listApps({ state, clock }: ApiContext, { query }: HttpRequest): HttpRes
       matches(app.labels),
   );
   const unreadable = query.all("embed").includes("unreadable") ? { unreadable: [...now.unreadable] } : {};
-  const isForProxy = query.get("view") === "routing";
   const waitsOf = query.all("embed").includes("apps.waitsFor")
     ? waitsInList(now, momentOf(clock))
     : undefined;
   const infoOf = (app: AppDefinition) =>
     isForProxy ? routingInfo(now, app) : Object.assign(appInfo(now, app, view), waitsOf?.(app));
-  return jsonResponse(200, { apps: new JsonList(apps, infoOf), ...unreadable });
+  return jsonResponse(200, { apps: new JsonList(apps, infoOf), ...unreadable, ...receipt });
 }
 
 const contains = (text: string, part: string): boolean => text.toLowerCase().includes(part.toLowerCase());

@@ -1,6 +1,11 @@
 /** /v2/events as a stream, and /v2/eventSubscriptions for the tools of before. */
 
-import { type EventWriter, eventStreamResponse, frameEvent } from "../../http/event-stream.ts";
+import {
+  type EventWriter,
+  eventStreamResponse,
+  frameEvent,
+  heartbeatHeader,
+} from "../../http/event-stream.ts";
 import type { Route } from "../../http/http-server.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { type HttpResponse, jsonResponse } from "../../http/response.ts";
@@ -57,6 +62,9 @@ export class EventCrowd {
   }
 }
 
+/** Instances wait for a proxy, which has to notice soon that its master has fallen silent. */
+const proxyHeartbeatMs = 2_500;
+
 function streamEvents(context: ApiContext, crowd: EventCrowd, request: HttpRequest): HttpResponse {
   const accept = request.header("accept") ?? "";
   if (!accept.includes("text/event-stream")) {
@@ -72,6 +80,10 @@ function streamEvents(context: ApiContext, crowd: EventCrowd, request: HttpReque
     timestamp: new Date(context.clock.now()).toISOString(),
   });
   return eventStreamResponse({
+    ...(isForProxy && {
+      heartbeatMs: proxyHeartbeatMs,
+      headers: { [heartbeatHeader]: String(proxyHeartbeatMs) },
+    }),
     start: (writer) => {
       crowd.join(remoteAddress, writer);
       const stop = context.hub.listen(

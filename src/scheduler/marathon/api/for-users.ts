@@ -61,6 +61,7 @@ function contextFor(user: User, whole: ApiContext): ApiContext {
           if (seesAll(user) || isAbout(event, (id) => sees(user, id))) listener(event, frame);
         }, dismissed),
     },
+    proxies: () => undefined,
     info: { ...whole.info, callbackUrls: [] },
     history: (id) => (sees(user, id) ? whole.history(id) : []),
     abdicate: () => {

@@ -4,10 +4,12 @@ import { JsonList } from "../../http/json-text.ts";
 import { failsNewReadiness, isUnproven } from "../core/changed-checks.ts";
 import { checksOf, isHealthy, isUnjudged, rulesFor } from "../core/readiness.ts";
 import { isFresh } from "../core/reconcile-app.ts";
-import { instancesOf, type MarathonState } from "../core/state.ts";
+import { beforeTurn, instancesOf, type MarathonState } from "../core/state.ts";
+import { deploymentOf } from "../core/target.ts";
 import { type AppDefinition, portsOf } from "../model/app.ts";
 import { appJson } from "../model/app-json.ts";
-import type { Instance } from "../model/instance.ts";
+import { courseOf } from "../model/deployment.ts";
+import { type Instance, isToLive } from "../model/instance.ts";
 import { deploymentsOf } from "./app-info.ts";
 import { taskJson, taskText } from "./task-json.ts";
 
@@ -30,7 +32,10 @@ export function routingInfo(state: MarathonState, wanted: AppDefinition): object
       command: undefined,
       isUnproven: isUnproven(state, app, check) || undefined,
     })),
-    labels: Object.fromEntries(Object.entries(app.labels).filter(isForProxy)),
+    instances: wanted.instances,
+    labels: Object.fromEntries(
+      Object.entries({ ...labelsUntilOff(state, wanted), ...app.labels }).filter(isForProxy),
+    ),
     deployments: deploymentsOf(state, app.id),
     tasks: new JsonList(instances, (one) =>
       isFresh(one, app)
@@ -42,6 +47,14 @@ export function routingInfo(state: MarathonState, wanted: AppDefinition): object
 }
 
 const isForProxy = ([name]: readonly [string, string]): boolean => /^haproxy_/i.test(name);
+
+/** An app that is to go to no instances, and serves until its turn comes, keeps its names so long: its heir may not be up. */
+function labelsUntilOff(state: MarathonState, app: AppDefinition): AppDefinition["labels"] | undefined {
+  const deployment = app.instances === 0 ? deploymentOf(state, app.id) : undefined;
+  const change = deployment && courseOf(deployment, app.id)?.change;
+  if (change === undefined || ![...instancesOf(state, app.id).values()].some(isToLive)) return undefined;
+  return beforeTurn(state, change)?.labels;
+}
 
 /** What its labels ask of the proxies, at whichever port. */
 const wishesOf = ({ labels }: AppDefinition): readonly string[] =>
@@ -73,27 +86,36 @@ const isUnready = (state: MarathonState, instance: Instance): boolean =>
   checksOf(state, instance)?.readiness?.ready !== true &&
   !failsNewReadiness(state, instance);
 
-const hostsAt = ({ labels }: AppDefinition, index: number): string | undefined =>
-  labels[`HAPROXY_${index}_VHOST`];
+const hostsAt = ({ labels }: AppDefinition, index: number): readonly string[] =>
+  labels[`HAPROXY_${index}_VHOST`]?.match(/[^,\s]+/g) ?? [];
+
+/** The first that proxies serve: the app's own name leads there. */
+const firstServedOf = (app: AppDefinition): number =>
+  portsOf(app).findIndex(
+    (_, index) => !/^(false|f|no|n|off|0)$/i.test(app.labels[`HAPROXY_${index}_ENABLED`] ?? ""),
+  );
 
 const portKeysOf = (app: AppDefinition) =>
   portsOf(app).map(({ name, containerPort }) => name ?? containerPort);
 
 /**
  * The ports of an instance of an earlier release, at the places that they have in this one: proxies go by the place, and would
- * send the public to what is now the second port. One is known again by the host names that lead to it, by its name, or by its
- * port in the container.
+ * send the public to what is now the second port. One is known again by the host names that lead to it, by its name, by its
+ * port in the container, or as the only one, which is now the first that is served.
  */
 function portsAsIn(app: AppDefinition, instance: Instance, state: MarathonState): readonly (number | null)[] {
   const before = rulesFor(state, instance) ?? app;
   const [then, now] = [portKeysOf(before), portKeysOf(app)];
-  const hostsThen = then.map((_, index) => hostsAt(before, index));
   return now.map((key, index) => {
     const hosts = hostsAt(app, index);
-    if (hosts !== undefined && hosts !== hostsThen[index] && hostsThen.includes(hosts))
-      return instance.hostPorts[hostsThen.indexOf(hosts)] ?? null;
+    const hadHost = (at: number): boolean => hostsAt(before, at).some((host) => hosts.includes(host));
+    const byHost = hadHost(index) ? -1 : then.findIndex((_, at) => hadHost(at));
+    if (byHost !== -1) return instance.hostPorts[byHost] ?? null;
     if (key !== undefined && key !== then[index] && then.includes(key))
       return instance.hostPorts[then.indexOf(key)] ?? null;
+    const isOnly = then.length === 1 && !now.includes(then[0] ?? "");
+    if (isOnly && firstServedOf(before) === 0 && index === firstServedOf(app))
+      return instance.hostPorts[0] ?? null;
     const hasMoved = then[index] !== undefined && then[index] !== key && now.includes(then[index]);
     return hasMoved ? null : (instance.hostPorts[index] ?? null);
   });

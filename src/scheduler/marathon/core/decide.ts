@@ -18,7 +18,7 @@ import { type HealthResult, handleHealth, handleReadiness, type ReadinessResult 
 import { handleCommand } from "./handle-command.ts";
 import { handleStatus } from "./handle-status.ts";
 import { handleTick, reconcileAgent, reconcileAll } from "./handle-tick.ts";
-import { stopInstance } from "./kill.ts";
+import { awaitProxies, stopInstance } from "./kill.ts";
 import { handleOffers, rememberAgents } from "./match-offers.ts";
 import { reconcileApp } from "./reconcile-app.ts";
 import type { MarathonState } from "./state.ts";
@@ -39,7 +39,8 @@ export type CoreEvent =
   | { readonly type: "fault"; readonly appId: string; readonly error: unknown }
   /** What the instance that made a deployment fail wrote to stderr last. */
   | { readonly type: "lastWords"; readonly deploymentId: string; readonly stderr: string }
-  | { readonly type: "tick" }
+  /** `servedUntil`: what was decided until then (monotonic) is known to all proxies. */
+  | { readonly type: "tick"; readonly servedUntil?: number }
   /** The daemon ends and its tasks with it; the apps stay and start anew with the next one. */
   | { readonly type: "drain" };
 
@@ -159,6 +160,7 @@ function handle(draft: Draft, event: QuietEvent): void {
       noteLastWords(draft, event.deploymentId, event.stderr);
       return;
     case "tick":
+      awaitProxies(draft, event.servedUntil);
       handleTick(draft);
       return;
     case "drain":

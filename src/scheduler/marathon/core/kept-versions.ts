@@ -53,7 +53,8 @@ function wayBackIn(
   const isAsNow = (one: AppDefinition): boolean =>
     isSame(one, newest, (key) => key === "instances" || stamps.includes(key));
   const staying = all.slice(surplus);
-  if (staying.length < 2 || !staying.every(isAsNow)) return undefined;
+  if (staying.length < 2 || !staying.every((one) => isAsNow(one) || failed.has(one.version)))
+    return undefined;
   return all.findLast((one) => !failed.has(one.version) && !isAsNow(one))?.version;
 }
 

@@ -38,9 +38,27 @@ export function retireInstance(draft: Draft, instance: Instance): void {
   const retired: Instance = { ...instance, goal: "stopped" };
   draft.putInstance(retired);
   const since = draft.monotonic + drainMs;
-  draft.set("kills", instance.id, { since, attempts: 0, nextAt: since });
+  draft.set("kills", instance.id, { since, attempts: 0, nextAt: since, retiredAt: draft.monotonic });
   tellChange(draft, retired, instance.condition);
 }
+
+/** A proxy that has not followed by then is dead, or of no use. One whose master fell silent has found another. */
+const proxyPatienceMs = 20_000;
+/** For the requests that the last proxy has sent on just before. */
+const lastRequestsMs = 1_000;
+
+/** Puts off the end of instances that some proxy may still count on. */
+export function awaitProxies(draft: Draft, servedUntil = Number.POSITIVE_INFINITY): void {
+  const since = draft.monotonic + lastRequestsMs;
+  for (const [id, kill] of draft.state.kills) {
+    const { retiredAt = Number.NEGATIVE_INFINITY } = kill;
+    if (retiredAt > servedUntil && draft.monotonic - retiredAt < proxyPatienceMs && since > kill.nextAt)
+      draft.set("kills", id, { ...kill, since, nextAt: since });
+  }
+}
+
+export const awaitsProxies = ({ kills }: MarathonState): boolean =>
+  [...kills.values()].some(({ retiredAt }) => retiredAt !== undefined);
 
 /** It lives on until another one serves; how many go and come at once is for the app's upgradeStrategy to say. */
 export function replaceInstance(draft: Draft, instance: Instance): void {

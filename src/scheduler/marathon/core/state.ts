@@ -106,6 +106,8 @@ interface PendingKill {
   readonly since: number;
   readonly attempts: number;
   readonly nextAt: number;
+  /** When proxies were told that it leaves, as long as Mesos has not been asked. */
+  readonly retiredAt?: number;
 }
 
 export interface TaskFailure {

@@ -155,10 +155,10 @@ export class World {
     for (const one of this.instances(appId)) if (one.goal === "stopped") this.status(one, "TASK_KILLED");
   }
 
-  wait(ms: number): void {
+  wait(ms: number, servedUntil?: number): void {
     this.date += ms;
     this.monotonic += ms;
-    this.send({ type: "tick" });
+    this.send({ type: "tick", servedUntil });
   }
 
   instances(appId: string): readonly Instance[] {
