@@ -94,7 +94,16 @@ describe("an instance that others take over from", () => {
     expect(killsOf(world)).toHaveLength(1);
     world.killAll("/www");
     world.calls.length = 0;
+    world.run({ kind: "deleteApp", id: "/www", force: false });
+    expect(killsOf(world)).toHaveLength(2);
+  });
+
+  test("that of an app which is suspended drains too: another may take over its host name", () => {
+    const world = new World({ drainMs });
+    world.up({ ...app, instances: 2 }, { a1: {} });
     world.update("/www", { instances: 0 });
+    expect(killsOf(world)).toEqual([]);
+    world.wait(drainMs);
     expect(killsOf(world)).toHaveLength(2);
   });
 

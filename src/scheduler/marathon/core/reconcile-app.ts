@@ -59,8 +59,8 @@ function keep(draft: Draft, target: Target, { living, leaving }: There): number 
   const surplus = living.length - target.instances;
   if (surplus > 0) {
     for (const victim of chooseVictims(draft, target.definition, living, surplus)) {
-      // Of an app that goes as a whole, nobody can take over.
-      if (target.instances > 0) retireInstance(draft, victim);
+      // Nobody takes over from an app that is destroyed. One that is suspended may leave its host name to another.
+      if (target.definition !== undefined) retireInstance(draft, victim);
       else stopInstance(draft, victim);
     }
   }
