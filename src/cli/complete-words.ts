@@ -19,7 +19,8 @@ interface Line {
   readonly verb: string;
   /** Arguments of the verb that are no options. */
   readonly args: readonly string[];
-  readonly options: ReadonlyMap<string, string>;
+  /** The values of each, in their order. */
+  readonly options: ReadonlyMap<string, readonly string[]>;
   /** The option whose value is typed. */
   readonly pending: string | undefined;
   readonly typed: string;
@@ -65,18 +66,19 @@ function readLine(before: readonly string[], typed: string, verbs: KnownVerbs): 
   const [first = ""] = before;
   const isVerb = Object.hasOwn(verbs, first);
   const args: string[] = [];
-  const options = new Map<string, string>();
+  const options = new Map<string, readonly string[]>();
+  const add = (name: string, value: string) => options.set(name, [...(options.get(name) ?? []), value]);
   let pending: string | undefined;
   for (const word of isVerb ? before.slice(1) : before) {
     if (pending !== undefined) {
-      options.set(pending, word);
+      add(pending, word);
       pending = undefined;
     } else if (word.startsWith("-")) {
       const [name = "", value] = word.split("=", 2);
       const spec = named(name);
       // Those of one verb alone: --module-name.
       const long = spec?.long ?? ownValues[name];
-      if (value !== undefined && long !== undefined) options.set(long, value);
+      if (value !== undefined && long !== undefined) add(long, value);
       else if (spec === undefined || spec.takes !== undefined) pending = long;
     } else args.push(word);
   }
@@ -142,9 +144,9 @@ function inventories(typed: string, io: CliIo): readonly Candidate[] {
 }
 
 async function sourcesOf({ verb, args, options }: Line, io: CliIo): Promise<readonly string[]> {
-  const given = options.get("inventory") ?? (takesInventory.has(verb) ? args[0] : undefined);
+  const given = options.get("inventory") ?? (takesInventory.has(verb) ? args.slice(0, 1) : []);
   // Shells hand the words over as they were typed.
-  if (given !== undefined) return [expandHome(given, io.env["HOME"] ?? "~")];
+  if (given.length > 0) return given.map((each) => expandHome(each, io.env["HOME"] ?? "~"));
   if (verb === "rehearse") return [resolve(io.packageRoot, "inventory/rehearsal.ini")];
   const { usualInventory } = await import("./inventory-source.ts");
   const { readAnsibleConfig } = await import("./ansible-config.ts");
@@ -190,9 +192,9 @@ async function services(): Promise<readonly Candidate[]> {
 
 async function apps({ verb, options, typed }: Line, io: CliIo): Promise<readonly Candidate[]> {
   const { knownApps, marathonUrl } = await import("./known-apps.ts");
-  const given = options.get("inventory");
+  const given = options.get("inventory")?.at(-1);
   const inventory = given && expandHome(given, io.env["HOME"] ?? "~");
-  const url = verb === "app" ? marathonUrl(io, { url: options.get("url"), inventory }) : undefined;
+  const url = verb === "app" ? marathonUrl(io, { url: options.get("url")?.at(-1), inventory }) : undefined;
   // provision app takes an id without its first slash, too.
   const from = /^[^/]/.test(typed) ? 1 : 0;
   return knownApps(io, { url, inventory }).map((id) => ({ word: id.slice(from), about: "app" }));

@@ -4,6 +4,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { pause } from "../base/timers.ts";
 import { diagnose } from "../cluster/operations/diagnose.ts";
 import { diagnosisJson, diagnosisText } from "../cluster/operations/finding.ts";
+import { isRunAtWork } from "../cluster/operations/findings/around.ts";
 import { unseenIn } from "../cluster/operations/findings/unseen.ts";
 import { type SecondLook, withLoopsJudged } from "../cluster/operations/look/look-again.ts";
 import { services } from "../cluster/services/services.ts";
@@ -36,6 +37,8 @@ export async function doctorCommand(options: ParsedOptions, io: CliIo): Promise<
   const diagnoses = diagnose(report, howToType(options), { ...comparison, playbook });
   if (diagnoses[0]?.weight !== "unknown")
     for (const line of unseenIn(report, comparison.gap)) io.stderr(`${stripControls(line)}\n`);
+  if (diagnoses.length > 0 && isRunAtWork(report) === true)
+    io.stderr("a run is at work on the cluster: what follows may be gone when it has ended\n");
   if (options.has("json")) io.stdout(jsonLine({ findings: diagnoses.map(diagnosisJson) }));
   else {
     const columns = io.isTTY ? io.columns : undefined;

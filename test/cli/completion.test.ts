@@ -44,6 +44,7 @@ describe("the words that may come", () => {
     ["the last of a list", ["inventory.ini", "-l", "web1,d"], ["web1,db", "web1,db1"]],
     ["a value behind =", ["inventory.ini", "--limit=d"], ["--limit=db", "--limit=db1"]],
     ["a host of another inventory", ["exec", "-i", "x1,x2", "x"], ["x1", "x2"]],
+    ["hosts of several inventories", ["exec", "-i", "x1,", "-i", "x2,", "x"], ["x1", "x2"]],
     ["a host of an inventory at home", ["exec", "-i", "~/inventory.ini", "so"], ["solo"]],
     ["a kind of fault", ["rehearse", "--fault", "k"], ["kill:"]],
     ["the host of a fault", ["rehearse", "inventory.ini", "--fault", "cut:web1,d"], ["cut:web1,db1"]],

@@ -28,6 +28,7 @@ const agentSchema = z.object({
   id: z.string(),
   hostname: z.string(),
   deactivated: z.boolean().default(false),
+  active: z.boolean().default(true),
 });
 const agentsSchema = z.object({ slaves: z.array(agentSchema) });
 type Master = Pick<Drain, "mesosUrl" | "hosts">;
@@ -51,7 +52,16 @@ export async function drainAgents(drain: Drain): Promise<Drained> {
   for (const host of drain.hosts)
     if (!slaves.some(({ hostname }) => hostname === host))
       drain.say(`Mesos has no slave ${host}: there is nothing to take elsewhere`);
-  if (ids.length > 0) await needMarathon(drain);
+  for (const { id, hostname, active, deactivated } of slaves)
+    if (ids.includes(id) && !active && !deactivated)
+      drain.say(
+        `the agent of ${hostname} is away: its tasks are replaced, and it cannot be told to end them`,
+      );
+  const unchecked = ids.length === 0 ? [] : await uncheckedApps(drain, ids);
+  if (unchecked.length > 0)
+    drain.say(
+      `without a health check, requests may fail until their replacements listen: ${unchecked.join(", ")}`,
+    );
   const orderAll = async (type: string): Promise<void> => {
     for (const id of ids) await order(drain, type, id);
   };
@@ -67,11 +77,32 @@ export async function drainAgents(drain: Drain): Promise<Drained> {
   }
 }
 
-/** Before anything is changed: there is nothing to call off then. */
-async function needMarathon({ marathon, hosts }: Drain): Promise<void> {
+const checkedSchema = z.object({
+  apps: z.array(
+    z.object({
+      id: z.string(),
+      healthChecks: z.array(z.unknown()).default([]),
+      tasks: z
+        .array(z.object({ slaveId: z.string().nullish(), ports: z.array(z.unknown()).default([]) }))
+        .default([]),
+    }),
+  ),
+});
+
+/** Those with ports on these agents. Asked before anything is changed: where no Marathon answers, there is nothing to call off. */
+async function uncheckedApps(
+  { marathon, hosts }: Drain,
+  agents: readonly string[],
+): Promise<readonly string[]> {
   const action = `take the tasks of ${hosts.join(", ")} elsewhere`;
   try {
-    await marathon.ask("/v2/queue", schemas.anything, { action });
+    const { apps } = await marathon.ask("/v2/apps?embed=apps.tasks&view=routing", checkedSchema, { action });
+    return apps
+      .filter(({ healthChecks }) => healthChecks.length === 0)
+      .filter(({ tasks }) =>
+        tasks.some(({ slaveId, ports }) => agents.includes(slaveId ?? "") && ports.length > 0),
+      )
+      .map(({ id }) => id);
   } catch (error) {
     if (!(error instanceof ProvisionError)) throw error;
     throw new ProvisionError({

@@ -19,6 +19,7 @@ let agents: string[][];
 let refusal: string | undefined;
 let queue: readonly object[];
 let graceSeconds = 0;
+let moreApps: readonly object[];
 /** How many more orders come while nobody leads. */
 let leaderless = 0;
 let server: HttpServer;
@@ -30,6 +31,7 @@ beforeEach(async () => {
   agents = [["s1", "s2"]];
   refusal = undefined;
   queue = [entry];
+  moreApps = [];
   server = createServer({
     limits: { closeGraceMs: 20 },
     routes: [
@@ -83,7 +85,10 @@ beforeEach(async () => {
       {
         method: "GET",
         path: "/v2/apps",
-        handle: () => jsonResponse(200, { apps: [{ id: "/www", taskKillGracePeriodSeconds: graceSeconds }] }),
+        handle: () =>
+          jsonResponse(200, {
+            apps: [{ id: "/www", taskKillGracePeriodSeconds: graceSeconds }, ...moreApps],
+          }),
       },
     ],
   });
@@ -113,6 +118,21 @@ test("each task is replaced once, others are left alone, and the agent is offere
   await drained.offerAgain();
   await drained.markGone();
   expect(told).toEqual(["REACTIVATE_AGENT s1", "MARK_AGENT_GONE s1"]);
+});
+
+test("apps that listen there and have no health check are warned of, before anything is changed", async () => {
+  const on = (slaveId: string, ports = [31_000]) => ({ tasks: [{ slaveId, ports }] });
+  moreApps = [
+    { id: "/plain", ...on("s1") },
+    { id: "/checked", healthChecks: [{}], ...on("s1") },
+    { id: "/worker", ...on("s1", []) },
+    { id: "/elsewhere", ...on("s2") },
+  ];
+  await drain(0);
+  expect(told).toEqual([
+    expect.stringMatching(/^without a health check, .*: [/]plain$/),
+    "DEACTIVATE_AGENT s1",
+  ]);
 });
 
 test("tasks that can go nowhere keep the agent, which is offered again", async () => {

@@ -15,6 +15,34 @@
       loop_control:
         loop_var: unit
 
+    # Those of an agent that was down, and of other frameworks. Nobody would ever end them, and they would run beside their
+    # replacements. Each has ten seconds.
+    - name: no task runs on there
+      shell: |
+        processes() {
+          for file in $(grep -lE '/(mesos/[^/]+|mesos-slave[.]service)(/|$)' /proc/[0-9]*/cgroup 2>/dev/null); do
+            folder=${file%/cgroup}
+            [ ! "$folder/ns/pid" -ef /proc/1/ns/pid ] || echo "${folder#/proc/}"
+          done
+        }
+        if systemctl --quiet is-active docker; then
+          containers=$(timeout 60 docker ps --quiet --filter 'name=^mesos-[0-9a-f-]{36}$') || exit
+          [ -z "$containers" ] || timeout 120 docker stop --time 10 $containers || exit
+        fi
+        for signal in TERM 0 0 0 0 0 0 0 0 0 KILL KILL; do
+          left=$(processes)
+          [ -n "$left" ] || exit 0
+          echo $left
+          kill -s $signal $left 2>/dev/null
+          sleep 1
+        done
+        [ -z "$(processes)" ]
+      register: ended_tasks
+      changed_when: ended_tasks.stdout != ""
+      when:
+        - "'mesos-slave' in leaving_units[inventory_hostname]"
+        - groups["mesos_slaves"] | default([]) | difference(leaving.split(",")) | length > 0
+
     - name: whether it makes backups
       stat:
         path: /etc/systemd/system/provision-backup.timer
