@@ -84,7 +84,10 @@ test("tasks run elsewhere when an agent is drained, and nothing of it is offered
   const said: string[] = [];
   const drained = await drain(30_000, said);
   expect(await hostsOf("roams")).toBe("127.0.0.1 127.0.0.1");
-  expect(said[0]).toContain("1 task of /roams to go from second");
+  expect(said.slice(0, 2)).toEqual([
+    expect.stringMatching(/^without a health check, .*roams$/),
+    expect.stringContaining("1 task of /roams to go from second"),
+  ]);
   expect(await isOffered()).toBe(false);
   await drained.offerAgain();
   expect(await isOffered()).toBe(true);
