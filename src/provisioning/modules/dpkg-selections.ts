@@ -2,7 +2,9 @@ import { bytesOf, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
-import { nothing, refuse } from "../module-kit/plan.ts";
+import { nothing } from "../module-kit/plan.ts";
+
+const unknown = "not present";
 
 export default defineModule({
   kind: "host",
@@ -15,9 +17,8 @@ export default defineModule({
   example: "- name: Docker stays as it is\n  dpkg_selections: {name: docker.io, selection: hold}\n",
   reads: "host",
   ask: ({ name }) => ({ of: "script", sh: 'dpkg --get-selections -- "$1" 2>/dev/null', args: [name] }),
-  read: ({ stdout }) => textOf(stdout).trim().split(/\s+/).at(-1) ?? "",
+  read: ({ stdout }) => textOf(stdout).trim().split(/\s+/).at(-1) || unknown,
   plan({ name, selection }, current): Plan {
-    if (current === "") return refuse(`dpkg does not know the package "${name}"`);
     if (current === selection) return nothing;
     return {
       steps: [
@@ -31,5 +32,15 @@ export default defineModule({
       diffs: [{ path: `selection of ${name}`, before: `${current}\n`, after: `${selection}\n` }],
     };
   },
-  result: (current, _outcome, { selection }) => ({ before: current, after: selection }),
+  result: (current, _outcome, { name, selection }) => ({
+    before: current,
+    after: selection,
+    ...(current === unknown
+      ? {
+          warnings: [
+            `dpkg does not know the package "${name}", and may not heed "${selection}": install it first`,
+          ],
+        }
+      : {}),
+  }),
 });
