@@ -14,6 +14,8 @@ export function parseIni(text: string, file: string, builder: InventoryBuilder):
   new IniReader(new SourceText(text, file), builder).read();
 }
 
+/** `[::1]:22`, and `[1:9].example.com`: a range with more than a comment behind it. */
+const hostInBrackets = /^\[[^\]]*\]:\d+(?:\s|$)|^\[(?:\d*:\d+|[a-z]:[a-z])(?::\d+)?\]\s*[^\s#;]/i;
 const kinds = ["hosts", "children", "vars"] as const;
 type Kind = (typeof kinds)[number];
 
@@ -62,7 +64,7 @@ class IniReader {
         why: `it has ${line.text.length} characters; a line has at most ${limits.lineLength}`,
       });
     }
-    if (line.text.startsWith("[") && !/^\[[^\]]*\]:\d+(?:\s|$)/.test(line.text)) {
+    if (line.text.startsWith("[") && !hostInBrackets.test(line.text)) {
       this.#kind = undefined;
       this.#header(line);
     } else if (this.#kind === "hosts") this.#host(line);

@@ -3,7 +3,7 @@ import { namedFields } from "../../base/named-fields.ts";
 import type { PathAnswer } from "../host/question.ts";
 import { safeReadsSh } from "../host/safe-paths.ts";
 import { type NamedLines, namedLines } from "../module-kit/answers.ts";
-import { choice, defineArgs, flag, path, refused } from "../module-kit/arguments.ts";
+import { choice, defineArgs, field, flag, readPath, refused } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { digestAlgorithms } from "../module-kit/digest.ts";
 import { hostPath } from "../module-kit/host-path.ts";
@@ -101,12 +101,15 @@ function resultOf(path: string, { answer, more }: StatState, args: StatArgs): Js
   };
 }
 
+/** Roles look at a path whose variable is left empty, and learn that there is none. */
+const pathOrNothing = field("path", (value) => readPath(value ?? ""));
+
 export default defineModule({
   kind: "host",
   name: "stat",
   summary: "Says what a path is: kind, owner, mode, size, times, checksum.",
   args: defineArgs({
-    path: path("The path.", { required: true, aliases: ["dest", "name"] }),
+    path: pathOrNothing("The path.", { required: true, aliases: ["dest", "name"], takesNull: true }),
     follow: flag("Look at what a link leads to.", { default: false }),
     get_checksum: flag("Checksum of a file.", { default: true }),
     get_md5: refused("is checksum_algorithm: md5 now", { unless: false }),

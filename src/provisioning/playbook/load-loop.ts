@@ -2,11 +2,13 @@
 import { ProvisionError } from "../../base/errors.ts";
 import { isPlainName } from "../../base/is-plain-name.ts";
 import { nearest } from "../../base/nearest.ts";
-import type { MapEntry, MapNode } from "../source/node.ts";
+import { isNull, type MapEntry, type MapNode } from "../source/node.ts";
 import { lookups, shortLookup } from "../vars/expressions/run-lookup.ts";
+import { isTrue } from "../vars/is-true.ts";
 import type { LoadContext } from "./load-context.ts";
 import type { Loop } from "./model.ts";
 import {
+  checkTruth,
   keyOf,
   nodeAt,
   readConditions,
@@ -44,10 +46,12 @@ function refuseUnknownForm(entry: MapEntry, { options }: LoadContext): void {
   throw unknownKeyword("a task", entry, ["loop", ...Object.keys(lookups).map((each) => `with_${each}`)]);
 }
 
-function refuseSecondLoop(map: MapNode, first: MapEntry): void {
-  const second = map.entries.find((entry) => entry !== first && isLoopKeyword(keyOf(entry)));
-  if (second === undefined) return;
-  throw new ProvisionError({
+/** As in Ansible, a `loop` that is left empty is none: the task runs once. */
+const isLoop = (entry: MapEntry): boolean =>
+  isLoopKeyword(keyOf(entry)) && !(keyOf(entry) === "loop" && isNull(entry.value));
+
+function loopsTwice(first: MapEntry, second: MapEntry): ProvisionError {
+  return new ProvisionError({
     code: "bad-task",
     action: "read a task",
     state: `it loops twice, by "${keyOf(first)}" and by "${keyOf(second)}"`,
@@ -67,32 +71,35 @@ const folderOf = (map: MapNode): Loop["folder"] => {
 };
 
 export function loadLoop(map: MapNode, context: LoadContext): Loop | undefined {
-  const entry = map.entries.find((candidate) => isLoopKeyword(keyOf(candidate)));
+  const [entry, second] = map.entries.filter(isLoop);
   if (entry === undefined) return undefined;
   const key = keyOf(entry);
-  refuseSecondLoop(map, entry);
+  if (second !== undefined) throw loopsTwice(entry, second);
   refuseUnknownForm(entry, context);
   const node = nodeAt(map, "loop_control");
   const control = node === undefined ? undefined : readMap("loop_control", node);
   for (const inner of control?.entries ?? []) {
     if (!controlKeywords.includes(keyOf(inner))) throw unknownKeyword("loop_control", inner, controlKeywords);
   }
-  const at = (name: string) => (control === undefined ? undefined : nodeAt(control, name));
+  const at = (name: string) => {
+    const value = control === undefined ? undefined : nodeAt(control, name);
+    return value === undefined || isNull(value) ? undefined : value;
+  };
   const breakNode = at("break_when");
   const text = (name: string): string | undefined => {
     const value = at(name);
     if (value === undefined) return undefined;
     const written = readText(name, value);
+    if (written === "") return undefined;
     if (isPlainName(written) || written.includes("{{")) return written;
     throw wrongShape(name, "text", value, "the name of a variable");
   };
   const flag = (name: string, otherwise: boolean): boolean => {
     const value = at(name);
     if (value === undefined) return otherwise;
-    if (value.kind === "scalar" && typeof value.value === "boolean") return value.value;
+    checkTruth(name, value);
     // Whatever a template comes to: more is told of the loop than it may have asked for.
-    if (value.kind === "scalar" && String(value.value).includes("{{")) return true;
-    throw wrongShape(name, "truth", value);
+    return value.kind === "scalar" && (isTrue(value.value) || String(value.value).includes("{{"));
   };
   return {
     form: formOf(key),

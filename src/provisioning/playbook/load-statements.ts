@@ -204,7 +204,7 @@ function readOutcome(
 
 function readRegister(map: MapNode): string | undefined {
   const node = nodeAt(map, "register");
-  if (node === undefined || (node.kind === "scalar" && node.value === null)) return undefined;
+  if (node === undefined || (node.kind === "scalar" && (node.value ?? "") === "")) return undefined;
   const name = readText("register", node);
   if (isPlainName(name)) return name;
   throw new ProvisionError({

@@ -237,7 +237,7 @@ function looseFix(rest: string, module: string): string {
 /** `args:` beside the module: the module's own arguments win. */
 function withArgs(args: TaskArgs, map: MapNode): TaskArgs {
   const more = nodeAt(map, "args");
-  if (more === undefined) return args;
+  if (more === undefined || (more.kind === "scalar" && more.value === "")) return args;
   if (more.kind === "scalar" && typeof more.value === "string") return { ...args, variable: more };
   const extra = readMap("args", more);
   const own = new Set(args.map.entries.map(keyOf));

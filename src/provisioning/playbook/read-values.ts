@@ -235,7 +235,8 @@ export function readConditions(what: string, node: SourceNode, warn: Warn | unde
 export function readListen(map: MapNode, isHandler: boolean): readonly string[] {
   const node = nodeAt(map, "listen");
   if (node === undefined) return [];
-  if (isHandler) return readNames("listen", node);
+  // A topic may have a comma in it.
+  if (isHandler) return readSeveral(node).map((topic) => readText("listen", topic));
   throw new ProvisionError({
     code: "bad-keyword",
     action: "read a task",

@@ -4,6 +4,7 @@ import {
   type Document,
   isAlias,
   isMap,
+  isPair,
   isScalar,
   isSeq,
   Lexer,
@@ -164,7 +165,10 @@ class Conversion {
 
   #item(item: unknown, parent: Node, tag: KeptTag | undefined): SourceNode {
     if (item === null || item === undefined) return nothing(this.#source, parent.range?.[0] ?? 0);
-    return this.convert(item as Node, tag);
+    if (!isPair(item)) return this.convert(item as Node, tag);
+    // An item of `!!omap` or `!!pairs` is its key and its value.
+    const items = [item.key, item.value].map((half) => this.#item(half, parent, tag));
+    return { kind: "list", items, span: this.#spanOf(parent) };
   }
 
   #scalar(node: Scalar, tag: KeptTag | undefined): ScalarNode {
@@ -206,8 +210,8 @@ class Conversion {
     const fits = isScalar(node)
       ? /:(?:str|int|float|bool|null|binary|timestamp|python\/unicode)$/
       : isMap(node)
-        ? /:(?:map|set)$/
-        : /:seq$/;
+        ? /:(?:map|set|python\/dict)$/
+        : /:(?:seq|omap|pairs)$/;
     if (tag.startsWith(standardTag) && fits.test(tag)) return undefined;
     const shown = tag.replace(standardTag, "!!");
     const span = this.#spanOf(node);

@@ -331,7 +331,7 @@ export const testExamples = table([
   ["subset", "all of it is in the other", "[1] is subset([1, 2])", "True"],
   [
     "succeeded",
-    "a registered result that did not fail; also success",
+    "a registered result that did not fail, nor (unlike in Ansible) find its host unreachable; also success",
     "{'failed': false} is succeeded",
     "True",
   ],

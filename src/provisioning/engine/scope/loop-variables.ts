@@ -30,15 +30,15 @@ export function loopVariables(
 function extendedLoop(items: readonly JsonValue[], index: number, withAll: boolean): JsonValue {
   const { length } = items;
   return {
-    ...(withAll ? { allitems: items } : {}),
     index: index + 1,
     index0: index,
-    revindex: length - index,
-    revindex0: length - index - 1,
     first: index === 0,
     last: index === length - 1,
     length,
-    ...(index > 0 ? { previtem: items[index - 1] ?? null } : {}),
+    revindex: length - index,
+    revindex0: length - index - 1,
+    ...(withAll ? { allitems: items } : {}),
     ...(index < length - 1 ? { nextitem: items[index + 1] ?? null } : {}),
+    ...(index > 0 ? { previtem: items[index - 1] ?? null } : {}),
   };
 }

@@ -127,6 +127,8 @@ function compareLists(a: readonly Value[], b: readonly Value[], operator: string
 export function contains(container: Value, item: Value): boolean {
   if (container instanceof Undefined) return blankText(container) !== "";
   if (item instanceof Undefined) {
+    // There is nothing to compare it with.
+    if (isList(container) && container.length === 0) return false;
     if (!isList(container) && !isMapping(container)) throw item.fault();
     return blankText(item) !== "";
   }

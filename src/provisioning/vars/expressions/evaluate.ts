@@ -4,6 +4,7 @@ import type { SourceNode } from "../../source/node.ts";
 import { binary, negate, plus } from "./arithmetic.ts";
 import type { Arguments, CompareOperator, Expression } from "./ast.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
+import { askedForClassName, isTypeName, tellingMethods, withOneNameOfText } from "./kind-questions.ts";
 import { limitText } from "./limit-size.ts";
 import { type Locals, own, ownCopy, type TextPosition } from "./locals.ts";
 import { attributeOf, itemOf, iterate, sliceOf } from "./members.ts";
@@ -156,18 +157,12 @@ function evaluateMember(
   node: Extract<Expression, { type: "attribute" | "item" }>,
   evaluation: Evaluation,
 ): Value {
-  const { object: inner } = node;
-  // Playbooks that are older than type_debug ask so. There is no class itself.
-  if (
-    node.type === "attribute" &&
-    node.name === "__name__" &&
-    inner.type === "attribute" &&
-    inner.name === "__class__"
-  ) {
-    const value = evaluate(inner.object, evaluation);
+  const asked = askedForClassName(node);
+  if (asked !== undefined) {
+    const value = evaluate(asked, evaluation);
     return value instanceof Undefined ? value : typeName(value);
   }
-  const object = evaluate(inner, evaluation);
+  const object = evaluate(node.object, evaluation);
   if (node.type === "attribute") {
     evaluation.position.at = node.at;
     return attributeOf(object, node.name, node.at);
@@ -200,7 +195,9 @@ function evaluateConditional(
 function evaluateCompare(node: Extract<Expression, { type: "compare" }>, evaluation: Evaluation): boolean {
   let left = evaluate(node.first, evaluation);
   for (const { operator, operand } of node.rest) {
-    const right = evaluate(operand, evaluation);
+    let right = evaluate(operand, evaluation);
+    if (isTypeName(node.first)) right = withOneNameOfText(right);
+    else if (isTypeName(operand)) left = withOneNameOfText(left);
     if (
       right instanceof Undefined &&
       operand.type === "name" &&
@@ -333,8 +330,18 @@ function evaluateTest(node: Extract<Expression, { type: "test" }>, evaluation: E
     const source = evaluation.written(node.input, evaluation);
     if (source?.kind === "scalar" && source.tag === "!vault") return !node.negated;
   }
-  const input = evaluate(node.input, evaluation);
+  const input = /^(?:un)?defined$/.test(node.name)
+    ? evaluateAskedFor(node.input, evaluation)
+    : evaluate(node.input, evaluation);
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
   return evaluation.runtime.test(node.name, input, given) !== node.negated;
+}
+
+/** Where it only matters whether something is there, a method may be. */
+function evaluateAskedFor(node: Expression, evaluation: Evaluation): Value {
+  if (node.type !== "attribute" || !tellingMethods.has(node.name)) return evaluate(node, evaluation);
+  const object = evaluate(node.object, evaluation);
+  evaluation.position.at = node.at;
+  return tellingMethods.get(node.name)?.(object) === true || attributeOf(object, node.name, node.at);
 }

@@ -1,5 +1,6 @@
 /** The methods of Python's str, list and dict that templates use. Nothing changes its object except append and its kin. */
 
+import { domainToASCII, domainToUnicode } from "node:url";
 import { ownEntry } from "../../../base/own-entry.ts";
 import { splitLines } from "../../python/split-lines.ts";
 import { compare, equals, truth } from "./compare.ts";
@@ -62,6 +63,12 @@ const simple =
     parameters(call, []);
     return work(text);
   };
+
+/** There are no bytes, so only the codec of domain names changes anything. */
+const recoding =
+  (ofLabel: (label: string) => string): TextMethod =>
+  (text, call) =>
+    parameters(call, ["encoding", "errors"])[0] === "idna" ? text.split(".").map(ofLabel).join(".") : text;
 
 /** str.strip and its kin: `chars` is a set of characters; without it, blanks. */
 export function strip(text: string, chars: string | undefined, sides: "both" | "left" | "right"): string {
@@ -157,8 +164,11 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
     const part = isWhole ? text : sliceOf(text, { start, stop: end, step: undefined });
     return needle === "" ? textLength(str(part)) + 1 : str(part).split(needle).length - 1;
   },
-  decode: (text) => text,
-  encode: (text) => text,
+  decode: recoding((label) => (label.startsWith("xn--") ? domainToUnicode(label) : label)),
+  // Python leaves a label of ASCII as it is, `*` and capitals too, and writes ß as ss.
+  encode: recoding((label) =>
+    /^\p{ASCII}*$/u.test(label) ? label : domainToASCII(label.replaceAll("ß", "ss")),
+  ),
   endswith: startsOrEnds,
   expandtabs(text, call) {
     const size = Math.max(0, wholeOf(parameters(call, ["tabsize"])[0], 8));

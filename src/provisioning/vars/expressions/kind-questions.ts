@@ -1,0 +1,35 @@
+/** Ways in which playbooks ask what kind a value is, by what Python's objects have and ours do not. */
+import type { Expression } from "./ast.ts";
+import { isList, isMapping, type Value } from "./value.ts";
+
+/** `x.__class__.__name__`, as playbooks that are older than type_debug ask: the `x`. There is no class itself. */
+export function askedForClassName(node: Expression): Expression | undefined {
+  if (node.type !== "attribute" || node.name !== "__name__") return undefined;
+  const { object } = node;
+  return object.type === "attribute" && object.name === "__class__" ? object.object : undefined;
+}
+
+export const isTypeName = (node: Expression): boolean =>
+  (node.type === "filter" && /^(?:ansible\.builtin\.)?type_debug$/.test(node.name)) ||
+  askedForClassName(node) !== undefined;
+
+/** Ansible has several classes of text, by where it comes from. Who compares with one of them asks whether it is text. */
+export function withOneNameOfText(names: Value): Value {
+  if (isList(names)) return names.map(withOneNameOfText);
+  return names === "AnsibleUnicode" || names === "AnsibleUnsafeText" ? "str" : names;
+}
+
+/**
+ * `x.keys is defined` asks whether it is a mapping. Methods that are named like common keys (`update`, `title`, `count`)
+ * do not count: who asks for those means the key.
+ */
+export const tellingMethods: ReadonlyMap<string, (value: Value) => boolean> = new Map([
+  ["keys", isMapping],
+  ["items", isMapping],
+  ["get", isMapping],
+  ["append", isList],
+  ...["split", "lower", "upper", "strip", "startswith"].map((name): [string, (value: Value) => boolean] => [
+    name,
+    (value) => typeof value === "string",
+  ]),
+]);
