@@ -2,6 +2,7 @@
 
 import type { JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
+import { TimeTuple } from "./time-tuple.ts";
 import { type CallArgs, Fault, float, isNumeric, PyObject, toNumber, tuple, type Value } from "./value.ts";
 
 const days = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
@@ -109,6 +110,12 @@ class DateTime extends PyObject {
         return isNumeric(first) ? makeDateTime(toNumber(first) * 1000, name !== "fromtimestamp") : undefined;
       case "strptime":
         return parseDateTime(String(first), String(second));
+      case "fromisoformat":
+        return ofIsoText(String(first));
+      case "timetuple": {
+        const fields = this.format("%Y %m %d %H %M %S").split(" ").map(Number);
+        return new TimeTuple(...fields, weekday, Number(this.format("%j")), -1);
+      }
       case "date":
         return writtenTime(this.format("%Y-%m-%d"));
       case "time":
@@ -243,6 +250,13 @@ export function writtenTime(text: string): WrittenTime | string {
   if (fields.some((field, index) => field !== read[index])) return text;
   if (zone === undefined) return new WrittenTime(wallMs, undefined, "date");
   return new WrittenTime(wallMs, zone === "" ? undefined : eastOf(zone), "datetime");
+}
+
+function ofIsoText(text: string): WrittenTime {
+  const whole = text.replace(/^[\d-]{10}$/, "$&T00:00").replace(/^.{11}\d\d:\d\d(?!:)/, "$&:00");
+  const time = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d/.test(whole) ? writtenTime(whole) : whole;
+  if (typeof time === "string") throw new Fault(`"${text}" is no time as ISO 8601 writes it`);
+  return time;
 }
 
 /** Minutes east of UTC: of Z, +2, -05:30, +0200. */

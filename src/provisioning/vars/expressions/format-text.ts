@@ -11,6 +11,7 @@ import {
   Fault,
   isFloat,
   isNumeric,
+  PyObject,
   toNumber,
   Undefined,
   type Value,
@@ -56,6 +57,11 @@ const specPattern = /^(?:([\s\S])?([<>=^]))?([-+ ])?(#)?(0)?(\d+)?([,_])?(?:\.(\
 
 function formatValue(value: Value, specification: string): string {
   if (specification === "") return str(value);
+  const time =
+    value instanceof PyObject
+      ? value.method("strftime", { args: [specification], kwargs: new Map() })
+      : undefined;
+  if (time !== undefined) return str(time);
   const match = specPattern.exec(specification);
   if (match === null) throw new Fault(`"${specification}" is no format`);
   const [, fill, align, sign, alternate, zero, width, separator, precision, type] = match;

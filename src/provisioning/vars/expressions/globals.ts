@@ -55,7 +55,7 @@ const globals: Readonly<Record<string, Global>> = {
     return new Undefined({ of: "member", name: "undef()", message, says: message, at: 0 });
   }),
   omit: () => omitPlaceholder,
-  vars: (renderer) => new AllVariables(renderer),
+  vars: (renderer) => new OwnVariables(renderer),
   hostvars: (renderer) => new HostVariables(renderer),
 };
 export const globalNames: readonly string[] = Object.keys(globals);
@@ -139,6 +139,18 @@ class AllVariables extends PyObject {
     const message =
       typeof host === "string" ? `host "${host}" has no variable ${name}` : `there is no variable ${name}`;
     return { of: "member", message } as const;
+  }
+}
+
+/** `vars` also reaches `hostvars` and `omit`, which are not among another host's variables. */
+class OwnVariables extends AllVariables {
+  readonly #renderer: Runtime;
+  constructor(renderer: Runtime) {
+    super(renderer);
+    this.#renderer = renderer;
+  }
+  override attribute(name: string): Value | undefined {
+    return name === "hostvars" || name === "omit" ? globalValue(name, this.#renderer) : super.attribute(name);
   }
 }
 

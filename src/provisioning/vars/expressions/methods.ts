@@ -3,7 +3,7 @@
 import { domainToASCII, domainToUnicode } from "node:url";
 import { ownEntry } from "../../../base/own-entry.ts";
 import { splitLines } from "../../python/split-lines.ts";
-import { compare, equals, truth } from "./compare.ts";
+import { compare, contains, equals, truth } from "./compare.ts";
 import { formatText } from "./format-text.ts";
 import { limitText } from "./limit-size.ts";
 import { isOwn } from "./locals.ts";
@@ -35,6 +35,7 @@ import {
 export function callMethod(object: Value, call: Invocation): Value {
   if (call.name === "__len__")
     return typeof object === "string" ? textLength(object) : iterate(object).length;
+  if (call.name === "__contains__") return contains(object, parameters(call, ["item"], 1)[0] ?? null);
   const found =
     typeof object === "string"
       ? ownEntry(textMethods, call.name)?.(object, call)

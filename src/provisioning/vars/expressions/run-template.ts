@@ -274,7 +274,7 @@ class Runner {
       inside.#assign(statement.target, item);
       if (inside.run(statement.body) === "break") break;
     }
-    if (items.length === 0) this.run(statement.otherwise);
+    if (items.length === 0) this.#into(this.#output, evaluation.locals.inner()).run(statement.otherwise);
   }
 
   #recursive(statement: Extract<Statement, { type: "for" }>, items: Value, depth: number): Value {
