@@ -69,6 +69,8 @@ const properties = [
 /**
  * R prints the names that a runlevel starts: what "enabled" means for an init script; F those with a unit file or an
  * init script, of which systemd makes one, and `own NAME` where the host has a unit file of its own, in /etc.
+ * `systemctl show` stops at a name that it does not take: then US asks for each unit by itself, and UT whether that one,
+ * which may be a template (`getty@.service`), is enabled.
  */
 const functions = `
 R() { m rc; for u do for f in /etc/rc[2345S].d/S[0-9][0-9]"\${u%.service}" /etc/runlevels/default/"\${u%.service}"; do
@@ -78,7 +80,11 @@ F() { m files; for u do case $u in *.*) f=$u;; *) f=$u.service;; esac
 [ -x /etc/init.d/"\${u%.service}" ] && printf '%s\\n' "$u"
 for d in /etc/systemd /run/systemd /usr/local/lib/systemd /usr/lib/systemd /lib/systemd; do
 [ -e $d/system/"$f" ] && { printf '%s\\n' "$u"; break; }; done; done; }
-U() { if [ -d /run/systemd/system ]; then m systemd; systemctl show -p ${properties.join(",")} -- "$@" 2>/dev/null; F "$@"
+UP() { systemctl show -p ${properties.join(",")} -- "$@" 2>/dev/null; }
+US() { if shown=$(UP "$@"); then printf '%s\\n' "$shown"; else for u do UP "$u" || UT "$u"; echo; done; fi; }
+UT() { printf 'Id=%s\\n' "$1"; shown=$(systemctl is-enabled -- "$1" 2>/dev/null)
+case $shown in ''|not-found) ;; *) printf 'LoadState=loaded\\nUnitFileState=%s\\n' "$shown";; esac; }
+U() { if [ -d /run/systemd/system ]; then m systemd; US "$@"; F "$@"
 else m sysv; for u do i=/etc/init.d/"\${u%.service}"; [ -x "$i" ] || continue
 "$i" status </dev/null >/dev/null 2>&1; printf '%s %s\\n' "$?" "$u"; done; fi; R "$@"; }
 `.trim();

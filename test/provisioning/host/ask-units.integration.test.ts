@@ -1,0 +1,23 @@
+import { execFileSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { readUnits, type UnitQuestion, unitScript } from "../../../src/provisioning/host/ask-units.ts";
+
+/** As the real one, it shows no template, and nothing behind one. */
+const systemctlSh = `systemctl() { [ "$1" = show ] || { echo enabled; return; }; shift 4; gap=; for unit do
+case $unit in *@.service) return 1;; esac
+printf "\${gap}Id=%s\\nLoadState=loaded\\nActiveState=active\\n" "$unit"; gap='\\n'; done; }`;
+
+test("a name that systemctl does not take never hides the units that are asked for beside it", () => {
+  const questions = ["a.service", "getty@.service", "b.service"].map(
+    (name): UnitQuestion => ({ of: "unit", name }),
+  );
+  const script = unitScript(questions).replace("/run/systemd/system ]", "/ ]");
+  const said = execFileSync("sh", ["-c", `m() { echo "== $1"; }\n${systemctlSh}\n${script}\ntrue`]);
+  const shown = /== systemd\n(.*)== files/s.exec(String(said))?.[1] ?? "";
+  const answerTo = readUnits(new Map([["systemd", Buffer.from(shown)]]), questions);
+  expect(questions.map((question) => answerTo(question).active)).toEqual(["active", "inactive", "active"]);
+  expect(answerTo({ of: "unit", name: "getty@.service" })).toMatchObject({
+    exists: true,
+    enabled: "enabled",
+  });
+});
