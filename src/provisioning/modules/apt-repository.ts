@@ -26,7 +26,7 @@ const args = defineArgs({
   repo: text("The source, as a line of sources.list; on Ubuntu also ppa:OWNER/NAME.", { required: true }),
   state: choice(["present", "absent"])("Shall it be there?", { default: "present" }),
   filename: text("Name of the file in sources.list.d, without .list.", { emptyIsNone: true }),
-  mode: mode("Mode of the file."),
+  mode: mode("Mode of the file.", { emptyIsNone: true }),
   update_cache: flag("Fetch the package lists after a change.", { default: true, aliases: ["update-cache"] }),
   update_cache_retries: whole("How often to try to fetch the lists.", { default: 5 }),
   update_cache_retry_max_delay: whole("Most seconds between two tries.", { default: 12 }),

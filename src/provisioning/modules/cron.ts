@@ -29,8 +29,8 @@ const args = defineArgs(
     special_time: choice(specialTimes)("Instead of the five fields."),
     disabled: flag("Keep the entry, but as a comment.", { default: false }),
     env: flag("The entry is a variable of the table: NAME=value.", { default: false }),
-    insertafter: text("env: put a new variable after this one."),
-    insertbefore: text("env: put a new variable before this one."),
+    insertafter: text("env: put a new variable after this one.", { emptyIsNone: true }),
+    insertbefore: text("env: put a new variable before this one.", { emptyIsNone: true }),
     user: text(
       "Whose table; with cron_file, who runs the job. Default: the acting user, root with cron_file.",
       { emptyIsNone: true },

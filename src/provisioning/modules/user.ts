@@ -72,7 +72,10 @@ const args = defineArgs({
   }),
   remove: flag("With absent: remove the home folder and mail too.", { default: false }),
   generate_ssh_key: flag("Make an SSH key for the user.", { default: false }),
-  ssh_key_type: choice(["rsa", "ed25519", "ecdsa", "dsa"])("Kind of key.", { default: "rsa" }),
+  ssh_key_type: choice(["rsa", "ed25519", "ecdsa", "dsa"])("Kind of key.", {
+    default: "rsa",
+    emptyIsNone: true,
+  }),
   ssh_key_bits: whole("Size of the key."),
   ssh_key_file: path("Where the key goes, relative to the home. Default: .ssh/id_TYPE."),
   ssh_key_comment: text("The key's comment. Default: ansible-generated on HOST."),
