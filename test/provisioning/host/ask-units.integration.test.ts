@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { readUnits, type UnitQuestion, unitScript } from "../../../src/provisioning/host/ask-units.ts";
+import { sectionPrologue, splitSections } from "../../../src/provisioning/host/sections.ts";
 
 /** As the real one, it shows no template, and nothing behind one. */
 const systemctlSh = `systemctl() { [ "$1" = show ] || { echo enabled; return; }; shift 4; gap=; for unit do
@@ -12,9 +13,8 @@ test("a name that systemctl does not take never hides the units that are asked f
     (name): UnitQuestion => ({ of: "unit", name }),
   );
   const script = unitScript(questions).replace("/run/systemd/system ]", "/ ]");
-  const said = execFileSync("sh", ["-c", `m() { echo "== $1"; }\n${systemctlSh}\n${script}\ntrue`]);
-  const shown = /== systemd\n(.*)== files/s.exec(String(said))?.[1] ?? "";
-  const answerTo = readUnits(new Map([["systemd", Buffer.from(shown)]]), questions);
+  const said = execFileSync("sh", ["-c", `${sectionPrologue("nonce")}${systemctlSh}\n${script}\nm end`]);
+  const answerTo = readUnits(splitSections(said, "nonce"), questions);
   expect(questions.map((question) => answerTo(question).active)).toEqual(["active", "inactive", "active"]);
   expect(answerTo({ of: "unit", name: "getty@.service" })).toMatchObject({
     exists: true,
