@@ -45,7 +45,9 @@ const args = defineArgs(
       if (needsSource && (args.src === undefined || args.fstype === undefined)) {
         return `src and fstype are required with state "${args.state}"`;
       }
-      return undefined;
+      return needsSource && args.path === ""
+        ? `path is empty, and is required with state "${args.state}"`
+        : undefined;
     },
   },
 );

@@ -34,8 +34,8 @@ export interface EntryKey {
 const placeIn = (field: string): string => unescaped(field).replace(/(?<=[^/])\/+$/, "");
 
 function isOf(line: string, { path, src }: EntryKey): boolean {
-  const [source = "", place = "", fstype] = fieldsOf(line);
-  if (placeIn(place) !== path) return false;
+  const [source = "", place, fstype] = fieldsOf(line);
+  if (place === undefined || placeIn(place) !== path) return false;
   return path !== "none" || fstype !== "swap" || src === undefined || unescaped(source) === src;
 }
 
