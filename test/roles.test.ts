@@ -714,6 +714,21 @@ describe("what the roles lay down", () => {
     expect(evaluateCondition("zookeeper_together | bool", masters.span, context)).toBe(together);
   });
 
+  test.each([
+    [5, 3, true],
+    [4, 3, true],
+    [5, 4, false],
+    [3, 3, false],
+    [3, 5, false],
+  ])("and where %d of them become %d: %s", (before, now, together) => {
+    const servers = Array.from({ length: before }, (_, n) => `server.${n + 1}=master${n + 1}:2888:3888\n`);
+    const all = Array.from({ length: now }, (_, n) => `master${n + 1}`);
+    const vars = { ...zooCfg(servers.join("")), zookeeper_shown: {}, ansible_play_hosts: all };
+    const cluster = { masters: now, slaves: 1, vars, serviceManager: "systemd" };
+    const context = contextOf(cluster, "master1", rolesOf(masters));
+    expect(evaluateCondition("zookeeper_together | bool", masters.span, context)).toBe(together);
+  });
+
   test("a slave on a master restarts for the files that the masters' play has changed", () => {
     const files = filesOf(
       slaves,

@@ -147,8 +147,12 @@ function nextStep(prepared: Prepared, hosts: readonly string[]): string {
     return "The cluster has ended. Its data stays on the masters' disks, and a run for them brings it back.";
   const masters = hosts.filter((host) => membersOf(prepared, "mesos_masters").includes(host));
   const slaves = hosts.filter((host) => !masters.includes(host));
+  const staying = membersOf(prepared, "mesos_masters").length - masters.length;
   const edits = [
-    ...masters.map((host) => `put another host with its zoo_id in the place of ${host} in the inventory`),
+    ...masters.map(
+      (host) =>
+        `put another host with its zoo_id in the place of ${host} in the inventory${staying >= 3 ? " (or take it out)" : ""}`,
+    ),
     ...(slaves.length === 0 ? [] : [`take ${slaves.join(", ")} out of the inventory`]),
   ];
   return `Now ${edits.join(", ")}, and run provision for all: the others shut out who left.`;

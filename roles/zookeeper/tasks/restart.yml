@@ -27,7 +27,7 @@
     fail_msg: >-
       {{ inventory_hostname }} goes on with its old configuration: of {{ zookeeper_settled | length }} ZooKeeper servers
       only {{ zookeeper_serving | join(", ") }} serve, and its restart would end the quorum. Bring back
-      {{ zookeeper_settled | difference(zookeeper_serving) | join(", ") }} (provision restart zookeeper -l HOST), or take
+      {{ zookeeper_settled | difference(zookeeper_serving) | join(", ") }} (provision doctor says how), or take
       it out of the inventory, and run this again
     quiet: true
   vars:

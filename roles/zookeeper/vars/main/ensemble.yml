@@ -44,4 +44,9 @@ zookeeper_left: >-
 # No server joins those whose certificate has expired, or that listen at other ports than it knows: they restart together.
 zookeeper_has_expired: "{{ zookeeper_shown.stdout | default('') is search('will expire') }}"
 zookeeper_changes_ports: "{{ zookeeper_old_ports | difference([zookeeper_peer_port ~ ':' ~ zookeeper_election_port]) | length > 0 }}"
-zookeeper_together: "{{ zookeeper_has_expired | bool or (zookeeper_changes_ports | bool and not zookeeper_absent) }}"
+# So do those of an ensemble that shrinks to a bare majority of the old one. The first restart would end its quorum, and
+# servers that count in different ways then wait a minute for a leader that cannot lead.
+zookeeper_shrinks: >-
+  {{ zookeeper_hosts | length < zookeeper_old_hosts | length and zookeeper_hosts | length <= zookeeper_old_hosts | length // 2 + 1 }}
+zookeeper_together: >-
+  {{ zookeeper_has_expired | bool or ((zookeeper_changes_ports | bool or zookeeper_shrinks | bool) and not zookeeper_absent) }}
