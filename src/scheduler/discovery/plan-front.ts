@@ -27,7 +27,7 @@ interface HostRoute extends Route {
   readonly wishes: AppPort["wishes"];
   /** It has a server that is to stay. */
   readonly serves: boolean;
-  readonly isSuspended: boolean;
+  readonly heirs: AppPort["app"]["heirs"];
 }
 
 export function planFront(request: FrontRequest, problems: Problem[]): FrontPlan {
@@ -89,7 +89,7 @@ function hostRoutes(port: AppPort): HostRoute[] {
     host,
     wishes: port.wishes,
     serves: port.servers.some(({ backup }) => !backup),
-    isSuspended: port.app.isSuspended === true,
+    heirs: port.app.heirs,
     condition: `${hostCondition(host)}${path}`,
     backend: backendName(port),
     app: port.app.id,
@@ -97,15 +97,14 @@ function hostRoutes(port: AppPort): HostRoute[] {
 }
 
 /**
- * Two kinds of route that would lead nowhere make way. That of a suspended app, for another of its group that asks for the
+ * Two kinds of route that would lead nowhere make way. That of a suspended app, for one that it depends on and that asks for the
  * same: so blue hands over to green. And a new one for a part of what another app has, until it has an instance.
  */
 function withoutIdle(routes: readonly HostRoute[], wasThere: (route: Route) => boolean): HostRoute[] {
   const ofHost = Map.groupBy(routes, ({ host }) => host);
-  const groupOf = ({ app }: HostRoute): string => app.slice(0, app.lastIndexOf("/"));
   const givesWay = (route: HostRoute, other: HostRoute): boolean =>
     covers(route, other)
-      ? route.isSuspended && other.serves && groupOf(route) === groupOf(other)
+      ? other.serves && route.heirs?.includes(other.app) === true
       : !wasThere(route) && wasThere(other) && !route.wishes.isTooOpen;
   return routes.filter(
     (route) =>
@@ -140,8 +139,16 @@ function hiddenHosts(
         group.slice(at + 1).find(loses);
       if (first === undefined) continue;
       hidden.add(route);
-      const what = `${route.host} does not lead to it: app "${first.app}" comes first there`;
-      problems.push({ app: route.app, what });
+      // Blue stays in the way of green where nothing says that it hands over.
+      const isInTheWay = first.heirs !== undefined && !first.serves && route.serves;
+      problems.push(
+        isInTheWay
+          ? { app: first.app, what: `it is suspended, and keeps ${route.host} from app "${route.app}"` }
+          : {
+              app: route.app,
+              what: `${route.host} does not lead to it: app "${first.app}" comes first there`,
+            },
+      );
     }
   }
   return hidden;

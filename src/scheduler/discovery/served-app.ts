@@ -8,8 +8,8 @@ export interface ServedApp {
   readonly hasHealthChecks: boolean;
   /** A deployment has it in hand. */
   readonly isChanging?: boolean;
-  /** It is to have no instance. */
-  readonly isSuspended?: boolean;
+  /** Of one that is to have no instance: the apps that it depends on, which may get its host names. */
+  readonly heirs?: readonly string[];
   /** Running instances, those that are about to be killed included. */
   readonly instances: readonly ServedInstance[];
 }
@@ -71,7 +71,7 @@ function readApp(app: JsonObject): ServedApp {
     ports,
     hasHealthChecks,
     isChanging: list(app["deployments"]).length > 0,
-    isSuspended: app["instances"] === 0,
+    heirs: app["instances"] === 0 ? list(app["dependencies"]).map(text) : undefined,
     instances: objects(app["tasks"])
       .filter((task) => ["TASK_RUNNING", "TASK_KILLING"].includes(stateOf(task)))
       .map((task) => ({

@@ -320,17 +320,24 @@ describe("a route that would lead nowhere", () => {
   test.each([
     [
       "suspended, and its last instance leaves",
-      { isSuspended: true, ...one(true) },
+      { heirs: ["/g/green"], ...one(true) },
       "/g/green",
       one(),
       "/g/green",
     ],
-    ["suspended, and still serves", { isSuspended: true, ...one() }, "/g/green", one(), "/g/blue"],
-    ["suspended, and the other is not up", { isSuspended: true }, "/g/green", {}, "/g/blue"],
-    ["suspended, and the other is a stranger", { isSuspended: true }, "/h/green", one(), "/g/blue"],
+    ["suspended, and still serves", { heirs: ["/g/green"], ...one() }, "/g/green", one(), "/g/blue"],
+    ["suspended, and the other is not up", { heirs: ["/g/green"] }, "/g/green", {}, "/g/blue"],
+    ["suspended, and the other is a stranger", { heirs: ["/g/green"] }, "/g/staging", one(), "/g/blue"],
     ["only down", {}, "/g/green", one(), "/g/blue"],
   ])("of an app that is %s", (_, blue, id, green, wanted) => {
     expect(led([app("/g/blue", site, blue), app(id, site, green)], [app("/g/blue", site)])).toEqual([wanted]);
+  });
+
+  test("of a suspended app that hands over to nobody is what is to be changed", () => {
+    const { problems } = plan([app("/blue", site, { heirs: [] }), app("/green", site, one())]);
+    expect(problems).toEqual([
+      { app: "/blue", what: 'it is suspended, and keeps a.example.com from app "/green"' },
+    ]);
   });
 
   test("takes a path from another app only once it has an instance, and keeps it from then on", () => {

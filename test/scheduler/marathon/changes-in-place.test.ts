@@ -85,20 +85,30 @@ test.each([
   expect(servedOf(world)[0]?.labels).toEqual(holding);
 });
 
-test("an app that goes to no instances keeps its host name until its turn comes", () => {
-  const world = running({ labels: { HAPROXY_0_VHOST: "a" } });
-  const green = { id: "green", cmd: "serve", cpus: 0.1, mem: 32 };
-  const { cmd, cpus, mem } = world.state.apps.get("/www") ?? expect.fail();
-  const updates = [
-    green,
-    { id: "www", cmd, cpus, mem, instances: 0, labels: {}, dependencies: ["/green"] },
-  ].map((json) => ({ id: `/${json.id}`, update: parseAppUpdate(json as JsonObject, []) }));
-  world.run({ kind: "updateApps", updates, partial: true, create: true, force: false, restart: false });
-  expect(servedOf(world)).toMatchObject([{ labels: { HAPROXY_0_VHOST: "a" }, isSuspended: true }]);
-  world.offer({ a2: {} });
-  world.runAll("/green");
-  expect(servedOf(world)[0]?.labels).toEqual({});
-});
+test.each(["its turn comes", "it is stopped"])(
+  "an app that goes to no instances has its host name so long, and then %s",
+  (end) => {
+    const world = running({ labels: { HAPROXY_0_VHOST: "a" } });
+    const green = { id: "green", cmd: "serve", cpus: 0.1, mem: 32 };
+    const { cmd, cpus, mem } = world.state.apps.get("/www") ?? expect.fail();
+    const updates = [
+      green,
+      { id: "www", cmd, cpus, mem, instances: 0, labels: {}, dependencies: ["/green"] },
+    ].map((json) => ({ id: `/${json.id}`, update: parseAppUpdate(json as JsonObject, []) }));
+    world.run({ kind: "updateApps", updates, partial: true, create: true, force: false, restart: false });
+    expect(servedOf(world)).toMatchObject([{ labels: { HAPROXY_0_VHOST: "a" }, heirs: ["/green"] }]);
+    if (end === "it is stopped") {
+      const [id = ""] = world.state.deployments.keys();
+      world.run({ kind: "revertDeployment", id, cancelOnly: true });
+      expect(servedOf(world)).toMatchObject([{ labels: { HAPROXY_0_VHOST: "a" }, heirs: undefined }]);
+      expect(world.killed()).toEqual([]);
+      return;
+    }
+    world.offer({ a2: {} });
+    world.runAll("/green");
+    expect(servedOf(world)[0]?.labels).toEqual({});
+  },
+);
 
 test.each([
   [{ HAPROXY_1_VHOST: "a" }, true],

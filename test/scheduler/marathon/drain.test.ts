@@ -94,14 +94,15 @@ describe("an instance that others take over from", () => {
     expect(killsOf(world)).toHaveLength(1);
     world.killAll("/www");
     world.calls.length = 0;
-    world.run({ kind: "deleteApp", id: "/www", force: false });
+    world.update("/www", { instances: 0 });
     expect(killsOf(world)).toHaveLength(2);
   });
 
-  test("that of an app which is suspended drains too: another may take over its host name", () => {
+  test.each(["suspended", "destroyed"])("of an app with a host name drains also where that is %s", (how) => {
     const world = new World({ drainMs });
-    world.up({ ...app, instances: 2 }, { a1: {} });
-    world.update("/www", { instances: 0 });
+    world.up({ ...app, instances: 2, labels: { HAPROXY_0_VHOST: "a" } }, { a1: {} });
+    if (how === "suspended") world.update("/www", { instances: 0 });
+    else world.run({ kind: "deleteApp", id: "/www", force: false });
     expect(killsOf(world)).toEqual([]);
     world.wait(drainMs);
     expect(killsOf(world)).toHaveLength(2);

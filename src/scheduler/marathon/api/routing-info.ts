@@ -4,12 +4,11 @@ import { JsonList } from "../../http/json-text.ts";
 import { failsNewReadiness, isUnproven } from "../core/changed-checks.ts";
 import { checksOf, isHealthy, isUnjudged, rulesFor } from "../core/readiness.ts";
 import { isFresh } from "../core/reconcile-app.ts";
-import { beforeTurn, instancesOf, type MarathonState } from "../core/state.ts";
-import { deploymentOf } from "../core/target.ts";
-import { type AppDefinition, portsOf } from "../model/app.ts";
+import { baseOf } from "../core/spared.ts";
+import { instancesOf, type MarathonState } from "../core/state.ts";
+import { type AppDefinition, portsOf, proxyLabelsOf } from "../model/app.ts";
 import { appJson } from "../model/app-json.ts";
-import { courseOf } from "../model/deployment.ts";
-import { type Instance, isToLive } from "../model/instance.ts";
+import type { Instance } from "../model/instance.ts";
 import { deploymentsOf } from "./app-info.ts";
 import { taskJson, taskText } from "./task-json.ts";
 
@@ -33,9 +32,9 @@ export function routingInfo(state: MarathonState, wanted: AppDefinition): object
       isUnproven: isUnproven(state, app, check) || undefined,
     })),
     instances: wanted.instances,
-    labels: Object.fromEntries(
-      Object.entries({ ...labelsUntilOff(state, wanted), ...app.labels }).filter(isForProxy),
-    ),
+    // One that is to go to no instances keeps its names until its turn comes: its heir may not be up.
+    labels: proxyLabelsOf(((wanted.instances === 0 ? baseOf(state, app.id) : undefined) ?? app).labels),
+    dependencies: wanted.dependencies,
     deployments: deploymentsOf(state, app.id),
     tasks: new JsonList(instances, (one) =>
       isFresh(one, app)
@@ -46,20 +45,9 @@ export function routingInfo(state: MarathonState, wanted: AppDefinition): object
   };
 }
 
-const isForProxy = ([name]: readonly [string, string]): boolean => /^haproxy_/i.test(name);
-
-/** An app that is to go to no instances, and serves until its turn comes, keeps its names so long: its heir may not be up. */
-function labelsUntilOff(state: MarathonState, app: AppDefinition): AppDefinition["labels"] | undefined {
-  const deployment = app.instances === 0 ? deploymentOf(state, app.id) : undefined;
-  const change = deployment && courseOf(deployment, app.id)?.change;
-  if (change === undefined || ![...instancesOf(state, app.id).values()].some(isToLive)) return undefined;
-  return beforeTurn(state, change)?.labels;
-}
-
 /** What its labels ask of the proxies, at whichever port. */
 const wishesOf = ({ labels }: AppDefinition): readonly string[] =>
-  Object.entries(labels)
-    .filter(isForProxy)
+  Object.entries(proxyLabelsOf(labels))
     .map(([name, value]) => `${name.replace(/_\d+_/, "_n_")}=${value}`)
     .sort();
 

@@ -2,14 +2,14 @@
  * Brings one app's instances nearer to its target: stops what is too much, queues what is missing. Counts only what is
  * there, so it can be called after every event and any number of times.
  */
-import type { AppDefinition, AppId } from "../model/app.ts";
+import { type AppDefinition, type AppId, proxyLabelsOf } from "../model/app.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { launchableAt } from "./backoff.ts";
 import { saysUnready } from "./changed-checks.ts";
 import { isPastItsEnd } from "./deaf-agents.ts";
 import type { Draft } from "./draft.ts";
 import { chooseVictims, retireInstance, stopInstance } from "./kill.ts";
-import { isHealthy, isReady, isUnjudged } from "./readiness.ts";
+import { isHealthy, isReady, isUnjudged, rulesFor } from "./readiness.ts";
 import { rollingMove } from "./rolling-counts.ts";
 import { instancesOf, isLeftAlone, type MarathonState } from "./state.ts";
 import { deploymentOf, type Target, targetOf } from "./target.ts";
@@ -55,12 +55,17 @@ export function isInactive(instance: Instance, definition: AppDefinition | undef
   return now >= instance.since + strategy.inactiveAfterSeconds * 1000;
 }
 
+/** Of an app that goes as a whole: another one may get its host name. */
+function mayHaveHeir(state: MarathonState, instance: Instance): boolean {
+  const { labels = {}, dependencies = [] } = rulesFor(state, instance) ?? {};
+  return dependencies.length > 0 || Object.keys(proxyLabelsOf(labels)).length > 0;
+}
+
 function keep(draft: Draft, target: Target, { living, leaving }: There): number {
   const surplus = living.length - target.instances;
   if (surplus > 0) {
     for (const victim of chooseVictims(draft, target.definition, living, surplus)) {
-      // Nobody takes over from an app that is destroyed. One that is suspended may leave its host name to another.
-      if (target.definition !== undefined) retireInstance(draft, victim);
+      if (target.instances > 0 || mayHaveHeir(draft.state, victim)) retireInstance(draft, victim);
       else stopInstance(draft, victim);
     }
   }

@@ -1,8 +1,8 @@
 /**
  * However a deployment ends before its time, apps that run and whose turn never came keep their number of instances: the one that
- * they waited for may have been meant to take over from them.
+ * they waited for may have been meant to take over from them. Those that were to go to none keep their host names, too.
  */
-import type { AppDefinition, AppId } from "../model/app.ts";
+import { type AppDefinition, type AppId, proxyLabelsOf } from "../model/app.ts";
 import { courseOf, type Deployment, hasHadTurn } from "../model/deployment.ts";
 import { beforeTurn, definitionOf, type MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
@@ -21,11 +21,11 @@ function spared(
   if (deployment === undefined || deployment.reverts !== undefined || hasHadTurn(deployment, id))
     return undefined;
   const change = courseOf(deployment, id)?.change;
-  const instances = (change && beforeTurn(state, change))?.instances ?? 0;
+  const { instances = 0, labels = {} } = (change && beforeTurn(state, change)) ?? {};
   const wanted = definitionOf(state, id, change?.to);
-  return wanted !== undefined && instances > 0 && wanted.instances !== instances
-    ? { ...wanted, instances }
-    : undefined;
+  if (wanted === undefined || instances === 0 || wanted.instances === instances) return undefined;
+  if (wanted.instances > 0) return { ...wanted, instances };
+  return { ...wanted, instances, labels: { ...proxyLabelsOf(labels), ...wanted.labels } };
 }
 
 export function sparedApps(state: MarathonState, deployment: Deployment): ReadonlyMap<AppId, Spared> {

@@ -259,3 +259,7 @@ export function isSame(a: AppSpec, b: AppSpec, passedOver: (key: string) => bool
 
 /** Without what is undefined. */
 const plain = (value: object): unknown => JSON.parse(JSON.stringify(value));
+
+/** Those that ask something of the hosts' proxies. */
+export const proxyLabelsOf = (labels: AppDefinition["labels"]): AppDefinition["labels"] =>
+  Object.fromEntries(Object.entries(labels).filter(([name]) => /^haproxy_/i.test(name)));
