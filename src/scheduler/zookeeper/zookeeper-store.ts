@@ -113,6 +113,7 @@ export class ZooKeeperStore implements Store {
     if (found === undefined) return undefined;
     const { version } = found.stat;
     const node = decodeNode(found.data);
+    this.#noteFolder(parentOf(this.#path(key)));
     if (node.form === "folder") return undefined;
     this.#known.note(key, seenOf(found), this.#guard?.());
     if (node.form === "whole") return { value: node.value, version };
@@ -144,14 +145,17 @@ export class ZooKeeperStore implements Store {
       async (operation) =>
         (isByMemory ? this.#known.recall(operation) : undefined) ?? (await this.#see(operation.key)),
     );
-    await this.#makeFolders(operations, seen);
+    const folders = await this.#makeFolders(operations, seen, isByMemory);
     const written: string[] = [];
     try {
       const values = await this.#spill(operations, written);
-      const { multi, guards } = this.#multiOf(operations, seen, values);
-      if (multi.length > guards) {
+      const guards = this.#guardOperations();
+      const changes = changesOf({ operations, seen, values, pathOf: (key) => this.#path(key) });
+      if (changes.length > 0) {
         await this.#makeWayFor([...values.values()].reduce((sum, { length }) => sum + length, 0));
-        await this.#client.multi(multi);
+        const made = folders.map((path): Operation => ({ op: "create", path, data: Buffer.alloc(0) }));
+        await this.#client.multi([...guards, ...made, ...changes]);
+        for (const folder of folders) this.#noteFolder(folder);
       }
       this.#known.noteCommit({ operations, seen, values });
       await this.#dropParts(seen.flatMap(({ parts }) => parts?.id ?? []));
@@ -171,7 +175,7 @@ export class ZooKeeperStore implements Store {
     if (guards > 0 && operationIndex === 0) {
       throw new StoreUnavailable("Cannot commit: another process leads now", { cause: error });
     }
-    this.#folders.clear();
+    for (const { key } of operations) this.#folders.delete(parentOf(this.#path(key)));
     const versioned = operations.some(({ version }) => version !== undefined);
     if (error.reason === "BadVersion" && versioned) {
       throw new StoreConflict(`Cannot commit: ${error.message}`, { cause: error });
@@ -184,17 +188,31 @@ export class ZooKeeperStore implements Store {
     return found === undefined ? nothing : seenOf(found);
   }
 
-  async #makeFolders(operations: readonly StoreOperation[], seen: readonly Seen[]): Promise<void> {
-    const folders = operations.flatMap(({ op, key }, index) => {
-      if (op === "delete" || seen[index]?.exists === true) return [];
-      const path = this.#path(key);
-      return [path.slice(0, path.lastIndexOf("/")) || "/"];
-    });
+  /**
+   * Gives those that the commit is to make itself, which saves a write to the servers' disks for each new app: folders that
+   * were never seen, in one that was. Where such a one is there after all, the next try makes them before.
+   */
+  async #makeFolders(
+    operations: readonly StoreOperation[],
+    seen: readonly Seen[],
+    isByMemory: boolean,
+  ): Promise<readonly string[]> {
+    const folders = operations.flatMap(({ op, key }, index) =>
+      op === "delete" || seen[index]?.exists === true ? [] : parentOf(this.#path(key)),
+    );
     const missing = [...new Set(folders)].filter((folder) => !this.#folders.has(folder));
-    await inBatches(missing, async (folder) => {
+    const { along = [], before = [] } = Object.groupBy(missing, (folder) =>
+      isByMemory && this.#folders.has(parentOf(folder)) ? "along" : "before",
+    );
+    await inBatches(before, async (folder) => {
       await this.#client.createRecursive(folder);
-      this.#folders.add(folder);
+      this.#noteFolder(folder);
     });
+    return along;
+  }
+
+  #noteFolder(path: string): void {
+    for (let folder = path; !this.#folders.has(folder); folder = parentOf(folder)) this.#folders.add(folder);
   }
 
   /** Values as they stand in their nodes. The largest go to parts of their own, as many as it takes to fit. */
@@ -296,16 +314,6 @@ export class ZooKeeperStore implements Store {
     }
   }
 
-  #multiOf(
-    operations: readonly StoreOperation[],
-    seen: readonly Seen[],
-    values: ReadonlyMap<string, Uint8Array>,
-  ): { readonly multi: readonly Operation[]; readonly guards: number } {
-    const guards = this.#guardOperations();
-    const changes = changesOf({ operations, seen, values, pathOf: (key) => this.#path(key) });
-    return { multi: [...guards, ...changes], guards: guards.length };
-  }
-
   #guardOperations(): readonly Operation[] {
     if (this.#guard === undefined) return [];
     const path = this.#guard();
@@ -323,6 +331,7 @@ export class ZooKeeperStore implements Store {
 }
 
 const folderOf = (key: string): string => key.slice(0, key.lastIndexOf("/"));
+const parentOf = (path: string): string => folderOf(path) || "/";
 
 /** Store errors instead of ZooKeeper's, where the connection is at fault. */
 async function available<T>(action: string, work: () => Promise<T>): Promise<T> {

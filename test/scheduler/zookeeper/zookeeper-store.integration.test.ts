@@ -64,6 +64,20 @@ describe.skipIf(because(whyNoZooKeeper))("a store in a real ZooKeeper", () => {
     expect(await client.getChildren(`${root}/.parts`)).toEqual([]);
   });
 
+  test("a new folder comes with its first value, also where somebody else has made it", async () => {
+    const root = newRoot();
+    const store = new ZooKeeperStore({ client, root });
+    await store.commit([put("/versions/a/1", "1")]);
+    const apart = vi.spyOn(client, "createRecursive");
+    await store.commit([put("/versions/b/1", "2")]);
+    expect(apart).not.toHaveBeenCalled();
+    apart.mockRestore();
+    await new ZooKeeperStore({ client, root }).commit([put("/versions/c/1", "3")]);
+    await store.commit([put("/versions/c/2", "4"), put("/versions/d/1", "5")]);
+    const lists = await Promise.all(["b", "c", "d"].map((app) => store.list(`/versions/${app}`)));
+    expect(lists).toEqual([["1"], ["1", "2"], ["1"]]);
+  });
+
   test("a folder that somebody removed is made anew", async () => {
     const root = newRoot();
     const store = new ZooKeeperStore({ client, root });
