@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Proxies } from "../../../src/scheduler/marathon/api/proxies.ts";
 import { taskJson } from "../../../src/scheduler/marathon/api/task-json.ts";
+import { waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import { World } from "./support/world.ts";
 
 const app = { id: "www", cmd: "serve", cpus: 0.5, mem: 64, ports: [0] };
@@ -63,6 +64,19 @@ describe("an instance that others take over from", () => {
       world.wait(500, proxies.servedUntil(now));
     }
     expect(world.monotonic - began).toBe(killedAtMs);
+  });
+
+  test("is said to wait for a proxy only where that lasts", () => {
+    const { world } = upgraded();
+    world.runAll("/www");
+    const told = [3_000, 5_000].map((ms) => {
+      world.wait(ms, 0);
+      return waitsFor(world.state, "/www", world).join();
+    });
+    expect(told).toEqual([
+      expect.stringMatching(/to end on a1.local$/),
+      expect.stringMatching(/HAProxy that is late/),
+    ]);
   });
 
   test("holds its deployment until it has ended", () => {

@@ -37,18 +37,28 @@ function reasonsOf(state: MarathonState, appId: AppId, telling: Telling): readon
   return [
     ...unreadyInWords(state, instances, telling),
     ...launches(state, appId, telling),
-    ...ends(instances),
+    ...ends(state, instances),
     ...overdueEnds(state, instances, telling),
     ...turn(state, appId),
     ...leftBehind(state, appId, instances),
   ];
 }
 
-function ends(instances: readonly Instance[]): readonly string[] {
+/** Longer than a slow reload takes. */
+const lateProxyMs = 5_000;
+
+function ends(state: MarathonState, instances: readonly Instance[]): readonly string[] {
   const ending = instances.filter((instance) => !isToLive(instance));
   if (ending.length === 0) return [];
   const hosts = atMost([...new Set(ending.map(({ host }) => host))].sort()).join(", ");
-  return [`${ending.length} ${ending.length === 1 ? "instance is" : "instances are"} to end on ${hosts}`];
+  const isPutOff = ending.some(({ id }) => {
+    const { since = 0, retiredAt = Number.POSITIVE_INFINITY } = state.kills.get(id) ?? {};
+    return since - retiredAt > state.settings.drainMs + lateProxyMs;
+  });
+  const why = isPutOff ? ", once a host's HAProxy that is late has followed" : "";
+  return [
+    `${ending.length} ${ending.length === 1 ? "instance is" : "instances are"} to end on ${hosts}${why}`,
+  ];
 }
 
 /** Of a host that was lost together with the leading master, Mesos says nothing for ten minutes. */
