@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { ProvisionError } from "../base/errors.ts";
+import { ProvisionError, type Span } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { reasonOf } from "../base/system-error.ts";
 import { GalaxyServer } from "../provisioning/galaxy/galaxy-server.ts";
@@ -71,8 +71,10 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
     ...(named === undefined ? [] : [resolve(io.cwd, named)]),
     ...configured,
   ];
+  const reader: RequirementsReader = { cwd: io.cwd, exists: existsSync, read };
+  const locate = (path: string): string => resolve(io.cwd, path);
   const named = (name: string): Requirement =>
-    kind === "collection" ? collectionNamed(name, io.cwd) : roleNamed(name, io.cwd);
+    kind === "collection" ? collectionNamed(name, locate) : roleNamed(name, locate);
   const files = options.all("requirements").map((file) => resolve(io.cwd, file));
   const wanted = [
     ...(files.length + names.length === 0 ? usualFiles(io) : files).flatMap((file) =>
@@ -110,17 +112,15 @@ function usualFiles(io: CliIo): string[] {
   return files;
 }
 
-const reader: RequirementsReader = {
-  read(path, span) {
-    try {
-      return readFileSync(path, "utf8");
-    } catch (error) {
-      throw new ProvisionError({
-        code: "missing-file",
-        action: `read "${path}"`,
-        state: reasonOf(error),
-        span,
-      });
-    }
-  },
-};
+function read(path: string, span?: Span): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (error) {
+    throw new ProvisionError({
+      code: "missing-file",
+      action: `read "${path}"`,
+      state: reasonOf(error),
+      span,
+    });
+  }
+}

@@ -11,6 +11,7 @@ import { bringTree, failed } from "./bring-tree.ts";
 import { fits, type GalaxyServer } from "./galaxy-server.ts";
 import {
   collectionNamed,
+  locator,
   type Requirement,
   type RequirementsReader,
   readRequirements,
@@ -122,7 +123,7 @@ async function installCollection(wanted: Requirement, options: InstallOptions): 
       options.tell(`${full} ${collection.version} is installed: ${target}`);
       further.push(
         ...Object.entries(collection.dependencies).map(([name, range]) => ({
-          ...collectionNamed(name, target),
+          ...collectionNamed(name, locator(options.reader, target)),
           version: range,
         })),
       );
@@ -193,7 +194,7 @@ function roleDependencies(role: string, reader: RequirementsReader): Requirement
   const named = existsSync(file) ? readRequirements(file, reader) : [];
   const meta = readYaml(join(role, "meta/main.yml")) ?? readYaml(join(role, "meta/main.yaml"));
   const list = meta?.kind === "map" ? entryOf(meta, "dependencies") : undefined;
-  const roles = list?.kind === "list" ? list.items.map((item) => roleOf(item, role)) : [];
+  const roles = list?.kind === "list" ? list.items.map((item) => roleOf(item, locator(reader, role))) : [];
   const isElsewhere = ({ kind, name, origin }: Requirement): boolean =>
     kind === "collection" || origin.from !== "server" || /^[^.]+\.[^.]+$/.test(name);
   return [...named, ...roles].filter(isElsewhere);

@@ -27,35 +27,47 @@ export interface Requirement {
 }
 
 export interface RequirementsReader {
+  /** Where one stands. */
+  readonly cwd: string;
+  exists(path: string): boolean;
   read(path: string, span?: Span): string;
 }
+
+/** Makes a path whole. */
+export type Locate = (path: string) => string;
+
+/** As ansible-galaxy, from where one stands. What is not there may be in `folder`, where the path is written. */
+export const locator =
+  (reader: RequirementsReader, folder: string): Locate =>
+  (path) =>
+    [reader.cwd, folder].map((from) => resolve(from, path)).find(reader.exists) ?? resolve(reader.cwd, path);
 
 /** An old file is a list of roles, a new one has them below `roles`, and collections below `collections`. */
 export function readRequirements(file: string, reader: RequirementsReader): Requirement[] {
   const node = parseYaml(reader.read(file), file);
-  const folder = dirname(file);
-  if (node.kind === "list") return rolesOf(node, folder, reader);
+  const locate = locator(reader, dirname(file));
+  if (node.kind === "list") return rolesOf(node, locate, reader);
   if (node.kind !== "map") throw wrongShape("requirements", "mapping", node, "roles and collections");
   for (const entry of node.entries) refuseKey(keyOf(entry), ["roles", "collections"], entry.key.span);
   const [roles, collections] = [nodeAt(node, "roles"), nodeAt(node, "collections")];
   return [
-    ...(roles === undefined ? [] : rolesOf(roles, folder, reader)),
+    ...(roles === undefined ? [] : rolesOf(roles, locate, reader)),
     ...(collections === undefined
       ? []
-      : readList("collections", collections).items.map((item) => collectionOf(item, folder))),
+      : readList("collections", collections).items.map((item) => collectionOf(item, locate))),
   ];
 }
 
 function rolesOf(
   node: SourceNode,
-  folder: string,
+  locate: Locate,
   reader: RequirementsReader,
   including: readonly string[] = [],
 ): Requirement[] {
   return readList("roles", node).items.flatMap((item) => {
     const included = item.kind === "map" ? nodeAt(item, "include") : undefined;
-    if (included === undefined) return [roleOf(item, folder)];
-    const file = resolve(folder, readText("include", included));
+    if (included === undefined) return [roleOf(item, locate)];
+    const file = locate(readText("include", included));
     if (including.includes(file))
       throw new ProvisionError({
         code: "bad-keyword",
@@ -64,19 +76,19 @@ function rolesOf(
         span: included.span,
       });
     const roles = parseYaml(reader.read(file, included.span), file);
-    return rolesOf(roles, dirname(file), reader, [...including, file]);
+    return rolesOf(roles, locator(reader, dirname(file)), reader, [...including, file]);
   });
 }
 
 /** `SRC[,VERSION[,NAME]]`, or a map. */
-export function roleOf(node: SourceNode, folder: string): Requirement {
-  if (node.kind !== "map") return { ...roleNamed(readText("a role", node), folder), span: node.span };
+export function roleOf(node: SourceNode, locate: Locate): Requirement {
+  if (node.kind !== "map") return { ...roleNamed(readText("a role", node), locate), span: node.span };
   const texts = textsOf(node, ["src", "name", "role", "version", "scm"]);
   const src = texts["src"] ?? texts["role"] ?? texts["name"];
   if (src === undefined) throw wrongShape("a role", "text", node, 'a "src" or a "name"');
   const words = texts["scm"] === "git" && !src.startsWith("git+") ? `git+${src}` : src;
   if (texts["scm"] !== undefined && texts["scm"] !== "git") throw onlyGit(texts["scm"], node.span);
-  const found = roleNamed(words, folder);
+  const found = roleNamed(words, locate);
   return {
     ...found,
     name: checkedName(texts["name"] ?? found.name, node.span),
@@ -85,9 +97,9 @@ export function roleOf(node: SourceNode, folder: string): Requirement {
   };
 }
 
-export function roleNamed(text: string, folder: string): Requirement {
+export function roleNamed(text: string, locate: Locate): Requirement {
   const [src = "", version, name] = text.trim().split(",");
-  const origin = originOf(src, folder);
+  const origin = originOf(src, locate);
   return {
     kind: "role",
     name: checkedName(name ?? (origin.from === "server" ? origin.name : lastPart(src))),
@@ -97,15 +109,15 @@ export function roleNamed(text: string, folder: string): Requirement {
 }
 
 /** `NAMESPACE.NAME[:VERSION]`, an address, a path; or a map. */
-function collectionOf(node: SourceNode, folder: string): Requirement {
+function collectionOf(node: SourceNode, locate: Locate): Requirement {
   if (node.kind !== "map")
-    return { ...collectionNamed(readText("a collection", node), folder), span: node.span };
+    return { ...collectionNamed(readText("a collection", node), locate), span: node.span };
   const texts = textsOf(node, ["name", "version", "source", "type"]);
   const { name, version, source, type } = texts;
   const span = node.span;
   if (name === undefined && source === undefined) throw wrongShape("a collection", "text", node, 'a "name"');
   if (type === undefined || type === "galaxy") {
-    const found = collectionNamed(name ?? source ?? "", folder);
+    const found = collectionNamed(name ?? source ?? "", locate);
     const origin: Origin =
       found.origin.from === "server" ? { ...found.origin, server: source } : found.origin;
     return { ...found, origin, version: version ?? found.version, span };
@@ -113,10 +125,10 @@ function collectionOf(node: SourceNode, folder: string): Requirement {
   const address = source ?? name ?? "";
   const known: Readonly<Record<string, () => Origin>> = {
     git: () => gitOrigin(address),
-    url: () => archiveOrigin(address, folder),
-    file: () => archiveOrigin(address, folder),
-    dir: () => ({ from: "folder", path: pathOf(address, folder) }),
-    subdirs: () => ({ from: "folder", path: pathOf(address, folder) }),
+    url: () => archiveOrigin(address, locate),
+    file: () => archiveOrigin(address, locate),
+    dir: () => ({ from: "folder", path: pathOf(address, locate) }),
+    subdirs: () => ({ from: "folder", path: pathOf(address, locate) }),
   };
   const origin = Object.hasOwn(known, type) ? known[type]?.() : undefined;
   if (origin === undefined) {
@@ -132,7 +144,7 @@ function collectionOf(node: SourceNode, folder: string): Requirement {
   return { kind: "collection", name: name ?? address, origin, version, span };
 }
 
-export function collectionNamed(text: string, folder: string): Requirement {
+export function collectionNamed(text: string, locate: Locate): Requirement {
   const named = /^(\w+\.\w+)(?::(.+))?$/.exec(text);
   if (named !== null && !isPath(text))
     return {
@@ -142,14 +154,14 @@ export function collectionNamed(text: string, folder: string): Requirement {
       version: named[2],
     };
   const [src = "", version] = text.split(/,(?=[^/]*$)/);
-  return { kind: "collection", name: src, origin: originOf(src, folder), version };
+  return { kind: "collection", name: src, origin: originOf(src, locate), version };
 }
 
-function originOf(src: string, folder: string): Origin {
+function originOf(src: string, locate: Locate): Origin {
   if (isGit(src)) return gitOrigin(src);
-  if (/^(?:https?|file):\/\//.test(src)) return archiveOrigin(src, folder);
+  if (/^(?:https?|file):\/\//.test(src)) return archiveOrigin(src, locate);
   if (isPath(src)) {
-    const path = pathOf(src, folder);
+    const path = pathOf(src, locate);
     return /\.(?:tar|tgz|tar\.\w+)$/.test(path)
       ? { from: "archive", address: path }
       : { from: "folder", path };
@@ -157,9 +169,9 @@ function originOf(src: string, folder: string): Origin {
   return { from: "server", name: src };
 }
 
-const archiveOrigin = (src: string, folder: string): Origin => ({
+const archiveOrigin = (src: string, locate: Locate): Origin => ({
   from: "archive",
-  address: /^https?:\/\//.test(src) ? src : pathOf(src, folder),
+  address: /^https?:\/\//.test(src) ? src : pathOf(src, locate),
 });
 
 /** GitHub's pages are taken for the repositories that they show. */
@@ -175,8 +187,7 @@ function gitOrigin(src: string): Origin {
 
 const isPath = (src: string): boolean => /^[./~]|\/|\.tar\.\w+$|\.tgz$/.test(src);
 
-const pathOf = (path: string, folder: string): string =>
-  resolve(folder, expandHome(path.replace(/^file:\/\//, "")));
+const pathOf = (path: string, locate: Locate): string => locate(expandHome(path.replace(/^file:\/\//, "")));
 
 /** `https://git.example.com/repos/nginx.git` → `nginx`. */
 const lastPart = (src: string): string =>

@@ -1,5 +1,5 @@
 /** What is brought, and said, for a list of requirements. Real git, tar and HTTP are in install.integration.test.ts. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { failed } from "../../../src/provisioning/galaxy/bring-tree.ts";
@@ -73,7 +73,7 @@ async function courseOf(
     withDependencies: true,
     ignoreErrors: false,
     server: () => ({ role: finds("1"), collection: finds("1.0.0") }) as GalaxyServer,
-    reader: { read: (path) => readFileSync(path, "utf8") },
+    reader: { cwd: folder, exists: existsSync, read: (path) => readFileSync(path, "utf8") },
     signal: new AbortController().signal,
     env: {},
     tell: (line) => course.push(line.replaceAll(`${folder}/`, "").replace("ansible_collections/", "")),

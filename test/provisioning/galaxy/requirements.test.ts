@@ -3,9 +3,11 @@ import { fits } from "../../../src/provisioning/galaxy/galaxy-server.ts";
 import { readRequirements } from "../../../src/provisioning/galaxy/requirements.ts";
 
 const read = (text: string, others: Readonly<Record<string, string>> = {}) =>
-  readRequirements("/p/requirements.yml", { read: (path) => others[path] ?? text }).map(
-    ({ span: _, ...rest }) => rest,
-  );
+  readRequirements("/p/requirements.yml", {
+    cwd: "/p",
+    exists: (path) => path in others,
+    read: (path) => others[path] ?? text,
+  }).map(({ span: _, ...rest }) => rest);
 
 describe("requirements.yml", () => {
   test.each([
@@ -51,10 +53,27 @@ describe("requirements.yml", () => {
     ]);
   });
 
-  test("one file includes another, and paths are those of the file that they stand in", () => {
-    const found = read("- include: more/web.yml\n- a.b", { "/p/more/web.yml": "- src: ./c.tgz" });
+  test("one file includes another, and a path that is not where one stands is that of its file", () => {
+    const found = read("- include: more/web.yml\n- a.b", {
+      "/p/more/web.yml": "- src: ./c.tgz",
+      "/p/more/c.tgz": "",
+    });
     expect(found.map(({ origin }) => origin)).toEqual([
       { from: "archive", address: "/p/more/c.tgz" },
+      { from: "server", name: "a.b" },
+    ]);
+  });
+
+  test("paths start where one stands, though the same is beside the file", () => {
+    const found = read("- include: more/web.yml", {
+      "/p/more/web.yml": "[{src: v/c.tgz}, {src: v/nowhere.tgz}, {include: last.yml}]",
+      "/p/last.yml": "- a.b",
+      "/p/v/c.tgz": "",
+      "/p/more/v/c.tgz": "",
+    });
+    expect(found.map(({ origin }) => origin)).toEqual([
+      { from: "archive", address: "/p/v/c.tgz" },
+      { from: "archive", address: "/p/v/nowhere.tgz" },
       { from: "server", name: "a.b" },
     ]);
   });
