@@ -1,3 +1,5 @@
+import { kindsProgram } from "../python/kinds-program.ts";
+
 /**
  * What calls plugins on the controller, in the Python of the installed Ansible. Each line that it hears is answered by
  * one line; what plugins print goes elsewhere. A plugin that needs something of us (variables of another host, a command
@@ -6,24 +8,12 @@
  * Ansible forks for each task, and plugins count on it: they change their globals, the folder, the environment. So they
  * are loaded here and called in a copy of the process, which lasts until it hears a line that is not of its task.
  *
- * Python looks for what is imported in the current folder first, which may be anybody's: that ends before the first import.
- *
  * Before 2.19 Ansible renders every text that is not marked as data; since then only what is marked as a template.
  */
 export const pluginProgram = String.raw`
-import sys
-sys.path[:] = [p for p in sys.path if p not in ('', '.')]
-import base64, contextlib, itertools, json, os, queue, threading
-from collections.abc import Mapping
-answers = os.dup(1)
-os.dup2(2, 1)
-from ansible.plugins import loader
-if hasattr(loader, 'init_plugin_loader'): loader.init_plugin_loader()
-from ansible import template
-from ansible.parsing.dataloader import DataLoader
+${kindsProgram}
+import itertools, queue, threading
 from ansible.template import Templar
-files = DataLoader()
-is_new = hasattr(template, 'trust_as_template')
 if is_new:
     as_template, as_data = template.trust_as_template, lambda value: value
     environment = Templar(loader=files)._engine.environment
@@ -32,7 +22,9 @@ else:
     as_template, environment = str, Templar(loader=files, variables={}).environment
 near, waiting, numbers = set(), {}, itertools.count()
 
+# The result of an action is JSON, as that of a module.
 def plain(value):
+    if ciphertext(value): return str(value)
     if isinstance(value, Mapping): return {str(k): plain(v) for k, v in value.items()}
     if value is None or isinstance(value, (str, int, float)): return value
     if isinstance(value, bytes): return value.decode('utf-8', 'replace')
@@ -44,11 +36,6 @@ def written(value):
     if not isinstance(value, dict): return value
     if list(value) == ['__ansible_unsafe']: return as_data(value['__ansible_unsafe'])
     return {k: written(v) for k, v in value.items()}
-
-def say(said):
-    # Without a buffer, whose lock another thread may hold at a fork.
-    rest = (json.dumps(said) + '\n').encode()
-    while rest: rest = rest[os.write(answers, rest):]
 
 class GivenUp(BaseException): pass
 
@@ -70,7 +57,7 @@ class HostVars(Mapping):
     def __getitem__(self, name):
         reply = ask(asks=self.path + (str(name),))
         if 'value' not in reply: raise KeyError(name)
-        return as_data(reply['value']) if self.path else HostVars(name)
+        return as_data(received(reply['value'])) if self.path else HostVars(name)
 
 def connection(context, variables):
     from ansible.plugins.connection import ConnectionBase
@@ -124,11 +111,12 @@ def act(name, given, options, variables):
 
 def evaluate(expression, variables, **own):
     templar = Templar(loader=files, variables=dict(variables or {}, **own))
-    return {'json': json.dumps(plain(templar.evaluate_expression(as_template(expression))))}
+    return {'json': json.dumps(sent(templar.evaluate_expression(as_template(expression))))}
 
 def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping=False, templates=(), task=None):
+    args, options = received(args), {k: received(v) for k, v in options.items()}
     if variables:
-        variables = {k: written(v) if k in templates else as_data(v) for k, v in variables.items()}
+        variables = {k: (written if k in templates else as_data)(received(v)) for k, v in variables.items()}
         variables['hostvars'] = HostVars()
         variables['vars'] = dict(variables)
         files.set_basedir(str(variables.get('playbook_dir', '.')))
@@ -137,13 +125,13 @@ def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping
         lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
         if lookup is None: return {'unknown': True}
         if is_new: return evaluate('query(_name, *_terms, **_options)', variables, _name=name, _terms=args, _options=options)
-        return {'json': json.dumps(plain(lookup.run(as_data(args[0] if isBareMapping else args), variables=variables, **as_data(options))))}
+        return {'json': json.dumps(sent(lookup.run(as_data(args[0] if isBareMapping else args), variables=variables, **as_data(options))))}
     if kind == 'vars':
         from ansible.inventory.group import Group
         from ansible.inventory.host import Host
         from ansible.vars.plugins import get_vars_from_path
         entity = (Group if name == 'group' else Host)(args[1])
-        return {'json': json.dumps(plain(get_vars_from_path(files, args[0], [entity], 'task')))}
+        return {'json': json.dumps(sent(get_vars_from_path(files, args[0], [entity], 'task'), True))}
     known = environment.filters if kind == 'filter' else environment.tests
     try: wants = getattr(known[name], 'jinja_pass_arg', None)
     except Exception: return {'unknown': True}
@@ -154,7 +142,7 @@ def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping
     if lacksInput: args[0] = environment.undefined()
     call = environment.call_filter if kind == 'filter' else environment.call_test
     context = environment.from_string('').new_context(variables)
-    return {'json': json.dumps(plain(call(name, args[0], args[1:], options, context=context)))}
+    return {'json': json.dumps(sent(call(name, args[0], args[1:], options, context=context)))}
 
 def serve(call):
     try: say(answer(**call))

@@ -1,6 +1,7 @@
 /** What a plugin of others has found of a host or group → variables. */
 import { ProvisionError } from "../../base/errors.ts";
-import { fromJson, parseJsonText } from "../source/from-json.ts";
+import { parseJsonText } from "../source/from-json.ts";
+import { nodeFromPython } from "../source/python-kinds.ts";
 import { keyText } from "../source/to-plain.ts";
 import type { PluginAnswer } from "../vars/plugins.ts";
 import type { Variable } from "../vars/variable.ts";
@@ -12,7 +13,7 @@ export function pluginVariables(
   file: string,
 ): ReadonlyMap<string, Variable> {
   const span = { file, line: 1, column: 1 };
-  const node = "json" in answer ? fromJson(parseJsonText(answer.json), span) : undefined;
+  const node = "json" in answer ? nodeFromPython(parseJsonText(answer.json), span) : undefined;
   if (node?.kind === "map")
     return new Map(
       node.entries.map(({ key, value }) => [

@@ -7,6 +7,7 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/jso
 import type { Condition, Loop } from "../../playbook/model.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
 import { variablesFor } from "../../vars/expressions/foreign.ts";
+import { toPython } from "../../vars/expressions/python-kinds.ts";
 import { Renderer } from "../../vars/expressions/renderer.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { expandLoop } from "../../vars/loops.ts";
@@ -92,7 +93,7 @@ export class TaskVariables {
       kind: "action",
       name,
       near,
-      args: [args],
+      args: [toPython(args)],
       options,
       ...variablesFor(new Renderer(this.context)),
     });

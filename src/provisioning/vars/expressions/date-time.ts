@@ -30,7 +30,7 @@ export function makeDateTime(epochMs: number, utc: boolean): DateTime {
   return new DateTime(epochMs + offset * 60_000, offset);
 }
 
-class DateTime extends PyObject {
+export class DateTime extends PyObject {
   override readonly typeName: string = "datetime";
   /** Its fields, read as if they were UTC. */
   readonly wallMs: number;
@@ -276,7 +276,7 @@ function isoWeek(date: Date): { readonly year: number; readonly week: number } {
   return { year, week: Math.ceil(((thursday.getTime() - Date.UTC(year, 0, 1)) / 86_400_000 + 1) / 7) };
 }
 
-class TimeDelta extends PyObject {
+export class TimeDelta extends PyObject {
   override readonly typeName = "timedelta";
   readonly ms: number;
   constructor(ms: number) {

@@ -2,11 +2,11 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
-import { keyText, toPlain } from "../../source/to-plain.ts";
 import type { PluginCall, PluginKind } from "../plugins.ts";
 import { parsePythonJson } from "./parse-json.ts";
+import { fromPython, nodeToPython, toPython } from "./python-kinds.ts";
 import type { Runtime } from "./runtime.ts";
-import { type CallArgs, Fault, toData, Undefined, type Value } from "./value.ts";
+import { type CallArgs, Fault, Undefined, type Value } from "./value.ts";
 
 export const isProjectsOwn = (kind: PluginKind, name: string, { context }: Runtime): boolean =>
   context.plugins?.hasOwn(kind, name, context.searchPath) === true;
@@ -28,11 +28,11 @@ export function callForeign(
 ): Value | undefined {
   const { plugins, searchPath: near } = runtime.context;
   if (plugins?.mayHave(kind, name, near) !== true) return undefined;
-  const options = Object.fromEntries([...kwargs].map(([option, value]) => [option, toData(value)]));
+  const options = Object.fromEntries([...kwargs].map(([option, value]) => [option, toPython(value)]));
   // Whoever wrote a filter or a test decides what an undefined value comes to.
   const [input] = args;
   const missing = kind !== "lookup" && input instanceof Undefined ? input : undefined;
-  const given = (missing === undefined ? args : [null, ...args.slice(1)]).map(toData);
+  const given = (missing === undefined ? args : [null, ...args.slice(1)]).map(toPython);
   const lacksInput = missing !== undefined;
   const call = { kind, name, near, task: taskOf(runtime), args: given, options, lacksInput, isBareMapping };
   const first = plugins.call({
@@ -50,7 +50,7 @@ export function callForeign(
     throw new Fault(`the ${kind} "${name}" failed: ${problem}`, undefined, { says });
   }
   if (!("json" in answer)) throw new Error("a plugin wants what it was given");
-  return parsePythonJson(answer.json);
+  return fromPython(parsePythonJson(answer.json));
 }
 
 /** Variables as they are written: a plugin renders those that it looks at. */
@@ -62,7 +62,7 @@ export function variablesFor(runtime: Runtime): Pick<PluginCall, "variables" | "
   const templates: string[] = [];
   for (const name of scope.names()) {
     const variable = name === "hostvars" || name === "vars" ? undefined : scope.lookup(name);
-    if (variable?.kind === "data") known[name] = toData(variable.value as Value);
+    if (variable?.kind === "data") known[name] = toPython(variable.value as Value);
     else if (variable !== undefined) {
       const value = unlessClosed(() => asWritten(variable.node, runtime));
       if (value === undefined) continue;
@@ -79,18 +79,12 @@ function ofHosts([host, name]: readonly string[], runtime: Runtime): JsonValue |
   const other = runtime.host(host);
   if (name === undefined) return other && [...other.context.scope.names()];
   const value = other?.variable(name);
-  return value === undefined ? undefined : value instanceof Undefined ? null : toData(value);
+  return value === undefined ? undefined : value instanceof Undefined ? null : toPython(value);
 }
 
 /** Text with a tag is data, and is marked as Ansible marks it in JSON. */
-function asWritten(node: SourceNode, runtime: Runtime): JsonValue {
-  if (node.kind === "list") return node.items.map((item) => asWritten(item, runtime));
-  if (node.kind === "map")
-    return Object.fromEntries(
-      node.entries.map(({ key, value }) => [keyText(key), asWritten(value, runtime)]),
-    );
-  return node.tag === undefined ? toPlain(node) : { __ansible_unsafe: toData(runtime.renderNode(node)) };
-}
+const asWritten = (node: SourceNode, runtime: Runtime): JsonValue =>
+  nodeToPython(node, (tagged) => ({ __ansible_unsafe: toPython(runtime.renderNode(tagged)) }));
 
 /** What no password opens is left out: most likely the plugin does not look at it. */
 function unlessClosed(open: () => JsonValue): JsonValue | undefined {

@@ -1,0 +1,83 @@
+/**
+ * Python's side of values that JSON cannot tell apart: `{"__provision_kind": KIND, "of": …}` is a mapping as its pairs, a
+ * tuple, a time, a span of time, or a vault text. Data that has this key travels as pairs, so nobody can forge a kind.
+ * Our side is in source/python-kinds.ts and vars/expressions/python-kinds.ts.
+ */
+export const kindMark = "__provision_kind";
+
+/**
+ * It begins every program that runs Ansible's plugins, and leaves `files`, `say`, `sent`, `received` and `use_vault`.
+ * Python looks for what is imported in the current folder first, which may be anybody's: that ends before the first import.
+ */
+export const kindsProgram = String.raw`
+import sys
+sys.path[:] = [p for p in sys.path if p not in ('', '.')]
+import base64, contextlib, datetime, json, os
+from collections.abc import Mapping
+answers = os.dup(1)
+os.dup2(2, 1)
+from ansible.plugins import loader
+if hasattr(loader, 'init_plugin_loader'): loader.init_plugin_loader()
+from ansible import template
+from ansible.parsing import vault
+from ansible.parsing.dataloader import DataLoader
+files = DataLoader()
+is_new = hasattr(template, 'trust_as_template')
+MARK = '${kindMark}'
+
+def say(said):
+    # Without a buffer, whose lock another thread may hold at a fork.
+    rest = (json.dumps(said) + '\n').encode()
+    while rest: rest = rest[os.write(answers, rest):]
+
+def use_vault(ids, password_at):
+    class Secret(vault.VaultSecret):
+        def __init__(self, at): self.at, self.kept = at, None
+        @property
+        def bytes(self):
+            if self.kept is None: self.kept = base64.b64decode(password_at(self.at))
+            return self.kept
+    secrets = [(name, Secret(at)) for at, name in enumerate(ids)]
+    files.set_vault_secrets(secrets)
+    if is_new: vault.VaultSecretsContext.initialize(vault.VaultSecretsContext(secrets))
+
+def ciphertext(value):
+    if type(value).__name__ not in ('AnsibleVaultEncryptedUnicode', 'EncryptedString'): return None
+    return value._ciphertext if is_new else value._ciphertext.decode()
+
+def members(named):
+    for name in dir(named):
+        member = None
+        with contextlib.suppress(Exception): member = name.startswith('_') or [getattr(named, name)]
+        if isinstance(member, list) and not callable(member[0]) and not isinstance(member[0], type(named)): yield name, member[0]
+
+# as_source: it becomes a variable, whose text is rendered unless it is marked, and whose secrets are opened when used.
+def sent(value, as_source=False):
+    if ciphertext(value): return {'__ansible_vault': ciphertext(value)} if as_source else str(value)
+    if isinstance(value, str):
+        is_data = as_source and (not template.is_trusted_as_template(value) if is_new else hasattr(value, '__UNSAFE__'))
+        return {'__ansible_unsafe': value} if is_data and '{' in value else value
+    if value is None or isinstance(value, (int, float)): return value
+    if isinstance(value, bytes): return value.decode('utf-8', 'replace')
+    if isinstance(value, datetime.date): return {MARK: 'time', 'of': str(value)}
+    if isinstance(value, datetime.timedelta) and not as_source: return {MARK: 'span', 'of': value.total_seconds()}
+    if isinstance(value, Mapping):
+        pairs = [(sent(k), sent(v, as_source)) for k, v in value.items()]
+        is_plain = all(isinstance(k, str) and not k.isdigit() and k != MARK for k, _ in pairs)
+        return dict(pairs) if is_plain else {MARK: 'pairs', 'of': pairs}
+    if not hasattr(value, '__iter__'): return str(value)
+    items = [sent(v, as_source) for v in value]
+    if as_source or not isinstance(value, tuple): return items
+    return {MARK: 'tuple', 'of': items, 'named': {k: sent(v) for k, v in members(value)} if hasattr(value, '_fields') else {}}
+
+def received(value):
+    if isinstance(value, list): return [received(v) for v in value]
+    if not isinstance(value, dict): return value
+    if MARK not in value: return {k: received(v) for k, v in value.items()}
+    kind, of = value[MARK], received(value['of'])
+    if kind == 'pairs': return dict(of)
+    if kind == 'tuple': return tuple(of)
+    if kind == 'span': return datetime.timedelta(seconds=of)
+    if kind == 'vault': return files.load('!vault ' + json.dumps(of))
+    return (datetime.datetime if ':' in of else datetime.date).fromisoformat(of)
+`.trim();

@@ -1,0 +1,26 @@
+/** Variables as they are written, from Python: see python/kinds-program.ts. */
+import type { Span } from "../../base/errors.ts";
+import { kindMark } from "../python/kinds-program.ts";
+import { fromJson } from "./from-json.ts";
+import type { ScalarNode, SourceNode } from "./node.ts";
+import { entryOf, toPlain } from "./to-plain.ts";
+
+/** `json` is as `parseJsonText` gives it. */
+export const nodeFromPython = (json: unknown, span: Span): SourceNode => withKinds(fromJson(json, span));
+
+function withKinds(node: SourceNode): SourceNode {
+  if (node.kind === "scalar") return node;
+  if (node.kind === "list") return { ...node, items: node.items.map(withKinds) };
+  const of = entryOf(node, kindMark) && entryOf(node, "of");
+  if (of?.kind === "scalar") return { ...of, time: true };
+  if (of?.kind !== "list")
+    return { ...node, entries: node.entries.map(({ key, value }) => ({ key, value: withKinds(value) })) };
+  const entries = of.items.flatMap((pair) => {
+    const [key, value] = pair.kind === "list" ? pair.items.map(withKinds) : [];
+    return key && value ? [{ key: asKey(key), value }] : [];
+  });
+  return { ...node, entries };
+}
+
+const asKey = (node: SourceNode): ScalarNode =>
+  node.kind === "scalar" ? node : { kind: "scalar", value: JSON.stringify(toPlain(node)), span: node.span };

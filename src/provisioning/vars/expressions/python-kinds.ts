@@ -1,0 +1,81 @@
+/** Values on their way to plugins and back, with the kinds that JSON would lose: see python/kinds-program.ts. */
+import { asFloat, type JsonValue } from "../../../base/json.ts";
+import { kindMark } from "../../python/kinds-program.ts";
+import type { ScalarNode, SourceNode } from "../../source/node.ts";
+import { DateTime, TimeDelta, writtenTime } from "./date-time.ts";
+import { spendOn } from "./render-budget.ts";
+import {
+  Dict,
+  isList,
+  isMapping,
+  isNumeric,
+  mappingEntries,
+  mappingGet,
+  PyObject,
+  Tuple,
+  toData,
+  toNumber,
+  type Value,
+} from "./value.ts";
+
+export const marked = (kind: string, of: JsonValue): JsonValue => ({ [kindMark]: kind, of });
+
+export function toPython(value: Value): JsonValue {
+  if (value instanceof DateTime) return marked("time", value.text());
+  if (value instanceof TimeDelta) return marked("span", value.ms / 1000);
+  if (isList(value)) {
+    spendOn(value.length);
+    return value instanceof Tuple ? marked("tuple", value.map(toPython)) : value.map(toPython);
+  }
+  if (value instanceof PyObject) return toPython(toData(value));
+  if (!isMapping(value)) return toData(value);
+  const entries = mappingEntries(value);
+  spendOn(entries.length);
+  return mappingOf(entries.map(([key, member]) => [toPython(key), toPython(member)]));
+}
+
+/** Nothing is rendered. `ofTagged`: what stands for text with a tag. */
+export function nodeToPython(node: SourceNode, ofTagged: (node: ScalarNode) => JsonValue): JsonValue {
+  if (node.kind === "list") return node.items.map((item) => nodeToPython(item, ofTagged));
+  if (node.kind === "map")
+    return mappingOf(
+      node.entries.map(({ key, value }) => [key.value as JsonValue, nodeToPython(value, ofTagged)]),
+    );
+  const { value } = node;
+  if (node.tag !== undefined) return ofTagged(node);
+  if (node.time === true) return toPython(writtenTime(String(value)));
+  return node.float === true && typeof value === "number" ? asFloat(value) : toData(value);
+}
+
+/** Objects put keys of digits first. */
+function mappingOf(pairs: readonly (readonly [JsonValue, JsonValue])[]): JsonValue {
+  const isPlain = pairs.every(([key]) => typeof key === "string" && !/^\d+$/.test(key) && key !== kindMark);
+  return isPlain ? Object.fromEntries(pairs) : marked("pairs", pairs);
+}
+
+/** `value` is as `parsePythonJson` gives it. */
+export function fromPython(value: Value): Value {
+  if (isList(value)) return value.map(fromPython);
+  if (!isMapping(value)) return value;
+  const kind = mappingGet(value, kindMark);
+  if (kind === undefined)
+    return Object.fromEntries(mappingEntries(value).map(([key, member]) => [key, fromPython(member)]));
+  const of = fromPython(mappingGet(value, "of") ?? null);
+  if (isNumeric(of)) return new TimeDelta(toNumber(of) * 1000);
+  if (!isList(of)) return writtenTime(String(of));
+  if (kind === "pairs") return Dict.of(of.filter(isList).map(([key = null, member = null]) => [key, member]));
+  return NamedTuple.with(of, fromPython(mappingGet(value, "named") ?? null));
+}
+
+class NamedTuple extends Tuple {
+  #members: Value = null;
+  static with(items: readonly Value[], members: Value): NamedTuple {
+    const made = new NamedTuple();
+    for (const item of items) made.push(item);
+    made.#members = members;
+    return made;
+  }
+  override named(name: string): Value | undefined {
+    return isMapping(this.#members) ? mappingGet(this.#members, name) : undefined;
+  }
+}
