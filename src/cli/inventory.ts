@@ -78,20 +78,21 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
   const config = readAnsibleConfig(io);
   const { sources, rest } = sourcesOf(given, io, config);
   refusePlanted(io.cwd, sources);
-  const { decrypt } = await openVaults(given, io, config);
+  const { decrypt, passwords } = await openVaults(given, io, config);
   const warn = warnOn(io);
   const inventory = await loadInventory(sources, {
     cwd: io.cwd,
     warn,
     ...config.inventoryOptions,
     ...decrypt,
+    vaultSecrets: passwords,
   });
   const playbookDir = resolve(io.cwd, given.value("playbook-dir") ?? ".");
   const layers = new HostLayers(inventory, {
     playbookDirs: [playbookDir],
     warn,
     ...decrypt,
-    plugins: new PythonPlugins(foreignPlaces(config, io.env)),
+    plugins: new PythonPlugins(foreignPlaces(config, io.env), new Set(), passwords),
   });
   const extraVars = readExtraVars(given.all("extra-vars"), io.cwd, decrypt.decrypt);
   const view = new InventoryView({

@@ -65,7 +65,13 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   const vaults = await openVaults(options, io, config);
   const warn = warnOn(io);
   const reload = (): Promise<Inventory> =>
-    loadInventory(sources, { cwd: io.cwd, warn, ...config.inventoryOptions, ...vaults.decrypt });
+    loadInventory(sources, {
+      cwd: io.cwd,
+      warn,
+      ...config.inventoryOptions,
+      ...vaults.decrypt,
+      vaultSecrets: vaults.passwords,
+    });
   const inventory = await reload();
   const given = options.all("module-path").flatMap((text) => text.split(":"));
   const library = [...given.map((folder) => resolve(io.cwd, folder)), ...config.library];
@@ -130,7 +136,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
       openSession,
       loadModule: (name) => foreign.load(name) ?? loadModule(name),
       isInGroup: foreign.isInGroup,
-      plugins: new PythonPlugins(places, foreign.usedRoles),
+      plugins: new PythonPlugins(places, foreign.usedRoles, vaults.passwords),
       random: Math.random,
       env: io.env,
       cwd: io.cwd,

@@ -5,7 +5,7 @@ import type { DecryptText } from "../provisioning/source/readable-text.ts";
 import type { OpenVault } from "../provisioning/vars/render-context.ts";
 import { defaultVaultId } from "../provisioning/vars/vault/envelope.ts";
 import { parseVaultId, readSecret, type VaultSource } from "../provisioning/vars/vault/password-source.ts";
-import { Vault } from "../provisioning/vars/vault/vault.ts";
+import { Vault, type VaultSecret } from "../provisioning/vars/vault/vault.ts";
 import type { AnsibleConfig } from "./ansible-config.ts";
 import type { CliIo } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
@@ -14,6 +14,8 @@ export interface Vaults {
   readonly open: OpenVault;
   readonly openFile: OpenVaultFile;
   readonly decrypt: { readonly decrypt: DecryptText };
+  /** For plugins in Python, which open vaults themselves. */
+  readonly passwords: readonly VaultSecret[];
   /** Plaintexts opened so far: masked in all output. */
   readonly secrets: ReadonlySet<string>;
 }
@@ -23,7 +25,7 @@ export async function openVaults(options: ParsedOptions, io: CliIo, config: Ansi
   const vault = await readVault(vaultSources(options, config), io);
   const open = (text: string, span?: Span): string => vault.openText(text, span);
   const openFile = (text: string, span: Span): Uint8Array => vault.openFile(text, span);
-  return { open, openFile, decrypt: { decrypt: open }, secrets: vault.plaintexts };
+  return { open, openFile, decrypt: { decrypt: open }, passwords: vault.secrets, secrets: vault.plaintexts };
 }
 
 /** In the order in which they are tried: ids, files, a prompt, then the environment's or the configuration's ids or file. */

@@ -51,11 +51,11 @@ def ask(**question):
 class HostVars(Mapping):
     __UNSAFE__ = True
     def __init__(self, *path): self.path = path
-    def __iter__(self): return iter(ask(asks=self.path)['value'])
-    def __len__(self): return len(ask(asks=self.path)['value'])
+    def __iter__(self): return iter(ask(asks='hostvars', path=self.path)['value'])
+    def __len__(self): return len(ask(asks='hostvars', path=self.path)['value'])
     def __deepcopy__(self, _): return self
     def __getitem__(self, name):
-        reply = ask(asks=self.path + (str(name),))
+        reply = ask(asks='hostvars', path=self.path + (str(name),))
         if 'value' not in reply: raise KeyError(name)
         return as_data(received(reply['value'])) if self.path else HostVars(name)
 
@@ -190,6 +190,7 @@ def in_copy(call):
     os.waitpid(copy, 0)
     return json.loads(left) if left else os._exit(0)
 
+use_vault(hear(), lambda at: ask(asks='password', at=at)['value'])
 while True:
     call = hear()
     while 'task' in call: call = in_copy(call)

@@ -5,8 +5,9 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
-import { type JsonObject, pythonJson } from "../../base/json.ts";
+import { type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import type { PluginAnswer, PluginCall, PluginKind, Plugins, VariablesWanted } from "../vars/plugins.ts";
+import type { VaultSecret } from "../vars/vault/vault.ts";
 import { type RolesWithCode, rolesBeside } from "./find-module.ts";
 import type { ForeignPlaces } from "./places.ts";
 import { pluginProgram as program } from "./plugin-program.ts";
@@ -22,7 +23,7 @@ const leftToAnsible: readonly string[] = [
 
 /** Whoever renders waits, so somebody else must talk to the process. */
 const relay = `
-const { workerData: { port, signal, python, program, env } } = require("node:worker_threads");
+const { workerData: { port, signal, python, program, env, firstLine } } = require("node:worker_threads");
 const { spawn } = require("node:child_process");
 const child = spawn(python, ["-c", program], { stdio: ["pipe", "pipe", "pipe"], env: { ...process.env, ...env } });
 let text = "", said = "", ended;
@@ -31,6 +32,7 @@ const end = (why) => { ended = JSON.stringify({ problem: why + (said.trim() === 
 child.on("error", (error) => end(error.message));
 child.on("close", () => end("the Python that calls plugins has ended"));
 child.stdin.on("error", () => undefined);
+child.stdin.write(firstLine + "\\n");
 child.stderr.setEncoding("utf8").on("data", (data) => { said = (said + data).slice(-10000); });
 child.stdout.setEncoding("utf8").on("data", (data) => {
   text += data;
@@ -45,10 +47,16 @@ port.on("message", (line) => ended === undefined ? child.stdin.write(line + "\\n
 
 type Question = Omit<PluginCall, "near" | "kind"> & { readonly kind: PluginCall["kind"] | "vars" };
 
+/** `password`: of the vault id at this place. It is read, and leaves this process, only when a plugin opens something. */
+type Wish =
+  | { readonly asks: "hostvars"; readonly path: readonly string[] }
+  | { readonly asks: "password"; readonly at: number };
+type Grant = (wish: Wish) => JsonValue | undefined;
+
 /** A question has a number, by which the reply finds who waits for it. */
 type Said =
   | PluginAnswer
-  | { readonly number: number; readonly asks: readonly string[] }
+  | ({ readonly number: number } & Wish)
   | { readonly number: number; readonly runs: string; readonly stdin: string };
 
 interface Process {
@@ -59,6 +67,7 @@ interface Process {
 export class PythonPlugins implements Plugins {
   readonly #places: ForeignPlaces;
   readonly #usedRoles: ReadonlySet<string>;
+  readonly #secrets: readonly VaultSecret[];
   readonly #roles: RolesWithCode = new Map();
   readonly #own: Record<PluginKind, Map<string, ReadonlySet<string>>> = {
     filter: new Map(),
@@ -68,7 +77,12 @@ export class PythonPlugins implements Plugins {
   #process: Process | undefined;
 
   /** `usedRoles` grows while playbooks are read. */
-  constructor(places: ForeignPlaces, usedRoles: ReadonlySet<string> = new Set()) {
+  constructor(
+    places: ForeignPlaces,
+    usedRoles: ReadonlySet<string> = new Set(),
+    secrets: readonly VaultSecret[] = [],
+  ) {
+    this.#secrets = secrets;
     this.#usedRoles = usedRoles;
     this.#places = places;
   }
@@ -105,7 +119,11 @@ export class PythonPlugins implements Plugins {
 
   #ask({ hostvars, ...call }: Question, near: readonly string[]): PluginAnswer {
     const process = this.#process ?? this.#start(near);
-    return converse(process, { ...call, near: this.#folders(near) } as JsonObject, hostvars);
+    const grant: Grant = (wish) => {
+      if (wish.asks === "hostvars") return hostvars?.(wish.path);
+      return Buffer.from(this.#secrets[wish.at]?.password() ?? []).toString("base64");
+    };
+    return converse(process, { ...call, near: this.#folders(near) } as JsonObject, grant);
   }
 
   variables({ of, name, folder, near }: VariablesWanted): PluginAnswer | undefined {
@@ -132,9 +150,10 @@ export class PythonPlugins implements Plugins {
       ANSIBLE_TEST_PLUGINS: plugins.test.join(":"),
       ANSIBLE_LOOKUP_PLUGINS: plugins.lookup.join(":"),
     };
+    const firstLine = JSON.stringify(this.#secrets.map(({ id }) => id));
     const worker = new Worker(relay, {
       eval: true,
-      workerData: { port: port2, signal, program, env, python: this.#places.python },
+      workerData: { port: port2, signal, program, env, firstLine, python: this.#places.python },
       transferList: [port2],
     });
     // It goes when there is nothing left to render.
@@ -156,13 +175,13 @@ export class PythonPlugins implements Plugins {
   }
 }
 
-function converse(process: Process, first: JsonObject, hostvars: PluginCall["hostvars"]): PluginAnswer {
+function converse(process: Process, first: JsonObject, grant: Grant): PluginAnswer {
   let said = exchange(process, first);
   while ("asks" in said) {
-    const { number, asks } = said;
+    const { number } = said;
     let reply: JsonObject;
     try {
-      const value = hostvars?.(asks);
+      const value = grant(said);
       reply = value === undefined ? {} : { value };
     } catch (error) {
       exchange(process, { number, reply: null });
@@ -174,7 +193,7 @@ function converse(process: Process, first: JsonObject, hostvars: PluginCall["hos
   const { number, runs, stdin } = said;
   return {
     onHost: { sh: runs, stdin: Buffer.from(stdin, "base64") },
-    goOn: (output) => converse(process, { number, reply: output }, hostvars),
+    goOn: (output) => converse(process, { number, reply: output }, grant),
   };
 }
 

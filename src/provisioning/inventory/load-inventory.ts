@@ -9,6 +9,7 @@ import type { SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import type { DecryptText } from "../source/readable-text.ts";
 import { isVaultText, readableText } from "../source/readable-text.ts";
+import type { VaultSecret } from "../vars/vault/vault.ts";
 import { hostNames } from "./host-names.ts";
 import type { Inventory } from "./inventory.ts";
 import { InventoryBuilder } from "./inventory-builder.ts";
@@ -23,6 +24,8 @@ export interface LoadInventoryOptions {
   /** Relative sources start here. Default: the process' folder. */
   readonly cwd?: string;
   readonly decrypt?: DecryptText;
+  /** For inventory plugins, which open vaults themselves. */
+  readonly vaultSecrets?: readonly VaultSecret[];
   readonly warn?: Warn | undefined;
   /** What is no letter, digit or _ in the name of a group becomes _. */
   readonly validGroupNames?: boolean;
@@ -169,7 +172,9 @@ async function readSource(
   if (!isYaml(text, file)) return parseIni(text, file, builder);
   const node = parseYaml(text, file, options.warn);
   if (isPluginSetup(node))
-    return options.filesOnly === true ? undefined : runInventoryPlugin(file, before, builder);
+    return options.filesOnly === true
+      ? undefined
+      : runInventoryPlugin(file, before, builder, options.vaultSecrets ?? []);
   parseYamlInventory(node, file, builder, options.warn);
 }
 

@@ -1,12 +1,15 @@
 import { execFile } from "node:child_process";
 import type { Span } from "../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../base/json.ts";
+import { installedAnsible } from "../foreign/installed-ansible.ts";
 import { fromJson, parseJsonText, WrittenFloat } from "../source/from-json.ts";
 import type { SourceNode } from "../source/node.ts";
-import { keyText } from "../source/to-plain.ts";
+import { nodeFromPython } from "../source/python-kinds.ts";
+import type { VaultSecret } from "../vars/vault/vault.ts";
 import type { InventoryBuilder } from "./inventory-builder.ts";
 import { inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
+import { pluginInventoryProgram } from "./plugin-inventory-program.ts";
 
 /** Runs an executable inventory with --list (and --host where it has no _meta) and tells the builder what it prints. */
 export async function runInventoryScript(file: string, builder: InventoryBuilder): Promise<void> {
@@ -23,11 +26,17 @@ export async function runInventoryPlugin(
   file: string,
   before: readonly string[],
   builder: InventoryBuilder,
+  secrets: readonly VaultSecret[],
 ): Promise<void> {
+  const sources = [...before, file];
+  const passwords = secrets.map((secret) => [secret.id, Buffer.from(secret.password()).toString("base64")]);
   await new ScriptInventory(file, builder, {
-    program: "ansible-inventory",
-    args: [...before, file].flatMap((source) => ["-i", source]).concat("--export"),
-    env: { ANSIBLE_VARS_ENABLED: "", ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: "1" },
+    program: installedAnsible(process.env).python,
+    args: ["-c", pluginInventoryProgram, ...sources],
+    env: { ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: "1" },
+    stdin: JSON.stringify(passwords),
+    nodeOf: nodeFromPython,
+    byHand: ["ansible-inventory", ...sources.flatMap((source) => ["-i", source])].join(" "),
     why: "it is read by an inventory plugin of Ansible, which runs there: apt-get install ansible",
   }).read();
 }
@@ -36,6 +45,10 @@ interface Command {
   readonly program: string;
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
+  readonly stdin?: string;
+  readonly nodeOf?: typeof fromJson;
+  /** What a person types to see the same, if not the program. */
+  readonly byHand?: string;
   /** How it is read, for errors. */
   readonly why: string;
 }
@@ -76,7 +89,7 @@ class ScriptInventory {
     if (!isJsonObject(vars)) throw this.#error(`the vars of group "${name}" are no object`);
     for (const host of hosts) this.#hosts.add(host);
     this.#builder.addHosts({ names: hosts, group: name, file: this.#file });
-    for (const entry of this.#entries(vars)) this.#builder.setGroupVar(name, keyText(entry.key), entry.value);
+    for (const [key, value] of Object.entries(vars)) this.#builder.setGroupVar(name, key, this.#node(value));
     for (const child of children) {
       this.#builder.addGroup(child);
       this.#builder.addChild(name, child, this.#span);
@@ -90,13 +103,8 @@ class ScriptInventory {
     return isGroup ? given : { hosts: [name], vars: given };
   }
 
-  #entries(vars: JsonObject) {
-    const node = this.#node(vars);
-    return node.kind === "map" ? node.entries : [];
-  }
-
   #node(value: unknown): SourceNode {
-    return fromJson(value, this.#span);
+    return (this.#command.nodeOf ?? fromJson)(value, this.#span);
   }
 
   async #run(args: readonly string[]): Promise<JsonObject> {
@@ -118,7 +126,7 @@ class ScriptInventory {
   #error(state: string): Error {
     return inventoryError(this.#file, this.#span, state, {
       why: this.#command.why,
-      fix: `see what it says: ${[this.#command.program, ...this.#command.args].join(" ")} --list`,
+      fix: `see what it says: ${this.#command.byHand ?? this.#command.program} --list`,
     });
   }
 }
@@ -133,7 +141,10 @@ interface Execution {
   readonly failure?: string;
 }
 
-export function execute({ program, args: first, env }: Command, args: readonly string[]): Promise<Execution> {
+export function execute(
+  { program, args: first, env, stdin }: Command,
+  args: readonly string[],
+): Promise<Execution> {
   const options = {
     env: { ...process.env, ...env },
     timeout: limits.scriptTimeoutMs,
@@ -141,7 +152,7 @@ export function execute({ program, args: first, env }: Command, args: readonly s
     encoding: "utf8",
   } as const;
   return new Promise((resolve) => {
-    execFile(program, [...first, ...args], options, (error, stdout, stderr) => {
+    const child = execFile(program, [...first, ...args], options, (error, stdout, stderr) => {
       if (error === null) return resolve({ code: 0, stdout, stderr });
       if (error.killed === true) {
         return resolve({
@@ -154,5 +165,7 @@ export function execute({ program, args: first, env }: Command, args: readonly s
       if (typeof error.code === "number") return resolve({ code: error.code, stdout, stderr });
       resolve({ code: -1, stdout, stderr, failure: error.message });
     });
+    // One that ends before it has read is judged by its exit code.
+    if (stdin !== undefined) child.stdin?.on("error", () => undefined).end(stdin);
   });
 }

@@ -1,0 +1,36 @@
+import { kindsProgram } from "../python/kinds-program.ts";
+
+/**
+ * Has the installed Ansible read the sources that it is given, and prints what an inventory script would. The vault's ids
+ * and passwords come on stdin. Of variables it tells only those that the last source has set: the others we have read
+ * ourselves, with their places.
+ */
+export const pluginInventoryProgram = `
+${kindsProgram}
+from ansible.inventory.manager import InventoryManager
+sources, secrets, before = sys.argv[1:-1], json.load(sys.stdin), {}
+use_vault([name for name, _ in secrets], lambda at: secrets[at][1])
+
+def variables(entity):
+    own = {k: v for k, v in entity.vars.items() if k not in ('inventory_file', 'inventory_dir')}
+    if getattr(entity, 'priority', 1) != 1: own['ansible_group_priority'] = entity.priority
+    return {str(k): sent(v, True) for k, v in own.items()}
+
+def changed(entity):
+    known = before.get((type(entity), entity.name), {})
+    return {k: v for k, v in variables(entity).items() if k not in known or json.dumps(known[k]) != json.dumps(v)}
+
+class Watched(InventoryManager):
+    def parse_source(self, source, *args, **options):
+        if next(left, None) is None:
+            for each in [*self.hosts.values(), *self.groups.values()]: before[type(each), each.name] = variables(each)
+        return super().parse_source(source, *args, **options)
+
+left = iter(sources[1:])
+try: inventory = Watched(loader=files, sources=sources)
+except Exception as error: sys.exit(str(error))
+groups = {
+    name: {'hosts': [h.name for h in group.hosts], 'children': [g.name for g in group.child_groups], 'vars': changed(group)}
+    for name, group in inventory.groups.items()}
+say(dict(groups, _meta={'hostvars': {name: changed(host) for name, host in inventory.hosts.items()}}))
+`.trim();
