@@ -12,7 +12,9 @@ import { kindsProgram } from "../python/kinds-program.ts";
  */
 export const pluginProgram = String.raw`
 ${kindsProgram}
-import itertools, queue, threading
+import functools, itertools, queue, threading
+from ansible.inventory.group import Group
+from ansible.inventory.host import Host
 from ansible.template import Templar
 if is_new:
     as_template, as_data = template.trust_as_template, lambda value: value
@@ -109,6 +111,25 @@ def act(name, given, options, variables):
     action.cleanup()
     return {'json': json.dumps(plain(result))}
 
+@functools.lru_cache(maxsize=4)
+def inventory(_number):
+    told, made = ask(asks='inventory')['value'], {'host': {}, 'group': {}}
+    for kind, make in ('host', Host), ('group', Group):
+        for each in told[kind + 's']:
+            entity = made[kind][each['name']] = make(each['name'])
+            entity.vars.update({k: written(received(v)) for k, v in each['vars'].items()})
+    groups = [(made['group'][each['name']], each) for each in told['groups']]
+    for group, each in groups:
+        group.priority = each['priority']
+        for child in each['children']: group.add_child_group(made['group'][child])
+    # A host learns of the groups above its own when it is added.
+    for group, each in groups:
+        for host in each['hosts']: group.add_host(made['host'][host])
+    return made
+
+def entity_of(kind, name, number):
+    return inventory(number)[kind].get(name) or (Group if kind == 'group' else Host)(name)
+
 def evaluate(expression, variables, **own):
     templar = Templar(loader=files, variables=dict(variables or {}, **own))
     return {'json': json.dumps(sent(templar.evaluate_expression(as_template(expression))))}
@@ -127,10 +148,8 @@ def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping
         if is_new: return evaluate('query(_name, *_terms, **_options)', variables, _name=name, _terms=args, _options=options)
         return {'json': json.dumps(sent(lookup.run(as_data(args[0] if isBareMapping else args), variables=variables, **as_data(options))))}
     if kind == 'vars':
-        from ansible.inventory.group import Group
-        from ansible.inventory.host import Host
         from ansible.vars.plugins import get_vars_from_path
-        entity = (Group if name == 'group' else Host)(args[1])
+        entity = entity_of(name, *args[1:])
         return {'json': json.dumps(sent(get_vars_from_path(files, args[0], [entity], 'task'), True))}
     known = environment.filters if kind == 'filter' else environment.tests
     try: wants = getattr(known[name], 'jinja_pass_arg', None)

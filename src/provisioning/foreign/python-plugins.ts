@@ -45,11 +45,15 @@ child.stdout.setEncoding("utf8").on("data", (data) => {
 port.on("message", (line) => ended === undefined ? child.stdin.write(line + "\\n") : answer(ended));
 `;
 
-type Question = Omit<PluginCall, "near" | "kind"> & { readonly kind: PluginCall["kind"] | "vars" };
+type Question = Omit<PluginCall, "near" | "kind"> & {
+  readonly kind: PluginCall["kind"] | "vars";
+  readonly inventory?: VariablesWanted["inventory"];
+};
 
 /** `password`: of the vault id at this place. It is read, and leaves this process, only when a plugin opens something. */
 type Wish =
   | { readonly asks: "hostvars"; readonly path: readonly string[] }
+  | { readonly asks: "inventory" }
   | { readonly asks: "password"; readonly at: number };
 type Grant = (wish: Wish) => JsonValue | undefined;
 
@@ -74,6 +78,9 @@ export class PythonPlugins implements Plugins {
     test: new Map(),
     lookup: new Map(),
   };
+  /** The process asks for an inventory whose number is new to it. */
+  readonly #inventories = new WeakMap<object, number>();
+  #inventoryCount = 0;
   #process: Process | undefined;
 
   /** `usedRoles` grows while playbooks are read. */
@@ -117,18 +124,24 @@ export class PythonPlugins implements Plugins {
     return this.#ask(call, near);
   }
 
-  #ask({ hostvars, ...call }: Question, near: readonly string[]): PluginAnswer {
+  #ask({ hostvars, inventory, ...call }: Question, near: readonly string[]): PluginAnswer {
     const process = this.#process ?? this.#start(near);
     const grant: Grant = (wish) => {
       if (wish.asks === "hostvars") return hostvars?.(wish.path);
+      if (wish.asks === "inventory") return inventory?.();
       return Buffer.from(this.#secrets[wish.at]?.password() ?? []).toString("base64");
     };
     return converse(process, { ...call, near: this.#folders(near) } as JsonObject, grant);
   }
 
-  variables({ of, name, folder, near }: VariablesWanted): PluginAnswer | undefined {
+  variables({ of, name, folder, near, inventory }: VariablesWanted): PluginAnswer | undefined {
     if (!this.#findVariables(near)) return undefined;
-    return this.#ask({ kind: "vars", name: of, args: [folder, name], options: {}, variables: null }, near);
+    const number = this.#inventories.get(inventory) ?? ++this.#inventoryCount;
+    this.#inventories.set(inventory, number);
+    return this.#ask(
+      { kind: "vars", name: of, args: [folder, name, number], options: {}, variables: null, inventory },
+      near,
+    );
   }
 
   #findVariables(near: readonly string[]): boolean {

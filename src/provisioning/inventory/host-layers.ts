@@ -8,7 +8,7 @@ import type { Plugins } from "../vars/plugins.ts";
 import type { Variable } from "../vars/variable.ts";
 import { groupsOfHost } from "./group-order.ts";
 import type { Inventory, InventoryGroup, InventoryHost, VarsFile } from "./inventory.ts";
-import { pluginVariables } from "./plugin-variables.ts";
+import { inventoryForPlugins, pluginVariables } from "./plugin-variables.ts";
 import { VarsFolder } from "./vars-files.ts";
 
 /** What one place says; the origins of its variables name the place: `group_vars of group web, beside the inventory`. */
@@ -36,6 +36,7 @@ export class HostLayers {
   readonly #files = new Map<VarsFile, Variables>();
   readonly #plugins: Plugins | undefined;
   readonly #playbookDirs: readonly string[];
+  readonly #described = () => inventoryForPlugins(this.#inventory);
 
   constructor(inventory: Inventory, { playbookDirs = [], decrypt, plugins, warn }: HostLayersOptions = {}) {
     this.#inventory = inventory;
@@ -113,7 +114,13 @@ export class HostLayers {
 
   /** Files of variables win over what plugins find by the same folder. */
   #found(of: "group" | "host", name: string, folder: string): Variables[] {
-    const found = this.#plugins?.variables({ of, name, folder, near: this.#playbookDirs });
+    const found = this.#plugins?.variables({
+      of,
+      name,
+      folder,
+      near: this.#playbookDirs,
+      inventory: this.#described,
+    });
     return found === undefined ? [] : [pluginVariables(found, `plugins, of ${of} ${name}`, folder)];
   }
 

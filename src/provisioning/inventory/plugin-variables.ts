@@ -1,10 +1,14 @@
-/** What a plugin of others has found of a host or group → variables. */
+/** What a plugin of others is told of hosts and groups, and what it has found of one → variables. */
+import { dirname } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
+import type { JsonValue } from "../../base/json.ts";
 import { parseJsonText } from "../source/from-json.ts";
 import { nodeFromPython } from "../source/python-kinds.ts";
 import { keyText } from "../source/to-plain.ts";
+import { marked, nodeToPython, toPython } from "../vars/expressions/python-kinds.ts";
 import type { PluginAnswer } from "../vars/plugins.ts";
 import type { Variable } from "../vars/variable.ts";
+import type { Inventory } from "./inventory.ts";
 
 /** `file`: the folder by which they were looked for. */
 export function pluginVariables(
@@ -28,4 +32,25 @@ export function pluginVariables(
     span,
     fix: "ansible-inventory --list shows what they say there",
   });
+}
+
+export function inventoryForPlugins({ hosts, groups }: Inventory): JsonValue {
+  return {
+    hosts: [...hosts.values()].map(({ name, vars, file = null }) => ({
+      name,
+      vars: { inventory_file: file, inventory_dir: file && dirname(file), ...asWritten(vars) },
+    })),
+    groups: [...groups.values()].map((group) => ({ ...group, vars: asWritten(group.vars) })),
+  };
+}
+
+/** A vault text stays closed until a plugin looks at it. */
+function asWritten(vars: ReadonlyMap<string, Variable>): Record<string, JsonValue> {
+  const written = (variable: Variable): JsonValue =>
+    variable.kind === "data"
+      ? { __ansible_unsafe: toPython(variable.value) }
+      : nodeToPython(variable.node, ({ tag, value }) =>
+          tag === "!vault" ? marked("vault", String(value)) : { __ansible_unsafe: toPython(value) },
+        );
+  return Object.fromEntries([...vars].map(([name, variable]) => [name, written(variable)]));
 }

@@ -43,6 +43,8 @@ export interface VariablesWanted {
   readonly of: "group" | "host";
   readonly name: string;
   readonly folder: string;
+  /** All hosts and groups. The same function stands for the same inventory, and is seldom called. */
+  readonly inventory: () => JsonValue;
   readonly near: readonly string[];
 }
 
