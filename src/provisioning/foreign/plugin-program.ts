@@ -10,7 +10,7 @@ import { kindsProgram } from "../python/kinds-program.ts";
  *
  * Before 2.19 Ansible renders every text that is not marked as data; since then only what is marked as a template.
  */
-export const pluginProgram = String.raw`
+export const pluginProgram = `
 ${kindsProgram}
 import functools, itertools, queue, threading
 from ansible.inventory.group import Group

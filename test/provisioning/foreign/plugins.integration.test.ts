@@ -1,8 +1,11 @@
 /** Plugins in Python on the controller, called by a real Ansible. */
 
 import { describe, expect, test } from "vitest";
+import { runCommandLine } from "../../../src/cli/main.ts";
 import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
+import { encryptVault } from "../../../src/provisioning/vars/vault/vault.ts";
 import { because, whyNoAnsible } from "../../support/because.ts";
+import { capturedIo } from "../../support/captured-io.ts";
 import { failures, inNewFolders, type PlaybookText, runText, shown } from "../../support/run-playbook.ts";
 
 let dir = "";
@@ -10,6 +13,7 @@ inNewFolders((folder) => {
   dir = folder;
 });
 const filters = `from jinja2 import pass_context
+from urllib.parse import urlparse
 def shout(value, mark='!', times=1):
     print('noise')
     if value == 'bad': raise ValueError('not this')
@@ -21,7 +25,7 @@ def keep(value):
     kept.append(value)
     return ''.join(kept)
 class FilterModule(object):
-    def filters(self): return {'keep': keep, 'shout': shout, 'seen': seen, 'once': lambda v: sorted(set(v)), 'half': lambda v: v / 2}
+    def filters(self): return {'keep': keep, 'same': lambda v: v, 'seen_as': repr, 'url': urlparse, 'shout': shout, 'seen': seen, 'once': lambda v: sorted(set(v)), 'half': lambda v: v / 2}
 `;
 const tests = `from jinja2.runtime import Undefined
 def given(value, wanted): return not isinstance(value, Undefined) and value == wanted
@@ -57,6 +61,9 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
       say("{'a': 1} | community.general.dict_kv('k') | to_json"),
       // By the short name that it had as Ansible's own.
       say("'aa:bb:cc' | random_mac(seed='x') | length"),
+      say("'-' ~ ({443: (1, 2), 80: 1.0, '8': 0, '2': {'__provision_kind': 'tuple'} } | same)"),
+      say("'-' ~ ({443: 0, 80: '2020-01-02 03:04:05' | to_datetime} | seen_as)"),
+      say("('2020-01-02 03:04:05' | to_datetime | same).year ~ ('http://h/p' | url).hostname"),
     ]);
     expect(failures(ran)).toEqual([]);
     expect(shown(ran)).toEqual([
@@ -68,6 +75,9 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
       "a: ynn",
       'a: {"k": {"a": 1}}',
       "a: 17",
+      "a: -{443: (1, 2), 80: 1.0, '8': 0, '2': {'__provision_kind': 'tuple'}}",
+      "a: -{443: 0, 80: datetime.datetime(2020, 1, 2, 3, 4, 5)}",
+      "a: 2020h",
     ]);
   });
 
@@ -124,5 +134,36 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
     expect([...found.hosts.keys()].sort()).toEqual(["web1", "web2", "web3", "web4", "x-z", "y-z"]);
     expect(found.groups.get("webs")?.hosts).toEqual(["web1", "web2", "web3", "web4"]);
     expect([...found.groups.keys()]).toEqual(expect.arrayContaining(["webs", "c_red"]));
+    expect(found.hosts.get("web1")?.vars.get("colour")?.origin.span?.file).toBe(`${dir}/first.ini`);
+  });
+
+  test("plugins open vaults with a password that was typed, and know the groups of a host", async () => {
+    const closed = (text: string): string =>
+      encryptVault(Buffer.from(text), { id: "default", password: () => Buffer.from("typed") });
+    await run([], {
+      folder: dir,
+      files: {
+        "1.yml": "prod: {children: {web: {vars: {tier: 3}, hosts: {h: {ports: {80: http}}}}}}",
+        "2.yml": closed("plugin: constructed\ncompose: {more: '{443: ports[80]}'}"),
+        "secret.yml": closed("{10: ten}"),
+        "vars_plugins/v.py": `from ansible.plugins.vars import BaseVarsPlugin
+class VarsModule(BaseVarsPlugin):
+    def get_vars(self, loader, path, entities):
+        e = entities[0]
+        if e.name == 'prod': return {'below': [h.name for h in e.get_hosts()] + [e.child_groups[0].vars['tier']]}
+        if e.name != 'h': return {}
+        return {'above': e.get_vars()['group_names'], 'port': e.vars['ports'][80], 'secret': loader.load_from_file(path + '/secret.yml')}
+`,
+        "play.yml": `- {hosts: h, gather_facts: false, tasks: [{${say("[ports[80], more[443], port, secret[10], above, below] | flatten | join('/')")}}]}`,
+      },
+    });
+    const io = capturedIo({
+      cwd: dir,
+      env: { HOME: dir },
+      canAsk: true,
+      prompt: () => Promise.resolve("typed"),
+    });
+    await runCommandLine("-i 1.yml -i 2.yml -c local --ask-vault-pass play.yml".split(" "), io);
+    expect(io.output() + io.errors()).toContain("h: http/http/http/ten/prod/web/h/3");
   });
 });
