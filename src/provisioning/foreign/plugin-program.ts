@@ -161,7 +161,8 @@ def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping
     if lacksInput: args[0] = environment.undefined()
     call = environment.call_filter if kind == 'filter' else environment.call_test
     context = environment.from_string('').new_context(variables)
-    return {'json': json.dumps(sent(call(name, args[0], args[1:], options, context=context)))}
+    made = call(name, args[0], args[1:], options, context=context)
+    return {'json': json.dumps(sent(made) if kind == 'filter' else bool(made))}
 
 def serve(call):
     try: say(answer(**call))

@@ -223,11 +223,20 @@ function exchange({ port, signal }: Process, line: JsonObject): Said {
 function namesIn(folder: string, kind: PluginKind): ReadonlySet<string> {
   const files = hasPython(folder) ? readdirSync(folder).filter((name) => name.endsWith(".py")) : [];
   if (kind === "lookup") return new Set(files.map((name) => basename(name, ".py")));
-  const tables = files.map(
-    (name) =>
-      /def (?:filters|tests)\([^{]*\{([^}]*)/.exec(readFileSync(join(folder, name), "utf8"))?.[1] ?? "",
-  );
-  return new Set(tables.flatMap((table) => table.match(/(?<=['"])\w+(?=['"]\s*:)/g) ?? []));
+  return new Set(files.flatMap((name) => namesInTable(readFileSync(join(folder, name), "utf8"))));
+}
+
+/** `{'name': …}`, `dict(name=…)` and `table['name'] = …`. */
+function namesInTable(text: string): readonly string[] {
+  const braces = /def (?:filters|tests)\([^{]*\{([^}]*)/.exec(text)?.[1] ?? "";
+  const body = /^([ \t]*)def (?:filters|tests)\(.*(?:\n(?:\1[ \t].*)?$)*/m.exec(text)?.[0] ?? "";
+  // The arguments of calls within it are no names.
+  const call = /\bdict\(([\s\S]*)/.exec(body)?.[1]?.replace(/\([^()]*\)/g, "") ?? "";
+  return [
+    ...(braces.match(/(?<=['"])\w+(?=['"]\s*:)/g) ?? []),
+    ...(body.match(/(?<=\[['"])\w+(?=['"]\]\s*=[^=])/g) ?? []),
+    ...(call.match(/(?<=^\s*|,\s*)\w+(?=\s*=[^=])/gm) ?? []),
+  ];
 }
 
 const hasPython = (folder: string): boolean =>

@@ -45,6 +45,15 @@ const files = {
   "roles/planted/library/planted.py": "",
   "vendor/tools/filter_plugins/doubled.py": "",
   "library/own.py": "",
+  "own/filter_plugins/f.py": `class FilterModule:
+    def filters(self):
+        table = dict(split=split, cut=partial(cut, default=1),
+            # Ours.
+            comment=comment)
+        table['trim'] = trim
+        return table
+def other(first, last=1): pass
+`,
   "library/single.sh": "",
   "ansible/modules/core.py": "",
   "ansible/release.py": "__version__ = '2.17.1'\n",
@@ -159,4 +168,10 @@ test("filters of a role that lies elsewhere count once it is used", () => {
   expect(plugins.mayHave("filter", "doubled", [join(root, "play")])).toBe(false);
   used.add(join(root, "vendor/tools"));
   expect(plugins.mayHave("filter", "doubled", [join(root, "play")])).toBe(true);
+});
+
+test("a project's own filters are known by their names, however their table is written", () => {
+  const plugins = new PythonPlugins(places);
+  const isOwn = (name: string): boolean => plugins.hasOwn("filter", name, [join(root, "own")]);
+  expect(["split", "default", "comment", "trim", "last"].filter(isOwn)).toEqual(["split", "comment", "trim"]);
 });

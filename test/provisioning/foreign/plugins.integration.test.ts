@@ -30,7 +30,7 @@ class FilterModule(object):
 const tests = `from jinja2.runtime import Undefined
 def given(value, wanted): return not isinstance(value, Undefined) and value == wanted
 class TestModule(object):
-    def tests(self): return {'tall': lambda value, than=5: value > than, 'given': given}
+    def tests(self): return {'tall': lambda value, than=5: 'yes' if value > than else None, 'given': given}
 `;
 const lookup = `from ansible.plugins.lookup import LookupBase
 class LookupModule(LookupBase):
