@@ -48,9 +48,26 @@ export function groupIn(
 function sectionOf(file: string, kind: string): string {
   const known = sections.get(`${file} ${kind}`);
   if (known !== undefined) return known;
-  const section = existsSync(file) ? (below(readFileSync(file, "utf8"), kind) ?? "") : "";
+  const text = existsSync(file) ? readFileSync(file, "utf8") : "";
+  const section = inBraces.test(text) ? asLines(text, file, kind) : (below(text, kind) ?? "");
   sections.set(`${file} ${kind}`, section);
   return section;
+}
+
+const inBraces =
+  /\b(?:plugin_routing|modules|module_utils|filter|test|lookup)["']?:\s*\{\s*[^\s}]|[{,]\s*tombstone:/;
+
+/** Files with tables in braces are written by hand, and short: they are read whole, and laid out as the others are. */
+function asLines(text: string, file: string, kind: string): string {
+  const lines = (value: JsonValue | undefined, indent: string): string =>
+    isJsonObject(value)
+      ? Object.entries(value)
+          .map(([key, member]) => `\n${indent}${key}:${lines(member, `${indent} `)}`)
+          .join("")
+      : ` ${String(value).replace(/\s+/g, " ")}`;
+  const whole = toPlain(parseYaml(text, file));
+  const routing = isJsonObject(whole) ? whole["plugin_routing"] : undefined;
+  return isJsonObject(routing) ? `${lines(routing[kind] ?? {}, "")}\n` : "";
 }
 
 const warningIn = (grave: string): string =>

@@ -10,7 +10,7 @@ import {
 } from "../../../src/provisioning/foreign/find-module.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
 import { PythonPlugins } from "../../../src/provisioning/foreign/python-plugins.ts";
-import { groupIn } from "../../../src/provisioning/foreign/routing.ts";
+import { groupIn, routeIn } from "../../../src/provisioning/foreign/routing.ts";
 
 const root = mkdtempSync(join(tmpdir(), "provision-modules-"));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -174,4 +174,16 @@ test("a project's own filters are known by their names, however their table is w
   const plugins = new PythonPlugins(places);
   const isOwn = (name: string): boolean => plugins.hasOwn("filter", name, [join(root, "own")]);
   expect(["split", "default", "comment", "trim", "last"].filter(isOwn)).toEqual(["split", "comment", "trim"]);
+});
+
+test("routes may be written in braces", () => {
+  const file = join(root, "braces.yml");
+  const modules = "{a: {redirect: n.c.x}, b: {redirect: n.c.y},\n   c: {tombstone: {warning_text: Use a.}}}";
+  writeFileSync(file, `plugin_routing:\n  modules: ${modules}\n`);
+  expect(["a", "b", "c", "d"].map((name) => routeIn(file, "modules", name))).toEqual([
+    { redirect: "n.c.x" },
+    { redirect: "n.c.y" },
+    { tombstone: "Use a." },
+    {},
+  ]);
 });
