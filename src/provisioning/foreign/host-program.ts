@@ -66,9 +66,14 @@ def run(own, name, given):
     except BaseException:
         import traceback
         traceback.print_exc()
-    import atexit, threading
+    import atexit, gc, io, threading
     if threading.active_count() > 1: sys.exit(code)
     atexit._run_exitfuncs()
+    # Python's own end, which is skipped here, would write what files that were left open still hold.
+    written = io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom
+    for f in [each for each in gc.get_objects() if type(each) in written]:
+        try: f.flush()
+        except (OSError, ValueError): pass
     for f in sys.stdout, sys.stderr: f.flush()
     os._exit(code)
 

@@ -179,6 +179,14 @@ raise SystemExit(4)
     expect(await run(frame(works), frame(hello))).toEqual(["4:thread\nend\n|", "3:hello\n|"]);
   });
 
+  test("what a module wrote to a file that it left open is not lost", async () => {
+    const file = join(mkdtempSync(join(folder, "open-")), "left");
+    await run(
+      frame(module(`def main(): raise SystemExit(0)\nf = open('${file}', 'w')\nf.write('kept')\nmain()`)),
+    );
+    expect(readFileSync(file, "utf8")).toBe("kept");
+  });
+
   test("a module whose Python ended before it was begun runs in a new one", async () => {
     const old = spawn("/usr/bin/python3", ["-c", dying], { stdio: ["ignore", "pipe", "inherit"] });
     const [line] = (await once(old.stdout, "data")) as [Buffer];
