@@ -1,8 +1,8 @@
 /** Where a user keeps what others wrote for Ansible: the installed Ansible itself, collections, single modules. */
 import { homedir } from "node:os";
 import { basename, dirname, join } from "node:path";
+import { installedAnsible } from "../python/installed-ansible.ts";
 import type { PluginKind } from "../vars/plugins.ts";
-import { installedAnsible } from "./installed-ansible.ts";
 
 export interface ForeignPlaces {
   /** Folders named `ansible_collections`, the first one counts most. */

@@ -3,12 +3,12 @@ import { dirname } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import type { JsonValue } from "../../base/json.ts";
 import { parseJsonText } from "../source/from-json.ts";
-import { nodeFromPython } from "../source/python-kinds.ts";
 import { keyText } from "../source/to-plain.ts";
 import { marked, nodeToPython, toPython } from "../vars/expressions/python-kinds.ts";
 import type { PluginAnswer } from "../vars/plugins.ts";
 import type { Variable } from "../vars/variable.ts";
 import type { Inventory } from "./inventory.ts";
+import { nodeFromPython } from "./node-from-python.ts";
 
 /** `file`: the folder by which they were looked for. */
 export function pluginVariables(

@@ -1,14 +1,14 @@
 import { execFile } from "node:child_process";
 import type { Span } from "../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../base/json.ts";
-import { installedAnsible } from "../foreign/installed-ansible.ts";
+import { installedAnsible } from "../python/installed-ansible.ts";
 import { fromJson, parseJsonText, WrittenFloat } from "../source/from-json.ts";
 import type { SourceNode } from "../source/node.ts";
-import { nodeFromPython } from "../source/python-kinds.ts";
 import type { VaultSecret } from "../vars/vault/vault.ts";
 import type { InventoryBuilder } from "./inventory-builder.ts";
 import { inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
+import { nodeFromPython } from "./node-from-python.ts";
 import { pluginInventoryProgram } from "./plugin-inventory-program.ts";
 
 /** Runs an executable inventory with --list (and --host where it has no _meta) and tells the builder what it prints. */

@@ -1,7 +1,7 @@
 /**
  * Python's side of values that JSON cannot tell apart: `{"__provision_kind": KIND, "of": …}` is a mapping as its pairs, a
  * tuple, a time, a span of time, or a vault text. Data that has this key travels as pairs, so nobody can forge a kind.
- * Our side is in source/python-kinds.ts and vars/expressions/python-kinds.ts.
+ * Our side is in inventory/node-from-python.ts and vars/expressions/python-kinds.ts.
  */
 export const kindMark = "__provision_kind";
 

@@ -1,9 +1,9 @@
 /** Variables as they are written, from Python: see python/kinds-program.ts. */
 import type { Span } from "../../base/errors.ts";
 import { kindMark } from "../python/kinds-program.ts";
-import { fromJson } from "./from-json.ts";
-import type { ScalarNode, SourceNode } from "./node.ts";
-import { entryOf, toPlain } from "./to-plain.ts";
+import { fromJson } from "../source/from-json.ts";
+import type { ScalarNode, SourceNode } from "../source/node.ts";
+import { entryOf, toPlain } from "../source/to-plain.ts";
 
 /** `json` is as `parseJsonText` gives it. */
 export const nodeFromPython = (json: unknown, span: Span): SourceNode => withKinds(fromJson(json, span));

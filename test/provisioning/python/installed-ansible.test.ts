@@ -1,9 +1,9 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { installedAnsible } from "../../../src/provisioning/foreign/installed-ansible.ts";
 import { moduleFiles } from "../../../src/provisioning/foreign/module-files.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { installedAnsible } from "../../../src/provisioning/python/installed-ansible.ts";
 import { inNewFolders } from "../../support/run-playbook.ts";
 
 // This machine may have an Ansible of its own, which would be found first.
