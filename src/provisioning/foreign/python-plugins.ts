@@ -5,8 +5,9 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
-import { type JsonObject, pythonJson } from "../../base/json.ts";
+import { type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import type { PluginAnswer, PluginCall, PluginKind, Plugins, VariablesWanted } from "../vars/plugins.ts";
+import type { VaultSecret } from "../vars/vault/vault.ts";
 import { type RolesWithCode, rolesBeside } from "./find-module.ts";
 import type { ForeignPlaces } from "./places.ts";
 import { pluginProgram as program } from "./plugin-program.ts";
@@ -22,7 +23,7 @@ const leftToAnsible: readonly string[] = [
 
 /** Whoever renders waits, so somebody else must talk to the process. */
 const relay = `
-const { workerData: { port, signal, python, program, env } } = require("node:worker_threads");
+const { workerData: { port, signal, python, program, env, firstLine } } = require("node:worker_threads");
 const { spawn } = require("node:child_process");
 const child = spawn(python, ["-c", program], { stdio: ["pipe", "pipe", "pipe"], env: { ...process.env, ...env } });
 let text = "", said = "", ended;
@@ -31,6 +32,7 @@ const end = (why) => { ended = JSON.stringify({ problem: why + (said.trim() === 
 child.on("error", (error) => end(error.message));
 child.on("close", () => end("the Python that calls plugins has ended"));
 child.stdin.on("error", () => undefined);
+child.stdin.write(firstLine + "\\n");
 child.stderr.setEncoding("utf8").on("data", (data) => { said = (said + data).slice(-10000); });
 child.stdout.setEncoding("utf8").on("data", (data) => {
   text += data;
@@ -43,12 +45,22 @@ child.stdout.setEncoding("utf8").on("data", (data) => {
 port.on("message", (line) => ended === undefined ? child.stdin.write(line + "\\n") : answer(ended));
 `;
 
-type Question = Omit<PluginCall, "near" | "kind"> & { readonly kind: PluginCall["kind"] | "vars" };
+type Question = Omit<PluginCall, "near" | "kind"> & {
+  readonly kind: PluginCall["kind"] | "vars";
+  readonly inventory?: VariablesWanted["inventory"];
+};
+
+/** `password`: of the vault id at this place. It is read, and leaves this process, only when a plugin opens something. */
+type Wish =
+  | { readonly asks: "hostvars"; readonly path: readonly string[] }
+  | { readonly asks: "inventory" }
+  | { readonly asks: "password"; readonly at: number };
+type Grant = (wish: Wish) => JsonValue | undefined;
 
 /** A question has a number, by which the reply finds who waits for it. */
 type Said =
   | PluginAnswer
-  | { readonly number: number; readonly asks: readonly string[] }
+  | ({ readonly number: number } & Wish)
   | { readonly number: number; readonly runs: string; readonly stdin: string };
 
 interface Process {
@@ -59,16 +71,25 @@ interface Process {
 export class PythonPlugins implements Plugins {
   readonly #places: ForeignPlaces;
   readonly #usedRoles: ReadonlySet<string>;
+  readonly #secrets: readonly VaultSecret[];
   readonly #roles: RolesWithCode = new Map();
   readonly #own: Record<PluginKind, Map<string, ReadonlySet<string>>> = {
     filter: new Map(),
     test: new Map(),
     lookup: new Map(),
   };
+  /** The process asks for an inventory whose number is new to it. */
+  readonly #inventories = new WeakMap<object, number>();
+  #inventoryCount = 0;
   #process: Process | undefined;
 
   /** `usedRoles` grows while playbooks are read. */
-  constructor(places: ForeignPlaces, usedRoles: ReadonlySet<string> = new Set()) {
+  constructor(
+    places: ForeignPlaces,
+    usedRoles: ReadonlySet<string> = new Set(),
+    secrets: readonly VaultSecret[] = [],
+  ) {
+    this.#secrets = secrets;
     this.#usedRoles = usedRoles;
     this.#places = places;
   }
@@ -103,14 +124,24 @@ export class PythonPlugins implements Plugins {
     return this.#ask(call, near);
   }
 
-  #ask({ hostvars, ...call }: Question, near: readonly string[]): PluginAnswer {
+  #ask({ hostvars, inventory, ...call }: Question, near: readonly string[]): PluginAnswer {
     const process = this.#process ?? this.#start(near);
-    return converse(process, { ...call, near: this.#folders(near) } as JsonObject, hostvars);
+    const grant: Grant = (wish) => {
+      if (wish.asks === "hostvars") return hostvars?.(wish.path);
+      if (wish.asks === "inventory") return inventory?.();
+      return Buffer.from(this.#secrets[wish.at]?.password() ?? []).toString("base64");
+    };
+    return converse(process, { ...call, near: this.#folders(near) } as JsonObject, grant);
   }
 
-  variables({ of, name, folder, near }: VariablesWanted): PluginAnswer | undefined {
+  variables({ of, name, folder, near, inventory }: VariablesWanted): PluginAnswer | undefined {
     if (!this.#findVariables(near)) return undefined;
-    return this.#ask({ kind: "vars", name: of, args: [folder, name], options: {}, variables: null }, near);
+    const number = this.#inventories.get(inventory) ?? ++this.#inventoryCount;
+    this.#inventories.set(inventory, number);
+    return this.#ask(
+      { kind: "vars", name: of, args: [folder, name, number], options: {}, variables: null, inventory },
+      near,
+    );
   }
 
   #findVariables(near: readonly string[]): boolean {
@@ -132,9 +163,10 @@ export class PythonPlugins implements Plugins {
       ANSIBLE_TEST_PLUGINS: plugins.test.join(":"),
       ANSIBLE_LOOKUP_PLUGINS: plugins.lookup.join(":"),
     };
+    const firstLine = JSON.stringify(this.#secrets.map(({ id }) => id));
     const worker = new Worker(relay, {
       eval: true,
-      workerData: { port: port2, signal, program, env, python: this.#places.python },
+      workerData: { port: port2, signal, program, env, firstLine, python: this.#places.python },
       transferList: [port2],
     });
     // It goes when there is nothing left to render.
@@ -156,13 +188,13 @@ export class PythonPlugins implements Plugins {
   }
 }
 
-function converse(process: Process, first: JsonObject, hostvars: PluginCall["hostvars"]): PluginAnswer {
+function converse(process: Process, first: JsonObject, grant: Grant): PluginAnswer {
   let said = exchange(process, first);
   while ("asks" in said) {
-    const { number, asks } = said;
+    const { number } = said;
     let reply: JsonObject;
     try {
-      const value = hostvars?.(asks);
+      const value = grant(said);
       reply = value === undefined ? {} : { value };
     } catch (error) {
       exchange(process, { number, reply: null });
@@ -174,7 +206,7 @@ function converse(process: Process, first: JsonObject, hostvars: PluginCall["hos
   const { number, runs, stdin } = said;
   return {
     onHost: { sh: runs, stdin: Buffer.from(stdin, "base64") },
-    goOn: (output) => converse(process, { number, reply: output }, hostvars),
+    goOn: (output) => converse(process, { number, reply: output }, grant),
   };
 }
 
@@ -191,11 +223,20 @@ function exchange({ port, signal }: Process, line: JsonObject): Said {
 function namesIn(folder: string, kind: PluginKind): ReadonlySet<string> {
   const files = hasPython(folder) ? readdirSync(folder).filter((name) => name.endsWith(".py")) : [];
   if (kind === "lookup") return new Set(files.map((name) => basename(name, ".py")));
-  const tables = files.map(
-    (name) =>
-      /def (?:filters|tests)\([^{]*\{([^}]*)/.exec(readFileSync(join(folder, name), "utf8"))?.[1] ?? "",
-  );
-  return new Set(tables.flatMap((table) => table.match(/(?<=['"])\w+(?=['"]\s*:)/g) ?? []));
+  return new Set(files.flatMap((name) => namesInTable(readFileSync(join(folder, name), "utf8"))));
+}
+
+/** `{'name': …}`, `dict(name=…)` and `table['name'] = …`. */
+function namesInTable(text: string): readonly string[] {
+  const braces = /def (?:filters|tests)\([^{]*\{([^}]*)/.exec(text)?.[1] ?? "";
+  const body = /^([ \t]*)def (?:filters|tests)\(.*(?:\n(?:\1[ \t].*)?$)*/m.exec(text)?.[0] ?? "";
+  // The arguments of calls within it are no names.
+  const call = /\bdict\(([\s\S]*)/.exec(body)?.[1]?.replace(/\([^()]*\)/g, "") ?? "";
+  return [
+    ...(braces.match(/(?<=['"])\w+(?=['"]\s*:)/g) ?? []),
+    ...(body.match(/(?<=\[['"])\w+(?=['"]\]\s*=[^=])/g) ?? []),
+    ...(call.match(/(?<=^\s*|,\s*)\w+(?=\s*=[^=])/gm) ?? []),
+  ];
 }
 
 const hasPython = (folder: string): boolean =>
