@@ -40,7 +40,12 @@ export function planServices(
       holders.set(service.number, [...others, service]);
     } else {
       const what = `its service port ${service.number} is not served: ${refusal.why}`;
-      problems.push({ app: service.port.app.id, what, isOfThisNode: refusal.isOfThisNode });
+      problems.push({
+        app: service.port.app.id,
+        what,
+        isOfThisNode: refusal.isOfThisNode,
+        port: refusal.port,
+      });
     }
   }
   const { kept, dropped } = withinLimit([...served]);
@@ -87,6 +92,7 @@ interface Taken {
 interface NotServed {
   readonly why: string;
   readonly isOfThisNode?: boolean;
+  readonly port?: number | undefined;
 }
 
 function whyNotServed({ number, bind, port }: Service, taken: Taken): NotServed | undefined {
@@ -98,7 +104,8 @@ function whyNotServed({ number, bind, port }: Service, taken: Taken): NotServed 
   const holder = taken.others.find((other) => overlap(other.port, port));
   if (holder !== undefined) return { why: `app "${holder.port.app.id}" has it already` };
   const why = taken.options.unbindable?.get(bind);
-  return why === undefined ? undefined : { why, isOfThisNode: port.wishes.bindAddress !== "*" };
+  const isOfThisNode = port.wishes.bindAddress !== "*";
+  return why === undefined ? undefined : { why, isOfThisNode, port: isOfThisNode ? undefined : number };
 }
 
 const overlap = (a: AppPort, b: AppPort): boolean =>

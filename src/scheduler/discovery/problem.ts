@@ -10,7 +10,7 @@ export interface Problem {
   readonly isOfThisNode?: boolean;
   /** How `what` begins, where it goes on with details that differ from node to node. */
   readonly matter?: string;
-  /** One of the node's own, on which HAProxy cannot listen. */
+  /** One of the node's own, or an app's for all of its addresses, on which HAProxy cannot listen. */
   readonly port?: number | undefined;
   /** The name of an instance's host, which this node cannot look up: no fault of the app. */
   readonly unknownHost?: string;

@@ -49,6 +49,10 @@ test("who has a port that HAProxy does without is named, with the command that f
       follows: [{ kind: "not-routed" }],
     },
   ]);
+  const services = { haproxy: { startedAt: ago(5) } };
+  expect(diagnosed({ hosts: { m1: { services, details: { routing, routingRivals } } } })).toMatchObject([
+    { kind: "port-taken" },
+  ]);
 });
 
 test("that the bridge cannot load a configuration follows from who took HAProxy's port", () => {

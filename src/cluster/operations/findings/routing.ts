@@ -64,12 +64,14 @@ const matterOf = ({ problem, line }: { readonly problem: Problem; readonly line:
 
 export const routingFindings = (around: Around): readonly Finding[] => [
   ...detailed(around)
-    .filter((host) => !isStopped(host) && !isJustStarted(host, around))
+    // However old the bridge's word is: these listen there now.
+    .filter((host) => !isStopped(host))
     .flatMap(({ host, details }) =>
       (details.routingRivals ?? []).flatMap((rival) =>
         rivalFindings({ host, name: "haproxy", rival }, around),
       ),
-    ),
+    )
+    .map((finding) => ({ ...finding, why: "who asks for an app at that port gets the other program" })),
   ...problemFindings(around),
 ];
 
