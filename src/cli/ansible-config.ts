@@ -48,6 +48,7 @@ export interface AnsibleConfig {
   readonly becomeUser?: string;
   readonly becomeMethod?: string;
   readonly becomeFlags?: string;
+  readonly becomeExe?: string;
   readonly passwordFile?: string;
   readonly becomePasswordFile?: string;
   readonly remotePort?: number;
@@ -130,6 +131,7 @@ const settings: Readonly<Record<string, string>> = {
   "privilege_escalation.become_user": "ANSIBLE_BECOME_USER",
   "privilege_escalation.become_method": "ANSIBLE_BECOME_METHOD",
   "privilege_escalation.become_flags": "ANSIBLE_BECOME_FLAGS",
+  "privilege_escalation.become_exe": "ANSIBLE_BECOME_EXE",
   "privilege_escalation.become_ask_pass": "ANSIBLE_BECOME_ASK_PASS",
   "ssh_connection.host_key_checking": "ANSIBLE_SSH_HOST_KEY_CHECKING",
   "ssh_connection.timeout": "ANSIBLE_SSH_TIMEOUT",
@@ -220,6 +222,7 @@ function configOf(read: Settings): AnsibleConfig {
     passwordFile: read.path("defaults.connection_password_file"),
     becomePasswordFile: read.path("defaults.become_password_file"),
     becomeFlags: read.text("privilege_escalation.become_flags"),
+    becomeExe: read.text("privilege_escalation.become_exe"),
     tags: read.words("tags.run"),
     skipTags: read.words("tags.skip"),
     sshArguments: {

@@ -52,6 +52,7 @@ export async function connectionOf(
     become: options.has("become") || config.become,
     becomeUser: options.value("become-user") ?? config.becomeUser,
     becomeMethod: method,
+    becomeExe: config.becomeExe,
     becomeFlags: config.becomeFlags?.split(/\s+/),
     port: config.remotePort,
     shellExecutable: config.shellExecutable,

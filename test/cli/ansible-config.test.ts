@@ -158,6 +158,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["privilege_escalation", "become", "ANSIBLE_BECOME", "on", { become: true }],
   ["privilege_escalation", "become_user", "ANSIBLE_BECOME_USER", "app", { becomeUser: "app" }],
   ["privilege_escalation", "become_method", "ANSIBLE_BECOME_METHOD", "su", { becomeMethod: "su" }],
+  ["privilege_escalation", "become_exe", "ANSIBLE_BECOME_EXE", "sudo su -", { becomeExe: "sudo su -" }],
   ["privilege_escalation", "become_flags", "ANSIBLE_BECOME_FLAGS", "-H -E", { becomeFlags: "-H -E" }],
   ["privilege_escalation", "become_ask_pass", "ANSIBLE_BECOME_ASK_PASS", "t", { askBecomePass: true }],
   ["ssh_connection", "ssh_args", "ANSIBLE_SSH_ARGS", "-o A=b", { sshArguments: { ssh_args: "-o A=b" } }],

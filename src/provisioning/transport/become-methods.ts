@@ -19,7 +19,7 @@ export interface Become {
   readonly method: BecomeMethod;
   readonly password?: string;
   readonly flags?: readonly string[];
-  /** The program, where it is not found by its name. */
+  /** The program, where it is not found by its name; or several words, as `sudo su -`. */
   readonly exe?: string;
 }
 
@@ -43,17 +43,23 @@ export function launchOf(become: Become | null): Launch {
 
 const launchers: Readonly<Record<BecomeMethod, (become: Become) => Launch>> = { sudo, su };
 
+/** A path with a blank stands in quotes, as in Ansible. */
+const wordsOf = (exe: string): readonly string[] =>
+  [...exe.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)].map(
+    ([, single, double, bare]) => single ?? double ?? bare ?? "",
+  );
+
 function sudo({ user, password, flags, exe = "sudo" }: Become): Launch {
   const given = flags ?? ["-H"];
   if (password === undefined)
     return {
-      command: `exec ${shellWords([exe, ...given, "-n", "-u", user, "--", shell, "-s", word])}`,
+      command: `exec ${shellWords([...wordsOf(exe), ...given, "-n", "-u", user, "--", shell, "-s", word])}`,
       word,
     };
   const text = `[provision ${randomBytes(12).toString("hex")}] password:`;
   const ready = randomBytes(16).toString("hex");
   const inner = `printf '%s\\n' ${ready}; exec ${shell}`;
-  const words = [exe, ...given, "-S", "-p", text, "-u", user, "--", shell, "-c", inner];
+  const words = [...wordsOf(exe), ...given, "-S", "-p", text, "-u", user, "--", shell, "-c", inner];
   return { command: `exec ${shellWords(words)}`, prompt: { text, password }, ready };
 }
 
@@ -61,7 +67,10 @@ function sudo({ user, password, flags, exe = "sudo" }: Become): Launch {
 function su({ user, password, flags = [], exe = "su" }: Become): Launch {
   const ready = randomBytes(16).toString("hex");
   const inner = `printf '%s\\n' ${ready}; exec ${shell}`;
-  const command = `exec ${shellWords([exe, ...flags, user, "-s", shell, "-c", inner])}`;
+  const [program = "", ...rest] = wordsOf(exe);
+  // In `sudo su` it is sudo that asks, and it has no terminal to do so.
+  const asking = /(^|\/)sudo$/.test(program) ? [password === undefined ? "-n" : "-S"] : [];
+  const command = `exec ${shellWords([program, ...asking, ...rest, ...flags, user, "-s", shell, "-c", inner])}`;
   return password === undefined
     ? { command, ready }
     : { command, ready, prompt: { text: /[:：]\s*$/, password } };

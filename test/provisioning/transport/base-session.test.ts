@@ -53,3 +53,11 @@ describe("shells of a session", () => {
     ]);
   });
 });
+
+test.each([
+  [{ method: "su", exe: "sudo su -" }, /^exec sudo -n su - root -s /],
+  [{ method: "su", exe: "sudo su -", password: "x" }, /^exec sudo -S su - root -s /],
+  [{ method: "sudo", exe: "sudo -E" }, /^exec sudo -E -H -n /],
+] as const)("a program to become somebody may be several words: %j", (become, command) => {
+  expect(launchOf({ user: "root", ...become }).command).toMatch(command);
+});

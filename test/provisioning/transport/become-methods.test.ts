@@ -14,7 +14,7 @@ describe("becoming another user", () => {
   });
 
   test("sudo may stand anywhere", () => {
-    const { command } = launchOf({ ...become, exe: "/opt/my tools/sudo" });
+    const { command } = launchOf({ ...become, exe: "'/opt/my tools/sudo'" });
     expect(command).toBe("exec '/opt/my tools/sudo' -H -n -u root -- /bin/sh -s provision");
   });
 

@@ -96,6 +96,7 @@ export interface ConnectionDefaults {
   readonly becomeMethod?: BecomeMethod;
   readonly becomePassword?: string;
   readonly becomeFlags?: readonly string[];
+  readonly becomeExe?: string;
   /** The shell of `shell`, and the Python of modules of others. */
   readonly shellExecutable?: string;
   readonly pythonInterpreter?: string;

@@ -50,6 +50,6 @@ export function becomeOf(point: HostPoint, variables: TaskVariables, target = po
     method,
     password: secret,
     flags: flagWords,
-    exe: typeof exe === "string" && exe !== "" ? exe : undefined,
+    exe: typeof exe === "string" && exe !== "" ? exe : defaults.becomeExe,
   };
 }
