@@ -29,19 +29,24 @@ export function compileStep(step: RunStep | WriteStep, nonce = newNonce()): Comp
   return step.do === "run" ? compileRun(step, nonce) : compileWrite(step, nonce);
 }
 
+/** Ansible's Python hands this on where a host sets no locale (PEP 538). Without it mysql reads a file as Latin-1. */
+const textIsUtf8 = '[ -n "$LC_ALL$LC_CTYPE" ] || case $LANG in ""|C|POSIX) export LC_CTYPE=C.UTF-8;; esac';
+
 function compileRun(step: RunStep, nonce: string): CompiledStep {
   const lines: string[] = [];
   if (step.umask !== undefined) lines.push(`umask ${shellQuote(step.umask)} || exit`);
   if (step.cwd !== undefined) lines.push(`cd -P -- ${shellQuote(directoryWord(step.cwd))} || exit`);
   const command = `${oddEnvironment(step.env ?? {})}${shellWords(step.argv)}`;
   lines.push(...exports(step.env ?? {}));
+  const runsForeignCode = !isOwnProgram(step) && step.inShell !== true;
+  if (runsForeignCode) lines.push(textIsUtf8);
   if (changesPaths(step)) lines.push(compileChange(step));
   else if (step.inShell) lines.push(...inShell(step));
   else lines.push(...(step.clock ? clocked(command, nonce) : [`exec ${command}`]));
   return {
     script: lines.join("\n"),
     okCodes: step.okCodes ?? [0],
-    runsForeignCode: !isOwnProgram(step) && step.inShell !== true,
+    runsForeignCode,
     stdin: step.inShell ? undefined : step.stdin,
   };
 }

@@ -142,9 +142,6 @@ interface FileCommand {
   readonly shown: string;
 }
 
-/** The client takes a file's character set from the locale, and Latin-1 where the host sets none. Ansible's Python sets this one then. */
-const textIsUtf8Sh = 'case $LC_ALL$LC_CTYPE$LANG in "" | C | POSIX) export LC_CTYPE=C.UTF-8 ;; esac';
-
 function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusal | undefined {
   if (given.state !== "dump" && given.state !== "import") return undefined;
   const target = targetOf(given, context);
@@ -154,7 +151,7 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
     const words = loadWords(given);
     return {
       why: `import ${target}`,
-      sh: `${only}${textIsUtf8Sh}\nload() { client "$(tool mariadb mysql)" "$@"; }\n${readDumpSh}`,
+      sh: `${only}load() { client "$(tool mariadb mysql)" "$@"; }\n${readDumpSh}`,
       words: [target, packer, ...words],
       shown: `${shellWords(["mysql", ...words])} < ${shellWords([target])}`,
     };
