@@ -30,10 +30,14 @@ groups:
         expr: mesos_slave_registered == 0
         for: 2m
         annotations: {summary: "{{ $labels.instance }} has no master: its tasks run on, and no new ones come"}
+      # Masters remember lost slaves for two weeks, also those that were removed or built anew: only those of the last hour
+      # count here. One that stays away while it is a target goes on as DaemonDown.
       - alert: SlavesLost
-        expr: mesos_master_slaves_unreachable > 0 and mesos_master_elected == 1
+        expr: >-
+          max(mesos_master_slaves_unreachable and mesos_master_elected == 1)
+          - min_over_time(max(mesos_master_slaves_unreachable and mesos_master_elected == 1)[1h:1m]) > 0
         for: 5m
-        annotations: {summary: "{{ $value }} slaves cannot be reached"}
+        annotations: {summary: "{{ $value }} slaves were lost within the last hour; provision doctor says which"}
       - alert: InstancesWait
         expr: marathon_launchqueue_instances_gauge > 0
         for: 10m

@@ -224,6 +224,11 @@ describe("hosts", () => {
       { fullFolders: [{ path: `/data/containers/${"a".repeat(64)}`, kb: 500_000, files: 9 }] },
       `find /data/containers/${"a".repeat(64)} -maxdepth 1 -type f -name '*.log*' -delete`,
     ],
+    [
+      "files beside backups",
+      { fullFolders: [{ path: "/var/backups/provision", kb: 500_000, files: 9 }] },
+      "find /var/backups/provision -maxdepth 1 -type f ! -name '*.backup' -delete",
+    ],
     ["images", { mount: "/var/lib" }, "docker image prune --all --force"],
     ["nobody knows what", { mount: "/var/log" }, "du -xh"],
   ])("a disk that is full of %s is told with the command that makes room", (_, more, command) => {
