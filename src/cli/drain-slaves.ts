@@ -68,8 +68,10 @@ export async function withDrainedSlaves(
 
 /** What becomes of the tasks of a slave that stops with them. */
 const tasksStay = (comeBack: boolean): string =>
-  `tasks run on where they are, and nothing watches or replaces them. ${
-    comeBack ? "provision start mesos-slave takes them up again" : "They end with their host"
+  `tasks run on where they are, and nothing watches them. Mesos gives them up after 75 s as a rule, and from then on they are served no more. ${
+    comeBack
+      ? "provision start mesos-slave takes them up again before that, and replaces them after"
+      : "They end with their host"
   }`;
 
 /** After `start` a slave gets tasks, also where `stop docker`, or a `stop` that was killed, left it drained. */

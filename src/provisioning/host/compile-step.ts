@@ -39,10 +39,15 @@ function compileRun(step: RunStep, nonce: string): CompiledStep {
   const command = `${oddEnvironment(step.env ?? {})}${shellWords(step.argv)}`;
   lines.push(...exports(step.env ?? {}));
   const runsForeignCode = !isOwnProgram(step) && step.inShell !== true;
-  if (runsForeignCode) lines.push(textIsUtf8);
-  if (changesPaths(step)) lines.push(compileChange(step));
-  else if (step.inShell) lines.push(...inShell(step));
-  else lines.push(...(step.clock ? clocked(command, nonce) : [`exec ${command}`]));
+  const work = changesPaths(step)
+    ? [compileChange(step)]
+    : step.inShell
+      ? inShell(step)
+      : step.clock
+        ? clocked(command, nonce)
+        : [`exec ${command}`];
+  // On the same line: the shell's messages name its number.
+  lines.push(`${runsForeignCode ? `${textIsUtf8}; ` : ""}${work.join("\n")}`);
   return {
     script: lines.join("\n"),
     okCodes: step.okCodes ?? [0],
