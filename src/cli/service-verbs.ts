@@ -72,6 +72,8 @@ async function whereItCanStart(
   { verb, service, options, io }: VerbRun,
   prepared: Prepared,
 ): Promise<Prepared> {
+  const stays = staysOnLeaving.has(service.name);
+  if (stays && verb !== "restart") return prepared;
   const report = await gatherCluster(prepared, {
     hosts: service.hosts,
     services,
@@ -81,7 +83,7 @@ async function whereItCanStart(
   });
   if (verb === "restart") refuseIfItStaysDown(service, report, howToType(options));
   const action = `${verb} ${service.name}`;
-  return staysOnLeaving.has(service.name) ? prepared : withoutLeft(prepared, report, { action, io });
+  return stays ? prepared : withoutLeft(prepared, report, { action, io });
 }
 
 /** systemd calls a unit started before it listens, and a daemon that somebody started by hand answers in its place. */

@@ -66,8 +66,9 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
     unitsScript(services),
     `m address\n${addressScript}\nm identity\n${identityScript}`,
     `m credentials\n${credentialsScript(marathonCredentials)}`,
-    refusalsScript(services),
   ];
+  // It may start a program for each service, and `status --watch` asks again and again.
+  if (depth === "services" || depth === "doctor") parts.push(refusalsScript(services));
   if (depth !== "services") parts.push(hostScript);
   if (depth === "status") parts.push(packagesScript);
   if (depth === "election") parts.push(rulesScript);
