@@ -13,11 +13,12 @@ import { coreEventsOf } from "./core/decide.ts";
 import type { MarathonEvent } from "./core/draft.ts";
 import { tickMs } from "./core/handle-tick.ts";
 import { replacementEvent } from "./core/kill.ts";
-import type { Settings } from "./core/state.ts";
+import type { MarathonState, Settings } from "./core/state.ts";
 import { lastWordsOf } from "./driver/last-words.ts";
 import { type MasterDetector, SchedulerDriver } from "./driver/scheduler-driver.ts";
 import { Engine, type LoadedAhead } from "./engine.ts";
 import { Prober } from "./health/prober.ts";
+import { isToLive } from "./model/instance.ts";
 
 export interface TermOptions {
   readonly store: Store;
@@ -36,6 +37,10 @@ export interface TermOptions {
   /** It ended by itself, not by `end`. */
   readonly onEnd: (term: LeaderTerm) => void;
 }
+
+/** Something was under way when the leader before ended. */
+const isInMotion = ({ deployments, instances }: MarathonState): boolean =>
+  deployments.size > 0 || [...instances.values()].some((ofApp) => ![...ofApp.values()].every(isToLive));
 
 export class LeaderTerm {
   readonly history = new History();
@@ -129,9 +134,13 @@ export class LeaderTerm {
       onFault: (appId, error) => engine.post({ type: "fault", appId, error }),
       clock,
     });
-    this.#ticks = every(tickMs, () =>
-      engine.post({ type: "tick", servedUntil: this.proxies.servedUntil(clock.monotonic()) }),
-    );
+    const tick = (): void =>
+      engine.post({ type: "tick", servedUntil: this.proxies.servedUntil(clock.monotonic()) });
+    if (isInMotion(engine.state)) {
+      this.proxies.expect(clock.monotonic());
+      tick();
+    }
+    this.#ticks = every(tickMs, tick);
     this.#driver.start();
     this.#prober.start();
   }

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { Proxies } from "../../../src/scheduler/marathon/api/proxies.ts";
 import { taskJson } from "../../../src/scheduler/marathon/api/task-json.ts";
-import { waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
+import { awaitsProxies } from "../../../src/scheduler/marathon/core/kill.ts";
+import { waitingApps, waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import { World } from "./support/world.ts";
 
 const app = { id: "www", cmd: "serve", cpus: 0.5, mem: 64, ports: [0] };
@@ -88,14 +89,24 @@ describe("an instance that others take over from", () => {
     expect(world.state.deployments.size).toBe(0);
   });
 
-  test("is killed at once by the next leader, to whom it is a leftover", () => {
-    const { world, old } = upgraded();
+  test.each([
+    { what: "a proxy that finds it has followed", servesAtMs: 8_000, killedAtMs: 8_500 },
+    { what: "proxies could have found it", servesAtMs: undefined, killedAtMs: 5_500 },
+  ])("is killed by the next leader only when $what", ({ servesAtMs, killedAtMs }) => {
+    const { world } = upgraded();
     world.runAll("/www");
     world.state = { ...world.state, kills: new Map() };
-    const instance = world.instances("/www").find(({ id }) => id === old);
-    if (instance !== undefined) world.status(instance, "TASK_RUNNING");
-    world.wait(0);
-    expect(killsOf(world)).toEqual([old]);
+    const [proxies, began] = [new Proxies(), world.monotonic];
+    proxies.expect(began);
+    world.send({ type: "subscribed", frameworkId: "fw", master: "m:5050" });
+    for (const one of world.instances("/www")) world.status(one, "TASK_RUNNING");
+    while (killsOf(world).length === 0 && world.monotonic - began < 60_000) {
+      const now = world.monotonic + 500;
+      if (servesAtMs !== undefined && now - began === 3_000) proxies.asks("slow", now);
+      if (now - began === servesAtMs) proxies.serves("slow");
+      world.wait(500, proxies.servedUntil(now));
+    }
+    expect(world.monotonic - began).toBe(killedAtMs);
   });
 
   test("when an app is scaled down it drains, when the app goes nobody waits", () => {
@@ -132,5 +143,56 @@ describe("an instance that others take over from", () => {
       world.update("/www", { instances: 1 }, { force: true });
       expect(killsOf(world), JSON.stringify(more)).toHaveLength(1);
     }
+  });
+});
+
+describe("a deployment that has come true", () => {
+  /** With a proxy that has served all that was before. */
+  const started = (more: object = {}, settings = { drainMs }): World => {
+    const world = new World(settings);
+    world.wait(500, world.monotonic);
+    world.create({ ...app, instances: 1, ...more });
+    world.offer({ a1: {} });
+    world.runAll("/www");
+    return world;
+  };
+
+  test("ends when the proxies serve it, and says so until then", () => {
+    const world = started();
+    const at = world.monotonic;
+    world.wait(500, at - 1);
+    expect(awaitsProxies(world.state)).toBe(true);
+    expect(
+      [...world.state.deployments.values()].flatMap((one) => waitingApps(world.state, one, world)),
+    ).toEqual([{ app: "/www", reasons: ["not every host's HAProxy leads to it yet"] }]);
+    world.wait(500, at);
+    expect([world.deployments(), awaitsProxies(world.state)]).toEqual([0, false]);
+  });
+
+  test("by time alone has the proxies ask anew, and neither fails nor waits for ever for one that does not", () => {
+    const world = started({ upgradeStrategy: { deadlineSeconds: 8 } });
+    world.events.length = 0;
+    const toldAfter = (ms: number): readonly string[] => {
+      world.wait(ms, 0);
+      return world.events.splice(0).map(({ eventType }) => eventType);
+    };
+    expect(toldAfter(5_000)).toEqual(["deployment_info"]);
+    expect(toldAfter(19_500)).toEqual([]);
+    expect(toldAfter(500)).toContain("deployment_success");
+  });
+
+  test("waits anew for an instance that takes the place of one that failed meanwhile", () => {
+    const world = started();
+    const first = world.monotonic;
+    for (const one of world.instances("/www")) world.status(one, "TASK_FAILED");
+    world.wait(5_000, first);
+    world.offer({ a1: {} });
+    world.runAll("/www");
+    world.wait(500, first);
+    expect([world.living("/www").length, world.deployments()]).toEqual([1, 1]);
+  });
+
+  test("waits for no proxy without a port, or without a drain_time", () => {
+    expect([started({ ports: [] }).deployments(), started({}, { drainMs: 0 }).deployments()]).toEqual([0, 0]);
   });
 });

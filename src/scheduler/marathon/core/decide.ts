@@ -18,11 +18,12 @@ import { type HealthResult, handleHealth, handleReadiness, type ReadinessResult 
 import { handleCommand } from "./handle-command.ts";
 import { handleStatus } from "./handle-status.ts";
 import { handleTick, reconcileAgent, reconcileAll } from "./handle-tick.ts";
-import { awaitProxies, stopInstance } from "./kill.ts";
+import { awaitProxies, resumeDraining, stopInstance } from "./kill.ts";
 import { handleOffers, rememberAgents } from "./match-offers.ts";
 import { reconcileApp } from "./reconcile-app.ts";
 import type { MarathonState } from "./state.ts";
 import { deploymentOf } from "./target.ts";
+import { noteServed } from "./unserved.ts";
 
 export type CoreEvent =
   | { readonly type: "command"; readonly command: Command }
@@ -160,7 +161,8 @@ function handle(draft: Draft, event: QuietEvent): void {
       noteLastWords(draft, event.deploymentId, event.stderr);
       return;
     case "tick":
-      awaitProxies(draft, event.servedUntil);
+      noteServed(draft, event.servedUntil);
+      awaitProxies(draft);
       handleTick(draft);
       return;
     case "drain":
@@ -185,6 +187,7 @@ function handleSubscribed(draft: Draft, frameworkId: string, master: string): vo
   });
   resumeDeployments(draft);
   draft.tell(isNew ? "scheduler_registered_event" : "scheduler_reregistered_event", { frameworkId, master });
+  resumeDraining(draft);
   reconcileAll(draft);
   for (const appId of draft.state.apps.keys()) draft.dirty.add(appId);
   for (const appId of draft.state.instances.keys()) draft.dirty.add(appId);

@@ -19,6 +19,7 @@ import { isReady } from "./readiness.ts";
 import { isFresh, livingOf } from "./reconcile-app.ts";
 import { definitionOf, type GroupSpec, instancesOf, type MarathonState } from "./state.ts";
 import type { Unfinished } from "./unfinished.ts";
+import { awaitServing } from "./unserved.ts";
 import { releaseStarted } from "./unstarted.ts";
 
 export interface AppChange {
@@ -92,7 +93,7 @@ export function advanceDeployment(draft: Draft, id: string): void {
   const before = draft.state.deployments.get(id);
   if (before === undefined) return;
   let now = before;
-  while (isStepDone(draft.state, now, draft.monotonic)) {
+  while (isStepDone(draft, now)) {
     const next: Deployment = { ...now, currentStep: now.currentStep + 1, ...stepClock(draft) };
     if (next.currentStep - before.currentStep <= maxStepsToldAtOnce) tellStep(draft, now, next);
     now = next;
@@ -112,9 +113,12 @@ function tellStep(draft: Draft, done: Deployment, next: Deployment): void {
 }
 
 /** False also when none is left. */
-function isStepDone(state: MarathonState, deployment: Deployment, now: number): boolean {
+function isStepDone(draft: Draft, deployment: Deployment): boolean {
   const step = deployment.steps[deployment.currentStep];
-  return step?.every((action) => isActionDone(state, deployment, action, now)) ?? false;
+  if (step === undefined) return false;
+  const holds = (test: typeof isServing): boolean =>
+    step.every((action) => test(draft.state, deployment, action, draft.monotonic));
+  return !awaitServing(draft, deployment, () => holds(isServing)) && holds(isActionDone);
 }
 
 export function isActionDone(

@@ -147,6 +147,7 @@ export class Draft {
 
   removeDeployment(deployment: Deployment): void {
     this.set("deployments", deployment.id, undefined);
+    if (this.#state.unserved.has(deployment.id)) this.set("unserved", deployment.id, undefined);
     this.writes.push({ kind: "deployment", id: deployment.id, value: undefined });
     for (const { app } of deployment.changes) {
       if (this.#state.deploying.get(app) === deployment.id) this.set("deploying", app, undefined);

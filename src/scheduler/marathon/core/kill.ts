@@ -1,7 +1,7 @@
 /** Ending instances: the goal is stored first, then Mesos is asked until it says that the task is gone. */
 
 import type { AppDefinition } from "../model/app.ts";
-import { appOfInstance, type Instance, isToLive } from "../model/instance.ts";
+import { appOfInstance, type Instance, isReached, isToLive } from "../model/instance.ts";
 import { saysUnready } from "./changed-checks.ts";
 import { fieldOf } from "./constraints.ts";
 import type { Draft } from "./draft.ts";
@@ -28,18 +28,33 @@ export function stopInstance(draft: Draft, instance: Instance): void {
  * they have had the time to send their requests elsewhere.
  */
 export function retireInstance(draft: Draft, instance: Instance): void {
-  const { drainMs } = draft.state.settings;
-  const mayServe = instance.condition === "running" && healthOf(draft.state, instance) !== false;
-  const isReached = instance.hostPorts.length > 0 || (instance.ipAddresses ?? []).length > 0;
-  if (drainMs === 0 || !mayServe || !isReached || !isToLive(instance)) {
+  if (!needsDraining(draft.state, instance) || !isToLive(instance)) {
     stopInstance(draft, instance);
     return;
   }
   const retired: Instance = { ...instance, goal: "stopped" };
   draft.putInstance(retired);
-  const since = draft.monotonic + drainMs;
+  beginDraining(draft, retired);
+}
+
+const needsDraining = (state: MarathonState, instance: Instance): boolean =>
+  state.settings.drainMs > 0 &&
+  instance.condition === "running" &&
+  healthOf(state, instance) !== false &&
+  isReached(instance);
+
+function beginDraining(draft: Draft, instance: Instance): void {
+  const since = draft.monotonic + draft.state.settings.drainMs;
   draft.set("kills", instance.id, { since, attempts: 0, nextAt: since, retiredAt: draft.monotonic });
-  tellChange(draft, retired, instance.condition);
+  tellChange(draft, instance, instance.condition);
+}
+
+/** How far the leader before had come with those that leave is not stored: the proxies may not even have heard of it. */
+export function resumeDraining(draft: Draft): void {
+  for (const instances of draft.state.instances.values())
+    for (const one of instances.values())
+      if (!isToLive(one) && !draft.state.kills.has(one.id) && needsDraining(draft.state, one))
+        beginDraining(draft, one);
 }
 
 /** A proxy that has not followed by then is dead, or of no use. One whose master fell silent has found another. */
@@ -47,18 +62,20 @@ const proxyPatienceMs = 20_000;
 /** For the requests that the last proxy has sent on just before. */
 const lastRequestsMs = 1_000;
 
+/** Whether some proxy that is still waited for does not serve what was decided then. */
+export const isNewToProxies = (state: MarathonState, decidedAt: number | undefined, now: number): boolean =>
+  decidedAt !== undefined && decidedAt > state.servedUntil && now - decidedAt < proxyPatienceMs;
+
 /** Puts off the end of instances that some proxy may still count on. */
-export function awaitProxies(draft: Draft, servedUntil = Number.POSITIVE_INFINITY): void {
+export function awaitProxies(draft: Draft): void {
   const since = draft.monotonic + lastRequestsMs;
-  for (const [id, kill] of draft.state.kills) {
-    const { retiredAt = Number.NEGATIVE_INFINITY } = kill;
-    if (retiredAt > servedUntil && draft.monotonic - retiredAt < proxyPatienceMs && since > kill.nextAt)
+  for (const [id, kill] of draft.state.kills)
+    if (isNewToProxies(draft.state, kill.retiredAt, draft.monotonic) && since > kill.nextAt)
       draft.set("kills", id, { ...kill, since, nextAt: since });
-  }
 }
 
-export const awaitsProxies = ({ kills }: MarathonState): boolean =>
-  [...kills.values()].some(({ retiredAt }) => retiredAt !== undefined);
+export const awaitsProxies = ({ kills, unserved }: MarathonState): boolean =>
+  unserved.size > 0 || [...kills.values()].some(({ retiredAt }) => retiredAt !== undefined);
 
 /** It lives on until another one serves; how many go and come at once is for the app's upgradeStrategy to say. */
 export function replaceInstance(draft: Draft, instance: Instance): void {

@@ -183,6 +183,10 @@ export interface MarathonState {
   readonly queue: ReadonlyMap<AppId, QueueEntry>;
   readonly checks: ReadonlyMap<AppId, ReadonlyMap<InstanceId, InstanceChecks>>;
   readonly kills: ReadonlyMap<InstanceId, PendingKill>;
+  /** What was decided until then (monotonic) is served by all proxies; Infinity where there are none. */
+  readonly servedUntil: number;
+  /** Deployments that have come true, and when (monotonic): they end once the proxies have come as far. */
+  readonly unserved: ReadonlyMap<string, number>;
   readonly failures: ReadonlyMap<AppId, TaskFailure>;
   /** Where events are posted, for tools that cannot read a stream. */
   readonly callbackUrls: readonly string[];
@@ -223,6 +227,8 @@ export const emptyState = (settings: Settings = defaultSettings): MarathonState 
   queue: new Map(),
   checks: new Map(),
   kills: new Map(),
+  servedUntil: Number.POSITIVE_INFINITY,
+  unserved: new Map(),
   failures: new Map(),
   agents: new Map(),
   link: { connected: false, suppressed: false, revivedAt: 0, reconciledAt: 0, draining: false },

@@ -20,6 +20,7 @@ import { isFresh } from "./reconcile-app.ts";
 import { atMost, lasting, summedUp, type Telling } from "./short-reasons.ts";
 import { instancesOf, type MarathonState, type TaskFailure } from "./state.ts";
 import { deploymentOf, targetOf } from "./target.ts";
+import { isUnserved, unservedWords } from "./unserved.ts";
 import { keptOffBy } from "./unstarted.ts";
 
 /** Sentences without an end; none: it waits for nothing. */
@@ -39,6 +40,7 @@ function reasonsOf(state: MarathonState, appId: AppId, telling: Telling): readon
     ...launches(state, appId, telling),
     ...ends(state, instances),
     ...overdueEnds(state, instances, telling),
+    ...proxies(state, appId, instances, telling),
     ...turn(state, appId),
     ...leftBehind(state, appId, instances),
   ];
@@ -59,6 +61,18 @@ function ends(state: MarathonState, instances: readonly Instance[]): readonly st
   return [
     `${ending.length} ${ending.length === 1 ? "instance is" : "instances are"} to end on ${hosts}${why}`,
   ];
+}
+
+/** Where instances are to end, that is what is told. */
+function proxies(
+  state: MarathonState,
+  appId: AppId,
+  instances: readonly Instance[],
+  { now }: Telling,
+): readonly string[] {
+  const deployment = deploymentOf(state, appId);
+  const isAwaited = deployment !== undefined && isUnserved(state, deployment, now);
+  return isAwaited && instances.every(isToLive) ? [unservedWords] : [];
 }
 
 /** Of a host that was lost together with the leading master, Mesos says nothing for ten minutes. */
@@ -127,7 +141,11 @@ export function waitingApps(
   for (const action of deployment.steps[deployment.currentStep] ?? []) {
     if (found.length >= mostApps) break;
     const { app } = action;
-    if (isActionDone(state, deployment, action, now.monotonic)) continue;
+    if (
+      isActionDone(state, deployment, action, now.monotonic) &&
+      !isUnserved(state, deployment, now.monotonic)
+    )
+      continue;
     const tellsFailure = isFailureTold(state, app, now);
     found.push({ app, reasons: waitsFor(state, app, now), ...(tellsFailure && { tellsFailure }) });
   }

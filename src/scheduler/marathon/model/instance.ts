@@ -53,6 +53,10 @@ export const provenMs = 5_000;
 
 export const isToLive = (instance: Instance): boolean => instance.goal === "running";
 
+/** It has an address to which proxies can send requests. */
+export const isReached = ({ hostPorts, ipAddresses = [] }: Instance): boolean =>
+  hostPorts.length > 0 || ipAddresses.length > 0;
+
 /** What Mesos calls its condition. */
 export function taskStateOf({ condition }: Instance): string {
   return condition === "launching" ? "TASK_STAGING" : `TASK_${condition.toUpperCase()}`;

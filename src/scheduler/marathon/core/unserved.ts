@@ -1,0 +1,51 @@
+/** A deployment that has come true ends when the hosts' proxies serve it: whoever waited for it asks them next. */
+import type { AppId } from "../model/app.ts";
+import type { Deployment } from "../model/deployment.ts";
+import { isReached, isToLive } from "../model/instance.ts";
+import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
+import type { Draft } from "./draft.ts";
+import { isNewToProxies } from "./kill.ts";
+import { instancesOf, type MarathonState } from "./state.ts";
+
+export const unservedWords = "not every host's HAProxy leads to it yet";
+
+/** Of each tick. Infinity: there are no proxies. */
+export function noteServed(draft: Draft, servedUntil = Number.POSITIVE_INFINITY): void {
+  if (servedUntil !== draft.state.servedUntil) draft.patch({ servedUntil });
+  for (const id of draft.state.unserved.keys()) {
+    const [first] = draft.state.deployments.get(id)?.changes ?? [];
+    if (first !== undefined) draft.dirty.add(first.app);
+  }
+}
+
+export const isUnserved = (state: MarathonState, { id }: Deployment, now: number): boolean =>
+  isNewToProxies(state, state.unserved.get(id), now);
+
+/** Whether its last step cannot end yet. `isUp`: all its instances serve, whether those of before have ended or not. */
+export function awaitServing(draft: Draft, deployment: Deployment, isUp: () => boolean): boolean {
+  const { state, monotonic } = draft;
+  const { id, steps, currentStep } = deployment;
+  const hasProxies = state.servedUntil < Number.POSITIVE_INFINITY && state.settings.drainMs > 0;
+  if (!hasProxies || currentStep !== steps.length - 1) return false;
+  if (!isUp()) {
+    if (state.unserved.has(id)) draft.set("unserved", id, undefined);
+    return true;
+  }
+  const app = state.unserved.has(id) ? undefined : reachedIn(state, deployment);
+  if (app !== undefined) {
+    draft.set("unserved", id, monotonic);
+    // Proxies ask anew at an event, and it may have come true by time alone.
+    draft.tell("deployment_info", {
+      ...deploymentInfoJson(state, deployment),
+      currentStep: stepJson(steps[currentStep] ?? []),
+      waitsFor: [{ app, reasons: [unservedWords] }],
+    });
+  }
+  return isUnserved(draft.state, deployment, monotonic);
+}
+
+/** One of its apps that proxies are to lead to. */
+const reachedIn = (state: MarathonState, { changes }: Deployment): AppId | undefined =>
+  changes.find(({ app }) =>
+    [...instancesOf(state, app).values()].some((one) => isToLive(one) && isReached(one)),
+  )?.app;
