@@ -124,12 +124,6 @@ export function readMode(value: string): "http" | "tcp" | undefined {
   return mode === "http" || mode === "tcp" ? mode : undefined;
 }
 
-export function readFlag(value: string): boolean | undefined {
-  const word = value.toLowerCase();
-  if (["true", "t", "yes", "y", "on", "1"].includes(word)) return true;
-  return ["false", "f", "no", "n", "off", "0"].includes(word) ? false : undefined;
-}
-
 export const integer =
   (least: number, most: number) =>
   (value: string): number | undefined => {

@@ -1,4 +1,5 @@
 import { readHost } from "../host-names.ts";
+import { readFlag } from "../label-flag.ts";
 import {
   type Auth,
   integer,
@@ -7,7 +8,6 @@ import {
   readAuth,
   readBalance,
   readFile,
-  readFlag,
   readMode,
   readNetworks,
   readPath,

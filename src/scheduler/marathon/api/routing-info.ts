@@ -1,6 +1,7 @@
 /** `?view=routing`: apps as the bridges read them (`discovery/served-app.ts`). */
 import { isDeepStrictEqual } from "node:util";
 import { JsonList } from "../../http/json-text.ts";
+import { readFlag } from "../../label-flag.ts";
 import { failsNewReadiness, isUnproven } from "../core/changed-checks.ts";
 import { checksOf, isHealthy, isUnjudged, rulesFor } from "../core/readiness.ts";
 import { isFresh } from "../core/reconcile-app.ts";
@@ -79,9 +80,7 @@ const hostsAt = ({ labels }: AppDefinition, index: number): readonly string[] =>
 
 /** The first that proxies serve: the app's own name leads there. */
 const firstServedOf = (app: AppDefinition): number =>
-  portsOf(app).findIndex(
-    (_, index) => !/^(false|f|no|n|off|0)$/i.test(app.labels[`HAPROXY_${index}_ENABLED`] ?? ""),
-  );
+  portsOf(app).findIndex((_, index) => readFlag(app.labels[`HAPROXY_${index}_ENABLED`] ?? "") ?? true);
 
 const portKeysOf = (app: AppDefinition) =>
   portsOf(app).map(({ name, containerPort }) => name ?? containerPort);
