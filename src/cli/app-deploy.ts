@@ -31,7 +31,7 @@ import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
 import { readableText } from "../provisioning/source/readable-text.ts";
 import { ApiError } from "../scheduler/marathon/model/api-error.ts";
-import { commonStart } from "../scheduler/marathon/model/path-id.ts";
+import { commonStart, isWithin } from "../scheduler/marathon/model/path-id.ts";
 import { cyclicDependencies } from "../scheduler/marathon/model/violation.ts";
 import type { AppCall } from "./app-call.ts";
 import { followToEnd } from "./app-follow.ts";
@@ -56,8 +56,7 @@ export async function deployFiles(call: AppCall): Promise<number> {
   );
   if (options.has("dry-run")) return await showPlan(call, changes);
   // A mistake in the last file is found before the first has changed anything. Its warnings come when it is sent.
-  for (const change of changes.slice(1))
-    await planOf({ ...call, io: { ...io, stderr: () => undefined } }, change);
+  for (const change of changes.slice(1)) await planOf(withoutWarnings(call), change);
   for (const [index, change] of changes.entries()) {
     const code = await carryOut(call, change);
     if (code === exitCodes.fine) continue;
@@ -71,12 +70,49 @@ export async function deployFiles(call: AppCall): Promise<number> {
 /** Once something has changed, an error must not end us with the code that says that nothing has. */
 async function carryOut(call: AppCall, change: Change): Promise<number> {
   const { io } = call;
-  const started = await send(call, change).catch((error: unknown) => {
+  const begun = await sendOrJoin(call, change).catch((error: unknown) => {
     if (!change.isLater || io.signal.aborted) throw error;
     io.stderr(`${formatAnyError(error, io)}\nWhat came before that is deployed.\n`);
   });
-  return started === undefined ? exitCodes.hostFailed : await followToEnd(call, { started, ids: change.ids });
+  if (begun === undefined) return exitCodes.hostFailed;
+  const code = await followToEnd(call, { started: begun.started, ids: change.ids });
+  // A plan is of apps: whether a group's own dependencies are the same, it does not tell.
+  const isLeftToSend = code === exitCodes.fine && begun.isJoined && change.group !== undefined;
+  return isLeftToSend ? await carryOut(call, { ...change, isLater: true }) : code;
 }
+
+/** A job of a CI that is tried again meets its own deployment. */
+async function sendOrJoin(call: AppCall, change: Change): Promise<{ started: Started; isJoined: boolean }> {
+  try {
+    return { started: await send(call, change), isJoined: false };
+  } catch (error) {
+    const isLocked = error instanceof MarathonRefused && error.status === 409;
+    const started = isLocked ? await sameUnderWay(call, change).catch(() => undefined) : undefined;
+    if (started === undefined) throw error;
+    call.io.stdout("The same is being deployed already: that deployment is followed.\n");
+    return { started, isJoined: true };
+  }
+}
+
+/** The one deployment that is in the way, where the apps are to become just what the change says. */
+async function sameUnderWay(call: AppCall, change: Change): Promise<Started | undefined> {
+  const { ids, group } = change;
+  const isMeant = (app: string): boolean => (group === undefined ? ids.includes(app) : isWithin(app, group));
+  const all = await call.marathon.ask("/v2/deployments", schemas.deployments, {
+    action: "look at the deployments",
+  });
+  const [only, ...more] = all.filter(({ affectedApps }) => affectedApps.some(isMeant));
+  if (only === undefined || more.length > 0) return undefined;
+  const plan = await planOf(withoutWarnings(call), change);
+  const isSame =
+    typeof plan === "object" && plan.every(({ app, values }) => ids.includes(app) && values.length === 0);
+  return isSame ? { deploymentId: only.id, version: only.version } : undefined;
+}
+
+const withoutWarnings = (call: AppCall): AppCall => ({
+  ...call,
+  io: { ...call.io, stderr: () => undefined },
+});
 
 async function readOne(file: string, io: CliIo): Promise<readonly Said[]> {
   const bytes = file === "-" ? await io.readStdin() : await readFile(pathOf(file, io));

@@ -342,6 +342,33 @@ test("a dry run refuses a cycle, but for one that a deployment before it may und
   expect(await app("deploy", "head.yml", "tail.yml")).toMatchObject({ code: 0, errors: "" });
 });
 
+test.each([
+  { kind: "apps", json: { id: "/again", cmd: "x" }, other: "{id: /again, cmd: y}" },
+  {
+    kind: "groups",
+    json: { id: "/anew", apps: ["a", "b"].map((id) => ({ id, cmd: "x" })) },
+    other: "{id: /anew, apps: [{id: a, cmd: x}]}",
+  },
+])("$kind that are being deployed are followed by the same file, and locked for another", async (one) => {
+  const body = JSON.stringify(one.json);
+  await fetch(`${marathon.url}/v2/${one.kind}`, { method: "POST", body });
+  file("again.json", body);
+  const underWay = await (await fetch(`${marathon.url}/v2/deployments`)).text();
+  // It is over as soon as it is followed, and nothing runs.
+  const handle: Route["handle"] = ({ query }) =>
+    jsonResponse(200, query.all("embed").length > 0 ? [] : JSON.parse(underWay));
+  expect(await behind({ method: "GET", path: "/v2/deployments", handle }, ["deploy", "again.json"])).toEqual({
+    code: 2,
+    out: expect.stringMatching(/^The same is being deployed/),
+    errors: expect.stringMatching(/^Failed/),
+  });
+  file("other.yml", one.other);
+  expect(await app("deploy", "other.yml")).toMatchObject({
+    code: 1,
+    errors: expect.stringMatching(/in hand/),
+  });
+});
+
 test("groups that are not sent after a failure are named", async () => {
   file("both.yml", "- {id: /first, apps: [{id: a, cmd: x}]}\n- {id: /second, apps: [{id: a, cmd: x}]}\n");
   const { errors } = await app("deploy", "both.yml", "--timeout", "1");
