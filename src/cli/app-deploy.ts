@@ -26,6 +26,7 @@ import {
 } from "../cluster/operations/apps/marathon.ts";
 import { planLines } from "../cluster/operations/apps/plan.ts";
 import { throwViolations, warningAt } from "../cluster/operations/apps/refusal.ts";
+import { asksForNames, takenNames } from "../cluster/operations/apps/taken-names.ts";
 import { formatAnyError } from "../provisioning/reporting/format-error.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
@@ -43,7 +44,9 @@ export async function deployFiles(call: AppCall): Promise<number> {
   refuseTwice(said);
   refuseOverlap(said);
   const ids = said.flatMap(idsIn);
-  const now = await appsNow(call, ids);
+  // Any app may have one of the names.
+  const now = await appsNow(call, asksForNames(said) ? ["/"] : ids);
+  for (const text of takenNames(said, now)) io.stderr(`warning: ${stripControls(text)}\n`);
   const counts = await countsBeforeFailure(
     call,
     now.filter(({ id, instances }) => instances === 0 && ids.includes(id)),

@@ -314,6 +314,28 @@ test("a key that stands twice and a service port that another app has are warned
   expect(errors).toContain("/two has the service port 15000 with another app");
 });
 
+test("a host name that another app keeps is warned of; not another path of it, nor one that is handed over", async () => {
+  const named = (id: string, labels: string, more = ""): string =>
+    `---\nid: ${id}\nlabels: {${labels}}\n${more}${idle}`;
+  const warnings = async (text: string, ...more: string[]): Promise<string> => {
+    file("named.yml", text);
+    return (await app("deploy", "named.yml", ...more)).errors;
+  };
+  const host = "HAPROXY_0_VHOST: n.example.com";
+  expect(await warnings(named("prod", host))).toBe("");
+  const copy = named("copy", "HAPROXY_0_VHOST: 'a.example.com, N.example.com'");
+  expect(await warnings(copy, "--dry-run")).toBe(
+    "warning: n.example.com will not lead to /copy: /prod has that name, and keeps it\n",
+  );
+  for (const text of [
+    named("prod", host),
+    named("copy", `${host}, HAPROXY_0_PATH: /api`),
+    named("prod", "") + copy,
+    named("prod", host, "dependencies: [/copy]\n") + copy,
+  ])
+    expect(await warnings(text, "--dry-run"), text).toBe("");
+});
+
 test("a dry run refuses an id that a group has, as the real one does", async () => {
   file("clash.yml", `id: shop\n${idle}`);
   expect((await app("deploy", "clash.yml", "--dry-run")).errors).toContain(

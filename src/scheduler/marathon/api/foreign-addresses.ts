@@ -3,7 +3,7 @@
  * service port, a host that is new does not know which had it first. The bridge cannot tell who deployed what, so it is here
  * that a team is kept off the hosts and ports of others.
  */
-import { firstLabelOf, readHost } from "../../host-names.ts";
+import { firstLabelOf, namesAskedBy } from "../../host-names.ts";
 import type { Command } from "../core/command.ts";
 import { formerOf } from "../core/fail-deployment.ts";
 import { portsByLabel } from "../core/service-ports.ts";
@@ -40,9 +40,7 @@ type Address = string | number;
 const addressesOf = (app: AppUpdate): readonly Address[] => [...hostsOf(app), ...servicePortsOf(app)];
 
 const hostsOf = ({ labels = {} }: AppUpdate): readonly string[] =>
-  Object.entries(labels)
-    .filter(([name]) => /^HAPROXY_\d+_VHOST$/.test(name))
-    .flatMap(([, names]) => names.split(",").flatMap((name) => readHost(name.trim()) ?? []));
+  namesAskedBy(labels).map(({ host }) => host);
 
 const servicePortsOf = ({
   ports = [],

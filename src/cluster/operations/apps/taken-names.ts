@@ -1,0 +1,46 @@
+/** Host names that a deployment asks for in vain: the hosts' proxies leave each with the app that had it. Pure. */
+import { isJsonObject } from "../../../base/json.ts";
+import { namesAskedBy } from "../../../scheduler/host-names.ts";
+import { isWithin } from "../../../scheduler/marathon/model/path-id.ts";
+import { appsIn, type Said } from "./app-file.ts";
+
+/** As Marathon or a file says it. */
+interface Asker {
+  readonly labels?: unknown;
+  readonly instances?: unknown;
+  readonly dependencies?: unknown;
+}
+
+const namesOf = ({ labels }: Asker): readonly string[] =>
+  namesAskedBy(isJsonObject(labels) ? labels : {}).map(({ host, path }) =>
+    path === "/" ? host : host + path,
+  );
+
+export const asksForNames = (said: readonly Said[]): boolean =>
+  said.flatMap(appsIn).some(({ json }) => namesOf(json).length > 0);
+
+/** As blue does to green. */
+const handsOver = ({ instances, dependencies }: Asker): boolean =>
+  instances === 0 && Array.isArray(dependencies) && dependencies.length > 0;
+
+/** A sentence for each name that an app asks for anew, and that another one has and goes on asking for. */
+export function takenNames(
+  said: readonly Said[],
+  now: readonly (Asker & { readonly id: string })[],
+): string[] {
+  const wanted = new Map<string, Asker>(said.flatMap(appsIn).map(({ id, json }) => [id, json]));
+  const mayGo = (id: string): boolean => said.some((one) => one.kind === "group" && isWithin(id, one.id));
+  const had = new Map(now.map((app) => [app.id, namesOf(app)]));
+  const keepers = new Map(
+    now.flatMap((app) => {
+      const after = wanted.get(app.id) ?? (mayGo(app.id) ? {} : app);
+      const kept = handsOver(after) ? [] : namesOf(after).filter((name) => had.get(app.id)?.includes(name));
+      return kept.map((name) => [name, app.id] as const);
+    }),
+  );
+  return [...wanted].flatMap(([id, app]) =>
+    [...new Set(namesOf(app))]
+      .filter((name) => keepers.has(name) && had.get(id)?.includes(name) !== true)
+      .map((name) => `${name} will not lead to ${id}: ${keepers.get(name)} has that name, and keeps it`),
+  );
+}
