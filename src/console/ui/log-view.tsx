@@ -62,11 +62,11 @@ function Followed({ log }: { log: ShownLog }) {
     const isAtEnd = current.scrollTop + current.clientHeight >= current.scrollHeight - 8;
     before.current = { ...before.current, isAtEnd };
   };
-  const isEmpty = log.isRead && log.error === undefined && log.pieces.length === 0;
+  const isEmpty = log.error === undefined && log.pieces.length === 0;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls by keys
     <pre ref={box} tabIndex={0} onScroll={look}>
-      {isEmpty ? <span class="quiet">Nothing was written yet.</span> : null}
+      {isEmpty ? <span class="quiet">{log.isRead ? "Nothing was written yet." : "Loading…"}</span> : null}
       {log.pieces.map((piece) => (
         // Each is a text of its own, so that what is selected stays so while others come.
         <span key={piece.start}>{plainText(piece.text)}</span>

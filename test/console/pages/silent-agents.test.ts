@@ -29,6 +29,7 @@ test("a merged log is not called empty while an agent has not answered", async (
   const { reads } = await visit({ at: "#/app/web?tab=logs", answers });
   await once(() => expect(reads.filter((path) => path.includes("S1/files")).length).toBeGreaterThan(1));
   expect(pageText()).not.toContain("Nothing was written");
+  expect(document.querySelector(".log pre")?.textContent).toBe("Loading…");
 });
 
 test("the list does not count apps that it has not heard of yet", async () => {
