@@ -40,15 +40,22 @@ export const mesosRoutes = (around: MesosAround): readonly Route[] => [
   ...ofAgent.map((name) =>
     get(`/ui/mesos/agents/:agent/${name}`, async (request) => {
       const id = request.params.agent ?? "";
-      return await read(
-        request,
-        around,
-        around.agent?.(id) ?? (await addressOfAgent(leaderOf(around), id, around.tls?.masters)),
-        `/${name}`,
-      );
+      const agent: AgentAddress =
+        around.agent?.(id) ?? (await addressOfAgent(leaderOf(around), id, around.tls?.masters));
+      return await read(request, around, agent, `/${name}`).catch((error: unknown) => {
+        throw withName(error, agent);
+      });
     }),
   ),
 ];
+
+/** People know an agent by its name. */
+type AgentAddress = HostPort & { readonly name?: string | undefined };
+
+const withName = (error: unknown, { host, name = host }: AgentAddress): unknown =>
+  error instanceof HttpError && error.status === 502 && name !== host
+    ? new HttpError({ status: 502, message: `${error.message} (${name})`, cause: error })
+    : error;
 
 const get = (path: string, handle: Route["handle"]): Route => ({ method: "GET", path, handle });
 
@@ -65,7 +72,7 @@ export async function addressOfAgent(
   master: HostPort,
   id: string,
   tls: TlsPeers | undefined,
-): Promise<HostPort> {
+): Promise<AgentAddress> {
   const url = `${originOf(master, tls)}/slaves?slave_id=${encodeURIComponent(id)}`;
   const { json } = await requestJson({ url, tls, timeoutMs: lookupTimeoutMs }).catch((cause: unknown) => {
     const message = `The Mesos master ${master.host}:${master.port} does not answer`;
@@ -82,14 +89,13 @@ export async function addressOfAgent(
 }
 
 /** From `{"slaves": [{"id": …, "pid": "slave(1)@10.0.0.5:5051"}]}`. */
-function addressOf(json: unknown, id: string): HostPort | undefined {
+function addressOf(json: unknown, id: string): AgentAddress | undefined {
   const { slaves } = (json ?? {}) as { readonly slaves?: unknown };
-  const agents = Array.isArray(slaves)
-    ? (slaves as readonly { readonly id?: unknown; readonly pid?: unknown }[])
-    : [];
-  const found = agents.find((agent) => agent.id === id);
-  const [, host, port] = /@\[?([\w.:-]+?)\]?:(\d{1,5})$/.exec(String(found?.pid)) ?? [];
-  return host === undefined ? undefined : { host, port: Number(port) };
+  const agents = Array.isArray(slaves) ? (slaves as readonly Readonly<Record<string, unknown>>[]) : [];
+  const found = agents.find((agent) => agent["id"] === id);
+  const [, host, port] = /@\[?([\w.:-]+?)\]?:(\d{1,5})$/.exec(String(found?.["pid"])) ?? [];
+  const name = typeof found?.["hostname"] === "string" ? found["hostname"] : undefined;
+  return host === undefined ? undefined : { host, port: Number(port), name };
 }
 
 /** No other header passes: a slave that was taken over shall set no cookies in an operator's browser. */

@@ -53,6 +53,7 @@ describe("through the daemon that serves the console", () => {
   async function served(master?: () => HostPort | undefined) {
     const slaves = () => [
       { id: "odd", pid: "none" },
+      { id: "dead", pid: "slave(1)@127.0.0.1:1", hostname: "slave3" },
       { id: "S1", pid: `slave(1)@127.0.0.1:${port}` },
     ];
     const handle: Route["handle"] = ({ path, search, query, ...request }) =>
@@ -79,6 +80,7 @@ describe("through the daemon that serves the console", () => {
     ["agents/S1/files/read?path=a", 200, /^\/files\/read\?path=a$/],
     ["agents/S2/state", 404, /S2 is not there/],
     ["agents/odd/state", 404, /odd is not there/],
+    ["agents/dead/state", 502, /Could not reach 127.0.0.1:1 \(slave3\)/],
     ["state?status=300", 503, /Another master leads/],
     ["state?status=400", 400, /^\/state/],
   ])(
