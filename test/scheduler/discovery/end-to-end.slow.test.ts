@@ -87,10 +87,13 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
     const healthChecks = [{ protocol: "HTTP", path: "/", intervalSeconds: 1, gracePeriodSeconds: 10 }];
     const app = { id: "/www", cmd, cpus: 0.1, mem: 32, instances: 2, ports: [service], healthChecks };
     expect((await change("POST", "/v2/apps", app)).status).toBe(201);
+    await settled("www");
+    expect(await ask(front)).toMatch(/^www\./);
     expect((await seenOn(front, 2)).size).toBe(2);
     expect((await seenOn(service, 2)).size).toBe(2);
     await change("PATCH", "/v2/apps/www", { instances: 4 });
     expect((await seenOn(front, 4)).size).toBe(4);
+    await settled("www");
     await change("PATCH", "/v2/apps/www", { instances: 1 });
     const answers: string[] = [];
     const startedAt = performance.now();
