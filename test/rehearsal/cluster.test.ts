@@ -232,6 +232,10 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
         ({ status }) => status === 200,
       );
     }
+    // It is locked until Marathon has heard from the last proxy.
+    await expect
+      .poll(async () => (await marathon("/v2/apps/hello-docker")).body, settling)
+      .toContain('"deployments":[]');
     const patched = await marathon("/v2/apps/hello-docker", { method: "PATCH", json: { instances: 3 } });
     expect(patched.status, patched.body).toBe(200);
     await running("hello-docker", 3);
