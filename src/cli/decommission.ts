@@ -6,7 +6,7 @@ import type { HostReport } from "../cluster/operations/cluster-report.ts";
 import { planInterruption } from "../cluster/operations/restart-order.ts";
 import { services, staysOnLeaving } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
-import { withDrainedSlaves } from "./drain-slaves.ts";
+import { markEnded, withDrainedSlaves } from "./drain-slaves.ts";
 import { clusterPlaybook, gatherCluster, withVars } from "./gather-cluster.ts";
 import { howToType } from "./how-to-type.ts";
 import type { CliIo } from "./io.ts";
@@ -34,6 +34,7 @@ const specs = [
   ...outputOptions,
   ...changeOptions,
   ...lockOptions,
+  { long: "now", help: "of slaves: do not wait until their tasks run elsewhere" },
   { long: "all-masters", help: "no master is to stay: the cluster ends" },
 ];
 
@@ -96,7 +97,12 @@ async function takeOut(
       each.services.some(({ service, state }) => service === "mesos-slave" && state === "active"),
     )
     .map(({ host }) => host);
-  const code = await withDrainedSlaves(prepared, io, { stop, afterwards: "gone", running });
+  const isNow = options.has("now");
+  const code = isNow
+    ? await stop()
+    : await withDrainedSlaves(prepared, { options, io }, { stop, afterwards: "gone", running });
+  if (isNow && code === exitCodes.fine && !endsCluster(prepared, hosts))
+    await markEnded(prepared, io, running);
   if (code === exitCodes.fine) io.stderr(`${nextStep(prepared, hosts)}\n`);
   if (code === exitCodes.hostUnreachable) io.stderr(`${withoutReaching(prepared, hosts)}\n`);
   return code;

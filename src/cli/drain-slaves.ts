@@ -3,14 +3,19 @@
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { Marathon } from "../cluster/operations/apps/marathon.ts";
-import { drainAgents, offerDrained } from "../cluster/operations/drain-agents.ts";
+import { type Drain, drainAgents, markGone, offerDrained } from "../cluster/operations/drain-agents.ts";
 import { saidBy } from "../cluster/operations/leader-tunnel.ts";
+import { refuseIfUnrouted } from "../cluster/operations/restart-order.ts";
+import { services } from "../cluster/services/services.ts";
 import { type ReachableHost, reachableHosts } from "../provisioning/engine/hosts-for-commands.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
-import { asRoot } from "./gather-cluster.ts";
+import { asRoot, gatherCluster } from "./gather-cluster.ts";
+import { howToType } from "./how-to-type.ts";
 import type { CliIo } from "./io.ts";
 import { openFrom } from "./open.ts";
+import type { ParsedOptions } from "./parse-options.ts";
+import { patienceOf } from "./patience.ts";
 import type { Prepared } from "./prepare-run.ts";
 
 const patienceMs = 120_000;
@@ -33,7 +38,7 @@ interface Stopping {
  */
 export async function withDrainedSlaves(
   prepared: Prepared,
-  io: CliIo,
+  { options, io }: { readonly options: ParsedOptions; readonly io: CliIo },
   { stop, afterwards, running = [] }: Stopping,
 ): Promise<number> {
   const { slaves, hosts: listed } = slavesOf(prepared);
@@ -43,16 +48,18 @@ export async function withDrainedSlaves(
     io.stderr(`no slave is left to take over: ${tasksStay(afterwards !== "gone")}\n`);
     return await stop();
   }
-  const cluster = await openFrom(prepared, io);
-  try {
-    const drained = await drainAgents({
-      marathon: new Marathon(cluster.marathon, io.signal, cluster.credentials),
-      mesosUrl: cluster.mesos,
-      hosts: await namesInMesos(hosts, prepared, io),
-      patienceMs,
-      say: (line) => io.stderr(`${stripControls(line)}\n`),
-      signal: io.signal,
-    });
+  const everywhere = { ...prepared, request: { ...prepared.request, limit: undefined } };
+  const fronts = await gatherCluster(everywhere, {
+    hosts: "mesos_masters:mesos_slaves",
+    services: services.filter(({ role }) => role === "haproxy"),
+    depth: "services",
+    patience: patienceOf(options),
+    io,
+  });
+  const staying = fronts.hosts.filter(({ host }) => afterwards !== "gone" || !hosts.includes(host));
+  refuseIfUnrouted(hosts, { hosts: staying }, howToType(options));
+  return await withCluster(prepared, { hosts, patienceMs, io }, async (drain) => {
+    const drained = await drainAgents(drain);
     let code: number | undefined;
     try {
       code = await stop();
@@ -61,6 +68,25 @@ export async function withDrainedSlaves(
       if (afterwards === "offered" || code !== exitCodes.fine) await drained.offerAgain();
       else if (afterwards === "gone") await drained.markGone();
     }
+  });
+}
+
+/** `use` speaks to the leaders about these slaves. */
+async function withCluster<Result>(
+  prepared: Prepared,
+  { hosts, patienceMs, io }: Pick<Drain, "hosts" | "patienceMs"> & { readonly io: CliIo },
+  use: (drain: Drain) => Promise<Result>,
+): Promise<Result> {
+  const cluster = await openFrom(prepared, io);
+  try {
+    return await use({
+      marathon: new Marathon(cluster.marathon, io.signal, cluster.credentials),
+      mesosUrl: cluster.mesos,
+      hosts: await namesInMesos(hosts, prepared, io),
+      patienceMs,
+      say: (line) => io.stderr(`${stripControls(line)}\n`),
+      signal: io.signal,
+    });
   } finally {
     await cluster.close();
   }
@@ -77,26 +103,27 @@ const tasksStay = (comeBack: boolean): string =>
 /** After `start` a slave gets tasks, also where `stop docker`, or a `stop` that was killed, left it drained. */
 export async function offerStarted(prepared: Prepared, io: CliIo): Promise<void> {
   const { hosts } = slavesOf(prepared);
-  const say = (line: string): void => io.stderr(`${stripControls(line)}\n`);
-  const cluster = await openFrom(prepared, io);
-  try {
-    const names = await namesInMesos(hosts, prepared, io);
-    await offerDrained({
-      marathon: new Marathon(cluster.marathon, io.signal, cluster.credentials),
-      mesosUrl: cluster.mesos,
-      hosts: names,
-      patienceMs: returnMs,
-      say,
-      signal: io.signal,
-    });
-  } catch (error) {
-    // They were started. Who leads is another matter.
-    if (!(error instanceof ProvisionError) || io.signal.aborted) throw error;
-    say(`whether ${hosts.join(", ")} was drained is not known: ${error.state}`);
-  } finally {
-    await cluster.close();
-  }
+  await withCluster(prepared, { hosts, patienceMs: returnMs, io }, offerDrained).catch(
+    orSay(io, `whether ${hosts.join(", ")} was drained is not known`),
+  );
 }
+
+/** After `decommission --now`: their tasks are replaced at once, and not only when Mesos has given them up. */
+export async function markEnded(prepared: Prepared, io: CliIo, running: readonly string[]): Promise<void> {
+  const hosts = [...new Set([...slavesOf(prepared).hosts, ...running])];
+  if (hosts.length === 0) return;
+  await withCluster(prepared, { hosts, patienceMs, io }, markGone).catch(
+    orSay(io, `Mesos was not told that ${hosts.join(", ")} left, and finds it out by itself`),
+  );
+}
+
+/** What was asked for is done on the hosts. Who leads is another matter. */
+const orSay =
+  (io: CliIo, what: string) =>
+  (error: unknown): void => {
+    if (!(error instanceof ProvisionError) || io.signal.aborted) throw error;
+    io.stderr(`${stripControls(`${what}: ${error.state}`)}\n`);
+  };
 
 interface ChosenSlaves {
   readonly slaves: readonly string[];

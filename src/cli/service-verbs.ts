@@ -56,7 +56,7 @@ async function act(run: VerbRun, asTyped: Prepared): Promise<number> {
     if (service.name === "docker" && verb !== "start" && !options.has("now"))
       return await spareContainers({ ...prepared, request }, run);
     if (service.name === "mesos-slave" && verb === "stop" && !options.has("now"))
-      return await withDrainedSlaves(prepared, io, { stop: play, afterwards: "offered" });
+      return await withDrainedSlaves(prepared, run, { stop: play, afterwards: "offered" });
     const played = await play();
     const code = played === exitCodes.fine && verb !== "stop" ? await checkPorts(run, prepared) : played;
     const runsTasks = service.name === "mesos-slave" || service.name === "docker";
@@ -118,11 +118,15 @@ async function spareContainers(prepared: Prepared, { verb, options, io }: VerbRu
   }
   for (const limit of turns) {
     const turn = { ...prepared, request: { ...prepared.request, limit } };
-    const code = await withDrainedSlaves(turn, io, {
-      stop: () => reportRun(turn, options, io),
-      // The slave itself runs on: it would take containers that it cannot start.
-      afterwards: verb === "stop" ? "drained" : "offered",
-    });
+    const code = await withDrainedSlaves(
+      turn,
+      { options, io },
+      {
+        stop: () => reportRun(turn, options, io),
+        // The slave itself runs on: it would take containers that it cannot start.
+        afterwards: verb === "stop" ? "drained" : "offered",
+      },
+    );
     if (code !== exitCodes.fine) return code;
   }
   return exitCodes.fine;

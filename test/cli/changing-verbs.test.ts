@@ -31,6 +31,8 @@ const fresh = () => ({
   left: [] as string[],
   /** Services that run on hosts. */
   running: {} as Record<string, string[]>,
+  /** One of those that does not stay up. */
+  crashing: "",
   started: {} as { startedAt?: number; restarts?: number },
   /** Who has the port of a host's services. */
   rivals: {} as Record<string, Rival>,
@@ -82,6 +84,7 @@ vi.mock("../../src/cluster/operations/drain-agents.ts", () => ({
     await note(`drain ${hosts} at ${mesosUrl}`);
     return { offerAgain: () => note("offer again"), markGone: () => note("mark gone") };
   },
+  markGone: ({ hosts }: { hosts: string[] }) => note(`mark ${hosts} gone`),
   offerDrained: ({ hosts }: { hosts: string[] }) => note(`offer ${hosts}`),
 }));
 vi.mock("../../src/cluster/operations/look/look-at-hosts.ts", () => ({
@@ -95,7 +98,7 @@ vi.mock("../../src/cluster/operations/look/look-at-hosts.ts", () => ({
             zooKeeper: world.zooKeepers[name],
             services: (world.running[name] ?? []).map((service) => ({
               service,
-              state: name in world.rivals ? "activating" : "active",
+              state: name in world.rivals || world.crashing === service ? "activating" : "active",
               rival: world.rivals[name],
               ...world.started,
               enabled: true,
@@ -168,11 +171,28 @@ describe("slaves", () => {
     ["start mesos-slave -l s2", 2, ["run start.yml"]],
     ["decommission s2", 0, [drained, "run decommission.yml", "mark gone", "close"]],
     ["decommission s2", 2, [drained, "run decommission.yml", "offer again", "close"]],
+    ["decommission s2 --now", 0, ["run decommission.yml", "mark s2 gone", "close"]],
+    ["decommission s2 --now", 2, ["run decommission.yml"]],
   ])("%s, whose run ends with %d, under the lock: %j", async (words, runCode, done) => {
     world.runCode = runCode;
     const { code, errors } = await provision(words);
     const lock = `lock m1,m2,m3: ${words.split(" ").slice(0, 2).join(" ")}`;
     expect([code, world.done], errors).toEqual([runCode, [lock, ...done, "release"]]);
+  });
+
+  test.each([
+    ["stop mesos-slave -l s2", "m2", ["haproxy"], false],
+    ["stop mesos-slave -l s2", "s2", ["haproxy"], false],
+    ["restart docker", "m2", ["haproxy"], false],
+    ["decommission s2", "m2", ["haproxy"], false],
+    ["decommission s2", "s2", ["haproxy"], true],
+    ["stop mesos-slave -l s2", "m2", [], true],
+  ])("%s, while the bridge of %s is down beside %j, drains: %s", async (words, host, beside, drains) => {
+    world.running = { [host]: ["haproxy-bridge", ...beside] };
+    world.crashing = "haproxy-bridge";
+    const { errors } = await provision(words);
+    expect(world.done.some((line) => line.startsWith("drain"))).toBe(drains);
+    expect(errors.includes(`fix: provision restart haproxy-bridge -l ${host} `)).toBe(!drains);
   });
 
   test("decommission ends the daemons of a host's former group, too: a former slave is drained", async () => {

@@ -118,6 +118,8 @@ export interface HostDetails {
   readonly frontPorts?: readonly number[];
   /** Its firewall lets in 0.0.0.0/0 or ::/0. */
   readonly admitsAll?: true | undefined;
+  /** Of a master: the IPv4 addresses that its firewall's file has for the cluster's hosts. */
+  readonly members?: readonly string[] | undefined;
   /** The kernel's table is not what the firewall's file makes. */
   readonly isFirewallEdited?: true | undefined;
   readonly fileSystems: readonly FileSystem[];

@@ -11,6 +11,7 @@ import { plural } from "../../console/ui/text.ts";
 import { type Answer, HttpCallError, requestBytes } from "../../scheduler/http/http-client.ts";
 import { Marathon, schemas } from "./apps/marathon.ts";
 import { gistOfQueued } from "./apps/waiting-words.ts";
+import { lengthText } from "./finding.ts";
 
 export interface Drain {
   readonly marathon: Marathon;
@@ -33,6 +34,8 @@ const agentSchema = z.object({
 const agentsSchema = z.object({ slaves: z.array(agentSchema) });
 type Master = Pick<Drain, "mesosUrl" | "hosts">;
 const pollMs = 500;
+/** When nothing has moved for this part of its patience, a drain says what else can be done. */
+const adviceShare = 0.1;
 const keepPatienceMs = 5_000;
 /** While masters change, nobody leads for some seconds. Who is drained would stay so if that ended it. */
 const masterPatienceMs = 30_000;
@@ -138,6 +141,13 @@ export async function offerDrained(drain: Drain): Promise<void> {
   }
 }
 
+/** Without a drain: what ran there counts as ended. */
+export async function markGone(drain: Drain): Promise<void> {
+  const { slaves } = agentsSchema.parse(await askMesos(drain, "/slaves"));
+  for (const { id, hostname } of slaves)
+    if (drain.hosts.includes(hostname)) await order(drain, "MARK_AGENT_GONE", id);
+}
+
 async function untilEmpty(drain: Drain, agents: ReadonlySet<string>): Promise<void> {
   const { marathon, hosts, patienceMs, say, signal } = drain;
   const asked = new Set<string>();
@@ -145,6 +155,7 @@ async function untilEmpty(drain: Drain, agents: ReadonlySet<string>): Promise<vo
   let movedAt = performance.now();
   let graceMs: number | undefined;
   let said = "";
+  let hasAdvised = false;
   for (;;) {
     const { tasks } = await marathon.ask("/v2/tasks", schemas.tasks, { action: "list the tasks" });
     const left = tasks.filter(({ slaveId }) => agents.has(slaveId));
@@ -160,6 +171,10 @@ async function untilEmpty(drain: Drain, agents: ReadonlySet<string>): Promise<vo
     const text = `${plural(left.length, "task")} of ${apps.join(", ")} to go from ${hosts.join(", ")}`;
     if (`${text}${gist}` !== said) say(`${text}${why && `; ${why}`}`);
     said = `${text}${gist}`;
+    if (!hasAdvised && why !== "" && performance.now() - movedAt >= patienceMs * adviceShare) {
+      say(`it is called off after ${lengthText(patienceMs)} in which none moves, or by Ctrl-C; ${makeRoom}`);
+      hasAdvised = true;
+    }
     if (performance.now() - movedAt >= patienceMs) {
       const areReplaced = why === "" && left.every(({ state }) => state === "TASK_KILLING");
       if (!areReplaced) throw stuck(drain, apps, why);
@@ -226,13 +241,15 @@ async function waitingOf(
   };
 }
 
+const makeRoom = "make room on other slaves, or --now to stop them all the same";
+
 const stuck = ({ hosts }: Drain, apps: readonly string[], why: string): ProvisionError =>
   new ProvisionError({
     code: "still-needed",
     action: `drain ${hosts.join(", ")}`,
     state: `tasks of ${apps.join(", ")} cannot be replaced elsewhere`,
     why: why || "what is to replace them is not healthy",
-    fix: "make room on other slaves, or --now to stop them all the same",
+    fix: makeRoom,
   });
 
 async function order(drain: Master, type: string, id: string): Promise<void> {

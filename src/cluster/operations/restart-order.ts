@@ -2,7 +2,7 @@
 import { ProvisionError } from "../../base/errors.ts";
 import type { Service } from "../services/services.ts";
 import type { ClusterReport, HostReport } from "./cluster-report.ts";
-import type { HowToType } from "./finding.ts";
+import { type HowToType, listed } from "./finding.ts";
 import { hasLeft } from "./findings/left.ts";
 import { majorityOf } from "./quorum.ts";
 
@@ -64,6 +64,28 @@ export function refuseIfItStaysDown(
         fix: `${type(`doctor -l ${host}`)}  # names the command that mends it`,
       });
   }
+}
+
+/** An HAProxy whose bridge does not work goes on asking the instances that a drain ends, and never hears of the new ones. */
+export function refuseIfUnrouted(
+  drained: readonly string[],
+  { hosts }: Pick<ClusterReport, "hosts">,
+  type: HowToType,
+): void {
+  const stuck = hosts
+    .filter(({ services }) => services.some((each) => each.service === "haproxy" && each.state === "active"))
+    .filter(({ services }) =>
+      services.some(({ service, state }) => service === "haproxy-bridge" && state !== "active"),
+    )
+    .map(({ host }) => host);
+  if (stuck.length > 0)
+    throw new ProvisionError({
+      code: "still-needed",
+      action: `drain ${drained.join(", ")}`,
+      state: `haproxy-bridge does not work on ${listed(stuck)}`,
+      why: "HAProxy there would not hear where the tasks go, and answer 503; nothing was changed",
+      fix: `${type(`restart haproxy-bridge -l ${stuck.join(",")}`)}  # or stop haproxy there; --now goes on without a drain`,
+    });
 }
 
 /** Connections of before hold the quorum, and those of an election would not get through. */

@@ -97,6 +97,13 @@ interface Reason {
   readonly fix?: string;
 }
 
+/** By sshd's words and sudo's. It keeps out who comes by key, too. */
+export const expiredPassword: Required<Reason> = {
+  when: /password (has|is) expired/i,
+  state: () => "the password of the login user has expired",
+  fix: "log in there by ssh, which asks for a new password; or as root on its console: chage -d $(date +%F) USER",
+};
+
 const reasons: readonly Reason[] = [
   {
     when: /(password|authentication) is required|no password was provided|no askpass|authentication fail(ure|ed)/i,
@@ -104,6 +111,7 @@ const reasons: readonly Reason[] = [
       passwordSent ? `${become.method} refused the password` : `${become.method} wants a password`,
     fix: "run again with -K (--ask-become-pass), or set ansible_become_password",
   },
+  expiredPassword,
   {
     when: /not in the sudoers file|may not run sudo|is not allowed to (execute|run)|I'm afraid I can't do that/,
     state: () => "the login user may not use sudo",

@@ -1,7 +1,7 @@
 /** Why a shell cannot be had, or no longer. */
 import { ProvisionError } from "../../base/errors.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
-import type { Become } from "./become-methods.ts";
+import { type Become, expiredPassword } from "./become-methods.ts";
 import { limits } from "./limits.ts";
 
 export const lost = (host: string, why: string, cause?: unknown): ProvisionError =>
@@ -20,10 +20,14 @@ interface Words {
 export function noShell(host: string, code: number, { stdout, stderr }: Words): ProvisionError {
   const words = stderr.trim() === "" ? stdout : stderr;
   const heard = words.trim().split("\n").slice(-3).join("; ");
-  return new ProvisionError({
+  const failure = {
     code: "unsupported-shell",
     action: `open a shell on "${host}"`,
     state: `it ended with exit code ${code}${heard === "" ? "" : `, saying "${heard}"`}`,
+  } as const;
+  if (expiredPassword.when.test(words)) return new ProvisionError({ ...failure, fix: expiredPassword.fix });
+  return new ProvisionError({
+    ...failure,
     why: "the login must be allowed to run /bin/sh, and its start-up files (.bashrc) must not end it",
     fix: "-u NAME (ansible_user) for another login; or on the host: chsh -s /bin/sh NAME",
   });

@@ -207,12 +207,12 @@ describe("hosts", () => {
     [
       "many files",
       { largestFile: file, fullFolders: many },
-      "find /var/lib/large -maxdepth 1 -type f -delete",
+      "find /var/lib/large -maxdepth 1 -type f ! -name '*.backup' -delete",
     ],
     [
       "small files",
       { usedPercent: 50, usedInodesPercent: 100, fullFolders: many },
-      "find /var/lib/many -maxdepth 1 -type f -delete",
+      "find /var/lib/many -maxdepth 1 -type f ! -name '*.backup' -delete",
     ],
     [
       "logs of a container",
@@ -223,11 +223,6 @@ describe("hosts", () => {
       "logs of a container on another disk",
       { fullFolders: [{ path: `/data/containers/${"a".repeat(64)}`, kb: 500_000, files: 9 }] },
       `find /data/containers/${"a".repeat(64)} -maxdepth 1 -type f -name '*.log*' -delete`,
-    ],
-    [
-      "files beside backups",
-      { fullFolders: [{ path: "/var/backups/provision", kb: 500_000, files: 9 }] },
-      "find /var/backups/provision -maxdepth 1 -type f ! -name '*.backup' -delete",
     ],
     ["images", { mount: "/var/lib" }, "docker image prune --all --force"],
     ["nobody knows what", { mount: "/var/log" }, "du -xh"],

@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer as createTcpServer } from "node
 import { pipeline } from "node:stream";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Marathon } from "../../../src/cluster/operations/apps/marathon.ts";
-import { drainAgents, offerDrained } from "../../../src/cluster/operations/drain-agents.ts";
+import { drainAgents, markGone, offerDrained } from "../../../src/cluster/operations/drain-agents.ts";
 import { createServer, type HttpServer } from "../../../src/scheduler/http/http-server.ts";
 import { emptyResponse, jsonResponse, textResponse } from "../../../src/scheduler/http/response.ts";
 
@@ -142,7 +142,14 @@ test("tasks that can go nowhere keep the agent, which is offered again", async (
     state: "tasks of /www cannot be replaced elsewhere",
     why: "/www waits: a slave",
   });
-  expect(told.slice(-2)).toEqual(["keep a", "REACTIVATE_AGENT s1"]);
+  expect(told.slice(-3)).toEqual([expect.stringContaining("--now"), "keep a", "REACTIVATE_AGENT s1"]);
+});
+
+test("who leaves without a drain is marked gone, and nobody else", async () => {
+  const { signal } = new AbortController();
+  const marathon = new Marathon(url, signal);
+  await markGone({ marathon, mesosUrl: url, hosts: ["s1"], patienceMs: 0, say: () => undefined, signal });
+  expect(told).toEqual(["MARK_AGENT_GONE s1"]);
 });
 
 test.each([

@@ -481,3 +481,40 @@ test("the tasks of a former Marathon are ended by its id, where the present one 
     },
   ]);
 });
+
+describe("a host with another address", () => {
+  const line = (addresses: string): string => `add element inet provision members { ${addresses} } # s1.1`;
+  const { members } = look({ members: `${line("10.0.0.1, 10.0.0.2")}\n${line("10.0.0.3")}` }).details;
+  const shutPorts = masters.map((host) => ({ host, port: 5050, service: "mesos-master", isSilent: false }));
+  const crashing = { "mesos-slave": { state: "activating", restarts: 9 } };
+  const at = (address: string, s1: Changes, isLocked = false): ClusterReport =>
+    reportOf({
+      hosts: { m1: { details: { members, isLocked } }, s1: { ...s1, details: { ...s1.details, address } } },
+    });
+
+  test("is one finding, which a run for all hosts mends", () => {
+    const drifts = [{ host: "s1", paths: ["/etc/mesos-slave/ip"] }];
+    const report = at("10.0.0.9", { services: crashing, details: { shutPorts } });
+    expect(members).toEqual(["10.0.0.1", "10.0.0.2", "10.0.0.3"]);
+    expect(toldOf(report, { drifts })).toEqual(["host-shut-out s1: run"]);
+  });
+
+  test.each([
+    ["the firewall knows it", at("10.0.0.2", { details: { shutPorts } })],
+    ["it gets through all the same", at("10.0.0.9", {})],
+    ["a run is at work", at("10.0.0.9", { details: { shutPorts } }, true)],
+  ])("is none where %s", (_, report) => {
+    expect(toldOf(report).join()).not.toContain("host-shut-out");
+  });
+});
+
+test.each([
+  [60, ["app-unserved m1: restart haproxy -l m1"]],
+  [1, []],
+])("an app without a server on one HAProxy, and with one since %d s on another: %j", (upFor, findings) => {
+  const proxy = (isUp: boolean, since: number): Changes => ({
+    details: { haproxy: { isEdited: false, isStale: false, backends: [{ name: "app:www", isUp, since }] } },
+  });
+  const hosts = { m1: proxy(false, ago(60)), m2: proxy(true, ago(upFor)) };
+  expect(told({ hosts, apps: [app("/www")] })).toEqual(findings);
+});

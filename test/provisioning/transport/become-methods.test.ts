@@ -27,6 +27,7 @@ describe("becoming another user", () => {
 
   test.each([
     ["sudo: a password is required", "sudo wants a password"],
+    ["WARNING: Your password has expired.", "the password of the login user has expired"],
     ["bob is not in the sudoers file.  This incident will be reported.", "the login user may not use sudo"],
     [
       "Sorry, user bob is not allowed to execute '/bin/sh' as root on web1.",

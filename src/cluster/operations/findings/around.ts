@@ -55,6 +55,7 @@ export const ailmentsOf = (host: string, subject?: string): readonly Cause[] => 
   { kind: "inodes-full", host },
   { kind: "names-lost", host },
   { kind: "names-slow", host },
+  { kind: "host-shut-out", host },
   { kind: "identity-lost", host },
   { kind: "packets-lost", host },
   { kind: "package-damaged", host, subject },

@@ -48,6 +48,8 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
           fix: `${around.type("run", own.some(isOfAllMasters) ? undefined : `-l ${there}`)}  # "plan" instead of "run" shows the difference`,
           after: [
             { kind: "service-missing", host: host.host },
+            // A run for this host alone would be refused.
+            { kind: "host-shut-out", host: host.host },
             ...(own.every((path) => `${path}/`.startsWith(`${host.details.ensemble?.dataFolder}/`))
               ? ["data-foreign", "data-removed"].map((kind) => ({
                   kind,

@@ -5,6 +5,7 @@ export const firewallFindings = (around: Around, unlocked: readonly string[]): r
   ...withoutWall(around),
   ...admittingAll(around),
   ...edited(around),
+  ...(isRunAtWork(around.report) === true ? [] : shutOut(around)),
   ...(isRunAtWork(around.report) === true ? [] : withoutLocks(around, unlocked)),
 ];
 
@@ -55,6 +56,31 @@ const edited = (around: Around): readonly Finding[] =>
       fix: around.type("run", `--tags firewall -l ${there}`),
       after: [{ kind: "service-hung", host, subject: "firewall" }],
     }));
+
+/**
+ * A host that came back with another address, or into the inventory. One that fares well all the same is let in by
+ * `cluster_allow`, or meets the others in another network.
+ */
+function shutOut(around: Around): readonly Finding[] {
+  const hosts = detailed(around);
+  const walls = hosts
+    .filter(({ services }) =>
+      services.some(({ service, state }) => service === "firewall" && state === "active"),
+    )
+    .flatMap(({ details: { members } }) => (members === undefined ? [] : [new Set(members)]));
+  return hosts.flatMap(({ host, services, details: { address, shutPorts } }) => {
+    if (address === undefined || services.length === 0 || walls.every((wall) => wall.has(address))) return [];
+    if (shutPorts.length === 0 && services.every(({ state }) => state === "active")) return [];
+    return {
+      kind: "host-shut-out",
+      weight: "failure",
+      host,
+      what: `${there} has the address ${address}, which the cluster's firewall does not know`,
+      why: "the others do not let it in, and its daemons may be set to an address of before",
+      fix: `${around.type("run")}  # for all hosts: each of them has to hear of it`,
+    };
+  });
+}
 
 /** Hosts whose daemons answer everybody: the role firewall was told so, or never ran there. */
 const withoutWall = (around: Around): readonly Finding[] =>

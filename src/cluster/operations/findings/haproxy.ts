@@ -146,7 +146,10 @@ function unservedHere({ host, details }: DetailedHost, around: Around): readonly
   );
   if (down.length === 0) return [];
   const everywhere = detailed(around).flatMap((each) => each.details.haproxy?.backends ?? []);
-  const served = new Set(everywhere.filter(({ isUp }) => isUp).map(({ name }) => name));
+  // An HAProxy that has just started takes servers for well until it has checked them.
+  const served = new Set(
+    everywhere.filter(({ isUp, since }) => isUp && report.at - since >= downMs).map(({ name }) => name),
+  );
   const alone = down.filter(({ name }) => served.has(name));
   const apps = report.hosts
     .flatMap(({ marathon }) => marathon?.led?.apps ?? [])

@@ -53,8 +53,7 @@ const emptyTreeSh = 'cd "$0" && [ "$(pwd -P)" = "$0" ] && find . -xdev -type f -
 function emptied({ path, kb, files, isTree }: Hog): string {
   // What lies beside the logs of a container is the container itself, wherever Docker's folder was moved to.
   const isContainer = /^\/var\/lib\/docker\/containers\/|\/containers\/[0-9a-f]{64}$/.test(path);
-  const spared = /backup/i.test(path) ? " ! -name '*.backup'" : "";
-  const which = isContainer ? "-type f -name '*.log*'" : `-type f${spared}`;
+  const which = isContainer ? "-type f -name '*.log*'" : "-type f ! -name '*.backup'";
   const command = isTree
     ? shellWords(["sh", "-c", emptyTreeSh, path])
     : `find ${shellQuote(path)} -maxdepth 1 ${which} -delete`;

@@ -298,6 +298,8 @@ printf '%s\\n' "$disks" | while read -r used inodes free place; do
   esac
 done
 m admits-all; grep -E '^add element inet provision allowed6? .*/0[ ,]' /etc/provision/firewall.nft 2>/dev/null
+# All hosts have the same lines, and a thousand slaves would send a million.
+m members; [ ! -e /etc/default/mesos-master ] || grep '^add element inet provision members ' /etc/provision/firewall.nft 2>/dev/null
 m firewall-edited; ${shellWords(["sh", "-c", compareFirewall, "sh", "/etc/provision/firewall.nft"])} 2>/dev/null`;
 
 const rulesScript = `

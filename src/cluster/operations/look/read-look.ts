@@ -75,6 +75,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       memory: memoryIn(text("memory")),
       isFirewallEdited: text("firewall-edited") === "" ? undefined : true,
       admitsAll: text("admits-all") === "" ? undefined : true,
+      members: text("members").match(/(?<=[{,] )[\d.]+(?=,| \})/g) ?? undefined,
       refusingRules: linesOf(text("rules")),
       admittingRules: linesOf(text("admitting")),
       frontPorts: linesOf(text("front")).map(Number),
