@@ -45,20 +45,53 @@ export const asFloat = (value: number): JsonValue =>
 export const isJsonObject = (value: unknown): value is JsonObject =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Float);
 
-/** JSON that others wrote: whole floats stay floats, and long whole numbers whole. Throws SyntaxError. */
-export const parseData = (text: string): JsonValue =>
-  JSON.parse(text, (_name, value: unknown, context?: { readonly source?: string }): unknown => {
-    if (!Number.isInteger(value)) return value;
+/** A key may be any scalar, as in YAML and Python. */
+export type Pair = readonly [key: JsonValue, member: JsonValue];
+
+const pairsByObject = new WeakMap<JsonObject, readonly Pair[]>();
+const isDigits = (text: string): boolean => text < ":" && /^\d+$/.test(text);
+
+/**
+ * An object has only text as keys, and puts those of digits first, ascending. Where that loses something, the pairs are
+ * kept beside it, for templates and for JSON that is written. A copy has them only if it is made of `pairsIn`.
+ */
+export function objectOfPairs(pairs: readonly Pair[]): JsonObject {
+  const made: JsonObject = Object.fromEntries(pairs);
+  if (pairs.some(([key]) => typeof key !== "string" || isDigits(key))) pairsByObject.set(made, pairs);
+  return made;
+}
+export const keptPairs = (object: JsonObject): readonly Pair[] | undefined => pairsByObject.get(object);
+export const pairsIn = (object: JsonObject): readonly Pair[] => keptPairs(object) ?? Object.entries(object);
+
+/** In valid JSON this finds keys of digits, and nothing else. */
+const keyOfDigits = /([{,]\s*")(\d+"\s*:)/g;
+/** With this before them they keep their places. Unicode has set it aside for such use. */
+const mark = "\ufdd0";
+const isMarked = (key: string): boolean => key.startsWith(mark) && isDigits(key.slice(1));
+
+/** JSON that others wrote: whole floats stay floats, long whole numbers whole, keys in their order. Throws SyntaxError. */
+export function parseData(text: string): JsonValue {
+  const marked = text.replace(keyOfDigits, `$1${mark}$2`);
+  const hasMarks = marked.length > text.length;
+  // An error must speak of the text as it was given.
+  if (hasMarks) JSON.parse(text);
+  // The reviver's third argument has the text of a number (ES2025), which tells 1.0 from 1.
+  return JSON.parse(marked, (_name, value: unknown, context?: { readonly source?: string }): unknown => {
+    if (hasMarks && isJsonObject(value) && Object.keys(value).some(isMarked))
+      return objectOfPairs(pairsIn(value).map(([key, member]) => [unmarked(String(key)), member]));
+    if (typeof value !== "number") return value;
     const source = context?.source ?? "";
-    if (/[.eE]/.test(source)) return new Float(Number(value));
-    return asWhole(BigInt(source));
+    if (/[.eE]/.test(source)) return asFloat(value);
+    return Number.isSafeInteger(value) ? value : BigInt(source);
   }) as JsonValue;
+}
+const unmarked = (key: string): string => (isMarked(key) ? key.slice(1) : key);
 
 /** As Python's json.dumps writes it, byte for byte: so that a file which Ansible wrote is right already. */
 export function pythonJson(value: JsonValue): string {
   if (Array.isArray(value)) return `[${value.map((item: JsonValue) => pythonJson(item)).join(", ")}]`;
   if (isJsonObject(value)) {
-    const entries = Object.entries(value).map(([name, item]) => `${pythonJson(name)}: ${pythonJson(item)}`);
+    const entries = pairsIn(value).map(([key, item]) => `${pythonJson(String(key))}: ${pythonJson(item)}`);
     return `{${entries.join(", ")}}`;
   }
   if (value instanceof Float || typeof value === "bigint") return String(value);

@@ -1,5 +1,6 @@
 /** An inventory in TOML, as the YAML one that says the same. Python reads it: ansible-inventory cannot print its times. */
-import { fromJson, parseJsonText } from "../source/from-json.ts";
+import { parseData } from "../../base/json.ts";
+import { fromJson } from "../source/from-json.ts";
 import type { SourceNode } from "../source/node.ts";
 import { inventoryError } from "./inventory-errors.ts";
 import { execute } from "./run-script.ts";
@@ -26,7 +27,7 @@ export async function readToml(file: string): Promise<SourceNode> {
   );
   if (code !== 0)
     throw inventoryError(file, span, failure ?? stderr.trim().split("\n").at(-1) ?? "", { why });
-  return withTimes(fromJson(parseJsonText(stdout), span));
+  return withTimes(fromJson(parseData(stdout), span));
 }
 
 function withTimes(node: SourceNode): SourceNode {

@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import type { Span } from "../../base/errors.ts";
-import { isJsonObject, type JsonObject } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, pairsIn, parseData } from "../../base/json.ts";
 import { installedAnsible } from "../python/installed-ansible.ts";
-import { fromJson, parseJsonText, WrittenFloat } from "../source/from-json.ts";
+import { fromJson } from "../source/from-json.ts";
 import type { SourceNode } from "../source/node.ts";
 import type { VaultSecret } from "../vars/vault/vault.ts";
 import type { InventoryBuilder } from "./inventory-builder.ts";
@@ -69,7 +69,7 @@ class ScriptInventory {
 
   async read(): Promise<void> {
     const listed = await this.#run(["--list"]);
-    for (const [name, group] of Object.entries(listed)) if (name !== "_meta") this.#group(name, group);
+    for (const [name, group] of pairsIn(listed)) if (name !== "_meta") this.#group(String(name), group);
     const meta = listed["_meta"];
     const hostvars = isJsonObject(meta) ? meta["hostvars"] : undefined;
     for (const host of this.#hosts) {
@@ -115,8 +115,8 @@ class ScriptInventory {
       throw this.#error(`"${args.join(" ")}" ended with ${code}${said === "" ? "" : `: ${said}`}`);
     if (args[0] === "--host" && stdout.trim() === "") return {};
     try {
-      const parsed = parseJsonText(stdout);
-      if (isJsonObject(parsed) && !(parsed instanceof WrittenFloat)) return parsed;
+      const parsed = parseData(stdout);
+      if (isJsonObject(parsed)) return parsed;
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
     }

@@ -1,12 +1,16 @@
-import type { JsonValue } from "../../base/json.ts";
+import { asFloat, type JsonValue, objectOfPairs } from "../../base/json.ts";
 import type { MapNode, ScalarNode, SourceNode } from "./node.ts";
 
-/** The value alone, places and tags dropped. Keys become text as JSON has them. */
+/** The value alone, places and tags dropped. */
 export function toPlain(node: SourceNode): JsonValue {
   if (node.kind === "scalar") return node.value as JsonValue;
   if (node.kind === "list") return node.items.map(toPlain);
-  return Object.fromEntries(node.entries.map(({ key, value }) => [keyText(key), toPlain(value)]));
+  return objectOfPairs(node.entries.map(({ key, value }) => [keyOf(key), toPlain(value)]));
 }
+
+/** A key as Python has it: `8.0` is not written "8". */
+export const keyOf = ({ value, float }: ScalarNode): JsonValue =>
+  float === true ? asFloat(Number(value)) : (value as JsonValue);
 
 /** A key as text: `1`, `true` and `null` keys as JSON writes them. */
 export const keyText = (key: ScalarNode): string => String(key.value);

@@ -3,7 +3,7 @@
  * has set once more, and playbooks rely on it. Here only those braces are rendered that the task itself has within
  * others: what a host said stays data.
  */
-import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, objectOfPairs, pairsIn } from "../../base/json.ts";
 import type { ScalarNode, SourceNode } from "../source/node.ts";
 import { scalarsIn } from "./written-text.ts";
 
@@ -16,7 +16,7 @@ export function withInnerBraces(
   const inner = new Map(scalarsIn(written).flatMap(innerBraces));
   if (inner.size === 0) return facts;
   const members = (map: JsonObject): JsonObject =>
-    Object.fromEntries(Object.entries(map).map(([name, member]) => [name, fill(member)]));
+    objectOfPairs(pairsIn(map).map(([key, member]) => [key, fill(member)]));
   const fill = (each: JsonValue): JsonValue => {
     if (Array.isArray(each)) return each.map(fill);
     if (isJsonObject(each)) return members(each);

@@ -1,7 +1,7 @@
 /** A date that is written in a set_fact stays a date, though the arguments of a module hold it as text. */
 import type { Span } from "../../base/errors.ts";
-import { Float, isJsonObject, type JsonValue } from "../../base/json.ts";
-import type { MapNode, SourceNode } from "../source/node.ts";
+import { Float, isJsonObject, type JsonValue, pairsIn } from "../../base/json.ts";
+import type { MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { setVariable, type Variable } from "./variable.ts";
 
 /** `value` is what the member `name` of `written` was rendered to. */
@@ -28,12 +28,17 @@ function settled(value: JsonValue, node: SourceNode | undefined, span: Span): So
     return { kind: "list", items: value.map((item, at) => settled(item, written[at], span)), span };
   }
   if (isJsonObject(value)) {
-    const entries = Object.entries(value).map(([name, member]) => ({
-      key: { kind: "scalar", value: name, tag: "!unsafe", span } as const,
-      value: settled(member, memberOf(node, name), span),
+    const entries = pairsIn(value).map(([key, member]) => ({
+      key: settledScalar(key, span),
+      value: settled(member, memberOf(node, String(key instanceof Float ? key.value : key)), span),
     }));
     return { kind: "map", entries, span };
   }
+  return settledScalar(value, span);
+}
+
+/** A scalar of data as a node that is never rendered. */
+export function settledScalar(value: JsonValue, span: Span): ScalarNode {
   if (value instanceof Float) return { kind: "scalar", value: value.value, float: true, span };
   return { kind: "scalar", value: value as string | number | boolean | null, tag: "!unsafe", span };
 }

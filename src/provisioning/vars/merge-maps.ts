@@ -4,9 +4,10 @@
  */
 
 import type { Span } from "../../base/errors.ts";
-import { isJsonObject, type JsonValue } from "../../base/json.ts";
-import type { MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.ts";
+import { isJsonObject, type JsonValue, pairsIn } from "../../base/json.ts";
+import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
 import { keyText } from "../source/to-plain.ts";
+import { settledScalar } from "./keeping-times.ts";
 import type { Variable } from "./variable.ts";
 
 /** `definitions` of one name, the strongest first. */
@@ -47,10 +48,9 @@ function mapOf(variable: Variable): MapNode | undefined {
 /** What a host said is never rendered. */
 function nodeOf(value: JsonValue, span: Span): SourceNode {
   if (Array.isArray(value)) return { kind: "list", items: value.map((item) => nodeOf(item, span)), span };
-  if (!isJsonObject(value))
-    return { kind: "scalar", value: value as ScalarNode["value"], tag: "!unsafe", span };
-  const entries = Object.entries(value).map(([name, member]) => ({
-    key: { kind: "scalar" as const, value: name, span },
+  if (!isJsonObject(value)) return settledScalar(value, span);
+  const entries = pairsIn(value).map(([key, member]) => ({
+    key: settledScalar(key, span),
     value: nodeOf(member, span),
   }));
   return { kind: "map", entries, span };

@@ -1,6 +1,6 @@
 /** The Jinja in a value, a text or a file, evaluated with the variables that are seen there. */
 import { ProvisionError, type Span } from "../../base/errors.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, objectOfPairs, pairsIn } from "../../base/json.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { bareValue, holds, renderedHolds, renderedValue } from "./conditions.ts";
 import { omitPlaceholder } from "./expressions/globals.ts";
@@ -132,11 +132,11 @@ export function dropOmitted(value: JsonValue): JsonValue | undefined {
   if (!holdsOmitted(value)) return value;
   if (Array.isArray(value)) return value.map(dropOmitted).filter((item) => item !== undefined);
   if (!isJsonObject(value)) return value;
-  const kept = Object.entries(value).flatMap(([key, member]) => {
+  const kept = pairsIn(value).flatMap(([key, member]) => {
     const left = dropOmitted(member);
     return left === undefined ? [] : [[key, left] as const];
   });
-  return Object.fromEntries(kept);
+  return objectOfPairs(kept);
 }
 
 /** Faults become errors with a place; everything else that is thrown is a defect and goes on. */

@@ -3,12 +3,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
+import { parseData } from "../../../src/base/json.ts";
 import { expandRange } from "../../../src/provisioning/inventory/expand-range.ts";
 import { parseHostAddress } from "../../../src/provisioning/inventory/host-address.ts";
 import { hostNames } from "../../../src/provisioning/inventory/host-names.ts";
 import { pairFix, sectionFix } from "../../../src/provisioning/inventory/ini-fixes.ts";
 import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
-import { fromJson, parseJsonText } from "../../../src/provisioning/source/from-json.ts";
+import { fromJson } from "../../../src/provisioning/source/from-json.ts";
 import { readableText } from "../../../src/provisioning/source/readable-text.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 import { plainValue } from "../../../src/provisioning/source/yaml-scalar.ts";
@@ -108,7 +109,7 @@ describe("a script", () => {
   test("writes floats, large numbers and tagged texts as Ansible does", () => {
     const text =
       '[1.0, 1e2, 9007199254740993, {"__ansible_unsafe": "a"}, {"__ansible_vault": "a", "b": 1}, {"__ansible_vault": 1}]';
-    expect(fromJson(parseJsonText(text), span)).toMatchObject({
+    expect(fromJson(parseData(text), span)).toMatchObject({
       items: [
         { value: 1, float: true },
         { float: true },

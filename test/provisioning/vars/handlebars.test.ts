@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
+import { objectOfPairs } from "../../../src/base/json.ts";
 import { renderTemplateFile } from "../../../src/provisioning/vars/render.ts";
 import { contextOf } from "./contexts.ts";
 
@@ -10,6 +11,10 @@ const context = contextOf({
     yes: true,
     none: null,
     empty: [],
+    ports: objectOfPairs([
+      [443, "a"],
+      ["80", "b"],
+    ]),
     hosts: [
       { id: 1, name: "a" },
       { id: 2, name: "b", role: "x" },
@@ -33,6 +38,7 @@ describe("a Handlebars template", () => {
   test.each<[string, string]>([
     ["{{port}} {{html}} {{yes}} [{{none}}]", "80 <a&b=c> true []"],
     ["{{address}}", "http://h:80"],
+    ["{{ports.[443]}} {{ports.[80]}} {{#each ports}}{{@key}};{{/each}}", "a b 443;80;"],
     [
       "{{lt 1 1}} {{lte 1 1}} {{gt 1 1}} {{gte 1 1}} {{lte 1 2}} {{gte 1 2}}",
       "false true false true true false",

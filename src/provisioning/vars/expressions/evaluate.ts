@@ -6,7 +6,7 @@ import type { Arguments, CompareOperator, Expression } from "./ast.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
 import { askedForClassName, isTypeName, tellingMethods, withOneNameOfText } from "./kind-questions.ts";
 import { limitText } from "./limit-size.ts";
-import { type Locals, own, ownCopy, type TextPosition } from "./locals.ts";
+import { changesValues, type Locals, own, ownCopy, type TextPosition } from "./locals.ts";
 import { attributeOf, itemOf, iterate, sliceOf } from "./members.ts";
 import { callMethod } from "./methods.ts";
 import type { Runtime } from "./runtime.ts";
@@ -321,6 +321,9 @@ export function applyFilter(
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
   const made = evaluation.runtime.filter(node.name, input, given);
+  const isRead = typeof input === "string" && (node.name === "from_json" || node.name === "from_yaml");
+  // What they read from text is new at every depth, which matters only to a template that changes values.
+  if (isRead && changesValues(evaluation.position.text)) return ownCopy(made);
   return handsOn.has(node.name) ? made : own(made);
 }
 

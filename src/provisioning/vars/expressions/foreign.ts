@@ -1,9 +1,8 @@
 /** Filters, tests and lookups that are not built in: asked of those who have them. What they give is data. */
 import { ProvisionError } from "../../../base/errors.ts";
-import type { JsonValue } from "../../../base/json.ts";
+import { type JsonValue, parseData } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { PluginCall, PluginKind } from "../plugins.ts";
-import { parsePythonJson } from "./parse-json.ts";
 import { fromPython, nodeToPython, toPython } from "./python-kinds.ts";
 import type { Runtime } from "./runtime.ts";
 import { type CallArgs, Fault, Undefined, type Value } from "./value.ts";
@@ -50,7 +49,7 @@ export function callForeign(
     throw new Fault(`the ${kind} "${name}" failed: ${problem}`, undefined, { says });
   }
   if (!("json" in answer)) throw new Error("a plugin wants what it was given");
-  return fromPython(parsePythonJson(answer.json));
+  return fromPython(parseData(answer.json));
 }
 
 /** Variables as they are written: a plugin renders those that it looks at. */

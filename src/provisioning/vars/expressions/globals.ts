@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { SourceNode } from "../../source/node.ts";
-import { toPlain } from "../../source/to-plain.ts";
+import { keyOf, toPlain } from "../../source/to-plain.ts";
 import { makeDateTime } from "./date-time.ts";
 import { limitItems } from "./limit-size.ts";
 import { Cycler, Joiner, Namespace, NativeFunction } from "./loop.ts";
@@ -128,7 +128,7 @@ class AllVariables extends PyObject {
       );
     if (node.kind === "scalar") return node.value;
     if (node.kind === "list") return node.items.map(member);
-    return Dict.of(node.entries.map(({ key, value }) => [key.value, member(value)] as const));
+    return Dict.of(node.entries.map(({ key, value }) => [keyOf(key), member(value)] as const));
   }
   override readonly hasKeys = true;
   override keys(): readonly string[] {

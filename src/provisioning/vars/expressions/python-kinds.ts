@@ -2,6 +2,7 @@
 import { asFloat, type JsonValue } from "../../../base/json.ts";
 import { kindMark } from "../../python/kinds-program.ts";
 import type { ScalarNode, SourceNode } from "../../source/node.ts";
+import { keyOf } from "../../source/to-plain.ts";
 import { DateTime, TimeDelta, writtenTime } from "./date-time.ts";
 import { spendOn } from "./render-budget.ts";
 import {
@@ -38,9 +39,7 @@ export function toPython(value: Value): JsonValue {
 export function nodeToPython(node: SourceNode, ofTagged: (node: ScalarNode) => JsonValue): JsonValue {
   if (node.kind === "list") return node.items.map((item) => nodeToPython(item, ofTagged));
   if (node.kind === "map")
-    return mappingOf(
-      node.entries.map(({ key, value }) => [key.value as JsonValue, nodeToPython(value, ofTagged)]),
-    );
+    return mappingOf(node.entries.map(({ key, value }) => [keyOf(key), nodeToPython(value, ofTagged)]));
   const { value } = node;
   if (node.tag !== undefined) return ofTagged(node);
   if (node.time === true) return toPython(writtenTime(String(value)));
@@ -53,7 +52,7 @@ function mappingOf(pairs: readonly (readonly [JsonValue, JsonValue])[]): JsonVal
   return isPlain ? Object.fromEntries(pairs) : marked("pairs", pairs);
 }
 
-/** `value` is as `parsePythonJson` gives it. */
+/** `value` is as `parseData` gives it. */
 export function fromPython(value: Value): Value {
   if (isList(value)) return value.map(fromPython);
   if (!isMapping(value)) return value;

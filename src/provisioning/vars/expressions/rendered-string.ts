@@ -3,10 +3,11 @@
  * for text. And the newlines at its end, which Jinja drops and Ansible gives back.
  */
 import type { Span } from "../../../base/errors.ts";
+import { parseData } from "../../../base/json.ts";
 import { parsePythonLiteral } from "../../python/literal.ts";
 import type { SourceNode } from "../../source/node.ts";
+import { keyOf } from "../../source/to-plain.ts";
 import type { Arguments, Template } from "./ast.ts";
-import { parsePythonJson } from "./parse-json.ts";
 import { Dict, Fault, float, type Value } from "./value.ts";
 
 const lastNewlines = (text: string): number => /(?<!\n)\n*$/.exec(text)?.[0].length ?? 0;
@@ -51,7 +52,7 @@ export function dataIn(text: string): Value | undefined {
   if (text === "True" || text === "False") return text === "True";
   if (!/^[[{]/.test(text)) return undefined;
   try {
-    return parsePythonJson(text);
+    return parseData(text);
   } catch (error) {
     if (!(error instanceof Fault || error instanceof SyntaxError)) throw error;
     const literal = parsePythonLiteral(inPythonsWords(text.trimEnd()), anywhere);
@@ -81,6 +82,6 @@ function withoutTemplates(node: SourceNode): Value {
   if (node.kind === "scalar")
     return typeof node.value === "number" && node.float === true ? float(node.value) : node.value;
   const dict = new Dict();
-  for (const { key, value } of node.entries) dict.set(key.value, withoutTemplates(value));
+  for (const { key, value } of node.entries) dict.set(keyOf(key), withoutTemplates(value));
   return dict;
 }

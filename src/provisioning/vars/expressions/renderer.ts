@@ -7,6 +7,7 @@
 import { randomInt } from "node:crypto";
 import type { Span } from "../../../base/errors.ts";
 import type { MapNode, ScalarNode, SourceNode } from "../../source/node.ts";
+import { keyOf } from "../../source/to-plain.ts";
 import { renderHandlebars } from "../handlebars/render-handlebars.ts";
 import type { RenderContext } from "../render-context.ts";
 import { dataVariable, inFrontOf, type Scope } from "../variable.ts";
@@ -169,7 +170,7 @@ export class Renderer implements Runtime {
 
   #renderMap(node: MapNode, subject: string | undefined): Value {
     const dict = new Dict();
-    for (const { key, value } of node.entries) dict.set(key.value, this.renderNode(value, subject));
+    for (const { key, value } of node.entries) dict.set(keyOf(key), this.renderNode(value, subject));
     return dict;
   }
 
@@ -277,7 +278,7 @@ export class Renderer implements Runtime {
 
   renderFile(file: string, text: string, { variables, ...options }: RenderFileOptions = {}): string {
     const renderer = variables === undefined ? this : this.#seeing(variables);
-    // The file itself sees what they are: a mapping's keys may be numbers.
+    // The file itself sees what they are: a time is no text.
     const locals = new Locals();
     for (const [name, value] of variables ?? []) locals.set(name, value);
     const parsed = fileSyntax(text, options.syntax);

@@ -2,10 +2,20 @@
  * Values while an expression is evaluated: plain data plus what Python tells apart and JSON does not. An integral
  * float is a Float (2.0 prints "2.0"), any other fraction a plain number; integers beyond 2^53 are bigints; a Tuple
  * is a list that prints with parentheses; a Dict keeps the order and the types of its keys. Objects that came as data
- * stay plain objects: only own properties of them are ever read. Everything becomes JsonValue again in `toJson`.
+ * stay plain objects: only own properties of them are ever read, or the pairs that `objectOfPairs` has kept. Everything
+ * becomes JsonValue again in `toJson`.
  */
 
-import { asWhole, Float, isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import {
+  asWhole,
+  Float,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  keptPairs,
+  objectOfPairs,
+  type Pair,
+} from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
 import { Fault, type Missing } from "./fault.ts";
 import { spendOn } from "./render-budget.ts";
@@ -88,7 +98,7 @@ export abstract class PyObject {
   json(): JsonValue {
     const keys = this.keys();
     if (keys === undefined) return this.text();
-    return Object.fromEntries(keys.map((key) => [key, toJson(this.listed(key))]));
+    return objectOfPairs(keys.map((key) => [key, toJson(this.listed(key))]));
   }
   /** As a module gets it. */
   argument(): JsonValue {
@@ -225,21 +235,36 @@ export type Mapping = Dict | JsonObject | PyObject;
 export const isMapping = (value: Value): value is Mapping =>
   value instanceof Dict || isData(value) || (value instanceof PyObject && value.hasKeys);
 
-/** An own member of a mapping, never anything inherited. JSON objects answer to whole numbers as to their digits. */
+const dictsByPairs = new WeakMap<readonly Pair[], Dict>();
+
+/** The Dict that an object stands for, if it has keys that an object cannot hold. It is shared: nobody may change it. */
+function keptDict(object: JsonObject): Dict | undefined {
+  const pairs = keptPairs(object);
+  if (pairs === undefined) return undefined;
+  if (!dictsByPairs.has(pairs)) dictsByPairs.set(pairs, Dict.of(pairs));
+  return dictsByPairs.get(pairs);
+}
+
+/** An own member of a mapping, never anything inherited. Other objects answer to whole numbers as to their digits. */
 export function mappingGet(map: Mapping, key: Value): Value | undefined {
   if (map instanceof Dict) return map.get(key);
   if (map instanceof PyObject) return map.item(key);
+  const kept = keptDict(map);
+  if (kept !== undefined) return kept.get(key);
   const name = typeof key === "number" ? String(key) : key;
   return typeof name === "string" ? ownEntry(map, name) : undefined;
 }
 export function mappingKeys(map: Mapping): Value[] {
   if (map instanceof Dict) return [...map.keys()];
-  return map instanceof PyObject ? [...(map.keys() ?? [])] : Object.keys(map);
+  if (map instanceof PyObject) return [...(map.keys() ?? [])];
+  const kept = keptDict(map);
+  return kept === undefined ? Object.keys(map) : [...kept.keys()];
 }
 export function mappingEntries(map: Mapping): [Value, Value][] {
   if (map instanceof Dict) return [...map.entries()];
   if (map instanceof PyObject) return [...(map.keys() ?? [])].map((key) => [key, map.listed(key)]);
-  return Object.entries(map);
+  const kept = keptDict(map);
+  return kept === undefined ? Object.entries(map) : [...kept.entries()];
 }
 
 export const isFloat = (value: Value): value is number | Float =>
@@ -293,14 +318,16 @@ function plain(value: Value, use: "json" | "data" | "argument"): JsonValue {
   }
   if (value instanceof Dict) {
     spendOn(value.size);
-    const pairs = [...value.entries()].map(([key, member]) => [keyText(key), plain(member, use)] as const);
-    return Object.fromEntries(pairs);
+    return objectOfPairs([...value.entries()].map(([key, member]) => [plainKey(key), plain(member, use)]));
   }
+  const pairs = keptPairs(value);
+  if (pairs !== undefined) return objectOfPairs(pairs.map(([key, member]) => [key, plain(member, use)]));
   // What JSON brought may hold floats and long numbers, too.
   const copy: Record<string, Value> = { ...value };
   for (const key of Object.keys(copy)) copy[key] = plain(copy[key] ?? null, use);
   return copy as JsonValue;
 }
+const plainKey = (key: Value): JsonValue => (key === null || isNumeric(key) ? toData(key) : keyText(key));
 /** A key as JSON writes it. */
 export function keyText(key: Value): string {
   if (typeof key === "string") return key;

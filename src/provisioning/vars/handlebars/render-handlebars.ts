@@ -21,6 +21,7 @@ import {
   isList,
   isMapping,
   mappingEntries,
+  mappingGet,
   Undefined,
   type Value,
 } from "../expressions/value.ts";
@@ -218,11 +219,11 @@ class Evaluation {
   }
 
   #follow(start: Value, parts: readonly string[], at: number): Value {
-    return parts.reduce<Value>(
-      (value, part) =>
-        isList(value) && /^\d+$/.test(part) ? itemOf(value, Number(part), at) : attributeOf(value, part, at),
-      start,
-    );
+    return parts.reduce<Value>((value, part) => {
+      const isNumber =
+        /^\d+$/.test(part) && (isList(value) || (isMapping(value) && mappingGet(value, part) === undefined));
+      return isNumber ? itemOf(value, Number(part), at) : attributeOf(value, part, at);
+    }, start);
   }
 
   #data(path: hbs.AST.PathExpression, level: Level): Value {

@@ -2,13 +2,14 @@
 
 import { ProvisionError } from "../../../../base/errors.ts";
 import { decodeHostText, encodeHostText } from "../../../../base/host-text.ts";
+import { parseData } from "../../../../base/json.ts";
 import type { SourceNode } from "../../../source/node.ts";
 import { parseYaml } from "../../../source/parse-yaml.ts";
+import { keyOf } from "../../../source/to-plain.ts";
 import { compileQuery } from "../compile.ts";
 import { writtenTime } from "../date-time.ts";
 import { callForeign } from "../foreign.ts";
 import { jsonText } from "../json-text.ts";
-import { parsePythonJson } from "../parse-json.ts";
 import { asText, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import {
   Dict,
@@ -97,7 +98,7 @@ function yamlValue(text: string): Value {
 function ofNode(node: SourceNode): Value {
   if (node.kind === "list") return node.items.map(ofNode);
   if (node.kind === "map")
-    return Dict.of(node.entries.map(({ key, value }) => [key.value, ofNode(value)] as const));
+    return Dict.of(node.entries.map(({ key, value }) => [keyOf(key), ofNode(value)] as const));
   if (node.time === true) return writtenTime(String(node.value));
   return node.float === true ? float(Number(node.value)) : node.value;
 }
@@ -150,7 +151,7 @@ export const dataFilters: Readonly<Record<string, Filter>> = {
   to_nice_json: (input, call) => json(input, call, { indent: 4, sortKeys: true, ascii: true }),
   tojson: (input, call) =>
     json(input, call, { sortKeys: true, ascii: true }).replace(/[<>&']/g, (char) => markup[char] ?? char),
-  from_json: (input) => (typeof input === "string" ? guarded("JSON", () => parsePythonJson(input)) : input),
+  from_json: (input) => (typeof input === "string" ? guarded("JSON", () => parseData(input)) : input),
   to_yaml: (input, call) => yaml(input, call, { indent: 2, style: "leaves" }),
   to_nice_yaml: (input, call) => yaml(input, call, { indent: 4, style: "block" }),
   from_yaml: fromYaml,

@@ -1,6 +1,6 @@
 /** The words of a JMESPath expression, as json_query takes it. */
 
-import { parsePythonJson } from "../parse-json.ts";
+import { parseData } from "../../../../base/json.ts";
 import { Fault, type Value } from "../value.ts";
 
 export interface Token {
@@ -39,7 +39,7 @@ function tokenOf(groups: Record<string, string | undefined>, text: string): Omit
 
 function jsonOf(json: string, text: string): Value {
   try {
-    return parsePythonJson(json);
+    return parseData(json);
   } catch {
     throw new Fault(`json_query cannot read ${json} in "${text}"`);
   }
@@ -48,7 +48,7 @@ function jsonOf(json: string, text: string): Value {
 /** JSON between backticks; what is none is text, as in the first versions of the language. */
 function literalOf(json: string): Value {
   try {
-    return parsePythonJson(json);
+    return parseData(json);
   } catch {
     return json.trimStart();
   }
