@@ -24,7 +24,10 @@ class Watched(InventoryManager):
     def parse_source(self, source, *args, **options):
         if next(left, None) is None:
             for each in [*self.hosts.values(), *self.groups.values()]: before[type(each), each.name] = variables(each)
-        return super().parse_source(source, *args, **options)
+        is_read = super().parse_source(source, *args, **options)
+        # Groups without a parent go into "all" after the last source, which may be a later one: the order of hosts depends on it.
+        self.on_top = [g.name for g in self.groups['all'].child_groups]
+        return is_read
 
 left = iter(sources[1:])
 try: inventory = Watched(loader=files, sources=sources)
@@ -32,5 +35,6 @@ except Exception as error: sys.exit(str(error))
 groups = {
     name: {'hosts': [h.name for h in group.hosts], 'children': [g.name for g in group.child_groups], 'vars': changed(group)}
     for name, group in inventory.groups.items()}
+groups['all']['children'] = inventory.on_top
 say(dict(groups, _meta={'hostvars': {name: changed(host) for name, host in inventory.hosts.items()}}))
 `.trim();
