@@ -169,7 +169,7 @@ function sizeFacts(row: ReturnType<typeof namedFields> = {}): JsonObject {
     block_size: count("size"),
     block_total: count("blocks"),
     block_available: count("available"),
-    block_used: count("blocks") - count("free"),
+    block_used: count("blocks") - count("available"),
     inode_total: count("inodes"),
     inode_available: count("inodesFree"),
     inode_used: count("inodes") - count("inodesFree"),

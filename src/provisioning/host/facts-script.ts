@@ -123,7 +123,7 @@ elif command -v initctl >/dev/null 2>&1 && [ -d /etc/init ]; then echo upstart; 
 `.trim();
 
 const statMounts = `mt() { l=; while read -r d p t o x; do case $t in nfs*|cifs|smb*|fuse*|autofs|9p|ceph|gluster*|afs) continue;; esac
-case $d in /*|*:/*) case $p in *[!A-Za-z0-9_./:@,+=-]*) ;; *) l="$l $p";; esac;; esac; done </proc/mounts; [ -z "$l" ] || { m mounts; stat -f -c 'size=%s\tblocks=%b\tfree=%f\tavailable=%a\tinodes=%c\tinodesFree=%d\tpath=%n' $l 2>/dev/null; }; }
+case $d in /*|*:/*) case $p in *[!A-Za-z0-9_./:@,+=-]*) ;; *) l="$l $p";; esac;; esac; done </proc/mounts; [ -z "$l" ] || { m mounts; stat -f -c 'size=%s\tblocks=%b\tavailable=%a\tinodes=%c\tinodesFree=%d\tpath=%n' $l 2>/dev/null; }; }
 [ -r /proc/mounts ] && mt`;
 
 const listDisks =

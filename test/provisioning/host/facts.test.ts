@@ -145,7 +145,7 @@ const server: Read = {
     python: "executable=/usr/bin/python3\nversion=Python 3.12.3\n",
     caps: "Current: = cap_chown,cap_kill+ep\n",
     mounts:
-      "size=4096\tblocks=1000\tfree=400\tavailable=300\tinodes=50\tinodesFree=20\tpath=/\nsize=4096\tblocks=9\tfree=8\tavailable=7\tinodes=6\tinodesFree=5\tpath=/boot\n",
+      "size=4096\tblocks=1000\tavailable=300\tinodes=50\tinodesFree=20\tpath=/\nsize=4096\tblocks=9\tavailable=7\tinodes=6\tinodesFree=5\tpath=/boot\n",
     disks: [
       "/dev/disk/by-id:",
       "lrwxrwxrwx 1 root root 9 Jan 1 wwn-2 -> ../../sda",
