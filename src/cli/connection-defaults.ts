@@ -6,6 +6,7 @@ import type { ConnectionDefaults } from "../provisioning/engine/api/run-request.
 import {
   becomeMethodNamed,
   becomeMethodWords,
+  becomeWords,
   usualBecomeMethod,
 } from "../provisioning/transport/become-methods.ts";
 import { readPasswordFile } from "../provisioning/vars/vault/password-source.ts";
@@ -53,7 +54,7 @@ export async function connectionOf(
     becomeUser: options.value("become-user") ?? config.becomeUser,
     becomeMethod: method,
     becomeExe: config.becomeExe,
-    becomeFlags: config.becomeFlags?.split(/\s+/),
+    becomeFlags: config.becomeFlags === undefined ? undefined : becomeWords(config.becomeFlags),
     port: config.remotePort,
     shellExecutable: config.shellExecutable,
     pythonInterpreter: config.pythonInterpreter,

@@ -3,6 +3,7 @@ import { ownEntry } from "../../base/own-entry.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import type { PathAnswer, PathQuestion, PathStat } from "../host/question.ts";
 import type { Source, Step } from "../host/step.ts";
+import { splitWords } from "../python/split-words.ts";
 import { flag, text } from "./arguments.ts";
 import {
   attributeDiffs,
@@ -13,10 +14,10 @@ import {
   type WantedAttributes,
   wantedMode,
 } from "./attributes.ts";
+import { expandingWord, needsExpansion } from "./expanding-word.ts";
 import { shownContent } from "./file-text.ts";
 import type { Diff, ModuleResult, Outcome, Plan } from "./module.ts";
 import { refuse, told } from "./plan.ts";
-import { expandingWord, needsExpansion, splitWords } from "./split-words.ts";
 
 export const writeArgs = {
   backup: flag("Keep the old file beside the new one, with the time in its name.", { default: false }),

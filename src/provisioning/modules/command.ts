@@ -1,5 +1,6 @@
 import { defineArgs, flag, list, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
+import { expandingWord, needsExpansion } from "../module-kit/expanding-word.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
@@ -12,7 +13,7 @@ import {
   runResult,
   stdinOf,
 } from "../module-kit/run-guards.ts";
-import { expandingWord, needsExpansion, splitWords, type Words } from "../module-kit/split-words.ts";
+import { splitWords, type Words } from "../python/split-words.ts";
 
 const args = defineArgs(
   {

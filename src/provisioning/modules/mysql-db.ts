@@ -10,7 +10,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
-import { splitWords } from "../module-kit/split-words.ts";
+import { splitWords } from "../python/split-words.ts";
 import { packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
 import {
   askMysql,

@@ -8,8 +8,8 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
-import { splitWords } from "../module-kit/split-words.ts";
 import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
+import { splitWords } from "../python/split-words.ts";
 import { listPackagesSh } from "./parts/list-packages.ts";
 import {
   conflictIn,

@@ -10,8 +10,8 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
-import { splitWords } from "../module-kit/split-words.ts";
 import { vetFirstSh } from "../module-kit/vet-paths.ts";
+import { splitWords } from "../python/split-words.ts";
 import { packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
 import {
   databaseChanges,

@@ -6,7 +6,7 @@ import { hostPath } from "../module-kit/host-path.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { askGuards, guardArgs, notSupported, readGuards, runResult } from "../module-kit/run-guards.ts";
-import { splitWords } from "../module-kit/split-words.ts";
+import { splitWords } from "../python/split-words.ts";
 
 /**
  * $1: the folder that ansible_remote_tmp names, or nothing. $2 and $3 stand before and behind the script, and are read

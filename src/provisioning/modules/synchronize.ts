@@ -8,7 +8,7 @@ import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit
 import { defineModule } from "../module-kit/define-module.ts";
 import type { ModuleContext, Plan, SourceAnswer, TaskCall } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
-import { splitWords } from "../module-kit/split-words.ts";
+import { splitWords } from "../python/split-words.ts";
 
 const overOwn = "Of Ansible. Files travel over the connection that the run has;";
 

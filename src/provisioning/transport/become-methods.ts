@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { ProvisionError } from "../../base/errors.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
+import { splitWords } from "../python/split-words.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
 
 const becomeMethods = ["sudo", "su"] as const;
@@ -43,23 +44,25 @@ export function launchOf(become: Become | null): Launch {
 
 const launchers: Readonly<Record<BecomeMethod, (become: Become) => Launch>> = { sudo, su };
 
-/** A path with a blank stands in quotes, as in Ansible. */
-const wordsOf = (exe: string): readonly string[] =>
-  [...exe.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)].map(
-    ([, single, double, bare]) => single ?? double ?? bare ?? "",
-  );
+/** Of `become_exe` and `become_flags`. What has a blank in it stands in quotes, as in Ansible. */
+export function becomeWords(text: string): readonly string[] {
+  const split = splitWords(text);
+  if ("words" in split) return split.words;
+  const action = `become with ${shellQuote(text)}`;
+  throw new ProvisionError({ code: "bad-argument", action, state: split.refused, fix: split.fix });
+}
 
 function sudo({ user, password, flags, exe = "sudo" }: Become): Launch {
   const given = flags ?? ["-H"];
   if (password === undefined)
     return {
-      command: `exec ${shellWords([...wordsOf(exe), ...given, "-n", "-u", user, "--", shell, "-s", word])}`,
+      command: `exec ${shellWords([...becomeWords(exe), ...given, "-n", "-u", user, "--", shell, "-s", word])}`,
       word,
     };
   const text = `[provision ${randomBytes(12).toString("hex")}] password:`;
   const ready = randomBytes(16).toString("hex");
   const inner = `printf '%s\\n' ${ready}; exec ${shell}`;
-  const words = [...wordsOf(exe), ...given, "-S", "-p", text, "-u", user, "--", shell, "-c", inner];
+  const words = [...becomeWords(exe), ...given, "-S", "-p", text, "-u", user, "--", shell, "-c", inner];
   return { command: `exec ${shellWords(words)}`, prompt: { text, password }, ready };
 }
 
@@ -67,7 +70,7 @@ function sudo({ user, password, flags, exe = "sudo" }: Become): Launch {
 function su({ user, password, flags = [], exe = "su" }: Become): Launch {
   const ready = randomBytes(16).toString("hex");
   const inner = `printf '%s\\n' ${ready}; exec ${shell}`;
-  const [program = "", ...rest] = wordsOf(exe);
+  const [program = "", ...rest] = becomeWords(exe);
   // In `sudo su` it is sudo that asks, and it has no terminal to do so.
   const asking = /(^|\/)sudo$/.test(program) ? [password === undefined ? "-n" : "-S"] : [];
   const command = `exec ${shellWords([program, ...asking, ...rest, ...flags, user, "-s", shell, "-c", inner])}`;

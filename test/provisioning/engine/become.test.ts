@@ -54,6 +54,13 @@ test.each<[string, Values, Values, Values, object | null]>([
     { flags: ["-H", "-n"] },
   ],
   [
+    "root with a flag in quotes",
+    { ansible_become_flags: "-D '/srv/my app'" },
+    { become: true },
+    {},
+    { flags: ["-D", "/srv/my app"] },
+  ],
+  [
     "root with the options' flags",
     { ansible_become_flags: " " },
     { become: true },

@@ -12,8 +12,8 @@ import {
   text,
   whole,
 } from "../../../src/provisioning/module-kit/arguments.ts";
-import { splitWords } from "../../../src/provisioning/module-kit/split-words.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import { splitWords } from "../../../src/provisioning/python/split-words.ts";
 import fc from "../../support/property.ts";
 
 const schema = defineArgs({

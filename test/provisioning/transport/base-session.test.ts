@@ -58,6 +58,7 @@ test.each([
   [{ method: "su", exe: "sudo su -" }, /^exec sudo -n su - root -s /],
   [{ method: "su", exe: "sudo su -", password: "x" }, /^exec sudo -S su - root -s /],
   [{ method: "sudo", exe: "sudo -E" }, /^exec sudo -E -H -n /],
+  [{ method: "sudo", exe: "/opt/'my tools'/sudo" }, /^exec '\/opt\/my tools\/sudo' -H /],
 ] as const)("a program to become somebody may be several words: %j", (become, command) => {
   expect(launchOf({ user: "root", ...become }).command).toMatch(command);
 });

@@ -4,7 +4,7 @@
  */
 import { shellWords } from "../../../base/shell-quote.ts";
 import type { Step } from "../../host/step.ts";
-import { splitWords } from "../../module-kit/split-words.ts";
+import { splitWords } from "../../python/split-words.ts";
 
 type RsyncStep = Extract<Step, { do: "rsync" }>;
 

@@ -1,7 +1,7 @@
 /** What paths with ~ or $NAME in them mean to the users who act on a machine: each user's own shell is asked, once. */
 import { decodeHostText } from "../../../base/host-text.ts";
+import { expandingWord } from "../../module-kit/expanding-word.ts";
 import { joinPath } from "../../module-kit/host-path.ts";
-import { expandingWord } from "../../module-kit/split-words.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
 import type { ActingUser } from "./acting-user.ts";

@@ -4,7 +4,12 @@
  */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { Become } from "../../transport/become-methods.ts";
-import { becomeMethodNamed, becomeMethodWords, usualBecomeMethod } from "../../transport/become-methods.ts";
+import {
+  becomeMethodNamed,
+  becomeMethodWords,
+  becomeWords,
+  usualBecomeMethod,
+} from "../../transport/become-methods.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import { keyword } from "../state/statement-context.ts";
@@ -41,7 +46,7 @@ export function becomeOf(point: HostPoint, variables: TaskVariables, target = po
   const password = setting("pass") ?? own.get("ansible_become_password");
   const flags = setting("flags") ?? keywordValue(point, "becomeFlags", variables);
   const flagWords =
-    typeof flags === "string" && flags.trim() !== "" ? flags.trim().split(/\s+/) : defaults.becomeFlags;
+    typeof flags === "string" && flags.trim() !== "" ? becomeWords(flags) : defaults.becomeFlags;
   const exe = setting("exe") ?? keywordValue(point, "becomeExe", variables);
   const secret = password === undefined || password === null ? defaults.becomePassword : String(password);
   if (secret !== undefined) play.run.request.secrets?.add(secret);

@@ -17,7 +17,7 @@ import {
   whole,
 } from "../../module-kit/arguments.ts";
 import { anyTexts, listOfMembers, members, texts } from "../../module-kit/member-arguments.ts";
-import { splitWords } from "../../module-kit/split-words.ts";
+import { splitWords } from "../../python/split-words.ts";
 import { engineArgs } from "./docker-engine.ts";
 import { duration, size } from "./docker-units.ts";
 

@@ -2,7 +2,7 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
 import { readText } from "../../module-kit/arguments.ts";
-import { splitWords } from "../../module-kit/split-words.ts";
+import { splitWords } from "../../python/split-words.ts";
 import type { ContainerArgs } from "./docker-container-args.ts";
 import { exposedPorts, publishedPorts } from "./docker-ports.ts";
 import { mountOf, mountProblem, volumesOf } from "./docker-volumes.ts";

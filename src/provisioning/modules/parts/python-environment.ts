@@ -1,7 +1,7 @@
 /** Virtual environments of Python: how one is made. */
 import type { Refusal } from "../../../base/refusal.ts";
 import type { Step } from "../../host/step.ts";
-import { splitWords } from "../../module-kit/split-words.ts";
+import { splitWords } from "../../python/split-words.ts";
 
 /** $1 the Python that it gets, or nothing. */
 const makeSh = `p=$1; shift; [ -n "$p" ] || p=$(command -v /usr/bin/python3 || echo python3)
