@@ -244,3 +244,11 @@ test("a host without Python: the task says what to type", async () => {
   });
   expect(failures(ran)).toEqual(['there is no "/no/python" on the host']);
 });
+
+test("a fact that would steer the connection is warned of", async () => {
+  const says = `#!/bin/sh\n# WANT_JSON\necho '{"ansible_facts": {"ansible_host": "x", "ansible_colour": "red"}}'\n`;
+  const { events } = await run("    - says: {}\n", { files: { "library/says": says } });
+  expect(events.filter(({ type }) => type === "warning")).toMatchObject([
+    { message: "the fact ansible_host does not become a variable: no host may set it" },
+  ]);
+});

@@ -12,7 +12,7 @@ import { withInnerBraces } from "../../vars/inner-braces.ts";
 import { keepingTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
-import { tellsOfGathering } from "../scope/facts-needed-error.ts";
+import { isNoFact, tellsOfGathering } from "../scope/facts-needed-error.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { readPlayVarsFiles } from "../scope/read-vars-files.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
@@ -56,6 +56,8 @@ async function applyEffect(
       return outcome;
     }
     case "add-facts":
+      for (const name of Object.keys(effect.facts).filter(isNoFact))
+        play.run.tell(`the fact ${name} does not become a variable: no host may set it`, work.task.span);
       for (const target of targets) {
         target.moduleFacts = { ...target.moduleFacts, ...bareNames(effect.facts) };
       }

@@ -85,6 +85,8 @@ class TaskRun {
     const { hosts, around } = this.#point;
     const startedAt = run.clock.monotonic();
     const once = await this.#asked("runOnce", first);
+    if (once && this.#play.inStep === undefined)
+      run.tell("run_once counts only under strategy linear: every host runs this task", this.#task.span);
     const group = once || isForFirstHost(this.#task) ? [first] : hosts;
     if (!this.#isQuiet) this.#emitStart(group);
     const throttle = keyword(around, this.#task, "throttle");
