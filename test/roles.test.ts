@@ -37,15 +37,18 @@ interface Cluster {
   readonly logs?: readonly number[];
   /** What zoo.cfg of each master's ZooKeeper was before: one text for all, or one for each. */
   readonly links?: string | readonly string[];
+  /** What each says of its part in a quorum. */
+  readonly parts?: readonly string[];
 }
 
 const data = (value: JsonValue): Variable => ({ kind: "data", value, origin: { layer: "test" } });
-const hostVars = (n: number, { logs = [], links = "" }: Cluster): JsonObject => ({
+const hostVars = (n: number, { logs = [], links = "", parts = [] }: Cluster): JsonObject => ({
   zoo_id: n,
   zookeeper_before: {
     content: Buffer.from(typeof links === "string" ? links : (links[n - 1] ?? "")).toString("base64"),
   },
   zookeeper_log: { matched: logs[n - 1] ?? 0 },
+  zookeeper_part: { stdout: parts[n - 1] ?? "" },
 });
 
 function contextOf(cluster: Cluster, host: string, roles: readonly Role[]): RenderContext {
@@ -1226,6 +1229,35 @@ describe("an ensemble of ZooKeeper never loses what it holds by growing", () => 
     );
     expect(evaluateCondition(String(that.value), that.span, context)).toBe(fine);
     expect(evaluateCondition(`zookeeper_late | length == ${waiting}`, that.span, context)).toBe(true);
+  });
+});
+
+describe("masters that come back do not bring the data of the day they left", () => {
+  const servers = (ids: string): string =>
+    [...ids].map((id) => `server.${id}=master${id}:2888:3888\n`).join("");
+  test.each([
+    ["all agree", ["123", "123", "123"], ["leader", "", ""], "not asked"],
+    ["one went on alone", ["", "123", "123"], ["standalone", "", ""], "master2,master3"],
+    ["they serve a quorum of their own", ["", "123", "123"], ["standalone", "leader", "follower"], "refused"],
+    ["nobody serves", ["", "123", "123"], ["", "", ""], "refused"],
+    ["two were alone", ["", "", ""], ["standalone", "standalone", ""], "refused"],
+    ["the one that was alone is the old one", ["", "123", "123"], ["", "leader", "follower"], ""],
+    ["one takes another one's place", ["124", "124", "123"], ["leader", "follower", ""], "master3"],
+    ["a run was broken off", ["123", "12", "123"], ["leader", "follower", ""], ""],
+  ])("%s", (_, named, parts, outcome) => {
+    const links = named.map(servers);
+    const cluster = {
+      masters: 3,
+      slaves: 0,
+      vars: builtin,
+      serviceManager: "systemd",
+      logs: [1, 1, 1],
+      links,
+      parts,
+    };
+    const context = contextOf(cluster, "master1", rolesOf(masters));
+    const found = `("not asked" if not zookeeper_disagree else "refused" if zookeeper_is_split else zookeeper_returning | join(","))`;
+    expect(evaluateCondition(`${found} == "${outcome}"`, masters.span, context)).toBe(true);
   });
 });
 

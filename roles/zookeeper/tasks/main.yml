@@ -31,6 +31,9 @@
     patterns: log.*
   register: zookeeper_log
 
+- import_tasks: returning.yml
+  when: zookeeper_disagree | bool and not ansible_check_mode
+
 # With another one of the old ensemble it could go on by itself. Asked while zoo.cfg still names it: the next run asks again.
 - name: who left the ensemble has ended
   wait_for:

@@ -11,11 +11,34 @@ zookeeper_servers: "{{ [] if zookeeper_hosts | length == 1 else zookeeper_server
 zookeeper_absent: "{{ zookeeper_hosts | difference(ansible_play_hosts) }}"
 zookeeper_is_secret: "{{ zookeeper_extra_config | string is search('password', ignorecase=true) }}"
 
+# The servers of this run that have data: whom each counts to its ensemble, and its part there where that was asked ("": none).
+zookeeper_keepers: >-
+  {%- set found = namespace(list=[]) -%}
+  {%- for host in zookeeper_hosts if (hostvars[host].zookeeper_log | default({})).matched | default(0) > 0 -%}
+  {%- set own = hostvars[host] -%}
+  {%- set address = own.zookeeper_address | default(host) -%}
+  {%- set named = own.zookeeper_before.content | default("") | b64decode | regex_findall("server[.][0-9]+=([^:]+):") | sort -%}
+  {%- set part = (own.zookeeper_part | default({})).stdout | default("") -%}
+  {%- set found.list = found.list + [{"host": host, "address": address, "named": named or [address], "part": part}] -%}
+  {%- endfor -%}
+  {{ found.list }}
+zookeeper_disagree: "{{ zookeeper_keepers | map(attribute='named') | unique | list | length > 1 }}"
+zookeeper_in_quorum: "{{ zookeeper_keepers | selectattr('part') | list }}"
+# Those that serve have gone on without them: what they hold is of another time, and may look newer by its count of elections.
+zookeeper_returning: >-
+  {{ zookeeper_keepers | rejectattr("part") | rejectattr("address", "in", zookeeper_in_quorum | map(attribute="named") | flatten)
+  | map(attribute="host") | list if zookeeper_in_quorum else [] }}
+# Nothing tells whose data is the cluster's: two lead, or none does and one has been alone.
+zookeeper_is_split: >-
+  {{ zookeeper_in_quorum | rejectattr("part", "search", "follower") | list | length > 1
+  or not zookeeper_in_quorum and 1 in zookeeper_keepers | map(attribute="named") | map("length") | list }}
+
 # Servers without a transaction log. One that is not in this run counts as one with data.
 zookeeper_new: >-
   {%- set new = namespace(list=[]) -%}
   {%- for host in zookeeper_hosts -%}
-  {%- if (hostvars[host].zookeeper_log | default({})).matched | default(1) == 0 -%}
+  {%- if (hostvars[host].zookeeper_log | default({})).matched | default(1) == 0
+  or hostvars[host].zookeeper_aside | default({}) is changed -%}
   {%- set new.list = new.list + [host] -%}
   {%- endif -%}
   {%- endfor -%}
