@@ -1,3 +1,28 @@
+- name: whether this slave was a master
+  stat:
+    path: /etc/default/mesos-master
+    get_checksum: false
+  register: certificates_former_master
+  when: certificates_role == "slave"
+
+# It would go on leading with a slave's certificate, and nobody would listen to it.
+- when: certificates_former_master.stat.exists | default(false) and not ansible_check_mode
+  any_errors_fatal: true
+  block:
+    - name: whether it still is one
+      command: systemctl is-active --quiet mesos-master marathon
+      register: certificates_still_master
+      changed_when: false
+      failed_when: false
+
+    - name: no master gets a slave's certificate
+      assert:
+        that: certificates_still_master.rc != 0
+        fail_msg: >-
+          {{ inventory_hostname }} is no master of this inventory any more, but its daemons run, and may lead. Type there:
+          systemctl disable --now zookeeper mesos-master marathon, then run this again
+        quiet: true
+
 - name: openssl is installed
   apt:
     name: openssl
