@@ -87,6 +87,10 @@ const freeSh = `rm -f ${Object.keys(smallDisks)
   .map((disk) => `${disk}/.full`)
   .join(" ")}`;
 
+/** The cgroups of a host's own containers may lie beside its cgroup, where its pause does not reach. One may end meanwhile. */
+const ownContainersSh = (status: string, verb: string): string =>
+  `docker ps -q -f status=${status} 2>/dev/null | xargs -r docker ${verb} >/dev/null 2>&1; true`;
+
 const bootedSh = "until systemctl is-active --quiet ssh; do sleep 0.2; done";
 
 export interface HitHost {
@@ -106,12 +110,14 @@ export function dockerCommands(
     const isBack = found.map(({ container }) => ["exec", container, "timeout", "90", "sh", "-c", bootedSh]);
     return { hit: each("kill"), mend: [...each("start"), ...isBack] };
   }
-  if (kind === "disk-full") {
-    const inside = (script: string): readonly (readonly string[])[] =>
-      found.map(({ container }) => ["exec", container, "sh", "-c", script]);
-    return { hit: inside(fillSh), mend: inside(freeSh) };
-  }
-  if (kind === "pause") return { hit: each("pause"), mend: each("unpause") };
+  const inside = (script: string): readonly (readonly string[])[] =>
+    found.map(({ container }) => ["exec", container, "sh", "-c", script]);
+  if (kind === "disk-full") return { hit: inside(fillSh), mend: inside(freeSh) };
+  if (kind === "pause")
+    return {
+      hit: [...inside(ownContainersSh("running", "pause")), ...each("pause")],
+      mend: [...each("unpause"), ...inside(ownContainersSh("paused", "unpause"))],
+    };
   const routes = (verb: string): readonly (readonly string[])[] =>
     found.map(({ container }, index) => {
       const other = found[1 - index]?.address ?? "";

@@ -70,7 +70,11 @@ test("the report has each step, and what it failed of", async () => {
 
 test.each([
   ["kill:m1", [/^kill m1$/], [/^start m1$/, /^exec m1 timeout .*is-active --quiet ssh/]],
-  ["pause:m1", [/^pause m1$/], [/^unpause m1$/]],
+  [
+    "pause:m1",
+    [/^exec m1 .*running.* docker pause/, /^pause m1$/],
+    [/^unpause m1$/, /^exec m1 .*paused.* docker unpause/],
+  ],
   [
     "disk-full:m1",
     [/^exec m1 sh -c .*\/var\/lib\/mesos .*cat \/dev\/zero/],

@@ -124,8 +124,10 @@ test("hosts are stopped, killed, started and hit by the names of their container
     "stop --time 3 provision-t-m1",
     "kill provision-t-db-1",
     "start provision-t-db-1",
+    expect.stringMatching(/^exec provision-t-m1 /),
     "pause provision-t-m1",
     "unpause provision-t-m1",
+    expect.stringMatching(/^exec provision-t-m1 /),
   ]);
 });
 
