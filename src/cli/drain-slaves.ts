@@ -58,6 +58,14 @@ export async function withDrainedSlaves(
   });
   const staying = fronts.hosts.filter(({ host }) => afterwards !== "gone" || !hosts.includes(host));
   refuseIfUnrouted(hosts, { hosts: staying }, howToType(options));
+  const late = staying.filter(
+    ({ services: found }) =>
+      found.length === 1 && found[0]?.service === "haproxy" && found[0].state === "active",
+  );
+  if (late.length > 0)
+    io.stderr(
+      `HAProxy on ${late.map(({ host }) => host).join(", ")} has no bridge that runs all the time: requests there fail until its file is written anew\n`,
+    );
   return await withCluster(prepared, { hosts, patienceMs, io }, async (drain) => {
     const drained = await drainAgents(drain);
     let code: number | undefined;

@@ -195,6 +195,11 @@ describe("slaves", () => {
     expect(errors.includes(`fix: provision restart haproxy-bridge -l ${host} `)).toBe(!drains);
   });
 
+  test("a drain warns of an HAProxy whose file is written by cron, or by hand", async () => {
+    world.running = { m1: ["haproxy", "haproxy-bridge"], m2: ["haproxy"] };
+    expect((await provision("stop mesos-slave -l s2")).errors).toMatch(/^HAProxy on m2 has no bridge/);
+  });
+
   test("decommission ends the daemons of a host's former group, too: a former slave is drained", async () => {
     world.running = { s2: ["zookeeper", "mesos-master", "docker"], m3: ["mesos-slave"] };
     await provision("decommission s2 m3");

@@ -75,7 +75,7 @@ function shutOut(around: Around): readonly Finding[] {
       kind: "host-shut-out",
       weight: "failure",
       host,
-      what: `${there} has the address ${address}, which the cluster's firewall does not know`,
+      what: `the cluster's firewall does not know the address that ${there} has now`,
       why: "the others do not let it in, and its daemons may be set to an address of before",
       fix: `${around.type("run")}  # for all hosts: each of them has to hear of it`,
     };

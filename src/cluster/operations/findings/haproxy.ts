@@ -162,7 +162,7 @@ function unservedHere({ host, details }: DetailedHost, around: Around): readonly
       weight: "failure",
       host,
       subject: "haproxy",
-      what: `HAProxy on ${there} has no server for ${listed(apps)}, while others have`,
+      what: `HAProxy on ${there} has no server for ${listed([...new Set(apps)])}, while others have`,
       since: Math.min(...alone.map(({ since }) => since)),
       why: "whoever asks this host gets 503",
       fix: forgetOrders(type),

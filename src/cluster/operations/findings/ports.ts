@@ -249,6 +249,8 @@ function shutPort(same: readonly Shut[], around: Around): readonly Barred[] {
 
 const causesOf = (host: string, from: readonly string[]): readonly Cause[] => [
   { kind: "firewall-edited", host },
+  // It does not listen for other servers.
+  { kind: "server-alone", host },
   ...[host, ...from].map((each) => ({ kind: "host-shut-out", host: each })),
   ...[host, ...from].map((each) => ({ kind: "packets-lost", host: each })),
   ...from.map((each) => ({ kind: "name-apart", host: each, subject: host })),
