@@ -16,3 +16,23 @@ test("each value that changes is named on one line, and passwords are not shown"
     '  cmd: "a\\nb" → (none)',
   ]);
 });
+
+test.each([
+  ["env.DATABASE_URL", "postgres://shop:sesame@db.internal:5432/shop", "(hidden)"],
+  ["env.AWS_SECRET_ACCESS_KEY", "sesame", "(hidden)"],
+  ["env.MYSQL_PWD", "sesame", "(hidden)"],
+  ["env.SLACK", "https://hooks.example.com/services/T024/x8Kq2LmZp0", "(hidden)"],
+  ["env.STRIPE", "sk_live_aBcDeFgHiJkL", "(hidden)"],
+  ["env.OPTS", "-Ddb.pwd=sesame", "(hidden)"],
+  ["labels.HAPROXY_0_AUTH", "realm:ann:hash", "(hidden)"],
+  ["container.docker.parameters[0].value", "SENTRY_DSN=sesame", "(hidden)"],
+  ["fetch[0].uri", "http://ci:sesame@files/app.tgz", "http://…@files/app.tgz"],
+  ["env.UPSTREAM", "http://db-1.internal:5432/shop", "http://db-1.internal:5432/shop"],
+  ["env.RELEASE", "v1.22.3", "v1.22.3"],
+  ["container.docker.image", "shop:4f2c91ab77", "shop:4f2c91ab77"],
+  ["container.docker.parameters[0].key", "ulimit", "ulimit"],
+])("%s: %s is shown as %s", (field, after, shown) => {
+  expect(planLines([{ app: "/a", effect: "new, 1", values: [{ field, after }] }])[1]).toBe(
+    `  ${field}: ${shown}`,
+  );
+});
