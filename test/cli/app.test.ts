@@ -327,6 +327,9 @@ test("a host name that another app keeps is warned of; not another path of it, n
   expect(await warnings(copy, "--dry-run")).toBe(
     "warning: n.example.com will not lead to /copy: /prod has that name, and keeps it\n",
   );
+  expect(await warnings(named("copy", "HAPROXY_0_VHOST: prod.example.com"), "--dry-run")).toBe(
+    "warning: prod.example.com will lead to /copy, and no more to /prod, which has it by its id\n",
+  );
   for (const text of [
     named("prod", host),
     named("copy", `${host}, HAPROXY_0_PATH: /api`),

@@ -43,9 +43,7 @@ export function planFront(request: FrontRequest, problems: Problem[]): FrontPlan
   const hidden = hiddenHosts(incumbentsFirst(asked).toSorted(inOrder), wasThere, problems);
   const labelled = ports.filter(isFirstOfApp).map(labelRoute);
   const labels = labelHolders(incumbentsFirst(labelled), problems);
-  const shown = asked.filter((route) => !hidden.has(route));
-  const late = takersOfAddresses(shown, labels, wasThere, problems);
-  const hosts = shown.filter((route) => !late.has(route));
+  const hosts = asked.filter((route) => !hidden.has(route) && !comesTooEarly(route, labels, wasThere));
   const isWildcard = ({ host }: HostRoute): boolean => host.startsWith("*.");
   const routes: readonly Route[] = [
     ...hosts.filter((route) => !isWildcard(route)),
@@ -187,22 +185,13 @@ function labelHolders(routes: readonly Route[], problems: Problem[]): ReadonlyMa
   return holders;
 }
 
-/** Who asks by its full name for an address that another app has by its id comes too late where that one had it first. */
-function takersOfAddresses(
-  hosts: readonly HostRoute[],
+/** A name that is asked for whole wins over one that an app has by its id, but only once there is an instance to answer it. */
+function comesTooEarly(
+  route: HostRoute,
   labels: ReadonlyMap<string, Route>,
   wasThere: (route: Route) => boolean,
-  problems: Problem[],
-): ReadonlySet<HostRoute> {
-  const late = new Set<HostRoute>();
-  for (const route of hosts) {
-    const { host, app, wishes } = route;
-    const own = labels.get(labelCondition(host.split(".")[0]));
-    if (own === undefined || own.app === app || !(wishes.paths ?? everyPath).prefixes.includes("/")) continue;
-    if (wasThere(own) && !wasThere(route)) {
-      late.add(route);
-      problems.push({ app, what: `${host} does not lead to it: app "${own.app}" had it first, by its id` });
-    } else problems.push({ app: own.app, what: `${host} leads to app "${app}", which asks for it` });
-  }
-  return late;
+): boolean {
+  const own = labels.get(labelCondition(route.host.split(".")[0]));
+  if (own === undefined || own.app === route.app || route.serves) return false;
+  return (route.wishes.paths ?? everyPath).prefixes.includes("/") && wasThere(own) && !wasThere(route);
 }

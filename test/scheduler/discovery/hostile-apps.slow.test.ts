@@ -22,7 +22,7 @@ const serve = `exec ${process.execPath} -e 'require("http").createServer((_, r) 
 
 /**
  * What each label may well say, up to the edge of what HAProxy takes. All but the neighbour's host: whoever asks for that
- * by name gets it, as with marathon-lb, and it is told.
+ * by name gets it, as with marathon-lb.
  */
 const usual: Readonly<Record<string, readonly string[]>> = {
   VHOST: [

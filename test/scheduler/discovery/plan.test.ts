@@ -78,12 +78,13 @@ describe("a host that two apps ask for", () => {
     expect([routes?.map((route) => route.app), problems.length]).toEqual([wanted, 2 - wanted.length]);
   });
 
-  test("is the newcomer's where it is another's only by its id, unless that one had it", () => {
-    const apps = [app("/h"), at("/new", {})];
-    expect(plan(apps).problems).toMatchObject([{ app: "/h" }]);
-    expect(plan([app("/h"), at("/new", { PATH: "/x" })]).problems).toEqual([]);
+  test.each([
+    [[], []],
+    [[{ id: "i", host: "h", ports: [7] }], [{ host: "h.org", app: "/new" }]],
+  ])("leaves the app that has it only by its id for one with the instances %j", (instances, hosts) => {
+    const apps = [app("/h"), app("/new", { VHOST: "h.org" }, { instances })];
     const before = new Set(["use_backend app:h if { var(txn.label) -m str h }"]);
-    expect(plan(apps, { before })).toMatchObject({ problems: [{ app: "/new" }], hosts: [] });
+    expect(plan(apps, { before })).toMatchObject({ problems: [], hosts });
   });
 });
 

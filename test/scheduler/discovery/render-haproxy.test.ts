@@ -46,12 +46,12 @@ describe("haproxy.cfg", () => {
   test.each([
     ["/example", "www.example.com"],
     ["/store", "example.com,www.example.com"],
-  ])("%s with %s takes nothing from an older /www, and is told", (id, hosts) => {
+  ])("%s with %s has that name, also beside an older /www", (id, hosts) => {
     const before = claimsIn(renderHaproxy([labelled("/www")], { frontPort: 80 }).text);
     const apps = [labelled("/www"), labelled(id, { HAPROXY_0_VHOST: hosts, HAPROXY_0_PORT: "10001" })];
     const { text, problems } = renderHaproxy(apps, { frontPort: 80, before });
-    expect(text).not.toContain("-m str www.example.com");
-    expect(problems).toHaveLength(1);
+    expect(text).toMatch(/-m str www[.]example[.]com }.*label[)] -m str www }/s);
+    expect(problems).toEqual([]);
   });
 
   test("an app whose path cannot be read does not get the whole host", () => {

@@ -1,6 +1,6 @@
-/** Host names that a deployment asks for in vain: the hosts' proxies leave each with the app that had it. Pure. */
+/** Host names that a deployment asks for and another app has: by a label it keeps them, by its id it does not. Pure. */
 import { isJsonObject } from "../../../base/json.ts";
-import { namesAskedBy } from "../../../scheduler/host-names.ts";
+import { firstLabelOf, namesAskedBy } from "../../../scheduler/host-names.ts";
 import { isWithin } from "../../../scheduler/marathon/model/path-id.ts";
 import { appsIn, type Said } from "./app-file.ts";
 
@@ -23,7 +23,7 @@ export const asksForNames = (said: readonly Said[]): boolean =>
 const handsOver = ({ instances, dependencies }: Asker): boolean =>
   instances === 0 && Array.isArray(dependencies) && dependencies.length > 0;
 
-/** A sentence for each name that an app asks for anew, and that another one has and goes on asking for. */
+/** A sentence for each name that an app asks for anew, and that leads to another one. */
 export function takenNames(
   said: readonly Said[],
   now: readonly (Asker & { readonly id: string })[],
@@ -38,9 +38,20 @@ export function takenNames(
       return kept.map((name) => [name, app.id] as const);
     }),
   );
+  const byLabel = new Map(now.map(({ id }) => [firstLabelOf(id), id]));
+  const asked = new Set([...had.values()].flat());
+  const sentenceOn = (name: string, id: string): readonly string[] => {
+    if (keepers.has(name))
+      return [`${name} will not lead to ${id}: ${keepers.get(name)} has that name, and keeps it`];
+    const former = byLabel.get(name.split(".")[0] ?? "") ?? id;
+    const isTakenOver = former !== id && !asked.has(name) && !name.includes("/");
+    return isTakenOver
+      ? [`${name} will lead to ${id}, and no more to ${former}, which has it by its id`]
+      : [];
+  };
   return [...wanted].flatMap(([id, app]) =>
     [...new Set(namesOf(app))]
-      .filter((name) => keepers.has(name) && had.get(id)?.includes(name) !== true)
-      .map((name) => `${name} will not lead to ${id}: ${keepers.get(name)} has that name, and keeps it`),
+      .filter((name) => had.get(id)?.includes(name) !== true)
+      .flatMap((name) => sentenceOn(name, id)),
   );
 }
