@@ -5,7 +5,16 @@
   failed_when: false
   no_log: true
 
-# A server of an ensemble gets the data from the others. A single one would begin without any app, or with those of long ago.
+- name: whether the others will fill its new folder
+  command:
+    argv: "{{ zookeeper_status_command }}"
+  register: zookeeper_filled
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: zookeeper_moves | bool and zookeeper_keeps_ensemble | bool
+
+# A single server, and servers that start together, would begin without any app, or with those of long ago.
 - name: no data is left behind in another folder
   command:
     argv:
@@ -18,11 +27,12 @@
           echo "systemctl stop zookeeper && mkdir -p '$1' && mv -T '$0/version-2' '$1/version-2'" >&2
           exit 1
         done
-      - "{{ zookeeper_single_data_dir }}"
+      - "{{ zookeeper_old_data_dir }}"
       - "{{ zookeeper_data_dir }}"
   changed_when: false
   check_mode: false
-  when: zookeeper_single_data_dir not in ["", zookeeper_data_dir]
+  when: zookeeper_moves | bool and zookeeper_filled.rc | default(1) != 0
+  any_errors_fatal: true
 
 # Servers that start empty and are a majority elect one of their own, and those with data then throw theirs away.
 - name: whether this server has data

@@ -518,3 +518,13 @@ test.each([
   const hosts = { m1: proxy(false, ago(60)), m2: proxy(true, ago(upFor)) };
   expect(told({ hosts, apps: [app("/www")] })).toEqual(findings);
 });
+
+test.each([
+  [40, []],
+  [900, ["app-failing"]],
+])("instances that ended on host after host, whose Docker began %d s ago: %j", (since, kinds) => {
+  const docker = { services: { docker: { startedAt: ago(since) } } };
+  const ended = [30, 45, 60].map((at, n) => ({ app: "/www", host: `s${(n % 2) + 1}`, at: ago(at) }));
+  const found = diagnosed({ hosts: { s1: docker, s2: docker }, mesos: { ended }, apps: [app("/www")] });
+  expect(found.map(({ kind }) => kind)).toEqual(kinds);
+});

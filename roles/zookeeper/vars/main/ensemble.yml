@@ -53,10 +53,14 @@ zookeeper_late: >-
 zookeeper_old_config: "{{ (zookeeper_before | default({})).content | default('') | b64decode }}"
 zookeeper_old_hosts: "{{ zookeeper_old_config | regex_findall('server[.][0-9]+=([^:]+):') }}"
 zookeeper_old_ports: "{{ zookeeper_old_config | regex_findall('server[.][0-9]+=[^:]+:([0-9]+:[0-9]+)') }}"
-# Empty unless it was ours, and that of a single server.
-zookeeper_single_data_dir: >-
+# Empty unless it was ours.
+zookeeper_old_data_dir: >-
   {{ zookeeper_old_config | regex_findall("dataDir=(.*)") | first | default("")
-  if zookeeper_old_config is match("# Written by provision") and not zookeeper_old_hosts else "" }}
+  if zookeeper_old_config is match("# Written by provision") else "" }}
+zookeeper_moves: "{{ zookeeper_old_data_dir not in ['', zookeeper_data_dir] }}"
+# The same servers at the same ports: they restart one by one, and none that is new can outvote them.
+zookeeper_keeps_ensemble: >-
+  {{ zookeeper_old_hosts | sort == zookeeper_server_list | map(attribute="host") | sort and not zookeeper_changes_ports | bool }}
 
 zookeeper_unnamed: "{{ zookeeper_old_hosts | difference(zookeeper_server_list | map(attribute='host') | list) }}"
 # Where as many have data as were named, those that are named no more only go by other names, unless they are slaves now.

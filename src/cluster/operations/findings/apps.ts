@@ -25,7 +25,8 @@ export function appFindings(around: Around): readonly Finding[] {
   // A slave that is back from a reboot reports all that ran there as failed.
   const ended = led
     .flatMap((each) => each.ended)
-    .filter(({ at }) => !returns.some((back) => Math.abs(at - back) < togetherMs));
+    .filter(({ at }) => !returns.some((back) => Math.abs(at - back) < togetherMs))
+    .filter((end) => !isWithDocker(end, around));
   const isRecent = ({ at }: { readonly at: number }): boolean => around.report.at - at < recentMs;
   const findings = around.report.hosts.flatMap(({ marathon }) => [
     ...(marathon?.led?.unreadable ?? []).map((id) => unreadable(id, around)),
@@ -45,6 +46,14 @@ export function appFindings(around: Around): readonly Finding[] {
   ]);
   return [...noexecFindings(findings, around), ...findings];
 }
+
+/** Docker gives its containers ten seconds to end, and needs some more to come back. */
+const dockerRestartMs = 30_000;
+const isWithDocker = ({ at, host }: LedMesos["ended"][number], { report }: Around): boolean =>
+  report.hosts
+    .filter((each) => each.host === host)
+    .flatMap(({ services }) => services)
+    .some(({ service, startedAt = 0 }) => service === "docker" && Math.abs(at - startedAt) < dockerRestartMs);
 
 /** The slave on which alone an app ends, while what it is now has run on others for a while. */
 function soleHostOf(app: AppView, ends: LedMesos["ended"], { report }: Around): string | undefined {
