@@ -250,6 +250,27 @@ describe("a group that goes back to a version", () => {
     ]);
   });
 
+  test.each([
+    ["is there again", ["web", "job"]],
+    ["has come and gone again", ["web"]],
+  ])("lacks an app that was removed before, and %s", (_, last) => {
+    const world = new World();
+    const put = (cmd: string, ids: readonly string[]): string => {
+      world.group("/g", { apps: ids.map((id) => app(id, { cmd, instances: 0 })), force: true });
+      return world.state.apps.get("/g/web")?.version ?? "";
+    };
+    const [withJob = "", without = ""] = [put("a", ["web", "job"]), put("b", ["web"])];
+    put("c", ["web", "job"]);
+    put("d", last);
+    const back = (to: string) => {
+      world.group("/g", { version: to, force: true });
+      return [...world.state.apps.values()].map(({ id, cmd }) => `${id} ${cmd}`).sort();
+    };
+    expect(back(without)).toEqual(["/g/web b"]);
+    expect(back(withJob)).toEqual(["/g/job a", "/g/web a"]);
+    expect(back(without)).toEqual(["/g/web b"]);
+  });
+
   test("finds the hundred apps that were removed last", () => {
     const world = new World();
     for (let index = 0; index < 103; index += 1) {

@@ -4,7 +4,7 @@ import { JsonList } from "../../http/json-text.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { emptyResponse, type HttpResponse, jsonResponse } from "../../http/response.ts";
 import { groupExists, hasGroupToDelete } from "../core/handle-group.ts";
-import { definitionAt, type MarathonState } from "../core/state.ts";
+import { definitionAt, type MarathonState, removalsOf } from "../core/state.ts";
 import { invalidJson, unknownGroup } from "../model/api-error.ts";
 import type { AppId } from "../model/app.ts";
 import { parseGroupUpdate } from "../model/group.ts";
@@ -101,7 +101,9 @@ function listApps(context: ApiContext, request: HttpRequest): HttpResponse {
 function versionsOf(state: MarathonState, id: AppId): readonly string[] {
   const found = new Set<string>();
   for (const [app, definitions] of state.versions) {
-    if (isWithin(app, id)) for (const { version } of definitions) found.add(version);
+    if (!isWithin(app, id)) continue;
+    for (const { version } of definitions) found.add(version);
+    for (const version of removalsOf(state, app)) found.add(version);
   }
   return [...found].sort().reverse();
 }

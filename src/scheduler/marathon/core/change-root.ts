@@ -5,6 +5,7 @@ import {
   type AppId,
   type AppSpec,
   isSame,
+  isUnchanged,
   needsRestart,
   portsOf,
   type Version,
@@ -313,7 +314,8 @@ function changeOf(
       : launchableAt(draft.state, from) > 0);
   const givenUp =
     isBack || isFled || hasBetter || unfinished?.hasFailedCheck === true ? from?.version : undefined;
-  const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp };
+  const absentSince = draft.state.removed.get(id);
+  const to = { ...stamped(spec, from, { ...wanted, configVersion }, version), givenUp, absentSince };
   if (from === undefined) return [{ id, from, to, hasLeftovers: living.length > 0 }];
   // A deployment that was given up left some of before: whoever asks for the same again wants it finished, and so does who
   // changes it in place. Not who only scales it, be it to the number that it has.
@@ -357,9 +359,6 @@ function stillRunning(
     return then?.lastConfigChangeAt === one.configVersion && !needsRestart(then, spec, false);
   })?.configVersion;
 }
-
-export const isUnchanged = (from: AppDefinition, to: AppDefinition): boolean =>
-  isSame(from, to, (key) => key === "version" || key === "givenUp");
 
 function stamped(
   spec: AppSpec,

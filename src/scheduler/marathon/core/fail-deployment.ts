@@ -3,7 +3,7 @@
  * failed. What is done then the app itself says.
  */
 import { ApiError } from "../model/api-error.ts";
-import { type AppDefinition, type AppId, isSame, type Remedy, stamps } from "../model/app.ts";
+import { type AppDefinition, type AppId, isSame, isUnchanged, type Remedy, stamps } from "../model/app.ts";
 import {
   courseOf,
   type Deployment,
@@ -13,7 +13,7 @@ import {
 } from "../model/deployment.ts";
 import { type Instance, isToLive } from "../model/instance.ts";
 import { groupsBefore } from "./change-groups.ts";
-import { changeRoot, isUnchanged } from "./change-root.ts";
+import { changeRoot } from "./change-root.ts";
 import { isPastItsEnd } from "./deaf-agents.ts";
 import { failureFieldsOf } from "./deployment-json.ts";
 import { cancelDeployment, isActionDone, isServing } from "./deployments.ts";

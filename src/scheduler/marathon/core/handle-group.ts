@@ -81,7 +81,8 @@ function rollBack(state: MarathonState, id: AppId, version: string, { apps, grou
     const then = definitionAt(state, appId, version);
     found ||= then !== undefined;
     if (then === undefined && state.apps.has(appId)) {
-      refuseForgotten(state, appId);
+      // One that is known to have been away then was not there.
+      if (!state.versions.get(appId)?.some((one) => one.version <= version)) refuseForgotten(state, appId);
       apps.set(appId, undefined);
     }
     if (then !== undefined)

@@ -255,10 +255,20 @@ export function definitionAt(
   appId: AppId,
   version: Version,
 ): AppDefinition | undefined {
-  const end = removed.get(appId);
-  if (end !== undefined && end <= version) return undefined;
-  return versions.get(appId)?.findLast((definition) => definition.version <= version);
+  const then = versions.get(appId)?.findLast((definition) => definition.version <= version);
+  if (then === undefined) return undefined;
+  const isOver = removalsOf({ removed, versions }, appId).some((end) => then.version < end && end <= version);
+  return isOver ? undefined : then;
 }
+
+/** When an app was removed, as far as that is remembered: its id may have been used again since. */
+export const removalsOf = (
+  { removed, versions }: Pick<MarathonState, "removed" | "versions">,
+  appId: AppId,
+): readonly Version[] =>
+  [removed.get(appId), ...(versions.get(appId) ?? []).map(({ absentSince }) => absentSince)].flatMap(
+    (end) => end ?? [],
+  );
 
 export const definitionOf = (
   state: Pick<MarathonState, "versions">,

@@ -167,6 +167,8 @@ export interface AppDefinition extends AppSpec {
   readonly lastConfigChangeAt: Version;
   /** The version before, if it was taken back or left before it came true: the instances do not tell that afterwards. */
   readonly givenUp?: Version;
+  /** Of the first one after the app was removed: when that was. Versions of groups from the time between lack it. */
+  readonly absentSince?: Version;
 }
 
 export const usesHostNetwork = ({ networks }: Pick<AppSpec, "networks">): boolean =>
@@ -209,7 +211,16 @@ const mappedPort = (mapping: PortMapping): AppPort => ({
 });
 
 /** What Marathon notes of a definition, and its owner does not say. */
-export const stamps: readonly string[] = ["version", "lastScalingAt", "lastConfigChangeAt", "givenUp"];
+export const stamps: readonly string[] = [
+  "version",
+  "lastScalingAt",
+  "lastConfigChangeAt",
+  "givenUp",
+  "absentSince",
+];
+
+export const isUnchanged = (from: AppDefinition, to: AppDefinition): boolean =>
+  isSame(from, to, (key) => key === "version" || key === "givenUp" || key === "absentSince");
 
 /** Fields that running instances never hear of. */
 const scalingFields: ReadonlySet<string> = new Set([

@@ -78,6 +78,7 @@ const wholeShape = z.looseObject({
   lastScalingAt: versionShape,
   lastConfigChangeAt: versionShape,
   givenUp: versionShape.optional(),
+  absentSince: versionShape.optional(),
   cmd: text.optional(),
   args: texts.optional(),
   user: text.optional(),
