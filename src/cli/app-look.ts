@@ -113,6 +113,7 @@ export async function existingApp(marathon: Marathon, word = "", forGroup?: stri
     action,
     `there is no app ${id}`,
     near === undefined ? undefined : `there is ${near}`,
-    near === undefined ? "provision app list names them" : `write ${near}`,
+    // A job that is tried again must not be told to destroy the neighbour.
+    near === undefined || forGroup !== undefined ? "provision app list names them" : `write ${near}`,
   );
 }

@@ -49,7 +49,7 @@ export function appFindings(around: Around): readonly Finding[] {
 
 /** Docker gives its containers ten seconds to end, and needs some more to come back. */
 const dockerRestartMs = 30_000;
-const isWithDocker = ({ at, host }: LedMesos["ended"][number], { report }: Around): boolean =>
+const isWithDocker = ({ at, host }: Omit<LedMesos["ended"][number], "app">, { report }: Around): boolean =>
   report.hosts
     .filter((each) => each.host === host)
     .flatMap(({ services }) => services)
@@ -146,7 +146,11 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
     after: [{ kind: "no-leader", subject: "mesos-master" }],
   };
   const withoutSlave = [...common.after, ...lostSlaves(around)];
-  const isFailing = lastFailure !== undefined && age(lastFailure.at) < recentMs && running < wanted;
+  const isFailing =
+    lastFailure !== undefined &&
+    age(lastFailure.at) < recentMs &&
+    running < wanted &&
+    !isWithDocker(lastFailure, around);
   const logs = type(`logs ${id}`);
   const said = lastFailure === undefined ? "" : `: ${lastFailure.message || lastFailure.state}`;
   const isFlapping = occasionsOf(ends) >= flapping && !hasRecovered(app, ends, report.at);
