@@ -1,7 +1,9 @@
-/** A date that is written in a set_fact stays a date, though the arguments of a module hold it as text. */
+/** A date in a set_fact or in the item of a loop stays a date, though arguments and data hold it as text. */
 import type { Span } from "../../base/errors.ts";
 import { Float, isJsonObject, type JsonValue, pairsIn } from "../../base/json.ts";
 import type { MapNode, ScalarNode, SourceNode } from "../source/node.ts";
+import { WrittenTime } from "./expressions/date-time.ts";
+import { Dict, isList, toData, type Value } from "./expressions/value.ts";
 import { setVariable, type Variable } from "./variable.ts";
 
 /** `value` is what the member `name` of `written` was rendered to. */
@@ -41,4 +43,27 @@ function settled(value: JsonValue, node: SourceNode | undefined, span: Span): So
 export function settledScalar(value: JsonValue, span: Span): ScalarNode {
   if (value instanceof Float) return { kind: "scalar", value: value.value, float: true, span };
   return { kind: "scalar", value: value as string | number | boolean | null, tag: "!unsafe", span };
+}
+
+const timesByItems = new WeakMap<readonly JsonValue[], readonly Value[]>();
+
+/** The items of a loop as data. If there are dates in them, `itemWithTimes` has these. */
+export function asItems(values: readonly Value[]): readonly JsonValue[] {
+  const items = values.map(toData);
+  if (holdsTime(values)) timesByItems.set(items, values.map(dataWithTimes));
+  return items;
+}
+export const itemWithTimes = (items: readonly JsonValue[], index: number): Value | undefined =>
+  timesByItems.get(items)?.[index];
+
+function holdsTime(value: Value): boolean {
+  if (value instanceof Dict) return [...value.entries()].some(holdsTime);
+  return isList(value) ? value.some(holdsTime) : value instanceof WrittenTime;
+}
+
+function dataWithTimes(value: Value): Value {
+  if (value instanceof WrittenTime) return value;
+  if (isList(value)) return value.map(dataWithTimes);
+  if (!(value instanceof Dict)) return toData(value);
+  return Dict.of([...value.entries()].map(([key, member]) => [key, dataWithTimes(member)]));
 }

@@ -14,11 +14,11 @@ import {
   isList,
   isMapping,
   mappingKeys,
-  toData,
   typeName,
   Undefined,
   type Value,
 } from "./expressions/value.ts";
+import { asItems } from "./keeping-times.ts";
 import { errorOf } from "./render.ts";
 import type { RenderContext } from "./render-context.ts";
 
@@ -42,7 +42,7 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
         ? mappingKeys(value)
         : [value];
     const call = { terms, isBareMapping: isMapping(value), options: new Map(), renderer, folder };
-    return runLookup(form, call).map(toData);
+    return asItems(runLookup(form, call));
   };
   try {
     return withinLimits(expand);
@@ -76,7 +76,7 @@ const keysOnly: ReadonlySet<string> = new Set(["items", "flattened", "nested", "
 
 function itemsOf(value: Value, form: string, span: Span): readonly JsonValue[] {
   if (value instanceof Undefined) throw value.fault();
-  if (isList(value)) return value.map(toData);
+  if (isList(value)) return asItems(value);
   const isDict = typeName(value) === "dict";
   const state = `a list is wanted, and ${aTypeName(value)} was given`;
   const says = form === "loop" ? `Invalid data passed to 'loop': ${state}` : "with_list expects a list";

@@ -2,6 +2,7 @@
 import type { Span } from "../../base/errors.ts";
 import type { JsonValue } from "../../base/json.ts";
 import type { SourceNode } from "../source/node.ts";
+import type { Value } from "./expressions/value.ts";
 
 export type Variable =
   | { readonly kind: "template"; readonly node: SourceNode; readonly origin: Origin }
@@ -12,6 +13,8 @@ export type Variable =
       readonly origin: Origin;
       /** What a loop or a set_fact has rendered to make it. */
       readonly madeOf?: SourceNode | undefined;
+      /** The same with the dates that `value` holds as text, if it has any: what templates see. */
+      readonly withTimes?: Value | undefined;
     };
 
 /** Where a variable comes from, for `--explain` and for error messages. */

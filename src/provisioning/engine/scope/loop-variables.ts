@@ -1,6 +1,7 @@
 /** Variables that a loop sets for each item: `item`, `index_var`, `ansible_loop`. */
 import type { JsonValue } from "../../../base/json.ts";
 import type { Loop } from "../../playbook/model.ts";
+import { itemWithTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 
 /** Others make their items of files and commands. */
@@ -17,7 +18,8 @@ export function loopVariables(
   };
   const madeOf = rearranging.test(loop.form) ? loop.over : undefined;
   const value = items[index] ?? null;
-  variables.set(loop.loopVar, { kind: "data", value, origin: { layer: "loop" }, madeOf });
+  const withTimes = itemWithTimes(items, index);
+  variables.set(loop.loopVar, { kind: "data", value, origin: { layer: "loop" }, madeOf, withTimes });
   set("ansible_loop_var", loop.loopVar);
   if (loop.indexVar !== undefined) {
     set(loop.indexVar, index);

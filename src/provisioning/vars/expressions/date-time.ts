@@ -229,6 +229,10 @@ export class WrittenTime extends DateTime {
   override text(): string {
     return this.typeName === "date" ? this.format("%Y-%m-%d") : super.text() + this.#zone;
   }
+  /** Data holds such a key as text, and the date must still find it there. */
+  override keyText(): string {
+    return this.text();
+  }
   override argument(): JsonValue {
     return this.jsonText();
   }

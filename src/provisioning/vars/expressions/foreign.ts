@@ -61,7 +61,7 @@ export function variablesFor(runtime: Runtime): Pick<PluginCall, "variables" | "
   const templates: string[] = [];
   for (const name of scope.names()) {
     const variable = name === "hostvars" || name === "vars" ? undefined : scope.lookup(name);
-    if (variable?.kind === "data") known[name] = toPython(variable.value as Value);
+    if (variable?.kind === "data") known[name] = toPython(variable.withTimes ?? variable.value);
     else if (variable !== undefined) {
       const value = unlessClosed(() => asWritten(variable.node, runtime));
       if (value === undefined) continue;

@@ -2,8 +2,9 @@
 
 import { randomBytes } from "node:crypto";
 import type { SourceNode } from "../../source/node.ts";
-import { keyOf, toPlain } from "../../source/to-plain.ts";
+import { toPlain } from "../../source/to-plain.ts";
 import { makeDateTime } from "./date-time.ts";
+import { keyValue } from "./key-value.ts";
 import { limitItems } from "./limit-size.ts";
 import { Cycler, Joiner, Namespace, NativeFunction } from "./loop.ts";
 import { pairsOf } from "./members.ts";
@@ -128,7 +129,7 @@ class AllVariables extends PyObject {
       );
     if (node.kind === "scalar") return node.value;
     if (node.kind === "list") return node.items.map(member);
-    return Dict.of(node.entries.map(({ key, value }) => [keyOf(key), member(value)] as const));
+    return Dict.of(node.entries.map(({ key, value }) => [keyValue(key), member(value)] as const));
   }
   override readonly hasKeys = true;
   override keys(): readonly string[] {

@@ -7,7 +7,6 @@
 import { randomInt } from "node:crypto";
 import type { Span } from "../../../base/errors.ts";
 import type { MapNode, ScalarNode, SourceNode } from "../../source/node.ts";
-import { keyOf } from "../../source/to-plain.ts";
 import { renderHandlebars } from "../handlebars/render-handlebars.ts";
 import type { RenderContext } from "../render-context.ts";
 import { dataVariable, inFrontOf, type Scope } from "../variable.ts";
@@ -18,6 +17,7 @@ import { WrittenTime, writtenTime } from "./date-time.ts";
 import { type Evaluation, evaluate, onCopies } from "./evaluate.ts";
 import { nameFix } from "./fault.ts";
 import { globalNames, globalValue } from "./globals.ts";
+import { keyValue } from "./key-value.ts";
 import { expressionLimits } from "./limits.ts";
 import { loadTemplate } from "./load-template.ts";
 import { changesValues, Locals, type TemplateFile, type TextPosition } from "./locals.ts";
@@ -123,7 +123,7 @@ export class Renderer implements Runtime {
   variable(name: string): Value | undefined {
     const found = this.context.scope.lookup(name);
     if (found === undefined) return undefined;
-    return found.kind === "data" ? found.value : this.#lazy(name, found.node);
+    return found.kind === "data" ? (found.withTimes ?? found.value) : this.#lazy(name, found.node);
   }
 
   /** A variable's template, or a member of one, rendered once. An undefined name in it makes it undefined itself. */
@@ -170,7 +170,7 @@ export class Renderer implements Runtime {
 
   #renderMap(node: MapNode, subject: string | undefined): Value {
     const dict = new Dict();
-    for (const { key, value } of node.entries) dict.set(keyOf(key), this.renderNode(value, subject));
+    for (const { key, value } of node.entries) dict.set(keyValue(key), this.renderNode(value, subject));
     return dict;
   }
 
@@ -223,7 +223,7 @@ export class Renderer implements Runtime {
         typeof value === "object" &&
         value !== null &&
         !(value instanceof Float || value instanceof Tuple || value instanceof WrittenTime);
-      if (isData || this.#isPlainVariable(template)) return value;
+      if (isData || (!(value instanceof WrittenTime) && this.#isPlainVariable(template))) return value;
       const written = withLastNewlines(value === null ? "" : str(value), text);
       // One newline behind it is Jinja's to drop: long conditions are written as `name: >`.
       return typeof value === "boolean" && !text.endsWith("\n\n") ? value : written;

@@ -100,6 +100,10 @@ export abstract class PyObject {
     if (keys === undefined) return this.text();
     return objectOfPairs(keys.map((key) => [key, toJson(this.listed(key))]));
   }
+  /** The text that it is the same key as. Undefined: it is a key only as itself, and none of JSON. */
+  keyText(): string | undefined {
+    return undefined;
+  }
   /** As a module gets it. */
   argument(): JsonValue {
     return this.json();
@@ -216,7 +220,7 @@ export function hashKey(value: Value): unknown {
   if (value instanceof Float) return value.value;
   if (value instanceof Undefined) throw value.fault();
   if (value instanceof Tuple) return `\0tuple ${JSON.stringify(value.map(hashText))}`;
-  if (value instanceof PyObject) return value;
+  if (value instanceof PyObject) return value.keyText() ?? value;
   throw new Fault(`${aTypeName(value)} cannot be a key`);
 }
 const hashText = (value: Value): string => {
@@ -251,7 +255,7 @@ export function mappingGet(map: Mapping, key: Value): Value | undefined {
   if (map instanceof PyObject) return map.item(key);
   const kept = keptDict(map);
   if (kept !== undefined) return kept.get(key);
-  const name = typeof key === "number" ? String(key) : key;
+  const name = typeof key === "number" ? String(key) : key instanceof PyObject ? key.keyText() : key;
   return typeof name === "string" ? ownEntry(map, name) : undefined;
 }
 export function mappingKeys(map: Mapping): Value[] {
@@ -334,5 +338,7 @@ export function keyText(key: Value): string {
   if (key === null) return "null";
   if (typeof key === "boolean") return key ? "true" : "false";
   if (isNumeric(key)) return key instanceof Float ? `${key.value}.0` : String(key);
-  throw new Fault(`${aTypeName(key)} cannot be a key of JSON`);
+  const text = key instanceof PyObject ? key.keyText() : undefined;
+  if (text === undefined) throw new Fault(`${aTypeName(key)} cannot be a key of JSON`);
+  return text;
 }

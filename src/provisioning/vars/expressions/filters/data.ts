@@ -5,11 +5,11 @@ import { decodeHostText, encodeHostText } from "../../../../base/host-text.ts";
 import { parseData } from "../../../../base/json.ts";
 import type { SourceNode } from "../../../source/node.ts";
 import { parseYaml } from "../../../source/parse-yaml.ts";
-import { keyOf } from "../../../source/to-plain.ts";
 import { compileQuery } from "../compile.ts";
 import { writtenTime } from "../date-time.ts";
 import { callForeign } from "../foreign.ts";
 import { jsonText } from "../json-text.ts";
+import { keyValue } from "../key-value.ts";
 import { asText, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import {
   Dict,
@@ -98,7 +98,7 @@ function yamlValue(text: string): Value {
 function ofNode(node: SourceNode): Value {
   if (node.kind === "list") return node.items.map(ofNode);
   if (node.kind === "map")
-    return Dict.of(node.entries.map(({ key, value }) => [keyOf(key), ofNode(value)] as const));
+    return Dict.of(node.entries.map(({ key, value }) => [keyValue(key), ofNode(value)] as const));
   if (node.time === true) return writtenTime(String(node.value));
   return node.float === true ? float(Number(node.value)) : node.value;
 }
