@@ -7,6 +7,7 @@ import { formatPercent } from "../format-percent.ts";
 import { limitText } from "../limit-size.ts";
 import { iterate } from "../members.ts";
 import { callMethod, centered, replaceText, strip } from "../methods.ts";
+import { prettyText } from "../pretty-text.ts";
 import {
   asText,
   type Filter,
@@ -19,7 +20,7 @@ import {
 } from "../runtime.ts";
 import { splitText } from "../split-text.ts";
 import { characters, str, textLength } from "../text.ts";
-import { Dict, Fault, isList, isMapping, mappingEntries, Tuple, tuple, type Value } from "../value.ts";
+import { Dict, Fault, isList, isMapping, mappingEntries, tuple, type Value } from "../value.ts";
 import { comment } from "./comment.ts";
 
 const method =
@@ -161,16 +162,6 @@ const unescaped = (text: string): string =>
   );
 const entities: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', nbsp: "\u00a0" };
 
-/** Mappings in the order of their keys, as Python's pprint has them. */
-function sorted(value: Value): Value {
-  if (isList(value)) return value instanceof Tuple ? value : value.map(sorted);
-  if (!isMapping(value)) return value;
-  const dict = new Dict();
-  for (const [key, member] of mappingEntries(value).toSorted(([a], [b]) => (str(a) < str(b) ? -1 : 1)))
-    dict.set(key, sorted(member));
-  return dict;
-}
-
 /** Comments end at "-->", tags at ">"; what never ends is text. */
 function withoutTags(text: string): string {
   const kept: string[] = [];
@@ -277,5 +268,5 @@ export const textFilters: Readonly<Record<string, Filter>> = {
       );
     return parts.length > 0 ? ` ${parts.join(" ")}` : "";
   },
-  pprint: (input) => str(sorted(input)),
+  pprint: (input) => prettyText(input),
 };

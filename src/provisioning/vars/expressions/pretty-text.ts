@@ -1,0 +1,57 @@
+/** A value as Python's pprint writes it: keys in order, and what does not fit a line spread over several. */
+import { compareKeys } from "./compare.ts";
+import { limitText } from "./limit-size.ts";
+import { repr, str, textLength } from "./text.ts";
+import { Dict, isList, isMapping, mappingEntries, Tuple, type Value } from "./value.ts";
+
+const lineColumns = 80;
+
+/** The column where a value begins, and how many the brackets and the comma behind it take. */
+interface Room {
+  readonly column: number;
+  readonly behind: number;
+}
+
+export const prettyText = (value: Value): string => laidOut(sorted(value), { column: 0, behind: 0 });
+
+function sorted(value: Value): Value {
+  if (isList(value)) return value instanceof Tuple ? value : value.map(sorted);
+  if (!isMapping(value)) return value;
+  const entries = mappingEntries(value).toSorted(([a], [b]) => compareKeys(a, b, str));
+  return Dict.of(entries.map(([key, member]) => [key, sorted(member)]));
+}
+
+function laidOut(value: Value, { column, behind }: Room): string {
+  const line = repr(value);
+  if (column + textLength(line) + behind <= lineColumns) return line;
+  if (typeof value === "string") return cutText(value, { column, behind });
+  if (!isList(value) && !isMapping(value)) return line;
+  const members: readonly (readonly [string, Value])[] = isList(value)
+    ? value.map((item) => ["", item])
+    : mappingEntries(value).map(([key, member]) => [`${repr(key)}: `, member]);
+  const close = value instanceof Tuple && value.length === 1 ? ",)" : line.slice(-1);
+  const lines = members.map(([lead, member], index) => {
+    const after = index === members.length - 1 ? behind + close.length : 1;
+    return lead + laidOut(member, { column: column + 1 + textLength(lead), behind: after });
+  });
+  limitText(lines.reduce((sum, each) => sum + each.length + column, 0));
+  return line.charAt(0) + lines.join(`,\n${" ".repeat(column + 1)}`) + close;
+}
+
+/** Texts that follow each other are one to Python. Outside of all brackets they need their own. */
+function cutText(text: string, room: Room): string {
+  const bracket = room.column === 0 ? 1 : 0;
+  const column = room.column + bracket;
+  const words = text.split(/(?<=\n)|(?<=\s)(?=\S)/);
+  const pieces: string[] = [];
+  for (const [index, word] of words.entries()) {
+    const last = pieces.at(-1) ?? "\n";
+    const behind = index === words.length - 1 ? room.behind + bracket : 0;
+    const fits = !last.endsWith("\n") && column + textLength(repr(last + word)) + behind <= lineColumns;
+    if (fits) pieces[pieces.length - 1] = last + word;
+    else pieces.push(word);
+  }
+  limitText(text.length + pieces.length * column);
+  const lines = pieces.map(repr).join(`\n${" ".repeat(column)}`);
+  return bracket === 1 && pieces.length > 1 ? `(${lines})` : lines;
+}
