@@ -343,6 +343,20 @@ describe("groups", () => {
     expect(await (await call("/v2/apps")).json()).toEqual({ apps: [] });
   });
 
+  test("have another version once an app in them is deleted, and that one lacks it", async () => {
+    const versionOf = async (answer: Promise<Response>) =>
+      ((await (await answer).json()) as { version: string }).version;
+    await send("POST", "/v2/groups", shop);
+    const version = await versionOf(send("DELETE", "/v2/apps/shop/db/pg?force=true"));
+    expect([await versionOf(call("/v2/groups/shop")), await versionOf(call("/v2/groups"))]).toEqual([
+      version,
+      version,
+    ]);
+    expect((await send("PUT", "/v2/groups/shop?force=true", { version })).status).toBe(200);
+    expect((await call("/v2/apps/shop/db/pg")).status).toBe(404);
+    await send("DELETE", "/v2/groups/shop?force=true");
+  });
+
   test.each(["versions", "version"])("go back to one of their versions by the path /%s/", async (name) => {
     const { version } = (await (await send("POST", "/v2/groups", shop)).json()) as { version: string };
     await send("PUT", "/v2/groups/shop?force=true", { scaleBy: 2 });

@@ -8,19 +8,22 @@ export interface GroupTree {
   readonly apps: ReadonlyMap<AppId, readonly AppDefinition[]>;
   /** Groups right below a group, those that were made and those that apps live in; in no order. */
   readonly groups: ReadonlyMap<AppId, readonly AppId[]>;
-  /** The newest version of all apps within a group. */
+  /** When an app within a group was last changed, or removed. */
   readonly versions: ReadonlyMap<AppId, Version>;
 }
 
-export function groupTreeOf(state: Pick<MarathonState, "apps" | "groups">): GroupTree {
+export function groupTreeOf(state: Pick<MarathonState, "apps" | "groups" | "removed">): GroupTree {
   const versions = new Map<AppId, Version>();
+  const note = (groups: readonly AppId[], version: Version): void => {
+    for (const group of groups) if ((versions.get(group) ?? "") < version) versions.set(group, version);
+  };
   const all = new Set<AppId>();
   for (const { id, version } of state.apps.values()) {
     const ancestors = ancestorsOf(id);
     for (const group of ancestors) all.add(group);
-    for (const group of [root, ...ancestors, id])
-      if ((versions.get(group) ?? "") < version) versions.set(group, version);
+    note([root, ...ancestors, id], version);
   }
+  for (const [id, version] of state.removed) note([root, ...ancestorsOf(id)], version);
   for (const id of state.groups.keys()) for (const group of [...ancestorsOf(id), id]) all.add(group);
   all.delete(root);
   return {

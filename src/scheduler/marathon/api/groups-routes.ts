@@ -124,7 +124,7 @@ function showVersion(context: ApiContext, request: HttpRequest): HttpResponse {
       return then === undefined ? [] : [[app, then] as const];
     }),
   );
-  const then = { ...state, apps };
+  const then = { ...state, apps, removed: new Map([...state.removed].filter(([, at]) => at <= version)) };
   const tree = groupTreeOf(then);
   const view = { state: then, tree, embeds: new Set<never>(), now: 0, apps: true, groups: true };
   return jsonResponse(200, { ...groupJson(view, id), version });
