@@ -699,18 +699,35 @@ describe("what the roles lay down", () => {
   test.each([
     ["# Written by provision\ndataDir=/srv/zk\n", true],
     ["# Written by provision\ndataDir=/var/lib/zookeeper\n", false],
-    ["# Written by provision\ndataDir=/srv/zk\nserver.1=master1:2888:3888\n", false],
     ["dataDir=/tmp/zookeeper\n", false],
   ])("the data of a single ZooKeeper is looked for where it was: %j", (text, looks) => {
-    expect(runsWith(masters, "no data is left behind in another folder", zooCfg(text))).toBe(looks);
+    const vars = { ...zooCfg(text), zookeeper_filled: { skipped: true } };
+    expect(runsWith(masters, "no data is left behind in another folder", vars)).toBe(looks);
+  });
+
+  test.each([
+    ["1=master1 2=master2 3=master3", {}, true],
+    ["1=master1 2=master2 3=master3", { zookeeper_peer_port: 2889 }, false],
+    ["1=master1 2=master2 5=master3", {}, false],
+    ["1=master1 2=master2", {}, false],
+  ])("the servers %s, with %j, fill a new folder from each other: %s", (servers, own, fill) => {
+    const lines = servers.split(" ").map((server) => `server.${server}:2888:3888\n`);
+    const vars = { ...zooCfg(lines.join("")), ...own };
+    const context = contextOf(
+      { masters: 3, slaves: 1, vars, serviceManager: "systemd" },
+      "master1",
+      rolesOf(masters),
+    );
+    expect(evaluateCondition("zookeeper_keeps_ensemble | bool", masters.span, context)).toBe(fill);
   });
 
   test.each([
     [{}, false],
     [{ zookeeper_peer_port: 2889 }, true],
     [{ zookeeper_election_port: 3889 }, true],
+    [zooCfg("server.5=master3:2888:3888\n"), true],
     [{ zookeeper_election_port: 3889, ansible_play_hosts: ["master1"] }, false],
-  ])("all servers of ZooKeeper restart together for other ports among them: %j", (own, together) => {
+  ])("all servers of ZooKeeper restart together for other ports or ids among them: %j", (own, together) => {
     const vars = { ...zooCfg("server.1=master1:2888:3888\n"), zookeeper_shown: {}, ...own };
     const cluster = { masters: 3, slaves: 1, vars, serviceManager: "systemd" };
     const context = contextOf(cluster, "master1", rolesOf(masters));

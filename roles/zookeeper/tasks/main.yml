@@ -24,7 +24,7 @@
         for log in "$0"/version-2/log.*; do
           [ -e "$log" ] && ! cmp -s "$log" "$1/version-2/${log##*/}" || continue
           echo "all apps are stored in $0, and would be gone with the zookeeper_data_dir $1. Move them, then run this again:" >&2
-          echo "systemctl stop zookeeper && mkdir -p '$1' && mv -T '$0/version-2' '$1/version-2'" >&2
+          echo "systemctl stop zookeeper && mkdir -p '$1' && mv -T --backup=numbered '$0/version-2' '$1/version-2'" >&2
           exit 1
         done
       - "{{ zookeeper_old_data_dir }}"

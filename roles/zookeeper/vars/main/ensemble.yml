@@ -58,9 +58,9 @@ zookeeper_old_data_dir: >-
   {{ zookeeper_old_config | regex_findall("dataDir=(.*)") | first | default("")
   if zookeeper_old_config is match("# Written by provision") else "" }}
 zookeeper_moves: "{{ zookeeper_old_data_dir not in ['', zookeeper_data_dir] }}"
-# The same servers at the same ports: they restart one by one, and none that is new can outvote them.
+# The same servers, with the same ports and ids: they restart one by one, and none that is new can outvote them.
 zookeeper_keeps_ensemble: >-
-  {{ zookeeper_old_hosts | sort == zookeeper_server_list | map(attribute="host") | sort and not zookeeper_changes_ports | bool }}
+  {{ zookeeper_old_hosts | sort == zookeeper_server_list | map(attribute="host") | sort and not zookeeper_changes_links | bool }}
 
 zookeeper_unnamed: "{{ zookeeper_old_hosts | difference(zookeeper_server_list | map(attribute='host') | list) }}"
 # Where as many have data as were named, those that are named no more only go by other names, unless they are slaves now.
@@ -68,12 +68,21 @@ zookeeper_left: >-
   {{ zookeeper_unnamed if zookeeper_old_hosts | length > zookeeper_settled | length
   else zookeeper_unnamed | intersect(groups["mesos_slaves"] | default([])) | difference(zookeeper_hosts) }}
 
-# No server joins those whose certificate has expired, or that listen at other ports than it knows: they restart together.
+# No server joins those whose certificate has expired, or that have other ports or ids than it knows: they restart together.
 zookeeper_has_expired: "{{ zookeeper_shown.stdout | default('') is search('will expire') }}"
-zookeeper_changes_ports: "{{ zookeeper_old_ports | difference([zookeeper_peer_port ~ ':' ~ zookeeper_election_port]) | length > 0 }}"
+zookeeper_renumbered: >-
+  {%- set found = namespace(list=[]) -%}
+  {%- for old in zookeeper_old_config | regex_findall("server[.]([0-9]+)=([^:]+):") -%}
+  {%- for new in zookeeper_servers if new.host == old[1] and new.id | int != old[0] | int -%}
+  {%- set found.list = found.list + [new.host] -%}
+  {%- endfor -%}
+  {%- endfor -%}
+  {{ found.list }}
+zookeeper_changes_links: >-
+  {{ zookeeper_old_ports | difference([zookeeper_peer_port ~ ":" ~ zookeeper_election_port]) | length + zookeeper_renumbered | length > 0 }}
 # So do those of an ensemble that shrinks to a bare majority of the old one. The first restart would end its quorum, and
 # servers that count in different ways then wait a minute for a leader that cannot lead.
 zookeeper_shrinks: >-
   {{ zookeeper_hosts | length < zookeeper_old_hosts | length and zookeeper_hosts | length <= zookeeper_old_hosts | length // 2 + 1 }}
 zookeeper_together: >-
-  {{ zookeeper_has_expired | bool or ((zookeeper_changes_ports | bool or zookeeper_shrinks | bool) and not zookeeper_absent) }}
+  {{ zookeeper_has_expired | bool or ((zookeeper_changes_links | bool or zookeeper_shrinks | bool) and not zookeeper_absent) }}
