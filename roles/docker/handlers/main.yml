@@ -2,6 +2,25 @@
   rolling: 1
   when: docker_service | default({}) is not changed
   block:
+    # With live-restore they would run on beside their replacements, and no engine would know them.
+    - name: containers end that the next engine would not find
+      command:
+        argv:
+          - sh
+          - -c
+          - |
+            of() { timeout 20 docker info 2>/dev/null | sed -n "s/^ *$1: //p"; }
+            root=$(of 'Docker Root Dir') driver=$(of 'Storage Driver')
+            [ -n "$root" ] || exit 0
+            # A flag of its unit holds whatever the file says.
+            systemctl cat docker 2>/dev/null | grep -q -e --data-root || [ "$root" = "$(realpath -m "$0")" ] || root=other
+            [ "$root" = other ] || [ "${1:-$driver}" != "$driver" ] || exit 0
+            docker ps --quiet | xargs -r docker stop
+          - "{{ docker_daemon_config['data-root'] | default('/var/lib/docker') }}"
+          - "{{ docker_daemon_config['storage-driver'] | default('') }}"
+      register: docker_ended
+      changed_when: docker_ended.stdout != ""
+
     # Whether containers outlast a restart is for the engine that ends to say. It takes this setting without one.
     - name: the engine of before knows of live-restore
       shell: |
