@@ -528,3 +528,9 @@ test.each([
   const found = diagnosed({ hosts: { s1: docker, s2: docker }, mesos: { ended }, apps: [app("/www")] });
   expect(found.map(({ kind }) => kind)).toEqual(kinds);
 });
+
+test("a slave that once had a master's ZooKeeper does without its certificate", () => {
+  expect(
+    told({ hosts: { s1: { details: { refusedCertificate: "/etc/zookeeper/conf/host.pem" } } } }),
+  ).toEqual([]);
+});

@@ -6,11 +6,12 @@ import { zooKeeperCertificate } from "../host-identity.ts";
 const isOfMasters = ({ service }: ServiceReport): boolean =>
   /^(zookeeper|mesos-master|marathon)$/.test(service);
 
-/** A ZooKeeper alone may be somebody's own. */
-const wasMaster = ({ host, services }: HostReport, { ensemble, slaves }: ClusterReport): boolean =>
+/** A ZooKeeper alone may be somebody's own, unless it asks for a master's certificate. */
+const wasMaster = ({ host, services, details }: HostReport, { ensemble, slaves }: ClusterReport): boolean =>
   slaves.includes(host) &&
   !ensemble.includes(host) &&
-  services.some((each) => isOfMasters(each) && each.service !== "zookeeper");
+  (services.some((each) => isOfMasters(each) && each.service !== "zookeeper") ||
+    details?.refusedCertificate === zooKeeperCertificate);
 
 export const formerMasterFindings = (report: ClusterReport, type: HowToType): readonly Finding[] =>
   report.hosts
