@@ -177,6 +177,7 @@
       - ["@zone", IS, a]
 
 - name: the long example of the first documents
+  warns: [/product/service/my-app depends on /product/db/mongo, "/product/service/my-app depends on /product/db,"]
   app:
     id: /product/service/my-app
     cmd: env && sleep 300
@@ -204,7 +205,7 @@
     labels: { environment: staging }
   becomes:
     ports: [8080, 9000]
-    dependencies: [/product/db/mongo, /db]
+    dependencies: [/product/db/mongo, /product/db]
     fetch: [{ uri: "https://raw.example.com/app.tar.gz", extract: true }]
     uris: ["https://raw.example.com/app.tar.gz"]
 

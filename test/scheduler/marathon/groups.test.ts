@@ -63,6 +63,15 @@ describe("a group that is put", () => {
     expect(world.state.apps.get("/shop/web")?.dependencies).toEqual(["/shop/db", "/other", "/abs"]);
   });
 
+  test("has apps that, sent alone, find their neighbours by ../, and are warned of what is not there", () => {
+    const world = shop();
+    const { reply } = world.create(app("/shop/new", { dependencies: ["../db", "../../shop/web", "web"] }));
+    expect(world.state.apps.get("/shop/new")?.dependencies).toEqual(["/shop/db", "/shop/web", "/web"]);
+    expect(reply).toMatchObject({
+      result: { warnings: [expect.stringContaining("/shop/new depends on /web, where")] },
+    });
+  });
+
   test("starts what it depends on first", () => {
     const world = shop();
     const [deployment] = world.state.deployments.values();

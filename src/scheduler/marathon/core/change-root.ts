@@ -24,7 +24,7 @@ import { launchableAt, neverWorked, resetBackoff } from "./backoff.ts";
 import { groupsInTheWay, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
 import { moveResults } from "./changed-checks.ts";
 import type { CommandResult } from "./command.ts";
-import { awaitedBy, type Definitions, hasCycle, refuseThicket } from "./dependencies.ts";
+import { awaitedBy, type Definitions, danglingIn, hasCycle, refuseThicket } from "./dependencies.ts";
 import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
 import { type AppChange, cancelDeployment, finishDeployment, planSteps, stepClock } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
@@ -95,6 +95,7 @@ function deploy(draft: Draft, asked: RootChange): DeploymentRef {
   const added = [...changes.flatMap(({ id, from }) => (from === undefined ? [id] : [])), ...groups.keys()];
   if (added.length > 0) refuseSharedIds(draft.state, commonStart(added));
   refuseBadDependencies(draft.state, changes, change.groups);
+  draft.warnings.push(...danglingIn(changes, draft.state.apps));
   const toDo = changes.filter(
     (one) =>
       change.apps.get(one.id)?.isAtRest !== true && !(isAlone && staysOff(draft.state, one, draft.monotonic)),

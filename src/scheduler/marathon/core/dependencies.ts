@@ -32,6 +32,27 @@ export function refuseThicket(
   throw invalidObject([violation("/", `${errors.join()}: ${what}; an app can depend on a whole group`)]);
 }
 
+const mostDangling = 5;
+
+/** Warnings of new dependencies that name no app and no group with one: nothing is waited for, whatever was meant. */
+export function danglingIn(
+  changes: readonly { readonly from: AppDefinition | undefined; readonly to: AppDefinition | undefined }[],
+  apps: MarathonState["apps"],
+): readonly string[] {
+  const unknown = changes.flatMap(({ from, to }) => {
+    const before = new Set(from?.dependencies);
+    return (to?.dependencies ?? [])
+      .filter((id) => !before.has(id) && !apps.has(id))
+      .map((id) => ({ id, of: to?.id }));
+  });
+  if (unknown.length === 0) return [];
+  const groups = new Set([root, ...[...apps.keys()].flatMap(ancestorsOf)]);
+  return unknown
+    .filter(({ id }) => !groups.has(id))
+    .slice(0, mostDangling)
+    .map(({ id, of }) => `${of} depends on ${id}, where there is no app: it does not wait for that`);
+}
+
 interface Change {
   readonly id: AppId;
   readonly to: AppDefinition | undefined;

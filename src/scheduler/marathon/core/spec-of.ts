@@ -2,7 +2,7 @@
 import { invalidObject } from "../model/api-error.ts";
 import type { AppId, AppSpec } from "../model/app.ts";
 import { type AppUpdate, applyUpdate, lostIn } from "../model/app-update.ts";
-import { absoluteId, root } from "../model/path-id.ts";
+import { dependencyId } from "../model/path-id.ts";
 import { withoutEcho } from "../model/said-twice.ts";
 import { validateApp } from "../model/validate-app.ts";
 import { violation } from "../model/violation.ts";
@@ -13,20 +13,20 @@ export interface Made {
   /** What is not said stays as it is here; without it the defaults count. */
   readonly base?: AppSpec;
   readonly update: AppUpdate;
-  /** Where relative dependencies start. */
+  /** In whose definition it stands. */
   readonly group?: AppId;
   /** Where the app stands in the request. */
   readonly path?: string;
 }
 
 /** Throws ApiError 422. What was said in vain becomes a warning of the answer. */
-export function specOf(draft: Draft, { id, base, update: said, group = root, path = "" }: Made): AppSpec {
+export function specOf(draft: Draft, { id, base, update: said, group, path = "" }: Made): AppSpec {
   const update = withoutEcho(said, draft.state.apps.get(id), path);
   const { role, defaultNetworkName } = draft.state.settings;
   const spec = applyUpdate(id, base, update);
   const app = {
     ...spec,
-    dependencies: spec.dependencies.map((one) => absoluteId(one, group)),
+    dependencies: spec.dependencies.map((one) => dependencyId(one, id, group)),
     networks: spec.networks.map((one) =>
       one.mode === "container" ? { ...one, name: one.name || defaultNetworkName } : one,
     ),

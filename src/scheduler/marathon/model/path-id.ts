@@ -21,6 +21,13 @@ export function absoluteId(id: string, base: AppId = root): AppId {
   return `/${path.join("/")}`;
 }
 
+/**
+ * An app's dependency. In a group's definition it starts at that group. Of an app alone "../db" is its neighbour, as in
+ * the original, and "db" is read as ids are.
+ */
+export const dependencyId = (said: string, app: AppId, group?: AppId): AppId =>
+  absoluteId(said, group ?? (said.startsWith("../") ? app : root));
+
 export const segmentsOf = (id: string): string[] => id.split("/").filter((part) => part !== "");
 export const isValidSegment = (part: string): boolean => segment.test(part);
 export const parentOf = (id: AppId): AppId => id.slice(0, Math.max(0, id.lastIndexOf("/"))) || root;
