@@ -15,6 +15,7 @@ import {
   type Said,
   withDefaults,
 } from "../cluster/operations/apps/app-file.ts";
+import { badLabels } from "../cluster/operations/apps/bad-labels.ts";
 import { compareHere, type SaidApp } from "../cluster/operations/apps/compare-here.ts";
 import { failedDeployments } from "../cluster/operations/apps/follow.ts";
 import {
@@ -46,7 +47,8 @@ export async function deployFiles(call: AppCall): Promise<number> {
   const ids = said.flatMap(idsIn);
   // Any app may have one of the names.
   const now = await appsNow(call, asksForNames(said) ? ["/"] : ids);
-  for (const text of takenNames(said, now)) io.stderr(`warning: ${stripControls(text)}\n`);
+  for (const text of [...badLabels(said), ...takenNames(said, now)])
+    io.stderr(`warning: ${stripControls(text)}\n`);
   const counts = await countsBeforeFailure(
     call,
     now.filter(({ id, instances }) => instances === 0 && ids.includes(id)),

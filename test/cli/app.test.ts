@@ -327,6 +327,14 @@ test("a host name that another app keeps is warned of; not another path of it, n
   expect(await warnings(copy, "--dry-run")).toBe(
     "warning: n.example.com will not lead to /copy: /prod has that name, and keeps it\n",
   );
+  expect(await warnings(named("prod", host, "dependencies: [/two]\n") + copy, "--dry-run")).toContain(
+    "keeps it",
+  );
+  expect(
+    await warnings(named("copy", "HAPROXY_1_AUTH: sesame, HAPROXY_0_SSL_CERT: /none"), "--dry-run"),
+  ).toMatch(
+    /^warning: .copy: label HAPROXY_1_AUTH is not valid\nwarning: .copy: HAProxy will not serve it at all.*\n$/,
+  );
   expect(await warnings(named("copy", "HAPROXY_0_VHOST: prod.example.com"), "--dry-run")).toBe(
     "warning: prod.example.com will lead to /copy, and no more to /prod, which has it by its id\n",
   );

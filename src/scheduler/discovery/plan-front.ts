@@ -95,14 +95,14 @@ function hostRoutes(port: AppPort): HostRoute[] {
 }
 
 /**
- * Two kinds of route that would lead nowhere make way. That of a suspended app, for one that it depends on and that asks for the
+ * Two kinds of route that would lead nowhere make way. That of a suspended app, for one that it depends on, or on whose group, and that asks for the
  * same: so blue hands over to green. And a new one for a part of what another app has, until it has an instance.
  */
 function withoutIdle(routes: readonly HostRoute[], wasThere: (route: Route) => boolean): HostRoute[] {
   const ofHost = Map.groupBy(routes, ({ host }) => host);
   const givesWay = (route: HostRoute, other: HostRoute): boolean =>
     covers(route, other)
-      ? other.serves && route.heirs?.includes(other.app) === true
+      ? other.serves && route.heirs?.some((heir) => `${other.app}/`.startsWith(`${heir}/`)) === true
       : !wasThere(route) && wasThere(other) && !route.wishes.isTooOpen;
   return routes.filter(
     (route) =>

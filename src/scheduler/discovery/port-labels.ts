@@ -55,7 +55,12 @@ type Tell = (problem: string) => void;
 type Read<T> = (value: string) => T | undefined;
 
 /** Whatever is not valid is told and left out: it never reaches the configuration. `mostHosts`: so many names it may have. */
-export function readPortWishes(app: ServedApp, index: number, mostHosts: number, tell: Tell): PortWishes {
+export function readPortWishes(
+  app: Pick<ServedApp, "labels">,
+  index: number,
+  mostHosts: number,
+  tell: Tell,
+): PortWishes {
   const text = (name: string): string => app.labels[`HAPROXY_${index}_${name}`]?.trim() ?? "";
   const label = <T>(name: string, read: Read<T>): T | undefined => {
     const value = text(name);

@@ -328,6 +328,14 @@ describe("a route that would lead nowhere", () => {
     ],
     ["suspended, and still serves", { heirs: ["/g/green"], ...one() }, "/g/green", one(), "/g/blue"],
     ["suspended, and the other is not up", { heirs: ["/g/green"] }, "/g/green", {}, "/g/blue"],
+    [
+      "suspended, and depends on the other's group",
+      { heirs: ["/g/green"] },
+      "/g/green/web",
+      one(),
+      "/g/green/web",
+    ],
+    ["suspended, and the other's id only begins so", { heirs: ["/g/green"] }, "/g/greener", one(), "/g/blue"],
     ["suspended, and the other is a stranger", { heirs: ["/g/green"] }, "/g/staging", one(), "/g/blue"],
     ["only down", {}, "/g/green", one(), "/g/blue"],
   ])("of an app that is %s", (_, blue, id, green, wanted) => {

@@ -1,7 +1,7 @@
 /** Host names that a deployment asks for and another app has: by a label it keeps them, by its id it does not. Pure. */
 import { isJsonObject } from "../../../base/json.ts";
 import { firstLabelOf, namesAskedBy } from "../../../scheduler/host-names.ts";
-import { isWithin } from "../../../scheduler/marathon/model/path-id.ts";
+import { dependencyId, isWithin, parentOf } from "../../../scheduler/marathon/model/path-id.ts";
 import { appsIn, type Said } from "./app-file.ts";
 
 /** As Marathon or a file says it. */
@@ -19,9 +19,13 @@ const namesOf = ({ labels }: Asker): readonly string[] =>
 export const asksForNames = (said: readonly Said[]): boolean =>
   said.flatMap(appsIn).some(({ json }) => namesOf(json).length > 0);
 
-/** As blue does to green. */
-const handsOver = ({ instances, dependencies }: Asker): boolean =>
-  instances === 0 && Array.isArray(dependencies) && dependencies.length > 0;
+/** As blue does to green. A relative dependency may stand in the definition of a group, or of the app alone. */
+const handsOver = (id: string, { instances, dependencies }: Asker, heir: string): boolean =>
+  instances === 0 &&
+  Array.isArray(dependencies) &&
+  dependencies.some((one) =>
+    [undefined, parentOf(id)].some((group) => isWithin(heir, dependencyId(String(one), id, group))),
+  );
 
 /** A sentence for each name that an app asks for anew, and that leads to another one. */
 export function takenNames(
@@ -34,15 +38,16 @@ export function takenNames(
   const keepers = new Map(
     now.flatMap((app) => {
       const after = wanted.get(app.id) ?? (mayGo(app.id) ? {} : app);
-      const kept = handsOver(after) ? [] : namesOf(after).filter((name) => had.get(app.id)?.includes(name));
-      return kept.map((name) => [name, app.id] as const);
+      const kept = namesOf(after).filter((name) => had.get(app.id)?.includes(name));
+      return kept.map((name) => [name, { ...after, id: app.id }] as const);
     }),
   );
   const byLabel = new Map(now.map(({ id }) => [firstLabelOf(id), id]));
   const asked = new Set([...had.values()].flat());
   const sentenceOn = (name: string, id: string): readonly string[] => {
-    if (keepers.has(name))
-      return [`${name} will not lead to ${id}: ${keepers.get(name)} has that name, and keeps it`];
+    const keeper = keepers.get(name);
+    if (keeper !== undefined && !handsOver(keeper.id, keeper, id))
+      return [`${name} will not lead to ${id}: ${keeper.id} has that name, and keeps it`];
     const former = byLabel.get(name.split(".")[0] ?? "") ?? id;
     const isTakenOver = former !== id && !asked.has(name) && !name.includes("/");
     return isTakenOver
