@@ -72,6 +72,40 @@ describe("a group that is put", () => {
     });
   });
 
+  test.each([
+    ["is started with it", 0, 1, false, false],
+    ["serves", 1, 1, true, false],
+    ["was deployed before, and does not serve", 1, 1, false, true],
+    ["stays suspended", 0, 0, false, true],
+  ])("whose blue leaves its name to a green that %s", (_, before, after, serves, isRefused) => {
+    const world = new World();
+    const labels = { HAPROXY_0_VHOST: "shop.example" };
+    const put = (blue: object, instances: number, force = false) =>
+      world.group(
+        "/g",
+        {
+          apps: [app("blue", { labels, ...blue }), app("green", { labels, instances })],
+        },
+        { force },
+      );
+    put({ instances: 1 }, before);
+    if (serves) {
+      world.offer({ a1: {} });
+      for (const id of ids(world)) world.runAll(id);
+      world.wait(5_000);
+    }
+    for (const id of world.state.deployments.keys())
+      world.run({ kind: "revertDeployment", id, cancelOnly: true });
+    const handOver = (force = false) =>
+      before === 1
+        ? world.update("/g/blue", { cmd: "x", labels, instances: 0, dependencies: ["/g/green"] }, { force })
+        : put({ instances: 0, dependencies: ["green"] }, after, force);
+    if (isRefused)
+      expect(JSON.stringify(refusal(handOver))).toContain("to /g/green, of which no instance serves");
+    handOver(isRefused);
+    expect(world.state.apps.get("/g/blue")?.instances).toBe(0);
+  });
+
   test("starts what it depends on first", () => {
     const world = shop();
     const [deployment] = world.state.deployments.values();

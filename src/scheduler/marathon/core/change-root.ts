@@ -17,7 +17,7 @@ import {
   hasHadTurn,
   versionBeforeTurn,
 } from "../model/deployment.ts";
-import { type Instance, isToLive } from "../model/instance.ts";
+import { isToLive } from "../model/instance.ts";
 import { ancestorsOf, commonStart, isWithin } from "../model/path-id.ts";
 import { cyclicDependencies, violation } from "../model/violation.ts";
 import { launchableAt, neverWorked, resetBackoff } from "./backoff.ts";
@@ -28,9 +28,10 @@ import { awaitedBy, type Definitions, danglingIn, hasCycle, refuseThicket } from
 import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
 import { type AppChange, cancelDeployment, finishDeployment, planSteps, stepClock } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
+import { refuseEarlyHandover } from "./early-handover.ts";
+import { keptConfig } from "./kept-config.ts";
 import { keepVersion, putRemoved } from "./kept-versions.ts";
 import { planApps } from "./plan-words.ts";
-import { rulesFor } from "./readiness.ts";
 import type { RootChange, WantedApp } from "./root-change.ts";
 import { isOnlyNumber, releasesScaledBy, scaledRelease } from "./scale-meanwhile.ts";
 import { ServicePorts } from "./service-ports.ts";
@@ -100,6 +101,7 @@ function deploy(draft: Draft, asked: RootChange): DeploymentRef {
     (one) =>
       change.apps.get(one.id)?.isAtRest !== true && !(isAlone && staysOff(draft.state, one, draft.monotonic)),
   );
+  refuseEarlyHandover(draft, change, toDo);
   // Else the deadline could pass without one try, and tell of a failure whose cause is long gone.
   if (change.reverts === undefined) for (const { id } of toDo.filter(isTriedAgain)) resetBackoff(draft, id);
   const deployment = { ...newDeployment(draft, change, toDo, { version, waiting, gone }), ...removed };
@@ -329,36 +331,6 @@ function changeOf(
     return [{ id, from, to, hasLeftovers, unfinished }];
   // Or it never came true: it is waited for once more, as the version that it is.
   return unfinished === undefined ? [] : [{ id, from, to: from, unfinished }];
-}
-
-/** Which instances are right as they are. A version whose own have gone since, as by a restart, takes others that are like them. */
-function keptConfig(
-  state: MarathonState,
-  { spec, configVersion, restart, isDescribed }: WantedApp,
-  from: AppDefinition,
-  living: readonly Instance[],
-): Version | undefined {
-  if (configVersion === undefined)
-    return restart === undefined ? stillRunning(state, spec, from, living) : undefined;
-  const runs = (config: Version): boolean => living.some((one) => one.configVersion === config);
-  if (isDescribed !== true || runs(configVersion)) return configVersion;
-  if (!needsRestart(from, spec, false) && runs(from.lastConfigChangeAt)) return from.lastConfigChangeAt;
-  return stillRunning(state, spec, from, living) ?? configVersion;
-}
-
-/** Who sends what an app was before goes back to it as well: instances that are of then need no restart. */
-function stillRunning(
-  state: MarathonState,
-  spec: AppSpec,
-  from: AppDefinition,
-  living: readonly Instance[],
-): Version | undefined {
-  if (!needsRestart(from, spec, false)) return undefined;
-  const oneOfEach = new Map(living.map((one) => [one.configVersion, one]));
-  return [...oneOfEach.values()].findLast((one) => {
-    const then = rulesFor(state, one);
-    return then?.lastConfigChangeAt === one.configVersion && !needsRestart(then, spec, false);
-  })?.configVersion;
 }
 
 function stamped(

@@ -1,0 +1,35 @@
+import { type AppDefinition, type AppSpec, needsRestart, type Version } from "../model/app.ts";
+import type { Instance } from "../model/instance.ts";
+import { rulesFor } from "./readiness.ts";
+import type { WantedApp } from "./root-change.ts";
+import type { MarathonState } from "./state.ts";
+
+/** Which instances are right as they are. A version whose own have gone since, as by a restart, takes others that are like them. */
+export function keptConfig(
+  state: MarathonState,
+  { spec, configVersion, restart, isDescribed }: WantedApp,
+  from: AppDefinition,
+  living: readonly Instance[],
+): Version | undefined {
+  if (configVersion === undefined)
+    return restart === undefined ? stillRunning(state, spec, from, living) : undefined;
+  const runs = (config: Version): boolean => living.some((one) => one.configVersion === config);
+  if (isDescribed !== true || runs(configVersion)) return configVersion;
+  if (!needsRestart(from, spec, false) && runs(from.lastConfigChangeAt)) return from.lastConfigChangeAt;
+  return stillRunning(state, spec, from, living) ?? configVersion;
+}
+
+/** Who sends what an app was before goes back to it as well: instances that are of then need no restart. */
+function stillRunning(
+  state: MarathonState,
+  spec: AppSpec,
+  from: AppDefinition,
+  living: readonly Instance[],
+): Version | undefined {
+  if (!needsRestart(from, spec, false)) return undefined;
+  const oneOfEach = new Map(living.map((one) => [one.configVersion, one]));
+  return [...oneOfEach.values()].findLast((one) => {
+    const then = rulesFor(state, one);
+    return then?.lastConfigChangeAt === one.configVersion && !needsRestart(then, spec, false);
+  })?.configVersion;
+}
