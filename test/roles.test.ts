@@ -666,6 +666,14 @@ describe("what the roles lay down", () => {
   };
 
   test.each([
+    [{ ansible_default_ipv4: {} }, true],
+    [{ ansible_default_ipv4: { address: "10.0.0.1" } }, false],
+    [{ ansible_default_ipv4: {}, groups: { mesos_masters: ["a"], mesos_slaves: ["a"] } }, false],
+  ])("a host with %j must be told its address: %s", (vars, must) => {
+    expect(runsWith(every ?? expect.fail(), "other hosts can reach this one's address", vars)).toBe(must);
+  });
+
+  test.each([
     ["a quorum stands", "zookeeper_service", masters],
     ["mesos-master answers", "mesos_master_service", masters],
     ["marathon answers", "marathon_service", masters],

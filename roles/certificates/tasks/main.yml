@@ -1,3 +1,17 @@
+# Before a certificate or a daemon gets it. Loopback does for a cluster of one host: of several, each would dial itself.
+- name: other hosts can reach this one's address
+  assert:
+    that: mesos_ip | default("127.0.0.1") != "127.0.0.1"
+    fail_msg: >-
+      {{ inventory_hostname }} has no default route, by which its address is known. Bring it back there (ip route add default via
+      GATEWAY); in a network without a gateway, give the host its mesos_ip in the inventory
+    quiet: true
+  when:
+    - ansible_default_ipv4 is defined and ansible_default_ipv4.address is not defined
+    - groups["mesos_masters"] | default([]) | union(groups["mesos_slaves"] | default([])) | length > 1
+  any_errors_fatal: true
+  tags: always
+
 # Whichever roles a run is for: they all write what they are to speak.
 - import_tasks: decide.yml
   tags: always
