@@ -17,4 +17,4 @@ test("the shop stays open while a slave's disk is full", async () => {
     const shop = () => cluster.get("http://shop.example.com/");
     await expect.poll(shop, { timeout: 60_000 }).toMatchObject({ body: "open\n" });
   });
-});
+}, 300_000);

@@ -39,8 +39,9 @@ describe.each(shells)("a run with a clock, under $name", ({ argv: shell }) => {
 
   test("has no name in its environment that was not there", () => {
     const plain = spawnSync(shell[0] ?? "sh", [...shell.slice(1), "-c", "exec env"], { encoding: "utf8" });
-    // bash names the program it starts in "_", unless it becomes that program.
-    const names = (text: string) => [...text.matchAll(/^(?!_=)(\w+)=/gm)].map(([, name]) => name).sort();
+    // bash names the program it starts in "_", unless it becomes that program. LC_CTYPE is ours where no locale is set.
+    const names = (text: string) =>
+      [...text.matchAll(/^(?!_=|LC_CTYPE=)(\w+)=/gm)].map(([, name]) => name).sort();
     expect(names(sh("env").stdout.toString())).toEqual(names(plain.stdout));
   });
 
