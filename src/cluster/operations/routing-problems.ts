@@ -11,6 +11,7 @@ const answerSchema = z.object({
       port: z.number().optional(),
       unknownHost: z.string().optional(),
       lacksMarathon: z.boolean().optional(),
+      cannotReload: z.boolean().optional(),
       since: z.number().optional(),
     }),
   ),

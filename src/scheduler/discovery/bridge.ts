@@ -371,5 +371,5 @@ function problemOf({ by, output }: Refused): Problem {
     by === "check"
       ? "haproxy refuses the new configuration, the last one stays"
       : "haproxy could not load the new configuration, the last one is put back";
-  return { what: `${matter}:\n${output}`, matter };
+  return { what: `${matter}:\n${output}`, matter, cannotReload: by === "reload" || undefined };
 }

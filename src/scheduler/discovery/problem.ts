@@ -16,6 +16,8 @@ export interface Problem {
   readonly unknownHost?: string;
   /** The bridge hears of no apps at all. */
   readonly lacksMarathon?: boolean;
+  /** The command that reloads HAProxy fails: it follows no app any more. */
+  readonly cannotReload?: boolean;
   /** Milliseconds since the epoch. */
   readonly since?: number | undefined;
 }

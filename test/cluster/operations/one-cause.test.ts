@@ -534,3 +534,10 @@ test("a slave that once had a master's ZooKeeper does without its certificate", 
     told({ hosts: { s1: { details: { refusedCertificate: "/etc/zookeeper/conf/host.pem" } } } }),
   ).toEqual([]);
 });
+
+test("an HAProxy that cannot be reloaded is restarted, and its bridge after it", () => {
+  const routing = [{ what: "haproxy could not load it", cannotReload: true }];
+  expect(told({ hosts: { m2: { details: { routing } } } })).toEqual([
+    "not-routed : restart haproxy -l m2 && restart haproxy-bridge -l m2",
+  ]);
+});

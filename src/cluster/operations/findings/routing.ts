@@ -99,7 +99,13 @@ function problemFindings(around: Around): readonly Finding[] {
     const app = same[0]?.problem.app;
     const logs = type(`logs haproxy-bridge -l ${names[0]}`);
     const unknownHost = same[0]?.problem.unknownHost;
-    const usualFix = app === undefined ? logs : `change or delete the app "${app}"`;
+    const restarts = ["haproxy", "haproxy-bridge"].map((name) =>
+      type(`restart ${name} -l ${names.join(",")}`),
+    );
+    const nodeFix = same.every(({ problem }) => problem.cannotReload)
+      ? `${restarts.join(" && ")}  # cuts its connections; ${type(`logs haproxy -l ${names[0]}`)} says why it does not reload`
+      : logs;
+    const usualFix = app === undefined ? nodeFix : `change or delete the app "${app}"`;
     const fix = unknownHost === undefined ? usualFix : tellNames(`${unknownHost} is`);
     const isOfPorts = app === undefined || same[0]?.problem.port !== undefined;
     const after = names.flatMap((host) => [
