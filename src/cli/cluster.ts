@@ -10,6 +10,7 @@ import {
   connectionOptions,
   inventoryOptions,
   lockOptions,
+  nowOption,
   outputOptions,
   variableOptions,
 } from "./run-options.ts";
@@ -49,19 +50,17 @@ const changing = (verb: string, about: string, ...more: readonly OptionSpec[]): 
   },
 });
 
-const now: OptionSpec = { long: "now", help: "of slaves: do not wait until their tasks run elsewhere" };
-
 const verbs: Readonly<Record<string, Verb>> = {
   restart: changing(
     "restart",
     "Host by host, each until it answers; who leads comes last. Refused where too few would go on serving. Tasks run elsewhere before their docker restarts.",
-    now,
+    nowOption,
   ),
   start: changing("start", "On all of its hosts, or on those of -l."),
   stop: changing(
     "stop",
     "On all of its hosts, or on those of -l. Tasks run elsewhere before their mesos-slave or docker ends.",
-    now,
+    nowOption,
   ),
   status: {
     usage: "status [SERVICE…]",

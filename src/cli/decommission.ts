@@ -19,6 +19,7 @@ import {
   connectionOptions,
   inventoryOptions,
   lockOptions,
+  nowOption,
   outputOptions,
   variableOptions,
 } from "./run-options.ts";
@@ -34,7 +35,7 @@ const specs = [
   ...outputOptions,
   ...changeOptions,
   ...lockOptions,
-  { long: "now", help: "of slaves: do not wait until their tasks run elsewhere" },
+  nowOption,
   { long: "all-masters", help: "no master is to stay: the cluster ends" },
 ];
 

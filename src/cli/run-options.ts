@@ -161,3 +161,9 @@ export const allRunOptions: readonly OptionSpec[] = [
   ...connectionOptions,
   ...outputOptions,
 ];
+
+/** Of commands that drain slaves. */
+export const nowOption: OptionSpec = {
+  long: "now",
+  help: "of slaves: do not wait until their tasks run elsewhere",
+};

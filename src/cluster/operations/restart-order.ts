@@ -1,4 +1,4 @@
-/** In which order a service is restarted, or why it must not be stopped there now: others must carry it meanwhile. Pure. */
+/** In which order a service is restarted, or why it must not be stopped or its slave drained now. Pure. */
 import { ProvisionError } from "../../base/errors.ts";
 import type { Service } from "../services/services.ts";
 import type { ClusterReport, HostReport } from "./cluster-report.ts";

@@ -5,8 +5,7 @@ export const firewallFindings = (around: Around, unlocked: readonly string[]): r
   ...withoutWall(around),
   ...admittingAll(around),
   ...edited(around),
-  ...(isRunAtWork(around.report) === true ? [] : shutOut(around)),
-  ...(isRunAtWork(around.report) === true ? [] : withoutLocks(around, unlocked)),
+  ...(isRunAtWork(around.report) === true ? [] : [...shutOut(around), ...withoutLocks(around, unlocked)]),
 ];
 
 /** By the masters: a slave that is asked alone cannot tell whether their ZooKeeper knows TLS. */
