@@ -9,6 +9,7 @@ import {
   type Unfinished,
 } from "../cluster/operations/apps/follow.ts";
 import { lastWords } from "../cluster/operations/apps/instance-logs.ts";
+import { listed } from "../cluster/operations/finding.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { AppCall } from "./app-call.ts";
 
@@ -24,6 +25,12 @@ export async function followToEnd(call: AppCall, what: Followed): Promise<number
     const others = more.length === 0 ? "" : ` and ${more.length} more`;
     if (first !== undefined)
       say(`Nothing runs of ${first}${others}: provision app scale ${first} 1 starts it.`);
+    if (outcome.proxiesBehind !== undefined) {
+      const hosts = stripControls(listed(outcome.proxiesBehind));
+      io.stderr(
+        `HAProxy on ${hosts} has not taken the change, and may answer 503: provision doctor says why.\n`,
+      );
+    }
     say("Done.");
     return exitCodes.fine;
   }

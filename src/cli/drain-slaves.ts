@@ -2,7 +2,9 @@
 
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
+import { pause } from "../base/timers.ts";
 import { Marathon } from "../cluster/operations/apps/marathon.ts";
+import type { HostReport } from "../cluster/operations/cluster-report.ts";
 import { type Drain, drainAgents, markGone, offerDrained } from "../cluster/operations/drain-agents.ts";
 import { saidBy } from "../cluster/operations/leader-tunnel.ts";
 import { refuseIfUnrouted } from "../cluster/operations/restart-order.ts";
@@ -21,6 +23,8 @@ import type { Prepared } from "./prepare-run.ts";
 const patienceMs = 120_000;
 /** From a slave's start until Mesos has it. */
 const returnMs = 30_000;
+const findMarathonMs = 15_000;
+const lookAgainMs = 2_000;
 
 /** What slaves are to Mesos once `stop` has ended well. */
 type Afterwards = "offered" | "drained" | "gone";
@@ -48,15 +52,8 @@ export async function withDrainedSlaves(
     io.stderr(`no slave is left to take over: ${tasksStay(afterwards !== "gone")}\n`);
     return await stop();
   }
-  const everywhere = { ...prepared, request: { ...prepared.request, limit: undefined } };
-  const fronts = await gatherCluster(everywhere, {
-    hosts: "mesos_masters:mesos_slaves",
-    services: services.filter(({ role }) => role === "haproxy"),
-    depth: "services",
-    patience: patienceOf(options),
-    io,
-  });
-  const staying = fronts.hosts.filter(({ host }) => afterwards !== "gone" || !hosts.includes(host));
+  const fronts = await gatherFronts(prepared, options, io);
+  const staying = fronts.filter(({ host }) => afterwards !== "gone" || !hosts.includes(host));
   refuseIfUnrouted(hosts, { hosts: staying }, howToType(options));
   const late = staying.filter(
     ({ services: found }) =>
@@ -77,6 +74,29 @@ export async function withDrainedSlaves(
       else if (afterwards === "gone") await drained.markGone();
     }
   });
+}
+
+/** After a change of leaders the bridges need a moment to find the new one. */
+async function gatherFronts(
+  prepared: Prepared,
+  options: ParsedOptions,
+  io: CliIo,
+): Promise<readonly HostReport[]> {
+  const everywhere = { ...prepared, request: { ...prepared.request, limit: undefined } };
+  const until = performance.now() + findMarathonMs;
+  for (;;) {
+    const { hosts } = await gatherCluster(everywhere, {
+      hosts: "mesos_masters:mesos_slaves",
+      services: services.filter(({ role }) => role === "haproxy"),
+      depth: "services",
+      patience: patienceOf(options),
+      io,
+    });
+    if (performance.now() >= until || !hosts.some(({ routesNothing }) => routesNothing?.lacksMarathon))
+      return hosts;
+    await pause(lookAgainMs, io.signal);
+    io.signal.throwIfAborted();
+  }
 }
 
 /** `use` speaks to the leaders about these slaves. */

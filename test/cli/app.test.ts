@@ -90,6 +90,16 @@ describe("an app", () => {
     );
   });
 
+  test("names the hosts whose HAProxy has not taken it", async () => {
+    file("www.yml", `id: www\n${idle}`);
+    const end = { hasSucceeded: true, proxiesBehind: ["m2"] };
+    expect(await whereTold("/v2/deployments/:id/end", end, ["deploy", "www.yml"])).toEqual({
+      code: 0,
+      out: idleDone,
+      errors: expect.stringMatching(/^HAProxy on m2 has not taken the change/),
+    });
+  });
+
   test("goes back to its configuration before, or to the version that is named", async () => {
     const only = (await app("rollback", "www")).errors;
     expect(only).toContain("/www never had another configuration");

@@ -26,6 +26,8 @@ export interface HostReport {
   /** As its own master and its own Marathon see the cluster; undefined where none answers. */
   readonly mesos?: MesosView | undefined;
   readonly marathon?: MarathonView | undefined;
+  /** Why its HAProxy does not hear where instances go, as its bridge said last. */
+  readonly routesNothing?: Problem | undefined;
   /** Undefined: it was asked for its services alone. */
   readonly details?: HostDetails | undefined;
 }

@@ -72,19 +72,37 @@ export function refuseIfUnrouted(
   { hosts }: Pick<ClusterReport, "hosts">,
   type: HowToType,
 ): void {
-  const stuck = hosts
-    .filter(({ services }) => services.some((each) => each.service === "haproxy" && each.state === "active"))
+  const fronts = hosts.filter(({ services }) =>
+    services.some((each) => each.service === "haproxy" && each.state === "active"),
+  );
+  const refusal = {
+    code: "still-needed",
+    action: `drain ${drained.join(", ")}`,
+    why: "HAProxy there would not hear where the tasks go, and answer 503; nothing was changed",
+  } as const;
+  const otherwise = "or stop haproxy there; --now goes on without a drain";
+  const stuck = fronts
     .filter(({ services }) =>
       services.some(({ service, state }) => service === "haproxy-bridge" && state !== "active"),
     )
     .map(({ host }) => host);
   if (stuck.length > 0)
     throw new ProvisionError({
-      code: "still-needed",
-      action: `drain ${drained.join(", ")}`,
+      ...refusal,
       state: `haproxy-bridge does not work on ${listed(stuck)}`,
-      why: "HAProxy there would not hear where the tasks go, and answer 503; nothing was changed",
-      fix: `${type(`restart haproxy-bridge -l ${stuck.join(",")}`)}  # or stop haproxy there; --now goes on without a drain`,
+      fix: `${type(`restart haproxy-bridge -l ${stuck.join(",")}`)}  # ${otherwise}`,
+    });
+  // Of a bridge that no longer runs all the time the last words stay in their file.
+  const deaf = fronts.filter(
+    ({ services, routesNothing }) =>
+      routesNothing && services.some(({ service }) => service === "haproxy-bridge"),
+  );
+  const said = deaf[0]?.routesNothing;
+  if (said !== undefined)
+    throw new ProvisionError({
+      ...refusal,
+      state: `haproxy-bridge on ${listed(deaf.map(({ host }) => host))} says: ${said.matter ?? said.what}`,
+      fix: `${type("doctor")}  # names what mends it; ${otherwise}`,
     });
 }
 

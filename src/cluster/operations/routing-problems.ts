@@ -12,6 +12,7 @@ const answerSchema = z.object({
       unknownHost: z.string().optional(),
       lacksMarathon: z.boolean().optional(),
       cannotReload: z.boolean().optional(),
+      followsNothing: z.boolean().optional(),
       since: z.number().optional(),
     }),
   ),

@@ -24,6 +24,7 @@ import {
   type Installed,
   type InstallOptions,
   installConfig,
+  installServers,
   readText,
   settleConfig,
   startIfDead,
@@ -79,6 +80,14 @@ const tryAgainMs = 60_000;
 export type SyncOutcome = Installed | { readonly outcome: "away"; readonly why: string };
 type Refused = Extract<Installed, { outcome: "refused" }>;
 
+interface Refusal {
+  readonly text: string;
+  readonly atMs: number;
+  readonly outcome: Refused;
+  /** HAProxy has its servers all the same. */
+  readonly follows: boolean;
+}
+
 /** How things stand before a round. */
 interface Ground {
   readonly current: string;
@@ -103,7 +112,7 @@ export class Bridge {
   #version: string | undefined;
   #current = "";
   #aloneSince: number | undefined;
-  #refused: { readonly text: string; readonly atMs: number; readonly outcome: Refused } | undefined;
+  #refused: Refusal | undefined;
 
   constructor(options: BridgeOptions) {
     this.#options = options;
@@ -166,7 +175,9 @@ export class Bridge {
       return await this.#round();
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      await this.#report.tell([withDetails("the last configuration stays", why)]);
+      await this.#report.tell([
+        { ...withDetails("the last configuration stays", why), followsNothing: true },
+      ]);
       // Nothing can be written to a full disk, but HAProxy reads what is there.
       if (await isHaproxyDead(this.#current)) await startIfDead(this.#current, this.#options);
       return { outcome: "away", why };
@@ -192,7 +203,8 @@ export class Bridge {
       this.#restless.reloaded(performance.now());
       this.#options.log(`"${this.#options.config}" replaced and loaded`);
     }
-    const refusal = outcome.outcome === "refused" ? [problemOf(outcome)] : [];
+    const followsNothing = this.#refused?.follows === false || undefined;
+    const refusal = outcome.outcome === "refused" ? [{ ...problemOf(outcome), followsNothing }] : [];
     await this.#report.tell([
       ...refusal,
       ...this.#certificates.problems,
@@ -258,6 +270,8 @@ export class Bridge {
     const past = this.#refused;
     if (past?.text === text && ground.isAlive && performance.now() - past.atMs < tryAgainMs)
       return { outcome: past.outcome, problems, hosts };
+    // Another try in vain may take longer than instances wait before they end.
+    const followed = past && (await installServers(text, this.#install));
     // A new worker that finds its port held by the one before has that one close all ports, those of other apps too.
     // So a port that changes its address is given up by one reload, and taken by the next.
     const moved = movedBinds(bindsIn(text), ground.own);
@@ -275,7 +289,8 @@ export class Bridge {
     if (refused.size === 0 && outcome.by === "check" && (await this.#leaveOutBadCertificates(ground)))
       return await this.#serve(apps, ground);
     if (refused.size === 0) {
-      this.#refused = { text, atMs: performance.now(), outcome };
+      const follows = followed ?? (await installServers(text, this.#install));
+      this.#refused = { text, atMs: performance.now(), outcome, follows };
       return { outcome, problems, hosts };
     }
     this.#leftOut.add(refused);
@@ -328,7 +343,9 @@ export class Bridge {
   async #withoutMarathon(why: string, { current, isAlive, own }: Ground): Promise<SyncOutcome> {
     this.#aloneSince ??= systemClock.now();
     const alone = withDetails("no Marathon answers, the last configuration stays", why);
-    const problems: Problem[] = [{ ...alone, lacksMarathon: true, since: this.#aloneSince }];
+    const problems: Problem[] = [
+      { ...alone, lacksMarathon: true, followsNothing: true, since: this.#aloneSince },
+    ];
     if (!isAlive && current !== "") {
       const unbindable = await findUnbindable(bindsIn(current), own);
       const outcome = await installConfig(marked(withoutBinds(current, unbindable)), this.#install);

@@ -61,7 +61,8 @@ export function runBridge(options: RunningOptions): RunningBridge {
       const beganAt = performance.now();
       const outcome = await bridge.sync();
       const tookMs = performance.now() - beganAt;
-      if (outcome.outcome !== "away" && !(await bridge.source.tellServed())) bell.ring();
+      const isRefused = outcome.outcome === "refused";
+      if (outcome.outcome !== "away" && !(await bridge.source.tellServed(isRefused))) bell.ring();
       rounds += 1;
       await numbers?.note(outcome, bridge.problems);
       await pause(restMs(outcome, tookMs), stop.signal);

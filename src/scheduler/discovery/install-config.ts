@@ -10,7 +10,8 @@ import { hasCode } from "../../base/system-error.ts";
 import { pause } from "../../base/timers.ts";
 import { withRoom } from "../held-room.ts";
 import { syncFolder } from "../sync-folder.ts";
-import { markOf } from "./config-text.ts";
+import { marked, markOf } from "./config-text.ts";
+import { withServersOf } from "./live-servers.ts";
 import { layTables } from "./route-tables.ts";
 import { failureText, runCommand } from "./run-command.ts";
 import { adjustHaproxy, askHaproxy, lostSections } from "./running-haproxy.ts";
@@ -68,6 +69,17 @@ export async function installConfig(text: string, options: InstallOptions): Prom
   }
   await bringBackFormer(options);
   return failure;
+}
+
+/**
+ * Where HAProxy does not take `text`, the apps that it has still get the servers that `text` names: that needs no reload.
+ * Whether it has them then.
+ */
+export async function installServers(text: string, options: InstallOptions): Promise<boolean> {
+  const current = await readText(options.config);
+  if (current === undefined || markOf(current) === undefined) return false;
+  const followed = marked(withServersOf(text, current));
+  return followed !== marked(text) && (await installConfig(followed, options)).outcome !== "refused";
 }
 
 const formerPath = (config: string): string => `${config}.former`;

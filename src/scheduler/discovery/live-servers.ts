@@ -20,6 +20,7 @@ export interface Order {
 }
 
 const serverLine = /^\s+server (\S+) (.+)$/;
+const sectionLine = /^(?:backend|listen) (\S+)/;
 const mostOrders = 200;
 
 /** What to tell HAProxy, in this order; undefined: only a reload will do. */
@@ -34,6 +35,23 @@ export function ordersBetween(before: string, after: string): readonly Order[] |
     orders.push(...own);
   }
   return orders.length > mostOrders ? undefined : orders;
+}
+
+/** `config` with the servers that `other` has. A section that `other` lacks stays as it is. */
+export function withServersOf(other: string, config: string): string {
+  const { servers } = sectionsOf(other);
+  const withNew = (section: string): string => {
+    const next = servers.get(sectionLine.exec(section)?.[1] ?? "");
+    if (next === undefined) return section;
+    const body = section.trimEnd();
+    const kept = body.split("\n").filter((line) => !serverLine.test(line));
+    const lines = [...next].map(([name, words]) => `    server ${name} ${words}`);
+    return [...kept, ...lines].join("\n") + section.slice(body.length);
+  };
+  return config
+    .split(/^(?=\S)/m)
+    .map(withNew)
+    .join("");
 }
 
 interface Change {
@@ -88,7 +106,7 @@ function sectionsOf(config: string): Sections {
       own.set(name, words);
       continue;
     }
-    const [, section] = /^(?:backend|listen) (\S+)/.exec(line) ?? [];
+    const [, section] = sectionLine.exec(line) ?? [];
     if (section !== undefined) {
       own = new Map();
       servers.set(section, own);

@@ -58,12 +58,16 @@ export class MarathonSource {
     });
   }
 
-  /** HAProxy has what `apps` gave last, as far as it ever will. False: Marathon waits to hear that, and has not. */
-  async tellServed(): Promise<boolean> {
+  /**
+   * HAProxy has what `apps` gave last, as far as it ever will; `isRefused`: it goes on with the configuration of before.
+   * False: Marathon waits to hear that, and has not.
+   */
+  async tellServed(isRefused = false): Promise<boolean> {
     if (!this.#owesReceipt) return true;
     this.#owesReceipt = false;
     try {
-      return (await this.#first((base) => this.#ask(base, "served=true"))).status === 200;
+      const receipt = `served=true&refused=${isRefused}`;
+      return (await this.#first((base) => this.#ask(base, receipt))).status === 200;
     } catch (error) {
       if (error instanceof NoMarathon) return false;
       throw error;

@@ -13,6 +13,7 @@ const maxWritten = 1_000;
 export class ProblemReport {
   readonly #options: ProblemReportOptions;
   #lines: readonly string[] | undefined;
+  #written: string | undefined;
 
   constructor(options: ProblemReportOptions) {
     this.#options = options;
@@ -27,12 +28,13 @@ export class ProblemReport {
     const { log, status } = this.#options;
     const before = this.#lines;
     const lines = [...new Set(problems.map(problemLine))];
+    const text = `${JSON.stringify({ problems: problems.slice(0, maxWritten) })}\n`;
     this.#lines = lines;
     const told = new Set(before);
     for (const line of lines) if (!told.has(line)) log(line);
-    if (status === undefined || before?.join("\n") === lines.join("\n")) return;
+    if (status === undefined || text === this.#written) return;
+    this.#written = text;
     try {
-      const text = `${JSON.stringify({ problems: problems.slice(0, maxWritten) })}\n`;
       await writeFile(`${status}.new`, text, { mode: 0o600 });
       await rename(`${status}.new`, status);
     } catch (error) {

@@ -16,8 +16,10 @@ export interface Problem {
   readonly unknownHost?: string;
   /** The bridge hears of no apps at all. */
   readonly lacksMarathon?: boolean;
-  /** The command that reloads HAProxy fails: it follows no app any more. */
+  /** The command that reloads HAProxy fails. */
   readonly cannotReload?: boolean;
+  /** Not even of the apps that it has does HAProxy hear where their instances go. */
+  readonly followsNothing?: boolean;
   /** Milliseconds since the epoch. */
   readonly since?: number | undefined;
 }

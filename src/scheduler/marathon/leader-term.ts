@@ -134,8 +134,10 @@ export class LeaderTerm {
       onFault: (appId, error) => engine.post({ type: "fault", appId, error }),
       clock,
     });
-    const tick = (): void =>
+    const tick = (): void => {
+      this.proxies.awaitedBy(engine.state.unserved.values(), clock.monotonic());
       engine.post({ type: "tick", servedUntil: this.proxies.servedUntil(clock.monotonic()) });
+    };
     if (isInMotion(engine.state)) {
       this.proxies.expect(clock.monotonic());
       tick();

@@ -261,6 +261,7 @@ class Marathon {
       },
       hub: this.#hub,
       proxies: () => this.#term?.proxies,
+      proxiesBehind: () => this.#term?.proxies.behind() ?? [],
       history: (appId) => this.#term?.history.of(appId) ?? [],
       hasSucceeded: (id) => this.#term?.history.hasSucceeded(id),
       clock: this.#clock,

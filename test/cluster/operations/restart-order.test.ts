@@ -2,7 +2,11 @@
 import { describe, expect, test } from "vitest";
 import type { ProvisionError } from "../../../src/base/errors.ts";
 import type { HostReport } from "../../../src/cluster/operations/cluster-report.ts";
-import { type Interruption, planInterruption } from "../../../src/cluster/operations/restart-order.ts";
+import {
+  type Interruption,
+  planInterruption,
+  refuseIfUnrouted,
+} from "../../../src/cluster/operations/restart-order.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 
 const type = (command: string): string => `provision ${command} -i hosts`;
@@ -188,4 +192,32 @@ test.each<[Interruption["verb"], State[], string, object]>([
 
 test("what serves nowhere can be stopped anywhere", () => {
   expect(plan("stop", "zookeeper", ["down", "down", "down"], "m1")).toBe("m1 |  |");
+});
+
+describe("a drain", () => {
+  const routesNothing = { what: "no Marathon answers: refused", matter: "no Marathon answers" };
+  const drain = (states: Readonly<Record<string, string>>, more: Partial<HostReport>) => () => {
+    const found = Object.entries(states).map(([service, state]) => ({
+      service,
+      state,
+      enabled: true,
+      restarts: 0,
+    }));
+    refuseIfUnrouted(["s1"], { hosts: [{ host: "m1", services: found, ...more }] }, type);
+  };
+
+  test.each([
+    ["is stopped", "inactive", {}, "haproxy-bridge does not work on m1"],
+    ["tells HAProxy nothing", "active", { routesNothing }, "haproxy-bridge on m1 says: no Marathon answers"],
+  ])("is refused where a bridge %s", (_, state, more, told) => {
+    expect(drain({ haproxy: "active", "haproxy-bridge": state }, more)).toThrow(told);
+  });
+
+  test.each([
+    ["all is well", { haproxy: "active", "haproxy-bridge": "active" }, {}],
+    ["that HAProxy is stopped", { haproxy: "inactive", "haproxy-bridge": "active" }, { routesNothing }],
+    ["only the words of a former bridge are left", { haproxy: "active" }, { routesNothing }],
+  ])("goes on where %s", (_, states, more) => {
+    expect(drain(states, more)).not.toThrow();
+  });
 });

@@ -196,6 +196,27 @@ describe.skipIf(because(whyNoHaproxy))("the bridge", () => {
     expect(await bridge.sync()).toEqual({ outcome: "unchanged" });
   });
 
+  test("a HAProxy that cannot be reloaded still follows the instances of the apps that it has", async () => {
+    const moved = (at: number) =>
+      app("/www", other, { tasks: [{ id: `www.${at}`, host: "127.0.0.1", ports: [at] }] });
+    const [nobody = 0, third = 0] = await freePorts(2);
+    marathon.answer = { apps: [moved(nobody)] };
+    await new Bridge(options).sync();
+    const status = join(folder, "status");
+    const bridge = new Bridge({ ...options, reload: ["false"], status });
+    for (const at of [backendPort, nobody, backendPort]) {
+      marathon.answer = { apps: [moved(at), app("/new", third)] };
+      expect(await bridge.sync()).toMatchObject({ outcome: "refused", by: "reload" });
+      expect((await readFile(config, "utf8")).match(/server www\.\d+/g)).toEqual([`server www.${at}`]);
+    }
+    expect([await ask(other), await ask(third)]).toEqual(["neighbour", undefined]);
+    expect(await readFile(status, "utf8")).not.toContain("followsNothing");
+    await haproxy.kill();
+    marathon.answer = { apps: [moved(nobody), app("/new", third)] };
+    await bridge.sync();
+    expect(await readFile(status, "utf8")).toContain("followsNothing");
+  });
+
   test("a bridge that starts anew after such a change still knows the ports of other programs", async () => {
     await listenOn(other);
     const bridge = new Bridge(options);

@@ -67,6 +67,20 @@ describe("an instance that others take over from", () => {
     expect(world.monotonic - began).toBe(killedAtMs);
   });
 
+  test("a proxy is behind from when it refuses, or was waited for in vain, until it has served", () => {
+    const proxies = new Proxies();
+    for (const name of ["good", "refusing", "silent"]) proxies.asks(name, 1_000);
+    proxies.serves("good");
+    proxies.serves("refusing", true);
+    proxies.awaitedBy([500], 10_000);
+    expect(proxies.behind()).toEqual(["refusing"]);
+    proxies.awaitedBy([500], 16_000);
+    proxies.asks("refusing", 17_000);
+    expect(proxies.behind()).toEqual(["refusing", "silent"]);
+    for (const name of ["refusing", "silent"]) proxies.serves(name);
+    expect(proxies.behind()).toEqual([]);
+  });
+
   test("is said to wait for a proxy only where that lasts", () => {
     const { world } = upgraded();
     world.runAll("/www");

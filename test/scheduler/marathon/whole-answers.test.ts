@@ -58,6 +58,7 @@ const context = {
   history: () => [],
   hasSucceeded: () => undefined,
   proxies: () => undefined,
+  proxiesBehind: () => [],
   isLeader: () => leads,
   leader: () => "m1:8080",
   masterUrl: () => "http://m1:5050",

@@ -41,6 +41,8 @@ interface Done {
   readonly kind: "done";
   /** Apps that are to have no instance: nothing shows whether they work. */
   readonly idle?: readonly string[];
+  /** Hosts whose HAProxy may not lead to them. */
+  readonly proxiesBehind?: readonly string[] | undefined;
 }
 export type Outcome = Unfinished | Done | { readonly kind: "interrupted" };
 
@@ -94,7 +96,7 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
       // ones one that misses its database. Only those of the first look are waited for, or there might be no end.
       provenAt ??= lastBeganAt + provenMs;
       const isChecked = look.apps.every(({ healthChecks }) => healthChecks.length > 0);
-      if (isChecked || (isSettled && performance.now() >= provenAt)) return done(look.apps);
+      if (isChecked || (isSettled && performance.now() >= provenAt)) return done(look);
       isSettled = true;
     } else if (performance.now() >= until) {
       const lacking = look.apps.find(({ tasksRunning, instances }) => tasksRunning < instances);
@@ -153,9 +155,9 @@ async function stderrOf(
   return found;
 }
 
-function done(apps: readonly App[]): Done {
+function done({ apps, proxiesBehind }: Look): Done {
   const idle = apps.filter(({ instances }) => instances === 0).map(({ id }) => id);
-  return { kind: "done", ...(idle.length > 0 && { idle }) };
+  return { kind: "done", proxiesBehind, ...(idle.length > 0 && { idle }) };
 }
 
 interface Look {
@@ -167,6 +169,7 @@ interface Look {
   readonly remedy?: string | undefined;
   /** Undefined: Marathon does not tell. */
   readonly hasSucceeded?: boolean | undefined;
+  readonly proxiesBehind?: readonly string[] | undefined;
 }
 
 async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<Look> {
@@ -185,7 +188,7 @@ async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<L
     const remedy = deployments.find(({ reverts }) => reverts === started.deploymentId)?.id;
     const path = `/v2/deployments/${encodeURIComponent(started.deploymentId)}/end`;
     const end = await marathon.ask(path, schemas.end, { action }).catch(noAnswer);
-    return { apps, lines: undefined, failed, remedy, hasSucceeded: end?.hasSucceeded };
+    return { apps, lines: undefined, failed, remedy, ...end };
   }
   const { queue } = await marathon.ask("/v2/queue", schemas.queue, { action });
   return { apps, deployment, lines: waitingLines(deployment, apps, queue) };

@@ -137,7 +137,7 @@ export const schemas = {
   queue: z.object({ queue: z.array(queueEntrySchema) }),
   deployments: z.array(deploymentSchema),
   failedDeployments: z.array(failedDeploymentSchema),
-  end: z.object({ hasSucceeded: z.boolean().optional() }),
+  end: z.object({ hasSucceeded: z.boolean().optional(), proxiesBehind: z.array(text).optional() }),
   started: startedSchema,
   plan: z.object({ changes: z.array(plannedAppSchema).optional() }),
   frameworkId: z.object({ frameworkId: text.nullable().default(null) }),

@@ -32,5 +32,6 @@ global
       done
     done ;;
   esac
-fi
-m routing; read -r problems 2>/dev/null </run/haproxy-bridge.json && printf '%s\\n' "$problems"`;
+fi`;
+
+export const routingScript = `m routing; read -r problems 2>/dev/null </run/haproxy-bridge.json && printf '%s\\n' "$problems"`;

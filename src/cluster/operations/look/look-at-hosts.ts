@@ -147,7 +147,8 @@ async function question(session: Session, host: ReachableHost, options: Looking)
   };
   const { shutPorts, ...daemons } = await askDaemons(session, look, around);
   const details = depth !== "services" ? { ...look.details, shutPorts } : undefined;
-  const report = { host: host.name, ...daemons, details };
+  const routesNothing = look.details.routing?.find(({ followsNothing }) => followsNothing);
+  const report = { host: host.name, ...daemons, details, routesNothing };
   if (depth !== "doctor" || leftMs() <= 0) return { report, look };
   const lookAgain = async () => (await lookFor("services", leftMs()))?.services;
   return { report: await withRestartsMeanwhile(report, lookAgain), look };

@@ -25,7 +25,7 @@ import {
 } from "../host-identity.ts";
 import { addressScript } from "./addresses.ts";
 import { containersScript } from "./containers.ts";
-import { haproxyScript } from "./haproxy-script.ts";
+import { haproxyScript, routingScript } from "./haproxy-script.ts";
 import { refusalsScript } from "./refusals.ts";
 
 /**
@@ -68,7 +68,7 @@ export function lookScript({ services, names, slaveNames = [], depth, busyMs }: 
     `m credentials\n${credentialsScript(marathonCredentials)}`,
   ];
   // It may start a program for each service, and `status --watch` asks again and again.
-  if (depth === "services" || depth === "doctor") parts.push(refusalsScript(services));
+  if (depth === "services" || depth === "doctor") parts.push(refusalsScript(services), routingScript);
   if (depth !== "services") parts.push(hostScript);
   if (depth === "status") parts.push(packagesScript);
   if (depth === "election") parts.push(rulesScript);

@@ -22,7 +22,9 @@ export interface ApiContext {
   run(command: Command): Promise<CommandResult>;
   readonly hub: Pick<EventHub, "listen" | "publish" | "publishArrival">;
   /** Undefined for whoever may not have instances wait for him. */
-  proxies(): Pick<Proxies, "asks" | "serves"> | undefined;
+  proxies(): Pick<Proxies, "asks" | "serves" | "isBehind"> | undefined;
+  /** The hosts whose HAProxy lacks what was deployed. */
+  proxiesBehind(): readonly string[];
   /** What happened to an app since this Marathon leads, the newest first. */
   history(appId: AppId): readonly Happening[];
   /** Undefined: it is not over, or has not ended lately under this leader. */

@@ -80,11 +80,12 @@ function listApps({ state, clock, proxies }: ApiContext, { query }: HttpRequest)
   const isForProxy = query.get("view") === "routing";
   const proxy = isForProxy ? query.get("proxy") : undefined;
   if (proxy !== undefined && query.flag("served", false)) {
-    proxies()?.serves(proxy);
+    proxies()?.serves(proxy, query.flag("refused", false));
     return jsonResponse(200, {});
   }
   if (proxy !== undefined) proxies()?.asks(proxy, clock.monotonic());
-  const receipt = proxy !== undefined && awaitsProxies(now) ? { wantsReceipt: true } : {};
+  const isAwaited = proxy !== undefined && (awaitsProxies(now) || proxies()?.isBehind(proxy) === true);
+  const receipt = isAwaited ? { wantsReceipt: true } : {};
   const [cmd, id, label] = [query.get("cmd"), query.get("id"), query.get("label")];
   const matches = label === undefined ? () => true : parseLabelSelector(label);
   const view = { embeds: embedsOf(query.all("embed")), now: clock.now() };

@@ -55,8 +55,13 @@ const listFailed = ({ state }: ApiContext): HttpResponse =>
   jsonResponse(200, failuresOf(state()).toReversed().map(failedDeploymentJson));
 
 /** It names no app, so whoever knows the id may hear it. */
-const showEnd = ({ hasSucceeded }: ApiContext, { params }: HttpRequest): HttpResponse =>
-  jsonResponse(200, { hasSucceeded: hasSucceeded(params.id ?? "") });
+function showEnd({ hasSucceeded, proxiesBehind }: ApiContext, { params }: HttpRequest): HttpResponse {
+  const [found, behind] = [hasSucceeded(params.id ?? ""), proxiesBehind()];
+  return jsonResponse(200, {
+    hasSucceeded: found,
+    proxiesBehind: found && behind.length > 0 ? behind : undefined,
+  });
+}
 
 async function endDeployment(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {
   const cancelOnly = force(request);

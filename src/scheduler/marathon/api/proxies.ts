@@ -7,6 +7,8 @@
 const rememberedMs = 45_000;
 /** Within this they have found a new leader: each tries again after two seconds, and may meet a dead host first. */
 const findLeaderMs = 5_000;
+/** Longer than any reload that is only slow. */
+const overdueMs = 15_000;
 const mostProxies = 20_000;
 const longestName = 253;
 
@@ -14,12 +16,16 @@ interface Proxy {
   readonly askedAt: number;
   /** When it asked for the last list that it has served. */
   readonly servedAt: number;
+  /** Its HAProxy did not take that list. */
+  readonly isRefused: boolean;
 }
 
 /** Times are of the leader's monotonic clock. */
 export class Proxies {
   readonly #known = new Map<string, Proxy>();
   #expectedUntil = Number.NEGATIVE_INFINITY;
+  /** What was decided until then, each should have served long since. */
+  #dueUntil = Number.NEGATIVE_INFINITY;
 
   /** The leader before may have waited for some: until they can have come, nothing counts as served. */
   expect(now: number): void {
@@ -29,13 +35,28 @@ export class Proxies {
   asks(name: string, now: number): void {
     const before = this.#known.get(name);
     if (name.length > longestName || (before === undefined && this.#known.size >= mostProxies)) return;
-    this.#known.set(name, { askedAt: now, servedAt: before?.servedAt ?? Number.NEGATIVE_INFINITY });
+    this.#known.set(name, { servedAt: Number.NEGATIVE_INFINITY, isRefused: false, ...before, askedAt: now });
   }
 
   /** What it asked for last. */
-  serves(name: string): void {
+  serves(name: string, isRefused = false): void {
     const askedAt = this.#known.get(name)?.askedAt;
-    if (askedAt !== undefined) this.#known.set(name, { askedAt, servedAt: askedAt });
+    if (askedAt !== undefined) this.#known.set(name, { askedAt, servedAt: askedAt, isRefused });
+  }
+
+  /** When the deployments came true that still wait for proxies. */
+  awaitedBy(times: Iterable<number>, now: number): void {
+    for (const at of times) if (now - at > overdueMs) this.#dueUntil = Math.max(this.#dueUntil, at);
+  }
+
+  /** Its HAProxy lacks something that a deployment has ended without, until it says otherwise. */
+  isBehind(name: string): boolean {
+    const proxy = this.#known.get(name);
+    return proxy !== undefined && (proxy.isRefused || proxy.servedAt < this.#dueUntil);
+  }
+
+  behind(): readonly string[] {
+    return [...this.#known.keys()].filter((name) => this.isBehind(name)).sort();
   }
 
   /** What was decided until then is served by all; Infinity where there are none. */
