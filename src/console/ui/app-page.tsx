@@ -129,16 +129,17 @@ async function countBefore(path: string): Promise<number | undefined> {
 function Actions({ app, path }: { app: App; path: string }) {
   const { act, ask } = useShell();
   const [typed, setTyped] = useState<string>();
-  const scaleTo = (instances: number) => act((force) => call(forced(path, force), "PATCH", { instances }));
+  const scaleTo = (instances: number) =>
+    act((force, warn) => call(forced(path, force), "PATCH", { instances }, warn));
   const scale = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     if (typed !== undefined && (await scaleTo(Number(typed)))) setTyped(undefined);
   };
   const resume = () =>
-    act(async (force) => {
+    act(async (force, warn) => {
       const instances = await countBefore(path);
       if (instances === undefined) throw new Error("It never had an instance: say how many, and press Scale");
-      return await call(forced(path, force), "PATCH", { instances });
+      return await call(forced(path, force), "PATCH", { instances }, warn);
     });
   const suspend = async (): Promise<void> => {
     const text = `Its ${plural(app.instances, "instance")} will end, until it is resumed.`;
@@ -174,7 +175,9 @@ function Actions({ app, path }: { app: App; path: string }) {
       )}
       <button
         type="button"
-        onClick={() => void act((force) => call(forced(`${path}/restart`, force), "POST"))}
+        onClick={() =>
+          void act((force, warn) => call(forced(`${path}/restart`, force), "POST", undefined, warn))
+        }
       >
         Restart
       </button>

@@ -76,17 +76,24 @@ const beginAnew = (which: string) => ({
   yes: "Begin it anew",
 });
 
+/** The original has no action for a change that restarts nothing, so Marathon tells that as a scaling. */
+const actionText = (action: string): string =>
+  action === "ScaleApplication"
+    ? "scale or change in place"
+    : action.replace("Application", "").toLowerCase();
+
 function DeploymentItem({ deployment, marathon }: { deployment: Deployment; marathon: string }) {
   const { act, ask } = useShell();
   const { id, waitsFor = [], currentActions, currentStep, totalSteps } = deployment;
   // Only some are named: first those that it waits for.
   const affectedApps = [...new Set([...waitsFor.map(({ app }) => app), ...deployment.affectedApps])];
   const path = `${marathon}/v2/deployments/${encodeURIComponent(id)}`;
-  const actions = currentActions.map(({ action }) => action.replace("Application", "").toLowerCase());
+  const actions = currentActions.map(({ action }) => actionText(action));
   const which = `${affectedApps.slice(0, 3).join(", ")}${affectedApps.length > 3 ? " and more" : ""}`;
   const isRollback = deployment.reverts !== undefined;
   const rollBack = async (): Promise<void> => {
-    if (await ask(isRollback ? beginAnew(which) : takeBack(which))) await act(() => call(path, "DELETE"));
+    if (await ask(isRollback ? beginAnew(which) : takeBack(which)))
+      await act((_force, warn) => call(path, "DELETE", undefined, warn));
   };
   const stop = async (): Promise<void> => {
     const text =

@@ -4,6 +4,8 @@ export interface KeptDraft {
   readonly text: string;
   /** Of the app that it began with. */
   readonly version?: string | undefined;
+  /** The text that it began with. */
+  readonly begun?: string | undefined;
   /** Milliseconds since 1970; undefined: nothing was written yet. */
   readonly at?: number | undefined;
 }

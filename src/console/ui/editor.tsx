@@ -2,13 +2,14 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { AppForm } from "./app-form.tsx";
 import { call, RequestRefused, type Violation } from "./call.ts";
-import { asText, definitionOf, inNewerWords, newApp } from "./definition.ts";
-import { forgetDraft, keepDraft, keptDraft } from "./drafts.ts";
+import { asText, definitionOf, inNewerWords, type JsonObject, newApp } from "./definition.ts";
+import { forgetDraft, type KeptDraft, keepDraft, keptDraft } from "./drafts.ts";
 import { findPlace, type Parsed, parseDefinition, type Spot } from "./json-place.ts";
 import { JsonView } from "./json-view.tsx";
 import { Ago, Lost } from "./kit.tsx";
 import { readAgain, useLive } from "./live.ts";
 import type { App } from "./marathon.ts";
+import { type Merged, mergeDraft } from "./merge-draft.ts";
 import { idInPath, linkTo, linkToApp, type Place } from "./route.ts";
 import { useShell } from "./shell.tsx";
 
@@ -62,7 +63,9 @@ interface EditorProps {
 function Editor({ marathon, id, begin, version, newest }: EditorProps) {
   const name = id ?? "new";
   const { tell } = useShell();
-  const [draft, setDraft] = useState(() => keptDraft(name) ?? { text: begin, version, at: undefined });
+  const [draft, setDraft] = useState<KeptDraft>(
+    () => keptDraft(name) ?? { text: begin, begun: begin, version },
+  );
   const [isJson, setJson] = useState(false);
   const [refusal, setRefusal] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
@@ -71,7 +74,7 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
   const parsed = parseDefinition(draft.text);
   const back = id === undefined ? linkTo(["apps"]) : linkToApp(id);
   const write = (text: string): void => {
-    const next = { text, version: draft.version, at: Date.now() };
+    const next = { ...draft, text, at: Date.now() };
     setDraft(next);
     keepDraft(name, next);
   };
@@ -80,13 +83,13 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
     // The text may only now come to be seen.
     setTimeout(() => selectLine(area.current, draft.text, spot));
   };
-  const isOther = (app: App | undefined): boolean =>
-    app !== undefined && draft.version !== undefined && app.version !== draft.version;
   // Versions are times.
   const known = (lastRead?.version ?? "") > (newest?.version ?? "") ? lastRead : newest;
-  const isOvertaken = isOther(known);
+  const undone = parsed.definition === undefined ? [] : onTopOf(known, draft, parsed.definition).undone;
   const save = async (force: boolean): Promise<void> => {
     if (parsed.definition === undefined) return show(parsed.at);
+    const noNumber = document.querySelector<HTMLElement>("[data-no-number]");
+    if (noNumber !== null) return noNumber.focus();
     const said = String(parsed.definition.id ?? id ?? "");
     // Marathon goes by the path: what was meant as a copy would take the place of the original.
     if (id !== undefined && `/${said.replace(/^\/|\/$/g, "")}` !== id)
@@ -97,21 +100,18 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
       );
     setBusy(true);
     try {
-      if (id !== undefined && !isOvertaken) {
-        // What the page knows is seconds old, and nobody's change is undone without the warning.
-        const now = await call<{ readonly app: App }>(`${marathon}/v2/apps${idInPath(id)}`).catch(
-          () => undefined,
-        );
-        if (isOther(now?.app)) return setLastRead(now?.app);
-      }
+      // What the page knows is seconds old, and nobody's change is undone without the warning.
+      const now = (id === undefined ? undefined : await readApp(marathon, id)) ?? known;
+      const merged = onTopOf(now, draft, parsed.definition);
+      if (merged.undone.some((field) => !undone.includes(field))) return setLastRead(now);
       const [path, method] =
         id === undefined
           ? [force ? "?force=true" : "", "POST"]
           : [`${idInPath(id)}?partialUpdate=false&force=${force}`, "PUT"];
       // A whole definition without a number would mean one instance.
-      const instances = parsed.definition.instances ?? known?.instances;
-      await call(`${marathon}/v2/apps${path}`, method, { ...parsed.definition, instances }, (warnings) =>
-        tell("It is saved, but not all of it:", warnings),
+      const instances = merged.definition.instances ?? now?.instances;
+      await call(`${marathon}/v2/apps${path}`, method, { ...merged.definition, instances }, (warnings) =>
+        tell("It is saved, but take note:", warnings),
       );
       forgetDraft(name);
       readAgain();
@@ -164,7 +164,7 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
                 forgetDraft(name);
                 setRefusal(undefined);
                 const text = known === undefined ? begin : asText(definitionOf(known));
-                setDraft({ text, version: known?.version ?? version, at: undefined });
+                setDraft({ text, begun: text, version: known?.version ?? version });
               }}
             >
               Discard it
@@ -172,9 +172,12 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
           </span>
         )}
       </div>
-      {isOvertaken ? (
+      {isOvertaken(draft, known) ? (
         <p role="alert" class="alert">
-          Somebody changed this app since this draft was begun. To save is to undo that change.
+          Somebody changed this app since this draft was begun.{" "}
+          {undone.length === 0
+            ? "That change stays when you save."
+            : `To save is to undo that change of ${undone.join(", ")}.`}
         </p>
       ) : null}
       {refusal === undefined ? null : isLocked ? (
@@ -186,7 +189,7 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
           </button>
         </div>
       ) : (
-        <Refused error={refusal} violations={violations} text={draft.text} show={show} />
+        <Refused error={refusal} violations={violations} text={draft.text} show={show} isJson={isJson} />
       )}
       {isJson ? (
         <JsonView area={area} text={draft.text} parsed={parsed} write={write} />
@@ -214,16 +217,39 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
   );
 }
 
+const readApp = (marathon: string, id: string): Promise<App | undefined> =>
+  call<{ readonly app: App }>(`${marathon}/v2/apps${idInPath(id)}`).then(
+    ({ app }) => app,
+    () => undefined,
+  );
+
+const isOvertaken = ({ version }: KeptDraft, app: App | undefined): boolean =>
+  app !== undefined && version !== undefined && app.version !== version;
+
+/** `written`: the draft's text, read. */
+function onTopOf(app: App | undefined, draft: KeptDraft, written: JsonObject): Merged {
+  if (app === undefined || !isOvertaken(draft, app)) return { definition: written, undone: [] };
+  const begun = parseDefinition(draft.begun ?? "{}").definition ?? {};
+  // An emptied number of instances is no change of it.
+  const instances = written.instances ?? begun.instances ?? app.instances;
+  return mergeDraft({ begun, draft: { ...written, instances }, now: definitionOf(app) });
+}
+
 interface RefusedProps {
+  readonly isJson: boolean;
   readonly error: Error;
   readonly violations: readonly Violation[];
   readonly text: string;
   readonly show: (spot: Spot) => void;
 }
 
-const Refused = ({ error, violations, text, show }: RefusedProps) => (
+const Refused = ({ error, violations, text, show, isJson }: RefusedProps) => (
   <div role="alert" class="alert" id="refusal">
-    <p>{error.message}</p>
+    <p>
+      {isJson
+        ? error.message
+        : error.message.replace(/^Invalid JSON$/, "A field does not take what it was given")}
+    </p>
     {violations.map(({ path, errors }) => {
       const spot = findPlace(text, path);
       return (

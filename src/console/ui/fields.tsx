@@ -104,15 +104,18 @@ export function NumberField({ draft, path, label, hint }: FieldProps) {
   const [typed, setTyped] = useState<string>();
   const set = (text: string): void => {
     setTyped(text);
-    // What is no number stays a text, which Marathon refuses.
+    // What is no number stays a text, and the form is not saved with it.
     const said = Number.isFinite(Number(text)) ? Number(text) : text;
     draft.change(withValue(draft.definition, path, text.trim() === "" ? undefined : said));
   };
+  const isNoNumber = typeof value === "string" && !Number.isFinite(Number(value));
+  const error = isNoNumber ? "write a number alone, as 512 or 0.5: no unit, no comma" : saidOf(draft, path);
   return (
-    <Labelled label={label} hint={hint} error={saidOf(draft, path)}>
+    <Labelled label={label} hint={hint} error={error}>
       {(attributes) => (
         <input
           {...attributes}
+          data-no-number={isNoNumber ? "" : undefined}
           inputMode="decimal"
           value={typed ?? (typeof value === "number" || typeof value === "string" ? value : "")}
           onInput={(event) => set(event.currentTarget.value)}

@@ -12,11 +12,14 @@ interface Question {
   readonly yes: string;
 }
 
+/** `warn` hears the warnings that come with what is done. */
+type Work = (force: boolean, warn: (texts: readonly string[]) => void) => Promise<unknown>;
+
 export interface Shell {
   /** Does something and shows its effect at once. What is refused stays to be read. True: it was done. */
-  readonly act: (work: (force: boolean) => Promise<unknown>) => Promise<boolean>;
+  readonly act: (work: Work) => Promise<boolean>;
   readonly ask: (question: Question) => Promise<boolean>;
-  /** Shows that something was done, but not all that was said: until it is read, whatever page comes next. */
+  /** Shows that something was done, with its warnings: until it is read, whatever page comes next. */
   readonly tell: (title: string, lines: readonly string[]) => void;
 }
 
@@ -54,12 +57,13 @@ export function ShellAround({ children }: { children: ComponentChildren }) {
   const [problem, setProblem] = useState<Problem>();
   const [asked, setAsked] = useState<Asked>();
   const shell = useMemo((): Shell => {
-    const act = async (work: (force: boolean) => Promise<unknown>, force = false): Promise<boolean> => {
+    const act = async (work: Work, force = false): Promise<boolean> => {
       const page = pageNow();
       const late = setTimeout(() => setProblem(unconfirmed), patienceMs);
       try {
-        await work(force);
-        setProblem(undefined);
+        const lines: string[] = [];
+        await work(force, (texts) => lines.push(...texts));
+        setProblem(lines.length === 0 ? undefined : { title: "It is done, but take note:", lines });
         return true;
       } catch (cause) {
         setProblem({ ...problemOf(cause, () => void act(work, true)), page });

@@ -77,7 +77,7 @@ function Comparison({ app, path, version, stay }: ComparisonProps) {
   const lines = changedLines(inOrder(app), inOrder(past.value));
   const goBack = async (): Promise<void> => {
     stay();
-    await act((force) => call(`${path}?force=${force}`, "PUT", { version }));
+    await act((force, warn) => call(`${path}?force=${force}`, "PUT", { version }, warn));
   };
   return (
     <div>

@@ -230,7 +230,7 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
     await page.sees("Somebody changed this app since this draft was begun.");
     await page.click("Save");
     await page.sees("77 MB");
-    expect(await definition("/shared")).toMatchObject({ cpus: 0.02, mem: 77, disk: 0 });
+    expect(await definition("/shared")).toMatchObject({ cpus: 0.02, mem: 77, disk: 5 });
   });
 
   test("the form shows the ports of an app in older words, and an editor saves no other app over its own", async () => {

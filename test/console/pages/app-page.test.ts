@@ -155,6 +155,15 @@ describe("what is done to an app", () => {
     expect(changes).toEqual([]);
   });
 
+  test("a warning that comes with a scaling is shown", async () => {
+    const warned = () =>
+      new Response("{}", { headers: { Warning: '299 marathon "the deployment d goes on"' } });
+    await visit({ at, answers: answersFor(web(), { "PATCH /v2/apps/shop/web": warned }) });
+    await fill("Instances", "5");
+    await click("Scale");
+    await sees("It is done, but take note:the deployment d goes on");
+  });
+
   test("it is destroyed only after a question, and the list comes then", async () => {
     const { changes } = await visit({ at, answers: answersFor(web()) });
     await click("Destroy");

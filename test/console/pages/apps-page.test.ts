@@ -155,7 +155,7 @@ describe("a deployment under way", () => {
     });
     const { changes } = await visit({ answers: { ...answers, "/v2/deployments": [many] } });
     await sees("1 deployment under way");
-    await sees("/a/b/c and 2 more start, scale, step 1 of 2");
+    await sees("/a/b/c and 2 more start, scale or change in place, step 1 of 2");
     await click("Roll back");
     await sees("Roll the deployment of /a, /b, /c and more back?");
     expect(changes).toEqual([]);

@@ -78,6 +78,17 @@ describe("a new app", () => {
     expect(await fieldValue("Memory of each, MB")).toBe("512M");
   });
 
+  test("is not sent with a unit in a number, and the field says why", async () => {
+    const { changes } = await visit({ at: "#/new", answers });
+    await fill("Memory of each, MB", "1G");
+    await sees("write a number alone");
+    await click("Create");
+    expect(document.activeElement).toBe(await finds("Memory of each, MB"));
+    await fill("Memory of each, MB", "1024");
+    await click("Create");
+    await once(() => expect(changes).toEqual([expect.stringContaining('"mem":1024')]));
+  });
+
   test("is created where the browser denies its storage", async () => {
     await visit({ at: "#/apps", answers });
     const denied = vi.spyOn(globalThis, "sessionStorage", "get").mockImplementation(() => {
@@ -250,7 +261,7 @@ describe("an app that is edited", () => {
     expect(((await finds("Id")) as HTMLInputElement).readOnly).toBe(true);
     await click("Save");
     await once(() => expect(location.hash).toBe("#/app/web"));
-    await sees("It is saved, but not all of it:/instnaces is not known and has no effect");
+    await sees("It is saved, but take note:/instnaces is not known and has no effect");
     await click("Dismiss");
     await misses("/instnaces");
   });
@@ -284,11 +295,23 @@ describe("an app that is edited", () => {
     await fill("Memory of each, MB", "999");
     now = { ...web, mem: 64, version: ago(0) };
     await click("Save");
-    await sees("Somebody changed this app");
+    await sees(
+      "Somebody changed this app since this draft was begun. To save is to undo that change of mem.",
+    );
     expect(location.hash).toBe(at);
     await click("Discard it");
     await misses("Somebody changed this app");
     expect(await json()).toMatchObject({ mem: 64 });
+  });
+
+  test("never puts back what somebody else changed in fields that were not touched", async () => {
+    let now = { ...web, env: { A: "1", B: "1", C: "1" } as object };
+    const { changes } = await visit({ at, answers: { ...answers, "/v2/apps/web": () => ({ app: now }) } });
+    await fill("Value of A", "mine");
+    now = { ...web, instances: 3, env: { A: "1", B: "theirs" }, version: ago(0) };
+    await click("Save");
+    await once(() => expect(changes[0]).toContain('"instances":3'));
+    expect(changes[0]).toContain('"env":{"A":"mine","B":"theirs"}');
   });
 
   test("shows what was refused at the field, and leads to its line", async () => {
