@@ -112,6 +112,8 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "scheduler/http",
     "scheduler/zookeeper",
     "scheduler/mesos/protocol",
+    // It warns of labels in the words of the bridges that read them.
+    "scheduler/discovery/label-problems.ts",
   ],
   "scheduler/discovery": ["base", "scheduler", "scheduler/http"],
   console: ["base", "scheduler", "scheduler/http"],

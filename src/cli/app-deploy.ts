@@ -15,7 +15,6 @@ import {
   type Said,
   withDefaults,
 } from "../cluster/operations/apps/app-file.ts";
-import { badLabels } from "../cluster/operations/apps/bad-labels.ts";
 import { compareHere, type SaidApp } from "../cluster/operations/apps/compare-here.ts";
 import { failedDeployments } from "../cluster/operations/apps/follow.ts";
 import {
@@ -47,8 +46,7 @@ export async function deployFiles(call: AppCall): Promise<number> {
   const ids = said.flatMap(idsIn);
   // Any app may have one of the names.
   const now = await appsNow(call, asksForNames(said) ? ["/"] : ids);
-  for (const text of [...badLabels(said), ...takenNames(said, now)])
-    io.stderr(`warning: ${stripControls(text)}\n`);
+  for (const text of takenNames(said, now)) io.stderr(`warning: ${stripControls(text)}\n`);
   const counts = await countsBeforeFailure(
     call,
     now.filter(({ id, instances }) => instances === 0 && ids.includes(id)),
@@ -223,7 +221,9 @@ async function put<T>(
   { body, ids, node, isLater }: Change,
   { path, schema, verb }: Put<T>,
 ): Promise<T> {
-  const warn = (text: string): void => io.stderr(`warning: ${stripControls(warningAt(node, text))}\n`);
+  // What it misses, a deployment before it may bring.
+  const when = verb === "plan" && isLater ? " (judged without the deployments before it)" : "";
+  const warn = (text: string): void => io.stderr(`warning: ${stripControls(warningAt(node, text))}${when}\n`);
   try {
     return await marathon.ask(path, schema, {
       action: `${verb} ${ids.join(", ")}`,

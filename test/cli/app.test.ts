@@ -331,9 +331,12 @@ test("a host name that another app keeps is warned of; not another path of it, n
     "keeps it",
   );
   expect(
-    await warnings(named("copy", "HAPROXY_1_AUTH: sesame, HAPROXY_0_SSL_CERT: /none"), "--dry-run"),
+    await warnings(
+      named("copy", "HAPROXY_1_AUTH: sesame, HAPROXY_0_SSL_CERT: /none", "ports: [0, 0]\n"),
+      "--dry-run",
+    ),
   ).toMatch(
-    /^warning: .copy: label HAPROXY_1_AUTH is not valid\nwarning: .copy: HAProxy will not serve it at all.*\n$/,
+    /^warning: named.yml:3: .labels of .copy: label HAPROXY_1_AUTH is not valid\nwarning: .* HAProxy will not serve it at all.*\n$/,
   );
   expect(await warnings(named("copy", "HAPROXY_0_VHOST: prod.example.com"), "--dry-run")).toBe(
     "warning: prod.example.com will lead to /copy, and no more to /prod, which has it by its id\n",
@@ -345,6 +348,45 @@ test("a host name that another app keeps is warned of; not another path of it, n
     named("prod", host, "dependencies: [/copy]\n") + copy,
   ])
     expect(await warnings(text, "--dry-run"), text).toBe("");
+});
+
+test("Marathon warns of labels that are misspelt or of a port too many, but not who only scales", async () => {
+  file("near.yml", `id: near\nlabels: {HAPROXY_VHOST: a, HAPROXY_0_VHOSTS: a, HAPROXY_1_VHOST: a}\n${idle}`);
+  const said = "warning: near.yml:2: /labels of /near: label";
+  for (const more of [["--dry-run"], []])
+    expect((await app("deploy", "near.yml", ...more)).errors.trimEnd().split("\n")).toEqual([
+      `${said} HAPROXY_VHOST has no effect: is HAPROXY_0_VHOST meant?`,
+      `${said} HAPROXY_0_VHOSTS has no effect: is HAPROXY_0_VHOST meant?`,
+      `${said} HAPROXY_1_VHOST has no effect: the app has one port`,
+    ]);
+  const scaled = await fetch(`${marathon.url}/v2/apps/near`, {
+    method: "PATCH",
+    headers: { "Content-Type": "application/json" },
+    body: '{"instances":0}',
+  });
+  expect([scaled.status, scaled.headers.get("warning")]).toEqual([200, null]);
+  await app("destroy", "near");
+});
+
+test("a dry run warns of a dependency on nothing, and says where an earlier file may bring it", async () => {
+  file("needs.yml", "id: needs\napps: [{id: web, cmd: serve, dependencies: [/base]}]\n");
+  file("base.yml", `id: base\n${idle}`);
+  expect((await app("deploy", "needs.yml", "--dry-run")).errors).toContain(
+    "/needs/web depends on /base, where there is no app",
+  );
+  expect((await app("deploy", "base.yml", "needs.yml", "--dry-run")).errors).toContain(
+    "(judged without the deployments before it)",
+  );
+});
+
+test("Marathon's own plan has no secrets", async () => {
+  const body = JSON.stringify([{ id: "/told", args: ["login", "sesame"], env: { PASSWORD: "sesame" } }]);
+  const answer = await fetch(`${marathon.url}/v2/plan`, {
+    method: "PUT",
+    headers: { "Content-Type": "application/json" },
+    body,
+  });
+  expect(await answer.text()).toMatch(/^(?!.*sesame).*hidden/s);
 });
 
 test("a dry run refuses an id that a group has, as the real one does", async () => {

@@ -2,6 +2,11 @@ import { nearest } from "../../base/nearest.ts";
 import { quoted } from "./problem.ts";
 import type { ServedApp } from "./served-app.ts";
 
+/** Of its ports only the number counts. */
+export interface Labelled extends Pick<ServedApp, "labels"> {
+  readonly ports: readonly unknown[];
+}
+
 /** marathon-lb's labels of one port that have an effect here. */
 const ofPorts: ReadonlySet<string> = new Set([
   "AUTH",
@@ -32,7 +37,7 @@ const lines = /_(HEAD|GLUE|OPTIONS|ALLOWED_ACL)$|^(MAP_)?HTTPS?_FRONTEND_|^BACKE
 const mostTold = 20;
 
 /** Tells of labels that look as if they were for us and have no effect. */
-export function tellUnheededLabels(app: ServedApp, tell: (problem: string) => void): void {
+export function tellUnheededLabels(app: Labelled, tell: (problem: string) => void): void {
   let told = 0;
   for (const label of Object.keys(app.labels)) {
     const why = /^haproxy_/i.test(label) ? whyUnheeded(label, app) : undefined;
@@ -42,7 +47,7 @@ export function tellUnheededLabels(app: ServedApp, tell: (problem: string) => vo
   }
 }
 
-function whyUnheeded(label: string, { labels, ports }: ServedApp): string | undefined {
+function whyUnheeded(label: string, { labels, ports }: Labelled): string | undefined {
   if (label === "HAPROXY_GROUP") return undefined;
   const [, index = "0", name = ""] = /^HAPROXY_(0|[1-9]\d*)_(.+)$/.exec(label) ?? [];
   if (ofPorts.has(name)) {

@@ -51,3 +51,27 @@ test("what changes is told by its values", () => {
     { field: "instances", before: 2, after: 3 },
   ]);
 });
+
+test("a relative dependency is read as Marathon reads it, alone and in a group", () => {
+  const needs = (group?: string) =>
+    compareHere([said("/shop/web", { dependencies: ["../db", "cache"] })], apps, group).at(-1)?.values[0]
+      ?.after;
+  expect([needs(), needs("/shop")]).toEqual([
+    ["/shop/db", "/cache"],
+    ["/db", "/shop/cache"],
+  ]);
+});
+
+test("only instances that are there before and after are said to restart", () => {
+  const effect = (before: number, instances: number) =>
+    compareHere(
+      [said("/other", { instances, cmd: "better" })],
+      apps.map((app) => ({ ...app, instances: before })),
+    )[0]?.effect;
+  expect([effect(0, 0), effect(0, 2), effect(2, 0), effect(2, 1)]).toEqual([
+    "nothing restarts for cmd",
+    "0 → 2 instances, nothing restarts for cmd",
+    "2 → 0 instances, nothing restarts for cmd",
+    "2 → 1 instance, 1 instance will restart because of cmd",
+  ]);
+});

@@ -17,7 +17,7 @@ import {
 } from "../../../scheduler/marathon/model/app.ts";
 import { applyUpdate } from "../../../scheduler/marathon/model/app-update.ts";
 import { parseAppUpdate } from "../../../scheduler/marathon/model/parse-app.ts";
-import { absoluteId, isWithin, parentOf } from "../../../scheduler/marathon/model/path-id.ts";
+import { dependencyId, isWithin, parentOf } from "../../../scheduler/marathon/model/path-id.ts";
 import { withoutEcho } from "../../../scheduler/marathon/model/said-twice.ts";
 import type { App } from "./marathon.ts";
 
@@ -41,7 +41,7 @@ export function compareHere(
   const changes = said.flatMap(({ id, json }): readonly AppChange[] => {
     const before = now.find((app) => app.id === id);
     const from = before && specOfShown(before);
-    const to = ports.assign(specOf(id, json, from), from);
+    const to = ports.assign(specOf(id, json, { from, group: group && parentOf(id) }), from);
     if (from === undefined) return [{ id, from, to: dated(to, later) }];
     if (isSame(from, to, () => false)) return [];
     const restarts = needsRestart(from, to, true);
@@ -57,9 +57,14 @@ export function compareHere(
 
 const specOfShown = (app: App): AppSpec => specOf(app.id, definitionOf(app) as JsonObject);
 
-function specOf(id: string, json: JsonObject, from?: AppSpec): AppSpec {
+/** `group`: in whose definition it stands. */
+function specOf(
+  id: string,
+  json: JsonObject,
+  { from, group }: { from?: AppSpec; group?: string } = {},
+): AppSpec {
   const spec = applyUpdate(id, undefined, withoutEcho(parseAppUpdate(json, []), from));
-  return { ...spec, dependencies: spec.dependencies.map((one) => absoluteId(one, parentOf(id))) };
+  return { ...spec, dependencies: spec.dependencies.map((one) => dependencyId(one, id, group)) };
 }
 
 /** Another date of the last change of its configuration means that instances are replaced. */

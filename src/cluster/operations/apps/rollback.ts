@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { JsonObject } from "../../../base/json.ts";
 import { isOfNow } from "../../../console/ui/app-state.ts";
 import { definitionOf } from "../../../console/ui/definition.ts";
-import { changedValues } from "../../../scheduler/marathon/core/changed-values.ts";
+import { shownChanges } from "../../../scheduler/marathon/core/plan-secrets.ts";
 import type { App, FailedDeployment } from "./marathon.ts";
 import { planLines } from "./plan.ts";
 
@@ -24,7 +24,7 @@ export function changedLines(app: App, then: App): readonly string[] {
     JsonObject,
     JsonObject,
   ];
-  const values = changedValues(before, after);
+  const values = shownChanges(before, after);
   return planLines([{ app: app.id, effect: "", values }]).slice(1);
 }
 

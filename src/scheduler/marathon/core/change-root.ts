@@ -165,6 +165,7 @@ export function dryRun(
   const added = changes.flatMap(({ id, from }) => (from === undefined ? [id] : []));
   if (added.length > 0) refuseSharedIds({ apps, groups: new Map() }, commonStart(added));
   refuseBadDependencies({ apps, groups }, changes, change.groups);
+  draft.warnings.push(...danglingIn(changes, apps));
   // What is scaled within a release that goes on needs no step of its own.
   const releases = [...releasesScaledBy(draft.state, { ...change, force: true }).values()];
   const own = changes.filter(({ id }) => !releases.some((numbers) => numbers.has(id)));

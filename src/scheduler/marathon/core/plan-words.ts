@@ -3,14 +3,15 @@ import type { JsonObject } from "../../../base/json.ts";
 import { type AppDefinition, type AppId, isSame, restartCauses, stamps } from "../model/app.ts";
 import { specJson } from "../model/app-json.ts";
 import { applyUpdate } from "../model/app-update.ts";
-import { changedValues, type ValueChange } from "./changed-values.ts";
+import type { ValueChange } from "./changed-values.ts";
 import type { AppChange } from "./deployments.ts";
+import { shownChanges } from "./plan-secrets.ts";
 
 export interface PlannedApp {
   readonly app: AppId;
   /** In words. */
   readonly effect: string;
-  /** Of a new app what differs from the defaults. */
+  /** Of a new app what differs from the defaults. Without secrets. */
   readonly values: readonly ValueChange[];
 }
 
@@ -37,9 +38,9 @@ export const planJson = (plan: readonly PlannedApp[]): JsonObject => ({
 function valuesOf(change: AppChange | undefined): readonly ValueChange[] {
   if (change?.to === undefined) return [];
   const { id, from, to } = change;
-  if (from !== undefined) return changedValues(shown(from), shown(to));
+  if (from !== undefined) return shownChanges(shown(from), shown(to));
   const defaults = shown(applyUpdate(id, undefined, {}));
-  return changedValues(defaults, shown(to)).map(({ field, after }) => ({ field, after }));
+  return shownChanges(defaults, shown(to)).map(({ field, after }) => ({ field, after }));
 }
 
 /** Without what says the same again in older words. */
@@ -54,14 +55,16 @@ function effectOf(change: AppChange | undefined): string {
   if (to === undefined) return `${count(from?.instances ?? 0)} will end, as nothing names it any more`;
   if (from === undefined) return `new, ${count(to.instances)} will start`;
   const scaled = from.instances === to.instances ? [] : [`${from.instances} → ${count(to.instances)}`];
-  if (from.lastConfigChangeAt !== to.lastConfigChangeAt || hasLeftovers === true) {
-    if (from.lastConfigChangeAt === to.lastConfigChangeAt)
-      return [
-        ...scaled,
-        "instances of an older version will restart, as no deployment has replaced them",
-      ].join(", ");
+  const isOther = from.lastConfigChangeAt !== to.lastConfigChangeAt;
+  // Those beyond the new number end, and those beyond the old one start.
+  const replaced = Math.min(from.instances, to.instances);
+  if (hasLeftovers === true && to.instances > 0 && !(isOther && replaced > 0))
+    return [...scaled, "instances of an older version will restart, as no deployment has replaced them"].join(
+      ", ",
+    );
+  if (isOther && replaced > 0) {
     const isBack = to.lastConfigChangeAt < from.lastConfigChangeAt;
-    const which = isBack ? "instances that are so already stay, others" : count(from.instances);
+    const which = isBack ? "instances that are so already stay, others" : count(replaced);
     const restarts = `${which} will restart ${causeText(restartCauses(from, to))}`;
     return [...scaled, restarts.trimEnd()].join(", ");
   }

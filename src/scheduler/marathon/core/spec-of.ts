@@ -1,6 +1,7 @@
 /** The app that an update makes: defaults, former values and what was said, checked as a whole. */
+import { labelProblems } from "../../discovery/label-problems.ts";
 import { invalidObject } from "../model/api-error.ts";
-import type { AppId, AppSpec } from "../model/app.ts";
+import { type AppId, type AppSpec, portsOf } from "../model/app.ts";
 import { type AppUpdate, applyUpdate, lostIn } from "../model/app-update.ts";
 import { dependencyId } from "../model/path-id.ts";
 import { withoutEcho } from "../model/said-twice.ts";
@@ -18,6 +19,9 @@ export interface Made {
   /** Where the app stands in the request. */
   readonly path?: string;
 }
+
+/** An answer tells fewer, and to guess what a label was meant to be takes time. */
+const mostWarnings = 100;
 
 /** Throws ApiError 422. What was said in vain becomes a warning of the answer. */
 export function specOf(draft: Draft, { id, base, update: said, group, path = "" }: Made): AppSpec {
@@ -37,5 +41,12 @@ export function specOf(draft: Draft, { id, base, update: said, group, path = "" 
     throw invalidObject([violation(`${path}/role`, sentence)]);
   }
   draft.warnings.push(...lostIn(update, app, path));
+  const ports = portsOf(app);
+  // Who only scales an app is not told of its labels.
+  if (update.labels !== undefined || (base !== undefined && portsOf(base).length !== ports.length))
+    for (const problem of draft.warnings.length < mostWarnings
+      ? labelProblems({ labels: app.labels, ports })
+      : [])
+      draft.warnings.push(`${path}/labels of ${id}: ${problem}`);
   return app;
 }

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { planLines } from "../../../../src/cluster/operations/apps/plan.ts";
+import { shownChanges } from "../../../../src/scheduler/marathon/core/plan-secrets.ts";
 
 test("each value that changes is named on one line, and passwords are not shown", () => {
   const values = [
@@ -28,6 +29,14 @@ test.each([
   ["container.docker.parameters[0].value", "SENTRY_DSN=sesame", "(hidden)"],
   ["fetch[0].uri", "http://ci:sesame@files/app.tgz", "http://…@files/app.tgz"],
   ["env.UPSTREAM", "http://db-1.internal:5432/shop", "http://db-1.internal:5432/shop"],
+  ["cmd", "redis-server --requirepass sesame", "(hidden)"],
+  ["cmd", "serve --token \\\n  'sesame'", "(hidden)"],
+  ["cmd", "echo 'password: sesame' > conf", "(hidden)"],
+  ["cmd", "curl -u ann:sesame localhost", "(hidden)"],
+  ["healthChecks[0].command.value", "mysqladmin ping -psesame", "(hidden)"],
+  ["healthChecks[0].command.value", "redis-cli -a sesame ping", "(hidden)"],
+  ["args", ["serve", "--password", "sesame"], "(hidden)"],
+  ["cmd", 'serve --no-auth --password "$PW" -p 80', 'serve --no-auth --password "$PW" -p 80'],
   ["env.RELEASE", "v1.22.3", "v1.22.3"],
   ["container.docker.image", "shop:4f2c91ab77", "shop:4f2c91ab77"],
   ["container.docker.parameters[0].key", "ulimit", "ulimit"],
@@ -35,4 +44,21 @@ test.each([
   expect(planLines([{ app: "/a", effect: "new, 1", values: [{ field, after }] }])[1]).toBe(
     `  ${field}: ${shown}`,
   );
+});
+
+test("an argument is hidden for the flag before it, and a hidden variable's value wherever it stands", () => {
+  const env = { DB_PASSWORD: 'op"en', AUTH: "true", TOKENS: "1" };
+  const app = (n: number) => ({
+    env,
+    args: ["--token", `t${n}`, `${n}`],
+    cmd: `login op"en ${n}`,
+    user: `true${n}`,
+  });
+  expect(shownChanges(app(1), { ...app(2), constraints: [["a", "LIKE", 'op"en']] })).toEqual([
+    { field: "args[1]", before: "(hidden)", after: "(hidden)" },
+    { field: "args[2]", before: "1", after: "2" },
+    { field: "cmd", before: "(hidden)", after: "(hidden)" },
+    { field: "user", before: "true1", after: "true2" },
+    { field: "constraints", after: "(hidden)" },
+  ]);
 });

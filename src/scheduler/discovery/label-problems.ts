@@ -1,0 +1,21 @@
+/** What the hosts' bridges will find wrong with an app's labels, for Marathon to say while somebody listens. */
+import { readPortWishes } from "./port-labels.ts";
+import { type Labelled, tellUnheededLabels } from "./unheeded-labels.ts";
+
+/** A sentence for each. */
+export function labelProblems(app: Labelled): readonly string[] {
+  const told: string[] = [];
+  const tell = (problem: string): void => void told.push(problem);
+  tellUnheededLabels(app, tell);
+  // Whether a certificate is there, only the hosts know.
+  const given = Object.entries(app.labels).filter(([name]) => !name.endsWith("_SSL_CERT"));
+  const labels = Object.fromEntries(given);
+  const named = new Set(given.flatMap(([name]) => /^HAPROXY_(0|[1-9]\d?)_/.exec(name)?.[1] ?? []));
+  const wishes = [...named]
+    .map(Number)
+    .filter((index) => index < app.ports.length)
+    .map((index) => readPortWishes({ labels }, index, Number.POSITIVE_INFINITY, tell));
+  if (wishes.some(({ isTooOpen }) => isTooOpen))
+    tell("HAProxy will not serve it at all, as it would be open to more than it should");
+  return told;
+}

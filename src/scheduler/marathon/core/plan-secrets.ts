@@ -1,0 +1,93 @@
+/** What a plan does not show, as plans land in the logs of a CI. A value with a secret in it is hidden as a whole. */
+import { hideUrlPasswords } from "../../../base/hide-url-passwords.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { changedValues, type ValueChange } from "./changed-values.ts";
+
+const hidden = "(hidden)";
+/** Shorter values of the environment stand in other texts by chance. */
+const shortestElsewhere = 4;
+/** Each is looked for in each text. Of an app with more, no text is shown. */
+const mostSecrets = 500;
+
+/** What differs between two definitions of an app, without their secrets. */
+export function shownChanges(before: JsonObject, after: JsonObject): readonly ValueChange[] {
+  const secrets = [...new Set([before, after].flatMap(secretsOf))];
+  const isRepeated = (text: string): boolean =>
+    secrets.length > mostSecrets || secrets.some((secret) => text.includes(secret));
+  const shown = (app: JsonObject, field: string, value: JsonValue | undefined): JsonValue | undefined => {
+    if (value === undefined) return undefined;
+    const isText = typeof value === "string" || (typeof value === "object" && value !== null);
+    const isSecret = isText && (isRepeated(textOf(value)) || followsSecretFlag(app, field, value));
+    return isSecret ? hidden : shownValue(field, value);
+  };
+  return changedValues(before, after).map(({ field, ...change }) => ({
+    field,
+    before: shown(before, field, change.before),
+    after: shown(after, field, change.after),
+  }));
+}
+
+/** As far as the value and the name of its field tell. */
+export function shownValue(field: string, value: JsonValue): JsonValue {
+  const text = textOf(value);
+  if (maySecretBeIn(field, text)) return hidden;
+  const shown = hideUrlPasswords(text);
+  return shown === text ? value : shown;
+}
+
+const textOf = (value: JsonValue): string => (typeof value === "string" ? value : JSON.stringify(value));
+
+/** The hidden values of the environment, also as they read in a list that is told whole. */
+function secretsOf({ env }: JsonObject): readonly string[] {
+  return Object.entries(isJsonObject(env) ? env : {}).flatMap(([name, value]) =>
+    typeof value === "string" &&
+    value.length >= shortestElsewhere &&
+    !/^(?:true|false)$/i.test(value) &&
+    maySecretBeIn(`env.${name}`, value)
+      ? [value, JSON.stringify(value).slice(1, -1)]
+      : [],
+  );
+}
+
+/** Arguments are told one by one, and the one before says what this one is. */
+function followsSecretFlag({ args }: JsonObject, field: string, value: JsonValue): boolean {
+  const index = /^args\[(\d+)\]$/.exec(field)?.[1];
+  const flag = Array.isArray(args) ? args[Number(index) - 1] : undefined;
+  return typeof flag === "string" && /^-[\w.-]+$/.test(flag) && hasSecretFlag(`${flag} ${textOf(value)}`);
+}
+
+const secretName =
+  /pass|pwd|secret|token|key|credential|auth|dsn|private|salt|sign|cookie|session|licen[cs]e/i;
+/** `password: x`, as in YAML, JSON and headers. */
+const secretEntry =
+  /(?<![a-z])(?:pass(?:word|wd|phrase|wort)?|secret|token|api[_-]?key|authorization)\\?["']?\s*[:=]\s*(?!\s|(?:true|false|null)$)./i;
+/** A word, a number, or too short for a key. */
+const plainPiece = /^(?:[A-Z]?[a-z]{1,15}|[A-Z]{1,15}|\d{1,10}|.{0,6})$/;
+
+/** Of the environment, where secrets belong, only what reads as a setting is shown. */
+function maySecretBeIn(field: string, text: string): boolean {
+  const assigned = text.match(/\b\w+(?==)/g) ?? [];
+  const named = /^(?:env|labels)[.](.*)/s.exec(field)?.[1] ?? "";
+  if ([named, ...assigned].some((name) => secretName.test(name))) return true;
+  if (secretEntry.test(`${field}: ${text}`) || hasSecretFlag(text)) return true;
+  return (
+    field.startsWith("env.") &&
+    !text.split(/[\s.,:/=_"-]/).every((piece) => /^\w*$/.test(piece) && plainPiece.test(piece))
+  );
+}
+
+/** `--password x` in a command or a list of arguments. `--password $NAME` only says where it is. */
+function hasSecretFlag(text: string): boolean {
+  const words = text.split(/[\s"',\\[\]]+/).filter((word) => word !== "");
+  const [isOfMysql, isOfRedis] = [/mysql|mariadb/.test(text), text.includes("redis-cli")];
+  const isLiteral = (word: string): boolean => !/^(?:$|-|\$\{?[A-Z_][A-Z\d_]*\}?$)/.test(word);
+  return words.some((word, index) => {
+    const next = words[index + 1] ?? "";
+    if (isOfMysql && word.startsWith("-p") && isLiteral(word.slice(2))) return true;
+    if (word === "-u" || word === "--user")
+      return /^\D[^:]*:/.test(next) && isLiteral(next.replace(/^[^:]*:/, ""));
+    return (
+      ((/^-[\w.-]+$/.test(word) && secretName.test(word)) || (isOfRedis && word === "-a")) && isLiteral(next)
+    );
+  });
+}
