@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import type { JsonObject } from "../../base/json.ts";
 import { defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
@@ -12,16 +13,18 @@ import { splitWords } from "../python/split-words.ts";
  * $1: the folder that ansible_remote_tmp names, or nothing. $2 and $3 stand before and behind the script, and are read
  * by the shell, as with Ansible: variables, patterns, pipes. The script arrives on stdin, lives in a file only while it
  * runs, and its own stdin is empty. Where /tmp runs no programs (noexec), it lives elsewhere. Root takes no
- * folder of another user, who could put his own script in its place.
+ * folder of another user, who could put his own script in its place. It lies in a folder of its own, as Python and others
+ * import what stands beside a script, and keeps its name $4, by which some programs tell its language.
  */
-const runSh = `t=$1 f=
-${cleanUpSh('[ -z "$f" ] || rm -f -- "$f"')}
+const runSh = `t=$1 own=
+${cleanUpSh('[ -z "$own" ] || rm -rf -- "$own"')}
 for d in "$t" "\${TMPDIR:-/tmp}" /var/tmp "$HOME"; do
-  [ -d "$d" ] && { [ -O "$d" ] || [ "$(id -u)" != 0 ]; } && f=$(mktemp "$d/tmp.XXXXXXXXXX" 2>/dev/null) && chmod 700 "$f" || continue
-  [ -x "$f" ] && break
-  rm -f -- "$f"; f=
+  [ -d "$d" ] && { [ -O "$d" ] || [ "$(id -u)" != 0 ]; } && own=$(mktemp -d "$d/tmp.XXXXXXXXXX" 2>/dev/null) || continue
+  f=$own/$4
+  true >"$f" && chmod 700 "$f" && [ -x "$f" ] && break
+  rm -rf -- "$own"; own=
 done
-[ -n "$f" ] || { echo 'no folder of the host takes programs: set ansible_remote_tmp to one that does' >&2; exit 1; }
+[ -n "$own" ] || { echo 'no folder of the host takes programs: set ansible_remote_tmp to one that does' >&2; exit 1; }
 cat >"$f" || exit 1
 sh -c "$2 \\"\\$0\\" $3" "$f" </dev/null`;
 
@@ -74,7 +77,16 @@ export default defineModule({
         {
           do: "run",
           why: `run ${firstWord(args.cmd)}`,
-          argv: ["sh", "-c", runSh, "sh", folder, args.executable ?? "", behindFirstWord(args.cmd)],
+          argv: [
+            "sh",
+            "-c",
+            runSh,
+            "sh",
+            folder,
+            args.executable ?? "",
+            behindFirstWord(args.cmd),
+            basename(firstWord(args.cmd)),
+          ],
           stdin: source.bytes,
           cwd,
           // Unlike a command, a script knows its folder by the name that the task gave, links and all.
