@@ -23,7 +23,7 @@ import type { Answered, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { askDocker, dockerStep, dockerWords, engineArgs, readInspected } from "./parts/docker-engine.ts";
-import { isImageId, withTag } from "./parts/docker-image-name.ts";
+import { isImageId, tagOf, withTag } from "./parts/docker-image-name.ts";
 
 const limits = defineArgs({
   memory: whole("Bytes of memory."),
@@ -107,7 +107,7 @@ interface ImageState {
 const referenceOf = ({ name, tag }: ImageArgs): string => withTag(name, tag);
 /** The name under which it is pushed. */
 const namedOf = ({ repository, tag, name }: ImageArgs): string =>
-  withTag(repository ?? name, repository === undefined || tag !== "" ? tag : "latest");
+  repository === undefined ? withTag(name, tag) : withTag(repository, tagOf(name) ?? (tag || "latest"));
 
 /** The ids and names of images in an archive stand in these two files. */
 const archiveSh = `[ -f "$1" ] || exit 0

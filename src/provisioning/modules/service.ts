@@ -1,4 +1,5 @@
 import type { UnitAnswer } from "../host/question.ts";
+import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { patternQuestion, planService, serviceResult, states, unitName } from "../module-kit/service-plan.ts";
@@ -46,8 +47,15 @@ export default handOn({
   name: "service",
   summary: "Starts, stops, restarts and enables a service, under systemd or init scripts.",
   args: defineArgs(
-    { ...own, ...ofSystemd },
-    { check: (args) => (hasNoGoal(args) ? { message: "one of state, enabled is required" } : undefined) },
+    { ...own, name: text("The service; daemon_reload needs none."), ...ofSystemd },
+    {
+      check(args: Readonly<Record<string, unknown>>) {
+        const isOfNoUnit = (args["daemon_reload"] ?? args["daemon_reexec"]) !== undefined;
+        if (args["name"] === undefined && !isOfNoUnit)
+          return requires("name", "unless systemd is only to reload");
+        return hasNoGoal(args) ? { message: "one of state, enabled is required" } : undefined;
+      },
+    },
   ),
   example:
     "- name: HAProxy runs, now and after a reboot\n  service: {name: haproxy, state: started, enabled: true}\n",

@@ -16,6 +16,10 @@ function imageName(text: string): ImageName {
 
 export const isImageId = (text: string): boolean => /^sha256:[0-9a-f]{64}$/i.test(text);
 
+/** Undefined for an id and a digest, too: no other name can have those. */
+export const tagOf = (text: string): string | undefined =>
+  isImageId(text) || text.includes("@") ? undefined : imageName(text).tag;
+
 /** A tag in the name counts more than the one beside it. */
 export function withTag(text: string, tag: string): string {
   if (isImageId(text)) return text;
