@@ -6,6 +6,7 @@ import { ProvisionError } from "../base/errors.ts";
 import { expandHome } from "../base/expand-home.ts";
 import { nearest } from "../base/nearest.ts";
 import type { ConnectionDefaults } from "../provisioning/engine/api/run-request.ts";
+import type { ServerSettings } from "../provisioning/galaxy/galaxy-server.ts";
 import type { LoadInventoryOptions } from "../provisioning/inventory/load-inventory.ts";
 import { unquote } from "../provisioning/source/split-key-values.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
@@ -73,6 +74,8 @@ export interface AnsibleConfig {
   readonly allowsUndefined: boolean;
   readonly diff: boolean;
   readonly galaxyServer?: string;
+  /** Those of `server_list`, by name. */
+  readonly galaxyServers: Readonly<Record<string, ServerSettings>>;
 }
 
 /** `section.key` and the environment variable that wins over it; other settings concern Ansible's own machinery. */
@@ -140,6 +143,7 @@ const settings: Readonly<Record<string, string>> = {
   "ssh_connection.ssh_extra_args": "ANSIBLE_SSH_EXTRA_ARGS",
   "diff.always": "ANSIBLE_DIFF_ALWAYS",
   "galaxy.server": "ANSIBLE_GALAXY_SERVER",
+  "galaxy.server_list": "ANSIBLE_GALAXY_SERVER_LIST",
   "tags.run": "ANSIBLE_RUN_TAGS",
   "tags.skip": "ANSIBLE_SKIP_TAGS",
 };
@@ -155,7 +159,12 @@ export function readAnsibleConfig(io: CliIo): AnsibleConfig {
       values.set(key, { text, span: { file: `$${name}`, line: 1, column: 1 } });
   }
   const read = new Settings(values, io);
-  return { ...configOf(read), file, factCache: factCacheOf(read, io) };
+  return {
+    ...configOf(read),
+    file,
+    factCache: factCacheOf(read, io),
+    galaxyServers: galaxyServersOf(read, io),
+  };
 }
 
 function factCacheOf(read: Settings, io: CliIo): FactCacheSettings | undefined {
@@ -169,6 +178,20 @@ function factCacheOf(read: Settings, io: CliIo): FactCacheSettings | undefined {
   return { folder, prefix, keptMs: seconds > 0 ? seconds * 1000 : Number.POSITIVE_INFINITY };
 }
 
+const serverSetting = /^galaxy_server\..+\.(?:url|token|username|password)$/;
+
+function galaxyServersOf(read: Settings, { env }: CliIo): AnsibleConfig["galaxyServers"] {
+  const entries = read.words("galaxy.server_list").map((name) => {
+    const [url = "", token, username, password] = ["url", "token", "username", "password"].map(
+      (key) =>
+        env[`ANSIBLE_GALAXY_SERVER_${name}_${key}`.toUpperCase()] ||
+        read.text(`galaxy_server.${name}.${key}`),
+    );
+    return [name, { url, token, username, password }] as const;
+  });
+  return Object.fromEntries(entries);
+}
+
 function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
   const [endings = "", patterns = ""] = ["ignore_extensions", "ignore_patterns"].map((name) =>
     read.has(`inventory.${name}`) ? `inventory.${name}` : `defaults.inventory_${name}`,
@@ -180,7 +203,7 @@ function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
   };
 }
 
-function configOf(read: Settings): AnsibleConfig {
+function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
   return {
     inventory: read.paths(read.has("defaults.inventory") ? "defaults.inventory" : "defaults.hostfile", /,/),
     rolesPath: read.paths("defaults.roles_path", /:/),
@@ -338,7 +361,9 @@ class Settings {
 }
 
 function nameUnused(io: CliIo, file: string, values: ReadonlyMap<string, Setting>): void {
-  const unused = [...values.keys()].filter((key) => !Object.hasOwn(settings, key));
+  const unused = [...values.keys()].filter(
+    (key) => !Object.hasOwn(settings, key) && !serverSetting.test(key),
+  );
   if (unused.length === 0) return;
   const named = unused.map((key) => {
     const near = nearSetting(key);

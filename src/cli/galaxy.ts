@@ -4,9 +4,10 @@ import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { ProvisionError, type Span } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
+import { hideUrlPasswords } from "../base/hide-url-passwords.ts";
 import { reasonOf } from "../base/system-error.ts";
 import { GalaxyServer } from "../provisioning/galaxy/galaxy-server.ts";
-import { install } from "../provisioning/galaxy/install.ts";
+import { type InstallOptions, install } from "../provisioning/galaxy/install.ts";
 import {
   collectionNamed,
   type Requirement,
@@ -16,7 +17,7 @@ import {
 } from "../provisioning/galaxy/requirements.ts";
 import { formatError } from "../provisioning/reporting/format-error.ts";
 import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
-import { readAnsibleConfig } from "./ansible-config.ts";
+import { type AnsibleConfig, readAnsibleConfig } from "./ansible-config.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type OptionSpec, parseOptions } from "./parse-options.ts";
 import { refusePlanted } from "./refuse-planted.ts";
@@ -37,7 +38,8 @@ const specs: readonly OptionSpec[] = [
     help: "where roles go (collection install: collections)",
   },
   { long: "collections-path", takes: "FOLDER", help: "where collections go" },
-  { long: "force", short: "f", help: "replace what is there" },
+  { long: "force", aliases: ["force-with-deps"], short: "f", help: "replace what is there" },
+  { long: "upgrade", short: "U", help: "replace collections of which there are newer ones" },
   { long: "no-deps", short: "n", help: "without what they depend on" },
   { long: "ignore-errors", short: "i", help: "go on with the others" },
   {
@@ -82,8 +84,6 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
     ),
     ...names.map(named),
   ];
-  const token = io.env["ANSIBLE_GALAXY_TOKEN"] || undefined;
-  const standard = options.value("server") ?? config.galaxyServer ?? publicServer;
   await install(wanted, {
     rolesPath: folders(roles, installedRolesPath(io, config)),
     collectionsPath: folders(
@@ -91,9 +91,10 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
       installedCollectionsPath(io, config),
     ),
     force: options.has("force"),
+    upgrade: options.has("upgrade"),
     withDependencies: !options.has("no-deps"),
     ignoreErrors: options.has("ignore-errors"),
-    server: (url = standard) => new GalaxyServer(url, url === standard ? token : undefined, io),
+    servers: serversOf(options.value("server"), config, io),
     reader,
     signal: io.signal,
     env: io.env,
@@ -101,6 +102,29 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
     tellError: (error) => io.stderr(`${formatError(error, { colour: io.colour, cwd: io.cwd })}\n`),
   });
   return exitCodes.fine;
+}
+
+/** A server is named by its address, or as `server_list` calls it. */
+function serversOf(given: string | undefined, config: AnsibleConfig, io: CliIo): InstallOptions["servers"] {
+  const listed = Object.entries(config.galaxyServers);
+  const only = given ?? (listed.length === 0 ? (config.galaxyServer ?? publicServer) : undefined);
+  const made = new Map<string, GalaxyServer>();
+  const named = (source: string): GalaxyServer => {
+    const token = (source === only && io.env["ANSIBLE_GALAXY_TOKEN"]) || undefined;
+    const [, settings = { url: source, token }] =
+      listed.find(([name, { url }]) => name === source || url === source) ?? [];
+    if (!/^https?:\/\//.test(settings.url) || !URL.canParse(settings.url))
+      throw new ProvisionError({
+        code: "bad-config",
+        action: `ask the Galaxy server "${hideUrlPasswords(source)}"`,
+        state: "it has no address that begins with https:// or http://",
+        fix: "write its address; or in ansible.cfg: [galaxy] server_list = NAME, and [galaxy_server.NAME] url = https://…",
+      });
+    const server = made.get(source) ?? new GalaxyServer(settings, io);
+    made.set(source, server);
+    return server;
+  };
+  return (source = only) => (source === undefined ? listed.map(([name]) => named(name)) : [named(source)]);
 }
 
 function usualFiles(io: CliIo): string[] {

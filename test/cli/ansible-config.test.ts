@@ -203,7 +203,13 @@ test("facts are kept where the file says, for a day", () => {
 });
 
 test("each setting that is understood is tried above", () => {
-  const tried = ["factCache", "file", ...settings.flatMap(([, , , , understood]) => Object.keys(understood))];
+  // The servers of server_list are in galaxy.test.ts.
+  const tried = [
+    "factCache",
+    "file",
+    "galaxyServers",
+    ...settings.flatMap(([, , , , understood]) => Object.keys(understood)),
+  ];
   expect(Object.keys(read({}).config).filter((name) => !tried.includes(name))).toEqual([]);
 });
 

@@ -108,3 +108,26 @@ test("the token goes to the user's own server, and to none that a list names", a
   await galaxy(`install --ignore-errors --server ${at}/own`, { ANSIBLE_GALAXY_TOKEN: "sesame" });
   expect(Object.fromEntries(seen)).toStrictEqual({ "/own/api/": "Token sesame", "/other/api/": undefined });
 });
+
+test("the servers of server_list are asked in their order, each with what lets one in there", async () => {
+  const seen: [string | undefined, string | undefined][] = [];
+  const server = createServer(({ url, headers }, response) => {
+    seen.push([url, headers.authorization]);
+    response.writeHead(200, { connection: "close" }).end('{"available_versions": {}, "data": []}');
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const at = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const hub = `[galaxy_server.hub]\nurl = ${at}/api/galaxy/own\n`;
+  write({
+    "ansible.cfg": `[galaxy]\nserver_list = hub, all\n${hub}[galaxy_server.all]\nurl = ${at}\nusername = u\npassword = p\n`,
+  });
+  const { errors } = await galaxy("collection install a.b", { ANSIBLE_GALAXY_SERVER_HUB_TOKEN: "sesame" });
+  expect(errors).toMatch(/^error.*\nCannot find a.b: it is not known at .*own\/, .*api\/\n/);
+  expect(seen).toEqual([
+    ["/api/galaxy/own/", "Token sesame"],
+    ["/api/galaxy/own/v3/collections/a/b/versions/?limit=100", "Token sesame"],
+    ["/api/", "Basic dTpw"],
+    ["/api/v3/collections/a/b/versions/?limit=100", "Basic dTpw"],
+  ]);
+});

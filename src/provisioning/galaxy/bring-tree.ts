@@ -21,6 +21,8 @@ export interface BringOptions {
   readonly version?: string | undefined;
   /** Of an archive, as the server tells it. */
   readonly sha256?: string | undefined;
+  /** For its download. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly signal: AbortSignal;
   readonly env: Network["env"];
 }
@@ -66,7 +68,9 @@ async function gitArchive(
   // Git runs any program for addresses such as ext::.
   const env = { ...process.env, GIT_ALLOW_PROTOCOL: "file:git:http:https:ssh" };
   const git = (...args: readonly string[]) => runProgram("git", args, { env, signal });
-  await git("clone", "--quiet", "--bare", "--", url, clone).catch((error: unknown) => {
+  // People name branches as they are called in a clone of their own, too: origin/main.
+  const remotes = "remote.origin.fetch=+refs/heads/*:refs/remotes/origin/*";
+  await git("clone", "--quiet", "--bare", "--config", remotes, "--", url, clone).catch((error: unknown) => {
     throw failed(`bring ${shown}`, said(error));
   });
   await git("-C", clone, "archive", `--output=${archive}`, version, "--").catch((error: unknown) => {
@@ -90,7 +94,7 @@ async function archiveOf(address: string, options: BringOptions): Promise<string
   });
   try {
     const signal = AbortSignal.any([options.signal, AbortSignal.timeout(downloadTimeoutMs)]);
-    const answer = await get(new URL(address), { env: options.env, signal });
+    const answer = await get(new URL(address), { env: options.env, signal }, options.headers);
     await pipeline(bodyOf(answer), counted, createWriteStream(file), { signal });
   } catch (error) {
     options.signal.throwIfAborted();

@@ -2,14 +2,28 @@
 import type { Readable } from "node:stream";
 import { z } from "zod";
 import { ProvisionError } from "../../base/errors.ts";
+import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
 import { compareLoose, compareSemantic } from "../vars/expressions/tests/version.ts";
-import { failed, networkReason } from "./bring-tree.ts";
+import { networkReason } from "./bring-tree.ts";
 import { bodyOf, get, type Network } from "./get.ts";
 
 export interface Artifact {
   readonly version: string;
   readonly address: string;
   readonly sha256?: string | undefined;
+  /** What lets one download it. */
+  readonly headers?: Headers | undefined;
+  /** Of a collection: name → range of versions. */
+  readonly dependencies?: Readonly<Record<string, string>> | undefined;
+}
+
+type Headers = Readonly<Record<string, string>>;
+
+export interface ServerSettings {
+  readonly url: string;
+  readonly token?: string | undefined;
+  readonly username?: string | undefined;
+  readonly password?: string | undefined;
 }
 
 const requestTimeoutMs = 60_000;
@@ -45,27 +59,33 @@ const artifactShape = z.object({
   version: z.string(),
   download_url: addressShape,
   artifact: z.object({ sha256: z.string() }).optional(),
+  metadata: z.object({ dependencies: z.record(z.string(), z.string()).optional() }).optional(),
 });
 
 export class GalaxyServer {
-  readonly #url: string;
-  readonly #token: string | undefined;
+  /** Where its API begins. */
+  readonly url: string;
+  readonly #authorization: string | undefined;
   readonly #network: Network;
-  #paths: Promise<Readonly<Record<string, string>>> | undefined;
+  readonly #answers = new Map<string, Promise<unknown>>();
 
-  constructor(url: string, token: string | undefined, network: Network) {
-    this.#url = url.replace(/\/*$/, "/").replace(/\/api\/$/, "/");
-    this.#token = token;
+  constructor({ url, token, username, password = "" }: ServerSettings, network: Network) {
+    const folder = url.replace(/\/*$/, "/");
+    // A hub has one API for each of its repositories: /api/galaxy/content/published/.
+    this.url = /[^/]\/api\//.test(folder) ? folder : `${folder}api/`;
+    const basic = username && `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
+    this.#authorization = token === undefined ? basic : `Token ${token}`;
     this.#network = network;
   }
 
-  async role(name: string, wanted: string | undefined): Promise<Artifact> {
+  /** Undefined: it does not know the name. */
+  async role(name: string, wanted: string | undefined): Promise<Artifact | undefined> {
     const dot = name.lastIndexOf(".");
-    if (dot < 0) throw this.#unknown(name);
+    if (dot < 0) return undefined;
     const roles = `${await this.#api("v1")}roles/`;
     const query = new URLSearchParams({ owner__username: name.slice(0, dot), name: name.slice(dot + 1) });
     const [found] = (await this.#ask(`${roles}?${query}`, rolesShape)).results;
-    if (found === undefined) throw this.#unknown(name);
+    if (found === undefined) return undefined;
     const of = `${roles}${encodeURIComponent(found.id)}/versions/?page_size=1000`;
     const { results: known } = await this.#ask(of, roleVersionsShape);
     const newest = known
@@ -75,31 +95,43 @@ export class GalaxyServer {
     const version = wanted ?? newest ?? found.github_branch ?? "master";
     const named = known.find((each) => each.name === version)?.download_url;
     const repository = [found.github_user, found.github_repo].map(encodeURIComponent).join("/");
-    return {
+    return this.#artifact(
       version,
-      address:
-        (named && new URL(named, this.#url).href) ||
-        `https://github.com/${repository}/archive/${encodeURIComponent(version)}.tar.gz`,
+      named || `https://github.com/${repository}/archive/${encodeURIComponent(version)}.tar.gz`,
+    );
+  }
+
+  /** Of a collection, the newest first; none where it does not know the name. */
+  async versions(name: string): Promise<readonly string[]> {
+    const known = await this.#versions(`${await this.#versionsPath(name)}?limit=100`);
+    return known.sort(compareSemantic).reverse();
+  }
+
+  async collection(name: string, version: string): Promise<Artifact> {
+    const found = await this.#ask(
+      `${await this.#versionsPath(name)}${encodeURIComponent(version)}/`,
+      artifactShape,
+    );
+    return {
+      ...this.#artifact(version, found.download_url),
+      sha256: found.artifact?.sha256,
+      dependencies: found.metadata?.dependencies,
     };
   }
 
-  /** The newest that fits; one before a release only if it is asked for by name. */
-  async collection(name: string, wanted = "*"): Promise<Artifact> {
-    const base = `${await this.#api("v3")}collections/${name.replace(".", "/")}/versions/`;
-    const known = await this.#versions(`${base}?limit=100`);
-    if (known.length === 0) throw this.#unknown(name);
-    const fitting = known.filter((version) => fits(version, wanted));
-    const version = fitting.toSorted(compareSemantic).at(-1);
-    if (version === undefined) {
-      const newest = known.toSorted(compareSemantic).at(-1);
-      throw failed(`find ${name} ${wanted}`, `${this.#url} has no such version; the newest is ${newest}`);
-    }
-    const found = await this.#ask(`${base}${encodeURIComponent(version)}/`, artifactShape);
-    return {
-      version,
-      address: new URL(found.download_url, this.#url).href,
-      sha256: found.artifact?.sha256,
-    };
+  #artifact(version: string, path: string): Artifact {
+    const address = new URL(path, this.url);
+    return { version, address: address.href, headers: this.#headersFor(address) };
+  }
+
+  /** The token is for this server alone, wherever its answers point. */
+  #headersFor({ origin }: URL): Headers | undefined {
+    const isOwn = origin === new URL(this.url).origin;
+    return isOwn && this.#authorization !== undefined ? { Authorization: this.#authorization } : undefined;
+  }
+
+  async #versionsPath(name: string): Promise<string> {
+    return `${await this.#api("v3")}collections/${name.replace(".", "/")}/versions/`;
   }
 
   async #versions(first: string): Promise<string[]> {
@@ -114,19 +146,21 @@ export class GalaxyServer {
   }
 
   async #api(kind: "v1" | "v3"): Promise<string> {
-    this.#paths ??= this.#ask("api/", apiShape).then(({ available_versions }) => available_versions);
-    return `api/${(await this.#paths)[kind] ?? `${kind}/`}`;
+    return (await this.#ask("", apiShape)).available_versions[kind] ?? `${kind}/`;
   }
 
-  async #ask<T>(path: string, shape: z.ZodType<T>): Promise<T> {
-    const address = new URL(path, this.#url);
-    // The token is for this server alone, wherever its answers point.
-    const isOwn = address.origin === new URL(this.#url).origin;
+  /** Each question is asked once: versions are tried in many combinations. */
+  #ask<T>(path: string, shape: z.ZodType<T>): Promise<T> {
+    const answer = (this.#answers.get(path) as Promise<T> | undefined) ?? this.#askAnew(path, shape);
+    this.#answers.set(path, answer);
+    return answer;
+  }
+
+  async #askAnew<T>(path: string, shape: z.ZodType<T>): Promise<T> {
+    const address = new URL(path, this.url);
     try {
       const signal = AbortSignal.any([this.#network.signal, AbortSignal.timeout(requestTimeoutMs)]);
-      const headers =
-        isOwn && this.#token !== undefined ? { Authorization: `Token ${this.#token}` } : undefined;
-      const answer = await get(address, { env: this.#network.env, signal }, headers);
+      const answer = await get(address, { env: this.#network.env, signal }, this.#headersFor(address));
       if (answer.statusCode !== 404) return shape.parse(JSON.parse(await textOf(bodyOf(answer))));
       answer.destroy();
       return shape.parse({ results: [] });
@@ -143,16 +177,15 @@ export class GalaxyServer {
       });
     }
   }
-
-  #unknown(name: string): ProvisionError {
-    return new ProvisionError({
-      code: "unknown-role",
-      action: `find ${name}`,
-      state: `${this.#url} does not know it`,
-      why: "a role is AUTHOR.NAME there, a collection NAMESPACE.NAME",
-    });
-  }
 }
+
+export const unknownAt = (servers: readonly GalaxyServer[], name: string): ProvisionError =>
+  new ProvisionError({
+    code: "unknown-role",
+    action: `find ${name}`,
+    state: `it is not known at ${servers.map(({ url }) => hideUrlPasswords(url)).join(", ")}`,
+    why: "a role is AUTHOR.NAME there, a collection NAMESPACE.NAME",
+  });
 
 async function textOf(answer: Readable): Promise<string> {
   let text = "";

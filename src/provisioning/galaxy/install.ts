@@ -1,14 +1,20 @@
 /** Installs roles and collections, and what they depend on. What is there already stays, unless it is to be replaced. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
-import { fnmatch } from "../python/fnmatch.ts";
-import type { MapNode, SourceNode } from "../source/node.ts";
-import { parseYaml } from "../source/parse-yaml.ts";
-import { entryOf, toPlain } from "../source/to-plain.ts";
-import { bringTree, failed } from "./bring-tree.ts";
-import { fits, type GalaxyServer } from "./galaxy-server.ts";
+import { entryOf } from "../source/to-plain.ts";
+import { bringTree, failed, type KnownOrigin } from "./bring-tree.ts";
+import { type Candidate, chooseVersions, suits, type Wish } from "./choose-versions.ts";
+import {
+  collectionRoots,
+  placeOf,
+  presentCollection,
+  readCollection,
+  readYaml,
+  removeIgnored,
+} from "./collection-files.ts";
+import { type Artifact, fits, type GalaxyServer, unknownAt } from "./galaxy-server.ts";
 import {
   collectionNamed,
   locator,
@@ -23,10 +29,13 @@ export interface InstallOptions {
   readonly rolesPath: readonly string[];
   readonly collectionsPath: readonly string[];
   readonly force: boolean;
+  /** A collection that is there gives way to a newer one. */
+  readonly upgrade: boolean;
   readonly withDependencies: boolean;
   /** What cannot be had is told, and the rest installed. */
   readonly ignoreErrors: boolean;
-  readonly server: (url?: string) => GalaxyServer;
+  /** Those that are asked, in their order; `source`: what a requirement says of its own. */
+  readonly servers: (source?: string) => readonly GalaxyServer[];
   readonly reader: RequirementsReader;
   readonly signal: AbortSignal;
   /** Names the proxies. */
@@ -38,24 +47,129 @@ export interface InstallOptions {
 /** Bounds what a circle of versions could make of it. */
 const mostRequirements = 1000;
 
+/** The collections that this run has installed, or found as it would have brought them. They stay. */
+type Settled = Map<string, Choice>;
+
+interface Choice extends Candidate {
+  /** Where it is, or where it comes from. */
+  readonly folder?: string;
+  readonly artifact?: Artifact;
+}
+
+/** Collections of a server come last, and together: what else is wanted has a say in their versions. */
 export async function install(wanted: readonly Requirement[], options: InstallOptions): Promise<void> {
-  const queue = [...wanted];
+  const queue: Wish[] = [...wanted];
   const done = new Set<string>();
+  const settled: Settled = new Map();
   for (const requirement of queue) {
-    if (queue.length > mostRequirements)
-      throw failed("install all of it", `it is over ${mostRequirements} things`);
+    if (queue.length > mostRequirements) throw tooMany();
     const { kind, name, version = "" } = requirement;
     const key = `${kind} ${name} ${kind === "role" ? "" : version}`;
-    if (done.has(key)) continue;
+    if (done.has(key) || isOfServer(requirement)) continue;
     done.add(key);
-    try {
-      const further = await (kind === "role" ? installRole : installCollection)(requirement, options);
+    await attempt(options, async () => {
+      const further =
+        kind === "role"
+          ? await installRole(requirement, options)
+          : await installCollections(requirement, await located(requirement, options), settled, options);
       if (options.withDependencies) queue.push(...further);
-    } catch (error) {
-      if (!(error instanceof ProvisionError) || !options.ignoreErrors) throw error;
-      options.tellError(error);
+    });
+  }
+  await installChosen(queue.filter(isOfServer), settled, options);
+}
+
+const isOfServer = ({ kind, origin }: Requirement): boolean =>
+  kind === "collection" && origin.from === "server";
+const tooMany = (): ProvisionError => failed("install all of it", `it is over ${mostRequirements} things`);
+
+async function attempt(options: InstallOptions, work: () => Promise<unknown>): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    if (!(error instanceof ProvisionError) || !options.ignoreErrors) throw error;
+    options.tellError(error);
+  }
+}
+
+async function installChosen(
+  wishes: readonly Wish[],
+  settled: Settled,
+  options: InstallOptions,
+): Promise<void> {
+  const choose = (some: readonly Wish[]) =>
+    chooseVersions(some, (wish, range) => choices(wish, range, settled, options));
+  const possible: Wish[] = [];
+  for (const wish of wishes)
+    await attempt(options, async () => {
+      if (options.ignoreErrors) await choose([...possible, wish]);
+      possible.push(wish);
+    });
+  // A server need not tell what a collection depends on: then that is known once it has come.
+  for (let before = -1; settled.size > before; ) {
+    if (settled.size > mostRequirements) throw tooMany();
+    before = settled.size;
+    await attempt(options, async () => {
+      for (const [name, choice] of await choose(possible)) {
+        if (settled.has(name)) continue;
+        settled.set(name, choice);
+        const { artifact, version, folder } = choice;
+        if (artifact === undefined) options.tell(`${name} ${version} is there already: ${folder}`);
+        else
+          await attempt(options, () => installCollections({ name }, downloaded(artifact), settled, options));
+      }
+    });
+  }
+}
+
+/** The one that is there comes first, then those of each server in turn: a later one is not asked without need. */
+async function* choices(
+  { name, origin }: Wish,
+  range: string,
+  settled: Settled,
+  options: InstallOptions,
+): AsyncGenerator<Choice> {
+  const fixed = settled.get(name);
+  if (fixed !== undefined) {
+    if (suits(fixed.version, range)) yield fixed;
+    return;
+  }
+  const needs = ({ dependencies }: Pick<Artifact, "dependencies">) =>
+    needsOf(name, dependencies, options).filter(isOfServer);
+  const [namespace = "", own = ""] = name.split(".");
+  const present = options.force
+    ? undefined
+    : presentCollection({ namespace, name: own }, options.collectionsPath);
+  const kept = present && suits(present.version, range) ? [{ ...present, needs: needs(present) }] : [];
+  if (!options.upgrade) yield* kept;
+  const servers = options.servers(origin.from === "server" ? origin.server : undefined);
+  let isKnown = present !== undefined;
+  for (const server of servers) {
+    const known = await server.versions(name);
+    isKnown ||= known.length > 0;
+    for (const version of known.filter((each) => fits(each, range))) {
+      if (version === present?.version) {
+        if (options.upgrade) yield* kept;
+        continue;
+      }
+      const artifact = await server.collection(name, version);
+      yield { version, artifact, needs: needs(artifact) };
     }
   }
+  if (!isKnown) throw unknownAt(servers, name);
+  if (options.upgrade) yield* kept;
+}
+
+function needsOf(
+  by: string,
+  dependencies: Artifact["dependencies"],
+  options: InstallOptions,
+): readonly Wish[] {
+  const locate = locator(options.reader, options.reader.cwd);
+  return Object.entries((options.withDependencies && dependencies) || {}).map(([name, version]) => ({
+    ...collectionNamed(name, locate),
+    version,
+    by,
+  }));
 }
 
 async function installRole(role: Requirement, options: InstallOptions): Promise<Requirement[]> {
@@ -70,11 +184,11 @@ async function installRole(role: Requirement, options: InstallOptions): Promise<
   }
   const [folder = "roles"] = options.rolesPath;
   return inWorkFolder(folder, async (workFolder) => {
-    const { origin, version, sha256 } = await located(role, options);
-    const tree = await bringTree(origin, {
+    const found = await located(role, options);
+    const { version } = found;
+    const tree = await bringTree(found.origin, {
+      ...found,
       workFolder,
-      version,
-      sha256,
       signal: options.signal,
       env: options.env,
     });
@@ -89,30 +203,29 @@ async function installRole(role: Requirement, options: InstallOptions): Promise<
   });
 }
 
-async function installCollection(wanted: Requirement, options: InstallOptions): Promise<Requirement[]> {
-  const { origin, version = "*" } = wanted;
-  if (origin.from === "server" && !options.force) {
-    const [namespace = "", name = ""] = wanted.name.split(".");
-    const present = presentCollection({ namespace, name }, options);
-    if (present !== undefined && fits(present.version, version)) {
-      options.tell(`${wanted.name} ${present.version} is there already: ${present.folder}`);
-      return [];
-    }
-  }
+/** All that lie at this place. */
+async function installCollections(
+  wanted: Pick<Requirement, "name">,
+  found: Located,
+  settled: Settled,
+  options: InstallOptions,
+): Promise<readonly Wish[]> {
   const [folder = "collections"] = options.collectionsPath;
   return inWorkFolder(folder, async (workFolder) => {
-    const found = await located(wanted, options);
     const tree = await bringTree(found.origin, {
       ...found,
       workFolder,
       signal: options.signal,
       env: options.env,
     });
-    const further: Requirement[] = [];
+    const further: Wish[] = [];
     for (const root of await collectionRoots(tree, wanted.name)) {
       const collection = readCollection(root);
       const full = `${collection.namespace}.${collection.name}`;
-      const present = presentCollection(collection, options);
+      const needs = needsOf(full, collection.dependencies, options);
+      settled.set(full, { version: collection.version, needs: needs.filter(isOfServer) });
+      further.push(...needs);
+      const present = presentCollection(collection, options.collectionsPath);
       if (present?.version === collection.version && !options.force) {
         options.tell(`${full} ${collection.version} is there already: ${present.folder}`);
         continue;
@@ -121,27 +234,29 @@ async function installCollection(wanted: Requirement, options: InstallOptions): 
       await removeIgnored(root, collection.buildIgnore);
       await moveTo(target, root, workFolder);
       options.tell(`${full} ${collection.version} is installed: ${target}`);
-      further.push(
-        ...Object.entries(collection.dependencies).map(([name, range]) => ({
-          ...collectionNamed(name, locator(options.reader, target)),
-          version: range,
-        })),
-      );
     }
     return further;
   });
 }
 
-/** A name becomes the address of an archive. */
-async function located({ kind, name, origin, version }: Requirement, options: InstallOptions) {
+interface Located extends Partial<Artifact> {
+  readonly origin: KnownOrigin;
+}
+
+const downloaded = (artifact: Artifact): Located => ({
+  ...artifact,
+  origin: { from: "archive", address: artifact.address },
+});
+
+/** A role's name becomes the address of an archive. */
+async function located({ name, origin, version }: Requirement, options: InstallOptions): Promise<Located> {
   if (origin.from !== "server") return { origin, version };
-  const server = options.server(origin.server);
-  const found = await (kind === "role" ? server.role(name, version) : server.collection(name, version));
-  return {
-    origin: { from: "archive", address: found.address } as const,
-    version: found.version,
-    sha256: found.sha256,
-  };
+  const servers = options.servers(origin.server);
+  for (const server of servers) {
+    const found = await server.role(name, version);
+    if (found !== undefined) return downloaded(found);
+  }
+  throw unknownAt(servers, name);
 }
 
 /** Beside the place where things will stay, so that they get there in one move. */
@@ -199,83 +314,3 @@ function roleDependencies(role: string, reader: RequirementsReader): Requirement
     kind === "collection" || origin.from !== "server" || /^[^.]+\.[^.]+$/.test(name);
   return [...named, ...roles].filter(isElsewhere);
 }
-
-interface CollectionName {
-  readonly namespace: string;
-  readonly name: string;
-}
-interface Collection extends CollectionName {
-  readonly version: string;
-  readonly dependencies: Readonly<Record<string, string>>;
-  /** Paths in its source that are no part of it. */
-  readonly buildIgnore: readonly RegExp[];
-}
-
-const manifests = ["MANIFEST.json", "galaxy.yml"];
-const isCollection = (folder: string): boolean => manifests.some((file) => existsSync(join(folder, file)));
-
-/** galaxy.yml stays in any case: it says who the collection is. */
-async function removeIgnored(root: string, patterns: readonly RegExp[], within = ""): Promise<void> {
-  if (patterns.length === 0) return;
-  for (const entry of await readdir(join(root, within), { withFileTypes: true })) {
-    const path = join(within, entry.name);
-    if (!manifests.includes(path) && patterns.some((pattern) => pattern.test(path)))
-      await rm(join(root, path), { recursive: true });
-    else if (entry.isDirectory()) await removeIgnored(root, patterns, path);
-  }
-}
-
-/** A repository may hold several, side by side. */
-async function collectionRoots(tree: string, name: string): Promise<string[]> {
-  if (isCollection(tree)) return [tree];
-  const inside = existsSync(tree) ? await readdir(tree) : [];
-  const roots = inside.map((folder) => join(tree, folder)).filter(isCollection);
-  if (roots.length > 0) return roots;
-  throw new ProvisionError({
-    code: "bad-role",
-    action: `install ${name}`,
-    state: `what came has neither ${manifests.join(" nor ")}`,
-    why: "one of them makes a folder a collection",
-  });
-}
-
-const placeOf = (folder: string, { namespace, name }: CollectionName): string =>
-  join(folder, "ansible_collections", namespace, name);
-
-function presentCollection(wanted: CollectionName, { collectionsPath }: InstallOptions) {
-  const folder = collectionsPath.map((path) => placeOf(path, wanted)).find(isCollection);
-  return folder === undefined ? undefined : { folder, version: readCollection(folder).version };
-}
-
-/** A built one says who it is in MANIFEST.json, its source in galaxy.yml. */
-function readCollection(folder: string): Collection {
-  const file = manifests.map((name) => join(folder, name)).find(existsSync) ?? folder;
-  const node = readYaml(file);
-  const info = node?.kind === "map" ? (entryOf(node, "collection_info") ?? node) : undefined;
-  if (info?.kind !== "map") throw failed(`read ${file}`, "it says nothing about a collection");
-  const [namespace, name] = ["namespace", "name"].map((key) => textAt(info, key));
-  if (namespace === undefined || name === undefined || !/^\w+ \w+$/.test(`${namespace} ${name}`))
-    throw failed(`read ${file}`, `"${namespace}.${name}" is no name of a collection`);
-  const dependencies = entryOf(info, "dependencies");
-  const ignored = entryOf(info, "build_ignore");
-  return {
-    namespace,
-    name,
-    buildIgnore: [ignored === undefined ? [] : (toPlain(ignored) ?? [])].flat().map(String).map(fnmatch),
-    version: textAt(info, "version") ?? "0.0.0",
-    dependencies:
-      dependencies?.kind === "map"
-        ? Object.fromEntries(
-            dependencies.entries.map(({ key, value }) => [String(key.value), String(toPlain(value))]),
-          )
-        : {},
-  };
-}
-
-function textAt(map: MapNode, key: string): string | undefined {
-  const node = entryOf(map, key);
-  return node?.kind === "scalar" && node.value !== null ? String(node.value) : undefined;
-}
-
-const readYaml = (file: string): SourceNode | undefined =>
-  existsSync(file) ? parseYaml(readFileSync(file, "utf8"), file) : undefined;

@@ -38,16 +38,14 @@ describe("a Galaxy server", () => {
       return { available_versions: {}, results: [] };
     });
     const ask = (env: NodeJS.ProcessEnv) =>
-      new GalaxyServer("http://127.0.0.1:1", undefined, { env, signal: new AbortController().signal }).role(
+      new GalaxyServer({ url: "http://127.0.0.1:1" }, { env, signal: new AbortController().signal }).role(
         "a.b",
         undefined,
       );
     await expect(ask({ http_proxy: proxy, no_proxy: "127.0.0.1" })).rejects.toMatchObject({
       code: "transfer-failed",
     });
-    await expect(ask({ HTTP_PROXY: proxy.replace("http://", "") })).rejects.toMatchObject({
-      code: "unknown-role",
-    });
+    expect(await ask({ HTTP_PROXY: proxy.replace("http://", "") })).toBeUndefined();
     expect(heard).toEqual(["http://127.0.0.1:1/api/", expect.stringContaining("/roles/")]);
   });
 
@@ -63,11 +61,15 @@ describe("a Galaxy server", () => {
       if (url.includes("?")) return { data: [{ version: "1.0.0" }], links: { next: `${other}/more` } };
       return { version: "1.1.0", download_url: "/acme-one-1.1.0.tar.gz" };
     });
-    const galaxy = new GalaxyServer(own, "secret", { env: {}, signal: new AbortController().signal });
-    expect(await galaxy.collection("acme.one")).toEqual({
+    const galaxy = new GalaxyServer(
+      { url: own, token: "secret" },
+      { env: {}, signal: new AbortController().signal },
+    );
+    expect(await galaxy.versions("acme.one")).toEqual(["1.1.0", "1.0.0"]);
+    expect(await galaxy.collection("acme.one", "1.1.0")).toEqual({
       version: "1.1.0",
       address: `${own}/acme-one-1.1.0.tar.gz`,
-      sha256: undefined,
+      headers: { Authorization: "Token secret" },
     });
     expect(heard).toEqual([
       ["own", "Token secret"],

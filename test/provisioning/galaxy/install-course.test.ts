@@ -60,19 +60,17 @@ async function courseOf(
       return join(workFolder, "tree");
     },
   );
-  const finds =
-    (newest: string) =>
-    async (name: string, asked = "*") => {
-      const version = asked === "*" ? newest : asked;
-      return { version, address: `${name} ${version}` };
-    };
+  const find = async (name: string, version = "1") => ({ version, address: `${name} ${version}` });
+  const versions = async (name: string): Promise<readonly string[]> =>
+    name === "a.tools" ? ["2.0.0", "1.0.0"] : ["1.0.0"];
   await install(wanted, {
     rolesPath: [join(folder, "roles")],
     collectionsPath: [folder],
     force: false,
     withDependencies: true,
     ignoreErrors: false,
-    server: () => ({ role: finds("1"), collection: finds("1.0.0") }) as GalaxyServer,
+    upgrade: false,
+    servers: () => [{ role: find, collection: find, versions } as GalaxyServer],
     reader: { cwd: folder, exists: existsSync, read: (path) => readFileSync(path, "utf8") },
     signal: new AbortController().signal,
     env: {},
@@ -104,15 +102,22 @@ test("a role comes once, whatever versions are named, and is replaced by force a
 
 test("a collection stays while it fits, and each range that is asked for is heeded", async () => {
   const tools = (version?: string) => want("collection", "a.tools", version);
-  expect(await courseOf([tools(), tools(), tools(">=1.0.0"), tools("2.0.0")])).toEqual([
+  expect(await courseOf([tools(), tools(), tools("<2.0.0")])).toEqual([
     "bring a.tools 1.0.0",
     "a.tools 1.0.0 is installed: a/tools",
-    "a.tools 1.0.0 is there already: a/tools",
-    "bring a.tools 2.0.0",
-    "a.tools 2.0.0 is installed: a/tools",
     "bring a.lib 1.0.0",
     "a.lib 1.0.0 is installed: a/lib",
   ]);
+  expect(await courseOf([tools()])).toEqual([
+    "a.tools 1.0.0 is there already: a/tools",
+    "a.lib 1.0.0 is there already: a/lib",
+  ]);
+  await expect(courseOf([tools("1.0.0"), tools("2.0.0")])).rejects.toThrow("none that is 1.0.0 and 2.0.0");
+  expect(await courseOf([tools()], { upgrade: true })).toEqual([
+    "bring a.tools 2.0.0",
+    "a.tools 2.0.0 is installed: a/tools",
+  ]);
+  expect(await courseOf([tools()], { upgrade: true })).toEqual(["a.tools 2.0.0 is there already: a/tools"]);
   const archive: Requirement = { ...tools(), origin: { from: "archive", address: "a.tools 2.0.0" } };
   expect(await courseOf([archive])).toEqual([
     "bring a.tools 2.0.0",

@@ -47,7 +47,7 @@ describe("galaxy install", () => {
       "requirements.yml": `- {src: 'git+file://${folder}/web', version: v1, name: site}\n`,
     });
     sh(`for r in web base; do (cd $r; git init -q; git add .; ${commit}); done
-        cd web; git tag v1; echo "- debug: {msg: new}" > tasks/main.yml; git add .; ${commit}`);
+        cd web; git tag v1; git branch former; echo "- debug: {msg: new}" > tasks/main.yml; git add .; ${commit}`);
     expect(await galaxy("install")).toMatchObject({ exitCode: 0, stderr: "" });
     const roles = join(folder, ".ansible/roles");
     expect(readdirSync(roles).toSorted()).toEqual(["base", "site"]);
@@ -56,6 +56,8 @@ describe("galaxy install", () => {
     const forced = await galaxy("install", "--force", `git+file://${folder}/web,HEAD,site`);
     expect(forced).toMatchObject({ exitCode: 0 });
     expect(readFileSync(join(roles, "site/tasks/main.yml"), "utf8")).toContain("new");
+    await galaxy("install", "--force", `git+file://${folder}/web,origin/former,site`);
+    expect(readFileSync(join(roles, "site/tasks/main.yml"), "utf8")).toContain("old");
   });
 
   test.each([
@@ -143,7 +145,7 @@ describe("galaxy install", () => {
       const another = await galaxy("collection", "install", "acme.two", "--force", "-s", url);
       expect(another.stderr).toContain("its SHA-256 differs");
       expect((await galaxy("collection", "install", "acme.nothing", "-s", url)).stderr).toContain(
-        "does not know it",
+        "it is not known at",
       );
     } finally {
       server.close();

@@ -1,0 +1,76 @@
+/** One version of each collection, such that all that is asked of it holds: by the user, and by the others that are chosen. */
+import { ProvisionError } from "../../base/errors.ts";
+import { fits } from "./galaxy-server.ts";
+import type { Requirement } from "./requirements.ts";
+
+export interface Wish extends Requirement {
+  /** The collection that depends on it; undefined: the user names it. */
+  readonly by?: string | undefined;
+}
+
+export interface Candidate {
+  readonly version: string;
+  readonly needs: readonly Wish[];
+}
+
+/** Those within `range`, the one that is liked best first. Throws where nobody knows the name. */
+export type Candidates<C> = (wish: Wish, range: string) => AsyncIterable<C>;
+
+/** Each may be a question to a server. */
+const mostTries = 5_000;
+
+/** By name. Where the newest needs what cannot be, an older one is tried. Throws the first conflict if no way is left. */
+export async function chooseVersions<C extends Candidate>(
+  wanted: readonly Wish[],
+  candidates: Candidates<C>,
+): Promise<ReadonlyMap<string, C>> {
+  let conflict: readonly Wish[] | undefined;
+  let tries = 0;
+  async function from(
+    wishes: readonly Wish[],
+    chosen: ReadonlyMap<string, C>,
+  ): Promise<ReadonlyMap<string, C> | Blame> {
+    const open = wishes.find(({ name }) => !chosen.has(name));
+    if (open === undefined) return chosen;
+    const about = (name: string, all: readonly Wish[]) => all.filter((wish) => wish.name === name);
+    const own = about(open.name, wishes);
+    const blamed = new Set(own.flatMap(({ by }) => by ?? []));
+    for await (const candidate of candidates(open, rangeOf(own))) {
+      if (++tries > mostTries) break;
+      const [all, next] = [[...wishes, ...candidate.needs], new Map(chosen).set(open.name, candidate)];
+      const broken = [...next].find(([name, { version }]) => !suits(version, rangeOf(about(name, all))))?.[0];
+      if (broken !== undefined) conflict ??= about(broken, all);
+      const found = broken === undefined ? await from(all, next) : { blamed: new Set([broken, open.name]) };
+      // Another version of one that has no part in the conflict would only meet it again.
+      if (!("blamed" in found) || !found.blamed.has(open.name)) return found;
+      for (const name of found.blamed) blamed.add(name);
+    }
+    conflict ??= own;
+    return { blamed };
+  }
+  const found = await from(wanted, new Map());
+  if ("blamed" in found) throw noVersion(conflict ?? []);
+  return found;
+}
+
+/** The collections with another version of which it might go. */
+interface Blame {
+  readonly blamed: ReadonlySet<string>;
+}
+
+const rangeOf = (wishes: readonly Wish[]): string =>
+  wishes.flatMap(({ version = "*" }) => (version === "*" ? [] : version)).join(",") || "*";
+
+/** Of one that is there or chosen: where any will do, it need not be a release. */
+export const suits = (version: string, range: string): boolean => range === "*" || fits(version, range);
+
+function noVersion(wishes: readonly Wish[]): ProvisionError {
+  const asked = wishes.map(({ version = "*", by }) => `${version}${by === undefined ? "" : ` for ${by}`}`);
+  return new ProvisionError({
+    code: "transfer-failed",
+    action: `find a version of ${wishes[0]?.name}`,
+    state: `there is none that is ${[...new Set(asked)].join(" and ")}`,
+    span: wishes.find(({ span }) => span !== undefined)?.span,
+    fix: "allow other versions of it, or of what depends on it; --no-deps installs just what is named",
+  });
+}

@@ -1,0 +1,90 @@
+/** What a collection says of itself, and where it lies. */
+import { existsSync, readFileSync } from "node:fs";
+import { readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { ProvisionError } from "../../base/errors.ts";
+import { fnmatch } from "../python/fnmatch.ts";
+import type { MapNode, SourceNode } from "../source/node.ts";
+import { parseYaml } from "../source/parse-yaml.ts";
+import { entryOf, toPlain } from "../source/to-plain.ts";
+import { failed } from "./bring-tree.ts";
+
+interface CollectionName {
+  readonly namespace: string;
+  readonly name: string;
+}
+export interface Collection extends CollectionName {
+  readonly version: string;
+  readonly dependencies: Readonly<Record<string, string>>;
+  /** Paths in its source that are no part of it. */
+  readonly buildIgnore: readonly RegExp[];
+}
+
+const manifests = ["MANIFEST.json", "galaxy.yml"];
+const isCollection = (folder: string): boolean => manifests.some((file) => existsSync(join(folder, file)));
+
+/** galaxy.yml stays in any case: it says who the collection is. */
+export async function removeIgnored(root: string, patterns: readonly RegExp[], within = ""): Promise<void> {
+  if (patterns.length === 0) return;
+  for (const entry of await readdir(join(root, within), { withFileTypes: true })) {
+    const path = join(within, entry.name);
+    if (!manifests.includes(path) && patterns.some((pattern) => pattern.test(path)))
+      await rm(join(root, path), { recursive: true });
+    else if (entry.isDirectory()) await removeIgnored(root, patterns, path);
+  }
+}
+
+/** A repository may hold several, side by side. */
+export async function collectionRoots(tree: string, name: string): Promise<string[]> {
+  if (isCollection(tree)) return [tree];
+  const inside = existsSync(tree) ? await readdir(tree) : [];
+  const roots = inside.map((folder) => join(tree, folder)).filter(isCollection);
+  if (roots.length > 0) return roots;
+  throw new ProvisionError({
+    code: "bad-role",
+    action: `install ${name}`,
+    state: `what came has neither ${manifests.join(" nor ")}`,
+    why: "one of them makes a folder a collection",
+  });
+}
+
+export const placeOf = (folder: string, { namespace, name }: CollectionName): string =>
+  join(folder, "ansible_collections", namespace, name);
+
+export function presentCollection(wanted: CollectionName, collectionsPath: readonly string[]) {
+  const folder = collectionsPath.map((path) => placeOf(path, wanted)).find(isCollection);
+  return folder === undefined ? undefined : { folder, ...readCollection(folder) };
+}
+
+/** A built one says who it is in MANIFEST.json, its source in galaxy.yml. */
+export function readCollection(folder: string): Collection {
+  const file = manifests.map((name) => join(folder, name)).find(existsSync) ?? folder;
+  const node = readYaml(file);
+  const info = node?.kind === "map" ? (entryOf(node, "collection_info") ?? node) : undefined;
+  if (info?.kind !== "map") throw failed(`read ${file}`, "it says nothing about a collection");
+  const [namespace, name] = ["namespace", "name"].map((key) => textAt(info, key));
+  if (namespace === undefined || name === undefined || !/^\w+ \w+$/.test(`${namespace} ${name}`))
+    throw failed(`read ${file}`, `"${namespace}.${name}" is no name of a collection`);
+  const dependencies = entryOf(info, "dependencies");
+  const ignored = entryOf(info, "build_ignore");
+  return {
+    namespace,
+    name,
+    buildIgnore: [ignored === undefined ? [] : (toPlain(ignored) ?? [])].flat().map(String).map(fnmatch),
+    version: textAt(info, "version") ?? "0.0.0",
+    dependencies:
+      dependencies?.kind === "map"
+        ? Object.fromEntries(
+            dependencies.entries.map(({ key, value }) => [String(key.value), String(toPlain(value))]),
+          )
+        : {},
+  };
+}
+
+function textAt(map: MapNode, key: string): string | undefined {
+  const node = entryOf(map, key);
+  return node?.kind === "scalar" && node.value !== null ? String(node.value) : undefined;
+}
+
+export const readYaml = (file: string): SourceNode | undefined =>
+  existsSync(file) ? parseYaml(readFileSync(file, "utf8"), file) : undefined;

@@ -1,0 +1,49 @@
+import { expect, test } from "vitest";
+import { chooseVersions, suits, type Wish } from "../../../src/provisioning/galaxy/choose-versions.ts";
+
+/** The newest first, each with what it needs. */
+const known: Readonly<Record<string, Record<string, string>>> = {
+  web: { "2.0.0": "base >=2.0.0", "1.0.0": "base <2.0.0" },
+  old: { "1.0.0": "base <2.0.0" },
+  site: { "2.0.0": "web 2.0.0", "1.0.0": "web *" },
+  base: { "2.0.0": "", "1.5.0": "", "1.0.0": "" },
+  many: Object.fromEntries(Array.from({ length: 50 }, (_, n) => [`1.${50 - n}.0`, ""])),
+};
+
+const wishes = (text: string, by?: string): Wish[] =>
+  text
+    .split("; ")
+    .filter(Boolean)
+    .map((one) => {
+      const [name = "", version] = one.split(" ");
+      return { kind: "collection", name, version, by, origin: { from: "server", name } };
+    });
+
+async function choose(text: string, tried: string[] = []): Promise<string> {
+  const chosen = await chooseVersions(wishes(text), async function* ({ name }, range) {
+    for (const [version, needs] of Object.entries(known[name] ?? {})) {
+      if (!suits(version, range)) continue;
+      tried.push(name);
+      yield { version, needs: wishes(needs, name) };
+    }
+  });
+  return [...chosen].map(([name, { version }]) => `${name} ${version}`).join("; ");
+}
+
+test.each([
+  ["web", "web 2.0.0; base 2.0.0"],
+  ["web; base 1.5.0", "web 1.0.0; base 1.5.0"],
+  ["base 1.0.0; web", "base 1.0.0; web 1.0.0"],
+  ["base; old", "base 1.5.0; old 1.0.0"],
+  ["site; old", "site 1.0.0; old 1.0.0; web 1.0.0; base 1.5.0"],
+])("%s gives %s", async (wanted, chosen) => {
+  expect(await choose(wanted)).toBe(chosen);
+});
+
+test("a conflict is told with who wants what, and those that have no part in it are not tried again", async () => {
+  const tried: string[] = [];
+  await expect(choose("many; web 2.0.0; base 1.5.0", tried)).rejects.toThrow(
+    "none that is 1.5.0 and >=2.0.0 for web",
+  );
+  expect(tried).toEqual(["many", "web"]);
+});
