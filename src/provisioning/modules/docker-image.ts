@@ -24,6 +24,7 @@ import { nothing, refuse } from "../module-kit/plan.ts";
 import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { askDocker, dockerStep, dockerWords, engineArgs, readInspected } from "./parts/docker-engine.ts";
 import { isImageId, tagOf, withTag } from "./parts/docker-image-name.ts";
+import { writeDumpSh } from "./parts/dump-file.ts";
 
 const limits = defineArgs({
   memory: whole("Bytes of memory."),
@@ -257,7 +258,12 @@ function buildStep(given: ImageArgs, reference: string, from: NonNullable<ImageA
     "build",
     "--tag",
     reference,
-    ...option("--file", from.dockerfile && joinPath(from.path, from.dockerfile)),
+    ...option(
+      "--file",
+      from.dockerfile?.startsWith("/")
+        ? from.dockerfile
+        : from.dockerfile && joinPath(from.path, from.dockerfile),
+    ),
     ...all.flatMap(([name, value]) => ["--build-arg", ownNames.test(name) ? `${name}=${value}` : name]),
     ...(from.pull ? ["--pull"] : []),
     ...(from.nocache ? ["--no-cache"] : []),
@@ -285,6 +291,9 @@ function buildStep(given: ImageArgs, reference: string, from: NonNullable<ImageA
   };
 }
 
+/** With --output, docker would make a file that only its owner may read. */
+const saveSh = `own=; dump() { "$@"; }\n${writeDumpSh}`;
+
 function archiveSteps(
   given: ImageArgs,
   { image, archive }: ImageState,
@@ -295,9 +304,8 @@ function archiveSteps(
   const id = String(idOf(image)).replace("sha256:", "");
   const isThere = archive.includes(id) && (isImageId(reference) || archive.includes(`"${reference}"`));
   const target = hostPath(given.archive_path, context);
-  return isThere
-    ? []
-    : [dockerStep(given, `write ${reference} to ${target}`, "save", "--output", target, "--", reference)];
+  const argv = ["sh", "-c", saveSh, "sh", target, "cat", ...dockerWords(given, "save", "--", reference)];
+  return isThere ? [] : [{ do: "run", why: `write ${reference} to ${target}`, argv }];
 }
 
 function nameSteps(given: ImageArgs, { image, named }: ImageState): readonly Step[] {

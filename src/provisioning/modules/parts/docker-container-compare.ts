@@ -20,7 +20,7 @@ export interface Difference {
 /** How each argument is compared. */
 export type Comparisons = (name: string) => Comparison;
 
-const compared = [...Object.keys(places), "image", "networks"];
+const compared = [...Object.keys(places), "image", "networks", "platform"];
 /** Other names of arguments, and what is compared with them. */
 const aliases: Readonly<Record<string, string>> = {
   ports: "published_ports",
@@ -64,11 +64,12 @@ export function differencesOf(
   image: JsonObject | undefined,
   comparisons: Comparisons,
 ): readonly Difference[] {
+  const hasEntrypoint = settings.some(({ name, value }) => name === "entrypoint" && !isEmpty(value));
   return [...settings, ...untold(settings)].flatMap((setting) => {
     const { name, place } = setting;
     const how = comparisons(name);
     if (how === "ignore") return [];
-    const wanted = withDefaults(setting, image);
+    const wanted = withDefaults(setting, name === "command" && hasEntrypoint ? undefined : image);
     const found = plain(
       name,
       valueAt(container, place.path) ?? (name === "mac_address" ? macOf(container) : null),
@@ -100,8 +101,8 @@ const untold = (settings: readonly Setting[]): readonly Setting[] =>
 function withDefaults({ name, place, value }: Setting, image: JsonObject | undefined): JsonValue {
   const wanted = plain(name, value);
   const own = place.path[0] === "Config" && image ? plain(name, valueAt(image, place.path)) : undefined;
-  // An empty command is the image's own.
-  if (place.kind === "list") return Array.isArray(wanted) && wanted.length === 0 ? (own ?? wanted) : wanted;
+  // An empty command is the image's own, unless the task has an entrypoint. An empty entrypoint is none.
+  if (name === "command") return isEmpty(wanted) ? (own ?? wanted) : wanted;
   return place.kind === "map" && isJsonObject(own) && isJsonObject(wanted) && wanted !== noHealthcheck
     ? { ...own, ...wanted }
     : wanted;

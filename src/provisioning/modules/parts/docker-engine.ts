@@ -51,12 +51,19 @@ export interface EngineArgs {
 const option = (name: string, value: string | undefined): readonly string[] =>
   value === undefined ? [] : [name, value];
 
+/** Python's client takes addresses that docker does not: http://, https://, and unix://var/run/docker.sock for a whole path. */
+const addressOf = ({ docker_host }: EngineArgs): string | undefined =>
+  docker_host?.replace(/^unix:\/\/(?=[^/])/, "unix:///").replace(/^https?:/, "tcp:");
+
+const verifies = ({ validate_certs, tls, docker_host = "" }: EngineArgs): boolean =>
+  validate_certs || (!tls && docker_host.startsWith("https:"));
+
 export const dockerWords = (given: EngineArgs, ...words: readonly string[]): readonly string[] => [
   ...(given.api_version === "auto" ? [] : ["env", `DOCKER_API_VERSION=${given.api_version}`]),
   "docker",
-  ...option("--host", given.docker_host),
+  ...option("--host", addressOf(given)),
   ...(given.tls ? ["--tls"] : []),
-  ...(given.validate_certs ? ["--tlsverify"] : []),
+  ...(verifies(given) ? ["--tlsverify"] : []),
   ...option("--tlscacert", given.ca_cert),
   ...option("--tlscert", given.client_cert),
   ...option("--tlskey", given.client_key),
