@@ -81,7 +81,7 @@ function ask(args: NpmArgs, context: ModuleContext) {
 interface NpmState {
   readonly distrust: string | undefined;
   readonly found: "yes" | "no folder" | "no npm";
-  /** Name → version; what is missing, or does not fit package.json, has none. */
+  /** Name → version; what is missing, or does not fit package.json, has none. That of a linked folder may be empty. */
   readonly packages: ReadonlyMap<string, string | undefined>;
   readonly isOutdated: boolean;
   /** What was there ahead of this task's step. */
@@ -107,12 +107,13 @@ function read(
   known: NpmState | undefined,
 ): NpmState {
   const said = jsonSaid(list);
-  const packages = membersOf(isJsonObject(said) ? said["dependencies"] : null).map(
-    ([name, { version, missing, invalid }]): [string, string | undefined] => [
+  const packages = membersOf(isJsonObject(said) ? said["dependencies"] : null)
+    // Of an optional package that is not installed npm tells the name alone.
+    .filter(([, about]) => Object.keys(about).length > 0)
+    .map(([name, { version, missing, invalid }]): [string, string | undefined] => [
       name,
-      typeof version === "string" && missing !== true && !invalid ? version : undefined,
-    ],
-  );
+      missing === true || invalid ? undefined : String(version ?? ""),
+    ]);
   return {
     distrust: distrustIn(list),
     found: list.code === 6 ? "no folder" : list.code === 7 ? "no npm" : "yes",

@@ -94,10 +94,12 @@ function environmentOf(given: PipArgs, context: ModuleContext): string | undefin
   return own.startsWith("/") ? own : joinPath(folderOf(given, context), own);
 }
 
-/** Undefined: the host's own. */
+/** One word: of `/usr/bin/env python3` the name. Undefined: the host's own. */
 function pythonOf({ call }: ModuleContext): string | undefined {
   const python = call?.variable("ansible_python_interpreter");
-  return typeof python === "string" && !/^auto(?:_|$)/.test(python) ? python : undefined;
+  return typeof python === "string" && !/^auto(?:_|$)/.test(python)
+    ? python.replace(/^\S*\benv +/, "")
+    : undefined;
 }
 
 function ask(given: PipArgs, context: ModuleContext, known: PipState | undefined) {
@@ -107,7 +109,8 @@ function ask(given: PipArgs, context: ModuleContext, known: PipState | undefined
     pythonOf(context) ?? "",
     folderOf(given, context),
   ];
-  const { requirements: file, chdir } = given;
+  const { requirements, chdir } = given;
+  const file = requirements && hostPath(requirements, context);
   const vetting = vetFirstSh({
     files: [file === undefined || file.startsWith("/") ? file : joinPath(folderOf(given, context), file)],
     read: [chdir && folderOf(given, context)],
@@ -149,7 +152,8 @@ const extraWords = ({ extra_args = "" }: PipArgs): readonly string[] => {
   return "words" in split ? split.words : [];
 };
 
-function pipWords(given: PipArgs): readonly string[] {
+/** No shell stands before pip, and it knows no ~ in most places. */
+function pipWords(given: PipArgs, context: ModuleContext): readonly string[] {
   const extra = extraWords(given);
   const isEditable = given.editable && given.state !== "absent" && !extra.includes("-e");
   const wanted = wantedOf(given).map(({ words }) => words);
@@ -158,10 +162,14 @@ function pipWords(given: PipArgs): readonly string[] {
     ...extra,
     ...(isEditable ? wanted.flatMap((words) => ["-e", words]) : wanted),
     ...(given.requirements === undefined ? [] : ["-r", given.requirements]),
-  ];
+  ].map((word) => hostPath(word, context));
 }
 
 const wantedOf = ({ name = [], version }: PipArgs): readonly Requirement[] => requirementsIn(name, version);
+
+/** A role's list of packages may be empty, and pip fails without one. */
+const wantsNothing = (given: PipArgs): boolean =>
+  given.requirements === undefined && wantedOf(given).length === 0;
 
 function plan(given: PipArgs, state: PipState, context: ModuleContext): Plan {
   if (state.distrust !== undefined) return refuse(state.distrust);
@@ -186,11 +194,11 @@ function plan(given: PipArgs, state: PipState, context: ModuleContext): Plan {
 /** Will pip change something? Undefined where names and versions do not tell. */
 function whatIsSure(given: PipArgs, installed: readonly string[]): boolean | undefined {
   const { state, requirements } = given;
+  if (wantsNothing(given)) return false;
   if (state === "forcereinstall") return true;
   if (requirements !== undefined) return undefined;
   const names = new Set(installed.map((line) => plainName(line.split("==", 1)[0] ?? "")));
   const wanted = wantedOf(given);
-  if (wanted.length === 0) return false;
   if (state === "absent") return wanted.some(({ name }) => name !== undefined && names.has(name));
   if (wanted.some(({ name, isPlain }) => isPlain && name !== undefined && !names.has(name))) return true;
   if (state === "latest" || given.editable || given.extra_args !== undefined) return undefined;
@@ -212,7 +220,7 @@ const envOf = ({ break_system_packages }: PipArgs): Env => ({
 
 function commandOf(given: PipArgs, pip: readonly string[], context: ModuleContext): readonly string[] {
   const environment = environmentOf(given, context);
-  const words = [...pip, ...pipWords(given)];
+  const words = [...pip, ...pipWords(given, context)];
   return environment === undefined ? words : ["sh", "-c", inEnvironmentSh, "sh", environment, ...words];
 }
 
@@ -247,7 +255,7 @@ function inNewEnvironment(given: PipArgs, context: ModuleContext): Plan {
     umask: given.umask,
   });
   if ("refused" in make) return refuse(make);
-  return { steps: [make, pipStep(given, newPip(path), context)], diffs: [] };
+  return { steps: wantsNothing(given) ? [make] : [make, pipStep(given, newPip(path), context)], diffs: [] };
 }
 
 /** Checkouts and files of requirements are installed anew each time: there the list of packages tells a change. */
@@ -285,7 +293,7 @@ export default defineModule({
     const isTold = state.before !== undefined && !context.check && !outcome.failed;
     return {
       ...(isTold && hasChanged(given, state, outcome) ? { changed: true } : {}),
-      cmd: [...(state.pip.length > 0 ? state.pip : newPip(environment ?? "")), ...pipWords(given)],
+      cmd: [...(state.pip.length > 0 ? state.pip : newPip(environment ?? "")), ...pipWords(given, context)],
       name: given.name ?? null,
       version: given.version ?? null,
       state: given.state,

@@ -32,9 +32,12 @@ export function requirementsIn(
 const withVersion = (name: string, version: string): string =>
   /^\d/.test(version) ? `${name}==${version}` : `${name}${version}`;
 
+/** What ends so is a file to pip, also without a folder before it. */
+const archiveEnding = /\.(?:whl|zip|tgz|tar(?:\.(?:gz|bz2|xz))?)$/i;
+
 function requirementOf(words: string): Requirement {
   const [, name, rest = ""] = /^([a-z0-9][\w.-]*)\s*((?:[[<>=!~;@\s].*)?)$/is.exec(words) ?? [];
-  if (name === undefined) return { words, name, isPlain: false };
+  if (name === undefined || archiveEnding.test(name)) return { words, name: undefined, isPlain: false };
   return { words, name: plainName(name), isPlain: rest === "" || /^==\s*[\w.+!-]+$/.test(rest) };
 }
 

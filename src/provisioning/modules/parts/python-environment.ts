@@ -25,15 +25,17 @@ export function makeEnvironment(wanted: Environment): Step | Refusal {
   const split = splitWords(command ?? "");
   if ("refused" in split)
     return { refused: `cannot read virtualenv_command: ${split.refused}`, fix: split.fix };
-  if (python !== undefined && /pyvenv|-m venv/.test(command ?? ""))
+  const isVenv = /pyvenv|-m ?venv/.test(command ?? "");
+  if (python !== undefined && isVenv)
     return {
       refused: "virtualenv_python is for virtualenv, not for venv",
       fix: `virtualenv_command: ${python} -m venv`,
     };
+  const chosen = isVenv ? undefined : (python ?? hostPython);
   const maker =
     command === undefined
-      ? ["sh", "-c", makeSh, "sh", python ?? hostPython ?? ""]
-      : [...split.words, ...(python === undefined ? [] : [`-p${python}`])];
+      ? ["sh", "-c", makeSh, "sh", chosen ?? ""]
+      : [...split.words, ...(chosen === undefined ? [] : [`-p${chosen}`])];
   return {
     do: "run",
     why: `make the environment ${path}`,
