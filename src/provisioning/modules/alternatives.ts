@@ -70,8 +70,32 @@ function readQuery(lines: readonly string[]): Omit<AlternativesState, "hasTool" 
   };
 }
 
-const querySh =
-  'command -v update-alternatives >/dev/null || exit 7; LC_ALL=C update-alternatives --query "$1"';
+/** `--display` of the RedHat family: a line for each alternative, and its followers below it. It tells of no links. */
+function readDisplay(lines: readonly string[]): ReturnType<typeof readQuery> {
+  const said = lines.join("\n");
+  const paragraphs = said.matchAll(/^(\/.*) - (?:family \S+ )?priority (-?\d+)((?:\n .*)*)/gm);
+  return {
+    link: undefined,
+    isManual: lines[0]?.endsWith(" manual.") === true,
+    chosen: /^ link currently points to (.*)$/m.exec(said)?.[1],
+    links: new Map(),
+    alternatives: [...paragraphs].map(([, target = "", priority, below = ""]) => ({
+      path: target,
+      priority: Number(priority),
+      followers: [...below.matchAll(/^ \w+ (\S+): (\/.*)$/gm)].map(([, name = "", path = ""]) => ({
+        name,
+        path,
+      })),
+    })),
+  };
+}
+
+const readSaid = (lines: readonly string[]) =>
+  / - status is \w+\.$/.test(lines[0] ?? "") ? readDisplay(lines) : readQuery(lines);
+
+/** The tool of the RedHat family knows no --query. */
+const querySh = `command -v update-alternatives >/dev/null || exit 7; export LC_ALL=C
+said=$(update-alternatives --query "$1") || exec update-alternatives --display "$1"; printf '%s\\n' "$said"`;
 
 const usualPriority = 50;
 
@@ -112,7 +136,7 @@ export default defineModule({
     distrust: distrustIn(query),
     hasTool: query.code !== 7,
     isThere: program.stat.exists,
-    ...readQuery(query.code === 0 ? linesSaid(query) : []),
+    ...readSaid(query.code === 0 ? linesSaid(query) : []),
   }),
   plan(given, current): Plan {
     const { name, path: target, state } = given;
@@ -138,7 +162,7 @@ export default defineModule({
           (other) =>
             other.name === each.name &&
             other.path === each.path &&
-            current.links.get(each.name) === each.link,
+            (current.links.get(each.name) ?? each.link) === each.link,
         ),
       );
     if (!isSame) {
@@ -147,7 +171,9 @@ export default defineModule({
       if (link === undefined)
         return refuse(`"${name}" is new: its link must be given`, `add "link: /usr/bin/${name}"`);
       const priority = String(given.priority ?? known?.priority ?? usualPriority);
-      const more = followers.flatMap((each) => ["--slave", each.link, each.name, each.path]);
+      const more = followers
+        .filter((each) => each.link !== "")
+        .flatMap((each) => ["--slave", each.link, each.name, each.path]);
       run(`offer ${target} as ${name}`, "--install", link, name, target, priority, ...more);
     }
     if (state === "selected" && current.chosen !== target) run(`${name} is ${target}`, "--set", name, target);

@@ -7,16 +7,16 @@ import { refuse } from "../module-kit/plan.ts";
 
 /**
  * Its lines: "loaded"; "load FILE" for each that loads it when the host starts; "options FILE PARAMETER" for each
- * parameter that is given to it then.
+ * parameter that is given to it then. FILE is what a link leads to, as sed would replace the link: Debian's modules.conf is one.
  */
 const askSh = `command -v modprobe >/dev/null || exit 7
 file=$(printf %s "$1" | tr - _)
 if grep -q "^$file " /proc/modules || grep -qs "/$1\\.ko" "/lib/modules/$(uname -r)/modules.builtin"; then echo loaded; fi
 for conf in /etc/modules-load.d/*; do
-  if grep -Eqs "^ *$1 *([#;].*)?$" "$conf"; then echo "load $conf"; fi
+  if grep -Eqs "^ *$1 *([#;].*)?$" "$conf"; then echo "load $(readlink -f "$conf")"; fi
 done
 for conf in /etc/modprobe.d/*; do
-  sed -nE "s|^options $1 ([^ =]+=[^ ]+) *([#;].*)?$|options $conf \\1|p" "$conf" 2>/dev/null
+  sed -nE "s|^options $1 ([^ =]+=[^ ]+) *([#;].*)?$|options $(readlink -f "$conf") \\1|p" "$conf" 2>/dev/null
 done
 true`;
 
@@ -87,7 +87,7 @@ export default defineModule({
     const isKnown = known.size === new Set(parameters).size && parameters.every((each) => known.has(each));
     const silenceOptions = silence(
       current.options.map(({ file }) => file),
-      `^options ${name} .*`,
+      `^options ${name} [^ =]+=[^ ]+ *([#;].*)?$`,
     );
     if (persistent === "absent") {
       steps.push(...silence(current.loadedBy, `^ *${name} *([#;].*)?$`), ...silenceOptions);

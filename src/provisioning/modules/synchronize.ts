@@ -43,6 +43,7 @@ const args = defineArgs(
     rsync_opts: list("More options for rsync, split as sh splits words."),
     rsync_path: text(
       "The rsync of the host, as the login user runs it: sudo rsync. become is not heeded then.",
+      { emptyIsNone: true },
     ),
     rsync_timeout: whole("Seconds without any data after which rsync gives up; 0: never.", { default: 0 }),
     set_remote_user: flag(`${overOwn} a --rsh in rsync_opts is told the user, or not.`, { default: true }),

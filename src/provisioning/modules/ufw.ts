@@ -150,15 +150,17 @@ function plan(given: UfwArgs, state: UfwState): Plan {
   const steps: Step[] = [];
   const run = (why: string, ...words: readonly string[]) =>
     steps.push({ do: "run", why, argv: ["ufw", ...words], env: { LC_ALL: "C" } });
-  if (given.state === "reset") run("empty the firewall", "--force", "reset");
-  if (given.default !== undefined && !hasDefault(given, state)) {
+  // What the host has told holds no longer after a reset.
+  const isReset = given.state === "reset";
+  if (isReset) run("empty the firewall", "--force", "reset");
+  if (given.default !== undefined && (isReset || !hasDefault(given, state))) {
     run(`${given.default} by default`, "default", given.default, given.direction ?? "incoming");
   }
-  if (given.logging !== undefined && !hasLogging(given, state))
+  if (given.logging !== undefined && (isReset || !hasLogging(given, state)))
     run("set the logging", "logging", given.logging);
   if (given.rule !== undefined) {
     if (state.dryRunCode !== 0) return refuse(`ufw refuses the rule: ${state.dryRun.join("\n")}`);
-    if (!isRuleThere(state)) run(`${given.delete ? "remove" : "add"} a rule`, ...ruleWords(given));
+    if (isReset || !isRuleThere(state)) run(`${given.delete ? "remove" : "add"} a rule`, ...ruleWords(given));
   }
   if (given.state === "enabled" && !isActive(state)) run("switch the firewall on", "--force", "enable");
   if (given.state === "disabled" && isActive(state)) run("switch the firewall off", "disable");

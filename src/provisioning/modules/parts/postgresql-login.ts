@@ -29,7 +29,7 @@ export const postgresqlLoginArgs = {
   ssl_cert: path("The client's certificate."),
   ssl_key: path("The client's key."),
   connect_params: map("More parameters of libpq; they count most."),
-  session_role: text("The role that does the work, after the login."),
+  session_role: text("The role that does the work, after the login.", { emptyIsNone: true }),
 };
 
 export interface PostgresqlLogin {
