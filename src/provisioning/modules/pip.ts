@@ -18,7 +18,7 @@ import {
   type Requirement,
   requirementsIn,
 } from "./parts/pip-requirements.ts";
-import { makeEnvironment } from "./parts/python-environment.ts";
+import { besideFolder, makeEnvironment } from "./parts/python-environment.ts";
 
 const args = defineArgs(
   {
@@ -212,7 +212,7 @@ const envOf = ({ break_system_packages }: PipArgs): Env => ({
 
 function commandOf(given: PipArgs, pip: readonly string[], context: ModuleContext): readonly string[] {
   const environment = environmentOf(given, context);
-  const words = [...pip, ...pipWords(given)];
+  const words = [...besideFolder(pip, folderOf(given, context)), ...pipWords(given)];
   return environment === undefined ? words : ["sh", "-c", inEnvironmentSh, "sh", environment, ...words];
 }
 

@@ -1,7 +1,8 @@
 /** Which pip there is, and what is installed where it installs. */
+import { leaveFolderPython, runModulePython } from "./python-environment.ts";
 
 /** What pip would list, in a seventh of the time. Nothing is taken from the folder that it runs in. */
-const listPython = `import sys; sys.path.pop(0)
+const listPython = `${leaveFolderPython}
 from importlib.metadata import distributions
 found = {}
 for each in distributions(): found.setdefault(each.metadata["Name"], each.version)
@@ -12,7 +13,7 @@ const findSh = `cd -- "$4" || exit 6; y=
 if [ -n "$1" ]; then [ -e "$1/bin/activate" ] || exit 5; y=$1/bin/python
   for p in "$1/bin/pip3" "$1/bin/pip"; do [ ! -x "$p" ] || { set -- "$p"; break; }; done; [ $# = 1 ] || exit 7
 elif [ -n "$2" ]; then command -v "$2" >/dev/null || exit 7; set -- "$2"
-else for p in "$3" /usr/bin/python3 python3; do [ -n "$p" ] && "$p" -c 'import pip' 2>/dev/null && break; p=; done
+else for p in "$3" /usr/bin/python3 python3; do [ -n "$p" ] && "$p" -c '${leaveFolderPython}; import pip' 2>/dev/null && break; p=; done
   if [ -n "$p" ]; then y=$p; set -- "$p" -m pip; else p=$(command -v pip3 || command -v pip) || exit 7; set -- "$p"; fi
 fi
 export LC_ALL=C PIP_DISABLE_PIP_VERSION_CHECK=1`;
@@ -21,4 +22,5 @@ export LC_ALL=C PIP_DISABLE_PIP_VERSION_CHECK=1`;
  * leaves the list to pip. Code 5: no environment, 6: no folder, 7: no pip.
  */
 export const listPackagesSh = `${findSh}; printf 'word %s\\n' "$@"
-if [ -n "$y" ] && "$y" -c '${listPython}' 2>/dev/null; then exit 0; fi; exec "$@" list --format=freeze`;
+if [ -n "$y" ] && "$y" -c '${listPython}' 2>/dev/null; then exit 0; fi
+[ "$2" != -m ] || set -- "$1" -c '${runModulePython}' pip; exec "$@" list --format=freeze`;

@@ -3,9 +3,19 @@ import type { Refusal } from "../../../base/refusal.ts";
 import type { Step } from "../../host/step.ts";
 import { splitWords } from "../../python/split-words.ts";
 
+/** Python imports from the folder that it runs in first, where others may have left a pip.py. `chdir: /tmp` is common. */
+export const leaveFolderPython = `import sys; sys.path[:] = [p for p in sys.path if p not in ("", ".")]`;
+
+export const runModulePython = `${leaveFolderPython}
+import runpy; runpy.run_module(sys.argv.pop(1), run_name="__main__", alter_sys=True)`;
+
+/** A command `python -m MODULE …` that takes nothing from the folder `cwd`; any other as it is. */
+export const besideFolder = (words: readonly string[], cwd: string): readonly string[] =>
+  cwd !== "/" && words[1] === "-m" ? words.toSpliced(1, 1, "-c", runModulePython) : words;
+
 /** $1 the Python that it gets, or nothing. */
 const makeSh = `p=$1; shift; [ -n "$p" ] || p=$(command -v /usr/bin/python3 || echo python3)
-if command -v virtualenv >/dev/null; then exec virtualenv -p "$p" "$@"; fi; exec "$p" -m venv "$@"`;
+if command -v virtualenv >/dev/null; then exec virtualenv -p "$p" "$@"; fi; exec "$p" -c '${runModulePython}' venv "$@"`;
 
 interface Environment {
   readonly path: string;
@@ -33,7 +43,7 @@ export function makeEnvironment(wanted: Environment): Step | Refusal {
   const maker =
     command === undefined
       ? ["sh", "-c", makeSh, "sh", python ?? hostPython ?? ""]
-      : [...split.words, ...(python === undefined ? [] : [`-p${python}`])];
+      : [...besideFolder(split.words, cwd), ...(python === undefined ? [] : [`-p${python}`])];
   return {
     do: "run",
     why: `make the environment ${path}`,
