@@ -26,10 +26,10 @@ tail -n 1 ${log} | grep -qw "$GOOD"`,
 const options = { lock_timeout: 1, update_cache_retries: 3, update_cache_retry_max_delay: 1 };
 
 /** `good`: which kind of update succeeds. */
-function run({ argv }: Extract<Step, { do: "run" }>, good: "strict" | "lenient" | "none") {
+function run({ argv, stdin }: Extract<Step, { do: "run" }>, good: "strict" | "lenient" | "none") {
   rmSync(log, { force: true });
   const env = { PATH: `${folder}:${process.env.PATH}`, GOOD: good };
-  const { status } = spawnSync(argv[0] ?? "", argv.slice(1), { env });
+  const { status } = spawnSync(argv[0] ?? "", argv.slice(1), { env, input: stdin });
   return { status, tries: readFileSync(log, "utf8").trim().split("\n") };
 }
 
@@ -54,6 +54,7 @@ test("a source that cannot be fetched does not stay", () => {
     { path: fresh, text: "" },
     { path: old, text: before },
   ]);
+  expect(step.argv.join(" ")).not.toContain("http://a");
   const write = () => {
     for (const file of [fresh, old]) writeFileSync(file, "deb http://nowhere x y\n");
   };

@@ -1,5 +1,7 @@
 /** The lists of package sources: one line a source in .list files, and where a key for them lies. */
+import { shellWords } from "../../../base/shell-quote.ts";
 import type { Step } from "../../host/step.ts";
+import { bytesOf } from "../../module-kit/answers.ts";
 import { printNamedFileSh, readNamedFiles } from "../../module-kit/named-files.ts";
 
 export interface SourceFile {
@@ -9,15 +11,15 @@ export interface SourceFile {
 
 type RunStep = Extract<Step, { do: "run" }>;
 
-/** Files and their old texts, --, then the command. */
-const orElseBackSh = `(while [ "$1" != -- ]; do shift 2; done; shift; exec "$@") && exit; code=$?
-while [ "$1" != -- ]; do if [ -n "$2" ]; then printf %s "$2" >"$1"; else rm -f -- "$1"; fi; shift 2; done
+/** The command. Files and their old texts come on stdin, as words of sh: addresses may hold passwords, and everybody sees an argv. */
+const orElseBackSh = `old=$(cat) || exit; "$@" && exit; code=$?; eval "set -- $old"
+while [ $# != 0 ]; do if [ -n "$2" ]; then printf %s "$2" >"$1"; else rm -f -- "$1"; fi; shift 2; done
 echo 'the lists of sources are as they were before' >&2; exit "$code"`;
 
 /** If the step fails, the files are as they were: a source that cannot be fetched would fail every update to come. */
 export const orElseBack = (step: RunStep, old: readonly SourceFile[]): RunStep => {
   const files = old.flatMap(({ path, text }) => [path, text]);
-  return { ...step, argv: ["sh", "-c", orElseBackSh, "sh", ...files, "--", ...step.argv] };
+  return { ...step, argv: ["sh", "-c", orElseBackSh, "sh", ...step.argv], stdin: bytesOf(shellWords(files)) };
 };
 
 /** All .list files. */
