@@ -198,8 +198,11 @@ const removeSh = `${homeSh}
 case $1 in *.asc) armour=--armor;; *) armour=;; esac
 gpg -q --batch --no-autostart --import "$1" && gpg -q --batch --no-autostart --yes --delete-keys "$2" || exit 1
 if gpg -q --batch --list-keys 2>/dev/null | grep -q .; then gpg -q --batch $armour --export >"$h/out" && cat "$h/out" >"$1"; else rm -f -- "$1"; fi`;
+/** Left to itself, what fetches keys for gpg heeds no proxy of the environment. */
 const receiveSh = `${homeSh}
 command -v gpg >/dev/null || { echo 'there is no gpg on the host: install the package gnupg' >&2; exit 1; }
+proxy=\${HTTPS_PROXY:-\${https_proxy:-\${HTTP_PROXY:-$http_proxy}}}
+[ -z "$proxy" ] || printf 'http-proxy %s\\n' "$proxy" >"$h/dirmngr.conf"
 gpg -q --batch --keyserver "$2" --recv-keys "$1" && gpg -q --batch --export "$1" >"$h/out" && [ -s "$h/out" ] || exit 1
 cat "$h/out" >>"$3" && chmod 644 -- "$3"`;
 

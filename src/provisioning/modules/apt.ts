@@ -150,8 +150,10 @@ function changeOf(args: AptArgs, given: string, known: PackageAnswer): Change | 
   const name = plainName(given);
   const before = known.installed ? (known.version ?? "installed") : "";
   const goal = goalOf(args);
-  if (goal === "absent") return known.installed ? { name, before, after: "" } : undefined;
   const wanted = plainVersion(given);
+  // With a version, only that one is to go.
+  const isMeant = known.installed && (wanted === undefined || wanted === known.version);
+  if (goal === "absent") return isMeant ? { name, before, after: "" } : undefined;
   if (!known.installed) return { name, before, after: wanted ?? known.candidate ?? "newest" };
   if (wanted !== undefined) return wanted === known.version ? undefined : { name, before, after: wanted };
   const isHeld = known.held === true && !args.allow_change_held_packages;

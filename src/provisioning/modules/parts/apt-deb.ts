@@ -87,6 +87,8 @@ export function planDeb(
   deb: Exclude<DebKnown, { readonly known: "nothing" }>,
   context: ModuleContext,
 ): Plan {
+  if (args.state === "absent" || args.state === "removed")
+    return refuse("a package file can only be installed", "remove the package by its name");
   return deb.known === "fetched" ? planKeep(args, deb, context) : planInstall(args, deb.state, context);
 }
 
