@@ -295,7 +295,7 @@ cat -- "./$n.pub" && ssh-keygen -l -f "./$n.pub" && publish "./$n" "./$n.pub"`;
 function keySteps(args: UserArgs, state: UserState): readonly Step[] {
   if (!args.generate_ssh_key || (state.hasKey && !args.force)) return [];
   const comment = args.ssh_key_comment ?? `ansible-generated on ${state.host}`;
-  const bits = args.ssh_key_bits === undefined ? [] : ["-b", String(args.ssh_key_bits)];
+  const bits = args.ssh_key_bits ? ["-b", String(args.ssh_key_bits)] : [];
   const passphrase = args.ssh_key_passphrase ?? "";
   const empty = passphrase === "" ? ["-N", ""] : [];
   const flags = ["-t", args.ssh_key_type, ...bits, "-C", comment, ...empty];
