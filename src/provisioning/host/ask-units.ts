@@ -157,10 +157,14 @@ function systemdUnit(block: Block, startedByRunlevel: boolean): UnitAnswer {
     manager: "systemd",
     exists: LoadState !== "not-found",
     active: isActive(ActiveState) ? ActiveState : "inactive",
-    enabled: enabledState(UnitFileState, LoadState, startedByRunlevel),
+    enabled: isMade(block) ? "static" : enabledState(UnitFileState, LoadState, startedByRunlevel),
     properties: block,
   };
 }
+
+/** Made of something else than an init script (fstab, a container's file): systemctl neither enables nor disables it. */
+const isMade = ({ UnitFileState, SourcePath = "" }: Block): boolean =>
+  UnitFileState === "generated" && SourcePath !== "" && !SourcePath.includes("/init.d/");
 
 /** A unit that systemd generated from an init script is enabled when a runlevel starts that script. */
 function enabledState(fileState: string, loadState: string, started: boolean): UnitAnswer["enabled"] {

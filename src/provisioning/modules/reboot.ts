@@ -5,7 +5,7 @@ import { refuse } from "../module-kit/plan.ts";
 
 /** Sends the host down after the answer has left: a reboot at once would cut the connection under it. */
 const rebootSh = `PATH=$PATH:$1
-nohup sh -c 'sleep "$1"; if [ -n "$2" ]; then $2; elif [ -d /run/systemd/system ]; then systemctl reboot --message="$3"; else shutdown -r now "$3" || reboot; fi' sh "$2" "$3" "$4" >/dev/null 2>&1 </dev/null &`;
+nohup sh -c 'sleep "$1"; if [ -n "$2" ]; then eval "$2"; elif [ -d /run/systemd/system ]; then systemctl reboot --message="$3"; else shutdown -r now "$3" || reboot; fi' sh "$2" "$3" "$4" >/dev/null 2>&1 </dev/null &`;
 
 /** Up again only when it tells of another boot than the one we sent down (silence is none), and the test succeeds. */
 const newBootSh = `b=$(sh -c "$1" 2>/dev/null); [ -n "$b" ] && [ "$b" != "$2" ] && sh -c "$3"`;

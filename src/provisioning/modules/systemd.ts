@@ -60,7 +60,8 @@ function ask({ name, scope }: SystemdArgs, context: ModuleContext) {
 function read({ unit, scoped }: Answered<ReturnType<typeof ask>>, args: SystemdArgs): UnitAnswer | undefined {
   if (scoped === undefined) return unit;
   const said = namedLines(scoped);
-  const enabled = said.one("is-enabled") || "unknown";
+  // What a generator made (of a container's file, say) can be neither enabled nor disabled.
+  const enabled = said.one("is-enabled").replace(/^generated$/, "static") || "unknown";
   const properties = Object.fromEntries(
     said.all("property").map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]),
   );

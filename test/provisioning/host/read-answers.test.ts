@@ -34,8 +34,9 @@ describe("units under systemd", () => {
     "Id=off.service\nNames=off.service\nLoadState=masked\nActiveState=inactive\nUnitFileState=masked\n",
     "Id=nope.service\nNames=nope.service\nLoadState=not-found\nActiveState=inactive\nUnitFileState=\n",
     "Id=apt.timer\nNames=apt.timer\nLoadState=loaded\nActiveState=active\nUnitFileState=static\n",
+    "Id=pod.service\nNames=pod.service\nLoadState=loaded\nActiveState=active\nUnitFileState=generated\nSourcePath=/etc/containers/systemd/pod.container\n",
   ].join("\n");
-  const names = ["haproxy", "mysql", "old", "off", "nope", "apt.timer"];
+  const names = ["haproxy", "mysql", "old", "off", "nope", "apt.timer", "pod"];
   const units = values(
     { systemd, rc: "old\n" },
     names.map((name) => ({ of: "unit" as const, name })),
@@ -48,6 +49,7 @@ describe("units under systemd", () => {
       [true, "inactive", "enabled"],
       [true, "inactive", "masked"],
       [false, "inactive", "unknown"],
+      [true, "active", "static"],
       [true, "active", "static"],
     ]);
   });

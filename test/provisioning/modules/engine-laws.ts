@@ -70,7 +70,7 @@ export const engineLaws: readonly EngineLaw[] = [
   {
     module: "reboot",
     claim: "a host that tells of another boot is back, one that does not is not",
-    args: `{reboot_command: "cp {{ d }}/next {{ d }}/boot", boot_time_command: "cat {{ d }}/boot", reboot_timeout: 4}`,
+    args: `{reboot_command: "cat {{ d }}/next >{{ d }}/boot", boot_time_command: "cat {{ d }}/boot", reboot_timeout: 4}`,
     first: "changed",
     second: "failed",
   },
