@@ -97,7 +97,10 @@ function bodyOf(given: UriArgs, context: ModuleContext, known: UriState | undefi
   if (source?.kind === "file") return { bytes: source.bytes, type: formType };
   if (known?.body !== undefined) return { bytes: known.body, type: formType };
   const { body } = given;
-  if (body === undefined) return {};
+  // As with Ansible, the format is told also where there is nothing to send: some servers take no POST without it.
+  if (body === undefined && given.body_format === "json")
+    return { bytes: bytesOf("null"), type: "application/json" };
+  if (body === undefined) return given.body_format === "form-urlencoded" ? { type: formType } : {};
   if (given.body_format === "json") {
     const json = typeof body === "string" ? body : pythonJson(body);
     return { bytes: bytesOf(json), type: "application/json" };
@@ -223,7 +226,8 @@ const needlessResult = ({ needless }: UriState): JsonObject =>
 
 function planDest(given: UriArgs, dest: PathAnswer, state: UriState, context: ModuleContext): Plan {
   const { answer } = state;
-  if (answer === undefined) return nothing;
+  // "Not modified" has no body, and says that the file is right.
+  if (answer === undefined || answer.status === 304) return nothing;
   return planFile({
     path: destPath(given, dest, context),
     current: fileAt(given, state, dest),
