@@ -3,6 +3,7 @@ import { percentDecoded } from "../../base/percent-decoded.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { safeTreesSh } from "../host/safe-trees.ts";
 import type { Env, Step } from "../host/step.ts";
+import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, path, refused, text, whole } from "../module-kit/arguments.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
 import { makeFolder } from "../module-kit/copy-file.ts";
@@ -83,7 +84,9 @@ function sshCommand(given: GitArgs, context: ModuleContext): string {
     ...(given.accept_newhostkey ? ["-o", "StrictHostKeyChecking=accept-new"] : []),
     ...(given.ssh_opts === undefined ? [] : [given.ssh_opts]),
   ];
-  return options.length === 0 ? "" : `ssh -o BatchMode=yes ${options.join(" ")}`;
+  // The task's own way to ssh stays, and gets the options.
+  const ssh = context.call?.environment["GIT_SSH_COMMAND"] ?? "ssh";
+  return options.length === 0 ? "" : `${ssh} -o BatchMode=yes ${options.join(" ")}`;
 }
 
 function vettingSh({ dest, repo, reference, key_file }: GitArgs, context: ModuleContext): string {
@@ -297,10 +300,11 @@ function updateSteps(
 }
 
 const updatesSubmodules = "update submodules";
+const readsCommit = "read the whole name of the commit";
 
 function afterSteps(
   given: GitArgs,
-  { annotatedTag }: Target,
+  { annotatedTag, commit }: Target,
   context: ModuleContext,
   isForced = false,
 ): readonly Step[] {
@@ -314,6 +318,7 @@ function afterSteps(
       ? [run(updatesSubmodules, "-C", dest, "submodule", "update", "--init", "--recursive", ...flags)]
       : []),
     ...(given.verify_commit ? [run("check the signature", "-C", dest, ...verify)] : []),
+    ...(commit.length < 40 ? [run(readsCommit, "-C", dest, "rev-parse", "HEAD")] : []),
   ];
 }
 
@@ -349,10 +354,14 @@ export default defineModule({
     const hasMoved = steps.some(
       ({ step, result }) => step.why === updatesSubmodules && result.stdout.length > 0,
     );
+    // A version may be the beginning of a commit's name.
+    const printed = steps.find(({ step }) => step.why === readsCommit)?.result.stdout;
+    const head = printed === undefined ? state.head : textOf(printed).trim();
+    const commit = target && head.startsWith(target.commit) ? head : target?.commit;
     return {
       ...(hasMoved && { changed: true, submodules_changed: true }),
       before: state.head === "" ? null : state.head,
-      after: given.update || !state.isThere ? (target?.commit ?? null) : state.head,
+      after: given.update || !state.isThere ? (commit ?? null) : state.head,
       remote_url_changed: state.isThere && state.url !== repoOf(given).address,
     };
   },

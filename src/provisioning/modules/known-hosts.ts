@@ -72,12 +72,16 @@ function hiddenName(name: string, key: KeyLine): string {
 const shortKey = (given: KnownArgs): KeyLine[] =>
   (given.key ?? "").split("\n").flatMap((line) => readLine(line) ?? []);
 
-/** Whose a key is that belongs to somebody else. */
+/** A scan of several hosts has lines of others, too: they come along when those of `name` are added. */
+const ownKeys = (given: KnownArgs): KeyLine[] =>
+  shortKey(given).filter((key) => names(key.names, given.name));
+
+/** Whose the key is, if no line is of `name`. */
 const otherName = (given: KnownArgs): string | undefined =>
-  shortKey(given).find((key) => !names(key.names, given.name))?.names;
+  ownKeys(given).length === 0 ? shortKey(given)[0]?.names : undefined;
 
 function edited(file: string, given: KnownArgs): string {
-  const keys = shortKey(given);
+  const keys = ownKeys(given);
   const lines = linesOf(file);
   const isOf = (line: string) => {
     const own = readLine(line);
@@ -97,14 +101,19 @@ function edited(file: string, given: KnownArgs): string {
     const own = isOf(line);
     const wanted = own && keys.find((key) => takesPlaceOf(key, own));
     if (own === undefined || wanted === undefined) return true;
-    return wanted.data === own.data && isHidden(own) === (given.hash_host || isHidden(wanted));
+    const hasAllNames = isHidden(own) || wanted.names.split(",").every((name) => names(own.names, name));
+    return hasAllNames && wanted.data === own.data && isHidden(own) === (given.hash_host || isHidden(wanted));
   });
   const known = kept.flatMap((line) => isOf(line) ?? []);
   const missing = keys.filter((key) => !known.some((own) => isSameKey(key, own)));
   const added = missing.map((key) =>
     `${key.marker} ${given.hash_host ? hiddenName(given.name, key) : key.names} ${key.type} ${key.data}`.trim(),
   );
-  return tableOf([...kept, ...added]);
+  const others = shortKey(given)
+    .filter((key) => added.length > 0 && !given.hash_host && !names(key.names, given.name))
+    .map((key) => `${key.marker} ${key.names} ${key.type} ${key.data}`.trim())
+    .filter((line) => !kept.includes(line));
+  return tableOf([...kept, ...added, ...others]);
 }
 
 /** Playbooks look at it whether diffs are shown or not: keys of hosts are public. */

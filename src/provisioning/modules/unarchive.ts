@@ -21,6 +21,7 @@ import {
   extraWords,
   membersWords,
   modeWord,
+  tarExcludes,
   uploadName,
 } from "./parts/unarchive-command.ts";
 
@@ -138,7 +139,7 @@ function compareQuestion(given: UnarchiveArgs, context: ModuleContext): ScriptQu
     membersWords(given, "zip"),
   ];
   const listing = given.list_files ? ["--list"] : [];
-  const options = [...listing, ...given.exclude.map((name) => `--exclude=${name}`), "--", ...given.include];
+  const options = [...listing, ...tarExcludes(given.exclude), "--", ...given.include];
   const words = [archivePath(given, context), hostPath(given.dest, context), ...wanted, ...options];
   return { of: "script", sh: compareSh, args: words };
 }

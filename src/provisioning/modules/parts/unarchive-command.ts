@@ -50,6 +50,10 @@ export const modeWord = (mode: Mode | undefined): string =>
 
 /** More words for GNU tar, which may give the members other names: as sh reads them. Other programs go without. */
 export const extraWords = (words: readonly string[]): string => shellWords(words);
+/** To tar a name that ends with a slash is that of no member. */
+export const tarExcludes = (names: readonly string[]): readonly string[] =>
+  names.map((name) => `--exclude=${name.replace(/(?<=[^/])\/+$/, "")}`);
+
 const isGnuSh = "tar --version 2>/dev/null | grep -q GNU";
 
 /**
@@ -237,7 +241,7 @@ function tarArgv(file: string, dest: string, given: ExtractArgs, filter?: string
     "-C",
     dest,
     ...(given.keep_newer ? ["--keep-newer-files"] : []),
-    ...given.exclude.map((name) => `--exclude=${name}`),
+    ...tarExcludes(given.exclude),
     ...given.extra_opts,
     ...(given.include.length === 0 ? [] : ["--", ...given.include]),
   ];
@@ -258,10 +262,7 @@ const unzipArgv = (file: string, dest: string, given: ExtractArgs): readonly str
 export const membersWords = ({ exclude, include }: ExtractArgs, kind: ArchiveKind): string =>
   kind === "zip"
     ? shellWords([...include, ...(exclude.length === 0 ? [] : ["-x", ...exclude])])
-    : shellWords([
-        ...exclude.map((name) => `--exclude=${name}`),
-        ...(include.length === 0 ? [] : ["--", ...include]),
-      ]);
+    : shellWords([...tarExcludes(exclude), ...(include.length === 0 ? [] : ["--", ...include])]);
 
 /** A tar goes through a pipe and leaves nothing behind; what needs a file gets one, and takes it away. */
 export function extractSteps({ given, dest, kind, from }: Extraction): readonly Step[] {
