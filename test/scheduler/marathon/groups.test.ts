@@ -106,6 +106,50 @@ describe("a group that is put", () => {
     expect(world.state.apps.get("/g/blue")?.instances).toBe(0);
   });
 
+  describe("with a site, and an API at a path of its name", () => {
+    const labels = { HAPROXY_0_VHOST: "shop.example" };
+    const apps = (blue: number, api: number, dependencies = ["api"]) => ({
+      apps: [
+        app("blue", { labels, instances: blue, dependencies }),
+        app("api", { labels: { ...labels, HAPROXY_0_PATH: "/api" }, instances: api }),
+        app("green", { labels, instances: 0 }),
+      ],
+    });
+    function running(): World {
+      const world = new World();
+      world.group("/g", apps(1, 1, []));
+      world.offer({ a1: {} });
+      for (const id of ids(world)) world.runAll(id);
+      world.wait(5_000);
+      return world;
+    }
+
+    test("does not take the API for the heir, and a dry run says so before", () => {
+      const [world, next] = [running(), apps(0, 1, ["api", "green"])];
+      const update = parseGroupUpdate(next, []);
+      const plan = world.run({
+        kind: "changeGroup",
+        id: "/g",
+        update,
+        create: false,
+        force: false,
+        dryRun: true,
+      });
+      expect(JSON.stringify(plan.reply)).toContain(
+        "it is refused: /g/blue would leave its host name to /g/green",
+      );
+      expect(JSON.stringify(refusal(() => world.group("/g", next, { force: false })))).toContain(
+        "to /g/green",
+      );
+    });
+
+    test("is stopped as a whole without force", () => {
+      const world = running();
+      world.group("/g", apps(0, 0), { force: false });
+      expect(world.state.apps.get("/g/blue")?.instances).toBe(0);
+    });
+  });
+
   test("starts what it depends on first", () => {
     const world = shop();
     const [deployment] = world.state.deployments.values();

@@ -28,7 +28,7 @@ import { awaitedBy, type Definitions, danglingIn, hasCycle, refuseThicket } from
 import { deploymentInfoJson, stepJson } from "./deployment-json.ts";
 import { type AppChange, cancelDeployment, finishDeployment, planSteps, stepClock } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
-import { refuseEarlyHandover } from "./early-handover.ts";
+import { earlyHandover } from "./early-handover.ts";
 import { keptConfig } from "./kept-config.ts";
 import { keepVersion, putRemoved } from "./kept-versions.ts";
 import { planApps } from "./plan-words.ts";
@@ -101,7 +101,9 @@ function deploy(draft: Draft, asked: RootChange): DeploymentRef {
     (one) =>
       change.apps.get(one.id)?.isAtRest !== true && !(isAlone && staysOff(draft.state, one, draft.monotonic)),
   );
-  refuseEarlyHandover(draft, change, toDo);
+  const isMeant = change.force || change.reverts !== undefined;
+  const early = isMeant ? undefined : earlyHandover(draft, draft.state, change.apps, toDo);
+  if (early !== undefined) throw invalidObject([violation("/instances", early)]);
   // Else the deadline could pass without one try, and tell of a failure whose cause is long gone.
   if (change.reverts === undefined) for (const { id } of toDo.filter(isTriedAgain)) resetBackoff(draft, id);
   const deployment = { ...newDeployment(draft, change, toDo, { version, waiting, gone }), ...removed };
@@ -166,6 +168,9 @@ export function dryRun(
   if (added.length > 0) refuseSharedIds({ apps, groups: new Map() }, commonStart(added));
   refuseBadDependencies({ apps, groups }, changes, change.groups);
   draft.warnings.push(...danglingIn(changes, apps));
+  // No refusal: by the time that it is sent, the other may serve.
+  const early = earlyHandover(draft, { apps, groups }, change.apps, changes);
+  if (early !== undefined) draft.warnings.push(`as things stand it is refused: ${early}`);
   // What is scaled within a release that goes on needs no step of its own.
   const releases = [...releasesScaledBy(draft.state, { ...change, force: true }).values()];
   const own = changes.filter(({ id }) => !releases.some((numbers) => numbers.has(id)));

@@ -6,7 +6,7 @@ import { ancestorsOf, isWithin, root } from "../model/path-id.ts";
 import { violation } from "../model/violation.ts";
 import type { GroupSpec, MarathonState } from "./state.ts";
 
-function dependenciesOf(
+export function dependenciesOf(
   app: AppDefinition | undefined,
   groups: ReadonlyMap<AppId, GroupSpec>,
 ): readonly AppId[] {
