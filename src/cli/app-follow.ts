@@ -72,7 +72,7 @@ async function reasonOf(
   if (isRemoval === true)
     return [head, "The deployment goes on, until their agents say that they have ended."];
   const id = lacking?.id ?? ids[0];
-  const back = `provision app rollback ${id} --force takes it back unless the app is new`;
+  const back = `provision app rollback ${id} --force takes ${ids.length > 1 ? "that one app" : "it"} back unless the app is new`;
   // Of several apps the one that is named may serve, and only wait for another.
   const away = ids.length > 1 ? "" : `; provision app destroy ${id} --force removes the app`;
   return [head, ...stderr, `The deployment goes on. ${back}${away}.`];

@@ -70,6 +70,7 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
   const [refusal, setRefusal] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
   const [lastRead, setLastRead] = useState<App>();
+  const isToldGone = useRef(false);
   const area = useRef<HTMLTextAreaElement>(null);
   const parsed = parseDefinition(draft.text);
   const back = id === undefined ? linkTo(["apps"]) : linkToApp(id);
@@ -101,7 +102,12 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
     setBusy(true);
     try {
       // What the page knows is seconds old, and nobody's change is undone without the warning.
-      const now = (id === undefined ? undefined : await readApp(marathon, id)) ?? known;
+      const read = id === undefined ? undefined : await readApp(marathon, id);
+      if (read === "gone" && !isToldGone.current) {
+        isToldGone.current = true;
+        throw new Error(`Somebody has destroyed ${id} meanwhile. Save once more to create it anew.`);
+      }
+      const now = (read === "gone" ? undefined : read) ?? known;
       const merged = onTopOf(now, draft, parsed.definition);
       if (merged.undone.some((field) => !undone.includes(field))) return setLastRead(now);
       const [path, method] =
@@ -217,10 +223,10 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
   );
 }
 
-const readApp = (marathon: string, id: string): Promise<App | undefined> =>
+const readApp = (marathon: string, id: string): Promise<App | "gone" | undefined> =>
   call<{ readonly app: App }>(`${marathon}/v2/apps${idInPath(id)}`).then(
     ({ app }) => app,
-    () => undefined,
+    (error: unknown) => (error instanceof RequestRefused && error.status === 404 ? "gone" : undefined),
   );
 
 const isOvertaken = ({ version }: KeptDraft, app: App | undefined): boolean =>

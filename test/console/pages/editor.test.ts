@@ -314,6 +314,18 @@ describe("an app that is edited", () => {
     expect(changes[0]).toContain('"env":{"A":"mine","B":"theirs"}');
   });
 
+  test("does not bring back an app that somebody destroyed without saying so first", async () => {
+    let now: object = { app: web };
+    const { changes } = await visit({ at, answers: { ...answers, "/v2/apps/web": () => now } });
+    await fill("Memory of each, MB", "999");
+    now = new Refusal(404, { message: "App '/web' does not exist" });
+    await click("Save");
+    await sees("Somebody has destroyed /web meanwhile.");
+    expect(changes).toEqual([]);
+    await click("Save");
+    await once(() => expect(changes[0]).toContain('"mem":999'));
+  });
+
   test("shows what was refused at the field, and leads to its line", async () => {
     const details = [{ path: "/healthChecks(0)/path", errors: ["must begin with /"] }];
     const refusal = new Refusal(422, { message: "Object is not valid", details });
