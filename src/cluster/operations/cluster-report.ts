@@ -114,6 +114,8 @@ export interface HostDetails {
    * rules the command that takes them out, " # " and their text.
    */
   readonly refusingRules: readonly string[];
+  /** Likewise those that send what comes for a port to another place. */
+  readonly divertingRules?: readonly string[];
   /** The texts of rules, other than ours, that let somebody in by his address. */
   readonly admittingRules?: readonly string[];
   /** Where its HAProxy routes by the Host header. */

@@ -18,6 +18,24 @@ test.each([
   expect(found.some(({ kind }) => kind === "front-shut")).toBe(isBlamed);
 });
 
+test("a rule that leads the front's port to where nobody answers is taken out of its own table", () => {
+  const shutPorts = [{ host: "m1", port: 80, service: "haproxy", isSilent: false }];
+  const divertingRules = [8080, 80].map(
+    (port) => `-t nat -A PREROUTING -p tcp --dport ${port} -j REDIRECT --to-ports 81`,
+  );
+  const report = reportOf({
+    hosts: { m1: { details: { shutPorts, frontPorts: [80], divertingRules } } },
+    ensemble: ["m1"],
+  });
+  const found = diagnose(
+    { ...report, hosts: report.hosts.slice(0, 1), slaves: [] },
+    (command, rest) => `${command} ${rest}`,
+  );
+  expect(found.find(({ kind }) => kind === "front-shut")?.fix).toContain(
+    "iptables -t nat -D PREROUTING -p tcp --dport 80 -j",
+  );
+});
+
 test.each([
   [zooKeeperCertificate, undefined],
   [hostCertificate, hostCertificate],

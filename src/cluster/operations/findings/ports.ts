@@ -4,7 +4,7 @@ import { type Cause, type Finding, listed } from "../finding.ts";
 import { hostCertificate } from "../host-identity.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
 import { lostPacketFindings } from "./lost-packets.ts";
-import { addressOf, mendRule, type Rule, ruleAgainstAll, ruleBetween } from "./rules.ts";
+import { addressOf, divertingRule, mendRule, type Rule, ruleAgainstAll, ruleBetween } from "./rules.ts";
 
 interface Shut extends ShutPort {
   readonly from: string;
@@ -87,7 +87,7 @@ function shutFront(
         details.shutPorts.some((shut) => shut.host === host && shut.port === port),
       ),
     )
-    .flatMap((port) => ruleAgainstAll(master, port) ?? []);
+    .flatMap((port) => ruleAgainstAll(master, port) ?? divertingRule(master, port) ?? []);
   return [...new Map(rules.map((rule) => [rule.command, rule])).values()].map((rule) => ({
     kind: "front-shut",
     weight: "failure",

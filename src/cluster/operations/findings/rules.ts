@@ -86,16 +86,28 @@ export function ruleAgainstAll(
   { host, details }: Pick<DetailedHost, "host" | "details">,
   port: number,
 ): Rule | undefined {
-  const isOfPort = (rule: string): boolean | undefined => {
-    const named = /dports? (\{.*?\}|\S+)/.exec(rule)?.[1];
-    return named === undefined ? undefined : namesPort(named, port);
-  };
-  if (details.admittingRules?.some((rule) => isOfPort(rule) !== false)) return undefined;
+  if (details.admittingRules?.some((rule) => isOfPort(rule, port) !== false)) return undefined;
   const rule = details.refusingRules.find((each) => {
     const card = /(?<!!) (?:-i|iif|iifname) "?([^\s"!]+)/.exec(each)?.[1];
-    return isOfPort(each) && !narrowing.test(each) && (card === undefined || card === details.card?.name);
+    return (
+      isOfPort(each, port) && !narrowing.test(each) && (card === undefined || card === details.card?.name)
+    );
   });
   return rule === undefined ? undefined : ruleOf(host, rule);
+}
+
+/** One that leads a port elsewhere. That may be meant, as long as somebody answers there. */
+export function divertingRule({ host, details }: DetailedHost, port: number): Rule | undefined {
+  const rule = details.divertingRules?.find(
+    (each) => isOfPort(each, port) && !/ -s |saddr|udp|ip6|output/i.test(each),
+  );
+  return rule === undefined ? undefined : ruleOf(host, rule);
+}
+
+/** Undefined: it names none. */
+function isOfPort(rule: string, port: number): boolean | undefined {
+  const named = /dports? (\{.*?\}|\S+)/.exec(rule)?.[1];
+  return named === undefined ? undefined : namesPort(named, port);
 }
 
 /** Words of rules that mean some addresses, too many requests, or other packets than those of TCP that come in. */
@@ -118,8 +130,7 @@ const letIn = (addresses: readonly string[], hasUfw: boolean): string =>
 
 function takeOut(rule: string): string {
   if (rule.startsWith("nft ")) return rule.replace(/ # .*/s, "");
-  return (rule.startsWith("-A ") ? `iptables -D ${rule.slice(3)}` : `ip route del ${rule.trim()}`).replaceAll(
-    '"',
-    "",
-  );
+  return (
+    rule.startsWith("-") ? `iptables ${rule.replace("-A ", "-D ")}` : `ip route del ${rule.trim()}`
+  ).replaceAll('"', "");
 }

@@ -77,6 +77,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       admitsAll: text("admits-all") === "" ? undefined : true,
       members: text("members").match(/(?<=[{,] )[\d.]+(?=,| \})/g) ?? undefined,
       refusingRules: linesOf(text("rules")),
+      divertingRules: linesOf(text("diverting")),
       admittingRules: linesOf(text("admitting")),
       frontPorts: linesOf(text("front")).map(Number),
       fileSystems: readFileSystems(text),
