@@ -2,7 +2,8 @@ import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import type { HttpAnswer, PathAnswer, PathQuestion } from "../host/question.ts";
-import { bytesOf, linesSaid } from "../module-kit/answers.ts";
+import type { Step } from "../host/step.ts";
+import { bytesOf, linesSaid, namedLines } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { askSourceFile } from "../module-kit/attributes.ts";
@@ -47,10 +48,16 @@ const args = defineArgs(
 );
 type KeyArgs = z.infer<typeof args>;
 
-/** The files that hold a key whose fingerprint ends with $1. Left to itself gpg would make a ~/.gnupg, in a plan too. */
-const findSh = `[ -n "$1" ] && command -v gpg >/dev/null || exit 0
+/**
+ * The files that hold a key whose fingerprint ends with $1, and "expired FINGERPRINT FILE" of any key. Left to itself gpg
+ * would make a ~/.gnupg, in a plan too; without one, --show-keys dies of a key that has expired.
+ */
+const findSh = `[ -n "$1$2" ] && command -v gpg >/dev/null || exit 0
 for f in \${2:-/etc/apt/trusted.gpg /etc/apt/trusted.gpg.d/*}; do [ -f "$f" ] || continue
-gpg --no-options --no-keyring --trust-model always --show-keys --with-colons -- "$f" 2>/dev/null | grep -qi "^fpr:.*$1:" && printf '%s\\n' "$f"; done; exit 0`;
+keys=$(gpg --no-options --no-keyring --trust-model always --batch --output /dev/null --with-colons --with-fingerprint --with-fingerprint -- "$f" 2>/dev/null)
+[ -n "$1" ] && printf '%s\\n' "$keys" | grep -qi "^fpr:.*$1:" && printf '%s\\n' "$f"
+case $keys in *pub:e:*) for key in $(printf '%s\\n' "$keys" | sed -n '/^pub:e:/{n;s/^fpr:*\\([0-9A-F]*\\):$/\\1/p;}'); do
+printf 'expired %s %s\\n' "$key" "$f"; done;; esac; done; exit 0`;
 
 const idOf = ({ id }: KeyArgs): string => (id ?? "").replace(/^0x/, "").toUpperCase();
 
@@ -58,6 +65,7 @@ interface KeyState {
   readonly distrust: string | undefined;
   /** Files that hold the key. */
   readonly holders: readonly string[];
+  readonly expired: readonly { readonly fingerprint: string; readonly file: string }[];
   /** The fingerprint that they were sought by, where the task gives no id. */
   readonly sought: string | undefined;
   readonly file: PathAnswer | undefined;
@@ -109,7 +117,10 @@ const read = (
   known: KeyState | undefined,
 ): KeyState => ({
   sought: idToRemove(given, known),
-  holders: linesSaid(holders),
+  holders: linesSaid(holders).filter((line) => !line.startsWith("expired ")),
+  expired: namedLines(holders)
+    .all("expired")
+    .map((line) => ({ fingerprint: line.replace(/ .*/, ""), file: line.replace(/^\S* /, "") })),
   distrust: distrustIn(holders) ?? files.file?.distrust,
   ...files,
 });
@@ -117,8 +128,9 @@ const read = (
 function plan(given: KeyArgs, state: KeyState): Plan {
   if (state.distrust !== undefined) return refuse(state.distrust);
   if (given.state === "absent" && given.id !== undefined) return planAbsent(given, state, idOf(given));
-  if (given.id !== undefined && state.holders.length > 0) return nothing;
-  if (given.keyserver !== undefined) return planKeyserver(given, state);
+  if (given.id !== undefined && state.holders.length > 0 && planExpired(state, idOf(given)) === undefined)
+    return nothing;
+  if (given.keyserver !== undefined) return planExpired(state, idOf(given)) ?? planKeyserver(given, state);
   if (given.url !== undefined && state.fetched === undefined) return { ...nothing, again: true };
   if (state.fetched !== undefined && (state.fetched.failure !== undefined || state.fetched.status !== 200)) {
     const why = state.fetched.failure ?? `it answered ${state.fetched.status}`;
@@ -152,6 +164,8 @@ function planBytes(given: KeyArgs, bytes: Uint8Array, state: KeyState): Plan {
       `what was given is ${keyFingerprint(bytes) ?? "no key that can be read"}, not the key ${given.id}`,
       "if that is the key that you want, it is what id shall say",
     );
+  const renewal = planExpired(state, idOf(given) || keyFingerprint(bytes));
+  if (renewal !== undefined) return renewal;
   const current = isArmoured ? state.armoured : state.binary;
   const wanted = given.keyring === undefined ? bytes : keyringWith(bytes, given.keyring, current);
   if ("refused" in wanted) return refuse(wanted);
@@ -162,6 +176,20 @@ function planBytes(given: KeyArgs, bytes: Uint8Array, state: KeyState): Plan {
     sha256: digestOf(wanted, "sha256"),
     wanted: { mode: { kind: "octal", bits: 0o644 } },
   });
+}
+
+/** Its makers prolong a key under the same fingerprint, and apt heeds the first that it finds: the old one goes before. */
+function planExpired({ expired }: KeyState, id: string | undefined): Plan | undefined {
+  const steps = expired
+    .filter(({ fingerprint }) => id !== undefined && fingerprint.endsWith(id))
+    .map(
+      ({ fingerprint, file }): Step => ({
+        do: "run",
+        why: `take the expired key out of ${file}`,
+        argv: ["sh", "-c", removeSh, "sh", file, fingerprint],
+      }),
+    );
+  return steps.length === 0 ? undefined : { steps, diffs: [], again: true };
 }
 
 /** A keyring may hold other keys too. apt passes over armour where the name does not end with .asc. */
