@@ -294,6 +294,7 @@ function outputOf(args: AptArgs, { summary }: AptState, outcome: Outcome): JsonO
   const stdout = outcome.steps.length === 0 ? none : ran.stdout;
   if (stdout === undefined) return {};
   return {
+    ...(upgradeOf(args) !== "no" && !outcome.failed && { msg: stdout }),
     stdout,
     stdout_lines: linesOf(stdout),
     stderr: ran.stderr,
@@ -312,8 +313,10 @@ export default defineModule({
   ask: (args, context) => askApt(args, context),
   read: (answers, args, _context, known: AptState | undefined) => readApt(answers, args, known),
   plan,
-  result(state, outcome, args) {
-    const updated = outcome.steps.some(({ step }) => isUpdate(step));
+  result(state, outcome, args, context) {
+    // Whether the lists brought anything new is known only where they were looked at again.
+    const fetched = context.round > 0 ? state.isRenewed : outcome.steps.some(({ step }) => isUpdate(step));
+    const updated = context.check ? isStale(args, state, context) : fetched;
     return {
       cache_updated: updated,
       cache_update_time: state.fetchedAt,

@@ -17,6 +17,7 @@ interface DebState {
   readonly name: string | undefined;
   readonly version: string;
   readonly installed: string;
+  readonly recommends: boolean;
 }
 
 /** With an address: what is known after each round. */
@@ -36,6 +37,7 @@ const debSh = `drop() { case $2 in "$3"|always) rm -f -- "$1";; esac; exit 0; }
 v=$(dpkg-deb -f "$1" Version)
 i=$(dpkg-query -W -f='\${db:Status-Status} \${Version}\\n' "$n" 2>/dev/null | sed -n 's/^installed //p')
 printf '%s %s\\n' name "$n" version "$v" installed "$i"
+[ -z "$(dpkg-deb -f "$1" Recommends)" ] || echo recommends
 [ "$v" != "$i" ] || drop "$@" needless
 drop "$@" no`;
 
@@ -78,6 +80,7 @@ export function readDeb({ file, fetched }: Answered<ReturnType<typeof askDeb>>):
     name: said.one("name") || undefined,
     version: said.one("version"),
     installed: said.one("installed"),
+    recommends: said.has("recommends"),
   };
   return { known: "package", state };
 }
@@ -115,6 +118,15 @@ function planKeep(
 
 const removeAfterSh = `f=$1; shift; ${cleanUpSh('rm -f -- "$f"')}; "$@"`;
 
+/**
+ * $1 the file, $2 its package, then apt-get install. As with Ansible, what the file needs comes as any package does, with
+ * what that recommends; what the file itself recommends does not come.
+ */
+const needsFirstSh = `f=$1 n=$2; shift 2
+needs=$("$@" -s --no-install-recommends "$f" 2>/dev/null | sed -n 's/^Inst \\([^ ]*\\) (.*/\\1/p' | grep -vxF -e "$n" -e "$n:$(dpkg-deb -f "$f" Architecture)")
+[ -z "$needs" ] || "$@" $needs || exit
+"$@" --no-install-recommends "$f"`;
+
 function planInstall(args: DebArgs, state: DebState, context: ModuleContext): Plan {
   const file = fileOf(args, context);
   const isFetched = addressOf(args) !== undefined;
@@ -122,7 +134,11 @@ function planInstall(args: DebArgs, state: DebState, context: ModuleContext): Pl
   if (state.name === undefined) return refuse(`"${args.deb}" is not a package file`);
   if (state.installed === state.version) return nothing;
   const why = `install ${state.name}`;
-  const install = aptStep(why, aptGet(["install"], [file], args), args);
+  const command =
+    state.recommends && args.install_recommends !== false
+      ? ["sh", "-c", needsFirstSh, "sh", file, state.name, ...aptGet(["install"], [], args)]
+      : aptGet(["install"], [file], args);
+  const install = aptStep(why, command, args);
   const before = state.installed === "" ? "" : `${state.name} ${state.installed}\n`;
   return {
     steps: [

@@ -26,7 +26,7 @@ interface Asked extends AptRequest {
 export interface AptState {
   readonly lists: number;
   readonly fetchedAt: number;
-  /** Since the round before. */
+  /** Since the first round. */
   readonly isRenewed: boolean;
   readonly packages: readonly PackageAnswer[];
   /** Lines of apt-get -s, where the package database alone does not tell. */
@@ -102,7 +102,7 @@ export function readApt(
     isInterrupted: lists?.has("interrupted") ?? false,
     lists: Number(lists?.one("lists") ?? 0),
     fetchedAt,
-    isRenewed: known !== undefined && known.fetchedAt !== fetchedAt,
+    isRenewed: known !== undefined && (known.isRenewed || known.fetchedAt !== fetchedAt),
     simulation: simulation.filter((line) => /^[A-Z]/.test(line) && !isRefusal(line)),
     summary: simulation.find((line) => /^\d/.test(line)),
     refusals: simulation.filter(isRefusal),
