@@ -87,6 +87,8 @@ export type Step =
       readonly delayMs: number;
       readonly timeoutMs: number;
       readonly test?: readonly string[];
+      /** By this exit code the test says that waiting is in vain, and on stderr why. */
+      readonly hopelessCode?: number;
     };
 
 export interface StepResult {

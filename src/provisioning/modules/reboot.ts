@@ -1,14 +1,26 @@
+import { shellQuote } from "../../base/shell-quote.ts";
 import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, list, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { refuse } from "../module-kit/plan.ts";
 
+/** Where a command that failed leaves its words: nobody hears it any more. Others cannot write there. */
+const noteSh = `if [ "$(id -u)" = 0 ]; then note=/run/provision-reboot; else note=$HOME/.provision-reboot; fi`;
+
+/** A command that a signal ended may have been ended by the reboot. */
+const downSh = `sleep "$1"
+said=$(exec 2>&1; if [ -n "$2" ]; then eval "$2"; elif [ -d /run/systemd/system ]; then systemctl reboot --message="$3"; else shutdown -r now "$3" || reboot; fi)
+code=$?; [ $code = 0 ] || [ $code -gt 128 ] || { set -C; printf 'Reboot command failed with exit code %s: %s' $code "$said" >"$4"; }`;
+
 /** Sends the host down after the answer has left: a reboot at once would cut the connection under it. */
-const rebootSh = `PATH=$PATH:$1
-nohup sh -c 'sleep "$1"; if [ -n "$2" ]; then eval "$2"; elif [ -d /run/systemd/system ]; then systemctl reboot --message="$3"; else shutdown -r now "$3" || reboot; fi' sh "$2" "$3" "$4" >/dev/null 2>&1 </dev/null &`;
+const rebootSh = `PATH=$PATH:$1; ${noteSh}; rm -f -- "$note"
+nohup sh -c ${shellQuote(downSh)} sh "$2" "$3" "$4" "$note" >/dev/null 2>&1 </dev/null &`;
+
+const failedCode = 7;
 
 /** Up again only when it tells of another boot than the one we sent down (silence is none), and the test succeeds. */
-const newBootSh = `b=$(sh -c "$1" 2>/dev/null); [ -n "$b" ] && [ "$b" != "$2" ] && sh -c "$3"`;
+const newBootSh = `b=$(sh -c "$1" 2>/dev/null); if [ -n "$b" ] && [ "$b" != "$2" ]; then sh -c "$3" || exit 1; exit; fi
+${noteSh}; [ -s "$note" ] || exit 1; cat -- "$note" >&2; rm -f -- "$note"; exit ${failedCode}`;
 
 /** The kernel's boot, and when its first process began: a container that starts anew keeps the kernel. */
 const bootSh = "cat /proc/sys/kernel/random/boot_id; sed 's/.*) //' /proc/1/stat | cut -d ' ' -f 20";
@@ -58,6 +70,7 @@ export default defineModule({
           delayMs: (Math.max(args.pre_reboot_delay, 1) + args.post_reboot_delay) * 1000,
           timeoutMs: args.reboot_timeout * 1000,
           test: ["sh", "-c", newBootSh, "sh", args.boot_time_command, boot, args.test_command],
+          hopelessCode: failedCode,
         },
       ],
       diffs: [],

@@ -53,6 +53,18 @@ test("an archive that is unpacked belongs to whom the task becomes, who is not t
   expect(readdirSync(join(dir, "packed"))).toEqual(["source"]);
 });
 
+test("reboot: a command that fails is told at once, with its words", async () => {
+  const playbook = `- hosts: all
+  gather_facts: false
+  tasks:
+    - name: t
+      reboot: {reboot_command: "expr 6 + 7; exit 3"}
+      register: r
+      failed_when: "'Reboot command failed with exit code 3: 13' not in r.msg"
+`;
+  expect(failures(await runText({ playbook }))).toEqual([]);
+});
+
 test("reboot: a host that tells of no boot at all is not back", async () => {
   writeFileSync(join(dir, "silent"), "1\n");
   const args = `reboot_command: "rm {{ d }}/silent", boot_time_command: "cat {{ d }}/silent", reboot_timeout: 3`;

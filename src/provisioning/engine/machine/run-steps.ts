@@ -245,6 +245,7 @@ async function reconnect(
       const [result] = await shell.exchange([{ kind: "step", script, timeoutMs: limits.questionTimeoutMs }]);
       if (result?.code === 0) return done(true);
       last = new TextDecoder().decode(result?.stderr);
+      if (result !== undefined && result.code === step.hopelessCode) return done(false, last);
     } catch (error) {
       if (!(error instanceof ProvisionError)) throw error;
       last = error.message;
