@@ -18,12 +18,20 @@ const pythons = [
   "/usr/libexec/platform-python",
 ];
 
-/** sudo may leave root with the home of somebody else. Who has no home of his own gets a folder beside those of others. */
-const sh = `h=$HOME; [ -O "$h" ] || h=$(getent passwd "$(id -u)" | cut -d: -f6)
-if [ -O "$h" ] && [ -w "$h" ]; then d=$h/.provision/modules; else d=/tmp/.provision-$(id -u); fi
+/** A folder of this user, and no link. By one look: between two, another user could put something else at that name. */
+const ownSh = `u=$(id -u); own() { case $(stat -c %u:%A -- "$1" 2>/dev/null) in "$u":d$2*) ;; *) false;; esac; }`;
+
+/**
+ * sudo may leave root with the home of somebody else, and a task may name one where all can write (HOME: /tmp). Who has no
+ * home of his own gets a folder beside those of others.
+ */
+const sh = `${ownSh}
+home() { [ -n "$h" ] && own "$h/." '???????-'; }
+h=$HOME; home || { h=$(getent passwd "$u" | cut -d: -f6); home; } || h=
+if [ -w "$h" ]; then d=$h/.provision/modules; else d=/tmp/.provision-$u; fi
 a=$1 p=; if [ -n "$2" ]; then set -- "$2"; else set -- ${pythons.join(" ")}; fi
 for w do if command -v "\${w%% *}" >/dev/null 2>&1; then p=$w; break; fi; done
-printf 'folder %s\\npython %s\\n' "$d" "$p"; if [ -O "$d" ] && [ ! -L "$d" ] && [ -f "$d/$a" ]; then echo archive; fi`;
+printf 'folder %s\\npython %s\\n' "$d" "$p"; if own "$d" && [ -f "$d/$a" ]; then echo archive; fi`;
 
 /** `python`: undefined where the host's own is looked for. */
 export const askPlaces = (archive: string, python: string | undefined): ScriptQuestion => ({
@@ -41,8 +49,9 @@ export function readPlaces(answer: ScriptAnswer): HostPlaces {
   };
 }
 
-const makeFolderSh = `[ -O "$1" ] || { umask 077; mkdir -p -- "$1"; } || exit
-if [ -O "$1" ] && [ ! -L "$1" ]; then chmod 700 -- "$1"; else printf '%s belongs to somebody else\\n' "$1" >&2; exit 1; fi`;
+const makeFolderSh = `${ownSh}
+[ -O "$1" ] || { umask 077; mkdir -p -- "$1"; } || exit
+if own "$1"; then chmod 700 -- "$1"; else printf '%s belongs to somebody else\\n' "$1" >&2; exit 1; fi`;
 
 /** An archive has its content's hash for a name: one that is there is the right one. */
 export const bringArchive = (folder: string, archive: string, bytes: Uint8Array): readonly Step[] => [
