@@ -24,6 +24,8 @@ function localPath(args: FetchArgs, { host, beside }: SourceContext): string {
 
 const notThere = "the remote file does not exist, not transferring, ignored";
 
+const unreadable = (path: string): string => `file is not readable: ${path}`;
+
 const whenMissing = "src and dest are required";
 
 const noFolders = "remote file is a directory, fetch cannot work on directories";
@@ -76,6 +78,12 @@ export default defineModule({
         ? refuse(told(`"${path}" is not a file but a ${current.stat.type}`, noFolders))
         : nothing;
     }
+    if (current.denied === true) {
+      const fix = "become: true may help";
+      return args.fail_on_missing
+        ? refuse(told(`"${path}" may not be read`, unreadable(path), { fix }))
+        : nothing;
+    }
     const local = context.sources.dest;
     if (local?.kind === "tree") {
       return refuse(
@@ -91,15 +99,17 @@ export default defineModule({
     return { steps: [{ do: "fetch", why: `fetch ${path}`, path, to }], diffs: [] };
   },
   result: ({ current, sums }, { changed }, args, context) =>
-    current.stat.exists && current.stat.type === "file"
-      ? {
-          src: hostPath(args.src, context),
-          dest: localPath(args, context),
-          checksum: sums.one("sha1"),
-          remote_checksum: sums.one("sha1"),
-          md5sum: sums.one("md5"),
-          remote_md5sum: null,
-          file: changed ? undefined : hostPath(args.src, context),
-        }
-      : { msg: current.stat.exists ? `${noFolders}, not transferring, ignored` : notThere, file: args.src },
+    current.denied === true
+      ? { msg: `${unreadable(args.src)}, not transferring, ignored`, file: args.src }
+      : current.stat.exists && current.stat.type === "file"
+        ? {
+            src: hostPath(args.src, context),
+            dest: localPath(args, context),
+            checksum: sums.one("sha1"),
+            remote_checksum: sums.one("sha1"),
+            md5sum: sums.one("md5"),
+            remote_md5sum: null,
+            file: changed ? undefined : hostPath(args.src, context),
+          }
+        : { msg: current.stat.exists ? `${noFolders}, not transferring, ignored` : notThere, file: args.src },
 });

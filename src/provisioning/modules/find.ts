@@ -95,7 +95,7 @@ one() {
   find $l "$1" -mindepth 1 \${n:+-maxdepth "$n"} -exec sh -c "$apart" "stat -c '${statFormat}' --" {} + 2>/dev/null
   [ -z "$b" ] || printf 'below %s\\n' "$(find $l "$1" -mindepth "$b" -maxdepth "$b" -print0 2>/dev/null | tr -dc '\\0' | wc -c)"
 }
-for p do [ -d "$p" ] || { printf 'missing %s\\n' "$p"; continue; }; one "$p"; done
+for p do [ -d "$p" ] && [ -r "$p" ] || { printf 'missing %s\\n' "$p"; continue; }; one "$p"; done
 [ -z "$c" ] || { echo contains; g=-P; export LC_ALL=C.UTF-8; echo 1 | grep -qP '\\d' 2>/dev/null || { g=-E; c=$e; }
 export c; for p do each "$p" sh -c "$apart" "grep -l $g $z -e \\"\\$c\\" --"; done; }
 [ -z "$h" ] || { echo sums; for p do each "$p" sh -c "$apart" "$h --"; done; }
@@ -276,7 +276,7 @@ export default defineModule({
       warnings:
         state.missing.length === 0
           ? undefined
-          : state.missing.map((path) => `Skipped '${path}': it is not a directory`),
+          : state.missing.map((path) => `Skipped '${path}': it is not a directory that may be read`),
       examined: state.found.length + state.below,
       skipped_paths: Object.fromEntries(state.missing.map((path) => [path, `'${path}' is not a directory`])),
     };

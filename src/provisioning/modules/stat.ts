@@ -7,7 +7,7 @@ import { choice, defineArgs, field, flag, readPath, refused } from "../module-ki
 import { defineModule } from "../module-kit/define-module.ts";
 import { digestAlgorithms } from "../module-kit/digest.ts";
 import { hostPath } from "../module-kit/host-path.ts";
-import { nothing } from "../module-kit/plan.ts";
+import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { statResult } from "../module-kit/stat-result.ts";
 
 /** $1 the path, $2 the algorithm; $3 to $5 are empty unless the mime type, following links and flags are wanted. */
@@ -144,8 +144,13 @@ export default defineModule({
     };
   },
   read: ({ answer, more }): StatState => ({ answer, more: namedLines(more) }),
-  plan: () => nothing,
-  result: (current, _outcome, args, context) => ({
-    stat: resultOf(hostPath(args.path, context), current, args),
-  }),
+  // "It is not there" would have the playbook make anew what may well be there.
+  plan: ({ path }, { answer }) =>
+    answer.denied === true
+      ? refuse(
+          told(`this user may not look at "${path}"`, "Permission denied", { fix: "become: true may help" }),
+        )
+      : nothing,
+  result: (current, { failed }, args, context): JsonObject =>
+    failed ? {} : { stat: resultOf(hostPath(args.path, context), current, args) },
 });
