@@ -65,7 +65,7 @@ function assembled(given: AssembleArgs, fragments: readonly Fragment[]): Uint8Ar
   for (const [index, { bytes }] of chosen.entries()) {
     // An empty one too.
     if (index > 0 && chosen[index - 1]?.bytes.at(-1) !== 10) parts.push(Buffer.from("\n"));
-    if (index > 0 && delimiter !== undefined) {
+    if (index > 0 && delimiter) {
       parts.push(Buffer.from(delimiter.endsWith("\n") ? delimiter : `${delimiter}\n`));
     }
     parts.push(Buffer.from(bytes));

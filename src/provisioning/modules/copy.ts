@@ -115,6 +115,7 @@ function treeGoal(args: CopyArgs, context: ModuleContext): TreeGoal | undefined 
     directoryMode: args.directory_mode,
     force: args.force,
     backup: args.backup,
+    validate: args.validate,
     diff: context.diff,
   };
 }

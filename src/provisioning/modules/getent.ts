@@ -44,8 +44,16 @@ export default defineModule({
   result(answer, { failed }, args) {
     if (failed) return {};
     const separator = args.split ?? (colonDatabases.includes(args.database) ? ":" : /\s+/);
-    const rows = linesSaid(answer).map((line) => line.split(separator));
-    const found = Object.fromEntries(rows.map(([name = "", ...fields]) => [name, fields]));
+    const rows = linesSaid(answer).map((line) =>
+      (separator instanceof RegExp ? line.trim() : line).split(separator),
+    );
+    // A name that comes several times (a service of tcp and udp) has a list of its entries.
+    const found = Object.fromEntries(
+      [...Map.groupBy(rows, ([name = ""]) => name)].map(([name, own]) => {
+        const entries = own.map((row) => row.slice(1));
+        return [name, entries.length === 1 ? entries.flat() : entries];
+      }),
+    );
     const missing = answer.code === 2 ? { [args.key]: null } : {};
     return {
       ansible_facts: { [`getent_${args.database}`]: { ...found, ...missing } },

@@ -25,6 +25,7 @@ export interface TreeGoal {
   readonly directoryMode?: Mode | undefined;
   readonly force: boolean;
   readonly backup: boolean;
+  readonly validate?: string | undefined;
   readonly diff: boolean;
 }
 
@@ -82,6 +83,7 @@ function planEntry(goal: TreeGoal, { path: relative, mode, entry }: TreeEntry, a
     sha256: entry.sha256,
     wanted,
     backup: goal.backup,
+    validate: goal.validate,
     follow: false,
   });
 }
