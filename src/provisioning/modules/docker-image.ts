@@ -318,6 +318,20 @@ function nameSteps(given: ImageArgs, { image, named }: ImageState): readonly Ste
 const after = (given: ImageArgs) =>
   given.state === "absent" ? undefined : askDocker(given, "image", "inspect", "--", referenceOf(given));
 
+/** By the first word of a step: playbooks look for these in `actions`. */
+const deeds: Readonly<Record<string, string>> = {
+  pull: "Pulled",
+  build: "Built",
+  load: "Loaded",
+  remove: "Removed",
+  write: "Archived",
+  name: "Tagged",
+  push: "Pushed",
+};
+
+const actionOf = ({ why }: Step): string =>
+  why.replace(/^(\w+) (?:the image )?/, (_, verb: string) => `${deeds[verb] ?? verb} image `);
+
 export default defineModule({
   kind: "host",
   name: "docker_image",
@@ -331,13 +345,14 @@ export default defineModule({
   plan,
   after,
   result(state, outcome, given) {
-    if (given.state === "absent") return { image: outcome.changed ? { state: "Deleted" } : {} };
+    const actions = outcome.steps.flatMap(({ step, result }) => (result.ok ? actionOf(step) : []));
+    if (given.state === "absent") return { actions, image: outcome.changed ? { state: "Deleted" } : {} };
     const image = outcome.after ? readInspected(outcome.after).found[0] : state.image;
     const builds = outcome.steps.filter(({ step }) => step.do === "run" && step.isTold === true);
-    if (builds.length === 0) return { image: image ?? {} };
+    if (builds.length === 0) return { actions, image: image ?? {} };
     // BuildKit tells all on the other stream.
     const output = outcomeOutput({ ...outcome, steps: builds });
     const stdout = output.stdout.trim() || output.stderr.trim();
-    return { image: image ?? {}, stdout, stdout_lines: linesOf(stdout) };
+    return { actions, image: image ?? {}, stdout, stdout_lines: linesOf(stdout) };
   },
 });

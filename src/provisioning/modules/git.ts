@@ -60,6 +60,10 @@ type GitArgs = z.infer<typeof args>;
 const destOf = ({ dest }: GitArgs, context: ModuleContext): string =>
   dest === undefined ? "" : hostPath(dest, context);
 
+/** An address is no path: only ~ at its start is expanded. */
+const withHome = (given: GitArgs, context: ModuleContext): GitArgs =>
+  given.repo.startsWith("~") ? { ...given, repo: hostPath(given.repo, context) } : given;
+
 /**
  * An http address with a password in it would stand in git's argv and in the checkout's configuration. So git gets the
  * address without it, and the password as a header for that server, by the variable that its children read too.
@@ -330,22 +334,26 @@ export default defineModule({
   example:
     "- name: our own tools\n  git: {repo: 'https://git.example.com/tools.git', dest: /opt/tools, version: v1.4}\n",
   reads: "world",
-  ask: (given, context) => ({
-    of: "script",
-    sh: vettingSh(given, context) + lookSh,
-    args: [
-      given.executable,
-      destOf(given, context),
-      repoOf(given).address,
-      given.remote,
-      given.bare ? "bare" : "",
-      sshCommand(given, context),
-      repoOf(given).config,
-    ],
-  }),
+  ask(written, context) {
+    const given = withHome(written, context);
+    return {
+      of: "script",
+      sh: vettingSh(given, context) + lookSh,
+      args: [
+        given.executable,
+        destOf(given, context),
+        repoOf(given).address,
+        given.remote,
+        given.bare ? "bare" : "",
+        sshCommand(given, context),
+        repoOf(given).config,
+      ],
+    };
+  },
   read: readGit,
-  plan,
-  result(state, { failed, steps }, given) {
+  plan: (given, state, context) => plan(withHome(given, context), state, context),
+  result(state, { failed, steps }, written, context) {
+    const given = withHome(written, context);
     const target = state.refs && targetOf(given, state.refs, state);
     // To Ansible a checkout that is missing is a change, also where it is not to be made.
     if (!failed && !state.isThere && !given.clone)

@@ -8,6 +8,9 @@ import { nothing } from "../module-kit/plan.ts";
 const namesSh = `printf 'now %s\\nsaved %s\\n' "$(hostname)" "$(head -n 1 /etc/hostname 2>/dev/null)"
 sed 's/^/hosts /' /etc/hosts 2>/dev/null; exit 0`;
 
+/** Debian's program refuses an underscore, which the kernel takes. */
+const tellKernelSh = 'hostname "$1" 2>/dev/null || echo "$1" >/proc/sys/kernel/hostname';
+
 export default defineModule({
   kind: "host",
   name: "hostname",
@@ -19,9 +22,7 @@ export default defineModule({
     },
     {
       check: ({ name }) =>
-        /^[A-Za-z0-9]([A-Za-z0-9.-]{0,62}[A-Za-z0-9])?$/.test(name)
-          ? undefined
-          : `"${name}" is not a host's name`,
+        /^[A-Za-z0-9]([\w.-]{0,62}[A-Za-z0-9])?$/.test(name) ? undefined : `"${name}" is not a host's name`,
     },
   ),
   example: "- name: called as in the inventory\n  hostname: {name: '{{ inventory_hostname }}'}\n",
@@ -46,7 +47,8 @@ export default defineModule({
       from: { bytes: bytesOf(`${name}\n`) },
       mode: "0644",
     };
-    const live = { do: "run" as const, why: `name the host ${name}`, argv: ["hostname", name] };
+    const argv = name.includes("_") ? ["sh", "-c", tellKernelSh, "sh", name] : ["hostname", name];
+    const live = { do: "run" as const, why: `name the host ${name}`, argv };
     return { steps: [...(saved === name ? [] : [file]), ...(now === name ? [] : [live])], diffs };
   },
   /** Of a name that was right already the facts know more: what the resolver says. */

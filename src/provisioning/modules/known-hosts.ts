@@ -39,14 +39,22 @@ interface KeyLine {
   readonly names: string;
   readonly type: string;
   readonly data: string;
+  readonly comment: string;
 }
 
 /** "host type data": markers such as @cert-authority stand in front. */
 function readLine(line: string): KeyLine | undefined {
   const words = line.trim().split(/\s+/);
-  const [marker = "", names = "", type = "", data = ""] = words[0]?.startsWith("@") ? words : ["", ...words];
-  return data === "" || line.startsWith("#") ? undefined : { marker, names, type, data };
+  const [marker = "", names = "", type = "", data = "", ...rest] = words[0]?.startsWith("@")
+    ? words
+    : ["", ...words];
+  return data === "" || line.startsWith("#")
+    ? undefined
+    : { marker, names, type, data, comment: rest.join(" ") };
 }
+
+const lineOf = ({ marker, names, type, data, comment }: KeyLine): string =>
+  `${marker} ${names} ${type} ${data} ${comment}`.trim();
 
 const isSameKey = (a: KeyLine, b: KeyLine): boolean =>
   a.marker === b.marker && a.type === b.type && a.data === b.data;
@@ -107,11 +115,11 @@ function edited(file: string, given: KnownArgs): string {
   const known = kept.flatMap((line) => isOf(line) ?? []);
   const missing = keys.filter((key) => !known.some((own) => isSameKey(key, own)));
   const added = missing.map((key) =>
-    `${key.marker} ${given.hash_host ? hiddenName(given.name, key) : key.names} ${key.type} ${key.data}`.trim(),
+    lineOf(given.hash_host ? { ...key, names: hiddenName(given.name, key) } : key),
   );
   const others = shortKey(given)
     .filter((key) => added.length > 0 && !given.hash_host && !names(key.names, given.name))
-    .map((key) => `${key.marker} ${key.names} ${key.type} ${key.data}`.trim())
+    .map(lineOf)
     .filter((line) => !kept.includes(line));
   return tableOf([...kept, ...added, ...others]);
 }

@@ -98,6 +98,16 @@ const mountsSh = `${safeReadsSh}
 ${vetSh}
 for path do vet "$path" 2>&1 || exit 7; done; cat /proc/self/mounts`;
 
+/** Some file systems know no remount. Only what stands in the table can be mounted again once it is gone. */
+function remountWords(given: MountArgs, { table }: MountState): readonly string[] {
+  const path = pathOf(given);
+  const { opts = "defaults" } = given;
+  if (opts !== "defaults") return ["mount", "-o", `remount,${opts}`, path];
+  if (removeEntry(table, { path }) === table) return ["mount", "-o", "remount", path];
+  const sh = 'mount "$@" -o remount || { umount "$1" && mount "$@"; }';
+  return ["sh", "-c", sh, "sh", path, ...(given.fstab === "/etc/fstab" ? [] : ["-T", given.fstab])];
+}
+
 function plan(given: MountArgs, state: MountState): Plan {
   if (state.distrust !== undefined) return refuse(state.distrust);
   const path = pathOf(given);
@@ -121,13 +131,7 @@ function plan(given: MountArgs, state: MountState): Plan {
   }
   if (given.state === "remounted") {
     if (!state.isMounted) return refuse(`nothing is mounted at "${path}"`);
-    run(
-      `mount ${path} anew`,
-      "mount",
-      "-o",
-      given.opts === undefined ? "remount" : `remount,${given.opts}`,
-      path,
-    );
+    run(`mount ${path} anew`, ...remountWords(given, state));
   }
   // What is not in the table is not ours: systemd mounts /tmp and /dev/shm without it.
   const removes = given.state === "absent" && isWritten;

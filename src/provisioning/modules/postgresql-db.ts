@@ -50,7 +50,7 @@ const args = defineArgs(
     comment: text("A comment on it; empty takes it away."),
     force: flag("With absent: end its connections.", { default: false }),
     target: path(
-      "The host's file for dump and restore: .sql, .tar, .pgc (custom) or .dir, .gz, .bz2 and .xz are packed. For rename: the new name.",
+      "The host's file for dump and restore: .sql, .tar, .pgc (custom) or .dir, .gz, .bz2 and .xz are packed; default: DB.sql in the working folder. For rename: the new name.",
     ),
     target_opts: text("More arguments of pg_dump, pg_restore or psql.", { default: "" }),
     dump_extra_args: text("More arguments of pg_dump.", { default: "" }),
@@ -61,8 +61,7 @@ const args = defineArgs(
   {
     check(given) {
       const { state, target = "", conn_limit, db } = given;
-      if (["dump", "restore", "rename"].includes(state) && target === "")
-        return requires("target", `with state "${state}"`);
+      if (state === "rename" && target === "") return requires("target", `with state "${state}"`);
       if (state === "rename" && db === target) return "the new name is the old one";
       if (!/^(-1|\d*)$/.test(conn_limit)) return `conn_limit wants a number, not "${conn_limit}"`;
       return loginProblem(given);
@@ -81,6 +80,8 @@ interface DatabaseState {
 }
 
 const isFile = ({ state }: Given): boolean => state === "dump" || state === "restore";
+
+const fileOf = ({ target, db }: Given): string => target || `${db}.sql`;
 
 /** SQL of what is missing. */
 function statementsFor(given: Given, { current, version }: DatabaseState): readonly string[] {
@@ -103,7 +104,7 @@ interface FileCommand {
 }
 
 function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusal {
-  const target = hostPath(given.target ?? "", context);
+  const target = hostPath(fileOf(given), context);
   const format = formats[/[^.]*$/.exec(target)?.[0] ?? ""];
   const isDump = given.state === "dump";
   const more = splitWords(`${isDump ? given.dump_extra_args : ""} ${given.target_opts}`);
@@ -125,11 +126,11 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
 function plan(given: Given, state: DatabaseState, context: ModuleContext): Plan {
   if (state.problem !== undefined) return refuse(state.problem);
   if (isFile(given)) {
-    if (!state.hasTarget) return refuse(`there is no ${given.target ?? ""} on the host`);
+    if (!state.hasTarget) return refuse(`there is no ${fileOf(given)} on the host`);
     const command = fileCommand(given, context);
     if ("refused" in command) return refuse(command);
     const why = given.state === "dump" ? `dump ${given.db} into` : `restore ${given.db} from`;
-    const step = postgresqlStep(`${why} ${given.target ?? ""}`, command, given, given.db);
+    const step = postgresqlStep(`${why} ${fileOf(given)}`, command, given, given.db);
     return { steps: [step], diffs: [], leavesNoTrace: given.state === "restore" };
   }
   const { current, hasTarget } = state;
@@ -166,7 +167,7 @@ export default defineModule({
       : askPostgresql(databaseQuestion(given, given.target ?? ""), given, given.maintenance_db),
     target:
       given.state === "restore"
-        ? { of: "path", path: hostPath(given.target ?? "", context), want: ["stat"], follow: true }
+        ? { of: "path", path: hostPath(fileOf(given), context), want: ["stat"], follow: true }
         : undefined,
   }),
   read({ database, target }): DatabaseState {

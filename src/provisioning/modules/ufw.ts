@@ -1,6 +1,6 @@
 import type { z } from "zod";
 import type { Step } from "../host/step.ts";
-import { linesSaid } from "../module-kit/answers.ts";
+import { linesOf, linesSaid, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, refused, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
@@ -80,12 +80,21 @@ function ruleWords(given: UfwArgs): readonly string[] {
 }
 
 /** Its status, its settings (which the status of a firewall that is off does not tell), and its rules of each family. */
-const statusSh = `command -v ufw >/dev/null || exit 7; LC_ALL=C ufw status
+const statusSh = `command -v ufw >/dev/null || exit 7; LC_ALL=C ufw status verbose
 grep -h '^DEFAULT_[A-Z]*_POLICY=' /etc/default/ufw; grep -h '^LOGLEVEL=' /etc/ufw/ufw.conf
 for d in /lib/ufw /etc/ufw /var/lib/ufw; do
   [ ! -r $d/user.rules ] || sed -n 's/^### tuple/v4 &/p' $d/user.rules
   [ ! -r $d/user6.rules ] || sed -n 's/^### tuple/v6 &/p' $d/user6.rules
 done`;
+
+const askStatus = { of: "script", sh: statusSh, args: [] } as const;
+
+/** What ufw itself said. */
+const shownStatus = (lines: readonly string[]): string =>
+  lines
+    .filter((line) => !/^(DEFAULT_\w+=|LOGLEVEL=|v[46] ###)/.test(line))
+    .join("\n")
+    .trimEnd();
 
 interface UfwState {
   readonly hasUfw: boolean;
@@ -177,7 +186,7 @@ export default defineModule({
     "- name: the console is for the office\n  ufw: {rule: allow, to_port: '8080', proto: tcp, from_ip: 10.1.0.0/16}\n",
   reads: "host",
   ask: (given) => ({
-    status: { of: "script", sh: statusSh, args: [] },
+    status: askStatus,
     dryRun:
       given.rule === undefined
         ? undefined
@@ -185,12 +194,17 @@ export default defineModule({
   }),
   read: ({ status, dryRun }): UfwState => ({
     hasUfw: status.code !== 7,
-    status: linesSaid(status),
+    status: linesOf(textOf(status.stdout)),
     dryRun: dryRun === undefined ? [] : linesSaid(dryRun),
     dryRunCode: dryRun?.code ?? 0,
   }),
   plan,
-  result: (_state, outcome, given) => ({
+  after: () => askStatus,
+  result: (state, outcome, given, { check }) => ({
+    ...(!check &&
+      !outcome.failed && {
+        msg: shownStatus(outcome.after ? linesOf(textOf(outcome.after.stdout)) : state.status),
+      }),
     commands: outcome.steps.flatMap(({ step }) => (step.do === "run" ? [step.argv.join(" ")] : [])),
     rule: given.rule && ruleWords(given).join(" "),
   }),

@@ -180,11 +180,16 @@ function hasConnections(table: string, given: WaitArgs): boolean {
   const port = (given.port ?? 0).toString(16).toUpperCase().padStart(4, "0");
   const states = new Set(given.active_connection_states.map((name) => stateNumbers[name]));
   const excluded = (given.exclude_hosts ?? []).flatMap((address) => procAddress(address) ?? []);
+  // With 0.0.0.0, and with a name that only the host could resolve, all of its addresses count.
+  const own =
+    given.host === "0.0.0.0" ? "" : (procAddress(given.host.replace(/^localhost$/, "127.0.0.1")) ?? "");
   return table.split("\n").some((line) => {
     const [, local = "", remote = "", state = ""] = line.trim().split(/\s+/);
     const from = remote.split(":")[0] ?? "";
     return (
-      local.endsWith(`:${port}`) && states.has(state) && !excluded.some((address) => from.endsWith(address))
+      local.endsWith(`${own}:${port}`) &&
+      states.has(state) &&
+      !excluded.some((address) => from.endsWith(address))
     );
   });
 }
@@ -205,6 +210,7 @@ function plan(given: WaitArgs, seen: Seen, context: ModuleContext): Plan {
 
 function lateWords({ host, path, port, state }: WaitArgs): string {
   const what = port === undefined ? `file ${path}` : `${host}:${port}`;
+  if (state === "drained") return `Timeout when waiting for ${what} to drain`;
   if (state === "stopped") return `Timeout when waiting for ${what} to stop.`;
   return `Timeout when waiting for ${state === "absent" ? `${path ?? what} to be absent.` : what}`;
 }

@@ -158,6 +158,7 @@ describe("what is registered after the steps", () => {
       { status: 3, container: { Id: "new", Output: "out err" } },
     ],
     ["reboot", {}, {}, { rebooted: true, elapsed: 3 }],
+    ["docker_image", { name: "i", source: "pull" }, {}, { actions: ["Pulled image i:latest"] }],
     ["wait_for_connection", {}, {}, { elapsed: 1 }],
     ["ufw", { logging: "off" }, {}, { commands: [expect.stringMatching(/ufw.* logging off$/)] }],
     ["script", { cmd: "s" }, { sources: { src: "x" }, step: { stdout: "a\n" } }, { stdout: "a\n", rc: 0 }],

@@ -270,7 +270,7 @@ describe("mount", () => {
     [{ state: "unmounted" }, line, ["umount /m"]],
     [{ state: "unmounted" }, "", []],
     [{ state: "absent_from_fstab" }, line, ['write /etc/fstab ""']],
-    [{ state: "remounted" }, line, ["mount -o remount /m"]],
+    [{ state: "remounted" }, line, [`sh -c 'mount "$@" -o remount || { umount "$1" && mount "$@"; }' sh /m`]],
     [{ state: "remounted", opts: "ro" }, line, ["mount -o remount,ro /m"]],
     [{ ...entry, state: "ephemeral" }, line, []],
   ])("%j while %j is mounted", async (args, mounts, steps) => {
