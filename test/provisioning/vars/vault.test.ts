@@ -10,6 +10,9 @@ test.each([
   ["hunter22", ["hunter22"]],
   ["password: hunter22  \ntoken: 't0ken' \n", ["hunter22", "t0ken"]],
   ["password: hunter22\r\ntoken: 't0ken'\r\n", ["hunter22", "t0ken"]],
+  ["db: {password: hunter22}\nusers: [{name: a, pin: 123456}]", ["hunter22", "123456"]],
+  ['{"db": {"password": "hunter22"}}', ["hunter22"]],
+  ["a: hunter22 # old\nb: 'it''s mine'\n\"my key\": t0ken", ["hunter22", "it's mine", "t0ken"]],
   ["keys:\n  - first-key\n  - name: four", ["first-key", "four"]],
   ["user: ann\npassword: 'hunter22'\ntoken: \"t0ken\"\nok: true\n- host: '{{ x }}'", ["hunter22", "t0ken"]],
 ])("what stands in %j is hidden from then on, but no common words", (text, hidden) => {

@@ -14,6 +14,8 @@ import {
   timingSafeEqual,
 } from "node:crypto";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
+import type { SourceNode } from "../../source/node.ts";
+import { parseYaml } from "../../source/parse-yaml.ts";
 import { defaultVaultId, type Envelope, formatEnvelope, parseEnvelope } from "./envelope.ts";
 
 export interface VaultSecret {
@@ -146,16 +148,36 @@ const maskedFileBytes = 65_536;
 const leastSecretLength = 4;
 
 /**
- * The texts to mask: the whole value and, if it is YAML, the scalars of each line. Words like true are no secrets,
- * templates are not values yet.
+ * The texts to mask: the whole value, what stands on each line, and every scalar if it is YAML or JSON. Words like true
+ * are no secrets, templates are not values yet.
  */
 function secretsIn(plaintext: string): string[] {
   const lines = plaintext.split("\n").map((line) => line.replace(/^\s*(?:- )?(?:[\w."'-]+:\s+)?/, "").trim());
   const values = lines.map((line) => line.replace(/^(['"])(.*)\1$/, "$2"));
-  return [plaintext.trim(), ...values].filter(
+  return [plaintext.trim(), ...values, ...scalarsIn(plaintext)].filter(
     (value) =>
       value.length >= leastSecretLength && !/^(?:true|false|null|none|---|#.*|.*:|.*\{\{.*)$/i.test(value),
   );
+}
+
+/** Lines do not tell those within brackets, before a comment or with escapes. */
+function scalarsIn(text: string): readonly string[] {
+  const within = (node: SourceNode): readonly string[] =>
+    node.kind === "map"
+      ? node.entries.flatMap(({ value }) => within(value))
+      : node.kind === "list"
+        ? node.items.flatMap(within)
+        : node.kind === "scalar"
+          ? [String(node.value).trim()]
+          : [];
+  try {
+    const node = parseYaml(text, "vault");
+    // A single value is not read as YAML by anybody.
+    return node.kind === "scalar" ? [] : within(node);
+  } catch (error) {
+    if (error instanceof ProvisionError) return [];
+    throw error;
+  }
 }
 
 function locked(id: string, secrets: readonly VaultSecret[], span: Span | undefined): ProvisionError {
