@@ -66,11 +66,11 @@ function inShell({ argv, stdin = new Uint8Array() }: RunStep): string[] {
  * tells a signal from an exit code above 128; bash says nothing.
  */
 const clocked = (command: string, nonce: string): string[] => [
-  `printf '%s began %s\\n' ${nonce} "$(date '+%Y-%m-%d %H:%M:%S.%N')"`,
+  `printf '%s began %s\\n' ${nonce} "$(PATH=$PATH:/usr/bin:/bin date '+%Y-%m-%d %H:%M:%S.%N')"`,
   "exec 8>&2 9>&1",
   `said=$(exec 2>&1; (exec ${command}) >&9 2>&8 8>&- 9>&-; exit $?); set -- $? "\${said:+killed}"`,
   `[ "$1" -gt 128 ] || { set -- "$1" ""; [ -z "$said" ] || printf '%s\\n' "$said" >&2; }`,
-  `printf '%s ended %s%s\\n' ${nonce} "$2" "$(date '+%Y-%m-%d %H:%M:%S.%N')"; exit "$1"`,
+  `printf '%s ended %s%s\\n' ${nonce} "$2" "$(PATH=$PATH:/usr/bin:/bin date '+%Y-%m-%d %H:%M:%S.%N')"; exit "$1"`,
 ];
 
 /** `cd -` means another directory than the one named "-". */
@@ -136,7 +136,7 @@ begin() { [ ! -d "./$n" ] || fail "$path is a directory"
 fill() { said=$(umask 077; set -C; dd bs=65536 conv=fsync 2>&1 >"./$n") || fail "$(printf '%s\\n' "$said" | grep -v '^[0-9]*+[0-9]* records ')"; }
 whole() { bytes=$(($(wc -c <"./$n"))); [ $bytes = $1 ] || fail "only $bytes of $1 bytes arrived"; }
 keep() { chown -- "$1" "./$n" 2>/dev/null || [ "$(id -u)" != 0 ] || fail 'the owner could not be kept'; }
-backup() { [ -e "../$n" ] || return 0; second=$(date +%Y-%m-%d@%H:%M:%S) number=$$
+backup() { [ -e "../$n" ] || return 0; second=$(PATH=$PATH:/usr/bin:/bin date +%Y-%m-%d@%H:%M:%S) number=$$
 while old=$n.$number.$second~; [ -e "../$old" ] || [ -L "../$old" ]; do number=$((number+1)); done
 how=-a; ! (cd -P .. && ours) || how=-aL; cp $how -- "../$n" "./$old" || exit
 [ -L "./$old" ] || { [ ! -u "./$old" ] && [ ! -g "./$old" ]; } || chmod ug-s "./$old" || exit; mv -f -- "./$old" .. || exit

@@ -6,6 +6,7 @@ import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import {
   askGuards,
+  givenPath,
   leftOut,
   readGuards,
   refusedRun,
@@ -72,8 +73,11 @@ export default defineModule({
         {
           do: "run",
           why: `run ${words[0]}`,
-          argv: expands ? ["sh", "-c", `exec ${words.map(expandingWord).join(" ")}`] : words,
+          argv: expands
+            ? [givenPath(context) ? "/bin/sh" : "sh", "-c", `exec ${words.map(expandingWord).join(" ")}`]
+            : words,
           stdin: stdinOf(args),
+          env: givenPath(context),
           clock: context.registers,
           cwd: args.chdir && hostPath(args.chdir, context),
         },

@@ -89,7 +89,8 @@ function sshCommand(given: GitArgs, context: ModuleContext): string {
     ...(given.ssh_opts === undefined ? [] : [given.ssh_opts]),
   ];
   // The task's own way to ssh stays, and gets the options.
-  const ssh = context.call?.environment["GIT_SSH_COMMAND"] ?? "ssh";
+  const { GIT_SSH_COMMAND: command, GIT_SSH: program } = context.call?.environment ?? {};
+  const ssh = command ?? (program === undefined ? "ssh" : shellQuote(program));
   return options.length === 0 ? "" : `${ssh} -o BatchMode=yes ${options.join(" ")}`;
 }
 

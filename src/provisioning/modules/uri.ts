@@ -94,8 +94,9 @@ const formType = "application/x-www-form-urlencoded";
 
 function bodyOf(given: UriArgs, context: ModuleContext, known: UriState | undefined): Body {
   const source = context.sources.src;
-  if (source?.kind === "file") return { bytes: source.bytes, type: formType };
-  if (known?.body !== undefined) return { bytes: known.body, type: formType };
+  const file = source?.kind === "file" ? source.bytes : known?.body;
+  if (file !== undefined)
+    return { bytes: file, type: given.body_format === "json" ? "application/json" : formType };
   const { body } = given;
   // As with Ansible, the format is told also where there is nothing to send: some servers take no POST without it.
   if (body === undefined && given.body_format === "json")

@@ -32,9 +32,18 @@ export function questionFrame(questions: readonly Question[], options: QuestionF
   };
 }
 
+const systemFolders = ["/usr/bin", "/bin", "/usr/sbin", "/sbin"];
+
+/** Our scripts need ls and cat whatever PATH a task sets. `command` and `shell` set it again, as it was given. */
+function withSystemFolders(path: string): string {
+  const given = path === "" ? [] : path.split(":");
+  return [...given, ...systemFolders.filter((folder) => !given.includes(folder))].join(":");
+}
+
 /** Names that sh cannot assign are set for single commands only (host/compile-step.ts). */
 export function withEnvironment(script: string, env: Env): string {
-  const exports = Object.entries(env)
+  const { PATH } = env;
+  const exports = Object.entries(PATH === undefined ? env : { ...env, PATH: withSystemFolders(PATH) })
     .filter(([name]) => isPlainName(name))
     .map(([name, value]) => `export ${name}=${shellQuote(value)}\n`);
   return exports.join("") + script;
