@@ -2,7 +2,7 @@
 import { namesAskedBy } from "../../host-names.ts";
 import type { AppDefinition } from "../model/app.ts";
 import { isToLive } from "../model/instance.ts";
-import { isWithin } from "../model/path-id.ts";
+import { ancestorsOf, root } from "../model/path-id.ts";
 import { type Definitions, dependenciesOf } from "./dependencies.ts";
 import type { AppChange } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
@@ -10,11 +10,20 @@ import { isReady } from "./readiness.ts";
 import type { RootChange } from "./root-change.ts";
 import { instancesOf } from "./state.ts";
 
-type Name = ReturnType<typeof namesAskedBy>[number];
+/** Each with its path: a site and its /api take nothing over from each other. */
+const namesOf = ({ labels }: AppDefinition): readonly string[] =>
+  namesAskedBy(labels).map(({ host, path }) => `${host} ${path}`);
 
-/** With the same path: a site and its /api take nothing over from each other. */
-const asksFor = ({ labels }: AppDefinition, { host, path }: Name): boolean =>
-  namesAskedBy(labels).some((own) => own.host === host && own.path === path);
+function byName(apps: Iterable<AppDefinition>): ReadonlyMap<string, readonly AppDefinition[]> {
+  const found = new Map<string, AppDefinition[]>();
+  for (const app of apps)
+    for (const name of namesOf(app)) {
+      const others = found.get(name);
+      if (others === undefined) found.set(name, [app]);
+      else others.push(app);
+    }
+  return found;
+}
 
 const isStopped = ({ from, to }: AppChange): boolean => (from?.instances ?? 0) > 0 && to?.instances === 0;
 
@@ -26,21 +35,23 @@ export function earlyHandover(
   toDo: readonly AppChange[],
 ): string | undefined {
   const stopped = new Set(toDo.filter(isStopped).map(({ id }) => id));
+  const changed = new Set(toDo.map(({ id }) => id));
   const willServe = ({ id, instances }: AppDefinition): boolean =>
     instances > 0 &&
-    (toDo.some((one) => one.id === id) ||
+    (changed.has(id) ||
       [...instancesOf(state, id).values()].some((one) => isToLive(one) && isReady(state, one, monotonic)));
+  let askers: ReturnType<typeof byName> | undefined;
   for (const { id, from, to } of toDo) {
     if (from === undefined || !stopped.has(id) || wanted.get(id)?.isDescribed !== true) continue;
-    const [names, places] = [namesAskedBy(from.labels), dependenciesOf(to, after.groups)];
-    if (names.length === 0 || places.length === 0) continue;
-    const needed = [...after.apps.values()].filter(
-      (app) => !stopped.has(app.id) && places.some((place) => isWithin(app.id, place)),
-    );
-    for (const name of names) {
-      const heirs = needed.filter((app) => asksFor(app, name));
-      if (heirs.length > 0 && !heirs.some(willServe))
-        return `${id} would leave its host name to ${heirs[0]?.id}, of which no instance serves: see to that first, or force it`;
+    const places = new Set(dependenciesOf(to, after.groups));
+    const isNeeded = (app: AppDefinition): boolean =>
+      [root, ...ancestorsOf(app.id), app.id].some((place) => places.has(place));
+    for (const name of places.size === 0 ? [] : namesOf(from)) {
+      askers ??= byName([...after.apps.values()].filter((app) => !stopped.has(app.id)));
+      const others = askers.get(name) ?? [];
+      const heir = others.find(isNeeded);
+      if (heir !== undefined && !others.some((app) => isNeeded(app) && willServe(app)))
+        return `${id} would leave its host name to ${heir.id}, of which no instance serves: see to that first, or force it`;
     }
   }
   return undefined;
