@@ -48,15 +48,10 @@ const everyMs = 1_000;
 /** So much is kept in the page. */
 const mostChars = 4 * 1024 * 1024;
 
-interface Log extends ShownLog {
-  /** Undefined: there is nothing earlier, or no room for it. */
-  readonly readEarlier?: (() => void) | undefined;
-}
-
-const nothing: Log = { pieces: [], isRead: false };
+const nothing: ShownLog = { pieces: [], isRead: false };
 
 /** `sandboxes`: undefined while it is not known where they are. */
-function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): Log {
+function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): ShownLog {
   const [log, setLog] = useState(nothing);
   const living = useRef(sandboxes);
   living.current = sandboxes;
@@ -66,7 +61,7 @@ function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): 
     let timer: number | undefined;
     let isOver = false;
     let [begin, end] = [0, 0];
-    const earlier = (): Log["readEarlier"] =>
+    const earlier = (): ShownLog["readEarlier"] =>
       merged.hasEarlier && end - begin < mostChars ? () => void readEarlier() : undefined;
     const readEarlier = async (): Promise<void> => {
       const { text, error } = await merged.readEarlier();

@@ -8,6 +8,8 @@ export interface ShownLog {
   readonly pieces: readonly Piece[];
   readonly error?: Error | undefined;
   readonly isRead: boolean;
+  /** Undefined: there is nothing earlier, or no room for it. */
+  readonly readEarlier?: (() => void) | undefined;
 }
 
 interface LogViewProps {
@@ -62,11 +64,15 @@ function Followed({ log }: { log: ShownLog }) {
     const isAtEnd = current.scrollTop + current.clientHeight >= current.scrollHeight - 8;
     before.current = { ...before.current, isAtEnd };
   };
+  const nothing =
+    log.readEarlier === undefined
+      ? "Nothing was written yet."
+      : "The last line is very long: Earlier reads it.";
   const isEmpty = log.error === undefined && log.pieces.length === 0;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls by keys
     <pre ref={box} tabIndex={0} onScroll={look}>
-      {isEmpty ? <span class="quiet">{log.isRead ? "Nothing was written yet." : "Loading…"}</span> : null}
+      {isEmpty ? <span class="quiet">{log.isRead ? nothing : "Loading…"}</span> : null}
       {log.pieces.map((piece) => (
         // Each is a text of its own, so that what is selected stays so while others come.
         <span key={piece.start}>{plainText(piece.text)}</span>

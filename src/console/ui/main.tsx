@@ -7,6 +7,7 @@ import { AppsPage } from "./apps-page.tsx";
 import { ClusterPage } from "./cluster-page.tsx";
 import { EditAppPage, NewAppPage } from "./editor.tsx";
 import { FilesPage } from "./files-page.tsx";
+import { keepSelection } from "./keep-selection.ts";
 import { Keys } from "./keys.tsx";
 import { linkTo, type Place } from "./route.ts";
 import { ShellAround } from "./shell.tsx";
@@ -99,4 +100,5 @@ function Page({ page, place }: { page: string; place: Place }) {
 }
 
 ignoreClicksOnWhatJustCame();
+keepSelection();
 render(<Console />, document.body);

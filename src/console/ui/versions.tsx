@@ -7,7 +7,7 @@ import { Ago, Empty } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { App, FailedDeployment } from "./marathon.ts";
 import { useShell } from "./shell.tsx";
-import { duration } from "./text.ts";
+import { duration, plural } from "./text.ts";
 
 interface Known {
   readonly versions: readonly string[];
@@ -71,12 +71,16 @@ interface ComparisonProps {
 }
 
 function Comparison({ app, path, version, stay }: ComparisonProps) {
-  const { act } = useShell();
-  const past = useLive<object>(`${path}/versions/${encodeURIComponent(version)}`, 60_000);
+  const { act, ask } = useShell();
+  const past = useLive<Pick<App, "instances">>(`${path}/versions/${encodeURIComponent(version)}`, 60_000);
   if (past.value === undefined) return <Empty>{past.error?.message ?? "…"}</Empty>;
   const lines = changedLines(inOrder(app), inOrder(past.value));
   const goBack = async (): Promise<void> => {
     stay();
+    // The number of then comes back too, and the version before is often the one that was suspended.
+    const text = `That version has no instances: the ${plural(app.instances, "instance")} of now will end.`;
+    const endsAll = past.value?.instances === 0 && app.instances > 0;
+    if (endsAll && !(await ask({ title: `Suspend ${app.id}?`, text, yes: "Go back and suspend it" }))) return;
     await act((force, warn) => call(`${path}?force=${force}`, "PUT", { version }, warn));
   };
   return (

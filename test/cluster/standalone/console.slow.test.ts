@@ -85,6 +85,13 @@ describe.skipIf(because(whyNoChromium))("Marathon's console", () => {
     await page.sees("17 MB");
     expect(await page.run(`getSelection().toString().trim()`)).toBe("/still");
     expect(await definition("/still")).toMatchObject({ instances: 1 });
+    // Words behind a part of their own sentence that changes.
+    await page.run(`new Promise((done) => {
+      const text = document.querySelector("main").appendChild(document.createTextNode("since 9 s: answered 404."));
+      document.addEventListener("selectionchange", () => setTimeout(() => done(text.data = "since 10 s: answered 404.")), { once: true });
+      getSelection().setBaseAndExtent(text, 11, text, 23);
+    })`);
+    expect(await page.run(`getSelection().toString()`)).toBe("answered 404");
   });
 
   test("a suspended app resumes with as many instances as it had", async () => {

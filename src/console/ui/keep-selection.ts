@@ -1,0 +1,58 @@
+/**
+ * A browser forgets what is selected in a text as soon as that is set anew, be it for a second more in "fails since 24 s".
+ * So the ends of the selection are put where the same words stand now.
+ */
+import { diffWordsWithSpace } from "diff";
+
+interface End {
+  readonly node: Node | null;
+  readonly offset: number;
+}
+
+/** Texts that differ in more words are not the same sentence any more. */
+const mostChanges = 200;
+
+export function keepSelection(): void {
+  const endsNow = (): readonly End[] => {
+    const now = getSelection();
+    if (now === null) return [];
+    return [
+      { node: now.anchorNode, offset: now.anchorOffset },
+      { node: now.focusNode, offset: now.focusOffset },
+    ];
+  };
+  let selected: readonly End[] = [];
+  const note = (): void => {
+    selected = getSelection()?.isCollapsed === false ? endsNow() : [];
+  };
+  // It is told later than the change of a text that was its cause.
+  document.addEventListener("selectionchange", note);
+  new MutationObserver((changes) => {
+    const befores = selected.map(({ node }) => changes.find(({ target }) => target === node)?.oldValue);
+    if (befores.every((before) => before === undefined)) return;
+    const [anchor, focus] = endsNow().map((now, index): End => {
+      const [end, before] = [selected[index], befores[index]];
+      if (end === undefined || before == null) return now;
+      const offset = placeIn(end.node?.nodeValue ?? "", before, end.offset);
+      return offset === undefined ? now : { node: end.node, offset };
+    });
+    if (anchor?.node?.isConnected && focus?.node?.isConnected)
+      getSelection()?.setBaseAndExtent(anchor.node, anchor.offset, focus.node, focus.offset);
+    note();
+  }).observe(document.body, { characterDataOldValue: true, subtree: true });
+}
+
+/** Where in `text` that is which was at `offset` in `before`. A word that became another is taken whole. */
+function placeIn(text: string, before: string, offset: number): number | undefined {
+  const parts = diffWordsWithSpace(before, text, { maxEditLength: mostChanges });
+  if (parts === undefined) return undefined;
+  let [left, place] = [offset, 0];
+  let isReplaced = false;
+  for (const { value, added, removed } of parts) {
+    if (left <= 0 && !(added && isReplaced)) break;
+    if (!removed) place += added ? value.length : Math.min(value.length, left);
+    if (!added) left -= value.length;
+    isReplaced = removed;
+  }
+  return place;
+}
