@@ -1,6 +1,7 @@
 /** The modules of others that playbooks name, by names that no two of them share. Each is read when a task uses it. */
 import { readFileSync } from "node:fs";
 import type { AnyModule } from "../module-kit/module.ts";
+import { resolveModule } from "../modules/index.ts";
 import { isAction } from "./companions.ts";
 import {
   type FoundModule,
@@ -89,11 +90,12 @@ export class ForeignModules {
     return missingModule(known.missing, known.why, this.#places);
   }
 
-  /** Two playbooks may each have a module of one name. */
+  /** Two playbooks may each have a module of one name, and the short name of one that is built in is taken. */
   #note(found: FoundModule): string {
-    const known = this.#known.get(found.name);
+    const own = resolveModule(found.name) === found.name ? `ansible.legacy.${found.name}` : found.name;
+    const known = this.#known.get(own);
     const isOther = known !== undefined && !("found" in known && known.found.file === found.file);
-    const name = isOther ? `${found.name} (${found.file})` : found.name;
+    const name = isOther ? `${own} (${found.file})` : own;
     if (!this.#known.has(name)) this.#known.set(name, { found });
     return name;
   }

@@ -97,7 +97,7 @@ export function moduleNamed(name: string, context: LoadContext) {
   const { catalogue } = context.options;
   const search = searchOf(context);
   return (
-    catalogue.foreign?.beside(name, search) ??
+    catalogue.foreign?.beside(name.replace(/^ansible\.legacy\./, ""), search) ??
     catalogue.resolve(name) ??
     // Ansible's folder of modules has pages of documentation for these.
     (Object.hasOwn(elsewhere, lastName(name)) ? undefined : catalogue.foreign?.find(name, search))
@@ -109,11 +109,19 @@ const searchOf = ({ role, playbookDir, collections }: LoadContext): ModuleSearch
   collections,
 });
 
+/** Who names a module in full does not mean the one that `library/` has of its last name. */
+function ansiblesOwn(module: string, context: LoadContext): string | undefined {
+  const { foreign, names } = context.options.catalogue;
+  const search = searchOf(context);
+  const isReplaced = names.includes(module) && foreign?.beside(module, search) !== undefined;
+  return foreign?.find(isReplaced ? `ansible.builtin.${module}` : module, search);
+}
+
 /** See Task.findStandIn. */
 export function standInFinder(module: string, context: LoadContext): () => string | undefined {
   let looked: { readonly found: string | undefined } | undefined;
   return () => {
-    looked ??= { found: context.options.catalogue.foreign?.find(module, searchOf(context)) };
+    looked ??= { found: ansiblesOwn(module, context) };
     return looked.found;
   };
 }
@@ -124,7 +132,7 @@ export function newerModule(module: string, { map }: TaskArgs, context: LoadCont
   const names = catalogue.argumentNames(module);
   const unknown = map.entries.map(keyOf).filter((name) => names?.includes(name) === false);
   if (unknown.length === 0 || catalogue.passesOver(module)) return undefined;
-  const found = catalogue.foreign?.find(module, searchOf(context));
+  const found = ansiblesOwn(module, context);
   return found !== undefined && catalogue.foreign?.takes(found, unknown) ? found : undefined;
 }
 
@@ -135,7 +143,9 @@ export const ofThisHost = (text: string): string =>
     (_all, kind: string) => (kind === "pkg" ? "package" : "service"),
   );
 
-function readArgs(module: string, value: SourceNode, context: LoadContext): TaskArgs {
+function readArgs(loaded: string, value: SourceNode, context: LoadContext): TaskArgs {
+  // A `command` of `library/` takes free text as the one that it replaces.
+  const module = /^ansible\.legacy\.(\w+)/.exec(loaded)?.[1] ?? loaded;
   const empty: MapNode = { kind: "map", entries: [], span: value.span };
   if (value.kind === "map") return { map: value, freeForm: undefined, variable: undefined };
   if (value.kind === "list") {
