@@ -14,7 +14,7 @@ import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module
 import type { Task } from "../../playbook/model.ts";
 import { lastName } from "../../source/full-names.ts";
 import type { Become } from "../../transport/become-methods.ts";
-import { omitPlaceholder } from "../../vars/expressions/globals.ts";
+import { omitPlaceholder } from "../../vars/expressions/omit-placeholder.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { type ActingUser, actingUserOf } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";

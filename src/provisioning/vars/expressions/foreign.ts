@@ -3,6 +3,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { type JsonValue, parseData } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { PluginCall, PluginKind } from "../plugins.ts";
+import { omitPlaceholder } from "./omit-placeholder.ts";
 import { fromPython, nodeToPython, toPython } from "./python-kinds.ts";
 import type { Runtime } from "./runtime.ts";
 import { type CallArgs, Fault, Undefined, type Value } from "./value.ts";
@@ -52,14 +53,17 @@ export function callForeign(
   return fromPython(parseData(answer.json));
 }
 
+/** Ansible always has them among its variables. Here they are known by name, and not listed. */
+const unlisted: readonly string[] = ["ansible_facts", "environment", "ansible_timeout"];
+
 /** Variables as they are written: a plugin renders those that it looks at. */
 export function variablesFor(runtime: Runtime): Pick<PluginCall, "variables" | "templates" | "hostvars"> {
   const { scope, searchPath } = runtime.context;
   // Nobody knows which facts a plugin looks at: this has them gathered, if the play gathers.
   scope.lookup("ansible_facts");
-  const known: Record<string, JsonValue> = {};
+  const known: Record<string, JsonValue> = { omit: omitPlaceholder };
   const templates: string[] = [];
-  for (const name of scope.names()) {
+  for (const name of new Set([...scope.names(), ...unlisted])) {
     const variable = name === "hostvars" || name === "vars" ? undefined : scope.lookup(name);
     if (variable?.kind === "data") known[name] = toPython(variable.withTimes ?? variable.value);
     else if (variable !== undefined) {

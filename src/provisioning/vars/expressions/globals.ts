@@ -1,6 +1,5 @@
 /** Names that every expression knows: functions, `omit`, `vars` and `hostvars`. A variable of the same name wins. */
 
-import { randomBytes } from "node:crypto";
 import type { SourceNode } from "../../source/node.ts";
 import { toPlain } from "../../source/to-plain.ts";
 import { makeDateTime } from "./date-time.ts";
@@ -8,13 +7,11 @@ import { keyValue } from "./key-value.ts";
 import { limitItems } from "./limit-size.ts";
 import { Cycler, Joiner, Namespace, NativeFunction } from "./loop.ts";
 import { pairsOf } from "./members.ts";
+import { omitPlaceholder } from "./omit-placeholder.ts";
 import { callLookup } from "./run-lookup.ts";
 import { flagOf, type Runtime, textOf, wholeOf } from "./runtime.ts";
 import { str } from "./text.ts";
 import { type CallArgs, Dict, Fault, PyObject, Undefined, type Value } from "./value.ts";
-
-/** What `omit` renders to. The engine leaves out arguments that are equal to it. */
-export const omitPlaceholder = `__omit_place_holder__${randomBytes(20).toString("hex")}`;
 
 type Global = (renderer: Runtime) => Value;
 const fn =
