@@ -149,6 +149,7 @@ def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping
         return {'json': json.dumps(sent(lookup.run(as_data(args[0] if isBareMapping else args), variables=variables, **as_data(options))))}
     if kind == 'vars':
         from ansible.vars.plugins import get_vars_from_path
+        for source in filter(os.path.isdir, options['sources']): loader.vars_loader.add_directory(source)
         entity = entity_of(name, *args[1:])
         return {'json': json.dumps(sent(get_vars_from_path(files, args[0], [entity], 'task'), True))}
     known = environment.filters if kind == 'filter' else environment.tests
@@ -173,9 +174,13 @@ def hear():
     if not line: os._exit(0)
     return json.loads(line)
 
+# Sources of variables are all called, without being named: their folders come with the call.
+by_name = [each for _, each in loader.get_all_plugin_loaders() if each.subdir and each is not loader.vars_loader]
 def look_near(call):
     for folder in call.pop('near', ()):
-        if folder not in near: loader.add_all_plugin_dirs(folder)
+        for each in () if folder in near else by_name:
+            inner = os.path.join(folder, each.subdir)
+            if os.path.isdir(inner): each.add_directory(inner)
         near.add(folder)
 
 def take(call):

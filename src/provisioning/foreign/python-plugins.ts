@@ -81,6 +81,8 @@ export class PythonPlugins implements Plugins {
   /** The process asks for an inventory whose number is new to it. */
   readonly #inventories = new WeakMap<object, number>();
   #inventoryCount = 0;
+  /** Each task on each host asks, so the disk is asked only when more roles are in use. */
+  #withVariables: { readonly among: number; readonly roles: readonly string[] } = { among: 0, roles: [] };
   #process: Process | undefined;
 
   /** `usedRoles` grows while playbooks are read. */
@@ -113,11 +115,16 @@ export class PythonPlugins implements Plugins {
 
   hasOwn(kind: PluginKind, name: string, near: readonly string[]): boolean {
     if (this.#places.ansible === undefined) return false;
-    return near.some((folder) => {
-      const names = this.#own[kind].get(folder) ?? namesIn(join(folder, `${kind}_plugins`), kind);
-      this.#own[kind].set(folder, names);
+    const has = (folder: string, inner: string): boolean => {
+      const key = `${folder}/${inner}`;
+      const names = this.#own[kind].get(key) ?? namesIn(join(folder, inner), kind);
+      this.#own[kind].set(key, names);
       return names.has(name);
-    });
+    };
+    return (
+      [...near, ...this.#usedRoles].some((folder) => has(folder, `${kind}_plugins`)) ||
+      this.#places.plugins[kind].some((folder) => has(folder, ""))
+    );
   }
 
   call({ near, ...call }: PluginCall): PluginAnswer {
@@ -135,18 +142,36 @@ export class PythonPlugins implements Plugins {
   }
 
   variables({ of, name, folder, near, inventory }: VariablesWanted): PluginAnswer | undefined {
-    if (!this.#findVariables(near)) return undefined;
+    // A role that merely lies beside the others sets no variables.
+    const sources = [...near, ...this.rolesWithVariables()].map(varsPluginsOf);
+    if (!this.#findVariables(sources)) return undefined;
     const number = this.#inventories.get(inventory) ?? ++this.#inventoryCount;
     this.#inventories.set(inventory, number);
     return this.#ask(
-      { kind: "vars", name: of, args: [folder, name, number], options: {}, variables: null, inventory },
+      {
+        kind: "vars",
+        name: of,
+        args: [folder, name, number],
+        options: { sources },
+        variables: null,
+        inventory,
+      },
       near,
     );
   }
 
-  #findVariables(near: readonly string[]): boolean {
+  rolesWithVariables(): readonly string[] {
+    const { size } = this.#usedRoles;
+    if (this.#withVariables.among !== size) {
+      const roles = [...this.#usedRoles].filter((role) => hasPython(varsPluginsOf(role)));
+      this.#withVariables = { among: size, roles };
+    }
+    return this.#withVariables.roles;
+  }
+
+  #findVariables(sources: readonly string[]): boolean {
     const { ansible, varsPlugins, enabledVarsPlugins } = this.#places;
-    const folders = [...near.map((folder) => join(folder, "vars_plugins")), ...varsPlugins];
+    const folders = [...sources, ...varsPlugins];
     return ansible !== undefined && (enabledVarsPlugins.length > 0 || folders.some(hasPython));
   }
 
@@ -176,8 +201,9 @@ export class PythonPlugins implements Plugins {
     return this.#process;
   }
 
+  /** As in Ansible, the playbook's plugin replaces a role's, and that of the first role those of later ones. */
   #folders(near: readonly string[]): readonly string[] {
-    return [...new Set([...near, ...this.#usedRoles, ...rolesBeside(near, this.#roles)])];
+    return [...new Set([...near.slice(-1), ...this.#usedRoles, ...near, ...rolesBeside(near, this.#roles)])];
   }
 
   #collections(near: readonly string[]): readonly string[] {
@@ -238,6 +264,8 @@ function namesInTable(text: string): readonly string[] {
     ...(call.match(/(?<=^\s*|,\s*)\w+(?=\s*=[^=])/gm) ?? []),
   ];
 }
+
+const varsPluginsOf = (folder: string): string => join(folder, "vars_plugins");
 
 const hasPython = (folder: string): boolean =>
   existsSync(folder) && readdirSync(folder).some((name) => name.endsWith(".py"));

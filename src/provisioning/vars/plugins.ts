@@ -54,6 +54,8 @@ export interface Plugins {
   /** Whether a project has a plugin of its own with this name: it counts before what is built in. */
   hasOwn(kind: PluginKind, name: string, near: readonly string[]): boolean;
   call(call: PluginCall): PluginAnswer;
+  /** Those in use that have `vars_plugins/`. An include may add one while a play runs; none ever leaves. */
+  rolesWithVariables(): readonly string[];
   /** An object in JSON. Undefined if no plugin finds variables. */
   variables(wanted: VariablesWanted): PluginAnswer | undefined;
 }

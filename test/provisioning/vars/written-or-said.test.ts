@@ -90,7 +90,13 @@ describe("a plugin", () => {
   function called(template: string, ...answers: PluginAnswer[]) {
     const calls: PluginCall[] = [];
     const call = (made: PluginCall) => answers[calls.push(made) - 1] ?? { json: "1" };
-    const plugins = { mayHave: () => true, hasOwn: () => false, call, variables: () => undefined };
+    const plugins = {
+      mayHave: () => true,
+      hasOwn: () => false,
+      call,
+      rolesWithVariables: () => [],
+      variables: () => undefined,
+    };
     const variables = { templates: { t: { k: ["{{ d }}"] } }, data: { d: "{{ x }}" } };
     const value = renderText(template, span, contextOf(variables, { plugins, searchPath: ["/near"] }));
     return { value, calls };

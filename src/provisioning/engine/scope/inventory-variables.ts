@@ -1,6 +1,6 @@
 /**
  * Variables of a host from the inventory and its vars files. They are merged once for each inventory and playbook
- * folder.
+ * folder, and again when a role brings another source of variables.
  */
 import { HostLayers } from "../../inventory/host-layers.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
@@ -22,16 +22,18 @@ export function inventoryVariables(
   const { inventory } = run;
   const byDir = keptOf.get(inventory) ?? new Map<string, Kept>();
   keptOf.set(inventory, byDir);
-  const kept = byDir.get(playbookDir) ?? {
+  const { plugins } = run.request.environment;
+  const key = `${plugins?.rolesWithVariables().length} ${playbookDir}`;
+  const kept = byDir.get(key) ?? {
     layers: new HostLayers(inventory, {
       playbookDirs: [playbookDir],
       decrypt: run.request.openVault,
-      plugins: run.request.environment.plugins,
+      plugins,
       warn: run.tell,
     }),
     merged: new Map<string, ReadonlyMap<string, Variable>>(),
   };
-  byDir.set(playbookDir, kept);
+  byDir.set(key, kept);
   const known = kept.merged.get(name);
   if (known !== undefined) return known;
   const host = inventory.hosts.get(name) ?? (isImplicitLocalhost(name, inventory) && implicitLocalhost(name));
