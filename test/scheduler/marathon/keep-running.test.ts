@@ -72,6 +72,15 @@ test("instances that were only restarted stay, and those of an app that the back
   expect(world.state.apps.get("/web")).toEqual(app);
 });
 
+test("where ZooKeeper went back to before the backup, the backup's instances are those that run", async () => {
+  const { world, backup: snapshot } = saved();
+  world.run({ kind: "restartApp", id: "/web", force: false });
+  rollOut(world);
+  const later = idsIn(world);
+  await restore(world, [...world.writes], snapshot);
+  expect([idsIn(world), world.killed()]).toEqual([later, []]);
+});
+
 test("after a loss the backup's instances count, also where a new framework has the app again", async () => {
   const anew = new World();
   anew.send({ type: "subscribed", frameworkId: "another", master: "m:5050" });

@@ -23,6 +23,12 @@ function ofZooKeeper(
   const run = details.ensemble.myId === undefined ? `${type("run", `-l ${there}`)} && ` : "";
   const restart = run + type(`restart zookeeper -l ${there}`);
   const isAlone = report.ensemble.length === 1;
+  // From a snapshot that is left it would start with an old state, and Marathon would end what was launched since.
+  const store = `${details.ensemble.dataFolder}/version-2`;
+  const aside = type(
+    `exec ${there}`,
+    `-b -- sh -c 'test ! -e ${store} || mv ${store} ${details.ensemble.dataFolder}/damaged-$(date +%s)'`,
+  );
   return [
     {
       ...common,
@@ -31,7 +37,7 @@ function ofZooKeeper(
       what: `data of ZooKeeper on ${there} was removed while it runs`,
       why: "what it knows is in its memory alone, and gone with its next start",
       fix: isAlone
-        ? `${type("backup rescued.backup")} && ${restart} && ${type("restore rescued.backup")}`
+        ? `${type("backup rescued.backup")} && ${aside} && ${restart} && ${type("restore rescued.backup")}`
         : `${type("backup")} && ${restart}  # it takes over what the others have`,
     },
   ];

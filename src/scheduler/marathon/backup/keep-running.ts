@@ -28,11 +28,19 @@ export async function keepRunning(store: Store, before: MarathonState): Promise<
   const restored = await stateIn(store);
   // A Marathon that began anew after a loss: its tasks are another framework's, and the backup's may still run.
   if (restored.frameworkId !== before.frameworkId) return;
+  // ZooKeeper went back to an old snapshot: its instances may have ended long ago.
+  if (latestIn(before) < latestIn(restored)) return;
   const last = Math.max(Date.parse(before.lastVersion), Date.parse(restored.lastVersion));
   const version = new Date(Math.max(systemClock.now(), last + 1)).toISOString();
   const writes = [...restored.apps.values()].flatMap((app) => writesFor(app, { before, restored, version }));
   await (await FencedStore.take(store, "restore")).commit(operationsOf(writes));
 }
+
+/** When the last app was changed or instance launched, of those that it has. */
+const latestIn = ({ lastVersion, instances }: MarathonState): number =>
+  [...instances.values()]
+    .flatMap((ofApp) => [...ofApp.values()])
+    .reduce((latest, { stagedAt }) => Math.max(latest, stagedAt), Date.parse(lastVersion));
 
 interface Restoring {
   readonly before: MarathonState;
