@@ -51,8 +51,9 @@ interface LastFailedProps {
 /** The deployment that failed last, until something else changes the app. */
 export function LastFailed({ id, version = "", all }: LastFailedProps) {
   const last = all.find(({ appId }) => appId === id);
-  // Going back makes a version in the same moment.
-  if (last === undefined || Date.parse(version) > Date.parse(last.timestamp) + 1_000) return null;
+  // Going back and suspending make a version in the same moment. After holding, any is somebody's doing.
+  const remedyMs = last?.onFailure === "hold" ? 0 : 1_000;
+  if (last === undefined || Date.parse(version) > Date.parse(last.timestamp) + remedyMs) return null;
   return (
     <section class="why" aria-label="The last deployment">
       <p>

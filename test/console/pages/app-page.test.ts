@@ -103,7 +103,7 @@ describe("the page of an app", () => {
     const failures = { "/v2/deployments/failed": [failed] };
     await visit({ at, answers: answersFor(web({ version: ago(30) }), failures) });
     await sees("The app stays as it is.");
-    await visit({ at, answers: answersFor(web({ version: ago(20) }), failures) });
+    await visit({ at, answers: answersFor(web({ version: ago(29.5) }), failures) });
     await rows("Instances", expect.anything());
     expect(pageText()).not.toContain("The last deployment failed");
   });
