@@ -17,6 +17,7 @@ import {
 import { recoverFramework } from "./frameworks.ts";
 import { giveUpAgent } from "./lost-agents.ts";
 import { rescindOffersOfAgent } from "./offers.ts";
+import { answerEarlyQuestions } from "./reconcile.ts";
 import {
   addTask,
   completeTask,
@@ -146,6 +147,7 @@ function admit(turn: Turn, { record, session, hello, wasGivenUp }: Coming): void
   attach(turn, agent, session, hello);
   takeOver(turn, agent, hello, { wasGivenUp, wasAway: wasAwaited || wasGivenUp });
   if (wasGivenUp) endUnreported(turn, agent);
+  answerEarlyQuestions(turn, agent);
   turn.act({ do: "log", text: `agent ${agentId} (${agent.hostname}) registered with ${agent.total}` });
 }
 

@@ -124,6 +124,8 @@ export interface Framework {
   deadline: number | undefined;
   readonly tasks: Map<string, MesosTask>;
   readonly unreachableTasks: Map<string, MesosTask>;
+  /** By agent: the ids of tasks that it asked about before that agent had come. */
+  readonly askedEarly: Map<string, Set<string>>;
   readonly completedTasks: Ring<MesosTask>;
   readonly offers: Set<Offer>;
   readonly suppressed: Set<string>;

@@ -84,6 +84,7 @@ const newFramework = ({ state, date }: Turn, frameworkId: string, info: Framewor
   deadline: undefined,
   tasks: new Map(),
   unreachableTasks: new Map(),
+  askedEarly: new Map(),
   completedTasks: new Ring(state.settings.maxCompletedTasksPerFramework),
   offers: new Set(),
   suppressed: new Set(),

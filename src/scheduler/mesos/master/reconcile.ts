@@ -1,6 +1,6 @@
 /** What is known of a task, on request. */
-import { isTerminal, repeatedStateMessage, type TaskState } from "../protocol/task.ts";
-import type { Framework, MesosTask } from "./cluster-state.ts";
+import { isTerminal, repeatedStateMessage, type TaskState, taskKey } from "../protocol/task.ts";
+import type { Agent, Framework, MesosTask } from "./cluster-state.ts";
 import { forFramework, settleTask, statusOfMaster, tell } from "./tasks.ts";
 import type { Turn } from "./turn.ts";
 
@@ -23,6 +23,25 @@ export function reconcileTask(
   }
   const state = unknownState(turn, agentId);
   if (state !== undefined) tellUnknown(turn, framework, { taskId, agentId, state });
+  else if (agentId !== undefined) noteQuestion(framework, agentId, taskId);
+}
+
+const mostAgentsAsked = 20_000;
+const mostTasksAsked = 10_000;
+
+function noteQuestion({ askedEarly }: Framework, agentId: string, taskId: string): void {
+  const asked = askedEarly.get(agentId) ?? new Set();
+  if (asked.size < mostTasksAsked) asked.add(taskId);
+  if (askedEarly.size < mostAgentsAsked) askedEarly.set(agentId, asked);
+}
+
+/** An agent has come without tasks that were asked about: the framework would count them as running until it asks again. */
+export function answerEarlyQuestions(turn: Turn, agent: Agent): void {
+  for (const framework of turn.state.frameworks.values()) {
+    for (const taskId of framework.askedEarly.get(agent.id) ?? [])
+      if (!agent.tasks.has(taskKey(framework.id, taskId))) reconcileTask(turn, framework, taskId, agent.id);
+    framework.askedEarly.delete(agent.id);
+  }
 }
 
 /** An agent that nobody knows may be one whose record was lost: its tasks run, and it gets as long as the others. */

@@ -41,6 +41,16 @@ test("the agent that runs it is heard all the same, and its room is not offered 
   expect(agentOf(stage, "honest").tasks.size).toBe(0);
 });
 
+test("what was asked before the agent had come is answered when it comes without that task", () => {
+  const stage = claimedByLiar();
+  const tasks = [named, { ...named, task_id: id("ended") }];
+  stage.call("f", { type: "RECONCILE", framework_id, reconcile: { tasks } });
+  expect(told(stage)).toEqual([]);
+  honestComes(stage);
+  const gone = statusesIn(stage.take(), "f").filter(({ state }) => state === "TASK_GONE");
+  expect(gone.map(({ task_id }) => task_id.value)).toEqual(["ended"]);
+});
+
 test("a kill goes to the agent that the framework names", () => {
   const stage = claimedByLiar();
   honestComes(stage);
