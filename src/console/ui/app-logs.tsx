@@ -27,7 +27,7 @@ export function AppLogs({ app, framework, file }: AppLogsProps) {
   const other = file === "stdout" ? "stderr" : "stdout";
   const log = useMergedLog(framework === undefined && followed.length > 0 ? undefined : sandboxes, file);
   return (
-    <LogView log={log} name={file}>
+    <LogView log={{ ...log, hasEarlier: log.readEarlier !== undefined }} name={file}>
       <button type="button" disabled={log.readEarlier === undefined} onClick={log.readEarlier}>
         Earlier
       </button>
@@ -48,10 +48,15 @@ const everyMs = 1_000;
 /** So much is kept in the page. */
 const mostChars = 4 * 1024 * 1024;
 
-const nothing: ShownLog = { pieces: [], isRead: false };
+interface Log extends ShownLog {
+  /** Undefined: there is nothing earlier, or no room for it. */
+  readonly readEarlier?: (() => void) | undefined;
+}
+
+const nothing: Log = { pieces: [], isRead: false };
 
 /** `sandboxes`: undefined while it is not known where they are. */
-function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): ShownLog {
+function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): Log {
   const [log, setLog] = useState(nothing);
   const living = useRef(sandboxes);
   living.current = sandboxes;
@@ -61,7 +66,7 @@ function useMergedLog(sandboxes: readonly Sandbox[] | undefined, file: string): 
     let timer: number | undefined;
     let isOver = false;
     let [begin, end] = [0, 0];
-    const earlier = (): ShownLog["readEarlier"] =>
+    const earlier = (): Log["readEarlier"] =>
       merged.hasEarlier && end - begin < mostChars ? () => void readEarlier() : undefined;
     const readEarlier = async (): Promise<void> => {
       const { text, error } = await merged.readEarlier();

@@ -8,8 +8,8 @@ export interface ShownLog {
   readonly pieces: readonly Piece[];
   readonly error?: Error | undefined;
   readonly isRead: boolean;
-  /** Undefined: there is nothing earlier, or no room for it. */
-  readonly readEarlier?: (() => void) | undefined;
+  /** Something was written before the pieces, even if there are none: only whole lines are shown. */
+  readonly hasEarlier?: boolean;
 }
 
 interface LogViewProps {
@@ -65,9 +65,7 @@ function Followed({ log }: { log: ShownLog }) {
     before.current = { ...before.current, isAtEnd };
   };
   const nothing =
-    log.readEarlier === undefined
-      ? "Nothing was written yet."
-      : "The last line is very long: Earlier reads it.";
+    log.hasEarlier !== true ? "Nothing was written yet." : "The last line is very long: Earlier reads it.";
   const isEmpty = log.error === undefined && log.pieces.length === 0;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls by keys

@@ -23,7 +23,10 @@ test("ZooKeeper's data that was removed is saved from its memory before it resta
     { kind: "data-removed", fix: expect.stringContaining("run -l m1"), follows: [{ kind: "id-wrong" }] },
   ]);
   expect(diagnose(reportOf({ hosts: withoutData("1"), ensemble: ["m1"] }), String)).toMatchObject([
-    { kind: "data-removed", fix: expect.stringMatching(/^backup (\S+) && restart .* && restore \1$/) },
+    {
+      kind: "data-removed",
+      fix: expect.stringMatching(/^backup (\S+) && exec .* && restart .* && restore \1$/),
+    },
   ]);
 });
 

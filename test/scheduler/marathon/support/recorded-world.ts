@@ -44,6 +44,7 @@ export class Replay {
       state: () => this.now.state,
       clock: { now: () => this.now.date, monotonic: () => this.now.monotonic },
       hasSucceeded: (id: string) => this.#history.hasSucceeded(id),
+      proxiesBehind: (): readonly string[] => [],
     } as ApiContext;
     this.#routes = [appsRoutes, deploymentsRoutes, otherRoutes]
       .flatMap((of) => of(context))
