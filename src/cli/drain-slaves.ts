@@ -92,7 +92,7 @@ async function gatherFronts(
       patience: patienceOf(options),
       io,
     });
-    if (performance.now() >= until || !hosts.some(({ routesNothing }) => routesNothing?.lacksMarathon))
+    if (performance.now() >= until || !hosts.some(({ followsNothing }) => followsNothing?.lacksMarathon))
       return hosts;
     await pause(lookAgainMs, io.signal);
     io.signal.throwIfAborted();

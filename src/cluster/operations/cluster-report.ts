@@ -27,7 +27,7 @@ export interface HostReport {
   readonly mesos?: MesosView | undefined;
   readonly marathon?: MarathonView | undefined;
   /** Why its HAProxy does not hear where instances go, as its bridge said last. */
-  readonly routesNothing?: Problem | undefined;
+  readonly followsNothing?: Problem | undefined;
   /** Undefined: it was asked for its services alone. */
   readonly details?: HostDetails | undefined;
 }

@@ -94,10 +94,10 @@ export function refuseIfUnrouted(
     });
   // Of a bridge that no longer runs all the time the last words stay in their file.
   const deaf = fronts.filter(
-    ({ services, routesNothing }) =>
-      routesNothing && services.some(({ service }) => service === "haproxy-bridge"),
+    ({ services, followsNothing }) =>
+      followsNothing && services.some(({ service }) => service === "haproxy-bridge"),
   );
-  const said = deaf[0]?.routesNothing;
+  const said = deaf[0]?.followsNothing;
   if (said !== undefined)
     throw new ProvisionError({
       ...refusal,

@@ -71,7 +71,7 @@ export async function install(wanted: readonly Requirement[], options: InstallOp
       const further =
         kind === "role"
           ? await installRole(requirement, options)
-          : await installCollections(requirement, await located(requirement, options), settled, options);
+          : await installCollections(name, await located(requirement, options), settled, options);
       if (options.withDependencies) queue.push(...further);
     });
   }
@@ -114,8 +114,7 @@ async function installChosen(
         settled.set(name, choice);
         const { artifact, version, folder } = choice;
         if (artifact === undefined) options.tell(`${name} ${version} is there already: ${folder}`);
-        else
-          await attempt(options, () => installCollections({ name }, downloaded(artifact), settled, options));
+        else await attempt(options, () => installCollections(name, downloaded(artifact), settled, options));
       }
     });
   }
@@ -186,12 +185,7 @@ async function installRole(role: Requirement, options: InstallOptions): Promise<
   return inWorkFolder(folder, async (workFolder) => {
     const found = await located(role, options);
     const { version } = found;
-    const tree = await bringTree(found.origin, {
-      ...found,
-      workFolder,
-      signal: options.signal,
-      env: options.env,
-    });
+    const tree = await bring(found, workFolder, options);
     const root = await roleRoot(tree, name);
     await mkdir(join(root, "meta"), { recursive: true });
     const info = `install_date: ${new Date().toUTCString()}\nversion: ${JSON.stringify(version ?? "")}\n`;
@@ -205,21 +199,16 @@ async function installRole(role: Requirement, options: InstallOptions): Promise<
 
 /** All that lie at this place. */
 async function installCollections(
-  wanted: Pick<Requirement, "name">,
+  name: string,
   found: Located,
   settled: Settled,
   options: InstallOptions,
 ): Promise<readonly Wish[]> {
   const [folder = "collections"] = options.collectionsPath;
   return inWorkFolder(folder, async (workFolder) => {
-    const tree = await bringTree(found.origin, {
-      ...found,
-      workFolder,
-      signal: options.signal,
-      env: options.env,
-    });
+    const tree = await bring(found, workFolder, options);
     const further: Wish[] = [];
-    for (const root of await collectionRoots(tree, wanted.name)) {
+    for (const root of await collectionRoots(tree, name)) {
       const collection = readCollection(root);
       const full = `${collection.namespace}.${collection.name}`;
       const needs = needsOf(full, collection.dependencies, options);
@@ -242,6 +231,9 @@ async function installCollections(
 interface Located extends Partial<Artifact> {
   readonly origin: KnownOrigin;
 }
+
+const bring = (found: Located, workFolder: string, { signal, env }: InstallOptions): Promise<string> =>
+  bringTree(found.origin, { ...found, workFolder, signal, env });
 
 const downloaded = (artifact: Artifact): Located => ({
   ...artifact,

@@ -195,7 +195,7 @@ test("what serves nowhere can be stopped anywhere", () => {
 });
 
 describe("a drain", () => {
-  const routesNothing = { what: "no Marathon answers: refused", matter: "no Marathon answers" };
+  const followsNothing = { what: "no Marathon answers: refused", matter: "no Marathon answers" };
   const drain = (states: Readonly<Record<string, string>>, more: Partial<HostReport>) => () => {
     const found = Object.entries(states).map(([service, state]) => ({
       service,
@@ -208,15 +208,15 @@ describe("a drain", () => {
 
   test.each([
     ["is stopped", "inactive", {}, "haproxy-bridge does not work on m1"],
-    ["tells HAProxy nothing", "active", { routesNothing }, "haproxy-bridge on m1 says: no Marathon answers"],
+    ["tells HAProxy nothing", "active", { followsNothing }, "haproxy-bridge on m1 says: no Marathon answers"],
   ])("is refused where a bridge %s", (_, state, more, told) => {
     expect(drain({ haproxy: "active", "haproxy-bridge": state }, more)).toThrow(told);
   });
 
   test.each([
     ["all is well", { haproxy: "active", "haproxy-bridge": "active" }, {}],
-    ["that HAProxy is stopped", { haproxy: "inactive", "haproxy-bridge": "active" }, { routesNothing }],
-    ["only the words of a former bridge are left", { haproxy: "active" }, { routesNothing }],
+    ["that HAProxy is stopped", { haproxy: "inactive", "haproxy-bridge": "active" }, { followsNothing }],
+    ["only the words of a former bridge are left", { haproxy: "active" }, { followsNothing }],
   ])("goes on where %s", (_, states, more) => {
     expect(drain(states, more)).not.toThrow();
   });

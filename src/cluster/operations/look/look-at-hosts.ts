@@ -147,8 +147,8 @@ async function question(session: Session, host: ReachableHost, options: Looking)
   };
   const { shutPorts, ...daemons } = await askDaemons(session, look, around);
   const details = depth !== "services" ? { ...look.details, shutPorts } : undefined;
-  const routesNothing = look.details.routing?.find(({ followsNothing }) => followsNothing);
-  const report = { host: host.name, ...daemons, details, routesNothing };
+  const followsNothing = look.details.routing?.find((problem) => problem.followsNothing);
+  const report = { host: host.name, ...daemons, details, followsNothing };
   if (depth !== "doctor" || leftMs() <= 0) return { report, look };
   const lookAgain = async () => (await lookFor("services", leftMs()))?.services;
   return { report: await withRestartsMeanwhile(report, lookAgain), look };

@@ -1,6 +1,6 @@
 /**
- * A backup says what is to run; what does run, the store that it replaces knows better. With the backup's instances alone
- * Marathon would end all that were started since, at once, and only then start others.
+ * A backup says what is to run; what does run, the store that it replaces knows better, unless it is the older one.
+ * With the backup's instances alone Marathon would end all that were started since, at once, and only then start others.
  */
 import { systemClock } from "../../../base/clock.ts";
 import type { Store } from "../../store.ts";

@@ -131,7 +131,8 @@ const awaited = (change: Change, groups: ReadonlyMap<AppId, GroupSpec>, counts: 
 const isEmptyFor = ({ id }: Change, place: AppId, counts: Counts): boolean =>
   (counts.get(place) ?? 0) === (isWithin(id, place) ? 1 : 0);
 
-const placesOf = ({ id }: Change): readonly AppId[] => [root, ...ancestorsOf(id), id];
+/** All by which an app can be depended on. */
+export const placesOf = ({ id }: { readonly id: AppId }): readonly AppId[] => [root, ...ancestorsOf(id), id];
 
 export interface Definitions extends Pick<MarathonState, "apps"> {
   readonly groups: ReadonlyMap<AppId, GroupSpec>;

@@ -2,8 +2,7 @@
 import { namesAskedBy } from "../../host-names.ts";
 import type { AppDefinition } from "../model/app.ts";
 import { isToLive } from "../model/instance.ts";
-import { ancestorsOf, root } from "../model/path-id.ts";
-import { type Definitions, dependenciesOf } from "./dependencies.ts";
+import { type Definitions, dependenciesOf, placesOf } from "./dependencies.ts";
 import type { AppChange } from "./deployments.ts";
 import type { Draft } from "./draft.ts";
 import { isReady } from "./readiness.ts";
@@ -44,8 +43,7 @@ export function earlyHandover(
   for (const { id, from, to } of toDo) {
     if (from === undefined || !stopped.has(id) || wanted.get(id)?.isDescribed !== true) continue;
     const places = new Set(dependenciesOf(to, after.groups));
-    const isNeeded = (app: AppDefinition): boolean =>
-      [root, ...ancestorsOf(app.id), app.id].some((place) => places.has(place));
+    const isNeeded = (app: AppDefinition): boolean => placesOf(app).some((place) => places.has(place));
     for (const name of places.size === 0 ? [] : namesOf(from)) {
       askers ??= byName([...after.apps.values()].filter((app) => !stopped.has(app.id)));
       const others = askers.get(name) ?? [];
