@@ -1,4 +1,5 @@
 /** What is wrong with a cluster, the worst first, and what to type about it. Pure: findings/ has the kinds. */
+
 import type { ClusterReport } from "./cluster-report.ts";
 import { type Diagnosis, type HowToType, sortByCause } from "./finding.ts";
 import { appFindings } from "./findings/apps.ts";
@@ -9,6 +10,7 @@ import { containerFindings } from "./findings/containers.ts";
 import { type Comparison, driftFindings, staleUserFindings, underOneEdit } from "./findings/drift.ts";
 import { firewallFindings } from "./findings/firewall.ts";
 import { formerMasterFindings, withoutFormerMasters } from "./findings/former-masters.ts";
+import { withGoneInstances } from "./findings/gone-instances.ts";
 import { haproxyFindings } from "./findings/haproxy.ts";
 import { hostFindings } from "./findings/hosts.ts";
 import { journalFindings } from "./findings/journal.ts";
@@ -60,7 +62,9 @@ export function diagnose(
     ...journalFindings(around),
     ...owedFindings(around, playbook),
   ];
-  const found = withRefusals(each, around).filter(({ host }) => host === undefined || !left.includes(host));
+  const found = withRefusals(withGoneInstances(each, around), around).filter(
+    ({ host }) => host === undefined || !left.includes(host),
+  );
   const all = [...leftFindings(around), ...found];
   // Beside a fault it would be a second finding for one cause: what is ill answers slowly, and fails a run.
   return underOneEdit(sortByCause(all.length > 0 ? all : unseenFindings(around, gap)), around);

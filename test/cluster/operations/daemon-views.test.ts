@@ -76,6 +76,25 @@ describe("a master", () => {
     });
   });
 
+  test("tells who asks for all tasks until when each lived, and since when a framework is there", async () => {
+    const ended = { state: "TASK_KILLED", statuses: [{ timestamp: 9 }] };
+    const framework = { name: "marathon", active: true, registered_time: 2, reregistered_time: 5 };
+    const answers = answering({
+      "/master/slaves": said({ slaves: [] }),
+      "/master/state-summary": said({ frameworks: [framework] }),
+      "/master/tasks": said({
+        tasks: [
+          { id: "a", state: "TASK_RUNNING" },
+          { id: "a", ...ended },
+          { id: "b", ...ended },
+        ],
+      }),
+    });
+    const { led } = (await askMesos(answers, toHere, { withAllTasks: true })) ?? {};
+    expect(Object.fromEntries(led?.tasksLivedUntil ?? [])).toEqual({ a: Number.POSITIVE_INFINITY, b: 8_000 });
+    expect(led?.frameworks).toMatchObject([{ connectedAt: 4_000 }]);
+  });
+
   test("leads all the same where it does not say who it is", async () => {
     const view = await ask({ "/master/slaves": said({ slaves: [] }) });
     expect(view).toMatchObject({

@@ -1,7 +1,7 @@
 /** Faults beside which all services run, and moments at which something only seems to be wrong. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
-import { agent, ago, app, diagnosed, reportOf } from "./support/cluster.ts";
+import { agent, ago, app, type Cluster, diagnosed, reportOf } from "./support/cluster.ts";
 import { look, unit } from "./support/printed-look.ts";
 
 test("a backup that failed is told with the words of its last try", () => {
@@ -290,4 +290,49 @@ test("ZooKeeper's data that its owner may not write is told", () => {
 test("an owed note is read as JSON, and what is none is passed over", () => {
   const note = JSON.stringify({ playbook: 'a "b"/site.yml', role: "", handler: "h" });
   expect(look({ owed: `${note}\nnull\n{"playbook":"torn"` }).details.owedTo).toEqual(['a "b"/site.yml']);
+});
+
+describe("an instance that Marathon counts as running", () => {
+  const instance = { id: "www.1", host: "s1", state: "TASK_RUNNING", stagedAt: ago(600) };
+  const down = (name: string) => ({ name, isUp: false, since: ago(60) });
+  const found = (
+    mesos: Cluster["mesos"],
+    more: Partial<typeof instance> = {},
+    hosts: Cluster["hosts"] = {},
+  ) =>
+    diagnosed({
+      hosts,
+      mesos: { tasksLivedUntil: new Map(), ...mesos },
+      apps: [app("/www", { instances: [{ ...instance, ...more }] }), app("/db")],
+    });
+  const until = (at: number) => ({ tasksLivedUntil: new Map([["www.1", at]]) });
+  const marathon = { name: "marathon", hostname: "m1", isConnected: true };
+
+  test("and that Mesos does not have is why its app is not served, and no other", () => {
+    const haproxy = { isEdited: false, isStale: false, backends: [down("app:www"), down("app:db")] };
+    expect(found({}, {}, { m1: { details: { haproxy } } })).toMatchObject([
+      {
+        what: "Marathon counts 1 instance of /www as running that Mesos does not have",
+        fix: expect.stringMatching(/^provision restart marathon {2}#/),
+        follows: [{ kind: "app-unserved", subject: "/www" }],
+      },
+      { kind: "app-unserved", subject: "/db" },
+    ]);
+    expect(found(until(ago(30)))).toMatchObject([{ kind: "instances-gone" }]);
+  });
+
+  test.each<[string, Cluster["mesos"], Partial<typeof instance>?]>([
+    ["it lives", until(Number.POSITIVE_INFINITY)],
+    ["it has just ended", until(ago(29))],
+    ["it was just launched", {}, { stagedAt: ago(29) }],
+    ["it is being killed", {}, { state: "TASK_KILLING" }],
+    ["the master did not tell of all tasks", { tasksLivedUntil: undefined }],
+    ["the master was just elected", { electedAt: ago(29) }],
+    ["its agent is just back", { agents: [agent("s1", { registeredAt: ago(29) })] }],
+    ["its agent is awaited", { awaited: ["s1"] }],
+    ["Marathon is just back", { frameworks: [{ ...marathon, connectedAt: ago(29) }] }],
+    ["Marathon is away", { frameworks: [{ ...marathon, isConnected: false }] }],
+  ])("is not missed where %s", (_, mesos, more) => {
+    expect(JSON.stringify(found(mesos, more))).not.toContain("instances-gone");
+  });
 });

@@ -50,7 +50,9 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
   const isDeep = around.depth !== "services";
   const askingMesos =
     isDeep && isRunning("mesos-master")
-      ? askMesos(ask("mesos-master", usualPorts.master), look.toHere)
+      ? askMesos(ask("mesos-master", usualPorts.master), look.toHere, {
+          withAllTasks: around.depth === "doctor",
+        })
       : undefined;
   const [services, zooKeeper, mesos, marathon, ofMasters, ofPeers, ofAgents = []] = await Promise.all([
     Promise.all(look.services.map((service) => withHealth(service, { ask, session, look, around }))),

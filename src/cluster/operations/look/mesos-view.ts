@@ -25,7 +25,10 @@ export interface LedMesos {
     readonly name: string;
     readonly hostname: string;
     readonly isConnected: boolean;
+    readonly connectedAt?: number | undefined;
   }[];
+  /** Of all tasks that it knows, by their ids; infinite for those that live. Undefined: not asked, or not all were told. */
+  readonly tasksLivedUntil?: ReadonlyMap<string, number> | undefined;
   /** Tasks of late that ended by themselves, by the ids of Marathon's apps; the newest 500 tasks are looked at. */
   readonly ended: readonly {
     readonly app: string;
@@ -81,6 +84,8 @@ const summarySchema = z.object({
       hostname: z.string().default(""),
       connected: z.boolean().optional(),
       active: z.boolean(),
+      registered_time: z.number().optional(),
+      reregistered_time: z.number().optional(),
     }),
   ),
 });
@@ -104,14 +109,23 @@ const masterSchema = z.object({
 });
 
 type Ask = (path: string, body?: string) => Promise<HttpAnswer>;
+type ToHere = (ms: number) => number;
+
+/** Some 15 MB. They are asked for by themselves: an answer that comes too late takes nothing else with it. */
+const mostTasks = 20_000;
 
 /** Undefined: it does not answer. `toHere` turns a time of that host's clock into one of ours. */
-export async function askMesos(ask: Ask, toHere: (ms: number) => number): Promise<MesosView | undefined> {
-  const [slaves, summary, tasks, master] = await Promise.all([
+export async function askMesos(
+  ask: Ask,
+  toHere: ToHere,
+  { withAllTasks = false } = {},
+): Promise<MesosView | undefined> {
+  const [slaves, summary, tasks, master, allTasks] = await Promise.all([
     ask("/master/slaves"),
     ask("/master/state-summary"),
     ask("/master/tasks?order=des&limit=500"),
     ask("/api/v1", '{"type":"GET_MASTER"}'),
+    withAllTasks ? ask(`/master/tasks?limit=${mostTasks}`) : undefined,
   ]);
   if (slaves.failure !== undefined) return undefined;
   const known = readJsonAnswer(slavesSchema, slaves);
@@ -141,7 +155,11 @@ export async function askMesos(ask: Ask, toHere: (ms: number) => number): Promis
         name: framework.name,
         hostname: framework.hostname,
         isConnected: framework.connected ?? framework.active,
+        connectedAt:
+          framework.registered_time &&
+          toHere((framework.reregistered_time ?? framework.registered_time) * 1000),
       })),
+      tasksLivedUntil: allTasks && livedUntil(allTasks, toHere),
       ended: (readJsonAnswer(tasksSchema, tasks)?.tasks ?? [])
         .filter(({ state }) => endedByItself.has(state))
         .map(({ id, slave_id, statuses }) => ({
@@ -151,6 +169,19 @@ export async function askMesos(ask: Ask, toHere: (ms: number) => number): Promis
         })),
     },
   };
+}
+
+function livedUntil(answer: HttpAnswer, toHere: ToHere): LedMesos["tasksLivedUntil"] {
+  const tasks = readJsonAnswer(tasksSchema, answer)?.tasks;
+  if (tasks === undefined || tasks.length >= mostTasks) return undefined;
+  const until = new Map<string, number>();
+  for (const { id, state, statuses } of tasks) {
+    const mayLive = /STAGING|STARTING|RUNNING|KILLING|UNREACHABLE/.test(state);
+    const at = mayLive ? Number.POSITIVE_INFINITY : toHere((statuses.at(-1)?.timestamp ?? 0) * 1000);
+    // One that was given up and has come back may be listed twice.
+    until.set(id, Math.max(at, until.get(id) ?? at));
+  }
+  return until;
 }
 
 const endedByItself: ReadonlySet<string> = new Set(["TASK_FAILED", "TASK_FINISHED", "TASK_ERROR"]);
