@@ -18,6 +18,11 @@ groups:
         expr: up{job=~"mesos-master|mesos-slave|marathon"} == 0
         for: 2m
         annotations: {summary: "{{ $labels.job }} on {{ $labels.instance }} does not answer"}
+      # Each master asks all servers. One that serves any of them is not down.
+      - alert: ZooKeeperServerDown
+        expr: min(mesos_zookeeper_servers - mesos_zookeeper_servers_serving) > 0
+        for: 5m
+        annotations: {summary: "{{ $value }} servers of ZooKeeper do not serve; provision doctor says which, and why"}
       - alert: HaproxyNotInStep
         expr: time() - haproxy_bridge_in_step_timestamp_seconds > 300
         for: 1m
@@ -42,6 +47,11 @@ groups:
         expr: marathon_launchqueue_instances_gauge > 0
         for: 10m
         annotations: {summary: "{{ $value }} instances wait to be launched; provision app list says for what"}
+      # An instance that fails its check is replaced, and the next one counts as nothing during its grace period.
+      - alert: InstancesUnhealthy
+        expr: max(max_over_time(marathon_instances_unhealthy_gauge[10m])) > 0
+        for: 15m
+        annotations: {summary: "{{ $value }} instances fail their health checks; provision doctor says of which apps"}
       - alert: TasksFail
         expr: rate(mesos_master_tasks_failed[10m]) * 600 > 10
         for: 5m

@@ -92,6 +92,7 @@ describe("tasks", () => {
     const numbers = (await (await ask("/metrics", { headers: { Accept: "text/plain" } })).text()).split("\n");
     expect(numbers).toContain("marathon_instances_running_gauge 2");
     expect(numbers).toContain("marathon_instances_staged_gauge 1");
+    expect(numbers).toContain("marathon_instances_unhealthy_gauge 0");
     expect(numbers).toContain("marathon_mesos_connected_gauge 1");
     expect(await (await ask("/metrics")).json()).toMatchObject({
       gauges: { "marathon.leader.gauge": { value: 1 }, "marathon.instances.unreachable.gauge": { value: 0 } },

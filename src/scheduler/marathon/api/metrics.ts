@@ -1,6 +1,8 @@
 /** A few numbers to watch. */
+
 import { type Meanings, prometheusText } from "../../http/prometheus-text.ts";
 import type { MarathonState } from "../core/state.ts";
+import { countsOf } from "./task-json.ts";
 
 function numbers(state: MarathonState | undefined): Readonly<Record<string, number>> {
   const instances = [...(state?.instances.values() ?? [])].flatMap((each) => [...each.values()]);
@@ -15,6 +17,7 @@ function numbers(state: MarathonState | undefined): Readonly<Record<string, numb
     "groups.active.gauge": state?.groups.size ?? 0,
     "instances.running.gauge": running,
     "instances.staged.gauge": staged.length,
+    "instances.unhealthy.gauge": state === undefined ? 0 : countsOf(state, instances).tasksUnhealthy,
     "instances.unreachable.gauge": instances.filter(({ condition }) => condition === "unreachable").length,
     "launchqueue.instances.gauge": waiting,
     "mesos.connected.gauge": state?.link.connected === true ? 1 : 0,

@@ -19,6 +19,8 @@ export const versionModel = {
 export interface CommonRoutes {
   readonly flags: Readonly<Record<string, string>>;
   readonly metrics: () => Readonly<Record<string, number>>;
+  /** For Prometheus alone: others have to be asked for them, which the original's snapshot never waits for. */
+  readonly askedMetrics?: () => Promise<Readonly<Record<string, number>>>;
 }
 
 /** There is one: all that is worth a line is logged. */
@@ -35,7 +37,10 @@ export const commonRoutes = (around: CommonRoutes): Route[] => [
       ? textResponse(200, `${loggingLevel}\n`)
       : textResponse(501, "This daemon logs at one level"),
   ),
-  get("/metrics", () => textResponse(200, prometheusText("mesos", allMetrics(around), mesosMeanings))),
+  get("/metrics", async () => {
+    const asked = await around.askedMetrics?.();
+    return textResponse(200, prometheusText("mesos", { ...allMetrics(around), ...asked }, mesosMeanings));
+  }),
 ];
 
 export const allMetrics = ({ metrics }: CommonRoutes): Record<string, number> => ({

@@ -7,6 +7,8 @@ export const mesosMeanings: Meanings = [
   [/^system\/load_(\d+)min/, "gauge", "The host's load over $1 min"],
   [/^system\/cpus_total/, "gauge", "The host's CPUs"],
   [/^system\/mem_(free|total)/, "gauge", "The host's $1 memory"],
+  [/^zookeeper\/servers$/, "gauge", "Servers of ZooKeeper that this master is told of"],
+  [/^zookeeper\/servers_serving$/, "gauge", "Servers of ZooKeeper that tell this master that they serve"],
   [/\/elected$/, "gauge", "1 where this master leads"],
   [/\/registered$/, "gauge", "1 where this agent has a master"],
   [/_revocable_/, "gauge", "Always 0: nothing is offered that could be taken back"],

@@ -97,6 +97,16 @@ export function masterMetrics(daemon: MasterDaemon): Record<string, number> {
   };
 }
 
+/** ZooKeeper opens no port for Prometheus. A master that stands alone has none of these. */
+export async function zooKeeperMetrics({ options }: MasterDaemon): Promise<Record<string, number>> {
+  const servers = await options.electorate.servers?.();
+  if (servers === undefined) return {};
+  return {
+    "zookeeper/servers": servers.length,
+    "zookeeper/servers_serving": servers.filter(({ mode }) => mode !== undefined).length,
+  };
+}
+
 /** There are no executors of frameworks' own here, and nothing waits in queues. */
 function messageMetrics({ calls, tally }: Counted): Record<string, number> {
   const metrics: Record<string, number> = {

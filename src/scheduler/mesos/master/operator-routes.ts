@@ -7,7 +7,7 @@ import { alsoUnder, commonRoutes, get, post, withHelp } from "../daemon/common-r
 import type { MasterCore } from "./decide.ts";
 import { onNextLeader, urlOfMaster } from "./leader-guard.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
-import { masterMetrics } from "./metrics.ts";
+import { masterMetrics, zooKeeperMetrics } from "./metrics.ts";
 import type { Model } from "./models.ts";
 import { operatorApiRoute } from "./operator-api.ts";
 import { toResponse } from "./scheduler-api.ts";
@@ -53,7 +53,11 @@ export function operatorRoutes(daemon: MasterDaemon, around: StateSurroundings):
         }),
       ),
       ...unplannedRoutes(daemon),
-      ...commonRoutes({ flags: around.flags, metrics: () => masterMetrics(daemon) }),
+      ...commonRoutes({
+        flags: around.flags,
+        metrics: () => masterMetrics(daemon),
+        askedMetrics: () => zooKeeperMetrics(daemon),
+      }),
       operatorApiRoute(daemon, around),
     ]),
   );

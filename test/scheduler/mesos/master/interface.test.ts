@@ -17,7 +17,13 @@ beforeAll(async () => {
     hostname: "m1",
     settings: { roleWeights: { db: 2 } },
     store: new MemoryStore(),
-    electorate: soleMaster,
+    electorate: {
+      ...soleMaster,
+      servers: async () => [
+        { server: "a", mode: "leader" },
+        { server: "b", trouble: "refused" },
+      ],
+    },
     log: (line) => void logged.push(line),
   });
   while (!master.isLeading) await new Promise((resolve) => setImmediate(resolve));
@@ -168,6 +174,14 @@ test.each([
   "/ui/mesos/zookeeper",
 ])("%s is there for whoever watches", async (path) => {
   expect((await ask("GET", path))[0]).toBe(200);
+});
+
+test("Prometheus hears how many of ZooKeeper's servers serve", async () => {
+  const [, text] = await ask("GET", "/metrics");
+  expect(String(text).match(/^mesos_zookeeper.*/gm)).toEqual([
+    "mesos_zookeeper_servers 2",
+    "mesos_zookeeper_servers_serving 1",
+  ]);
 });
 
 test("a leader names itself to the console, and to who asks for the way", async () => {
