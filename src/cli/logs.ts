@@ -1,10 +1,11 @@
 /** `provision logs`: what services and apps say, of many hosts in the order of time. */
 
+import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { nearest } from "../base/nearest.ts";
 import { pause } from "../base/timers.ts";
 import { inTime, type LogLine, lineText } from "../cluster/operations/logs/log-line.ts";
-import { marathonFramework } from "../cluster/operations/logs/marathon-framework.ts";
+import { marathonApps, marathonFramework } from "../cluster/operations/logs/marathon-framework.ts";
 import { type LogRequest, type LostLog, readLogs } from "../cluster/operations/logs/read-logs.ts";
 import { services } from "../cluster/services/services.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
@@ -60,13 +61,13 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   const colours = palette(io.colour && !options.has("no-color"));
   let isEmpty = true;
   const print = (): void => {
+    isEmpty &&= logs.sources.every((source) => source.length === 0);
     const found = logs.sources.map((source) =>
       source
         .splice(0)
         .filter(({ text }: LogLine) => pattern?.test(text) ?? true)
         .filter((_, index, all) => !isSearch || lines === undefined || index >= all.length - lines),
     );
-    isEmpty &&= found.every((source) => source.length === 0);
     io.stdout(
       inTime(found)
         .map((line) => (options.has("json") ? lineJson(line) : lineText(line, colours)))
@@ -85,6 +86,7 @@ export async function logsCommand(options: ParsedOptions, io: CliIo): Promise<nu
   const lost = await done;
   print();
   if (!follow) lost.forEach(tell);
+  if (isEmpty && lost.length === 0 && framework !== null) await refuseUnknown(named.apps, prepared, io);
   if (isEmpty && lost.length === 0 && pattern === undefined && lines !== 0) io.stderr(noLines(named, since));
   if (lost.some(({ isUnreachable }) => isUnreachable)) return exitCodes.hostUnreachable;
   return lost.length === 0 ? exitCodes.fine : exitCodes.hostFailed;
@@ -102,6 +104,24 @@ async function frameworkOf({ request, inventory }: Prepared, io: CliIo): Promise
   if (framework === null && !io.signal.aborted)
     io.stderr("Marathon does not answer: if another one has apps of the same names, those are read too\n");
   return framework;
+}
+
+/** Asked only where nothing was read: an app that was destroyed may have left its lines. */
+async function refuseUnknown(apps: readonly string[], { request }: Prepared, io: CliIo): Promise<void> {
+  const ids = await marathonApps(mastersAsRoot(request, io), io.signal);
+  if (ids === null) return;
+  const isKnown = (name: string): boolean =>
+    name === "/" || ids.some((id) => `${id}/`.startsWith(name.replace(/\/*$/, "/")));
+  const unknown = apps.find((name) => !isKnown(name));
+  if (unknown === undefined) return;
+  const near = nearest(unknown, ids);
+  throw new ProvisionError({
+    code: "bad-usage",
+    action: `read the logs of ${unknown}`,
+    state: "there is no such app or group, and no slave has lines of one",
+    why: near === undefined ? undefined : `there is ${near}`,
+    fix: "provision app list names them",
+  });
 }
 
 /** An instance whose image cannot be pulled never writes a line: silence would look like health. */
@@ -165,10 +185,12 @@ function timeOf(text: string): number {
     now.setDate(now.getDate() - Number(text === "yesterday"));
     return now.setHours(0, 0, 0, 0);
   }
-  if (/^\d\d:\d\d(?::\d\d)?$/.test(text)) return Date.parse(`${now.toDateString()} ${text}`);
+  // Date.parse makes something of 10:60, and of the 31st of February.
+  if (/^(?:[01]\d|2[0-3])(?::[0-5]\d){1,2}$/.test(text)) return Date.parse(`${now.toDateString()} ${text}`);
   const [, day, time = "00:00"] =
     /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?))?$/.exec(text) ?? [];
-  return day === undefined ? Number.NaN : Date.parse(`${day}T${time}`);
+  const isDay = day !== undefined && new Date(day).getUTCDate() === Number(day.slice(-2));
+  return isDay ? Date.parse(`${day}T${time}`) : Number.NaN;
 }
 
 function reach(

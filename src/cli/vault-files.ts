@@ -24,6 +24,13 @@ export function readFileBytes(name: string, cwd: string): Uint8Array {
     return readFileSync(resolve(cwd, name));
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
+    if (code === "EISDIR")
+      throw new ProvisionError({
+        code: "bad-usage",
+        action: `read "${name}"`,
+        state: "it is a folder",
+        fix: "name one of the files in it",
+      });
     const state = code === "ENOENT" ? "it does not exist" : `it cannot be read (${code})`;
     const path = resolve(cwd, name);
     const isMissing = code === "ENOENT";

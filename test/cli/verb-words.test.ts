@@ -1,4 +1,5 @@
 /** What the verbs make of their words, and of what comes back: the work between the two is played. */
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,6 +15,7 @@ import { runCommandLine } from "../../src/cli/main.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { holdsPlays } from "../../src/cli/run.ts";
 import { failedAs, follow, isOverInTime, type Outcome } from "../../src/cluster/operations/apps/follow.ts";
+import { marathonApps, marathonFramework } from "../../src/cluster/operations/logs/marathon-framework.ts";
 import { readLogs } from "../../src/cluster/operations/logs/read-logs.ts";
 import type { RunRequest } from "../../src/provisioning/engine/api/run-request.ts";
 import { toPlain } from "../../src/provisioning/source/to-plain.ts";
@@ -30,6 +32,10 @@ vi.mock("../../src/cli/gather-cluster.ts", async (real) => ({
   gatherCluster: vi.fn(),
 }));
 vi.mock("../../src/cluster/operations/logs/read-logs.ts", () => ({ readLogs: vi.fn() }));
+vi.mock("../../src/cluster/operations/logs/marathon-framework.ts", () => ({
+  marathonFramework: vi.fn(async () => null),
+  marathonApps: vi.fn(),
+}));
 vi.mock("../../src/cluster/operations/apps/instance-logs.ts", () => ({
   lastWords: async (_: unknown, { id }: { id: string }) => [`words of ${id}`],
 }));
@@ -84,6 +90,9 @@ test.each([
   ["logs c.ini", "provision logs SERVICE -i c.ini"],
   ["logs marathon --grep (", "put a backslash"],
   ["logs marathon --since soon", '--since is "soon"'],
+  ["logs marathon --since 00:60", "it is a length or a time"],
+  ["logs marathon --since 2020-02-31", "it is a length or a time"],
+  ["restore .", "it is a folder"],
   ["logs marathon --since 2999-01-01", "still to come"],
   ["decommission", "no host is named"],
   ["c.ini -- x", '"x" stands after --'],
@@ -183,6 +192,20 @@ describe("logs", () => {
     expect((await provision("logs -i c.ini /a")).errors).toContain("provision app show /a");
     having(["apple"]);
     expect((await provision("logs -i c.ini marathon")).errors).toBe("");
+  });
+
+  test.each([
+    ["/shop/ww", [], 1],
+    ["/shop/ww --grep a", [], 1],
+    ["/shop/www", [], 0],
+    ["/shop", [], 0],
+    ["/destroyed --grep z", ["plum"], 0],
+  ])("of %s with the lines %j end with %i where Marathon has /shop/www", async (words, lines, code) => {
+    having(lines);
+    vi.mocked(marathonFramework).mockResolvedValueOnce("F");
+    vi.mocked(marathonApps).mockResolvedValue(["/shop/www"]);
+    const ended = await provision(`logs -i c.ini ${words}`);
+    expect([ended.code, ended.errors.includes("there is /shop/www")]).toEqual([code, code === 1]);
   });
 
   test("of a host that answers and cannot tell them is a failure", async () => {

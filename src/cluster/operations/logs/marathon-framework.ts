@@ -1,4 +1,5 @@
-/** Which framework the masters' own Marathon is: another one on the same agents may have apps of the same names. */
+/** Which framework the masters' own Marathon is, and its apps: another one on the same agents may have the same names. */
+import type { z } from "zod";
 import { pause } from "../../../base/timers.ts";
 import type { ReachableHost } from "../../../provisioning/engine/hosts-for-commands.ts";
 import { usualPorts } from "../../../scheduler/usual-ports.ts";
@@ -12,20 +13,46 @@ import { readJsonAnswer } from "../look/read-json-answer.ts";
 /** Logs are wanted most when the cluster is unwell. */
 const patienceMs = 5_000;
 
-/** By the master that answers first. Null: none does. */
-export async function marathonFramework(
+interface Question<T> {
+  readonly path: string;
+  readonly schema: z.ZodType<T>;
+}
+
+const frameworkSchema = schemas.frameworkId.refine(({ frameworkId }) => Boolean(frameworkId));
+
+/** Null: no master answers. */
+export const marathonFramework = async (
   masters: readonly ReachableHost[],
   signal: AbortSignal,
-): Promise<string | null> {
+): Promise<string | null> =>
+  (await askFirst(masters, { path: "/v2/info", schema: frameworkSchema }, signal))?.frameworkId ?? null;
+
+/** Their ids. Null: no master answers. */
+export const marathonApps = async (
+  masters: readonly ReachableHost[],
+  signal: AbortSignal,
+): Promise<readonly string[] | null> =>
+  (await askFirst(masters, { path: "/v2/apps", schema: schemas.apps }, signal))?.apps.map(({ id }) => id) ??
+  null;
+
+async function askFirst<T>(
+  masters: readonly ReachableHost[],
+  question: Question<T>,
+  signal: AbortSignal,
+): Promise<T | null> {
   const isOver = new AbortController();
   const asking = AbortSignal.any([signal, isOver.signal]);
-  const first = Promise.any(masters.map((master) => askMaster(master, asking))).catch(() => null);
+  const first = Promise.any(masters.map((master) => askMaster(master, question, asking))).catch(() => null);
   const found = await Promise.race([first, pause(patienceMs, asking).then(() => null)]);
   isOver.abort();
   return found;
 }
 
-async function askMaster(master: ReachableHost, signal: AbortSignal): Promise<string> {
+async function askMaster<T>(
+  master: ReachableHost,
+  { path, schema }: Question<T>,
+  signal: AbortSignal,
+): Promise<T> {
   const session = await master.connect(signal);
   try {
     signal.throwIfAborted();
@@ -33,10 +60,10 @@ async function askMaster(master: ReachableHost, signal: AbortSignal): Promise<st
     const url = urlOf(addresses, "marathon", usualPorts.marathon);
     const identity = await identityOf(session, master.become());
     const credentials = await credentialsOf(session, master.become(), marathonCredentials);
-    const answer = await askAt(session, url, identity, { credentials, timeoutMs: patienceMs })("/v2/info");
-    const id = readJsonAnswer(schemas.frameworkId, answer)?.frameworkId;
-    if (!id) throw new Error(`the Marathon of ${master.name} names no framework`);
-    return id;
+    const answer = await askAt(session, url, identity, { credentials, timeoutMs: patienceMs })(path);
+    const told = readJsonAnswer(schema, answer);
+    if (told === undefined) throw new Error(`the Marathon of ${master.name} does not answer ${path}`);
+    return told;
   } finally {
     await session.close();
   }
