@@ -31,6 +31,7 @@ const specs: readonly OptionSpec[] = [
     help: "kill:HOST, pause:HOST, disk-full:HOST or cut:HOST,HOST, while the app is asked for",
   },
   { long: "check", takes: "URL", help: "an app of yours that must answer through HAProxy" },
+  { long: "max-failed", takes: "N", help: "fail where more requests than this fail during a fault" },
   { long: "junit", takes: "FILE", help: "write how each step went, as CI servers read it" },
   { long: "verbose", short: "v", help: "more of each run" },
   { long: "plain", help: "plain lines, on a terminal too" },
@@ -128,6 +129,7 @@ async function requestOf(
     slaves,
     faults,
     checks: options.all("check").map(readCheck),
+    mostFailed: options.number("max-failed"),
     step: (name, work) => steps.run(name, work),
     skip: (name, why) => {
       say(`not checked: ${name}: ${why}`);
@@ -136,7 +138,10 @@ async function requestOf(
     playbook,
     base: options.value("base"),
     keep: options.has("keep"),
-    say,
+    say: (text) => {
+      say(text);
+      steps.note(text);
+    },
     runPlaybook: playbookRunner(passed, io),
     restart: (service, inventories) =>
       clusterCommand(["restart", service, ...inventories.flatMap((file) => ["-i", file]), ...passed], io),

@@ -75,7 +75,10 @@ vi.mock("../../src/cluster/rehearsal/fetch-text.ts", () => {
   return { fetchText, fetchUntil };
 });
 vi.mock("../../src/cluster/rehearsal/watch-apps.ts", () => ({
-  watchApps: (_what: string, { proxy }: Watched) => note(`watch at ${proxy}`),
+  watchApps: (_what: string, { proxy, say, mostFailed }: Watched) => {
+    say(`${mostFailed} may fail`);
+    return note(`watch at ${proxy}`);
+  },
   allAnswer: ({ proxy, urls }: Watched) => note(`ask ${proxy} for ${urls.map(({ host }) => host)}`),
 }));
 vi.mock("../../src/cli/playbook-runner.ts", () => ({
@@ -164,6 +167,11 @@ test("--keep leaves the hosts, and says how to remove them", async () => {
   expect(out).toMatch(/provision run -i \S*hosts.ini -i \S*added.ini -i \S*containers.ini\n/);
   expect(out).toContain("provision rehearse --remove --name t\n");
   expect(world.done).not.toContain("remove");
+});
+
+test("the report has what a fault told of its requests", async () => {
+  await rehearse("--fault", "pause:s1", "--max-failed", "3", "--junit", "report.xml");
+  expect(readFileSync(join(dir, "report.xml"), "utf8")).toMatch(/name="pause:s1".*<system-out>.*3 may fail</);
 });
 
 test("the folder of the report is made", async () => {

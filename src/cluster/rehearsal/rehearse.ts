@@ -33,6 +33,8 @@ export interface RehearsalRequest {
   readonly faults: readonly Fault[];
   /** What else must answer with 200 through HAProxy, before and after each fault. */
   readonly checks: readonly URL[];
+  /** Of the requests during each fault. Undefined: any number may. */
+  readonly mostFailed: number | undefined;
   readonly say: Say;
   /** Runs a part of the rehearsal and notes how it went. */
   readonly step: <T>(name: string, work: () => Promise<T>) => Promise<T>;
@@ -219,9 +221,14 @@ async function seeSeveralInstances({ say }: RehearsalRequest, master: string): P
 
 /** Names are routed by the masters' proxies. */
 async function runFaults(request: RehearsalRequest, hosts: RehearsalHosts): Promise<void> {
-  const { checks, faults, masters, say, skip, step } = request;
+  const { checks, faults, masters, mostFailed, say, skip, step } = request;
   const urls = [new URL("http://www.example.com/"), ...checks];
-  const through = (master: string | undefined): Watched => ({ proxy: addressOf(hosts, master), urls, say });
+  const through = (master: string | undefined): Watched => ({
+    proxy: addressOf(hosts, master),
+    urls,
+    say,
+    mostFailed,
+  });
   if (checks.length > 0) await step(`see ${checks.join(", ")}`, () => allAnswer(through(masters[0])));
   for (const fault of faults) {
     const spared = masters.find((name) => !fault.hosts.includes(name));

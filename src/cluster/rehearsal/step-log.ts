@@ -4,15 +4,25 @@ interface Step {
   readonly seconds: number;
   readonly failure?: string | undefined;
   readonly whySkipped?: string;
+  readonly said?: readonly string[];
 }
 
 export class StepLog {
   readonly #steps: Step[] = [];
+  #said: string[] | undefined;
+
+  /** A line that belongs to the step at work, if there is one. */
+  note(line: string): void {
+    this.#said?.push(line);
+  }
 
   async run<T>(name: string, work: () => Promise<T>): Promise<T> {
     const started = performance.now();
+    const said: string[] = [];
+    this.#said = said;
     const end = (failure?: string): void => {
-      this.#steps.push({ name, seconds: (performance.now() - started) / 1000, failure });
+      this.#steps.push({ name, seconds: (performance.now() - started) / 1000, failure, said });
+      this.#said = undefined;
     };
     try {
       const result = await work();
@@ -36,12 +46,12 @@ export class StepLog {
     const failures = this.#steps.filter(({ failure }) => failure !== undefined).length;
     const total = this.#steps.reduce((sum, { seconds }) => sum + seconds, 0);
     const head = `name="${escaped(suite)}" tests="${this.#steps.length}" failures="${failures}" skipped="${this.skipped.length}" time="${total.toFixed(3)}"`;
-    const cases = this.#steps.map(({ name, seconds, failure, whySkipped }) => {
+    const cases = this.#steps.map(({ name, seconds, failure, whySkipped, said = [] }) => {
       const start = `  <testcase classname="${escaped(suite)}" name="${escaped(name)}" time="${seconds.toFixed(3)}"`;
       if (whySkipped !== undefined) return `${start}><skipped message="${escaped(whySkipped)}"/></testcase>`;
-      return failure === undefined
-        ? `${start}/>`
-        : `${start}><failure message="${escaped(failure)}"/></testcase>`;
+      const failed = failure === undefined ? "" : `<failure message="${escaped(failure)}"/>`;
+      const out = said.length === 0 ? "" : `<system-out>${escaped(said.join("\n"))}</system-out>`;
+      return failed + out === "" ? `${start}/>` : `${start}>${failed}${out}</testcase>`;
     });
     return `<?xml version="1.0" encoding="UTF-8"?>\n<testsuite ${head}>\n${cases.join("\n")}\n</testsuite>\n`;
   }

@@ -1,6 +1,8 @@
 /** Asks for apps through one HAProxy, as their users would. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { fetchText, fetchUntil } from "./fetch-text.ts";
+import { rehearsalError } from "./rehearsal-error.ts";
 import type { Say } from "./say.ts";
 
 export interface Watched {
@@ -8,6 +10,8 @@ export interface Watched {
   readonly proxy: string;
   readonly urls: readonly URL[];
   readonly say: Say;
+  /** Of the requests during a fault. Undefined: any number may. */
+  readonly mostFailed?: number | undefined;
 }
 
 const watchMs = 30_000;
@@ -27,6 +31,11 @@ export async function watchApps(what: string, watched: Watched): Promise<void> {
   }
   await allAnswer(watched);
   watched.say(`${what}: ${failed} of ${asked} requests failed, and all apps answer`);
+  if (failed > (watched.mostFailed ?? asked))
+    throw rehearsalError(
+      `serve the apps during ${what}`,
+      `${failed} of ${asked} requests failed, and --max-failed allows ${watched.mostFailed}`,
+    );
 }
 
 export async function allAnswer({ proxy, urls }: Watched): Promise<void> {

@@ -26,3 +26,13 @@ test("during a fault apps are asked for five times a second, failures are counte
   });
   expect([200, 503].map((status) => isRight({ status }))).toEqual([true, false]);
 });
+
+test("more failed requests than are allowed fail the fault", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  const watch = (mostFailed: number) => {
+    fetchText.mockResolvedValue({ status: 200 }).mockResolvedValueOnce({ status: 503 });
+    return watchApps("kill:m1", { proxy: "p", urls: [new URL("http://www/")], say: vi.fn(), mostFailed });
+  };
+  await watch(1);
+  await expect(watch(0)).rejects.toThrow("1 of 150 requests failed, and --max-failed allows 0");
+});
