@@ -37,6 +37,8 @@ export interface Trouble {
   readonly said: string;
   /** What to do about it, where that is known: a key or a password is wanted. */
   readonly advice?: string | undefined;
+  /** Its sshd answers, and does not let this user in. */
+  readonly isTurnedAway?: true | undefined;
   /** Its time was over: with more of it, it may answer. */
   readonly isLate?: boolean;
 }

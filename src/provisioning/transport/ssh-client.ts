@@ -25,6 +25,7 @@ import {
   DroppedError,
   dialFailed,
   dropped,
+  loginEnded,
   loginFailed,
   timedOut,
   unresolved,
@@ -201,6 +202,7 @@ function handshake({ client, settings, sock, abort, types, deadline, ...planned 
     const tried: string[] = [];
     let greeted = false;
     let refusal: unknown;
+    let banner = "";
     const fail = (error: unknown): void => {
       sock.destroy();
       reject(error);
@@ -221,14 +223,18 @@ function handshake({ client, settings, sock, abort, types, deadline, ...planned 
       else if (error.level === "client-authentication") fail(loginFailed(settings, tried, login.leftOut));
       else fail(greeted ? broken(settings, error) : new DroppedError(error.message));
     });
-    client.once("close", () =>
+    client.on("banner", (text: string) => {
+      banner = text;
+    });
+    client.once("close", () => {
+      const last = tried.at(-1);
       fail(
         refusal ??
-          (tried.length > 0
-            ? loginFailed(settings, tried, login.leftOut)
-            : new DroppedError("the connection was closed")),
-      ),
-    );
+          (last === undefined
+            ? new DroppedError("the connection was closed")
+            : loginEnded(settings, last, banner)),
+      );
+    });
     let waiting = [...login.attempts];
     const config: ConnectConfig = {
       sock,

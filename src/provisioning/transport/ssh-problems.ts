@@ -107,6 +107,23 @@ export const tooManyJumps = (name: string): ProvisionError =>
     state: `there are more than ${limits.proxyJumps} jump hosts`,
   });
 
+const mostWordsShown = 200;
+
+/** It has not refused `last`: so sshd ends a login that PAM forbids, with the text of /etc/nologin as its `words`. */
+export function loginEnded({ user, name }: SshSettings, last: string, words: string): ProvisionError {
+  const said = words
+    .replace(/[\s\p{Cc}]+/gu, " ")
+    .trim()
+    .slice(0, mostWordsShown);
+  return new ProvisionError({
+    code: "auth-failed",
+    action: `log in to "${name}" as "${user}"`,
+    state: `the host hung up at the login with ${last}${said === "" ? "" : `, and said: ${said}`}`,
+    why: "a host does so while it boots or shuts down, where /etc/nologin is there, and to an account that has expired",
+    fix: "try again in a minute; or as root, at its console: rm /etc/nologin, or see journalctl -u ssh",
+  });
+}
+
 export function loginFailed(
   settings: SshSettings,
   tried: readonly string[],

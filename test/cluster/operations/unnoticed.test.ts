@@ -346,3 +346,15 @@ test.each([
   const waiting = { since: ago(60), delayedMs: 0, offers: 1, rejections, reasons };
   expect(diagnosed({ apps: [app("/www", { running: 0, waiting })] })[0]?.fix).toContain(words);
 });
+
+test("a master whose sshd turns the user away is not told to restart it", () => {
+  const trouble = {
+    kind: "unreachable",
+    said: "hung up",
+    advice: "rm /etc/nologin",
+    isTurnedAway: true,
+  } as const;
+  expect(diagnosed({ hosts: { m2: { trouble } } })).toMatchObject([
+    { kind: "login-lost", fix: "rm /etc/nologin" },
+  ]);
+});

@@ -5,6 +5,7 @@ import { createServer as createHttpServer } from "node:http";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import ssh2 from "ssh2";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { asRoot, folder, key, knownHosts, listen, open, opened, sshd, who, withSshd } from "./at-sshd.ts";
 import { ask, brief, options, step, streaming } from "./sessions.ts";
@@ -17,6 +18,21 @@ describe("logging in", () => {
     await expect(open({ privateKeyFile: join(folder, "other"), password: "x" })).rejects.toMatchObject({
       code: "auth-failed",
       state: expect.stringMatching(/^the host refused key ".*other", password/),
+    });
+  });
+
+  test("a host that hangs up, as with /etc/nologin, has refused no key, and its words are told", async () => {
+    const hostKeys = [readFileSync(key)];
+    const server = new ssh2.Server({ hostKeys, banner: "Back at\nnoon" }, () => undefined);
+    const door = createServer((socket) => {
+      server.once("connection", (client) =>
+        client.on("error", () => undefined).on("authentication", () => socket.end()),
+      );
+      server.injectSocket(socket);
+    });
+    await expect(open({ port: await listen(door), hostKeyChecking: "off" })).rejects.toMatchObject({
+      code: "auth-failed",
+      state: expect.stringMatching(/^the host hung up at the login with key .*, and said: Back at noon$/),
     });
   });
 

@@ -56,7 +56,9 @@ function troubleOf(
         host,
         what: `${there} runs and is in ZooKeeper's quorum, but lets nobody log in from here: ${trouble.said}`,
         why: "no run reaches it, and nothing is known of its disks, files and HAProxy",
-        fix: `at its console: systemctl restart ssh  # ${type(`exec ${there}`, "-- true")} tells more of why`,
+        fix:
+          (trouble.isTurnedAway && trouble.advice) ??
+          `at its console: systemctl restart ssh  # ${type(`exec ${there}`, "-- true")} tells more of why`,
       },
     ];
   const isMaster = report.ensemble.includes(host);

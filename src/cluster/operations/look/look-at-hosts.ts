@@ -173,5 +173,11 @@ const slow = (ms: number): Trouble => ({
 function troubleOf(kind: Trouble["kind"], error: unknown): Trouble {
   if (!(error instanceof ProvisionError)) throw error;
   const isLate = error.code === "host-timeout" || error.code === "connection-timeout";
-  return { kind, said: error.state, advice: error.fix, isLate };
+  return {
+    kind,
+    said: error.state,
+    advice: error.fix,
+    isLate,
+    isTurnedAway: error.code === "auth-failed" || undefined,
+  };
 }
