@@ -34,6 +34,12 @@ const fixes: Readonly<Record<string, string>> = {
   EROFS: "choose a place that can be written to",
 };
 
+const isFull = (error: unknown): boolean => hasCode(error, "ENOSPC", "EDQUOT");
+
+/** Of a full disk Node names no path where it writes, and the source where it copies. `place` is what was written to. */
+export const whileWriting = (place: string, error: unknown): unknown =>
+  isFull(error) && error instanceof Error ? Object.assign(error, { syscall: "write", path: place }) : error;
+
 /** What the machine refused is no defect of ours, wherever it is thrown. Undefined: it is none of these errors. */
 export function systemProblem(error: unknown): ProvisionError | undefined {
   if (!(error instanceof Error) || !("syscall" in error) || !("code" in error)) return undefined;

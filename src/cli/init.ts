@@ -5,7 +5,7 @@ import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { makeFolder } from "../base/make-folder.ts";
 import { shellQuote } from "../base/shell-quote.ts";
-import { hasCode } from "../base/system-error.ts";
+import { hasCode, whileWriting } from "../base/system-error.ts";
 import { readHosts, readName, readUser, type Start, splitHosts, startingFiles } from "./init-files.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type OptionSpec, parseOptions } from "./parse-options.ts";
@@ -104,7 +104,7 @@ function write(folder: string, files: Readonly<Record<(typeof fileNames)[number]
       if (hasCode(error, "EEXIST")) throw isThere(file);
       // What a full disk left of them would stand in the way of the next try.
       for (const each of begun) rmSync(each, { force: true });
-      throw error;
+      throw whileWriting(file, error);
     }
   }
 }

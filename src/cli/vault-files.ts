@@ -81,7 +81,7 @@ export function replaceFile(
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     throw new ProvisionError({
-      code: "missing-file",
+      code: code === "ENOENT" ? "missing-file" : "system-error",
       action: `write "${name}"`,
       state: `it cannot be written (${code})`,
       fix: systemProblem(cause)?.fix,

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { hasCode, reasonOf, systemProblem } from "../../src/base/system-error.ts";
+import { hasCode, reasonOf, systemProblem, whileWriting } from "../../src/base/system-error.ts";
 
 function thrownBy(work: () => unknown): unknown {
   try {
@@ -23,6 +23,18 @@ test.each([
   [full, "Cannot write: no space left on device", "df -h shows which disk is full"],
 ])("%s is told as a problem of the machine", (error, message, fix) => {
   expect(systemProblem(error)).toMatchObject({ message, fix });
+});
+
+test("a full disk is told by where was written, and no other error is", () => {
+  const copying = Object.assign(new Error(full.message), {
+    code: "ENOSPC",
+    syscall: "copyfile",
+    path: "/source",
+  });
+  expect(systemProblem(whileWriting("/cache", copying))?.message).toBe(
+    'Cannot write "/cache": no space left on device',
+  );
+  expect(systemProblem(whileWriting("/cache", missing))?.message).toContain("/nonexistent/x");
 });
 
 test("a defect of ours is none", () => {

@@ -6,6 +6,7 @@
  * runs from its sources), and the file bin/node of the npm package node-linux-<cpu>. Out: <cache>/runtime-<version>.tar.gz, holding the one folder ".<version>.part", which role
  * scheduler-runtime renames when it is whole. No host is touched here.
  */
+
 import { createHash, randomBytes } from "node:crypto";
 import { createReadStream, createWriteStream, existsSync, statSync } from "node:fs";
 import { chmod, cp, mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
@@ -14,6 +15,7 @@ import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { ProvisionError } from "../../base/errors.ts";
 import { runProgram } from "../../base/run-program.ts";
+import { whileWriting } from "../../base/system-error.ts";
 import { daemonsFile } from "./daemons-file.ts";
 
 export type Cpu = "x64" | "arm64";
@@ -55,6 +57,8 @@ export async function prepareRuntime(request: RuntimeRequest): Promise<Runtime> 
   try {
     await stage({ work, version, daemons, nodeFile: node.file });
     await pack(work, version, `${archive}.${randomBytes(6).toString("hex")}`, archive);
+  } catch (error) {
+    throw whileWriting(request.cacheDir, error);
   } finally {
     await rm(work, { recursive: true, force: true });
   }
