@@ -1,9 +1,10 @@
 import { rename, writeFile } from "node:fs/promises";
+import { systemClock } from "../../base/clock.ts";
 import { type Problem, problemLine } from "./problem.ts";
 
 export interface ProblemReportOptions {
   readonly log: (line: string) => void;
-  /** Where they stand for other programs (`provision doctor`): `{"problems": [{"app": "/www", "what": "…"}]}`. */
+  /** Where they stand for other programs (`provision doctor`): `{"problems": [{"app": "/www", "what": "…", "since": …}]}`. */
   readonly status?: string | undefined;
 }
 
@@ -14,6 +15,7 @@ export class ProblemReport {
   readonly #options: ProblemReportOptions;
   #lines: readonly string[] | undefined;
   #written: string | undefined;
+  #since: ReadonlyMap<string, number> = new Map();
 
   constructor(options: ProblemReportOptions) {
     this.#options = options;
@@ -28,7 +30,7 @@ export class ProblemReport {
     const { log, status } = this.#options;
     const before = this.#lines;
     const lines = [...new Set(problems.map(problemLine))];
-    const text = `${JSON.stringify({ problems: problems.slice(0, maxWritten) })}\n`;
+    const text = `${JSON.stringify({ problems: this.#dated(problems.slice(0, maxWritten)) })}\n`;
     this.#lines = lines;
     const told = new Set(before);
     for (const line of lines) if (!told.has(line)) log(line);
@@ -40,5 +42,17 @@ export class ProblemReport {
     } catch (error) {
       log(`"${status}" cannot be written: ${String(error)}`);
     }
+  }
+
+  /** Each with the time since which it has been there in every round, whatever its details were. */
+  #dated(problems: readonly Problem[]): readonly Problem[] {
+    const now = systemClock.now();
+    const keyOf = ({ app, what, matter = what }: Problem): string => problemLine({ app, what: matter });
+    const dated = problems.map((each) => ({
+      ...each,
+      since: each.since ?? this.#since.get(keyOf(each)) ?? now,
+    }));
+    this.#since = new Map(dated.map((each) => [keyOf(each), each.since]));
+    return dated;
   }
 }

@@ -1,9 +1,11 @@
 /** What a node cannot serve: told once, left out until it changes, and asked of the kernel. */
+
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { systemClock } from "../../../src/base/clock.ts";
 import { LeftOutApps } from "../../../src/scheduler/discovery/left-out-apps.ts";
 import { ProblemReport } from "../../../src/scheduler/discovery/problem-report.ts";
 import type { ServedApp } from "../../../src/scheduler/discovery/served-app.ts";
@@ -42,7 +44,7 @@ test("an app that HAProxy refuses is left out until it changes, has gone, or som
   }
 });
 
-test("a problem is logged once, until it has gone and come back; the file has what is wrong now", async () => {
+test("a problem is logged once, until it has gone and come back; the file has what is wrong now, and since when", async () => {
   const folder = mkdtempSync(join(tmpdir(), "provision-problems-"));
   const lines: string[] = [];
   const status = join(folder, "problems.json");
@@ -50,9 +52,15 @@ test("a problem is logged once, until it has gone and come back; the file has wh
   const [a, b] = ["a", "b"].map((name) => ({ app: `/${name}`, what: "is wrong" }));
   if (a === undefined || b === undefined) throw new Error("there are two");
   try {
-    for (const problems of [[a], [a, b], [b, b], [a, b]]) {
+    const now = vi.spyOn(systemClock, "now");
+    onTestFinished(() => now.mockRestore());
+    const times = [[0], [0, 1], [1, 1], [3, 1]];
+    for (const [round, problems] of [[a], [a, b], [b, b], [a, b]].entries()) {
+      now.mockReturnValue(round);
       await report.tell(problems);
-      expect(JSON.parse(readFileSync(status, "utf8"))).toEqual({ problems });
+      expect(JSON.parse(readFileSync(status, "utf8"))).toEqual({
+        problems: problems.map((each, index) => ({ ...each, since: times[round]?.[index] })),
+      });
     }
     expect(lines).toEqual(['app "/a": is wrong', 'app "/b": is wrong', 'app "/a": is wrong']);
     rmSync(folder, { recursive: true });

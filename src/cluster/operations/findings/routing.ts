@@ -122,7 +122,8 @@ function problemFindings(around: Around): readonly Finding[] {
       })),
     ]);
     const why = same[0]?.problem.lacksMarathon ? "HAProxy does not hear where apps run" : common.why;
-    const since = same[0]?.problem.since;
+    const times = same.flatMap(({ problem }) => problem.since ?? []);
+    const since = times.length === 0 ? undefined : Math.min(...times);
     return [{ ...common, kind: "not-routed", subject: app, what: `${line}${where}`, since, why, fix, after }];
   });
   const more = findings.length - maxFindings;
