@@ -2,9 +2,11 @@
  * Where the links of a cluster speak TLS, an operator speaks to its daemons as the host by which he comes, where he may
  * be root. What he needs for that stays in this process.
  */
+
 import { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { connect, type PeerCertificate } from "node:tls";
+import { basicHeader } from "../../base/basic-header.ts";
 import type { HttpRequest } from "../../provisioning/host/question.ts";
 import type { Become } from "../../provisioning/transport/become-methods.ts";
 import type { Session } from "../../provisioning/transport/session.ts";
@@ -39,7 +41,7 @@ export const credentialsScript = (file: string): string =>
   `{ ${speaksTls}; } || [ ! -r ${file} ] || cat ${file}`;
 
 export const basicAuthorization = (credentials: string | undefined): Record<string, string> =>
-  credentials === undefined ? {} : { Authorization: `Basic ${Buffer.from(credentials).toString("base64")}` };
+  credentials === undefined ? {} : { Authorization: basicHeader(credentials) };
 
 /** Of what the script printed: the host's key and certificate, then whom it trusts. */
 export function identityIn(said: Uint8Array | undefined): HostIdentity | undefined {

@@ -1,6 +1,8 @@
 /** A Galaxy server's word on where the archive of a role or collection lies. Its API: /api/, then v1 for roles, v3 for collections. */
+
 import type { Readable } from "node:stream";
 import { z } from "zod";
+import { basicHeader } from "../../base/basic-header.ts";
 import { ProvisionError } from "../../base/errors.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
 import { compareLoose, compareSemantic } from "../vars/expressions/tests/version.ts";
@@ -73,7 +75,7 @@ export class GalaxyServer {
     const folder = url.replace(/\/*$/, "/");
     // A hub has one API for each of its repositories: /api/galaxy/content/published/.
     this.url = /[^/]\/api\//.test(folder) ? folder : `${folder}api/`;
-    const basic = username && `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
+    const basic = username && basicHeader(`${username}:${password}`);
     this.#authorization = token === undefined ? basic : `Token ${token}`;
     this.#network = network;
   }

@@ -1,5 +1,6 @@
 /** What uri and get_url share: how a task's arguments become a request that the session sends from the host. */
 
+import { basicHeader } from "../../base/basic-header.ts";
 import { compact } from "../../base/compact.ts";
 import type { JsonObject } from "../../base/json.ts";
 import { percentDecoded } from "../../base/percent-decoded.ts";
@@ -157,7 +158,7 @@ function authorization(args: HttpArgs): Readonly<Record<string, string>> {
   const user = args.url_username ?? percentDecoded(inUrl?.username ?? "");
   const password = args.url_password ?? percentDecoded(inUrl?.password ?? "");
   if (user === "" && password === "") return {};
-  return { Authorization: `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}` };
+  return { Authorization: basicHeader(`${user}:${password}`) };
 }
 
 /** What is wrong with an address that cannot be asked. */

@@ -1,4 +1,5 @@
 import type { z } from "zod";
+import { basicHeader } from "../../base/basic-header.ts";
 import { percentDecoded } from "../../base/percent-decoded.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { safeTreesSh } from "../host/safe-trees.ts";
@@ -74,7 +75,7 @@ function repoOf(given: GitArgs): { readonly address: string; readonly config: st
   const url = /^https?:\/\//.test(given.repo) ? URL.parse(given.repo) : null;
   if (url === null || url.password === "") return { address: given.repo, config: "" };
   const credentials = `${percentDecoded(url.username)}:${percentDecoded(url.password)}`;
-  const header = `Authorization: Basic ${Buffer.from(credentials).toString("base64")}`;
+  const header = `Authorization: ${basicHeader(credentials)}`;
   const address = given.repo.replace(/^(https?:\/\/)[^/@]*@/, "$1");
   return { address, config: `'http.${url.protocol}//${url.host}/.extraHeader=${header}'` };
 }

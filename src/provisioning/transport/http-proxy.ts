@@ -1,6 +1,7 @@
 /** Proxies that a task's environment names: http_proxy, https_proxy, no_proxy. */
 
 import type { Duplex } from "node:stream";
+import { basicHeader } from "../../base/basic-header.ts";
 import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { Env } from "../host/step.ts";
 
@@ -24,10 +25,7 @@ export function proxyFor(url: URL, env: Env): HttpProxy | undefined {
   return {
     host: proxy.hostname.replace(/^\[|\]$/g, ""),
     port: Number(proxy.port || defaultPort),
-    headers:
-      credentials === ":"
-        ? {}
-        : { "Proxy-Authorization": `Basic ${Buffer.from(credentials).toString("base64")}` },
+    headers: credentials === ":" ? {} : { "Proxy-Authorization": basicHeader(credentials) },
   };
 }
 

@@ -1,5 +1,6 @@
 import { Agent, request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
+import { basicHeader } from "../../base/basic-header.ts";
 import { compact } from "../../base/compact.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
 import { percentDecoded } from "../../base/percent-decoded.ts";
@@ -151,7 +152,7 @@ function headersOf(options: CallOptions, url: URL): Record<string, string> {
     url.username === "" ? undefined : `${percentDecoded(url.username)}:${percentDecoded(url.password)}`;
   const credentials = options.credentials ?? inUrl;
   if (credentials !== undefined) {
-    headers.Authorization = `Basic ${Buffer.from(credentials).toString("base64")}`;
+    headers.Authorization = basicHeader(credentials);
   }
   if (options.body !== undefined) headers["Content-Length"] = String(Buffer.byteLength(options.body));
   return headers;

@@ -1,7 +1,9 @@
 /** Files that were removed under a daemon. It has all in memory and serves, until its next start. */
+
 import { type Finding, there } from "../finding.ts";
 import { dockerFolder } from "../look/containers.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
+import { layDataAside } from "./lay-data-aside.ts";
 import { isAgentOf } from "./mesos.ts";
 
 export const removedDataFindings = (around: Around): readonly Finding[] =>
@@ -24,10 +26,10 @@ function ofZooKeeper(
   const restart = run + type(`restart zookeeper -l ${there}`);
   const isAlone = report.ensemble.length === 1;
   // From a snapshot that is left it would start with an old state, and Marathon would end what was launched since.
-  const store = `${details.ensemble.dataFolder}/version-2`;
+  const { dataFolder } = details.ensemble;
   const aside = type(
     `exec ${there}`,
-    `-b -- sh -c 'test ! -e ${store} || mv ${store} ${details.ensemble.dataFolder}/damaged-$(date +%s)'`,
+    `-b -- sh -c 'test ! -e ${dataFolder}/version-2 || (${layDataAside(dataFolder, "damaged")})'`,
   );
   return [
     {

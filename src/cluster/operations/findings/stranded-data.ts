@@ -2,8 +2,10 @@
  * ZooKeeper servers that came back empty, and were enough for a quorum of their own. The one that still has the data refuses
  * to follow them, until they have had as many elections as it has seen: then it gives its data up for theirs.
  */
+
 import { type Finding, listed } from "../finding.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
+import { layDataAside } from "./lay-data-aside.ts";
 
 const epochOf = ({ details }: DetailedHost): number => details.ensemble?.epoch ?? Number.NaN;
 const names = (hosts: readonly DetailedHost[]): readonly string[] => hosts.map(({ host }) => host);
@@ -34,7 +36,7 @@ export function strandedDataFindings(around: Around): readonly Finding[] {
   const layAside = (those: readonly DetailedHost[]): string =>
     type(
       `exec ${names(those).join(",")}`,
-      `-b -- sh -c 'systemctl stop zookeeper && cd ${keeper.details.ensemble?.dataFolder} && mv version-2 aside-$(date +%s)'`,
+      `-b -- sh -c 'systemctl stop zookeeper && ${layDataAside(keeper.details.ensemble?.dataFolder, "aside")}'`,
     );
   // No quorum without one that has the data: so that one leads.
   const first = [...keepers, ...empty.slice(0, quorum.needed - keepers.length)];

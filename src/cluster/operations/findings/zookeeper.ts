@@ -1,6 +1,8 @@
 /** ZooKeeper's quorum, and what keeps a server from it. */
+
 import { type Cause, type Finding, there } from "../finding.ts";
 import { type Around, ailmentsOf, type DetailedHost, detailed, isYoung } from "./around.ts";
+import { layDataAside } from "./lay-data-aside.ts";
 
 export const zooKeeperFindings = (around: Around): readonly Finding[] => [
   ...wrongIds(around),
@@ -179,7 +181,7 @@ function damagedData(
 ): readonly Finding[] {
   const { damage, dataFolder } = details.ensemble ?? {};
   if (damage === undefined || serves(zooKeeper)) return [];
-  const aside = type(`exec ${there}`, `-b -- sh -c 'cd ${dataFolder} && mv version-2 damaged-$(date +%s)'`);
+  const aside = type(`exec ${there}`, `-b -- sh -c '${layDataAside(dataFolder, "damaged")}'`);
   const restart = type(`restart zookeeper -l ${there}`);
   return [
     {

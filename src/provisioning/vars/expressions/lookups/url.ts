@@ -1,5 +1,7 @@
 /** `lookup("url", …)`: what an address answers, read by the controller. */
+
 import { execFileSync } from "node:child_process";
+import { basicHeader } from "../../../../base/basic-header.ts";
 import { proxyVariables } from "../../../../base/proxy-variables.ts";
 import { splitLines } from "../../../python/split-lines.ts";
 import { expressionLimits } from "../limits.ts";
@@ -84,5 +86,5 @@ function headersOf(call: LookupCall): Record<string, string> {
   const [user, password] = ["username", "password"].map((name) => call.options.get(name));
   if (user === undefined || user === null) return headers;
   const pair = `${str(user)}:${textOf(password, "")}`;
-  return { ...headers, authorization: `Basic ${Buffer.from(pair).toString("base64")}` };
+  return { ...headers, authorization: basicHeader(pair) };
 }

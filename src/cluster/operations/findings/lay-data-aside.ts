@@ -1,0 +1,3 @@
+/** For sh: the ZooKeeper of that folder has no data at its next start, and nothing is deleted. */
+export const layDataAside = (dataFolder: string | undefined, as: "damaged" | "aside"): string =>
+  `cd ${dataFolder} && mv version-2 ${as}-$(date +%s)`;
