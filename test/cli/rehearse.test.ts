@@ -192,8 +192,8 @@ test("a fault that spares no master is told as not checked, also at the end and 
   const report = readFileSync(join(dir, "report.xml"), "utf8");
   expect(report).toContain('skipped="1"');
   expect(report).toMatch(/name="apps answer during cut:m1,m2"[^>]*><skipped message="it hits every master/);
-  expect(report).toMatch(/name="apps answer after cut:m1,m2" time="[\d.]+"\/>/);
-  expect(report).toMatch(/name="kill:m1" time="[\d.]+"\/>/);
+  expect(report).toMatch(/name="apps answer after cut:m1,m2" time="[\d.]+"><system-out>/);
+  expect(report).toMatch(/name="kill:m1" time="[\d.]+"><system-out>/);
 });
 
 test("--prepare starts no host", async () => {

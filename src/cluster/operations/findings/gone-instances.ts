@@ -59,5 +59,5 @@ function hostsFullyKnown(
   );
   if (!isSettled(electedAt) || marathons.length === 0 || !isHeard) return new Set();
   const back = agents.filter(({ registeredAt }) => isSettled(registeredAt));
-  return new Set(back.map(({ hostname }) => hostname)).difference(new Set(awaited));
+  return new Set(back.map(({ hostname }) => hostname).filter((host) => !awaited.includes(host)));
 }
