@@ -338,12 +338,11 @@ describe("an instance that Marathon counts as running", () => {
 });
 
 test.each([
-  [["s1 and 3 more: excluded by rack CLUSTER a (it has no attribute rack)"], "constraints allow"],
-  [[], "constraints allow"],
-  [["s1: 1 CPUs short", "s2: excluded by hostname UNIQUE"], "there is room for"],
-])("an app that waits with the reasons %j is to have as many as %s", (reasons, words) => {
-  const rejections = [{ reason: "UnfulfilledConstraint", agents: 1 }];
-  const waiting = { since: ago(60), delayedMs: 0, offers: 1, rejections, reasons };
+  [["UnfulfilledConstraint"], "its constraints allow"],
+  [["UnfulfilledConstraint", "InsufficientCpus"], "there is room for"],
+])("an app whose offers were turned down for %j is to have as many as %s", (reasons, words) => {
+  const rejections = reasons.map((reason) => ({ reason, agents: 1 }));
+  const waiting = { since: ago(60), delayedMs: 0, offers: 1, rejections };
   expect(diagnosed({ apps: [app("/www", { running: 0, waiting })] })[0]?.fix).toContain(words);
 });
 

@@ -254,20 +254,13 @@ const lacks: Readonly<Record<string, string>> = {
   NoCorrespondingReservationFound: "no reservation",
 };
 
-function otherWays(waiting: NonNullable<AppView["waiting"]>): string {
-  if (isRuledOut(waiting))
+function otherWays({ rejections }: NonNullable<AppView["waiting"]>): string {
+  if (rejections.length > 0 && rejections.every(({ reason }) => reason === "UnfulfilledConstraint"))
     return "as many as its constraints allow; or change them, or have a slave meet them (mesos_slave_attributes in the inventory)";
-  const moreRoom = waiting.rejections.some(({ reason }) => reason === "NoDocker")
+  const moreRoom = rejections.some(({ reason }) => reason === "NoDocker")
     ? "put docker into mesos_slave_containerizers in the inventory"
     : "add a slave to the inventory";
   return `as many as there is room for; or ${moreRoom}, and run it`;
-}
-
-/** Marathon tells first of the agent that comes nearest: if constraints exclude that one, no room helps. */
-function isRuledOut({ reasons = [], rejections }: NonNullable<AppView["waiting"]>): boolean {
-  const nearest = reasons.find((reason) => /^\S+(?: and \d+ more)?: /.test(reason));
-  if (nearest !== undefined) return nearest.includes(": excluded by ");
-  return rejections.length > 0 && rejections.every(({ reason }) => reason === "UnfulfilledConstraint");
 }
 
 /** Rejections are of the agents that were offered last, which may be one of many. */
