@@ -7,6 +7,7 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { hideUrlPasswords } from "../base/hide-url-passwords.ts";
 import { reasonOf } from "../base/system-error.ts";
 import { GalaxyServer } from "../provisioning/galaxy/galaxy-server.ts";
+import type { Network } from "../provisioning/galaxy/get.ts";
 import { type InstallOptions, install } from "../provisioning/galaxy/install.ts";
 import {
   collectionNamed,
@@ -48,6 +49,8 @@ const specs: readonly OptionSpec[] = [
     takes: "URL",
     help: "a Galaxy server of your own; its token: $ANSIBLE_GALAXY_TOKEN",
   },
+  { long: "ignore-certs", short: "c", help: "believe any certificate of a server or a download" },
+  { long: "verbose", short: "v", help: "of ansible-galaxy; has no effect" },
   { long: "help", short: "h", help: "show this" },
 ];
 
@@ -84,6 +87,7 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
     ),
     ...names.map(named),
   ];
+  const network = { env: io.env, signal: io.signal, ignoreCerts: options.has("ignore-certs") };
   await install(wanted, {
     rolesPath: folders(roles, installedRolesPath(io, config)),
     collectionsPath: folders(
@@ -94,10 +98,9 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
     upgrade: options.has("upgrade"),
     withDependencies: !options.has("no-deps"),
     ignoreErrors: options.has("ignore-errors"),
-    servers: serversOf(options.value("server"), config, io),
+    servers: serversOf(options.value("server"), config, network),
     reader,
-    signal: io.signal,
-    env: io.env,
+    ...network,
     tell: (line) => io.stdout(`${stripControls(line)}\n`),
     tellError: (error) => io.stderr(`${formatError(error, { colour: io.colour, cwd: io.cwd })}\n`),
   });
@@ -105,12 +108,16 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
 }
 
 /** A server is named by its address, or as `server_list` calls it. */
-function serversOf(given: string | undefined, config: AnsibleConfig, io: CliIo): InstallOptions["servers"] {
+function serversOf(
+  given: string | undefined,
+  config: AnsibleConfig,
+  network: Network,
+): InstallOptions["servers"] {
   const listed = Object.entries(config.galaxyServers);
   const only = given ?? (listed.length === 0 ? (config.galaxyServer ?? publicServer) : undefined);
   const made = new Map<string, GalaxyServer>();
   const named = (source: string): GalaxyServer => {
-    const token = (source === only && io.env["ANSIBLE_GALAXY_TOKEN"]) || undefined;
+    const token = (source === only && network.env["ANSIBLE_GALAXY_TOKEN"]) || undefined;
     const [, settings = { url: source, token }] =
       listed.find(([name, { url }]) => name === source || url === source) ?? [];
     if (!/^https?:\/\//.test(settings.url) || !URL.canParse(settings.url))
@@ -120,7 +127,7 @@ function serversOf(given: string | undefined, config: AnsibleConfig, io: CliIo):
         state: "it has no address that begins with https:// or http://",
         fix: "write its address; or in ansible.cfg: [galaxy] server_list = NAME, and [galaxy_server.NAME] url = https://…",
       });
-    const server = made.get(source) ?? new GalaxyServer(settings, io);
+    const server = made.get(source) ?? new GalaxyServer(settings, network);
     made.set(source, server);
     return server;
   };

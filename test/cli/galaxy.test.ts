@@ -1,5 +1,6 @@
 /** `provision galaxy install` of what lies on this machine; install.integration.test.ts has git and servers. */
 
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import {
   existsSync,
@@ -11,6 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { createServer } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -107,6 +109,24 @@ test("the token goes to the user's own server, and to none that a list names", a
   write({ "requirements.yml": `collections: [a.b, {name: c.d, source: "${at}/other"}]` });
   await galaxy(`install --ignore-errors --server ${at}/own`, { ANSIBLE_GALAXY_TOKEN: "sesame" });
   expect(Object.fromEntries(seen)).toStrictEqual({ "/own/api/": "Token sesame", "/other/api/": undefined });
+});
+
+test("a certificate that nobody vouches for is believed with --ignore-certs only", async () => {
+  const subject = "-x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=hub -keyout - -out -";
+  const pem = execFileSync("openssl", ["req", ...subject.split(" ")], { stdio: "pipe" });
+  const seen: (string | undefined)[] = [];
+  const server = createTlsServer({ key: pem, cert: pem }, ({ url }, response) => {
+    seen.push(url);
+    response.writeHead(404, { connection: "close" }).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const at = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const words = `install --ignore-errors --server ${at} a.b ${at}/role.tar.gz`;
+  await galaxy(words);
+  expect(seen).toEqual([]);
+  await galaxy(`${words} -c -vvv`);
+  expect(seen).toEqual(expect.arrayContaining(["/api/", "/role.tar.gz"]));
 });
 
 test("the servers of server_list are asked in their order, each with what lets one in there", async () => {

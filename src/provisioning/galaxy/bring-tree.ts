@@ -15,7 +15,7 @@ import { reasonOf } from "../../base/system-error.ts";
 import { bodyOf, get, type Network } from "./get.ts";
 import type { Origin } from "./requirements.ts";
 
-export interface BringOptions {
+export interface BringOptions extends Network {
   /** Empty, and on the file system where the tree shall stay. */
   readonly workFolder: string;
   readonly version?: string | undefined;
@@ -23,8 +23,6 @@ export interface BringOptions {
   readonly sha256?: string | undefined;
   /** For its download. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  readonly signal: AbortSignal;
-  readonly env: Network["env"];
 }
 
 export type KnownOrigin = Exclude<Origin, { readonly from: "server" }>;
@@ -94,7 +92,7 @@ async function archiveOf(address: string, options: BringOptions): Promise<string
   });
   try {
     const signal = AbortSignal.any([options.signal, AbortSignal.timeout(downloadTimeoutMs)]);
-    const answer = await get(new URL(address), { env: options.env, signal }, options.headers);
+    const answer = await get(new URL(address), { ...options, signal }, options.headers);
     await pipeline(bodyOf(answer), counted, createWriteStream(file), { signal });
   } catch (error) {
     options.signal.throwIfAborted();

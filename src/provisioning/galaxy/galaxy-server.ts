@@ -160,7 +160,7 @@ export class GalaxyServer {
     const address = new URL(path, this.url);
     try {
       const signal = AbortSignal.any([this.#network.signal, AbortSignal.timeout(requestTimeoutMs)]);
-      const answer = await get(address, { env: this.#network.env, signal }, this.#headersFor(address));
+      const answer = await get(address, { ...this.#network, signal }, this.#headersFor(address));
       if (answer.statusCode !== 404) return shape.parse(JSON.parse(await textOf(bodyOf(answer))));
       answer.destroy();
       return shape.parse({ results: [] });

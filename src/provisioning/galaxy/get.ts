@@ -10,6 +10,8 @@ export interface Network {
   /** For http_proxy, https_proxy and no_proxy. */
   readonly env: NodeJS.ProcessEnv;
   readonly signal: AbortSignal;
+  /** Any certificate is believed. */
+  readonly ignoreCerts?: boolean | undefined;
 }
 
 const mostRedirects = 10;
@@ -17,7 +19,7 @@ const mostRedirects = 10;
 /** `headers` stay with the origin that they are meant for. The body is the caller's to read. */
 export async function get(
   address: URL,
-  { env, signal }: Network,
+  { env, signal, ignoreCerts }: Network,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<IncomingMessage> {
   let url = address;
@@ -27,6 +29,7 @@ export async function get(
       agent: new Agent({ proxyEnv: proxyVariables(env) }),
       headers: { "User-Agent": "provision", ...(url.origin === address.origin ? headers : {}) },
       signal,
+      ...(ignoreCerts === true && { rejectUnauthorized: false }),
     };
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {
       send(url, options, resolve).on("error", reject);

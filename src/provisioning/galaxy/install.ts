@@ -40,6 +40,7 @@ export interface InstallOptions {
   readonly signal: AbortSignal;
   /** Names the proxies. */
   readonly env: NodeJS.ProcessEnv;
+  readonly ignoreCerts?: boolean;
   readonly tell: (line: string) => void;
   readonly tellError: (error: ProvisionError) => void;
 }
@@ -232,8 +233,11 @@ interface Located extends Partial<Artifact> {
   readonly origin: KnownOrigin;
 }
 
-const bring = (found: Located, workFolder: string, { signal, env }: InstallOptions): Promise<string> =>
-  bringTree(found.origin, { ...found, workFolder, signal, env });
+const bring = (
+  found: Located,
+  workFolder: string,
+  { signal, env, ignoreCerts }: InstallOptions,
+): Promise<string> => bringTree(found.origin, { ...found, workFolder, signal, env, ignoreCerts });
 
 const downloaded = (artifact: Artifact): Located => ({
   ...artifact,
