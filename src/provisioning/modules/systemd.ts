@@ -44,20 +44,46 @@ const scopedSh = `XDG_RUNTIME_DIR=\${XDG_RUNTIME_DIR:-/run/user/$(id -u)}; expor
 systemctl "--$1" is-enabled -- "$2" 2>/dev/null | sed 's/^/is-enabled /'
 [ "$1" != user ] || systemctl --user show -- "$2" | sed 's/^/property /'`;
 
+/** Where systemctl itself passes over what needs a daemon: an image is being made. */
+const offlineSh = `[ "$SYSTEMD_OFFLINE" != 1 ] && { [ ! -r /proc/1/root/. ] || [ / -ef /proc/1/root/. ]; } || echo offline`;
+
 const scopeFlags = ({ scope }: SystemdArgs) => (scope === "system" ? [] : [`--${scope}`]);
 const runtimeEnv = (args: SystemdArgs, context: ModuleContext) =>
   args.scope === "user" ? { env: { XDG_RUNTIME_DIR: `/run/user/${context.facts.base.uid}` } } : {};
 
 const isBooted = ({ facts }: ModuleContext): boolean => facts.base.serviceManager === "systemd";
 
-function ask({ name, scope }: SystemdArgs, context: ModuleContext) {
+/** To enable and to mask is to make links, which systemctl does without it. */
+const needsDaemon = (args: SystemdArgs): boolean =>
+  args.state !== undefined || args.daemon_reload || args.daemon_reexec;
+
+function askUnit({ name, scope }: SystemdArgs, context: ModuleContext) {
   if (name === undefined) return {};
   if (scope === "system" && isBooted(context))
     return { unit: { of: "unit", name: unitName(name) } } satisfies Asking;
   return { scoped: { of: "script", sh: scopedSh, args: [scope, unitName(name)] } } satisfies Asking;
 }
 
-function read({ unit, scoped }: Answered<ReturnType<typeof ask>>, args: SystemdArgs): UnitAnswer | undefined {
+const ask = (args: SystemdArgs, context: ModuleContext) => ({
+  ...askUnit(args, context),
+  place:
+    needsDaemon(args) && !isBooted(context)
+      ? ({ of: "script", sh: offlineSh, args: [] } as const)
+      : undefined,
+});
+type Answers = Answered<ReturnType<typeof ask>>;
+
+interface SystemdState {
+  readonly unit: UnitAnswer | undefined;
+  readonly isOffline: boolean;
+}
+
+const read = (answers: Answers, args: SystemdArgs): SystemdState => ({
+  unit: readUnit(answers, args),
+  isOffline: answers.place !== undefined && namedLines(answers.place).has("offline"),
+});
+
+function readUnit({ unit, scoped }: Answers, args: SystemdArgs): UnitAnswer | undefined {
   if (scoped === undefined) return unit;
   const said = namedLines(scoped);
   // What a generator made (of a container's file, say) can be neither enabled nor disabled.
@@ -101,12 +127,15 @@ function daemonSteps(args: SystemdArgs, context: ModuleContext): readonly Step[]
   ];
 }
 
-function plan(args: SystemdArgs, state: UnitAnswer | undefined, context: ModuleContext): Plan {
-  // To enable and to mask is to make links, which systemctl does in an image or a chroot too.
-  const needsDaemon = args.state !== undefined || args.daemon_reload || args.daemon_reexec;
-  if (needsDaemon && !isBooted(context)) {
-    return refuse("this host is not run by systemd (module service takes both)");
-  }
+function plan(args: SystemdArgs, { unit, isOffline }: SystemdState, context: ModuleContext): Plan {
+  if (isOffline)
+    return planUnit({ ...args, state: undefined, daemon_reload: false, daemon_reexec: false }, unit, context);
+  return needsDaemon(args) && !isBooted(context)
+    ? refuse("this host is not run by systemd (module service takes both)")
+    : planUnit(args, unit, context);
+}
+
+function planUnit(args: SystemdArgs, state: UnitAnswer | undefined, context: ModuleContext): Plan {
   const before = daemonSteps(args, context);
   if (state === undefined) return { steps: before, diffs: [], unchanged: true };
   // Only after a reload is it known whether a unit that is missing now is really not there.
@@ -129,6 +158,10 @@ export default defineModule({
   ask,
   read,
   plan,
-  result: (state, _outcome, args) =>
-    state === undefined ? { name: null, status: {} } : serviceResult(goalOf(args), state),
+  result: ({ unit, isOffline }, _outcome, args) => ({
+    ...(unit === undefined ? { name: null, status: {} } : serviceResult(goalOf(args), unit)),
+    warnings: isOffline
+      ? ["this is a chroot, or systemd is offline: nothing is started, stopped or reloaded"]
+      : undefined,
+  }),
 });
