@@ -85,6 +85,9 @@ else find $l "$top" -mindepth 1 \${n:+-maxdepth "$n"} -type f -exec sh -c ${shel
 const apartSh = shellQuote(`case $* in *'
 '*) for file do printf '\\0'; eval "$0 \\"\\$file\\""; printf '\\0'; done;; *) eval "$0 \\"\\$@\\"";; esac`);
 
+/** Names those of the folders that may not be read. */
+const shutSh = shellQuote(`for d do [ -r "$d" ] || printf '\\0shut %s\\n\\0' "$d"; done`);
+
 /**
  * $1 depth ("" without limit), $2 a depth whose names are counted ("" for none), $3 -L or -H, $4 and $5 the pattern of
  * contains for grep -P and -E, $6 -z for whole files, $7 the program for checksums, if any, then the folders. The files are UTF-8, whatever
@@ -92,8 +95,9 @@ const apartSh = shellQuote(`case $* in *'
  */
 const findSh = `n=$1 b=$2 l=$3 c=$4 e=$5 z=$6 h=$7; shift 7; apart=${apartSh}
 one() {
-  find $l "$1" -mindepth 1 \${n:+-maxdepth "$n"} -exec sh -c "$apart" "stat -c '${statFormat}' --" {} + 2>/dev/null
-  [ -z "$b" ] || printf 'below %s\\n' "$(find $l "$1" -mindepth "$b" -maxdepth "$b" -print0 2>/dev/null | tr -dc '\\0' | wc -c)"
+  top=$1; shift; [ "$n" = 1 ] || set -- -type d -exec sh -c ${shutSh} sh {} +
+  find $l "$top" -mindepth 1 \${n:+-maxdepth "$n"} -exec sh -c "$apart" "stat -c '${statFormat}' --" {} + "$@" 2>/dev/null
+  [ -z "$b" ] || printf 'below %s\\n' "$(find $l "$top" -mindepth "$b" -maxdepth "$b" -print0 2>/dev/null | tr -dc '\\0' | wc -c)"
 }
 for p do [ -d "$p" ] && [ -r "$p" ] || { printf 'missing %s\\n' "$p"; continue; }; one "$p"; done
 [ -z "$c" ] || { echo contains; g=-P; export LC_ALL=C.UTF-8; echo 1 | grep -qP '\\d' 2>/dev/null || { g=-E; c=$e; }
@@ -108,7 +112,8 @@ function readFound(line: string): Found | undefined {
 
 interface Seen {
   readonly found: readonly Found[];
-  readonly missing: readonly string[];
+  /** Folders that were not looked into, and why. */
+  readonly skipped: readonly (readonly [string, string])[];
   /** Names that Ansible's module looks at without going on: those just below `depth`. */
   readonly below: number;
   readonly containing: ReadonlySet<string> | undefined;
@@ -125,6 +130,14 @@ function readSum(line: string): [string, string] {
   return [escaped ? name.replace(/\\(.)/g, plain) : name, sum];
 }
 
+function readSkipped(line: string): [string, string][] {
+  const [, kind, path] = /^(missing|shut) (.*)$/s.exec(line) ?? [];
+  if (path === undefined) return [];
+  return [
+    [path, kind === "shut" ? `[Errno 13] Permission denied: '${path}'` : `'${path}' is not a directory`],
+  ];
+}
+
 function readHost(answer: ScriptAnswer, given: FindArgs): Seen {
   const lines = recordsSaid(answer);
   const at = (mark: string) => (lines.indexOf(mark) === -1 ? lines.length : lines.indexOf(mark));
@@ -132,7 +145,7 @@ function readHost(answer: ScriptAnswer, given: FindArgs): Seen {
   const contains = Math.min(at("contains"), sums);
   return {
     found: lines.slice(0, contains).flatMap((line) => readFound(line) ?? []),
-    missing: lines.slice(0, contains).flatMap((line) => /^missing (.*)$/.exec(line)?.[1] ?? []),
+    skipped: lines.slice(0, contains).flatMap(readSkipped),
     below: lines
       .slice(0, contains)
       .reduce((sum, line) => sum + Number(/^below (\d+)$/.exec(line)?.[1] ?? 0), 0),
@@ -270,15 +283,15 @@ export default defineModule({
       files: files.map((file) => asResult(file, state.sums)),
       matched: files.length,
       msg:
-        state.missing.length === 0
+        state.skipped.length === 0
           ? "All paths examined"
           : "Not all paths examined, check warnings for details",
       warnings:
-        state.missing.length === 0
+        state.skipped.length === 0
           ? undefined
-          : state.missing.map((path) => `Skipped '${path}': it is not a directory that may be read`),
+          : state.skipped.map(([path]) => `Skipped '${path}': it is not a directory that may be read`),
       examined: state.found.length + state.below,
-      skipped_paths: Object.fromEntries(state.missing.map((path) => [path, `'${path}' is not a directory`])),
+      skipped_paths: Object.fromEntries(state.skipped),
     };
   },
 });

@@ -73,3 +73,10 @@ test.each<[JsonObject, string[], boolean]>([
   if (question?.of !== "script") throw new Error("no script");
   expect([question.args?.slice(0, 4), question.sh.includes("each() {")]).toEqual([words, opens]);
 });
+
+test("a folder below that may not be read is told, and the others are looked into", async () => {
+  expect(await resultOf({ recurse: true }, "shut /x/private", file("a"))).toMatchObject({
+    matched: 1,
+    skipped_paths: { "/x/private": "[Errno 13] Permission denied: '/x/private'" },
+  });
+});
