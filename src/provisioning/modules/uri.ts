@@ -51,7 +51,7 @@ const args = defineArgs(
       default: false,
     }),
     dest: path("A file, or folder, of the host that the answer is written to."),
-    force: flag("Of Ansible: do not use caches.", { default: false }),
+    force: flag("Ask for the answer also if dest is not older than it.", { default: false }),
     ...guardArgs,
     ...attributeArgs,
   },
@@ -69,6 +69,8 @@ interface UriState {
   readonly client?: ClientFiles | undefined;
   /** src, where it is a file of the host. */
   readonly body?: Uint8Array | undefined;
+  /** When the file at dest was written, as a header says it. */
+  readonly since?: string | undefined;
   /** Undefined in check mode, where nothing is sent: a GET may start a build, too. */
   readonly answer?: HttpAnswer | undefined;
   readonly dest?: PathAnswer | undefined;
@@ -135,7 +137,11 @@ const placesOf = (given: UriArgs, context: ModuleContext): readonly string[] => 
   return [dest, joinPath(dest, fileName(given))];
 };
 
+const asksIfNewer = ({ dest, force }: UriArgs): boolean =>
+  dest !== undefined && !dest.endsWith("/") && !force;
+
 const looksFirst = (given: UriArgs): boolean =>
+  asksIfNewer(given) ||
   (given.remote_src && given.src !== undefined) ||
   [given.creates, given.removes, given.client_cert, given.client_key, given.ca_path].some(
     (path) => path !== undefined,
@@ -149,6 +155,7 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
       body: given.remote_src && src !== undefined ? askSourceFile(hostPath(src, context)) : undefined,
       guards: askGuards(given, context),
       client: askClient(given, context),
+      old: asksIfNewer(given) ? askAfter(hostPath(given.dest ?? "", context)) : undefined,
     };
   }
   if (context.check) return {};
@@ -158,7 +165,7 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
     timeoutMs: given.timeout * 1000,
     followRedirects: redirects[given.follow_redirects],
     body: bytes,
-    more: compact<Record<string, string>>({ "Content-Type": type }),
+    more: compact<Record<string, string>>({ "Content-Type": type, "If-Modified-Since": known?.since }),
     tls: known?.client && tlsOf(known.client),
     digests: given.dest === undefined || given.return_content ? undefined : ["sha256"],
   });
@@ -172,12 +179,14 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
 }
 
 function read(
-  { body, guards, client, ...answers }: Answered<ReturnType<typeof ask>>,
+  { body, guards, client, old, ...answers }: Answered<ReturnType<typeof ask>>,
   given: UriArgs,
 ): UriState {
   if (guards === undefined) return answers;
   const noBody = `"${given.src}" is not a file of the host that this user may read, or too long`;
+  const stat = old && statOf(old);
   return {
+    since: stat?.type === "file" ? new Date(stat.mtime * 1000).toUTCString() : undefined,
     needless: readGuards(guards, given),
     wrong:
       body !== undefined && body.content === undefined
@@ -206,7 +215,9 @@ function plan(given: UriArgs, state: UriState, context: ModuleContext): Plan {
   if (!given.status_code.includes(answer.status)) {
     const wanted = given.status_code.join(", ");
     const msg = `Status code was ${answer.status} and not [${wanted}]: ${answerText(answer)}`;
-    return refuse(told(`${given.url} answered ${answer.status}, not ${wanted}`, msg));
+    const fix =
+      answer.status === 304 ? "dest is new enough: add 304 to status_code, or force: true" : undefined;
+    return refuse(told(`${given.url} answered ${answer.status}, not ${wanted}`, msg, { fix }));
   }
   return state.dest === undefined ? nothing : planDest(given, state.dest, state, context);
 }

@@ -36,6 +36,25 @@ test("a file that goes into a folder has the name that the server gives it, else
   expect(readFileSync(`${folder}/into/plain.txt`, "utf8")).toBe("x");
 });
 
+test("uri asks whether there is something newer than its dest, unless it is forced", async () => {
+  const server = createServer(({ headers }, response) => {
+    if (headers["if-modified-since"] !== undefined) response.statusCode = 304;
+    response.end("x");
+  });
+  onTestFinished(() => void server.close());
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const given = `url: "http://127.0.0.1:${(server.address() as AddressInfo).port}", dest: ${folder}/got`;
+  const playbook = `
+- hosts: all
+  gather_facts: false
+  tasks:
+    - uri: {${given}}
+    - uri: {${given}, status_code: 304}
+    - uri: {${given}, force: true}
+`;
+  expect((await runText({ folder, playbook })).summary.exitCode).toBe(0);
+});
+
 test("a file that has the checksum of the server's list is not fetched again; one that has another is", async () => {
   const asked: string[] = [];
   const server = createServer(({ url = "" }, response) => {
