@@ -6,6 +6,10 @@ export function encodeText(text: string, encoding: string): Uint8Array | undefin
   const name = encoding.toLowerCase().replaceAll("_", "-");
   if (/^utf-?8$/.test(name)) return bytesOf(text);
   if (/^utf-?16-?le$/.test(name)) return Uint8Array.from(Buffer.from(text, "utf16le"));
+  if (/^utf-?16-?be$/.test(name)) return Uint8Array.from(Buffer.from(text, "utf16le").swap16());
+  // These two begin with a mark of the byte order.
+  if (/^utf-?16$/.test(name)) return encodeText(`\uFEFF${text}`, "utf-16le");
+  if (/^utf-?8-sig$/.test(name)) return bytesOf(`\uFEFF${text}`);
   const table = /^(?:latin-?1|iso-?8859-1|(?:us-)?ascii)$/.test(name)
     ? firstCharacters(name.endsWith("ascii") ? 0x80 : 0x100)
     : singleBytes(name.replace(/^cp(?=125\d$)/, "windows-").replace(/^latin-/, "latin"));

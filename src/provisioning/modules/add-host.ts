@@ -6,7 +6,9 @@ import { anyArgs } from "../module-kit/arguments.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
 
 const nameKeys = ["name", "hostname", "host"];
-const groupKeys = ["groups", "groupname", "group"];
+const groupKeys = ["groupname", "groups", "group"];
+/** `host` and `group` stay variables of the host as well. */
+const noVariables = ["name", "hostname", "groupname", "groups"];
 const firstOf = (given: JsonObject, keys: readonly string[]): JsonValue | undefined =>
   keys.map((key) => given[key]).find((value) => value !== undefined && value !== null);
 
@@ -46,7 +48,7 @@ export default defineControllerModule({
   run(given) {
     const { name, port } = splitPort(String(firstOf(given, nameKeys)));
     const groups = asList(firstOf(given, groupKeys));
-    const own = Object.entries(given).filter(([key]) => ![...nameKeys, ...groupKeys].includes(key));
+    const own = Object.entries(given).filter(([key]) => !noVariables.includes(key));
     const vars: JsonObject = {
       ...compact<JsonObject>({ ansible_port: port, ansible_ssh_port: port }),
       ...Object.fromEntries(own),

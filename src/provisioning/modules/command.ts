@@ -31,7 +31,7 @@ const args = defineArgs(
   },
   {
     check({ cmd, argv }) {
-      if (cmd !== undefined && argv !== undefined)
+      if (cmd && argv !== undefined && argv.length > 0)
         return {
           message: "only one of cmd, argv may be given",
           fix: "keep one of them",
@@ -46,7 +46,8 @@ const args = defineArgs(
 const wordsOf = (args: {
   readonly cmd?: string | undefined;
   readonly argv?: readonly string[] | undefined;
-}): Words => (args.argv !== undefined ? { words: args.argv } : splitWords(args.cmd ?? ""));
+}): Words =>
+  args.argv !== undefined && args.argv.length > 0 ? { words: args.argv } : splitWords(args.cmd ?? "");
 
 export default defineModule({
   kind: "host",

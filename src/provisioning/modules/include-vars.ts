@@ -1,7 +1,21 @@
 import type { z } from "zod";
-import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
+import {
+  choice,
+  defineArgs,
+  field,
+  flag,
+  list,
+  path,
+  readList,
+  text,
+  whole,
+} from "../module-kit/arguments.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
 import type { VarsFiles } from "../module-kit/module.ts";
+
+const words = field("list of text", (value) =>
+  typeof value === "string" ? value.split(/[\s,]+/).filter((word) => word !== "") : readList(value),
+);
 
 const args = defineArgs(
   {
@@ -10,7 +24,7 @@ const args = defineArgs(
     name: text("Put the variables below this one.", { emptyIsNone: true }),
     depth: whole("How deep to look into the folder; 0 is without limit.", { default: 0 }),
     files_matching: text("Regular expression that the names of the folder's files must match."),
-    ignore_files: list("Names that are left out.", { default: [] }),
+    ignore_files: words("Regular expressions: names that end so are left out.", { default: [] }),
     extensions: list("Extensions of files that are read.", { default: ["json", "yaml", "yml"] }),
     ignore_unknown_extensions: flag("Pass over files with other extensions.", { default: false }),
     hash_behaviour: choice(["replace", "merge"])("What happens to maps that are there already.", {

@@ -1,11 +1,17 @@
 import type { z } from "zod";
 import type { Refusal } from "../../base/refusal.ts";
-import { choice, defineArgs, text } from "../module-kit/arguments.ts";
+import { Refused } from "../module-kit/argument-problem.ts";
+import { defineArgs, field, text } from "../module-kit/arguments.ts";
 import { defineEditor, type Edited, editArgs } from "../module-kit/edit-file.ts";
 import { told } from "../module-kit/plan.ts";
 import { pythonRegExp, pythonReplacement } from "../python/regexp.ts";
 
-const encodings = ["utf-8", "utf8", "ascii", "latin-1", "latin1", "iso-8859-1"] as const;
+/** Python spells each of them in many ways. */
+const encoding = field("text", (value) => {
+  const name = String(value).toLowerCase().replaceAll(/[-_]/g, "");
+  if (/^(?:utf8|(?:us)?ascii|latin1|iso88591)$/.test(name)) return name;
+  throw new Refused({ message: "is none of utf-8, ascii, latin-1", isForAnsible: true });
+});
 
 const args = defineArgs({
   ...editArgs,
@@ -16,9 +22,12 @@ const args = defineArgs({
     "Regular expression: only what stands before its match is changed: the last one, or with after the next.",
     { emptyIsNone: true },
   ),
-  encoding: choice(encodings)("The file's encoding. With utf-8, bytes that are none stay as they are.", {
-    default: "utf-8",
-  }),
+  encoding: encoding(
+    "The file's: utf-8, ascii or latin-1; others are left to the installed Ansible's module. With utf-8, bytes that are none stay as they are.",
+    {
+      default: "utf-8",
+    },
+  ),
 });
 type ReplaceArgs = z.infer<typeof args>;
 

@@ -15,7 +15,8 @@ test.each([
   // Letters of more than one byte are for nobody to write here.
   ["日", "shift_jis", undefined],
   ["\uFFFD", "shift_jis", undefined],
-  ["a", "utf-16be", undefined],
+  ["a", "utf-16be", "0061"],
+  ["a", "utf-32", undefined],
   ["a", "klingon", undefined],
 ])("%s in %s is %s", (text, encoding, hex) => {
   const bytes = encodeText(text, encoding);

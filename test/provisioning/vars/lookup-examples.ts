@@ -43,7 +43,7 @@ export const lookupExamples = table([
   [
     "random_choice",
     "any of them",
-    "query('random_choice', ['only'])",
+    "query('random_choice', 'only')",
     "['only']",
     "it takes the list for one item",
   ],

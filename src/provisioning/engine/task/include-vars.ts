@@ -2,11 +2,12 @@
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, extname, join } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
-import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import type { JsonValue } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
-import type { SourceNode } from "../../source/node.ts";
+import { pythonRegExp } from "../../python/regexp.ts";
+import type { MapEntry, SourceNode } from "../../source/node.ts";
 import { mergedVariable } from "../../vars/merge-maps.ts";
-import { dataVariable, type Variable } from "../../vars/variable.ts";
+import type { Variable } from "../../vars/variable.ts";
 import { findVarsFile, readVarsFile } from "../scope/read-vars-files.ts";
 import { searchPath } from "../scope/search-path.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
@@ -30,12 +31,14 @@ export function loadVarsFiles(
     const found = filesOf(effect, searchPath(play, around, task), task.span);
     return { files: found, layers: found.map((file) => readVarsFile(play.run, file, "include_vars")) };
   });
+  const read = new Map(layers.flatMap((layer) => [...layer]));
+  const named = effect.name === undefined ? read : new Map([[effect.name, gathered(read, task.span)]]);
+  const vars = effect.merge ? merged(named, variablesOf(work)) : named;
+  for (const target of targets) for (const [name, variable] of vars) target.includeVars.set(name, variable);
+  // Only now, as the variables of a file are made of each other.
   const variables = variablesOf(work);
   const shown: Record<string, JsonValue> = {};
-  for (const layer of layers)
-    for (const [name, variable] of layer) shown[name] = plain(variable, (node) => variables.data(node));
-  const vars = included(effect, layers, shown, variables);
-  for (const target of targets) for (const [name, variable] of vars) target.includeVars.set(name, variable);
+  for (const [name, variable] of read) shown[name] = plain(variable, (node) => variables.data(node));
   const facts = effect.name === undefined ? shown : { [effect.name]: shown };
   return {
     ...outcome,
@@ -57,18 +60,21 @@ function fileOf(path: string, folders: readonly string[], span: Span): string {
   }
 }
 
+/** One mapping of them all, whose templates are still to be rendered. */
+function gathered(read: ReadonlyMap<string, Variable>, span: Span): Variable {
+  const entries = [...read].flatMap(([name, variable]): MapEntry[] =>
+    variable.kind === "template"
+      ? [{ key: { kind: "scalar", value: name, span: variable.node.span }, value: variable.node }]
+      : [],
+  );
+  return { kind: "template", node: { kind: "map", entries, span }, origin: { layer: "include_vars", span } };
+}
+
 /** What is there already, in whatever layer, is merged at every depth: the files of one folder are not, among each other. */
-function included(
-  { name, merge }: LoadVars,
-  layers: readonly ReadonlyMap<string, Variable>[],
-  shown: JsonObject,
+function merged(
+  read: ReadonlyMap<string, Variable>,
   { context }: TaskVariables,
 ): ReadonlyMap<string, Variable> {
-  const read =
-    name === undefined
-      ? new Map(layers.flatMap((layer) => [...layer]))
-      : new Map([[name, dataVariable(shown, "include_vars")]]);
-  if (!merge) return read;
   return new Map(
     [...read].map(([key, variable]) => {
       const old = context.scope.lookup(key);
@@ -88,14 +94,21 @@ const plain = (variable: Variable, render: (node: SourceNode) => JsonValue): Jso
   }
 };
 
+function compiled(pattern: string, span: Span): RegExp {
+  const made = pythonRegExp(pattern);
+  if ("regexp" in made) return made.regexp;
+  const action = "choose the files of variables";
+  throw new ProvisionError({ code: "bad-argument", action, state: made.refused, span, fix: made.fix });
+}
+
 function filesOf({ from }: LoadVars, folders: readonly string[], span: Span): readonly string[] {
   if ("file" in from) return [fileOf(from.file, folders, span)];
   const root = findVarsFile(from.dir, folders, span);
-  const pattern = from.filesMatching === undefined ? undefined : new RegExp(from.filesMatching);
+  const wanted = compiled(from.filesMatching ?? "", span);
+  const ignored = from.ignoreFiles.map((ending) => compiled(`${ending}$`, span));
   const isRead = (path: string): boolean => {
     const name = basename(path);
-    if (from.ignoreFiles.some((ignored) => new RegExp(ignored).test(name))) return false;
-    if (pattern !== undefined && !pattern.test(name)) return false;
+    if (!wanted.test(name) || ignored.some((pattern) => pattern.test(name))) return false;
     if (from.extensions.includes(extname(name).slice(1))) return true;
     if (from.ignoreUnknownExtensions) return false;
     const error = new ProvisionError({

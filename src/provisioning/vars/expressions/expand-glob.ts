@@ -1,16 +1,28 @@
 /** Files of the controller that a shell pattern names, in order of name. */
 
-import { readdirSync, statSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { statPath } from "../../../base/stat-path.ts";
 import { fnmatch } from "../../python/fnmatch.ts";
 
 /**
  * Patterns stand in the last part, as with Ansible's fileglob; folders before it are taken as they are. A name
  * that begins with a dot is meant by such a pattern only.
  */
-export function expandGlob(pattern: string): string[] {
-  const folder = dirname(pattern);
-  const wanted = basename(pattern);
+export const expandGlob = (pattern: string): string[] =>
+  matchesIn(dirname(pattern), basename(pattern)).filter(isFile);
+
+/** The same with patterns in any part, as the filter has it. */
+export const expandDeepGlob = (pattern: string): string[] => pathsOf(pattern).filter(isFile);
+
+const isFile = (path: string): boolean => statPath(path)?.isFile() === true;
+
+const pathsOf = (pattern: string): string[] =>
+  /[*?[]/.test(pattern)
+    ? pathsOf(dirname(pattern)).flatMap((folder) => matchesIn(folder, basename(pattern)))
+    : [pattern];
+
+function matchesIn(folder: string, wanted: string): string[] {
   const matches = fnmatch(wanted);
   let names: string[];
   try {
@@ -22,6 +34,5 @@ export function expandGlob(pattern: string): string[] {
   return names
     .filter((name) => matches.test(name) && (wanted.startsWith(".") || !name.startsWith(".")))
     .sort()
-    .map((name) => join(folder, name))
-    .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile() === true);
+    .map((name) => join(folder, name));
 }

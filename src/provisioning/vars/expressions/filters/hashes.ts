@@ -98,7 +98,7 @@ export const hashFilters: Readonly<Record<string, Filter>> = {
   hash: (input, call) => {
     const [type] = parameters(call, ["hashtype"]);
     const name = textOf(type, "sha1");
-    const algorithm = pythonNames[name] ?? name;
+    const algorithm = pythonNames[name.toLowerCase()] ?? name.toLowerCase();
     if (!getHashes().includes(algorithm)) throw new Fault(`unsupported hash type ${name}`);
     return digest(algorithm, asText(input));
   },

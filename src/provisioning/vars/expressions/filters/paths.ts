@@ -2,7 +2,7 @@
 import { readFileSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { posix } from "node:path";
-import { expandGlob } from "../expand-glob.ts";
+import { expandDeepGlob } from "../expand-glob.ts";
 import { asText, type Filter, parameters, textFilter, textOf } from "../runtime.ts";
 import { str } from "../text.ts";
 import { aTypeName, Dict, Fault, isList, tuple, type Value } from "../value.ts";
@@ -94,7 +94,7 @@ export const pathFilters: Readonly<Record<string, Filter>> = {
   },
   fileglob: (input, call) => {
     call.runtime.markImpure();
-    return expandGlob(asText(input));
+    return expandDeepGlob(asText(input));
   },
   urlsplit,
   win_dirname: textFilter((path) => {

@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { constants, readFileSync, statSync, writeFileSync } from "node:fs";
-import { isAbsolute, join, resolve } from "node:path";
+import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { decodeHostText } from "../../../../base/host-text.ts";
 import { holdFile } from "../../../../base/named-place.ts";
 import { statPath } from "../../../../base/stat-path.ts";
@@ -10,6 +10,7 @@ import { type PasswordScheme, schemeNames, schemeOf } from "../../../python/pass
 import { PythonRandom } from "../../../python/random.ts";
 import { splitLines } from "../../../python/split-lines.ts";
 import { isVaultText } from "../../../source/readable-text.ts";
+import { unquote } from "../../../source/split-key-values.ts";
 import { templateVariables } from "../../template-variables.ts";
 import { expandGlob } from "../expand-glob.ts";
 import { checkedHash } from "../filters/hashes.ts";
@@ -121,7 +122,7 @@ function command(text: string, call: LookupCall): string {
       maxBuffer: expressionLimits.lookupBytes,
       stdio: ["ignore", "pipe", "pipe"],
     });
-    return output.trimEnd();
+    return output;
   } catch (error) {
     const { status, stderr } = error as { readonly status?: number | null; readonly stderr?: string };
     const said = stderr?.trim().split("\n").at(-1) ?? "";
@@ -136,33 +137,41 @@ function command(text: string, call: LookupCall): string {
 const env: Lookup = (call) =>
   call.terms.map((term) => {
     const values = call.renderer.context.env ?? process.env;
-    return values[str(term)] ?? call.options.get("default") ?? "";
+    return values[str(term).trim()] ?? call.options.get("default") ?? "";
   });
 
-/** The first file that is there. */
+/** Names stand in lists of any depth, and several in one text. */
+const namesIn = (value: Value | undefined, between: RegExp): string[] =>
+  value === undefined
+    ? []
+    : isList(value)
+      ? value.flatMap((item) => namesIn(item, between))
+      : str(value).split(between);
+
+/** The first file that is there: all names are tried in one folder before the next folder is. */
 const firstFound: Lookup = (call) => {
   const { searchPath } = call.renderer.context;
   const candidates: string[] = [];
   let skips = flagOf(call.options.get("skip"), false);
-  const add = (files: readonly Value[], paths: readonly Value[]): void => {
-    for (const name of files)
-      if (paths.length === 0) candidates.push(str(name));
-      else for (const path of paths) candidates.push(join(str(path), str(name)));
+  const add = (files: readonly string[], paths: Value | undefined): void => {
+    const folders = namesIn(paths, /[,;:]/);
+    if (folders.length === 0) candidates.push(...files);
+    for (const folder of folders)
+      candidates.push(...files.map((name) => (isAbsolute(name) ? name : join(folder, name))));
   };
-  const list = (value: Value | undefined): Value[] =>
-    value === undefined ? [] : isList(value) ? [...value] : str(value).split(/[,;:]/);
   for (const term of call.terms.flatMap((one) => (isList(one) ? [...one] : [one]))) {
     if (!isMapping(term)) {
-      add([term], list(call.options.get("paths")));
+      add([str(term)], call.options.get("paths"));
       continue;
     }
     skips ||= flagOf(mappingGet(term, "skip"), false);
-    add(list(mappingGet(term, "files")), list(mappingGet(term, "paths")));
+    add(namesIn(mappingGet(term, "files"), /[,;]/), mappingGet(term, "paths"));
   }
-  add(list(call.options.get("files")), list(call.options.get("paths")));
+  add(namesIn(call.options.get("files"), /[,;]/), call.options.get("paths"));
   for (const name of candidates) {
     const found = findFile(name, call.folder ?? "files", searchPath);
-    if (found !== undefined) return [resolve(found)];
+    // To copy, a slash at the end means what is in the folder.
+    if (found !== undefined) return [join(resolve(found), name.endsWith("/") ? "/" : "")];
   }
   if (skips || call.options.get("errors") === "ignore") return [];
   throw new Fault(`none of these files is there: ${candidates.join(", ")}`, undefined, {
@@ -177,16 +186,19 @@ const characterClasses: Readonly<Record<string, string>> = {
   ascii_uppercase: "ABCDEFGHIJKLMNOPQRSTUVWXYZ",
   digits: "0123456789",
   hexdigits: "0123456789abcdefABCDEF",
+  octdigits: "01234567",
   punctuation: "!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~",
 };
 
 /** A password that is made once and kept in a file of the controller; /dev/null keeps none. */
 const password: Lookup = (call) =>
   call.terms.map((term) => {
-    const [path = "", ...settings] = str(term).split(/\s+(?=\w+=)/);
+    const [path = "", ...settings] = str(term)
+      .trim()
+      .split(/\s+(?=\w+=)/);
     const given = new Map(call.options);
     for (const setting of settings)
-      given.set(setting.slice(0, setting.indexOf("=")), setting.slice(setting.indexOf("=") + 1));
+      given.set(setting.slice(0, setting.indexOf("=")), unquote(setting.slice(setting.indexOf("=") + 1)));
     const chars = passwordAlphabet(given.get("chars"));
     const target = isAbsolute(expandUser(path))
       ? expandUser(path)
@@ -259,13 +271,19 @@ export const controllerLookups: Readonly<Record<string, Lookup>> = {
   file,
   unvault: (call) => call.terms.map((term) => readText(wanted(call, term, "files"), call)),
   template,
-  pipe: (call) => call.terms.map((term) => command(str(term), call)),
+  pipe: (call) => call.terms.map((term) => command(str(term), call).trimEnd()),
   lines: (call) => call.terms.flatMap((term) => splitLines(command(str(term), call))),
   fileglob: (call) =>
     call.terms.flatMap((term) => {
       const pattern = expandUser(str(term));
       if (isAbsolute(pattern)) return expandGlob(pattern);
-      const folders = call.renderer.context.searchPath.flatMap((folder) => [join(folder, "files"), folder]);
+      const { searchPath } = call.renderer.context;
+      // Of folders of one name only the first counts, also where nothing in it matches.
+      if (pattern.includes("/")) {
+        const folder = findFile(dirname(pattern), "files", searchPath);
+        return folder === undefined ? [] : expandGlob(join(folder, basename(pattern)));
+      }
+      const folders = searchPath.flatMap((folder) => [join(folder, "files"), folder]);
       return (
         folders.map((folder) => expandGlob(join(folder, pattern))).find((found) => found.length > 0) ?? []
       );

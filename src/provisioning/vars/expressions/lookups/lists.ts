@@ -164,7 +164,7 @@ export const listLookups: Readonly<Record<string, Lookup>> = {
   subelements,
   indexed_items: (call) => items(call).map((item, index) => tuple(index, item)),
   random_choice: (call) => {
-    const all = items(call);
+    const all = call.terms;
     call.renderer.markImpure('lookup("random_choice")');
     return all.length === 0 ? [] : [all[Math.floor(call.renderer.random() * all.length)] ?? null];
   },

@@ -18,7 +18,9 @@ function settingsOf(
   decode = (text: string) => text,
 ): { key: string; settings: Map<string, Value> } {
   const settings = new Map(call.options);
-  const [key = "", ...rest] = str(term).split(/\s+(?=\w+=)/);
+  const [key = "", ...rest] = str(term)
+    .trim()
+    .split(/\s+(?=\w+=)/);
   for (const part of rest) {
     const at = part.indexOf("=");
     settings.set(part.slice(0, at), unquote(decode(part.slice(at + 1))));
@@ -127,7 +129,7 @@ export function readCsv(term: Value, call: LookupCall, read: ReadFile): Value {
   for (const row of parseCsv(read(textOf(settings.get("file"), "ansible.csv")), delimiter))
     if (row[wholeOf(settings.get("keycol"), 0)] === key) {
       const column = wholeOf(settings.get("col"), 1);
-      const value = row[column];
+      const value = row.at(column);
       if (value === undefined) throw new Fault(`the row "${key}" has no column ${column}`);
       return value;
     }
