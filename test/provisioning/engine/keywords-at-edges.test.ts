@@ -211,7 +211,7 @@ describe("include_vars of a folder", () => {
     ["dir: d, depth: 1", "b.yml empty.yml: b"],
     ["dir: d, depth: 2", "b.yml empty.yml x.yml: x"],
     ["dir: d, files_matching: ^x", "x.yml: x"],
-    ["dir: d, ignore_files: [json, ^e]", "b.yml x.yml: x"],
+    ["dir: d, ignore_files: [json, ^e.*]", "b.yml x.yml: x"],
     ["dir: odd, ignore_unknown_extensions: true", ": -"],
     ["dir: odd, extensions: [txt]", "notes.txt: t"],
     ["dir: d, depth: 1, name: all", "b.yml empty.yml: -"],
