@@ -120,3 +120,27 @@ test("a master whose sshd forbids forwarding says so, and its ZooKeeper does not
     trouble: { said: expect.stringContaining("forbids TCP forwarding") },
   });
 });
+
+test("a name that may be slow to look up is tried when all else is answered, and the other masters by their addresses", async () => {
+  const events: string[] = [];
+  const session = {
+    async tcp({ host, port }: { host: string; port: number }) {
+      events.push(`to ${host}`);
+      await Promise.resolve();
+      events.push(`from ${host}`);
+      return { open: port !== 2181 };
+    },
+    http: async () => ({ status: 200 }),
+  } as unknown as Session;
+  const printed = look({ "name m1": "10.0.0.1 STREAM m1", "name m2": "" });
+  const masters = ["m2", "m1"];
+  const around = { services, masters, isMaster: false, now: () => now, answerMs: 3_000 };
+  const { shutPorts } = await askDaemons(
+    session,
+    { ...printed, services: [] },
+    { ...around, depth: "doctor" },
+  );
+  expect(new Set(events)).toEqual(new Set(["to 10.0.0.1", "from 10.0.0.1", "to m2", "from m2"]));
+  expect(events.indexOf("to m2")).toBe(events.lastIndexOf("from 10.0.0.1") + 1);
+  expect(shutPorts.map(({ host, port }) => `${host}:${port}`)).toEqual(["m1:2181", "m2:2181"]);
+});

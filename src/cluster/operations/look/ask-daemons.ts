@@ -54,7 +54,19 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
           withAllTasks: around.depth === "doctor",
         })
       : undefined;
-  const [services, zooKeeper, mesos, marathon, ofMasters, ofPeers, ofAgents = []] = await Promise.all([
+  const waysTo = async (masters: readonly Master[]): Promise<readonly ShutPort[]> => {
+    const ways = masters.map(async ({ name, address }) => {
+      const host = address ?? name;
+      const shut = await Promise.all([
+        around.depth === "doctor" ? findShutPorts(session, { host, address }, around) : [],
+        isDeep && around.depth !== "status" && around.isMaster ? findShutPeers(session, host, around) : [],
+      ]);
+      return shut.flat().map((each) => ({ ...each, host: name }));
+    });
+    return (await Promise.all(ways)).flat();
+  };
+  const masters = around.masters.map((name) => ({ name, address: onlyAddressOf(name, look) }));
+  const [services, zooKeeper, mesos, marathon, ofMasters, ofAgents = []] = await Promise.all([
     Promise.all(look.services.map((service) => withHealth(service, { ask, session, look, around }))),
     around.isMaster ? askZooKeeper(session, look, around.answerMs) : undefined,
     askingMesos,
@@ -64,13 +76,25 @@ export async function askDaemons(session: Session, look: HostLook, around: Aroun
           hostname: look.addresses.get("marathon-hostname"),
         })
       : undefined,
-    around.depth === "doctor" ? findShutPorts(session, look, around) : [],
-    isDeep && around.depth !== "status" && around.isMaster ? findShutPeers(session, around) : [],
+    waysTo(masters.filter(({ address }) => address !== undefined)),
     around.depth === "doctor" ? askingMesos?.then((view) => findShutAgents(session, view, around)) : [],
   ]);
-  const shutPorts = [...ofMasters, ...ofPeers, ...ofAgents];
+  // Last, as sshd does nothing else while it looks a name up: whatever was asked beside it would seem to hang.
+  const ofNames = await waysTo(masters.filter(({ address }) => address === undefined));
+  const shutPorts = [...ofMasters, ...ofNames, ...ofAgents];
   const isForbidden = around.isMaster && zooKeeper === undefined;
   return { ...(isForbidden && { trouble: noForwarding }), services, zooKeeper, mesos, marathon, shutPorts };
+}
+
+interface Master {
+  readonly name: string;
+  readonly address: string | undefined;
+}
+
+/** As the host has just looked it up. Of several, any may be the one that is served. */
+function onlyAddressOf(master: string, { details }: HostLook): string | undefined {
+  const [address, other] = details.names.find(({ name }) => name === master)?.addresses ?? [];
+  return other === undefined ? address : undefined;
 }
 
 const noForwarding: Trouble = {
@@ -238,29 +262,23 @@ async function tryPort(
 
 async function findShutPorts(
   session: Session,
-  look: HostLook,
-  { masters, portSetBy, answerMs, isOneOfMany }: Around,
+  { host, address }: { readonly host: string; readonly address: string | undefined },
+  { portSetBy, answerMs, isOneOfMany }: Around,
 ): Promise<readonly ShutPort[]> {
-  const addressOf = (host: string) =>
-    isOneOfMany === true ? undefined : look.details.names.find(({ name }) => name === host)?.addresses[0];
-  const checks = masters.flatMap((host) =>
-    ports.flatMap(({ variable, usual, service }) => {
-      const port = portSetBy?.(variable) ?? usual;
-      const whole = tryPort(session, { host, port, service }, answerMs);
-      return service === "mesos-master"
-        ? [
-            whole,
-            findNarrowWay(session, { host, port }, answerMs),
-            findLossyWay(session, { host, port, address: addressOf(host) }, answerMs),
-          ]
-        : [whole];
-    }),
-  );
+  const checks = ports.flatMap(({ variable, usual, service }) => {
+    const port = portSetBy?.(variable) ?? usual;
+    const whole = tryPort(session, { host, port, service }, answerMs);
+    return service === "mesos-master"
+      ? [
+          whole,
+          findNarrowWay(session, { host, port }, answerMs),
+          findLossyWay(session, { host, port, address: isOneOfMany ? undefined : address }, answerMs),
+        ]
+      : [whole];
+  });
   // A provider's firewall may drop these for good, which must not slow down each look.
-  const ofFronts = masters.flatMap((host) =>
-    [portSetBy?.("haproxy_front_port") ?? 80, 443].map((port) =>
-      tryPort(session, { host, port, service: "haproxy" }, Math.round(answerMs * connectShare)),
-    ),
+  const ofFronts = [portSetBy?.("haproxy_front_port") ?? 80, 443].map((port) =>
+    tryPort(session, { host, port, service: "haproxy" }, Math.round(answerMs * connectShare)),
   );
   return (await Promise.all([...checks, ...ofFronts])).flat();
 }
@@ -271,20 +289,19 @@ export const peerPorts = ({ portSetBy }: Pick<Around, "portSetBy">): { peer: num
 });
 
 /** What ZooKeeper's servers need of each other. Nobody misses it before the next election. Each try leaves a line in their logs. */
-async function findShutPeers(session: Session, around: Around): Promise<readonly ShutPort[]> {
-  const { masters, answerMs } = around;
+async function findShutPeers(session: Session, host: string, around: Around): Promise<readonly ShutPort[]> {
+  const { answerMs } = around;
   const service = "zookeeper";
   const { peer: port, election } = peerPorts(around);
-  const checks = masters.flatMap((host) => {
-    const ofLeader = session.tcp({ host, port, timeoutMs: answerMs }).then(({ failedBy, failure = "" }) =>
-      // Only the one that leads listens there: the others refuse. A firewall that rejects mostly says that there is no route.
-      failedBy === "timeout" || /no route|EHOSTUNREACH/i.test(failure)
-        ? [{ host, port, service, isSilent: true }]
-        : [],
-    );
-    return [tryPort(session, { host, port: election, service }, answerMs), ofLeader];
-  });
-  return (await Promise.all(checks)).flat();
+  const ofLeader = session.tcp({ host, port, timeoutMs: answerMs }).then(({ failedBy, failure = "" }) =>
+    // Only the one that leads listens there: the others refuse. A firewall that rejects mostly says that there is no route.
+    failedBy === "timeout" || /no route|EHOSTUNREACH/i.test(failure)
+      ? [{ host, port, service, isSilent: true }]
+      : [],
+  );
+  return (
+    await Promise.all([tryPort(session, { host, port: election, service }, answerMs), ofLeader])
+  ).flat();
 }
 
 /** Each is a channel of the one connection to the leader, all at once. */
