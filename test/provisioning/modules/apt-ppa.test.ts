@@ -152,6 +152,12 @@ describe("a personal archive of Launchpad", () => {
       { pages: {} },
       'Launchpad told no key of "ppa:owner/tools": it answered 404',
     ],
+    [
+      "a fingerprint that is none",
+      ppa,
+      { pages: { [archiveUrl]: JSON.stringify({ signing_key_fingerprint: "1FEB35F0" }) } },
+      "Launchpad told no key",
+    ],
     ["an answer that is none", ppa, { pages: { [archiveUrl]: "<html>" } }, "it answered 200"],
     [
       "a key that is not there",

@@ -85,3 +85,39 @@ test.each([
   bytes.writeUInt16LE(value, bytes.indexOf(record) + offset);
   expect(listZip(bytes)).toBeUndefined();
 });
+
+/** A zip whose members are all the same stored mebibyte, as in those that are made to fill a memory. */
+function zipOfMebibytes(count: number): Buffer {
+  const stored = Buffer.alloc(30 + 2 ** 20);
+  const [entry, last] = [Buffer.from(`${member.padEnd(46, "\0")}f`), Buffer.from(end.padEnd(22, "\0"))];
+  entry.writeUInt32LE(2 ** 20, 20);
+  entry.writeUInt16LE(1, 28);
+  last.writeUInt16LE(count, 10);
+  last.writeUInt32LE(stored.length, 16);
+  return Buffer.concat([stored, ...Array<Buffer>(count).fill(entry), last]);
+}
+
+test("a zip that holds 64 MiB in all is left to the host, however short it is", () => {
+  expect(listZip(zipOfMebibytes(2))).toHaveLength(2);
+  expect(listZip(zipOfMebibytes(64))).toBeUndefined();
+});
+
+function tarMember(type: string, body = ""): Buffer {
+  const blocks = Buffer.alloc(body === "" ? 512 : 1024);
+  const fields = { 0: "f", 124: body.length.toString(8), 156: type, 257: "ustar", 512: body };
+  for (const [at, text] of Object.entries(fields)) blocks.write(text, Number(at));
+  return blocks;
+}
+
+test("a tar with a hard link is left to the host", () => {
+  expect(listArchive(Buffer.concat([tarMember("0"), tarMember("1")]))).toBeUndefined();
+});
+
+test("a header that is cut short is no member", () => {
+  expect(listArchive(Buffer.concat([tarMember("0"), tarMember("0").subarray(0, 300)]))).toHaveLength(1);
+});
+
+test.each(["0 path=b\n", "no path=b\n", "9"])("the damaged pax record %j ends the records", (record) => {
+  const tar = Buffer.concat([tarMember("x", `9 path=a\n${record}`), tarMember("0")]);
+  expect(listArchive(tar)).toMatchObject([{ path: "a" }]);
+});

@@ -54,3 +54,12 @@ test("a key is the same in the new format, and one that comes in parts is none",
     undefined,
   ]);
 });
+
+test.each([
+  ["a signature", "880404616e6e"],
+  ["a key of version 3", "980403616e6e"],
+  ["a key that is cut short", "980504616e6e"],
+  ["what follows a packet in parts", `c2e000${"00".repeat(8384)}980404616e6e`],
+])("%s has no fingerprint", (_, hex) => {
+  expect(keyFingerprint(Buffer.from(hex, "hex"))).toBeUndefined();
+});
