@@ -1,0 +1,281 @@
+/** What modules take beside the ordinary, and the modules that look, wait or work on the controller alone. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject, JsonValue } from "../../../src/base/json.ts";
+import { areForAnsible } from "../../../src/provisioning/module-kit/argument-problem.ts";
+import { secretsOf } from "../../../src/provisioning/module-kit/argument-secrets.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import { argumentErrors } from "../../../src/provisioning/modules/parts/argument-spec.ts";
+import { type Current, existingAttributes } from "../../../src/provisioning/modules/parts/file-steps.ts";
+import { readGit } from "../../../src/provisioning/modules/parts/git-state.ts";
+import { targetOf } from "../../../src/provisioning/modules/parts/git-version.ts";
+import { conflictIn } from "../../../src/provisioning/modules/parts/pip-requirements.ts";
+import { fileSource } from "./local-host.ts";
+import { oneRound } from "./one-round.ts";
+import { type Answers, isTaken, says, tried } from "./tried.ts";
+
+const parsed = async (name: string, args: JsonObject) => (await loadModule(name)).args.safeParse(args);
+
+test.each<[string, JsonObject, string[]]>([
+  ["npm", { path: "/a" }, ["version", "registry", "executable"]],
+  ["pip", { name: "a" }, ["version", "requirements", "virtualenv"]],
+  ["postgresql_db", { name: "d" }, ["session_role"]],
+  ["raw", { cmd: "c" }, ["executable"]],
+  ["replace", { path: "/f", regexp: "a" }, ["after", "before"]],
+  ["synchronize", { src: "a", dest: "b" }, ["rsync_path"]],
+  ["unarchive", { src: "a", dest: "b" }, ["creates"]],
+  ["user", { name: "u" }, ["ssh_key_type"]],
+])("to %s with %j an empty text is no value of %j", async (module, args, names) => {
+  const empty = Object.fromEntries(names.map((name) => [name, ""]));
+  expect(await parsed(module, { ...args, ...empty })).toEqual(await parsed(module, args));
+});
+
+test.each<[string, string[]]>([
+  ["mysql_user", ["password", "plugin_hash_string", "plugin_auth_string", "login_password"]],
+  ["postgresql_user", ["password", "login_password"]],
+  ["user", ["password", "ssh_key_passphrase"]],
+])("%s never shows %j", async (module, names) => {
+  const args = Object.fromEntries(["name", ...names].map((name) => [name, name]));
+  expect(secretsOf((await loadModule(module)).args, args)).toEqual(names);
+});
+
+test.each<[string, JsonObject, JsonObject, JsonObject]>([
+  ["stat", { path: "/f" }, { get_md5: false }, { get_md5: true }],
+  ["stat", { path: "/f" }, { get_selinux_context: false }, { get_selinux_context: true }],
+  ["docker_container", { name: "c" }, { debug: false }, { debug: true }],
+  ["docker_container", { name: "c" }, { trust_image_content: false }, { trust_image_content: true }],
+  ["replace", { path: "/f", regexp: "a" }, { encoding: "ISO-8859-1" }, { encoding: "utf-16" }],
+  ["git", { repo: "r", dest: "/d" }, { version: "main" }, { version: "main~1" }],
+])("%s with %j takes %j, and leaves %j to Ansible", async (module, args, ours, theirs) => {
+  const { error } = await parsed(module, { ...args, ...theirs });
+  expect([await isTaken(module, { ...args, ...ours }), areForAnsible(error?.issues ?? [])]).toEqual([
+    true,
+    true,
+  ]);
+});
+
+test.each<[string, string, object]>([
+  ["replace", "registers its diff as one, and not as a list", { hasOneDiff: true }],
+  ["synchronize", "says by itself whether it has changed something", { judgesItself: true }],
+  ["synchronize", "keeps the task's host as its other end under delegate_to", { startsOnDelegate: true }],
+])("%s %s", async (module, _, traits) => {
+  expect(await loadModule(module)).toMatchObject(traits);
+});
+
+test("stat of a variable that is left empty finds nothing", async () => {
+  expect((await tried("stat", { path: null })).result).toEqual({ stat: { exists: false } });
+});
+
+test("pip shows how to write a version for one of several packages", () => {
+  expect(conflictIn({ name: ["a", "b"], version: "1", state: "present" })?.fix).toBe("name: [a==1, …]");
+});
+
+async function ran(name: string, args: JsonObject, values: JsonObject = {}) {
+  const module = await loadModule(name);
+  if (module.kind !== "controller") throw new Error(`${name} asks a host`);
+  const evaluate = (expression: string): JsonValue => {
+    if (!/^\w+( is defined)?$/.test(expression)) throw new Error(`no expression: ${expression}`);
+    return expression.endsWith(" is defined")
+      ? expression.replace(/ .*/, "") in values
+      : (values[expression] ?? null);
+  };
+  const context = { host: "h", check: false, evaluate, evaluateArgument: evaluate, holds: () => false };
+  return module.run(module.args.parse(args), context);
+}
+
+test("set_fact makes flags of whole words for yes and no, and of nothing else", async () => {
+  const { result } = await ran("set_fact", { a: "Yes", b: "false", c: "yes sir", d: ["yes"], e: 1 });
+  expect(result).toEqual({ ansible_facts: { a: true, b: false, c: "yes sir", d: ["yes"], e: 1 } });
+});
+
+test("setup has its time in seconds", async () => {
+  expect((await ran("setup", { gather_timeout: 2 })).effects).toMatchObject([{ timeoutMs: 2000 }]);
+});
+
+describe("a specification of arguments", () => {
+  const port = { type: "int", required: true };
+
+  test.each<[string, JsonObject, JsonObject, JsonObject, string[] | undefined]>([
+    ["finds variables", { port }, {}, { port: 1 }, undefined],
+    ["holds them to their type", { port }, {}, { port: "x" }, ["port is x, and wants a whole number"]],
+    ["misses what is not defined", { port }, {}, {}, ["missing required arguments: port"]],
+    ["prefers what it is handed", { port }, { port: 1 }, { port: "x" }, undefined],
+    ["never evaluates a name that no variable can have", { "a-b": {} }, {}, {}, undefined],
+  ])("%s", async (_, argument_spec, provided_arguments, variables, errors) => {
+    const { result } = await ran("validate_argument_spec", { argument_spec, provided_arguments }, variables);
+    expect(result?.argument_errors).toEqual(errors);
+  });
+
+  test.each<[string, JsonObject, JsonObject, string[]]>([
+    [
+      "knows required in words too",
+      { a: { required: "yes" }, b: { required: "true" }, c: { required: false }, d: {}, e: null },
+      {},
+      ["missing required arguments: a, b"],
+    ],
+    ["takes another name of one of its options", { a: { aliases: ["x"] }, b: {} }, { x: 1 }, []],
+    ["reads no as false", { a: { type: "bool", choices: [false] } }, { a: "no" }, []],
+  ])("%s", (_, spec, given, errors) => {
+    expect(argumentErrors(spec, given)).toEqual(errors);
+  });
+});
+
+describe("the version of a checkout", () => {
+  const offered = [
+    "refs",
+    "ref: refs/heads/other\trefs/remotes/up/HEAD",
+    "ref: refs/heads/main\tHEAD",
+    "c0\tHEAD",
+    "c7\trefs/pull/7/head",
+  ];
+  const pulled = { commit: "c7", ref: "refs/pull/7/head" };
+  const all = "+refs/pull/*/head:refs/remotes/origin/pr/*/tip";
+
+  test.each<[string, string | undefined, object | undefined]>([
+    ["HEAD", undefined, { commit: "c0", branch: "main" }],
+    ["origin/pr/7/tip", all, pulled],
+    ["refs/remotes/origin/pr/7/tip", all, pulled],
+    ["origin/pr/7/top", all, undefined],
+    ["seven", "refs/pull/7/head:refs/heads/seven", pulled],
+    ["eight", "refs/pull/7/head:refs/heads/seven", undefined],
+  ])("%s with the refspec %s is %j", (version, refspec, target) => {
+    const state = readGit({ code: 0, stdout: Buffer.from(offered.join("\n")), stderr: Buffer.alloc(0) });
+    expect(targetOf({ version, remote: "origin", refspec }, state.refs ?? new Map(), state)).toEqual(target);
+  });
+});
+
+describe("wait_for", () => {
+  const isOver = async (args: JsonObject, answers: Answers, earlier?: Answers) =>
+    (await oneRound("wait_for", args, answers, { earlier })).plan.again !== true;
+  const search = { path: "/log", search_regex: "up" };
+
+  test("searches the last 8 MiB of a log that is too long, and only of such a one", async () => {
+    const long = { "path /log": { contentTooLarge: true } };
+    expect(await isOver(search, long)).toBe(false);
+    expect(await isOver(search, { ...long, ...says("up") }, long)).toBe(true);
+    const scriptsAfter = async (earlier: Answers) =>
+      (await oneRound("wait_for", search, {}, { earlier })).scripts;
+    expect(await scriptsAfter(long)).toMatchObject([{ sh: expect.stringContaining("tail -c 8388608 ") }]);
+    expect(await scriptsAfter({ "path /log": { content: "" } })).toEqual([]);
+  });
+
+  test("waits on for a file whose path is refused, and tells why in the end", async () => {
+    const answers = { "path /log": { distrust: "a link of eve" } };
+    expect(await isOver(search, answers)).toBe(false);
+    expect((await tried("wait_for", search, answers, { elapsedMs: 300_000 })).fail).toBe("a link of eve");
+  });
+
+  test("takes no text for an empty one where the file is missing", async () => {
+    expect(await isOver({ path: "/log", search_regex: "^$" }, {})).toBe(false);
+  });
+
+  const connected = (from: string) => says(`0: 0100007F:0050 ${from}:9C40 01`);
+  test.each<[JsonObject, string, boolean]>([
+    [{ exclude_hosts: "10.0.0.255" }, "FF00000A", true],
+    [{ exclude_hosts: "10.0.0.1" }, "0000000000000000FFFF00000100000A", true],
+    [{ exclude_hosts: "10.0" }, "0100000A", false],
+    [{ host: "web" }, "0100000A", false],
+    [{ host: "a.b.example.org" }, "0100000A", false],
+    [{ host: "1.2.3.example" }, "0100000A", false],
+    [{ host: "1.2.3.256" }, "0100000A", false],
+  ])("with %j a port with a connection from %s is drained: %s", async (args, from, isDrained) => {
+    expect(await isOver({ port: 80, state: "drained", ...args }, connected(from))).toBe(isDrained);
+  });
+
+  test("says in Ansible's words that a port was not drained", async () => {
+    const args = { port: 80, state: "drained" };
+    const { plan } = await oneRound("wait_for", args, connected("0100000A"), { elapsedMs: 300_000 });
+    expect(plan.registers?.msg).toBe("Timeout when waiting for 127.0.0.1:80 to drain");
+  });
+});
+
+describe("file", () => {
+  const steps = async (args: JsonObject, answers: Answers = {}) =>
+    (await oneRound("file", { path: "/d/f", ...args }, answers)).runs.map(({ argv }) => argv.join(" "));
+  const there = { "path /d/f": { mtime: 5.5 } };
+
+  test.each([
+    ["/s", "/s"],
+    ["s", "/d/s"],
+  ])("finds the source %s of a link at %s", async (src, path) => {
+    expect(await steps({ state: "link", src }, { [`path ${path}`]: {} })).toEqual([`ln -sfn -- ${src} /d/f`]);
+  });
+
+  test("leaves times that are to be preserved, and one that differs by less than a second", async () => {
+    expect(await steps({ modification_time: "preserve", access_time: "preserve" }, there)).toEqual([]);
+    const time = "197001010000.05";
+    expect(await steps({ modification_time: time }, { ...there, ...says(`${time} 5`) })).toEqual([]);
+  });
+
+  test.each([
+    ["%m%d", "0102"],
+    ["%Y%d", "202602"],
+    ["%Y%m", "202601"],
+  ])("refuses a time of the form %s, which names no day", async (access_time_format, access_time) => {
+    const { fail } = await tried("file", { path: "/d/f", access_time, access_time_format }, there);
+    expect(fail).toBe(`"${access_time}" is not a time of the form "${access_time_format}"`);
+  });
+
+  test.each<[boolean, string]>([
+    [true, "followed"],
+    [false, "own"],
+  ])("with follow: %s holds the owner of a link against the %s", (follow, which) => {
+    const of = (owner: string) => ({ stat: { exists: true, type: "file", owner, uid: 1 } });
+    const current = { own: of("own"), followed: of("followed") } as Current;
+    const args = { follow, owner: which, modification_time_format: "", access_time_format: "" };
+    expect(existingAttributes(args, "/f", current).steps).toEqual([]);
+  });
+
+  test("sets no time of a file that is missing", async () => {
+    const { plan } = await oneRound("file", { path: "/f", access_time: "now" });
+    expect([plan.fail, plan.steps]).toEqual(['"/f" does not exist (state "touch" would make it)', []]);
+  });
+
+  test.each<JsonObject>([{ owner: "u" }, { group: "g" }])(
+    "touch makes a file with %j at once",
+    async (whose) => {
+      const args = { path: "/f", state: "touch", modification_time: "202601020304.05", ...whose };
+      expect((await oneRound("file", args)).plan.steps).toMatchObject([
+        { do: "write", path: "/f", ...whose },
+        { argv: ["touch", "-m", "-t", "202601020304.05", "--", "/f"] },
+      ]);
+    },
+  );
+});
+
+describe("replace", () => {
+  const edited = (args: JsonObject) =>
+    oneRound("replace", { path: "/f", ...args }, { "path /f": { content: "a" } });
+
+  test("tells of no replacement where it puts back what was there", async () => {
+    expect((await edited({ regexp: "a", replace: "a" })).result()?.msg).toBe("");
+  });
+
+  test.each([
+    ["utf-8", [0xc3, 0xa9]],
+    ["latin-1", [0xe9]],
+  ])("writes %s", async (encoding, bytes) => {
+    const [step] = (await edited({ regexp: "a", replace: "é", encoding })).plan.steps;
+    expect(step?.do === "write" && "bytes" in step.from && [...step.from.bytes]).toEqual(bytes);
+  });
+});
+
+describe("script", () => {
+  test.each<[JsonObject, JsonObject]>([
+    [{}, { changed: false, skipped: true }],
+    [{ creates: "/c" }, { changed: true }],
+    [{ removes: "/r" }, { changed: true }],
+  ])("that --check leaves out with %j registers %j", async (args, result) => {
+    const module = await loadModule("script");
+    const given = module.args.parse({ cmd: "s.sh", ...args });
+    expect(module.kind === "host" && module.leftOut?.(given)).toMatchObject(result);
+  });
+
+  test("is a file, and no folder", async () => {
+    const failure = async (src: ReturnType<typeof fileSource>) =>
+      (await oneRound("script", { cmd: "s x" }, {}, { context: { sources: { src } } })).plan.fail;
+    expect([
+      await failure(fileSource(Buffer.from(":"))),
+      await failure({ kind: "tree", entries: [] }),
+    ]).toEqual([undefined, '"s" is not a script: too large, or a folder']);
+  });
+});

@@ -1,0 +1,258 @@
+/** How the modules of MySQL and PostgreSQL log in, and what they make of accounts and databases that are there. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { identification, readAccounts } from "../../../src/provisioning/modules/parts/mysql-account.ts";
+import { changesOf, readPriv } from "../../../src/provisioning/modules/parts/mysql-grants.ts";
+import { readPrivileges } from "../../../src/provisioning/modules/parts/postgresql-privileges.ts";
+import { distrusted, ended, oneRound, vettedIn } from "./one-round.ts";
+import { type Answers, isTaken, says } from "./tried.ts";
+
+const stdinOf = ({ runs }: Awaited<ReturnType<typeof oneRound>>) =>
+  runs.map(({ stdin }) => new TextDecoder().decode(stdin)).join("");
+
+describe("the login to MySQL", () => {
+  const question = async (args: JsonObject) =>
+    (await oneRound("mysql_db", { name: "d", ...args })).scripts[0];
+
+  test.each<[JsonObject, true | undefined]>([
+    [{}, undefined],
+    [{ login_host: "127.0.0.1" }, undefined],
+    [{ login_host: "db1", login_unix_socket: "/run/s" }, undefined],
+    [{ login_host: "db1" }, true],
+    [{ config_overrides_defaults: true }, true],
+  ])("%j may lead to a server that other hosts change meanwhile: %s", async (args, isShared) => {
+    expect((await question(args))?.atItsTurn).toBe(isShared);
+  });
+
+  test.each<[JsonObject, boolean[]]>([
+    [{}, [false, true]],
+    [{ login_port: 3307 }, [true]],
+    [{ login_host: "db1" }, [true]],
+  ])("%j is tried by the socket only if it names the usual place", async (args, areByTcp) => {
+    const logins = (await question(args))?.args?.slice(4);
+    expect(logins?.map((login) => login.includes("protocol=tcp"))).toEqual(areByTcp);
+  });
+
+  test("looks at the way to its certificates first", async () => {
+    const asked = await question({ client_cert: "/c", client_key: "~/k", ca_cert: "/ca" });
+    expect(vettedIn(asked?.sh)).toEqual(["file /c", "file /root/k", "file /ca"]);
+  });
+
+  const [nobody, denied] = ["Can't connect by the socket", "Access denied"];
+  test.each([
+    [`${nobody}\n${denied}\n`, denied],
+    [`${nobody}\n${nobody}\n`, nobody],
+  ])("that fails with %j tells what matters: %s", async (stderr, told) => {
+    const { plan } = await oneRound("mysql_db", { name: "d" }, { "script 0": { code: 8, stderr } });
+    expect(plan.fail).toBe(`cannot log in to the database server: ${told}`);
+  });
+});
+
+test.each(["mysql_db", "mysql_user", "postgresql_db", "postgresql_user"])(
+  "%s tells why a certificate's path is refused",
+  async (module) => {
+    const { plan } = await oneRound(module, { name: "n", ca_cert: "/ca" }, { "script 0": distrusted });
+    expect([plan.fail, plan.steps]).toEqual(["a link of eve", []]);
+  },
+);
+
+test.each(["mysql_user", "postgresql_user"])(
+  "%s registers only the name where it was not let in",
+  async (module) => {
+    const { result } = await oneRound(module, { name: "n" }, { "script 0": { code: 7 } });
+    expect(result({ failed: true })).toEqual({ user: "n" });
+  },
+);
+
+describe("mysql_db", () => {
+  test("with an empty list of names needs no server", async () => {
+    const { plan } = await oneRound("mysql_db", { name: [] }, { "script 0": { code: 8 } });
+    expect(plan).toEqual({ steps: [], diffs: [] });
+  });
+
+  test.each([true, false])(
+    "reads no other option files with restrict_config_file: %s",
+    async (isRestricted) => {
+      const args = { name: "all", state: "dump", target: "/d.sql", restrict_config_file: isRestricted };
+      const { runs } = await oneRound("mysql_db", args, says("login 0"));
+      expect(runs.map(({ argv }) => argv[2]?.includes("\ndefaults=--defaults-file\n"))).toEqual([
+        isRestricted,
+      ]);
+    },
+  );
+});
+
+test.each([
+  ["mysql_db", "import"],
+  ["postgresql_db", "restore"],
+])("%s does not take a link that leads nowhere for a dump to %s", async (module, state) => {
+  const { questions } = await oneRound(module, { name: "d", state, target: "/d.sql" });
+  expect(questions.at(-1)).toEqual({ of: "path", path: "/d.sql", want: ["stat"], follow: true });
+});
+
+describe("mysql_user", () => {
+  const account = (user: string, ...grants: string[]) =>
+    says("login 0", "Host\tUser", `localhost\t${user}`, "", "host\tlocalhost", ...grants);
+
+  test.each<[JsonObject, boolean]>([
+    [{}, false],
+    [{ locked: false }, true],
+  ])("with %j asks how the account was made, which old servers cannot tell: %s", async (args, asks) => {
+    const [question] = (await oneRound("mysql_user", { name: "u", ...args })).scripts;
+    const more = question?.args?.[3] ?? "";
+    expect([more.includes("SHOW GRANTS FOR"), more.includes("SHOW CREATE USER")]).toEqual([true, asks]);
+  });
+
+  test.each([
+    ["root", false],
+    ["ann", true],
+  ])("takes from %s what priv does not name: %s", async (name, revokes) => {
+    const there = account(name, `GRANT SELECT ON \`old\`.* TO \`${name}\`@\`localhost\``);
+    const sql = stdinOf(await oneRound("mysql_user", { name, priv: "new.*:SELECT" }, there));
+    expect([sql.includes("REVOKE SELECT ON `old`.*"), sql.includes("GRANT SELECT ON `new`.*")]).toEqual([
+      revokes,
+      true,
+    ]);
+  });
+
+  test("an empty priv is refused, as it would take everything away", () => {
+    expect(readPriv("")).toEqual({
+      refused: "priv is empty",
+      fix: 'leave it out, or write "*.*:USAGE" for none',
+    });
+    expect(readPriv("SELECT")).toMatchObject({ refused: 'priv names no database and table: ""' });
+  });
+
+  test("privileges that are as wanted are no change", () => {
+    const grants = new Map([["*.*", new Set(["SELECT"])]]);
+    expect(changesOf(grants, grants, { mode: "replace", keepsOthers: false })).toEqual([]);
+  });
+});
+
+describe("accounts of MySQL", () => {
+  const grantsOf = (...lines: string[]) =>
+    readAccounts(lines).accounts.map(({ host, grants }) => [
+      host,
+      [...grants].map(([place, names]) => `${place}: ${[...names]}`),
+    ]);
+  const grant = (privilege: string) => `GRANT ${privilege} ON *.* TO \`u\`@\`h\``;
+
+  test("of one name have each their own privileges", () => {
+    const table = ["Host\tUser", "a\tu", "b\tu"];
+    expect(grantsOf(...table, "", "host\ta", grant("SELECT"), "host\tb", grant("INSERT"))).toEqual([
+      ["a", ["*.*: SELECT"]],
+      ["b", ["*.*: INSERT"]],
+    ]);
+  });
+
+  test.each([
+    ["Y\tY\tN", "ALL"],
+    ["Y\tN\tY", "SELECT"],
+  ])("with the rights %j have %s: MySQL 8 spells ALL out", (rights, privilege) => {
+    const table = ["Host\tUser\tSelect_priv\tInsert_priv\tGrant_priv", `a\tu\t${rights}`];
+    expect(grantsOf(...table, "", "host\ta", grant("SELECT"))).toEqual([["a", [`*.*: ${privilege}`]]]);
+  });
+
+  const [native, sha2] = ["mysql_native_password", "caching_sha2_password"];
+  /** As MySQL's PASSWORD('secret') says. */
+  const hash = "*14E65567ABDB5135D0CFD9A70B3032C179A49EE7";
+  const loginOf = (wanted: object, plugin: string, kept: string) => {
+    const columns = new Map(Object.entries({ plugin, authentication_string: kept }));
+    const account = { host: "h", columns, grants: new Map(), isLocked: false };
+    return identification({ encrypted: false, ...wanted }, account, true);
+  };
+
+  test.each<[object, string, string, string, boolean]>([
+    [{ plugin: "p", plugin_hash_string: "h" }, "p", "h", "'p' AS 'h'", true],
+    [{ plugin: "p", plugin_hash_string: "h" }, "p", "other", "'p' AS 'h'", false],
+    [{ plugin: "p", plugin_hash_string: "h" }, "other", "h", "'p' AS 'h'", false],
+    [{ plugin: native, plugin_auth_string: "secret" }, native, hash, `'${native}' AS '${hash}'`, true],
+    [{ plugin: native, plugin_auth_string: "secret" }, native, "", `'${native}' AS '${hash}'`, false],
+    [{ plugin: native, plugin_auth_string: "secret" }, "other", hash, `'${native}' AS '${hash}'`, false],
+    [{ plugin: "pam", plugin_auth_string: "s" }, "pam", "s", "'pam' USING 's'", true],
+    [{ plugin: "pam", plugin_auth_string: "s" }, "pam", "other", "'pam' USING 's'", false],
+    [{ plugin: "unix_socket" }, "unix_socket", "left over", "'unix_socket'", true],
+  ])("that want %j and have %s with %j", (wanted, plugin, kept, sql, isSo) => {
+    expect(loginOf(wanted, plugin, kept)).toEqual({ sql: `IDENTIFIED WITH ${sql}`, isSo });
+  });
+
+  test("never get a secret of caching_sha2_password as it is", () => {
+    const sql = loginOf({ plugin: sha2, plugin_auth_string: "secret" }, "", "")?.sql;
+    expect(sql).toMatch(/^IDENTIFIED WITH 'caching_sha2_password' AS '\$A\$005\$/);
+  });
+});
+
+describe("PostgreSQL", () => {
+  const rows = (...all: JsonObject[]): Answers => says(...all.map((row) => JSON.stringify(row)));
+
+  test("is asked after a look at the way to its certificates", async () => {
+    const { scripts } = await oneRound("postgresql_db", { name: "d", ca_cert: "/ca", ssl_key: "/k" });
+    expect(vettedIn(scripts[0]?.sh)).toEqual(["file /ca", "file /k"]);
+  });
+
+  test("a database goes without its connections being ended, unless that is forced", async () => {
+    const there = rows({ current: {}, version: 160_000 });
+    const sql = async (force: boolean) =>
+      stdinOf(await oneRound("postgresql_db", { name: "d", state: "absent", force }, there)).trim();
+    expect([await sql(false), await sql(true)]).toEqual([
+      'DROP DATABASE IF EXISTS "d";',
+      'DROP DATABASE IF EXISTS "d" WITH (FORCE);',
+    ]);
+  });
+
+  test("a database is not renamed without a new name", async () => {
+    expect(await isTaken("postgresql_db", { name: "d", state: "rename" })).toBe(false);
+  });
+
+  test.each<[string, string, string, string[]]>([
+    ["dump", "/d.sql", 'dump() { client "$@"; }', []],
+    ["restore", "/d.sql", 'load() { client "$@"; }', []],
+    ["dump", "/d.dir", '}\nclient "$@"', ["use /d.dir"]],
+    ["restore", "/d.dir", 'client "$@" <&- "$target"', ["read /d.dir"]],
+  ])("%s with %s goes in that direction", async (state, target, words, vetted) => {
+    const { runs } = await oneRound(
+      "postgresql_db",
+      { name: "d", state, target },
+      { [`path ${target}`]: {} },
+    );
+    expect(runs[0]?.argv[2]).toContain(words);
+    expect(vettedIn(runs[0]?.argv[2])).toEqual(vetted);
+  });
+
+  test("a dump that failed is not among the executed commands", async () => {
+    const { result } = await oneRound("postgresql_db", { name: "d", state: "dump", target: "/d.sql" });
+    expect(result({ failed: true })).toEqual({ cmd: "pg_dump -w -d d > /d.sql" });
+  });
+
+  const role = { rolname: "u", rolcanlogin: true, rolcreatedb: false };
+  test.each<[string, JsonObject, JsonObject[], string[]]>([
+    [
+      "gets its attributes where one of them differs",
+      { role_attr_flags: "LOGIN,CREATEDB" },
+      [{ role }],
+      ['ALTER USER "u" LOGIN CREATEDB'],
+    ],
+    [
+      "that goes loses its privileges also if it has only some of them",
+      { state: "absent", db: "d", priv: "CONNECT,CREATE" },
+      [{ role }, { rights: ["CONNECT"] }],
+      ['REVOKE CONNECT, CREATE ON DATABASE "d" FROM "u"', 'DROP USER IF EXISTS "u"'],
+    ],
+  ])("a role %s", async (_, args, said, queries) => {
+    const { result } = await oneRound("postgresql_user", { name: "u", ...args }, rows(...said));
+    expect(result()?.queries).toEqual(queries);
+  });
+
+  test.each([
+    [0, true],
+    [3, false],
+  ])("a role whose removal ends with %i is removed: %s", async (code, isRemoved) => {
+    const args = { name: "u", state: "absent", fail_on_user: false };
+    const { plan, result } = await oneRound("postgresql_user", args, rows({ role }));
+    expect(result({ steps: ended(plan.steps, "", code) })?.user_removed).toBe(isRemoved);
+  });
+
+  test("a place without privileges gets no statement", () => {
+    expect(readPrivileges("orders:", "d")).toEqual([]);
+  });
+});

@@ -1,0 +1,381 @@
+/** What the modules for packages, services and users ask a host, and what they make of unusual answers. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { distrusted, ended, oneRound, vettedIn } from "./one-round.ts";
+import { type Answers, isTaken, says, tried } from "./tried.ts";
+
+const json = (value: JsonObject) => ({ stdout: JSON.stringify(value) });
+
+describe("apt", () => {
+  const lists = says("lists 40", "fetched 1");
+  /** The words behind apt-get's options, of each command that is only thought through. */
+  const simulated = async (args: JsonObject) =>
+    (await oneRound("apt", args, lists)).scripts
+      .filter(({ args }) => args?.includes("-s"))
+      .map(({ args = [] }) => args.join(" ").replace(/env .*(Timeout=\d+|Only=true) /, ""));
+
+  test.each<[JsonObject, string[]]>([
+    [{ state: "fixed" }, ["install --fix-broken"]],
+    [{ update_cache: true }, []],
+    [{ name: "a", default_release: "r" }, []],
+    [{ name: "a", default_release: "r", state: "latest" }, ["-t r install a"]],
+    [{ name: "a*" }, ["install --no-upgrade a*"]],
+    [{ name: ["a*", "b=1"] }, ["install a* b=1"]],
+    [{ name: ["a>=1", "b"], state: "installed" }, ["satisfy a (>= 1) b"]],
+    [{ name: "a>=1", state: "absent" }, []],
+    [{ name: ["a*", "b"], state: "absent" }, ["a* b remove"]],
+  ])("with %j lets apt-get think through %j", async (args, commands) => {
+    expect(await simulated(args)).toEqual(commands);
+  });
+
+  test.each<[JsonObject, boolean, boolean]>([
+    [{ name: "a" }, true, false],
+    [{ name: "a", state: "latest", purge: true }, true, false],
+    [{ name: "a", state: "absent" }, false, false],
+    [{ name: "a", state: "absent", purge: true }, false, true],
+    [{ update_cache: true }, false, false],
+  ])("with %j asks what came as a dependency (%s), and what left its files (%s)", async (args, ...asks) => {
+    const all = (await oneRound("apt", args, lists)).scripts.map(({ sh }) => sh).join("\n");
+    expect([all.includes("extended_states"), all.includes("config-files")]).toEqual(asks);
+  });
+
+  test.each([0, 1])("tries once to fetch the lists with update_cache_retries: %i", async (retries) => {
+    const { runs } = await oneRound("apt", { update_cache: true, update_cache_retries: retries }, lists);
+    expect(runs[0]?.argv[4]).toBe("1");
+  });
+
+  test.each<[JsonObject, boolean]>([
+    [{ update_cache: true }, true],
+    [{ name: "a" }, false],
+  ])("with %j registers that the lists were fetched: %s", async (args, isUpdated) => {
+    const { plan, result } = await oneRound("apt", args, lists);
+    expect(result({ steps: ended(plan.steps) })?.cache_updated).toBe(isUpdated);
+  });
+
+  test.each<[string, boolean, string, string[]]>([
+    ["/a.deb", false, "never", ["file /a.deb"]],
+    ["/a.deb", true, "never", ["file /a.deb"]],
+    ["https://h/a.deb", false, "needless", []],
+    ["https://h/a.deb", true, "always", []],
+  ])("removes the file of %s (check mode: %s): %s", async (deb, check, when, vetted) => {
+    const { scripts } = await oneRound("apt", { deb }, lists, { check, round: 2 });
+    const question = scripts.find(({ sh }) => sh.includes("dpkg-deb"));
+    expect([question?.args?.[1], vettedIn(question?.sh)]).toEqual([when, vetted]);
+  });
+
+  test("installs no package file whose path is refused", async () => {
+    const { plan } = await oneRound("apt", { deb: "/a.deb" }, { ...lists, "script 2": distrusted });
+    expect(plan.fail).toBe("a link of eve");
+  });
+
+  test.each([
+    [true, "sh"],
+    [false, "apt-get"],
+  ])(
+    "with install_recommends: %s a file that recommends others is installed by %s",
+    async (wanted, program) => {
+      const answers = { ...lists, "script 2": { stdout: "name a\nversion 1\nrecommends\n" } };
+      const { runs } = await oneRound("apt", { deb: "/a.deb", install_recommends: wanted }, answers);
+      expect(runs.map(({ argv }) => argv[0])).toEqual([program]);
+    },
+  );
+});
+
+describe("package", () => {
+  test.each<[JsonObject, string, string]>([
+    [{ enablerepo: "r" }, "enablerepo is not known to it", "enablerepo"],
+    [{ purge: "perhaps" }, "purge wants", "purge"],
+  ])("with %j tells what this host's apt has against it", async (args, problem, name) => {
+    const { plan } = await oneRound("package", { name: "a", ...args });
+    expect(plan).toMatchObject({
+      fail: expect.stringContaining(`this host's apt refuses it: ${problem}`),
+      fix: `leave out ${name}, or keep the task from hosts like this one: when:`,
+    });
+  });
+
+  test("package_facts tells rpm's epoch as a number, or that there is none", async () => {
+    const row = (name: string, epoch: string) => `package name=${name}\tversion=1\trelease=2\tepoch=${epoch}`;
+    const { result } = await tried(
+      "package_facts",
+      {},
+      says("manager rpm", row("a", "3"), row("b", "(none)")),
+    );
+    expect(result).toMatchObject({
+      ansible_facts: { packages: { a: [{ epoch: 3 }], b: [{ epoch: null }] } },
+    });
+  });
+});
+
+describe("npm", () => {
+  const has = (dependencies: JsonObject): Answers => ({ "script 0": json({ dependencies }) });
+  const list = ["/app", "npm", "list", "--json", "--depth=0"];
+
+  test.each<[JsonObject, string[][], boolean]>([
+    [{}, [list], false],
+    [{ registry: "https://r" }, [["https://r", ...list]], true],
+    [{ state: "latest" }, [list, ["/app", "npm", "outdated", "--json"]], false],
+    [{ state: "latest", name: "@s/a@1" }, [list, ["/app", "npm", "outdated", "--json", "@s/a"]], false],
+  ])("with %j asks %j", async (args, words, setsRegistry) => {
+    const { scripts } = await oneRound("npm", { path: "/app", ...args });
+    expect(scripts.map(({ args }) => args)).toEqual(words);
+    expect(scripts[0]?.sh.includes("export npm_config_registry=$1")).toBe(setsRegistry);
+    expect(vettedIn(scripts[0]?.sh)).toEqual(["use /app/node_modules"]);
+  });
+
+  const a = { version: "1" };
+  test.each<[string, JsonObject, Answers, string[]]>([
+    ["a version that is there stays", { name: "a", version: "1" }, has({ a }), []],
+    ["an optional package that is left out is not there", { name: "b" }, has({ a, b: {} }), ["install b"]],
+    ["nothing is outdated", { state: "latest" }, { ...has({ a }), "script 1": json({}) }, []],
+    [
+      "one of two is outdated",
+      { state: "latest" },
+      {
+        ...has({ a }),
+        "script 1": json({ a: { current: "1", wanted: "1" }, b: { current: "1", wanted: "2" } }),
+      },
+      ["update what package.json names"],
+    ],
+  ])("%s", async (_, args, answers, whys) => {
+    expect((await oneRound("npm", { path: "/app", ...args }, answers)).whys).toEqual(whys);
+  });
+
+  test.each<[string, boolean, JsonObject]>([
+    ["1", false, {}],
+    ["2", false, { changed: true }],
+    ["2", true, {}],
+  ])(
+    "that has made version %s of 1 (failed: %s) is done, and registers %j",
+    async (version, failed, told) => {
+      const args = { path: "/app", name: "a", version: "latest" };
+      const { plan, result } = await oneRound("npm", args, has({ a: { version } }), { earlier: has({ a }) });
+      expect([plan.steps, result({ failed })]).toEqual([[], told]);
+    },
+  );
+});
+
+describe("pip", () => {
+  const has = (...lines: string[]) => says("word pip", ...lines);
+
+  test.each<[JsonObject, string[]]>([
+    [{ name: "a" }, []],
+    [{ requirements: "/r.txt", virtualenv: "/v", chdir: "/app" }, ["file /r.txt", "read /app", "use /v"]],
+    [{ requirements: "r.txt", chdir: "~/app" }, ["file /root/app/r.txt", "read /root/app"]],
+  ])("with %j looks at the way to %j", async (args, paths) => {
+    expect(vettedIn((await oneRound("pip", args, has())).scripts[0]?.sh)).toEqual(paths);
+  });
+
+  test.each<[JsonObject, string]>([
+    [{ name: ["a==1", "b==2"] }, "install a==1, b==2"],
+    [{ requirements: "/r.txt" }, "install /r.txt"],
+    [{ requirements: "/r.txt", state: "absent" }, "remove /r.txt"],
+  ])("with %j only pip can tell whether anything changes", async (args, why) => {
+    const { whys, plan } = await oneRound("pip", args, has("a==1", "b==1"));
+    expect([whys, plan.unchanged, plan.again]).toEqual([[why], true, true]);
+  });
+
+  test("a file is not taken for a package that is there", async () => {
+    expect((await oneRound("pip", { name: "a.whl" }, has("a.whl==1"))).whys).toEqual(["install a.whl"]);
+  });
+
+  test("a checkout that is installed anew beside another package is no change", async () => {
+    const args = { name: ["a", "git+https://h/b"] };
+    const { result } = await oneRound("pip", args, has("a==1", "b==1"), { earlier: has("a==1", "b==1") });
+    const steps = ended([{ do: "run", why: "install", argv: ["pip"] }], "Successfully installed b-1\n");
+    expect(result({ steps })).not.toHaveProperty("changed");
+  });
+});
+
+test.each<[string, JsonObject, Answers]>([
+  ["npm", { path: "/app" }, { "script 0": distrusted }],
+  ["pip", { name: "a" }, { "script 0": distrusted }],
+  ["user", { name: "u" }, says("distrust a link of eve")],
+  ["user", { name: "u", skeleton: "/s" }, { "user u": {}, "script 1": distrusted }],
+  ["user", { name: "u", skeleton: "/s" }, { ...says("home"), "script 1": distrusted }],
+  ["sysctl", { name: "a", value: "1" }, { "path /etc/sysctl.conf": { distrust: "a link of eve" } }],
+  ["mount", { path: "/m", state: "unmounted" }, { "script 0": { code: 7, stdout: "a link of eve\n" } }],
+  ["slurp", { src: "/f" }, { "path /f": { distrust: "a link of eve" } }],
+  ["uri", { url: "http://h/", src: "/f", remote_src: true }, { "path /f": { distrust: "a link of eve" } }],
+])("%s with %j does nothing by a path that is refused", async (module, args, answers) => {
+  const { plan } = await oneRound(module, args, answers);
+  expect([plan.fail, plan.steps]).toEqual(["a link of eve", []]);
+});
+
+describe("user", () => {
+  const looks = { "new home": 'vet "$h"', "old home": 'dirname -- "$old"', key: 'take "$k.pub"' };
+
+  test.each<[JsonObject, string[]]>([
+    [{}, []],
+    [{ home: "/h" }, ["new home"]],
+    [{ home: "/h", create_home: false }, []],
+    [{ home: "/h", create_home: false, move_home: true }, ["new home", "old home"]],
+    [{ remove: true }, []],
+    [{ generate_ssh_key: true }, ["key"]],
+    [{ state: "absent", remove: true }, ["old home"]],
+    [{ state: "absent", home: "/h", move_home: true, generate_ssh_key: true }, []],
+  ])("with %j looks at the way to %j", async (args, wanted) => {
+    const [question] = (await oneRound("user", { name: "u", ...args })).scripts;
+    const found = Object.entries(looks).filter(([, words]) => question?.sh.includes(words));
+    expect(found.map(([what]) => what)).toEqual(wanted);
+  });
+
+  test.each<[string, string[]]>([
+    ["present", ["use /s"]],
+    ["absent", []],
+  ])("that is to be %s has its skeleton looked at: %j", async (state, paths) => {
+    const { scripts } = await oneRound("user", { name: "u", state, skeleton: "/s" });
+    expect(scripts.flatMap(({ sh }) => vettedIn(sh))).toEqual(paths);
+  });
+
+  const there = (...lines: string[]) => ({
+    "user u": { uid: 5, primaryGroup: "u", groups: ["u"] },
+    ...says("home", ...lines),
+  });
+  test.each<[string, JsonObject, Answers, string | undefined]>([
+    ["may share its number", { uid: 5, non_unique: true }, {}, "useradd -u 5 -o -m u"],
+    ["needs no place among the members of its own group", { groups: "u" }, there(), undefined],
+    ["nor of the one that it gets", { group: "g", groups: "g,u" }, there("group g"), "usermod -g g u"],
+    [
+      "expires at 0, which is not never",
+      { expires: 0 },
+      there("shadow u:!:1::::::"),
+      "usermod -e 1970-01-01 u",
+    ],
+  ])("%s", async (_, args, answers, command) => {
+    expect((await tried("user", { name: "u", ...args }, answers)).steps[0]).toBe(command);
+  });
+
+  test("registers what the host has chosen for a new one", async () => {
+    const { plan, result } = await oneRound("user", { name: "u" });
+    const steps = ended(plan.steps, "u:x:1001:1002::/home/u:/bin/sh\n");
+    expect(result({ steps })).toMatchObject({ uid: 1001, group: 1002, home: "/home/u", shell: "/bin/sh" });
+  });
+});
+
+describe("services", () => {
+  test.each<[string, string, number]>([
+    ["sysvinit", "12 legacyd\n", 0],
+    ["sysvinit", "", 1],
+    ["systemd", "12 legacyd\n", 1],
+  ])(
+    "under %s, where ps shows %j for the pattern, a start takes %i steps",
+    async (manager, stdout, count) => {
+      const answers = { "unit s": { manager }, "script 0": { stdout } };
+      const { plan } = await oneRound(
+        "service",
+        { name: "s", state: "started", pattern: "legacyd" },
+        answers,
+      );
+      expect([plan.fail, plan.steps.length]).toEqual([undefined, count]);
+    },
+  );
+
+  test("a state needs a name", async () => {
+    expect(await isTaken("service", { state: "started" })).toBe(false);
+  });
+
+  test.each<[JsonObject, string[]]>([
+    [{}, ["let systemd read its files"]],
+    [{ daemon_reload: true }, ["let systemd read its files"]],
+    [{ daemon_reexec: true }, ["start systemd anew"]],
+  ])("systemd with %j reads a changed unit once", async (args, steps) => {
+    const answers = { "unit s": { isUnread: true, active: "active" } };
+    expect((await oneRound("systemd", { name: "s", state: "started", ...args }, answers)).whys).toEqual(
+      steps,
+    );
+  });
+
+  test("systemd that runs the host is not asked whether it is offline", async () => {
+    expect((await oneRound("systemd", { name: "s", state: "started" })).scripts).toEqual([]);
+  });
+});
+
+describe("ufw", () => {
+  const [v4, v6] = [":ufw-user-input - [0:0]", ":ufw6-user-input - [0:0]"];
+  const tuple = "### tuple ### allow any 22";
+
+  test.each<[string, JsonObject, string[], string[], string[]]>([
+    ["is there for both families", {}, [`v4 ${tuple}`, `v6 ${tuple}`], ["*filter", v4, tuple, v6, tuple], []],
+    ["is there for IPv4 only", {}, [`v4 ${tuple}`], [v4, tuple, v6, tuple], ["add a rule"]],
+    ["is there for IPv6, of which it is", {}, [`v6 ${tuple}`], [v6, tuple], []],
+    ["is skipped", {}, [], ["WARN: something", "Skipping adding existing rule"], []],
+    ["is not spoken of", {}, [], ["Rules updated"], ["add a rule"]],
+    ["is to go", { delete: true }, [`v4 ${tuple}`], [v4], ["remove a rule"]],
+  ])("a rule that %s", async (_, args, status, dryRun, whys) => {
+    const answers = { ...says(...status), "script 1": { stdout: dryRun.join("\n") } };
+    expect((await oneRound("ufw", { rule: "allow", port: "22", ...args }, answers)).whys).toEqual(whys);
+  });
+
+  test.each([
+    ["LOGLEVEL=off", 1],
+    ["", 1],
+    ["LOGLEVEL=high", 0],
+  ])("logging: on takes, where the host says %j, %i steps", async (line, count) => {
+    expect((await oneRound("ufw", { logging: "on" }, says(line))).whys).toHaveLength(count);
+  });
+
+  test.each([
+    [true, false],
+    [false, true],
+  ])("registers no status in check mode (%s), nor when it has failed (%s)", async (check, failed) => {
+    const { result } = await oneRound("ufw", { state: "enabled" }, says("Status: active"), { check });
+    expect(result({ failed })).toEqual({ commands: [] });
+  });
+});
+
+describe("mount", () => {
+  const mounted = { state: "mounted", src: "/s", fstype: "none" };
+
+  test.each<[JsonObject, string[]]>([
+    [mounted, ["/m"]],
+    [{ ...mounted, opts: "ro,bind" }, ["/m", "/s"]],
+    [{ state: "absent_from_fstab" }, []],
+  ])("with %j looks at the way to %j", async (args, paths) => {
+    expect((await oneRound("mount", { path: "/m", ...args })).scripts[0]?.args).toEqual(paths);
+  });
+
+  test("finds what is mounted by the name that the kernel has for the place", async () => {
+    const answers = { ...says("tmpfs /run/a tmpfs rw 0 0"), "script 1": { stdout: "/run/a\n" } };
+    const { steps } = await tried("mount", { path: "/var/run/a", state: "unmounted" }, answers);
+    expect(steps).toEqual(["umount /var/run/a"]);
+  });
+
+  test("never unmounts for a remount what it could not mount again", async () => {
+    const { steps } = await tried("mount", { path: "/m", state: "remounted" }, says("tmpfs /m tmpfs rw 0 0"));
+    expect(steps).toEqual(["mount -o remount /m"]);
+  });
+
+  test("tells swap by its source only where it has no place", async () => {
+    const answers = {
+      "path /etc/fstab": { content: "/a none swap sw 0 0\n/a /m swap sw 0 0\n/a none x sw 0 0\n" },
+    };
+    const tableWithout = async (path: string) =>
+      (await tried("mount", { path, src: "/b", state: "absent_from_fstab" }, answers)).diffs?.[0]?.after;
+    expect([await tableWithout("/m"), await tableWithout("none")]).toEqual([
+      "/a none swap sw 0 0\n/a none x sw 0 0\n",
+      "/a none swap sw 0 0\n/a /m swap sw 0 0\n",
+    ]);
+  });
+});
+
+test("modprobe writes its options anew where one of them differs", async () => {
+  const there = says("loaded", "load /l", "options /o a=1", "options /o b=1");
+  const { whys } = await oneRound("modprobe", { name: "m", params: "a=1 b=2", persistent: "present" }, there);
+  expect(whys).toEqual(["switch off lines of /o", "write /etc/modprobe.d/m.conf"]);
+});
+
+test.each<[JsonObject, boolean, boolean]>([
+  [{}, false, true],
+  [{}, true, false],
+  [{ reboot_command: "c" }, false, false],
+])(
+  "reboot of the controller itself with %j (check mode: %s) is refused: %s",
+  async (args, check, isRefused) => {
+    const { plan } = await oneRound("reboot", args, {}, { check, values: { ansible_connection: "local" } });
+    expect(plan.fail !== undefined).toBe(isRefused);
+  },
+);
+
+test("a shutdown that failed says so", async () => {
+  expect((await oneRound("shutdown", {})).result({ failed: true })).toEqual({ shutdown: false });
+});

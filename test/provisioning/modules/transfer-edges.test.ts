@@ -1,0 +1,372 @@
+/** The modules that bring files to a host, or fetch them from it, at the edges that their cases leave out. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import type { SourceAnswer } from "../../../src/provisioning/module-kit/module.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import { contextOf } from "./answering-host.ts";
+import { fileSource } from "./local-host.ts";
+import { type Circumstances, ended, oneRound } from "./one-round.ts";
+import { type Answers, registered, says, tried } from "./tried.ts";
+
+const folder = { type: "directory" };
+const from = (src: SourceAnswer): Circumstances => ({ context: { sources: { src } } });
+
+describe("unarchive", () => {
+  /** Made by Python's zipfile: the files a and w, the folder d, the link l. */
+  const zip = fileSource(
+    Buffer.from(
+      "UEsDBBQAAAAIAAAAIQCDFtyMAwAAAAEAAAABAAQAYf7KAACrAABQSwMEFAAAAAAAAAAhAAAAAAAAAAAAAAAAAAIAAABkL1BLAwQUAAAAAAAAACEAQ7636AEAAAABAAAAAQAAAGxhUEsDBBQAAAAAAAAAIQCDFtyMAQAAAAEAAAABAAAAd3hQSwECFAMUAAAACAAAACEAgxbcjAMAAAABAAAAAQAEAAIAAAAAAAAAoIEAAAAAYf7KAABoaVBLAQIUAxQAAAAAAAAAIQAAAAAAAAAAAAAAAAACAAAAAAAAAAAAAADoQSYAAABkL1BLAQIUAxQAAAAAAAAAIQBDvrfoAQAAAAEAAAABAAAAAAAAAAAAAAD/oUYAAABsUEsBAhQAFAAAAAAAAAAhAIMW3IwBAAAAAQAAAAEAAAAAAAAAAAAAAKSBZgAAAHdQSwUGAAAAAAQABADDAAAAhgAAAAAA",
+      "base64",
+    ),
+  );
+  /** The header of one empty file. */
+  const tar = fileSource(Buffer.from(`${"f".padEnd(257, "\0")}ustar`.padEnd(512, "\0")));
+  const round = (args: JsonObject, answers: Answers, more: Circumstances = {}) =>
+    oneRound("unarchive", { src: "/a", dest: "/opt", ...args }, { "path /opt": folder, ...answers }, more);
+  const remote = { remote_src: true };
+
+  test.each<[JsonObject, string | undefined]>([
+    [{}, "a\nd\nl\nw\n"],
+    [{ include: ["a", "d/*"] }, "a\nd\n"],
+    [{ exclude: ["a", "d/*"] }, "l\nw\n"],
+    [{ extra_opts: "-j" }, undefined],
+    [{ keep_newer: true }, undefined],
+  ])("--check of a zip with %j names %j", async (args, members) => {
+    const { plan } = await round(args, {}, { ...from(zip), check: true });
+    expect(plan.diffs[0]?.after).toBe(members);
+  });
+
+  test("a zip is otherwise compared by the host", async () => {
+    expect((await round({}, {}, from(zip))).whys).toEqual(["bring /a to the host"]);
+  });
+
+  test("--check of a tar names its members, and asks for no content of theirs", async () => {
+    const { plan, questions } = await round({}, {}, { ...from(tar), check: true });
+    expect(plan.diffs[0]?.after).toBe("f\n");
+    expect(questions.at(-1)).toMatchObject({ path: "/opt/f", want: ["stat", "hash", "link"] });
+  });
+
+  test("a link in the place of a member stays", async () => {
+    const link = { type: "link", linkTarget: "/var/f" };
+    expect((await round({}, { "path /opt/f": link }, from(tar))).whys).toEqual([]);
+  });
+
+  test("creates counts a link that leads nowhere", async () => {
+    const { questions } = await round({ ...remote, creates: "/c" }, {});
+    expect(questions[1]).toMatchObject({ path: "/c", follow: false });
+  });
+
+  test("a tar goes through a pipe, unless its members are to get attributes", async () => {
+    const [piped] = (await round({}, {}, from(tar))).runs;
+    expect([piped?.argv.slice(4, 10), piped?.stdin?.length]).toEqual([["-", "/opt", "", "", "", ""], 512]);
+    const { whys, runs } = await round({ owner: "u" }, {}, from(tar));
+    expect([whys, runs[0]?.argv.slice(6, 10)]).toEqual([
+      ["bring /a to the host", "unpack /a"],
+      ["u", "", "", "ours"],
+    ]);
+  });
+
+  test("a large archive is streamed to the host, and a folder is none", async () => {
+    const large = { file: "/files/a", sha256: "s", sizeBytes: 9 };
+    const { plan } = await round({}, {}, from({ kind: "large", sha1: "", mode: 0, ...large }));
+    expect(plan.steps).toMatchObject([{ do: "write", path: "/opt/.provision-archive-s", from: large }]);
+    expect((await round({}, {}, from({ kind: "tree", entries: [] }))).plan.fail).toBe('"/a" is not a file');
+  });
+
+  test.each<[string, string[], true | undefined]>([
+    ["same", ["rm", "-f", "--"], true],
+    ["differs", ["ours", "unzip"], undefined],
+    ["no-unzip", ["there is no unzip on the host: install the package unzip"], undefined],
+  ])("what was brought is taken away again when the host says %s", async (verdict, words, unchanged) => {
+    const { runs, plan } = await round({}, says("kind zip", `verdict ${verdict}`), {
+      ...from(zip),
+      round: 1,
+    });
+    expect(runs.map(({ argv }) => argv)).toEqual([
+      expect.arrayContaining([...words, expect.stringContaining("/opt/.provision-archive-")]),
+    ]);
+    expect(plan.unchanged).toBe(unchanged);
+  });
+
+  test.each<[JsonObject, string]>([
+    [{}, ""],
+    [{ keep_newer: true }, "in place"],
+    [{ extra_opts: ["--no-same-owner", "--skip-old-files"] }, "in place"],
+  ])("with %j it is unpacked %j", async (args, place) => {
+    const { runs } = await round({ ...remote, ...args }, says("verdict differs"));
+    expect(runs[0]?.argv[10]).toBe(place);
+  });
+
+  test.each<[JsonObject, string[]]>([
+    [{}, ["", "--"]],
+    [{ list_files: true }, ["", "--list", "--"]],
+    [{ exclude: "x" }, ["-x x", "--exclude=x", "--"]],
+  ])("with %j the host compares by %j", async (args, words) => {
+    expect((await round({ ...remote, ...args }, {})).scripts[0]?.args?.slice(6)).toEqual(words);
+  });
+
+  test("a mode in letters must hold for every member", async () => {
+    const said = says("mode -rwxr--r--", "mode -rw-r--r--", "verdict same");
+    expect((await round({ ...remote, mode: "u+x" }, said)).whys).toEqual(["unpack /a"]);
+  });
+
+  test.each([
+    ["tar", ["tar", "-x", "-f", "/a", "-C", "/opt"]],
+    ["zip", ["unzip", "-o", "/a", "-d", "/opt"]],
+  ])("registers what unpacked a %s, unless it failed", async (kind, cmd) => {
+    const { plan, result } = await round(remote, says(`kind ${kind}`, "verdict differs"));
+    const steps = ended([{ do: "run", why: "", argv: ["true"] }, ...plan.steps], "out");
+    expect(result({ steps })?.extract_results).toEqual({ cmd, rc: 0, out: "out", err: "" });
+    expect(result({ steps, failed: true })).not.toHaveProperty("extract_results");
+  });
+
+  test.each<[JsonObject, object | undefined]>([
+    [{}, { from: "file", path: "a", in: "files" }],
+    [remote, undefined],
+  ])("with %j it needs of the controller %j", async (args, src) => {
+    const module = await loadModule("unarchive");
+    const given = module.args.parse({ src: "a", dest: "/opt", ...args });
+    expect(module.kind === "host" && module.sources?.(given, contextOf({ claim: "", args }))).toEqual({
+      src,
+    });
+  });
+});
+
+describe("uri", () => {
+  const url = "http://h/f.txt";
+  const requestOf = async (args: JsonObject, earlier?: Answers) => {
+    const { questions } = await oneRound("uri", { url, ...args }, {}, { earlier });
+    return questions.find((question) => question.of === "http")?.request;
+  };
+  const page = (body: string, type = "text/plain") => ({
+    [`http ${url}`]: { body, headers: { "content-type": type } },
+  });
+
+  test("asks only for what is newer than dest", async () => {
+    const request = await requestOf({ dest: "/d" }, { "path /d": { mtime: 86_400 } });
+    expect(request?.headers["If-Modified-Since"]).toBe("Fri, 02 Jan 1970 00:00:00 GMT");
+  });
+
+  test.each<[JsonObject, string[]]>([
+    [{ dest: "/d" }, ["/d"]],
+    [{ dest: "/d", force: true, creates: "/c" }, ["/c"]],
+    [{ src: "/s", remote_src: true }, ["/s"]],
+    [{ src: "/s", creates: "/c" }, ["/c"]],
+  ])("with %j looks at %j before anything is sent", async (args, paths) => {
+    const { questions } = await oneRound("uri", { url, ...args });
+    const asked = questions.flatMap((each) =>
+      each.of === "path" ? [each.path] : each.of === "script" ? each.args : [each.of],
+    );
+    expect(asked).toEqual(paths);
+  });
+
+  test.each<JsonObject>([{ dest: "/d/" }, { dest: "/d", force: true }, { remote_src: true }])(
+    "with %j sends at once",
+    async (args) => {
+      expect(await requestOf(args)).toMatchObject({ url });
+    },
+  );
+
+  test("sends a file of the host", async () => {
+    const [args, there] = [{ src: "/s", remote_src: true }, { "path /s": { content: "x" } }];
+    expect((await oneRound("uri", { url, ...args }, there)).plan).toEqual({
+      steps: [],
+      diffs: [],
+      again: true,
+    });
+    expect(new TextDecoder().decode((await requestOf(args, there))?.body)).toBe("x");
+  });
+
+  test.each<[JsonObject, string[] | undefined]>([
+    [{}, undefined],
+    [{ dest: "/d/" }, ["sha256"]],
+    [{ dest: "/d/", return_content: true }, undefined],
+  ])("with %j a long answer need not be kept in memory: %j", async (args, digests) => {
+    expect((await requestOf(args))?.spool?.digests).toEqual(digests);
+  });
+
+  test.each<[string, Answers, string, string[]]>([
+    ["/d", {}, "/d", ["/d"]],
+    ["/d", { "path /d": { content: "x" } }, "/d", []],
+    ["/d/", {}, "/d/f.txt", ["/d/f.txt"]],
+    ["/d", { "path /d": folder }, "/d/f.txt", ["/d/f.txt"]],
+    ["/d", { "path /d": folder, "path /d/f.txt": { content: "x" } }, "/d/f.txt", []],
+  ])("dest %s, where there is %j, is the file %s", async (dest, there, path, written) => {
+    const round = await oneRound("uri", { url, dest, force: true }, { ...page("x"), ...there });
+    expect(round.plan.fail).toBeUndefined();
+    expect(round.plan.steps).toMatchObject(written.map((path) => ({ do: "write", path })));
+    expect([round.after(), round.result()]).toMatchObject([[{ path }], { path }]);
+  });
+
+  test("gives dest its attributes", async () => {
+    const { runs } = await oneRound("uri", { url, dest: "/d/", attributes: "+i" }, page("x"));
+    expect(runs.map(({ argv }) => argv)).toEqual([["chattr", "+i", "--", "/d/f.txt"]]);
+  });
+
+  test("reads JSON only where the server calls it so", async () => {
+    expect((await tried("uri", { url }, page("1"))).result).not.toHaveProperty("json");
+    expect((await tried("uri", { url }, page("1", "application/ld+json"))).result?.json).toBe(1);
+  });
+
+  test.each([
+    ["refusal", "<urlopen error [Errno 111] Connection refused>"],
+    ["silence", "no luck"],
+  ])("tells of a %s in the words that conditions look for", async (failedBy, words) => {
+    const answers = { [`http ${url}`]: { status: -1, failure: "no luck", failedBy } };
+    const { plan } = await oneRound("uri", { url }, answers);
+    expect(plan.registers?.msg).toBe(`Status code was -1 and not [200]: Request failed: ${words}`);
+  });
+});
+
+describe("synchronize", () => {
+  const paths = { src: "/a/x", dest: "~/b" };
+
+  test.each<[string, "controller" | "host", string]>([
+    ["push", "controller", "/home/me"],
+    ["pull", "controller", "/home/here"],
+    ["pull", "host", "/home/me"],
+  ])("%s, started on the %s, links to what is in the home of who receives", async (mode, startsOn, home) => {
+    const { result } = await tried("synchronize", { ...paths, mode, link_dest: "~/old" }, {}, { startsOn });
+    expect(result?.cmd).toContain(` --link-dest=${home}/old `);
+  });
+
+  test.each<[string, object]>([
+    ["push", { path: "/home/me/b", sends: false }],
+    ["pull", { path: "/a/x", sends: true }],
+  ])("%s has the host's end at %j", async (mode, far) => {
+    const { plan } = await oneRound("synchronize", { ...paths, mode });
+    expect(plan.steps).toMatchObject([{ do: "rsync", far }]);
+  });
+
+  test("pull needs no src on the controller, push does", async () => {
+    const failure = async (mode: string) =>
+      (await tried("synchronize", { ...paths, mode }, {}, { places: { src: "/none" } })).fail;
+    expect([await failure("pull"), await failure("push")]).toEqual([
+      undefined,
+      'there is no "/a/x" on the controller: it would be /none',
+    ]);
+  });
+
+  test("within one host, it looks at the way to the folder of src, and to dest itself", async () => {
+    const { runs } = await oneRound("synchronize", { src: "/a/x", dest: "/b/y" }, {}, { startsOn: "host" });
+    expect(runs[0]?.argv[2]?.match(/^vet .* \|\| exit$/gm)).toEqual(["vet /a/ || exit", "vet /b/y || exit"]);
+  });
+
+  test("that failed registers its command, and no change", async () => {
+    const { result } = await oneRound("synchronize", paths);
+    expect(result({ failed: true })).toEqual({ cmd: expect.stringMatching(/^rsync /) });
+  });
+});
+
+describe("copy with remote_src", () => {
+  const copy = (args: JsonObject, answers: Answers, more: Circumstances = {}) =>
+    oneRound("copy", { src: "/s", dest: "/d", remote_src: true, ...args }, answers, more);
+  const folders = { "path /s/": folder, "path /d": folder };
+
+  test("asks for the sum of what src leads to, and not for its content", async () => {
+    expect((await copy({}, {})).questions[0]).toEqual({
+      of: "path",
+      path: "/s",
+      want: ["stat", "hash", "link"],
+      follow: true,
+    });
+  });
+
+  test("refuses a file that may not be read", async () => {
+    expect((await copy({}, { "path /s": {} })).plan.fail).toBe(
+      '"/s" may not be read by this user: become: true may help',
+    );
+  });
+
+  test.each<[number, string | undefined, RegExp]>([
+    [0, "ann", /^0?4755$/],
+    [7, "7", /^0?4755$/],
+    [7, undefined, /^0?755$/],
+  ])("a program of user %i that goes to %s keeps the mode %s", async (uid, owner, mode) => {
+    const src = { content: "x", mode: "4755", uid, owner: uid === 0 ? "root" : "eve" };
+    const { plan } = await copy({ mode: "preserve", ...(owner && { owner }) }, { "path /s": src });
+    expect(plan.steps).toMatchObject([{ do: "write", mode: expect.stringMatching(mode) }]);
+  });
+
+  test.each<[JsonObject, Answers, string[]]>([
+    [{}, {}, []],
+    [{ mode: "0700" }, {}, ["set the mode of /d"]],
+    [{ force: false }, says("differs"), []],
+  ])("a folder that is there, with %j and %j, takes %j", async (args, said, whys) => {
+    expect((await copy({ src: "/s/", ...args }, { ...folders, ...said })).whys).toEqual(whys);
+  });
+
+  test.each<[string, boolean, string[] | undefined]>([
+    ["/s/", true, ["find", "-L", "/s/"]],
+    ["-s/", true, ["find", "-L", "./-s/"]],
+    ["/s", true, ["find", "-L", "/s"]],
+    ["/s/", false, undefined],
+  ])("%s with local_follow: %s has its links looked at, then followed", async (src, follows, looks) => {
+    const answers = { [`path ${src}`]: folder, ...says("differs"), "script 1": { stdout: "differs\n" } };
+    const { runs } = await copy({ src, local_follow: follows, force: false }, answers);
+    const stepOf = (start: string) => runs.find(({ why }) => why.startsWith(start))?.argv;
+    expect([stepOf("follow")?.slice(0, 3), stepOf("copy")?.includes("-L")]).toEqual([looks, follows]);
+  });
+
+  test("registers the md5 of the copy", async () => {
+    const course = { before: { "path /s": { content: "x" } }, afterwards: says("9dd4") };
+    expect((await registered("copy", { src: "/s", dest: "/d", remote_src: true }, course))?.md5sum).toBe(
+      "9dd4",
+    );
+  });
+});
+
+test("of a folder's large file, the host hashes its own if that is as large", async () => {
+  const entry = { type: "file", file: "/files/f", sha256: "s", sizeBytes: 2 ** 30 } as const;
+  const tree = from({ kind: "tree", entries: [{ path: "f", mode: 0o644, entry }] });
+  const { questions } = await oneRound("copy", { src: "s/", dest: "/d" }, {}, tree);
+  expect(questions.at(-1)).toMatchObject({ path: "/d/f", longest: 2 ** 30 });
+});
+
+describe("template", () => {
+  const written = async (args: JsonObject, mode?: number) =>
+    (
+      await oneRound(
+        "template",
+        { src: "t", dest: "/d", ...args },
+        {},
+        from(fileSource(Buffer.from("é"), mode)),
+      )
+    ).plan.steps[0];
+
+  test("may keep the mode of its source", async () => {
+    expect(await written({ mode: "preserve" }, 0o750)).toMatchObject({
+      mode: expect.stringMatching(/^0*750$/),
+    });
+  });
+
+  test.each([
+    ["utf-8", [0xc3, 0xa9]],
+    ["", [0xc3, 0xa9]],
+    ["latin-1", [0xe9]],
+  ])("is written in %j", async (output_encoding, bytes) => {
+    const step = await written({ output_encoding });
+    expect(step?.do === "write" && "bytes" in step.from && [...step.from.bytes]).toEqual(bytes);
+  });
+});
+
+describe("slurp", () => {
+  test.each<[Answers, string]>([
+    [{}, "file not found: /f"],
+    [{ "path /f": folder }, "source is a directory and must be a file: /f"],
+    [{ "path /f": {} }, "file is not readable: /f"],
+  ])("of %j registers: %s", async (answers, msg) => {
+    const { plan, result } = await oneRound("slurp", { src: "/f" }, answers);
+    expect([plan.registers?.msg, result({ failed: true })]).toEqual([msg, {}]);
+  });
+
+  test("reads a long file by a step whose output is never shown, nor registered when it fails", async () => {
+    const { plan, result } = await oneRound("slurp", { src: "/f" }, { "path /f": { contentTooLarge: true } });
+    const steps = ended(plan.steps, "long");
+    expect(plan.steps).toMatchObject([{ do: "run", secret: true }]);
+    expect([result({ steps }), result({ steps, failed: true })]).toEqual([
+      { content: "bG9uZw==", encoding: "base64", source: "/f" },
+      {},
+    ]);
+  });
+});
