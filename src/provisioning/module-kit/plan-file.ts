@@ -37,8 +37,6 @@ export interface FileGoal {
   readonly unsafeWrites?: boolean | undefined;
   /** false: a link at the path is replaced, not written through. */
   readonly follow?: boolean | undefined;
-  /** Never shown in a diff. */
-  readonly secret?: boolean | undefined;
 }
 
 /** What must be known of a file that shall have certain contents. */
@@ -147,7 +145,6 @@ function contentDiffs(goal: FileGoal): readonly Diff[] {
       before: before === undefined ? "" : shownContent(before),
       after:
         "bytes" in goal.from ? shownContent(goal.from.bytes) : `(a file of ${goal.from.sizeBytes} bytes)\n`,
-      ...(goal.secret === true ? { secret: true } : {}),
     },
   ];
 }
