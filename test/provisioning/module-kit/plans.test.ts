@@ -1,0 +1,359 @@
+/** The plans that modules share: of a service, of a file's attributes and contents, of a program that is run. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import type { UnitAnswer } from "../../../src/provisioning/host/question.ts";
+import { bytesOf } from "../../../src/provisioning/module-kit/answers.ts";
+import { isJobId } from "../../../src/provisioning/module-kit/async-job.ts";
+import { newMode, wantedMode } from "../../../src/provisioning/module-kit/attributes.ts";
+import { expandingWord, needsExpansion } from "../../../src/provisioning/module-kit/expanding-word.ts";
+import { resolveMode } from "../../../src/provisioning/module-kit/file-mode.ts";
+import { decodeFile, encodeFile } from "../../../src/provisioning/module-kit/file-text.ts";
+import { readNamedFiles } from "../../../src/provisioning/module-kit/named-files.ts";
+import { runTimes } from "../../../src/provisioning/module-kit/run-times.ts";
+import {
+  planService,
+  type ServiceGoal,
+  serviceResult,
+} from "../../../src/provisioning/module-kit/service-plan.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import { contextOf } from "../modules/answering-host.ts";
+import { played, scriptsIn } from "../modules/played.ts";
+
+type Goal = Partial<ServiceGoal>;
+type Unit = Partial<UnitAnswer>;
+const unitOf = (unit: Unit): UnitAnswer => ({
+  manager: "systemd",
+  exists: true,
+  active: "inactive",
+  enabled: "disabled",
+  properties: {},
+  ...unit,
+});
+const planOf = (goal: Goal, unit: Unit, moment = { check: false, round: 0 }) =>
+  planService({ name: "web", ...goal }, unitOf(unit), moment);
+function toldOf(...given: Parameters<typeof planOf>) {
+  const { steps, fail, unchanged, again } = planOf(...given);
+  return {
+    runs: steps.map((step) => (step.do === "run" ? step.argv.join(" ") : step.do)),
+    fail,
+    unchanged,
+    again,
+  };
+}
+
+describe("a unit whose files systemd has not read", () => {
+  const reload = "systemctl daemon-reload";
+  const start = "systemctl start web";
+  test.each<[string, Goal, Unit, object]>([
+    ["is read before it is started", { state: "started" }, {}, { runs: [reload, start] }],
+    [
+      "is read although it runs, which is no change",
+      { state: "started" },
+      { active: "active" },
+      { runs: [reload], unchanged: true },
+    ],
+    [
+      "is looked at again if it is new",
+      { state: "started" },
+      { exists: false },
+      { runs: [reload], unchanged: true, again: true },
+    ],
+    [
+      "is looked at again if it was masked",
+      { state: "started" },
+      { enabled: "masked" },
+      { runs: [reload], unchanged: true, again: true },
+    ],
+    [
+      "is read by the user's own systemd",
+      { flags: ["--user", "--no-block"] },
+      {},
+      { runs: ["systemctl --user daemon-reload"], unchanged: true },
+    ],
+  ])("%s", (_claim, goal, unit, told) => {
+    expect(toldOf(goal, { ...unit, isUnread: true })).toEqual(told);
+  });
+
+  test.each([
+    { check: true, round: 0 },
+    { check: false, round: 1 },
+  ])("counts as there, and is not read, at %j", (moment) => {
+    expect(toldOf({ state: "started" }, { exists: false, isUnread: true }, moment)).toEqual({
+      runs: [start],
+    });
+  });
+});
+
+describe("a service", () => {
+  const file = "/opt/web/web.service";
+  const masked = { runs: [], fail: 'unit "web" is masked (masked: false would unmask it)' };
+  const missing = { runs: [], fail: 'there is no unit "web" on the host' };
+  test.each<[string, Goal, Unit, object]>([
+    [
+      "is enabled by the path of its file, and started by its name",
+      { name: file, enabled: true, state: "started" },
+      { exists: false },
+      { runs: [`systemctl enable ${file}`, "systemctl start web.service"] },
+    ],
+    [
+      "has no such file without systemd",
+      { name: file, state: "started" },
+      { exists: false, manager: "sysvinit" },
+      { runs: [], fail: `there is no init script "${file}" on the host` },
+    ],
+    ["that is missing cannot be started", { state: "started" }, { exists: false }, missing],
+    [
+      "that is missing is not made by unmasking",
+      { state: "started", masked: false },
+      { exists: false },
+      missing,
+    ],
+    ["that is missing may be asked for by its name alone", {}, { exists: false }, { runs: [] }],
+    [
+      "that is only a mask may be unmasked",
+      { state: "stopped", masked: false },
+      { exists: false, enabled: "masked" },
+      { runs: ["systemctl unmask web"] },
+    ],
+    ["that is masked cannot be started", { state: "started" }, { enabled: "masked" }, masked],
+    ["that is masked cannot be enabled", { enabled: true }, { enabled: "masked" }, masked],
+    [
+      "that is masked is stopped and disabled already",
+      { state: "stopped", enabled: false },
+      { enabled: "masked" },
+      { runs: [] },
+    ],
+    ["that is masked may be asked for", {}, { enabled: "masked" }, { runs: [] }],
+    ["that is static is not disabled", { enabled: false }, { enabled: "static" }, { runs: [] }],
+    ["that is an alias is not disabled", { enabled: false }, { enabled: "alias" }, { runs: [] }],
+    [
+      "is restarted in one step",
+      { state: "restarted" },
+      { active: "active" },
+      { runs: ["systemctl restart web"] },
+    ],
+    [
+      "rests between stop and start if the task says so",
+      { state: "restarted", sleep: 3 },
+      { active: "active" },
+      { runs: ["systemctl stop web", "sleep 3", "systemctl start web"] },
+    ],
+  ])("%s", (_claim, goal, unit, told) => {
+    expect(toldOf(goal, unit)).toEqual(told);
+  });
+
+  test.each<[Goal, Unit, string[]]>([
+    [{ state: "started" }, {}, ["state: stopped\n", "state: started\n"]],
+    [{ state: "stopped" }, { active: "active" }, ["state: started\n", "state: stopped\n"]],
+    [{ enabled: true }, {}, ["enabled: false\n", "enabled: true\n"]],
+    [{ masked: true }, {}, ["masked: false\n", "masked: true\n"]],
+    [{ state: "stopped", enabled: false, masked: false }, {}, []],
+  ])("shows of %j only what the task speaks of, where it differs", (goal, unit, sides) => {
+    expect(planOf(goal, unit).diffs.flatMap(({ before, after }) => [before, after])).toEqual(sides);
+  });
+
+  test("leaves no trace of a restart or a reload, so that neither is done twice", () => {
+    const states = ["started", "stopped", "restarted", "reloaded"] as const;
+    expect(states.filter((state) => planOf({ state }, { active: "active" }).leavesNoTrace)).toEqual([
+      "restarted",
+      "reloaded",
+    ]);
+  });
+
+  test.each<[Goal, Unit, object]>([
+    [{}, { active: "active", properties: { Id: "web" } }, { state: "started", status: { Id: "web" } }],
+    [{}, {}, { state: "stopped", status: {} }],
+    [{ state: "restarted", enabled: true }, {}, { state: "started", enabled: true, status: {} }],
+    [{ state: "stopped" }, { active: "active", manager: "sysvinit" }, { state: "stopped" }],
+  ])("registers its state after %j", (goal, unit, result) => {
+    expect(serviceResult({ name: "web", ...goal }, unitOf(unit))).toEqual({ name: "web", ...result });
+  });
+});
+
+describe("modes in letters", () => {
+  const letters = (clauses: string) => ({ kind: "symbolic", clauses }) as const;
+
+  test("without a person they heed the umask, as chmod's do", () => {
+    expect(resolveMode(letters("+w"), { bits: 0o444, isDirectory: false })).toBe(0o644);
+  });
+
+  test("preserve leaves the bits that are there", () => {
+    expect(resolveMode({ kind: "preserve" }, { bits: 0o640, isDirectory: false })).toBe(0o640);
+  });
+
+  test("X gives nothing to a new file", () => expect(wantedMode(letters("a=rX"), undefined)).toBe("0444"));
+
+  test("those that leave nothing to the umask become digits", () => {
+    expect([newMode(letters("go+rw")), newMode(letters("g+w"))]).toEqual(["0666", "=rw,g+w"]);
+  });
+
+  test.each<[string, JsonObject, JsonObject, string[]]>([
+    ["a program keeps setuid while it keeps its owner", { mode: "u+x" }, { mode: "4755" }, []],
+    [
+      "a program that is given away does not get setuid back",
+      { mode: "u+x", owner: "ann" },
+      { mode: "4755" },
+      ["chown ann -- /x", "chmod 0755 -- /x"],
+    ],
+    [
+      "setuid that the task names is set again after chown",
+      { mode: "4755", owner: "ann" },
+      { mode: "4755" },
+      ["chown ann -- /x", "chmod 4755 -- /x"],
+    ],
+    [
+      "a folder that is given away keeps setgid",
+      { mode: "g+w", owner: "ann" },
+      { type: "directory", mode: "2755" },
+      ["chown ann -- /x", "chmod 02775 -- /x"],
+    ],
+    ["X opens a folder", { mode: "a+X" }, { type: "directory", mode: "644" }, ["chmod 00755 -- /x"]],
+    ["X leaves a plain file", { mode: "a+X" }, { mode: "644" }, []],
+  ])("%s", async (_claim, args, stat, commands) => {
+    expect((await played("file", { path: "/x", ...args }, { "path /x": stat })).commands).toEqual(commands);
+  });
+});
+
+describe("a file that is written", () => {
+  const copy = (args: JsonObject, there?: JsonObject) =>
+    played("copy", { content: "new", dest: "/x", ...args }, there && { "path /x": there });
+
+  test.each([
+    ["visudo -cf %s", "visudo -cf %s"],
+    ["check --file=%s ''", "check --file=%s ''"],
+    ["check 100%% %s", "check 100'%' %s"],
+    ["~/check %s", "~/'check' %s"],
+    ["sh -c 'test -s $0' %s", "sh -c 'test -s $0' %s"],
+  ])("is validated by %s, word by word", async (validate, line) => {
+    expect((await copy({ validate })).plan.steps).toMatchObject([{ validate: line }]);
+  });
+
+  test.each<[string, JsonObject, string]>([
+    ["adds letters to the mode of the old one", { mode: "600" }, "0640"],
+    ["takes no mode from a link that it replaces", { type: "link", mode: "777" }, "=rw,g+r"],
+  ])("%s", async (_claim, there, mode) => {
+    expect((await copy({ mode: "g+r" }, there)).plan.steps).toMatchObject([{ mode }]);
+  });
+
+  test("has no diff where the old contents are not known", async () => {
+    expect((await copy({}, { sha256: "other" })).plan.diffs).toEqual([]);
+  });
+
+  test("registers where the old one was kept", async () => {
+    const { result } = await copy({ backup: true }, { content: "old" });
+    expect(result({ ends: { backupPath: "/x.1~" } })).toMatchObject({ backup_file: "/x.1~" });
+  });
+
+  test("never takes the place of a folder", async () => {
+    const { plan } = await played(
+      "assemble",
+      { src: "/parts", dest: "/x" },
+      { "path /x": { type: "directory" } },
+    );
+    expect(plan.fail).toBe('"/x" is a directory');
+  });
+
+  test('may be called "of", as the kind of a question is', async () => {
+    expect((await copy({ dest: "of", attributes: "+i" })).whys).toEqual([
+      "write of",
+      "set the attributes of of",
+    ]);
+  });
+
+  test("gets no flags when the task fails, or has another round to go", async () => {
+    const failed = await copy({ attributes: "+i" }, { type: "directory" });
+    const early = await played("get_url", { url: "https://files.test/x", dest: "/x", attributes: "+i" });
+    expect([failed.whys, early.whys]).toEqual([[], []]);
+  });
+});
+
+describe("a program that is run", () => {
+  test.each([
+    [0, []],
+    [1, ["run make"]],
+  ])("is guarded by a pattern, of which the host says %i", async (code, whys) => {
+    const ran = await played(
+      "command",
+      { cmd: "make all", creates: "*.o", chdir: "/src" },
+      { "script 0": { code } },
+    );
+    expect(scriptsIn(ran.questions).map(({ args }) => args)).toEqual([["/src/*.o"]]);
+    expect(ran.whys).toEqual(whys);
+  });
+
+  test.each([
+    [false, "Did"],
+    [true, "Would"],
+  ])("says why it was needless, in check mode: %s", async (check, verb) => {
+    const { result } = await played("command", { cmd: "make", creates: "/x" }, { "path /x": {} }, { check });
+    expect(result()).toMatchObject({
+      rc: 0,
+      stdout: "skipped, since /x exists",
+      start: null,
+      msg: `${verb} not run command since '/x' exists`,
+    });
+  });
+
+  test.each([
+    [true, "yes\n"],
+    [false, "yes"],
+  ])("reads stdin, with stdin_add_newline %s", async (stdin_add_newline, read) => {
+    const { plan } = await played("command", { cmd: "cat", stdin: "yes", stdin_add_newline });
+    expect(plan.steps).toMatchObject([{ stdin: bytesOf(read) }]);
+  });
+
+  test.each<[JsonObject, string]>([
+    [{ argv: ["ls", "-l"] }, "ls -l"],
+    [{ cmd: "", argv: ["ls"] }, "ls"],
+    [{ cmd: "ls", argv: [] }, "ls"],
+  ])("is named by %j", async (args, command) => {
+    expect((await played("command", args)).commands).toEqual([command]);
+  });
+
+  test("registers its exit code, and its times by the host's clock or else by ours", async () => {
+    const { result } = await played("command", { cmd: "make" });
+    expect(result({ ends: { code: 2, elapsedMs: 1250 } })).toMatchObject({ rc: 2, delta: "0:00:01.250000" });
+    const clock = { start: "2026-01-02 03:04:05.000000", end: "2026-01-02 03:04:07.000000" };
+    expect(result({ ends: { clock } })).toMatchObject({ ...clock, delta: "0:00:02.000000" });
+    expect(runTimes({ ...clock, end: "" })).toEqual({});
+  });
+
+  test("has a tilde expanded at the start of a word only, and keeps what sh sets for itself", () => {
+    expect(["~/a", "a~"].map(needsExpansion)).toEqual([true, false]);
+    expect(expandingWord("a$1")).toBe("'a''$1'");
+  });
+
+  test("as a job has no name that leads out of the folder of jobs", () => {
+    expect(["j1.2", "j1.", "..", ".j1", "a/b"].filter(isJobId)).toEqual(["j1.2", "j1."]);
+  });
+});
+
+test("a module never takes the answer to another kind of question for its own", async () => {
+  const module = await loadModule("group");
+  if (module.kind !== "host") throw new Error("group asks no host");
+  const args = { name: "ops" };
+  expect(() =>
+    module.read([{ of: "user", value: { exists: true } }], args, contextOf({ claim: "", args })),
+  ).toThrow('an answer of "user" to "group"');
+});
+
+describe("texts and bytes", () => {
+  test("bytes that are no UTF-8 come back as they were", () => {
+    expect([...bytesOf(decodeFile(Uint8Array.of(0x61, 0xff)))]).toEqual([0x61, 0xff]);
+  });
+
+  test("a file is UTF-8 unless it is said to be Latin-1", () => {
+    expect(decodeFile(bytesOf("é"))).toBe("é");
+    const encoded = [encodeFile("é"), encodeFile("aÿ", true), encodeFile("aĀ", true)];
+    expect(encoded.map((bytes) => bytes && [...bytes])).toEqual([[0xc3, 0xa9], [0x61, 0xff], undefined]);
+  });
+
+  test.each([
+    ["name", "a list of files was cut off"],
+    ["name\x003", "a list of files was cut off"],
+    ["name\0many\nabc", "a file came without its size"],
+    ["name\0-1\nabc", "a file came without its size"],
+  ])("%j is no list of files", (said, why) => {
+    expect(() => readNamedFiles(bytesOf(said))).toThrow(why);
+  });
+});

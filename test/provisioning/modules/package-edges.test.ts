@@ -1,0 +1,239 @@
+/** Packages, their sources and keys, and what belongs to them: where the host has part of it already, or refuses. */
+import { describe, expect, test } from "vitest";
+import { decodeHostText } from "../../../src/base/host-text.ts";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { digestOf } from "../../../src/provisioning/module-kit/digest.ts";
+import { keyFingerprint } from "../../../src/provisioning/modules/parts/openpgp-key.ts";
+import { pathsIn, played, requestsIn, scriptsIn } from "./played.ts";
+import { type Answers, isTaken, says } from "./tried.ts";
+
+describe("apt", () => {
+  const lists = says("lists 3", "fetched 100");
+  const simulated = (...lines: string[]): Answers => ({ ...lists, "script 1": { stdout: lines.join("\n") } });
+
+  test("a package with a version is changed beside a pattern, though another version is there", async () => {
+    const answers = { ...simulated("Inst a [1] (2 Debian)"), "package a": { version: "1" } };
+    const { plan } = await played("apt", { name: ["a=2", "b*"] }, answers);
+    expect(plan.steps).toMatchObject([{ why: "install a", argv: expect.arrayContaining(["a=2", "b*"]) }]);
+  });
+
+  test("a pattern is removed by the names that it stands for", async () => {
+    const { plan } = await played(
+      "apt",
+      { name: ["a*", "unknown"], state: "absent" },
+      simulated("Remv a1 [1]", "Remv a2 [1]"),
+    );
+    expect(plan.steps).toMatchObject([{ argv: expect.arrayContaining(["a1", "a2"]) }]);
+    expect(plan.steps).toMatchObject([{ argv: expect.not.arrayContaining(["unknown"]) }]);
+  });
+
+  test.each(["a", "a:amd64"])(
+    "beside a pattern, a least version of %s becomes the one that was chosen for it",
+    async (name) => {
+      const answers = {
+        ...simulated("Inst a (1 Debian)", "Inst b1 (1 Debian)"),
+        "script 2": { stdout: "Inst a (3 Debian)" },
+      };
+      const { plan } = await played("apt", { name: [`${name}>=2`, "b*"] }, answers);
+      expect(plan.steps).toMatchObject([{ argv: expect.arrayContaining([`${name}=3`, "b*"]) }]);
+    },
+  );
+
+  test("a host without lists fetches them as soon as one package is missing", async () => {
+    const { whys, result } = await played(
+      "apt",
+      { name: ["a", "b"] },
+      { ...says("lists 0"), "package a": {} },
+    );
+    expect(whys).toEqual([expect.stringContaining("lists"), "install b"]);
+    expect(result()).toMatchObject({ cache_updated: true });
+  });
+
+  test.each([
+    [59_999, undefined],
+    [
+      60_000,
+      "waited 60 s for the lock of the package manager, which process 7 (dpkg) holds: lock_timeout says how long",
+    ],
+  ])("waits for the lock for a minute: after %i ms", async (elapsedMs, fail) => {
+    const { plan } = await played("apt", { name: "a" }, says("lists 3", "held 7 dpkg"), { elapsedMs });
+    expect([plan.steps, plan.fail, plan.again]).toEqual([[], fail, fail === undefined || undefined]);
+  });
+
+  test.each([
+    ["a*", false, "No package(s) matching 'a*' available"],
+    ["a", true, "No package matching 'a' is available"],
+  ])("an unknown %s fails in Ansible's words, in check mode: %s", async (name, check, fail) => {
+    const answers = simulated(`E: Unable to locate package ${name}`);
+    expect((await played("apt", { name, only_upgrade: true }, answers, { check })).plan.fail).toBe(fail);
+  });
+});
+
+describe("apt_key", () => {
+  const key = Buffer.from([0x98, 4, 4, ...Buffer.from("ann")]);
+  const inArmour = (text: string) =>
+    `-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n${text}\n-----END PGP PUBLIC KEY BLOCK-----\n`;
+  const data = inArmour(key.toString("base64"));
+  const fingerprint = keyFingerprint(key) ?? "";
+  const id = fingerprint.slice(-8);
+  const place = `/etc/apt/trusted.gpg.d/provision-${id}`;
+  const noKey = "what was given is not an OpenPGP key";
+
+  test.each<[string, JsonObject, Answers, string[]]>([
+    [
+      "a key without armour is written as such",
+      { id, data: decodeHostText(key) },
+      {},
+      [`write ${place}.gpg`],
+    ],
+    [
+      "one that is there stays",
+      { id, data: decodeHostText(key) },
+      { [`path ${place}.gpg`]: { sha256: digestOf(key, "sha256") } },
+      [],
+    ],
+    ["one in armour that is there stays", { id, data }, { [`path ${place}.asc`]: { content: data } }, []],
+    [
+      "one without armour is removed",
+      { id, state: "absent" },
+      { [`path ${place}.gpg`]: {} },
+      [`remove ${place}.gpg`],
+    ],
+    [
+      "another key that has expired stays",
+      { data, keyring: "/k.asc" },
+      says("expired 0123ABCD /k.asc"),
+      ["write /k.asc"],
+    ],
+    [
+      "an expired one goes before the prolonged one comes",
+      { data },
+      says(`expired ${fingerprint} /k.gpg`),
+      ["take the expired key out of /k.gpg"],
+    ],
+  ])("%s", async (_claim, args, answers, whys) => {
+    const ran = await played("apt_key", args, answers);
+    expect([ran.plan.fail, ran.whys]).toEqual([undefined, whys]);
+  });
+
+  test.each<[JsonObject, Answers, string]>([
+    [{ data: "no key", state: "absent" }, {}, noKey],
+    [{ data: "séance" }, {}, noKey],
+    [{ data: inArmour("AAAA"), keyring: "/k.asc" }, { "path /k.asc": { content: data } }, noKey],
+    [
+      { data, keyring: "/k.gpg" },
+      { "path /k.gpg": {} },
+      '"/k.gpg" is too long, or may not be read by this user',
+    ],
+  ])("nothing is changed with %j", async (args, answers, fail) => {
+    expect((await played("apt_key", args, answers)).plan).toEqual({ steps: [], diffs: [], fail });
+  });
+
+  test.each<[JsonObject, string]>([
+    [{ state: "absent" }, fingerprint],
+    [{ state: "absent", id: "0123abcd" }, "0123ABCD"],
+    [{ state: "present" }, ""],
+  ])("is sought by its fingerprint only to remove it without an id: %j", async (args, sought) => {
+    const { questions } = await played("apt_key", { data, ...args });
+    expect(scriptsIn(questions).map((each) => each.args)).toEqual([[sought, ""]]);
+    expect(pathsIn(questions).map(({ follow }) => follow)).toEqual([false, false]);
+  });
+});
+
+describe("apt_repository", () => {
+  const repo = "deb https://repo.test/ stable main";
+
+  test("a filename that is a whole path is taken as such", async () => {
+    expect(
+      (await played("apt_repository", { repo, filename: "/srv/mine", update_cache: false })).whys,
+    ).toEqual(["write /srv/mine.list"]);
+  });
+
+  test.each(["# old", "# old\n"])("a source gets the next line of a file that holds %j", async (old) => {
+    const answers = { "script 0": { stdout: `/etc/apt/sources.list.d/mine.list\0${old.length}\n${old}` } };
+    const { plan } = await played("apt_repository", { repo, filename: "mine" }, answers);
+    expect(plan.diffs.map(({ after }) => after)).toEqual([`# old\n${repo}\n`]);
+  });
+});
+
+describe("deb822_repository", () => {
+  const source = {
+    name: "mine",
+    uris: "https://repo.test/",
+    suites: "stable",
+    signed_by: "https://repo.test/key",
+  };
+
+  test("asks no server to remove a source, and reads no key for a diff", async () => {
+    const { questions } = await played("deb822_repository", { ...source, state: "absent" });
+    expect(requestsIn(questions)).toEqual([]);
+    expect(pathsIn(questions).filter(({ want }) => want.includes("content"))).toMatchObject([
+      { path: "/etc/apt/sources.list.d/mine.sources" },
+    ]);
+  });
+
+  test("writes no key where the source cannot be written", async () => {
+    const { plan } = await played("deb822_repository", source, {
+      "path /etc/apt/sources.list.d/mine.sources": { denied: true },
+    });
+    expect(plan).toMatchObject({ steps: [], fail: expect.stringContaining("may not be read") });
+  });
+});
+
+test.each<[string, string, string[]]>([
+  ["multiselect", "b, a", []],
+  ["multiselect", "a, c", ["answer q"]],
+  ["string", "b, a", ["answer q"]],
+])("debconf heeds the order of all answers but a multiselect's: %s %s", async (vtype, value, whys) => {
+  expect(
+    (await played("debconf", { name: "p", question: "q", vtype, value }, says("value a, b"))).whys,
+  ).toEqual(whys);
+});
+
+describe("dnf", () => {
+  test.each<[JsonObject, string, string[]]>([
+    [{ name: "a", autoremove: true }, "yes", ["autoremove a"]],
+    [{ name: "a", autoremove: true, state: "present" }, "no", ["install a"]],
+    [{ name: "a", list: "installed" }, "no", []],
+  ])("%j, where the package is there: %s", async (args, there, whys) => {
+    expect((await played("dnf", args, says(there))).whys).toEqual(whys);
+  });
+
+  test.each([
+    ["a", ["check-update", "a"], "upgrade a"],
+    ["*", ["check-update"], "upgrade packages"],
+  ])("the latest of %s is asked for and installed", async (name, words, why) => {
+    const { questions, whys } = await played(
+      "dnf",
+      { name, state: "latest" },
+      { ...says("yes"), "script 1": { code: 100 } },
+    );
+    expect(scriptsIn(questions)[1]?.args).toEqual(["dnf", "-y", "-q", ...words]);
+    expect(whys).toEqual([why]);
+  });
+});
+
+describe("alternatives", () => {
+  test.each([
+    ["manual", ["update-alternatives --auto ed"]],
+    ["auto", []],
+  ])("of the RedHat family are made automatic where they are %s", async (status, commands) => {
+    const shown = says(`ed - status is ${status}.`, " link currently points to /p", "/p - priority 50");
+    expect((await played("alternatives", { name: "ed", path: "/p", state: "auto" }, shown)).commands).toEqual(
+      commands,
+    );
+  });
+
+  test("with several followers are left as they are", async () => {
+    const head = ["Link: /bin/ed", "Slaves:", " a /l/a", " b /l/b", "Status: auto", "Value: /p"];
+    const shown = says(...head, "", "Alternative: /p", "Priority: 50", "Slaves:", " a /p/a", " b /p/b");
+    expect((await played("alternatives", { name: "ed", path: "/p" }, shown)).plan).toEqual({
+      steps: [],
+      diffs: [],
+    });
+  });
+
+  test("take no follower that is not a map", async () => {
+    expect(await isTaken("alternatives", { name: "ed", path: "/p", subcommands: [null] })).toBe(false);
+  });
+});
