@@ -48,10 +48,8 @@ const args = defineArgs(
       const timed = [args.minute, args.hour, args.day, args.month, args.weekday].some(
         (field) => field !== "*",
       );
-      if (args.special_time !== undefined && timed)
-        return "special_time excludes minute, hour, day, month, weekday";
-      return args.special_time === "reboot" && args.disabled && args.env
-        ? "env cannot be disabled"
+      return args.special_time !== undefined && timed
+        ? "special_time excludes minute, hour, day, month, weekday"
         : undefined;
     },
   },

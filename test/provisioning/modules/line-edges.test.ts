@@ -1,0 +1,290 @@
+/** Modules that change lines of a file or a table: where a line goes, what stays, and when they keep their hands off. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { vetFirstSh } from "../../../src/provisioning/module-kit/vet-paths.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import { played, scriptsIn } from "./played.ts";
+import { type Answers, isTaken, says } from "./tried.ts";
+
+/** The text of /d/x afterwards. */
+async function edited(name: string, args: JsonObject, content: string) {
+  const answers = { "path /d/x": { content }, "path /d": { type: "directory" } };
+  const { plan } = await played(name, { path: "/d/x", ...args }, answers);
+  return plan.fail ?? plan.diffs[0]?.after ?? content;
+}
+
+describe("a path that somebody else could lead astray", () => {
+  const distrust = "/d is not trusted";
+  const vetted = { "script 0": { code: 93, stderr: `${distrust}\n` } };
+
+  test.each<[string, JsonObject, Parameters<typeof vetFirstSh>[0]]>([
+    ["alternatives", { name: "a", path: "/p", link: "/d/a" }, { used: ["/d"] }],
+    ["apt_key", { data: "a", keyring: "/d/x" }, { used: ["/d/x"] }],
+    ["dnf", { name: "a", installroot: "/d", conf_file: "/c" }, { files: ["/c"], used: ["/d"] }],
+    [
+      "git",
+      { repo: "file:///r", dest: "/d", key_file: "/k" },
+      { files: ["/k"], read: ["/r"], used: ["/d/.git"] },
+    ],
+  ])("is looked at before %s hands it to a program", async (name, args, paths) => {
+    const { questions, plan } = await played(name, args, vetted);
+    expect(scriptsIn(questions)[0]?.sh.startsWith(vetFirstSh(paths))).toBe(true);
+    expect(plan).toEqual({ steps: [], diffs: [], fail: distrust });
+  });
+
+  test.each<[string, JsonObject, Answers]>([
+    ["cron", { name: "a", job: "b", cron_file: "/d/x" }, { "path /d/x": { distrust } }],
+    ["known_hosts", { name: "a", key: "a ssh-rsa A", path: "/d/x" }, { "path /d/x": { distrust } }],
+    ["fetch", { src: "/d/x", dest: "got" }, { "path /d/x": { content: "a" }, ...vetted }],
+    ["get_url", { url: "https://files.test/a", dest: "/a", ca_path: "/d/x" }, { "path /d/x": { distrust } }],
+  ])("is not used by %s", async (name, args, answers) => {
+    expect((await played(name, args, answers)).plan).toEqual({ steps: [], diffs: [], fail: distrust });
+  });
+});
+
+describe("lineinfile", () => {
+  test.each<[string, JsonObject, string, string]>([
+    ["a line that ends with a newline gets no second one", { regexp: "^a", line: "a=2\n" }, "a=1\n", "a=2\n"],
+    ["a line below its anchor counts", { line: "a", insertbefore: "^M" }, "M\nb\na\n", "M\nb\na\n"],
+    [
+      "with firstmatch it does not",
+      { line: "a", insertbefore: "^M", firstmatch: true },
+      "M\nb\na\n",
+      "a\nM\nb\na\n",
+    ],
+    [
+      "with firstmatch one at the very top does",
+      { line: "a", insertbefore: "^M", firstmatch: true },
+      "a\nM\n",
+      "a\nM\n",
+    ],
+    [
+      "with firstmatch one right behind its anchor does",
+      { line: "a", insertafter: "^M", firstmatch: true },
+      "M\na\n",
+      "M\na\n",
+    ],
+    [
+      "a line for the top counts anywhere",
+      { line: "a", insertbefore: "BOF", firstmatch: true },
+      "b\na\n",
+      "b\na\n",
+    ],
+    ["after BOF is the top", { line: "a", insertafter: "BOF" }, "b\n", "a\nb\n"],
+  ])("%s", async (_claim, args, before, after) => {
+    expect(await edited("lineinfile", args, before)).toBe(after);
+  });
+
+  test("says nothing of a line that is right", async () => {
+    const { result } = await played(
+      "lineinfile",
+      { path: "/x", regexp: "^a", line: "a" },
+      { "path /x": { content: "a\n" } },
+    );
+    expect(result()).toEqual({ backup: "", msg: "" });
+  });
+
+  test("reads through a link, and writes through it", async () => {
+    const answers = { "path /x": { type: "link" }, "path /x followed": { linkTarget: "/t", content: "a\n" } };
+    const { plan, askedAfter } = await played("lineinfile", { path: "/x", line: "b" }, answers);
+    expect(plan.steps).toMatchObject([{ do: "write", follow: undefined }]);
+    expect(askedAfter()).toEqual([{ of: "path", path: "/x", want: ["stat"], follow: true }]);
+  });
+
+  test("says what it meant to do when writing failed, and nothing when it was refused", async () => {
+    const run = (args: JsonObject) =>
+      played("lineinfile", { path: "/x", line: "b", ...args }, { "path /x": { content: "a\n" } });
+    expect((await run({})).result({ failed: true })).toEqual({ backup: "", msg: "line added" });
+    expect((await run({ validate: "true" })).result()).toEqual({ backup: "" });
+  });
+});
+
+describe("blockinfile", () => {
+  const block = "# BEGIN\nx\n# END\n";
+  test.each<[string, JsonObject, string, string]>([
+    ["a block that ends with a newline gets no second one", { block: "x\n" }, "", block],
+    [
+      "EOF is the end, whatever the file says",
+      { insertafter: "EOF" },
+      "cat <<EOF\nb\n",
+      `cat <<EOF\nb\n${block}`,
+    ],
+    [
+      "an anchor over lines counts an empty first line",
+      { insertafter: "(?m)^a\\nb" },
+      "\na\nb\nc\n",
+      `\na\nb\n${block}c\n`,
+    ],
+  ])("%s", async (_claim, args, before, after) => {
+    expect(await edited("blockinfile", { marker: "# {mark}", block: "x", ...args }, before)).toBe(after);
+  });
+});
+
+describe("a file that is missing, of which something shall be absent", () => {
+  test.each<[string, JsonObject, Answers, boolean, string[]]>([
+    ["ini_file", { section: "s" }, {}, false, ["make the folder /d"]],
+    ["ini_file", { section: "s" }, {}, true, []],
+    ["ini_file", { section: "s" }, { "path /d": { type: "directory" } }, false, []],
+    ["blockinfile", { create: true }, {}, false, ["make the folder /d"]],
+    ["lineinfile", { create: true, line: "a" }, {}, false, []],
+  ])(
+    "gets its folder as with Ansible's %s, which is no change: %j, %j, check %s",
+    async (name, args, answers, check, whys) => {
+      const ran = await played(name, { path: "/d/x", state: "absent", ...args }, answers, { check });
+      expect([ran.whys, ran.plan.unchanged]).toEqual([whys, whys.length > 0 || undefined]);
+    },
+  );
+});
+
+describe("ini_file", () => {
+  const option = { section: "s", option: "a", value: "1" };
+  test.each<[string, JsonObject, string, string]>([
+    ["a section's name may hold brackets", { section: "s[1]" }, "[s[1]]\na = 0\n", "[s[1]]\na = 1\n"],
+    ["a file that is right keeps its CR LF", {}, "[s]\r\na = 1\r\n", "[s]\r\na = 1\r\n"],
+    ["a last line gets its newline", {}, "[s]\na = 1", "[s]\na = 1\n"],
+    ["an empty file stays empty", { state: "absent" }, "", ""],
+    ["a section that is there is all that a task without option wants", { option: "" }, "[s]\n", "[s]\n"],
+  ])("%s", async (_claim, args, before, after) => {
+    expect(await edited("ini_file", { ...option, ...args }, before)).toBe(after);
+  });
+
+  test.each([
+    [false, ["stat", "content", "link"], false],
+    [true, ["stat", "content"], undefined],
+  ])("writes through a link only with follow: %s", async (follow, want, written) => {
+    const answers = { "path /x": { linkTarget: "/t", content: "" }, "path /": { type: "directory" } };
+    const { questions, plan, result } = await played("ini_file", { ...option, path: "/x", follow }, answers);
+    expect(questions[0]).toMatchObject({ want });
+    expect(plan.steps).toMatchObject([{ follow: written }]);
+    expect(result()).toMatchObject({ path: "/x", owner: "root", mode: "0644" });
+  });
+});
+
+test.each(["ini_file", "assemble"])("%s registers its diff as a mapping, as Ansible's does", async (name) => {
+  expect(await loadModule(name)).toMatchObject({ hasOneDiff: true });
+});
+
+test("replace does not write what a file's encoding cannot hold", async () => {
+  expect(await edited("replace", { regexp: "a", replace: "€", encoding: "latin-1" }, "a\n")).toBe(
+    'the new text does not fit into Latin-1, in which "/d/x" is',
+  );
+});
+
+describe("known_hosts", () => {
+  const [rsa, ed, other] = ["a ssh-rsa R\n", "a ssh-ed25519 E\n", "b ssh-rsa B\n"];
+  test.each<[string, JsonObject, string, string]>([
+    ["each of several keys is removed", { state: "absent", key: rsa + ed }, rsa + other + ed, other],
+    [
+      "a line that lacks one of the key's names is replaced",
+      { key: "a,10.0.0.1 ssh-rsa R" },
+      rsa,
+      "a,10.0.0.1 ssh-rsa R\n",
+    ],
+    ["keys of other hosts come along", { key: rsa + other }, "", rsa + other],
+    ["but not twice", { key: rsa + other }, other, other + rsa],
+    ["and not alone", { key: rsa + other }, rsa, rsa],
+    ["a name is of one host", { name: "a,b", key: rsa }, "", '"a,b" names several hosts'],
+  ])("%s", async (_claim, args, before, after) => {
+    expect(await edited("known_hosts", { name: "a", ...args }, before)).toBe(after);
+  });
+
+  test("where names are hidden, no other host's is written in the clear", async () => {
+    expect(await edited("known_hosts", { name: "a", key: rsa + other, hash_host: true }, "")).toMatch(
+      /^\|1\|\S+ ssh-rsa R\n$/,
+    );
+  });
+
+  test("the file takes the place of a link", async () => {
+    const answers = { "path /x": { linkTarget: "/t", content: "" }, "path /": { type: "directory" } };
+    expect(
+      (await played("known_hosts", { name: "a", key: rsa, path: "/x" }, answers)).plan.steps,
+    ).toMatchObject([{ follow: false }]);
+  });
+});
+
+describe("authorized_key", () => {
+  const user = { "user ann": { home: "/home/ann", primaryGroup: "ann" } };
+  const keys = (...lines: string[]) => says("path /k", ...lines.map((line) => `line ${line}`));
+
+  test("exclusive keeps all keys of the task, with their options", async () => {
+    const key = "no-pty ssh-rsa A a\nssh-rsa B b\n";
+    const { plan } = await played(
+      "authorized_key",
+      { user: "ann", key, exclusive: true },
+      { ...user, ...keys("ssh-rsa C c") },
+    );
+    expect(plan.diffs.map(({ after }) => after)).toEqual([key]);
+  });
+
+  test.each<[boolean, JsonObject, boolean]>([
+    [true, { path: "/k" }, false],
+    [true, {}, true],
+    [false, { path: "/k" }, true],
+  ])(
+    "a user who is not there yet passes only in check mode (%s) and with a path (%j)",
+    async (check, args, fails) => {
+      const { plan } = await played("authorized_key", { user: "ann", key: "ssh-rsa A", ...args }, keys(), {
+        check,
+      });
+      expect(plan.fail).toBe(fails ? 'there is no user "ann" on the host' : undefined);
+    },
+  );
+});
+
+describe("cron", () => {
+  const job = { name: "a", job: "b" };
+
+  test("a file with a whole path lies there, and not in /etc/cron.d", async () => {
+    expect((await played("cron", { ...job, cron_file: "/etc/mine/x" })).whys).toEqual(["write /etc/mine/x"]);
+  });
+
+  test("registers where the old table was kept", async () => {
+    const { result } = await played("cron", { ...job, backup: true }, says("# old"));
+    expect(result({ printed: { "keep the old table": "backup: /tmp/crontab.1\n" } })).toEqual({
+      jobs: ["a"],
+      envs: [],
+      backup_file: "/tmp/crontab.1",
+    });
+  });
+
+  test("takes a special time, or the five fields, but not both", async () => {
+    const times: JsonObject[] = [
+      { special_time: "daily" },
+      { hour: "3" },
+      { special_time: "daily", hour: "3" },
+    ];
+    expect(await Promise.all(times.map((time) => isTaken("cron", { ...job, ...time })))).toEqual([
+      true,
+      true,
+      false,
+    ]);
+  });
+
+  test.each<JsonObject>([
+    { special_time: "reboot", disabled: true, env: true },
+    { disabled: true, env: true },
+  ])("takes %j, as Ansible's does", async (args) => {
+    expect(await isTaken("cron", { ...job, ...args })).toBe(true);
+  });
+});
+
+test("a new group registers the number that it got", async () => {
+  const { result } = await played("group", { name: "ops" });
+  expect(result({ printed: { "look up the group ops": "ops:x:1004:\n" } })).toEqual({
+    name: "ops",
+    state: "present",
+    system: false,
+    gid: 1004,
+  });
+});
+
+test("getent leaves no facts when it fails", async () => {
+  expect(
+    (await played("getent", { database: "passwd", key: "ann" }, { "script 0": { code: 2 } })).result(),
+  ).toEqual({});
+});
+
+test("iptables takes an empty map of tcp_flags for none", async () => {
+  const { commands } = await played("iptables", { chain: "INPUT", jump: "DROP", tcp_flags: {} });
+  expect(commands).toEqual(["iptables -w 5 -t filter -A INPUT -j DROP"]);
+});
