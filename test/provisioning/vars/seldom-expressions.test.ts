@@ -1,5 +1,5 @@
 /** Expressions that few playbooks have, and the last value that each takes beside the first that it refuses. */
-import { expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { contextOf, renderText, span } from "./contexts.ts";
 
 const at = (expression: string): unknown => renderText(`{{ ${expression} }}`, span, contextOf({}));
@@ -60,4 +60,65 @@ test.each([
   ["lookup('vars', 1)", "no name of a variable"],
 ])("%s is refused: %s", (expression, why) => {
   expect(() => at(expression)).toThrow(why);
+});
+
+test.each<[string, unknown]>([
+  ["'inf' | int(7) == 7", true],
+  ["('1' * 4300) | int > 0 and ('1' * 4301) | int(-1) < 0", true],
+  ["query('sequence', start=2, end=3)", ["2", "3"]],
+  ["(['word'] * 30) | to_yaml(width='inf' | float)", `[${Array(30).fill("word").join(", ")}]\n`],
+  ["['2026-01-02 03:04:05' | to_datetime] | to_yaml", "['2026-01-02 03:04:05']\n"],
+  ["{'b': 1, 443: 2, 'a': 3, 80: 4} | to_json(sort_keys=true)", '{"80": 4, "443": 2, "a": 3, "b": 1}'],
+  ["[{'failed': true} | failed, {'failed': true} | success]", [true, false]],
+  ["['a' | type_debug == 'AnsibleUnicode', 'AnsibleUnsafeText' == 'a' | type_debug]", [true, true]],
+  ["['a'.__class__.__name__ in ['AnsibleUnicode'], 1 | type_debug in ['AnsibleUnicode']]", [true, false]],
+  [
+    "['a' | type_debug == 'int', 'str' == 'AnsibleUnicode', 'AnsibleUnicode' == 'str']",
+    [false, false, false],
+  ],
+  ["[gone in [], gone | type_debug]", [false, "AnsibleUndefined"]],
+  ["[gone | default, gone | default(none)]", ["", null]],
+  ["[[{'n': 1}], {'n': 2}] | lists_mergeby('n') | length", "2"],
+  ["'x\\ny\\n' | replace('\\n', '%c' % 10) | from_csv", [{ x: "y" }]],
+  ["'a|b||,|' | replace('|', '%c' % 10) | from_csv", [{ a: "b" }, { a: "" }]],
+  ["('a' | password_hash('md5', 'salt')) != ('a' * 4096) | password_hash('md5', 'salt')", true],
+  ["[true | ipaddr, none | ipaddr, 'x' | ipsubnet, 'x' | nthhost(1)]", [false, false, false, false]],
+  [
+    "[1 | ipaddr('cidr'), '1/32' | ipaddr, 4294967296 | ipaddr('cidr')]",
+    ["0.0.0.1/32", "0.0.0.1/32", "::1:0:0/128"],
+  ],
+  ["[(2 ** 128 - 1) | ipaddr('version'), (2 ** 128) | ipaddr]", [6, false]],
+  ["['10.0.0.1' | ipaddr('ipv4'), '::ffff:0.0.0.0/96' | ipaddr('ipv4')]", ["10.0.0.1", "0.0.0.0/0"]],
+  ["['10.0.0.1/x', '::1.2.3.256', '::g', '1:2:3:4:5:6:7::'] | ipaddr", ["1:2:3:4:5:6:7:0"]],
+  [
+    "['10.0.0.0/24' | ipsubnet(33), '10.0.0.1' | ipsubnet(0), '10.0.0.1' | ipsubnet(32)]",
+    [false, "0.0.0.0/0", false],
+  ],
+  [
+    "['10.0.0.5' | ipsubnet(24, -1), '10.0.0.5' | ipsubnet(24, -8), '10.0.0.5' | ipsubnet(24, -9)]",
+    ["10.0.0.4/31", "10.0.0.0/24", false],
+  ],
+  ["['Pz8-' | b64decode, 'Pz8_' | b64decode]", ["??>", "???"]],
+  ["['0.0.0.0/0', '0.0.0.0/0', '::/0'] | cidr_merge", ["0.0.0.0/0", "::/0"]],
+  ["['10.0.0.0/25', '10.0.0.0/24', '10.0.0.0/26'] | cidr_merge", ["10.0.0.0/24"]],
+  ["['10.0.0.0/24', '10.0.0.0/22', '10.0.0.0/23'] | cidr_merge", ["10.0.0.0/22"]],
+  ["['x' | hwaddr, 'x' | hwaddr('bool'), '1A:2b:3c:4d:5e:6f' | hwaddr]", [false, false, "1A:2b:3c:4d:5e:6f"]],
+])("%s is %j", (expression, value) => expect(at(expression)).toEqual(value));
+
+describe("two hours east of Greenwich", () => {
+  afterEach(() => vi.unstubAllEnvs());
+
+  test.each([
+    ["now() | string", "1970-01-02 02:00:00.750000"],
+    ["now().hour ~ ' ' ~ now(utc=true).hour", "2 0"],
+    ["now(fmt='%H %z %s')", "02 +0200 86400"],
+    ["now(true, '%H %z %s')", "00 +0000 86400"],
+    ["'%H' | strftime", "02"],
+    ["'%H' | strftime(none, true)", "00"],
+    ["now().fromtimestamp(0) ~ ' ' ~ now().utcfromtimestamp(0)", "1970-01-01 02:00:00 1970-01-01 00:00:00"],
+    ["'86400' | to_datetime('%s') | string", "1970-01-02 02:00:00"],
+  ])("%s is %s", (expression, value) => {
+    vi.stubEnv("TZ", "Etc/GMT-2");
+    expect(renderText(`{{ ${expression} }}`, span, contextOf({}, { now: () => 86_400_750 }))).toBe(value);
+  });
 });

@@ -225,7 +225,7 @@ const ipsubnet: Filter = (input, call) => {
   const prefix = Number(size);
   if (prefix > net.bits) return false;
   const place = index === undefined || index === null ? undefined : wholeOf(index, 0);
-  if (net.size === 1n) return supernet(net, prefix + (place ?? 0));
+  if (net.size === 1n) return supernet(net, prefix, place ?? 0);
   if (prefix < net.prefix) throw new Fault(`a /${net.prefix} network has no subnets of the size /${prefix}`);
   const count = 1n << BigInt(prefix - net.prefix);
   if (place === undefined) return String(count);
@@ -233,8 +233,11 @@ const ipsubnet: Filter = (input, call) => {
   if (rank < 0n || rank >= count) return false;
   return new IpNetwork(net.version, net.first + (rank << BigInt(net.bits - prefix)), prefix).text;
 };
-const supernet = (net: IpNetwork, prefix: number): Value =>
-  prefix < 0 || prefix >= net.bits ? false : net.at(prefix).network.text;
+/** One of the networks around an address, from the size `largest` down; counted from the smallest when negative. */
+function supernet(net: IpNetwork, largest: number, place: number): Value {
+  const prefix = place < 0 ? net.bits + place : largest + place;
+  return prefix < largest || prefix >= net.bits ? false : net.at(prefix).network.text;
+}
 /** Which subnet it is of the larger one, counted from 1. */
 function rankIn(net: IpNetwork, larger: IpNetwork): Value {
   if (!larger.has(net)) throw new Fault(`${net.text} is not in the network ${larger.text}`);
