@@ -6,7 +6,7 @@ import type { JsonObject, JsonValue } from "../../../src/base/json.ts";
 import { because, whyNoAnsible } from "../../support/because.ts";
 import fc from "../../support/property.ts";
 import { contextOf, renderText, span } from "./contexts.ts";
-import { edges } from "./edges.ts";
+import { edges, statements } from "./edges.ts";
 import { type Example, filterExamples, lookupExamples, testExamples } from "./expression-examples.ts";
 import { pythonValues } from "./python-values.ts";
 
@@ -51,10 +51,16 @@ test.skipIf(because(whyNoAnsible))("Ansible prints what our examples say", () =>
 test.skipIf(because(whyNoAnsible))("Ansible itself says what the edges say", () => {
   // The filters of ansible.utils need netaddr, which not every Ansible has.
   const asked = edges.filter(([expression]) => !expression.includes("ansible.utils."));
-  const answers = ansible(asked.map(([expression]) => `<{{ ${expression} }}>`));
+  const answers = ansible([
+    ...asked.map(([expression]) => `<{{ ${expression} }}>`),
+    ...statements.map(([template]) => template),
+  ]);
   expect(
     asked.map(([expression], index) => [expression, answers[index]?.text?.slice(1, -1) ?? null]),
   ).toEqual(asked);
+  expect(
+    statements.map(([template], index) => [template, answers[asked.length + index]?.text ?? null]),
+  ).toEqual(statements);
 });
 
 /** What our side prints for the same string, or that it refuses it. */

@@ -1,9 +1,9 @@
 /** Scopes for tests: plain values as data, strings marked as templates lazily. */
 
-import type { Span } from "../../../src/base/errors.ts";
+import { ProvisionError, type Span } from "../../../src/base/errors.ts";
 import type { JsonValue } from "../../../src/base/json.ts";
 import type { SourceNode } from "../../../src/provisioning/source/node.ts";
-import { render } from "../../../src/provisioning/vars/render.ts";
+import { render, renderTemplateFile } from "../../../src/provisioning/vars/render.ts";
 import type { RenderContext } from "../../../src/provisioning/vars/render-context.ts";
 import type { Variable } from "../../../src/provisioning/vars/variable.ts";
 
@@ -25,6 +25,21 @@ export const nodeOf = (value: JsonValue): SourceNode => {
 /** A text of a playbook that stands at `at`. */
 export const renderText = (text: string, at: Span, context: RenderContext): JsonValue =>
   render({ kind: "scalar", value: text, span: at }, context);
+
+/** A template file of that text. */
+export const renderFile = (text: string, context: RenderContext, file = "t.j2"): string =>
+  renderTemplateFile({ text, file, language: "j2" }, context);
+
+/** The error that `work` ends with. */
+export function refusalOf(work: () => unknown): ProvisionError {
+  try {
+    work();
+  } catch (error) {
+    if (error instanceof ProvisionError) return error;
+    throw error;
+  }
+  throw new Error("it was not refused");
+}
 
 export interface Variables {
   /** Rendered when used. */

@@ -57,7 +57,7 @@ export class Fault extends Error {
 /** Undefined if there is no name like it. */
 export function nameFix(name: string, names: Iterable<string>): string | undefined {
   const near = nearest(name, names);
-  return near === undefined ? undefined : `write "${near}" instead of "${name}"`;
+  return near === undefined || near === name ? undefined : `write "${near}" instead of "${name}"`;
 }
 
 export const unknownName = (what: string, name: string, names: readonly string[], at?: number): Fault =>

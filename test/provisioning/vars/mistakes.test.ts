@@ -1,0 +1,127 @@
+/** What a user is told of a mistake in a template: what is wrong, where, and what to write. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
+import { parseExpressionText } from "../../../src/provisioning/vars/expressions/parse-expression.ts";
+import { evaluateExpression } from "../../../src/provisioning/vars/render.ts";
+import { contextOf, refusalOf, renderFile, renderText, span } from "./contexts.ts";
+import { statements } from "./edges.ts";
+
+/** Each paragraph is a template of one line, and below it what is said, at the column that it is said of. */
+const mistakes = readFileSync(join(import.meta.dirname, "../../cases/expressions/mistakes.txt"), "utf8")
+  .trimEnd()
+  .split("\n\n")
+  .filter((paragraph) => !paragraph.startsWith("#"))
+  .map((paragraph) => [paragraph.slice(0, paragraph.indexOf("\n")), paragraph] as const);
+
+test.each(mistakes)("%s is refused at its place", (text, paragraph) => {
+  const { state, fix, span } = refusalOf(() => renderFile(text, contextOf({})));
+  const indent = " ".repeat((span?.column ?? 1) - 1);
+  const advice = fix === undefined ? [] : [`${indent}  fix: ${fix}`];
+  expect([text, `${indent}^ ${state}`, ...advice].join("\n")).toBe(paragraph);
+});
+
+test.each(statements)("%j ends as it does in Ansible", (text, prints) => {
+  const printed = () => renderFile(text, contextOf({}));
+  if (prints === null) expect(printed).toThrow(ProvisionError);
+  else expect(printed()).toBe(prints);
+});
+
+describe("an expression without braces", () => {
+  test.each([
+    [" ", { message: "the expression is empty", at: 0 }],
+    ["a b", { message: 'an operator or the end is wanted, and "b" stands there', at: 2 }],
+    ["a +", { message: "a value is wanted, and the end stands there", at: 3 }],
+    ["f([a", { message: '"]" is missing', fix: 'write "]"', at: 4 }],
+  ])("%j is refused", (text, said) => {
+    expect(() => parseExpressionText(text)).toThrow(expect.objectContaining(said));
+  });
+
+  test("may end with a comma", () => {
+    expect(parseExpressionText("1,")).toMatchObject({ type: "tuple", items: [{ value: 1 }] });
+  });
+
+  test("that is undefined is refused where the name stands", () => {
+    const { action, state } = refusalOf(() => evaluateExpression("gone", span, contextOf({})));
+    expect([action, state]).toEqual(['evaluate "gone"', '"gone" is undefined']);
+  });
+});
+
+test("a name is never proposed for itself", () => {
+  expect(refusalOf(() => renderFile("{{ hostvars }}", contextOf({}))).fix).not.toContain("instead of");
+});
+
+test("a text of more than sixty characters is named by its beginning", () => {
+  const named = (length: number) =>
+    refusalOf(() => renderText("{{ gone }}".padEnd(length, "x"), span, contextOf({}))).action;
+  expect([named(60), named(61)]).toEqual([
+    `render "{{ gone }}${"x".repeat(50)}"`,
+    `render "{{ gone }}${"x".repeat(49)}…"`,
+  ]);
+});
+
+test("a mistake in a later line of a file shows that line", () => {
+  expect(refusalOf(() => renderFile("a\nb {{ gone }}\nc\n", contextOf({}))).span).toEqual({
+    file: "t.j2",
+    line: 2,
+    column: 6,
+    length: 4,
+    sourceLine: "b {{ gone }}",
+  });
+});
+
+describe("a mistake in a value of YAML", () => {
+  const folder = mkdtempSync(join(tmpdir(), "provision-mistakes-"));
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+  const file = join(folder, "tasks.yml");
+  /** The value begins in the second line of the file, behind `a: `. */
+  const placed = (written: string, value: string, sourceLine?: string): string => {
+    writeFileSync(file, `---\na: ${written}\nb: 1\n`);
+    const at = { file, line: 2, column: 4, ...(sourceLine === undefined ? {} : { sourceLine }) };
+    const { span } = refusalOf(() => renderText(value, at, contextOf({})));
+    return `${span?.line}:${span?.column}`;
+  };
+
+  test.each([
+    ["in quotes", '"x {{ gone }}"', "x {{ gone }}", "2:10"],
+    ["behind an escape", '"\\t{{ gone }}"', "\t{{ gone }}", "2:10"],
+    ["at a sign behind an escape, at the value", '"\\t{{ 1 / 0 }}"', "\t{{ 1 / 0 }}", "2:4"],
+    ["in a later line of a plain text, at the value", "x\n  {{ gone }}", "x {{ gone }}", "2:4"],
+    ["in the first line of a block", "|\n  {{ gone }}", "{{ gone }}\n", "3:6"],
+    ["in a block behind empty lines", "|\n\n    x\n\n      {{ gone }}", "\nx\n\n  {{ gone }}\n", "6:10"],
+    [
+      "in a block whose lines repeat",
+      "|\n  {{ 1 }}\n  {{ 1 }}\n  {{ 1 }}{{ gone }}",
+      "{{ 1 }}\n{{ 1 }}\n{{ 1 }}{{ gone }}\n",
+      "5:13",
+    ],
+    ["at the start of a line of a folded block", ">-\n  {{ 1 +\n  gone }}", "{{ 1 + gone }}", "4:3"],
+    [
+      "in a block whose second line is part of its first",
+      "|\n  {{ 1 }} and {{ 2 }}\n  {{ 2\n  / 0 }}",
+      "{{ 1 }} and {{ 2 }}\n{{ 2\n/ 0 }}\n",
+      "5:3",
+    ],
+    [
+      "in a block behind a line like its own",
+      "|\n  # {{ '{{ gone }}' }}\n  {{ gone }}",
+      "# {{ '{{ gone }}' }}\n{{ gone }}\n",
+      "4:6",
+    ],
+    ["at the end of a block", "|-\n  {% if 1 %}", "{% if 1 %}", "3:13"],
+    ["in a block that has been changed since, at the value", "|\n  other", "{{ gone }}\n", "2:4"],
+    ["in a block that has been cut since, at the value", "|\n  x", "x\n1 {{ gone }}\n", "2:4"],
+  ])("is shown %s", (_where, written, value, place) => expect(placed(written, value)).toBe(place));
+
+  test("is looked for in the file only while that has the line that was read", () => {
+    expect(placed("|\n  {{ gone }}", "{{ gone }}\n", "a: |")).toBe("3:6");
+    expect(placed("|\n  {{ gone }}", "{{ gone }}\n", "c: |")).toBe("2:4");
+  });
+
+  test("is shown at the lookup, where it is in a text of that lookup", () => {
+    const value = "x {{ lookup('list', '{{ 1 / 0 }}') }}";
+    expect(placed(value, value)).toBe("2:24");
+  });
+});
