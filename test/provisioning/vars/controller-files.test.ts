@@ -1,10 +1,21 @@
 /** Lookups and tests that read the controller's own files, by each of their settings. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import {
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { homedir, tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, describe, expect, test, vi } from "vitest";
 import type { RenderContext } from "../../../src/provisioning/vars/render-context.ts";
-import { contextOf, renderText, span } from "./contexts.ts";
+import { contextOf, refusalOf, renderFile, renderText, span } from "./contexts.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "provision-lookups-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -130,5 +141,250 @@ describe("tests of files", () => {
       "TrueFalse",
     );
     expect(() => at("d is same_file(d ~ '/gone')")).toThrow("same_file finds no");
+  });
+});
+
+/** A folder of its own with these files. */
+function folderOf(files: Readonly<Record<string, string>>): string {
+  const made = mkdtempSync(join(folder, "own-"));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(made, name)), { recursive: true });
+    writeFileSync(join(made, name), text);
+  }
+  return made;
+}
+
+describe("a task of a role", () => {
+  const root = folderOf({
+    "role/files/a.conf": "",
+    "role/files/conf/b.conf": "",
+    "role/files/conf/.hidden.conf": "",
+    "role/files/conf/inner.conf/c": "",
+    "play/files/conf/c.txt": "",
+    "play/d.txt": "",
+    "play/secret": "$ANSIBLE_VAULT;1.1;AES256\n00\n",
+    "play/number.j2": "{{ 1 + 1 }}",
+    "play/list.j2": "[{{ 1 }}]",
+    "play/a.ini":
+      "[global]\n; port = 1\n; port = 2\nName = web\nlong = a\n  b\npath = /%(name)s/100%%\nself = .%(self)s\n[next]\n  key = 1\n",
+    "play/twice.ini": "[global]\na = 1\na = 2\n",
+    "play/a.csv": 'a, 1\n"b"c,2\n',
+  });
+  const inRole = (expression: string, more: Partial<RenderContext> = {}): string =>
+    at(expression.replaceAll("ROOT", root), {
+      searchPath: [join(root, "role"), join(root, "play")],
+      ...more,
+    }).replaceAll(root, "");
+
+  test.each([
+    ["query('fileglob', '*.txt')", "['/play/d.txt']"],
+    ["query('fileglob', 'conf/*')", "['/role/files/conf/b.conf']"],
+    ["query('fileglob', 'conf/.*')", "['/role/files/conf/.hidden.conf']"],
+    ["query('fileglob', 'conf/*.txt', 'gone/*')", "[]"],
+    ["'ROOT/*/files/conf/[bc].*' | fileglob", "['/play/files/conf/c.txt', '/role/files/conf/b.conf']"],
+    ["lookup('first_found', 'gone', 'd.txt', 'a.conf')", "/play/d.txt"],
+    [
+      "lookup('first_found', 'conf/') ~ ' ' ~ lookup('first_found', 'conf')",
+      "/role/files/conf/ /role/files/conf",
+    ],
+    [
+      "lookup('first_found', files=['gone', ['away;c.txt']], paths='gone:ROOT/play/files/conf')",
+      "/play/files/conf/c.txt",
+    ],
+    ["lookup('first_found', {'files': ['ROOT/play/d.txt'], 'paths': ['gone']})", "/play/d.txt"],
+    ["query('first_found', {'files': 'gone', 'skip': true})", "[]"],
+    ["query('filetree', 'gone', 'ROOT/gone', 'ROOT/play/d.txt')", "[]"],
+    ["query('filetree', 'ROOT/play/files/') | map(attribute='root') | unique", "['/play/files/']"],
+    ["query('filetree', 'ROOT/play/files') | map(attribute='root') | unique", "['/play/files']"],
+    ["query('ini', 'NAME', 'long', 'path', file='a.ini')", "['web', 'a\\nb', '/web/100%']"],
+    ["lookup('ini', 'path', file='a.ini', interpolation=false)", "/%(name)s/100%%"],
+    ["lookup('ini', 'self', file='a.ini')", `${".".repeat(12)}%(self)s`],
+    ["lookup('ini', 'key', section='next', file='a.ini')", "1"],
+    ["query('csvfile', 'a', 'bc', file='a.csv', delimiter=',')", "[' 1', '2']"],
+    ["lookup('template', 'list.j2', template_vars=none) | first", "1"],
+    ["'~/a' | expanduser", join(homedir(), "a")],
+    [
+      "['ROOT/role' is same_file('ROOT/play'), 'ROOT/role' is mount, 'ROOT/gone' is mount]",
+      "[False, False, False]",
+    ],
+  ])("gets of %s: %s", (expression, prints) => expect(inRole(expression)).toBe(prints));
+
+  test.each([
+    ["lookup('file', 'gone')", "could not locate file in lookup: gone"],
+    ["lookup('template', 'gone')", "the template file gone could not be found for the lookup"],
+    ["lookup('first_found', {'files': 'gone'})", "No file was found when using first_found."],
+    [
+      "lookup('ini', 'file=a.ini')",
+      "No key to lookup was provided as first term with in string inline options: file=a.ini",
+    ],
+    ["lookup('ini', 'colour=red')", "colour is not a valid option."],
+    ["lookup('ini', 'a', section='web', file='a.ini')", "No section 'web' in a.ini"],
+    ["lookup('csvfile', 'file=a.csv')", "Search key is required but was not found"],
+    ["undef('say why')", "say why"],
+  ])("registers of %s Ansible's words: %s", (expression, says) => {
+    expect(refusalOf(() => inRole(expression)).cause).toMatchObject({ says });
+  });
+
+  test.each([
+    ["lookup('ini', 'a', file='twice.ini')", "a stands twice in a section"],
+    ["lookup('csvfile', 'a colour=red')", "colour is not a valid option of csvfile"],
+    ["lookup('file', 'secret')", "no vault password was given"],
+    ["lookup('url', 'file:///etc/passwd')", "reads http and https"],
+    ["lookup('url', 'no address')", "reads http and https"],
+  ])("is refused %s", (expression, said) => expect(() => inRole(expression)).toThrow(said));
+
+  test("reads a vaulted file as what it holds", () => {
+    expect(inRole("lookup('file', 'secret')", { openVault: () => "plain" })).toBe("plain");
+  });
+
+  test("with native types gets text of a template, unless the lookup asks for them too", () => {
+    const types = "[lookup('template', 'list.j2'), lookup('template', 'number.j2', jinja2_native=true)]";
+    expect(inRole(types, { settings: { native: true } })).toBe("['[1]', 2]");
+    expect(inRole(types, { settings: { native: false } })).toBe("[[1], '2']");
+  });
+
+  test("renders anew for each file a variable that looks a template up", () => {
+    const play = folderOf({ "inner.j2": "{{ own }}", "outer.j2": "{{ inner }}" });
+    const context = contextOf(
+      { templates: { inner: "<{{ lookup('template', 'inner.j2') }}>" } },
+      { searchPath: [play] },
+    );
+    const text =
+      "{% for own in 'ab' %}{{ lookup('template', 'outer.j2', template_vars={'own': own}) }}{% endfor %}";
+    expect(renderText(text, span, context)).toBe("<a><b>");
+  });
+
+  test("gets text of a template that is not to be converted, however it looks", () => {
+    const context = contextOf({}, { searchPath: [join(root, "play")] });
+    const options = ["convert_data=false, template_vars={}", "convert_data=true", "trim_blocks=false"];
+    const values = options.map((given) =>
+      renderText(`{{ lookup('template', 'list.j2', ${given}) }}`, span, context),
+    );
+    expect(values).toEqual(["[1]", [1], [1]]);
+  });
+
+  test("runs a command in the playbook's folder, and tells that it has", () => {
+    const onAct = vi.fn();
+    expect(inRole("lookup('pipe', 'echo d.*')", { onAct, allowCommands: true })).toBe("d.txt");
+    expect(onAct).toHaveBeenCalledOnce();
+  });
+
+  test.each([
+    ["lookup('pipe', 'true')", "may not run here"],
+    ["lookup('url', 'http://127.0.0.1:1/')", "may not be read here"],
+  ])("is refused %s where nothing may be done", (expression, said) => {
+    expect(() => inRole(expression, { allowCommands: false })).toThrow(said);
+  });
+});
+
+test("a file of more than 64 MiB is not read", () => {
+  const own = folderOf({ huge: "" });
+  truncateSync(join(own, "huge"), 2 ** 26 + 1);
+  expect(() => at("lookup('file', 'huge')", { searchPath: [own] })).toThrow("has more than 67108864 bytes");
+});
+
+test("a tree tells of each entry what it takes to make it again", () => {
+  const root = folderOf({ "inner/file": "abc" });
+  symlinkSync("inner", join(root, "link"));
+  const nameOf = (table: string, id: number): string =>
+    new RegExp(`^([^:]+):[^:]*:${id}:`, "m").exec(readFileSync(table, "utf8"))?.[1] ?? String(id);
+  const entry = (path: string, more: object) => {
+    const { mode, uid, gid, size, mtimeMs, ctimeMs } = lstatSync(join(root, path));
+    const names = { owner: nameOf("/etc/passwd", uid), group: nameOf("/etc/group", gid) };
+    const times = { mtime: mtimeMs / 1000, ctime: ctimeMs / 1000 };
+    return {
+      root,
+      path,
+      mode: `0${(mode & 0o7777).toString(8)}`,
+      uid,
+      gid,
+      size,
+      ...names,
+      ...times,
+      ...more,
+    };
+  };
+  expect(renderText("{{ query('filetree', root) }}", span, contextOf({ data: { root } }))).toEqual([
+    entry("inner", { state: "directory" }),
+    entry("link", { state: "link", src: "inner" }),
+    entry("inner/file", { state: "file", src: join(root, "inner/file") }),
+  ]);
+});
+
+describe("a password's file", () => {
+  const random = () => 0.5;
+
+  test("lies beside the playbook, is written once, and the run is told", () => {
+    const [play, onAct] = [folderOf({}), vi.fn()];
+    const more = { searchPath: [folder, play], onAct, allowCommands: true };
+    expect(at("lookup('password', 'pw length=3 chars=abc')", { ...more, random })).toBe("bbb");
+    expect(at("lookup('password', 'pw')", more)).toBe("bbb");
+    expect([readFileSync(join(play, "pw"), "utf8"), onAct.mock.calls.length]).toEqual(["bbb\n", 1]);
+  });
+
+  test("gains a salt when a hash is first wanted, so that the hash stays the same", () => {
+    const [play, onAct] = [folderOf({ pw: "secret\n" }), vi.fn()];
+    const hashed = (more = {}) =>
+      at("lookup('password', 'pw encrypt=md5_crypt')", { searchPath: [play], onAct, ...more });
+    const first = hashed({ random: () => 0 });
+    expect(readFileSync(join(play, "pw"), "utf8")).toBe("secret salt=aaaaaaaa\n");
+    expect([hashed(), at("'secret' | password_hash('md5', 'aaaaaaaa')")]).toEqual([first, first]);
+    expect(onAct).toHaveBeenCalledOnce();
+  });
+
+  test("is not written where nothing may be done", () => {
+    const play = folderOf({});
+    at("lookup('password', 'pw')", { searchPath: [play], allowCommands: false });
+    expect(readdirSync(play)).toEqual([]);
+  });
+
+  test.each([
+    ["chars=['digits', 'x'], length=2", "55"],
+    ["chars=[',', ',', 'x'], length=2, seed=none", ",,"],
+    // What Python's random.Random(1).choice gives.
+    ["chars='digits', length=4, seed=1", "2914"],
+  ])("is not needed for /dev/null with %s", (settings, made) => {
+    expect(at(`lookup('password', '/dev/null', ${settings})`, { random })).toBe(made);
+  });
+});
+
+describe("a template that names another", () => {
+  const root = folderOf({
+    "own/part.j2": "beside",
+    "templates/part.j2": "searched",
+    "templates/folder.j2/x": "",
+    "folder.j2": "behind a folder",
+    "templates/macros.j2": "{% macro m() %}{{ who | default('nobody') }}{% endmacro %}{% set _own = 1 %}",
+    "templates/base.j2": "<{% block a %}base{% endblock %}>",
+  });
+  const rendered = (text: string): string =>
+    renderFile(
+      text,
+      contextOf({ data: { who: "web", root } }, { searchPath: [root] }),
+      join(root, "own/t.j2"),
+    );
+
+  test.each([
+    ["{% include 'part.j2' %}", "beside"],
+    ["{% include root ~ '/templates/part.j2' %}", "searched"],
+    ["{% include ['part.j2/x', 'folder.j2'] %}", "behind a folder"],
+    ["{% import 'macros.j2' as all %}{{ all.m() }} {{ all._own is defined }}", "nobody False"],
+    ["{% from 'macros.j2' import m %}{{ m() }}", "nobody"],
+    ["{% from 'macros.j2' import m with context %}{{ m() }}", "web"],
+    ["{% extends 'base.j2' %}a{{ gone }}{% set n = 1 %}{% block a %}{{ n }}{% endblock %}", "<1>"],
+    ["{% extends 'base.j2' %}{% block a %}{% endblock %}{% block b %}{{ gone }}{% endblock %}", "<>"],
+  ])("%s gives %s", (text, prints) => expect(rendered(text)).toBe(prints));
+
+  test.each([
+    "{% include 'part.j2' ignore %}",
+    "{% include 'part.j2' if_it missing %}",
+    "{% include 'part.j2' ignore 'missing' %}",
+    "{% include 'part.j2' with 'context' %}",
+    "{% include 'part.j2' in_its context %}",
+  ])("%s is refused", (text) => expect(() => rendered(text)).toThrow("the end of the tag is wanted"));
+
+  test("is told which name the other lacks", () => {
+    const { state, span } = refusalOf(() => rendered("{% from 'macros.j2' import other %}"));
+    expect([state, span?.column]).toEqual(['the template does not define "other"', 4]);
   });
 });

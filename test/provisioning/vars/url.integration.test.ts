@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { TestAuthority } from "../../support/certificates.ts";
 import { contextOf, renderText, span } from "./contexts.ts";
 
 /** In a process of its own: the lookup holds this one until the answer is there. */
@@ -42,8 +43,30 @@ test("the proxy of the environment is asked", () => {
   );
 });
 
+test("headers are sent, and use_proxy=false goes past the proxy", () => {
+  const context = contextOf({ data: { base } }, { env: { http_proxy: "http://127.0.0.1:1" } });
+  const text = "{{ lookup('url', base ~ '/auth', headers={'authorization': 'mine'}, use_proxy=false) }}";
+  expect(renderText(text, span, context)).toBe("mine");
+});
+
 test("what cannot be read says why", () => {
   expect(() => at("lookup('url', base ~ '/none')")).toThrow(/it answered 404/);
   expect(() => at("lookup('url', 'file:///etc/passwd')")).toThrow(/reads http and https/);
   expect(() => at("lookup('url', base)", false)).toThrow(/may not be read here/);
+});
+
+test("a certificate of an unknown authority is refused, unless validate_certs=false", async () => {
+  const authority = new TestAuthority();
+  onTestFinished(() => authority.remove());
+  const servingTls = `
+const pem = require("node:fs").readFileSync("host.pem");
+require("node:https").createServer({ key: pem, cert: pem }, (_, answer) => answer.end("secret"))
+  .listen(0, "127.0.0.1", function () { console.log(this.address().port); });`;
+  const cwd = authority.certify({ role: "slave" });
+  const secure = spawn(process.execPath, ["-e", servingTls], { cwd, stdio: ["ignore", "pipe", "inherit"] });
+  onTestFinished(() => void secure.kill());
+  const [port] = (await once(secure.stdout, "data")) as [Buffer];
+  const address = `'https://127.0.0.1:${port.toString().trim()}'`;
+  expect(() => at(`lookup('url', ${address})`)).toThrow(/cannot be read: .*certificate/);
+  expect(at(`lookup('url', ${address}, validate_certs=false)`)).toBe("secret");
 });

@@ -1,0 +1,386 @@
+/** What a rendering takes from around it: variables as they are written, other hosts, the clock, chance and plugins. */
+import { describe, expect, test, vi } from "vitest";
+import { Float, type JsonValue } from "../../../src/base/json.ts";
+import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
+import { marked } from "../../../src/provisioning/vars/expressions/python-kinds.ts";
+import type { PluginAnswer, PluginCall, Plugins } from "../../../src/provisioning/vars/plugins.ts";
+import {
+  omitPlaceholder,
+  render,
+  renderArguments,
+  renderData,
+  renderTemplateFile,
+} from "../../../src/provisioning/vars/render.ts";
+import type { RenderContext } from "../../../src/provisioning/vars/render-context.ts";
+import { inFrontOf, type Variable } from "../../../src/provisioning/vars/variable.ts";
+import { contextOf, nodeOf, refusalOf, renderFile, renderText, span } from "./contexts.ts";
+
+function mapOf(yaml: string) {
+  const node = parseYaml(yaml, "vars.yml");
+  if (node.kind !== "map") throw new Error("a mapping is wanted");
+  return node;
+}
+/** Variables as a file has them, and `facts` as a host said them. */
+function written(yaml: string, more: Partial<RenderContext> = {}): RenderContext {
+  const variables = mapOf(yaml).entries.map(({ key, value }): [string, Variable] => [
+    String(key.value),
+    { kind: "template", node: value, origin: { layer: "test" } },
+  ]);
+  const context = contextOf({ data: { facts: { list: [1] } } }, more);
+  return { ...context, scope: inFrontOf(context.scope, new Map(variables)) };
+}
+const at = (expression: string, context: RenderContext): JsonValue =>
+  renderText(`{{ ${expression} }}`, span, context);
+const vaulted = '!vault "$ANSIBLE_VAULT;1.1;AES256\\n00"';
+
+describe("a variable", () => {
+  const yaml = `
+list: ["{{ 1 }}", "{{ gone }}", "{{ 3 }}"]
+map: { good: [1], bad: "{{ gone }}" }
+whole: { list: [1] }
+floats: [2.0, 2]
+days: [2026-01-02]
+outer: "{{ one }}"
+one: "{{ other }}"
+other: "{{ one }}"
+`;
+  test.each([
+    ["{{ list[0] }}{{ list[-1] }}", "13"],
+    ["{% set list = ['own'] %}{{ list[0] }}", "own"],
+    ["{{ floats['0'] | default('none') }}", "none"],
+    ["{{ floats }} {{ days | map(attribute='year') | list }}", "[2.0, 2] [2026]"],
+    ["{{ list[1] | default('none') }} {{ list[1] | default('again') }}", "none again"],
+    [
+      "{% do whole.list.append(2) %}{% do whole['list'].append(3) %}{{ whole.list }} {{ whole }}",
+      "[1, 2, 3] {'list': [1, 2, 3]}",
+    ],
+    ["{% do [].append(1) %}{{ map.good }} {{ map['good'] }}", "[1] [1]"],
+    ["{% do facts.get('list').append(2) %}{{ facts }}", "{'list': [1, 2]}"],
+    [
+      "{{ vars.floats }} {{ vars.omit == omit }} {{ 'floats' in vars }} {{ 'gone' in vars }}",
+      "[2.0, 2] True True False",
+    ],
+    ["{{ lookup('list', '{{ 1 + 1 }}') }} {{ lookup('list', '{{ 1' ~ ' }}') }}", "2 {{ 1 }}"],
+    ["{% set j = joiner('{{ 1 }}') %}{{ j() }}{{ j() }}", "{{ 1 }}"],
+    ["{% do whole.list.append(2) %}{{ whole.list }}", "[1, 2]"],
+    ["{% do whole['list'].append(2) %}{{ whole['list'] }}", "[1, 2]"],
+    ["{{ lookup('vars', ['floats']) }}", "[2.0, 2]"],
+    [
+      "{% for n in range(5) %}{% if n == 1 %}{% continue %}{% elif n == 3 %}{% break %}{% endif %}{{ n }}{% endfor %}",
+      "02",
+    ],
+  ])("gives in %s: %s", (text, prints) => expect(renderFile(text, written(yaml))).toBe(prints));
+
+  test.each([
+    ["{{ outer }}", "the variable refers to itself: one → other → one"],
+    ["{{ [{}] | selectattr('a') }}", 'there is no key "a"'],
+    ["{{ [{}] | unique(attribute='a') }}", 'there is no key "a"'],
+    ["{{ list | mandatory }}", '"gone" is undefined'],
+    ["{% do (vars.facts.list | default([])).append(2) %}", "would change a list that others read"],
+    ["{% do vars.facts.get('list').append(2) %}", "would change a list that others read"],
+    ["{% do vars.facts.update(a=1) %}", "would change a value that came as data"],
+  ])("is refused in %s", (text, said) => expect(() => renderFile(text, written(yaml))).toThrow(said));
+
+  test("among all of them is rendered as far as it goes, and the one that lists them stays as it is written", () => {
+    const context = written(`
+some: { list: ["{{ 'a' }}", "{{ gone }}", "{{ 1 / 0 }}"] }
+all: "{{ vars | dict2items | selectattr('key', 'eq', 'all') | map(attribute='value') | first | length > 50 }}"
+`);
+    const all = { some: { list: ["a", "{{ gone }}", "{{ 1 / 0 }}"] }, all: true, facts: { list: [1] } };
+    expect([at("vars", context), at("dict(vars)", context)]).toEqual([all, all]);
+  });
+
+  test("that lists all of them finds itself as it is written", () => {
+    const text = "{{ dict(vars).all }}.";
+    expect(at("dict(vars).all", written(`all: "${text}"`))).toBe(`${text}.`);
+  });
+
+  test("that is encrypted is opened when it is used, and not to ask whether it is", () => {
+    const yaml = `secret: ${vaulted}\nplain: !unsafe a`;
+    expect(at("secret", written(yaml, { openVault: () => "open" }))).toBe("open");
+    const asked = "[secret is vault_encrypted, secret is not vault_encrypted, plain is vault_encrypted]";
+    expect(at(asked, written(yaml))).toEqual([true, false, false]);
+  });
+
+  test.each([vaulted, `[a, ${vaulted}]`, `{ a: ${vaulted} }`])(
+    "is never listed as its cipher: %s",
+    (value) => {
+      expect(refusalOf(() => at("vars", written(`secret: ${value}`)))).toMatchObject({
+        action: "open a vault value",
+        state: "the value is encrypted, and no vault password was given",
+      });
+    },
+  );
+
+  test("that is undefined stays as it is written where that is allowed, and other mistakes do not", () => {
+    const context = contextOf({}, { settings: { allowsUndefined: true } });
+    expect(at("gone", context)).toBe("{{ gone }}");
+    expect(() => at("1 / 0", context)).toThrow("a division by zero");
+  });
+});
+
+describe("a rendered string", () => {
+  test.each<[string, JsonValue]>([
+    ["{% if 1 %}True{% endif %}", true],
+    ["{% if 1 %}False{% endif %}", false],
+    ["{{ true }}\n", true],
+    ["{{ true }}\n\n", "True\n\n"],
+    ["{{ (1, 2) }}", "(1, 2)"],
+    ["{{ 4 / 2 }}", "2.0"],
+    ["{{ '' }}{{ none }}{{ [(1, 2)] }}", [[1, 2]]],
+    ["{% if 0 %}{% endif %}", ""],
+    ["[{{ 1 }}, 'true', true, null,]", [1, "true", true, null]],
+    ["{a}", "{a}"],
+    ["{{ none }}{{ [1] | map('float') | list }}{{ '' }}", [1]],
+    ["{{ none }}{{ '2026-01-02 03:04:05' | to_datetime }}", "2026-01-02 03:04:05"],
+    ["{{ [9007199254740993] | map('string') | list }}", ["9007199254740993"]],
+    ["{{ ['2026-01-02' | from_yaml - '2026-01-01' | from_yaml] }}", ["1 day, 0:00:00"]],
+    ["{{ dict(a=false) }}", { a: false }],
+    ["#jinja2: variable_start_string: '[[', variable_end_string: ']]'\n[[ 1 ]] {{ 2 }}", "1 {{ 2 }}"],
+    ["{% if 1 %}\n  a\n  {% endif %}\n{{ '\\n' }}", "  a\n  \\n"],
+    ["{a}\r\n", "{a}\r\n"],
+  ])("%j is %o", (text, value) => {
+    expect(renderText(text, span, contextOf({}))).toEqual(value);
+  });
+
+  test("keeps the type of what stands alone between what prints as nothing", () => {
+    const text = "{{ none }}{{ '' }}{{ {'most': 'inf' | float} }}{{ none }}";
+    const value = renderData(nodeOf(text), contextOf({}));
+    expect(value).toEqual({ most: Number.POSITIVE_INFINITY });
+  });
+
+  test("keeps a whole float and the keys that are no text for a variable, and not for JSON", () => {
+    const context = contextOf({});
+    const floats = nodeOf(["{{ ['{\"a\": 2.0}' | from_json] }}", "['a', {{ 2.0 }}, 2]"]);
+    expect(render(floats, context)).toStrictEqual([[{ a: 2 }], ["a", 2, 2]]);
+    expect(renderData(floats, context)).toEqual([[{ a: new Float(2) }], ["a", new Float(2), 2]]);
+    const keyed = renderData(nodeOf("{{ {80: 'a', none: 'b', 'c': 2.0} }}"), context);
+    const again = renderData(nodeOf("{{ keyed }}"), contextOf({ data: { keyed } }));
+    const text = "{{ again }} {{ again[none] }} {{ '80' in again }}";
+    expect(renderFile(text, contextOf({ data: { again } }))).toBe("{80: 'a', None: 'b', 'c': 2.0} b False");
+  });
+
+  test("gives a time to a module with a T, and to a variable without", () => {
+    const node = mapOf("at: [2026-01-02 03:04:05]");
+    expect(renderArguments(node, () => false, contextOf({}))).toEqual({ at: ["2026-01-02T03:04:05"] });
+    expect(render(node, contextOf({}))).toEqual({ at: ["2026-01-02 03:04:05"] });
+  });
+
+  test.each([
+    ["{{ {(1, 2): 3} }}", "a tuple cannot be a key of JSON"],
+    ["{{ {(1, 2): 3} | to_json }}", "a tuple cannot be a key of JSON"],
+  ])("%s is refused", (text, said) => expect(() => renderText(text, span, contextOf({}))).toThrow(said));
+});
+
+test("a template file knows Python's escapes, and the line ends of Windows count as one", () => {
+  expect(renderFile(String.raw`{{ '\x41\u0042\U00000043\104\n\d' }}`, contextOf({}))).toBe("ABCD\n\\d");
+  expect(renderFile("a\r\n\r\n", contextOf({}))).toBe("a\n");
+});
+
+describe("other hosts", () => {
+  const other = written("port: '{{ 80 }}'\nbad: '{{ gone }}'");
+  const context = contextOf(
+    {},
+    { hosts: { names: () => ["a"], context: (name) => (name === "a" ? other : undefined) } },
+  );
+
+  test.each<[string, JsonValue]>([
+    ["hostvars | list", ["a"]],
+    ["hostvars.keys() | list", ["a"]],
+    ["['a' in hostvars, 'b' in hostvars, hostvars is iterable, now is iterable]", [true, false, true, false]],
+    ["[vars.hostvars.a.port, hostvars.a.hostvars is defined]", ["80", false]],
+  ])("%s is %j", (expression, value) => expect(at(expression, context)).toEqual(value));
+});
+
+describe("what may be another next time", () => {
+  test.each([
+    ["9 | random", "random"],
+    ["now()", "now()"],
+    ["lookup('env', 'A')", 'lookup("env")'],
+    ["lookup('random_choice', 1)", 'lookup("random_choice")'],
+    ["'$A' | expandvars", "a value that may change"],
+    ["'/' | realpath", "a value that may change"],
+    ["'/gone' | fileglob", "a value that may change"],
+    ["'/' is exists", "a value that may change"],
+    ["lookup('list', 1)", undefined],
+    ["9 | random(seed=1)", undefined],
+  ])("is told of for %s as %s", (expression, what) => {
+    const onImpure = vi.fn();
+    at(expression, contextOf({}, { onImpure }));
+    expect(onImpure.mock.calls[0]?.[0]).toBe(what);
+  });
+
+  test("is rendered each time, and so is what uses it, while all else is rendered once", () => {
+    let tick = 0;
+    const openVault = vi.fn(() => "s");
+    const yaml = `secret: ${vaulted}\nsteady: "{{ 'a' }}"\nnext: "{{ now(true).second }}"\nboth: "{{ next }}{{ steady }}{{ secret }}"`;
+    const context = written(yaml, { now: () => 1000 * tick++, openVault });
+    expect([1, 2, 3].map(() => at("both", context))).toEqual(["0as", "1as", "2as"]);
+    expect(openVault).toHaveBeenCalledOnce();
+  });
+
+  test("chance reaches from the first to the last", () => {
+    const text =
+      "[10 | random, lookup('random_choice', 'a', 'b', 'c'), ('a' | password_hash('md5', salt_size=2))[:6]]";
+    expect([0, 0.999].map((n) => at(text, contextOf({}, { random: () => n })))).toEqual([
+      [0, "a", "$1$AA$"],
+      [9, "c", "$1$//$"],
+    ]);
+  });
+});
+
+test("template files share what does not depend on their own variables, and nothing else", () => {
+  const openVault = vi.fn(() => "s");
+  const context = written(
+    `secret: ${vaulted}
+steady: "{{ 'a' }}"
+direct: "{{ own }}"
+after: "{{ direct }}"
+before: "{{ own }}{{ steady }}"
+listed: "{{ query('varnames', '^own') | length }}"`,
+    { openVault },
+  );
+  const text = "{{ direct }} {{ after }} {{ before }} {{ listed }} {{ secret }}";
+  const files = [1, 2].map((own) =>
+    renderTemplateFile({ text, file: "t.j2", language: "j2", variables: { own } }, context),
+  );
+  expect(files).toEqual(["1 1 1a 1 s", "2 2 2a 1 s"]);
+  expect(openVault).toHaveBeenCalledOnce();
+});
+
+describe("a plugin", () => {
+  /** There is one of every name that is not built in, and all answer alike. */
+  function plugged(answer: (call: PluginCall) => PluginAnswer) {
+    const calls: PluginCall[] = [];
+    const plugins: Plugins = {
+      mayHave: () => true,
+      hasOwn: () => false,
+      call: (call) => {
+        calls.push(call);
+        return answer(call);
+      },
+      rolesWithVariables: () => [],
+      variables: () => undefined,
+    };
+    return { calls, plugins };
+  }
+  const giving = (value: JsonValue) => plugged(() => ({ json: JSON.stringify(value) }));
+
+  test.each<[string, JsonValue]>([
+    ["[(1, 2)]", [marked("tuple", [1, 2])]],
+    ["{'a': (1,)}", { a: marked("tuple", [1]) }],
+    [
+      "{'a': 1, 80: 2}",
+      marked("pairs", [
+        ["a", 1],
+        [80, 2],
+      ]),
+    ],
+    [
+      "{'a': 1, '80': 2}",
+      marked("pairs", [
+        ["a", 1],
+        ["80", 2],
+      ]),
+    ],
+    ["{none: 1}", marked("pairs", [[null, 1]])],
+    ["'2026-01-02 03:04:05' | to_datetime", marked("time", "2026-01-02 03:04:05")],
+    ["('30' | to_datetime('%S')) - ('00' | to_datetime('%S'))", marked("span", 30)],
+  ])("gets %s with its kind, and gives it back so", (expression, sent) => {
+    const { calls, plugins } = giving(sent);
+    const text = `{% set back = (${expression}) | theirs %}{{ back == (${expression}) }}`;
+    expect(renderFile(text, contextOf({}, { plugins }))).toBe("True");
+    expect(calls).toMatchObject([{ kind: "filter", name: "theirs", args: [sent], isBareMapping: false }]);
+  });
+
+  test("gets the variables of a host as a mapping, each with its kind", () => {
+    const { calls, plugins } = giving(1);
+    at("vars | theirs", written("80: a", { plugins }));
+    expect(calls[0]?.args).toEqual([
+      marked("pairs", [
+        ["80", "a"],
+        ["facts", { list: [1] }],
+      ]),
+    ]);
+  });
+
+  test("may give a tuple whose members have names", () => {
+    const { plugins } = giving({ ...(marked("tuple", [1, 2]) as object), named: { major: 1 } });
+    expect(renderFile("{{ (0 | theirs).major }} {{ 0 | theirs }}", contextOf({}, { plugins }))).toBe(
+      "1 (1, 2)",
+    );
+  });
+
+  test.each<[string, JsonValue, JsonValue]>([
+    ["1 is theirs", true, true],
+    ["1 is theirs", false, false],
+    ["query('theirs')", [1, 2], [1, 2]],
+    ["query('theirs')", 1, [1]],
+    ["'a' | password_hash('apr_md5_crypt')", "$apr1$", "$apr1$"],
+    ["'a' | to_yaml(default_style='|')", "|-\n  a\n", "|-\n  a\n"],
+    ["[1] | to_yaml(default_style='')", "theirs", "[1]\n"],
+    ["[1] | to_yaml", "theirs", "[1]\n"],
+  ])("in %s that answers %j gives %j", (expression, answer, value) => {
+    expect(at(expression, contextOf({}, { plugins: giving(answer).plugins }))).toEqual(value);
+  });
+
+  test.each<[string, PluginAnswer, object]>([
+    ["1 | theirs", { unknown: true }, { message: 'there is no filter "theirs"' }],
+    [
+      "gone | theirs",
+      { problem: "no", raised: "AnsibleUndefinedVariable" },
+      { message: '"gone" is undefined' },
+    ],
+    [
+      "1 | theirs",
+      { problem: "no", raised: "UndefinedError" },
+      { message: 'the filter "theirs" failed: no', says: undefined },
+    ],
+    ["1 | theirs", { problem: "AnsibleError: no", raised: "AnsibleError" }, { says: "no" }],
+    ["'a' | password_hash('other')", { json: "1" }, { message: expect.stringContaining("does not support") }],
+  ])("in %s that answers %j fails", (expression, answer, fault) => {
+    const { plugins } = plugged(() => answer);
+    expect(refusalOf(() => at(expression, contextOf({}, { plugins }))).cause).toMatchObject(fault);
+  });
+
+  test("shares its memory within a task, and not with the next", () => {
+    const { calls, plugins } = giving(1);
+    for (const context of [contextOf({}, { plugins }), contextOf({}, { plugins })])
+      at("1 | theirs | theirs", context);
+    const tasks = calls.map(({ task }) => task);
+    expect(tasks.map((task) => tasks.indexOf(task))).toEqual([0, 0, 2, 2]);
+  });
+
+  test("that looks something up gets the variables as they are written, but for what no password opens", () => {
+    const { calls, plugins } = giving([]);
+    const onImpure = vi.fn();
+    const yaml = `a: ["{{ b }}", 2.0, 2, 2026-01-02, !unsafe "{{ c }}"]\nsecret: ${vaulted}\nvars: 1\nhostvars: 1`;
+    at("query('theirs')", written(yaml, { plugins, onImpure }));
+    expect([calls[0]?.variables, calls[0]?.templates]).toEqual([
+      {
+        a: ["{{ b }}", new Float(2), 2, marked("time", "2026-01-02"), { __ansible_unsafe: "{{ c }}" }],
+        facts: { list: [1] },
+        omit: omitPlaceholder,
+        ansible_search_path: [],
+      },
+      ["a"],
+    ]);
+    expect(onImpure.mock.calls).toEqual([['lookup("theirs")']]);
+  });
+
+  test("may ask for hosts, their variables and their values", () => {
+    const { calls, plugins } = giving([]);
+    const other = written("port: '{{ 80 }}'\nbad: '{{ gone }}'");
+    const hosts = { names: () => ["a"], context: (name: string) => (name === "a" ? other : undefined) };
+    at("query('theirs')", contextOf({}, { plugins, hosts }));
+    const paths = [[], ["a"], ["b"], ["a", "port"], ["a", "bad"], ["a", "gone"]];
+    expect(paths.map((path) => calls[0]?.hostvars?.(path))).toEqual([
+      ["a"],
+      ["port", "bad", "facts"],
+      undefined,
+      "80",
+      null,
+      undefined,
+    ]);
+  });
+});
