@@ -172,11 +172,11 @@ export function namesOf(node: string, { hosts, resolved = "" }: NameSources) {
 
 function userFacts({ section }: RawFacts): JsonObject {
   const id = /uid=(\d+)(?:\(([^()]*)\))? gid=(\d+)/.exec(section("id"));
-  const [name = id?.[2] ?? "", , , , gecos = "", home = "", shell = ""] = section("user").trim().split(":");
+  const [name, , , , gecos = "", home = "", shell = ""] = section("user").trim().split(":");
   const uid = Number(id?.[1] ?? "-1");
   const gid = Number(id?.[3] ?? "-1");
   return {
-    user_id: name,
+    user_id: name || (id?.[2] ?? ""),
     user_uid: uid,
     user_gid: gid,
     user_gecos: gecos,

@@ -242,3 +242,74 @@ test("what is read becomes Ansible's facts", async () => {
     "../../golden/facts.json",
   );
 });
+
+test.each<[Read["files"], string, string[]]>([
+  [{}, "docker\n", ["docker", "container"]],
+  [{ "/proc/1/cgroup": "0::/system.slice/docker-0a1b.scope\n" }, "", ["docker", "container"]],
+  [{}, "podman\n", ["podman", "container"]],
+  [{ "/proc/1/cgroup": "1:cpu:/lxc/web\n" }, "", ["lxc", "container"]],
+  [{ "/proc/1/environ": "container=podman\0" }, "", ["podman", "container"]],
+  [{ "/proc/1/environ": "container=docker\0" }, "", ["docker", "container"]],
+  [{ "/proc/1/environ": "container=systemd-nspawn\0" }, "", ["container"]],
+  [{}, "openvz\n", ["openvz", "container"]],
+  [{}, "xen\n", ["xen"]],
+  [{ "/sys/hypervisor/type": "xen\n" }, "", ["xen"]],
+])("a host with %j and %j is a guest of %j", (files, container, guests) => {
+  expect(virtualFacts(rawOf({ files, said: { container } }))).toEqual({
+    virtualization_type: guests[0],
+    virtualization_role: "guest",
+    virtualization_tech_guest: guests,
+    virtualization_tech_host: [],
+  });
+});
+
+test.each<[Read["files"], object]>([
+  [
+    {
+      "/etc/os-release": "ID=centos\nVERSION_ID=7\n",
+      "/etc/redhat-release": "CentOS Linux release 7.9.2009 (Core)\n",
+    },
+    { distribution_version: "7.9.2009", distribution_minor_version: "9" },
+  ],
+  [
+    { "/etc/os-release": "ID=ubuntu\nVERSION_ID=24.04\n", "/etc/debian_version": "12.5\n" },
+    { distribution_version: "24.04", distribution_minor_version: "04" },
+  ],
+  [{ "/proc/1/environ": "A=init\0", "/proc/77/environ": "A=own\0" }, { env: { A: "own" } }],
+])("%j means %j", (files, facts) =>
+  expect(systemFacts(rawOf({ files, said: { date } }))).toMatchObject(facts),
+);
+
+test("a user whom passwd does not know has the name that id says", () => {
+  expect(
+    systemFacts(rawOf({ files: {}, said: { date, id: "uid=7000(eve) gid=100(users)\n" } })),
+  ).toMatchObject({
+    user_id: "eve",
+    user_uid: 7000,
+    user_gid: 100,
+  });
+});
+
+test.each<[Read["files"], object]>([
+  [
+    { "/proc/cpuinfo": "processor: 0\nphysical id: 0\nsiblings: 2\ncpu cores: 2\n" },
+    { processor_threads_per_core: 1 },
+  ],
+  [
+    { "/proc/cpuinfo": "processor: 0\nphysical id: 0\nsiblings: 20\ncpu cores: 12\n" },
+    { processor_threads_per_core: 1 },
+  ],
+  [{ "/proc/meminfo": "MemTotal: 2047 kB\n" }, { memtotal_mb: 1 }],
+])("%j is counted in whole numbers: %j", (files, facts) =>
+  expect(hardwareFacts(rawOf({ files }))).toMatchObject(facts),
+);
+
+test("a mount of which stat says only a part has no sizes", () => {
+  const read = {
+    files: { "/proc/mounts": "/dev/sda1 / ext4 rw 0 0\n" },
+    said: { mounts: "size=4096\tpath=/\n" },
+  };
+  expect(hardwareFacts(rawOf(read))["mounts"]).toEqual([
+    { mount: "/", device: "/dev/sda1", fstype: "ext4", options: "rw", uuid: "N/A", dump: 0, passno: 0 },
+  ]);
+});
