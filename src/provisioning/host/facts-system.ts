@@ -80,13 +80,12 @@ function distributionFacts({ file }: RawFacts): JsonObject {
     /\((\w[\w -]*)\)/.exec(os.VERSION ?? "")?.[1] ??
     "NA";
   const [major = "", minor] = version.split(".");
-  const debianMinor = /^\d+\.(\d+)/.exec(file("/etc/debian_version"))?.[1];
   return {
     distribution: names[id] ?? (os.NAME?.split(" ")[0] || "Linux"),
     distribution_version: version,
     distribution_major_version: major,
     distribution_release: release,
-    distribution_minor_version: id === "debian" ? (debianMinor ?? minor ?? "NA") : (minor ?? "NA"),
+    distribution_minor_version: minor ?? "NA",
     distribution_file_path: "/etc/os-release",
     distribution_file_parsed: true,
     distribution_file_variety: family,

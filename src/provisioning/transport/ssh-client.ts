@@ -214,7 +214,6 @@ function handshake({ client, settings, sock, abort, types, deadline, ...planned 
       abort.removeEventListener("abort", abandon);
       resolve();
     });
-    client.once("greeting", () => undefined);
     client.once("handshake", () => {
       greeted = true;
     });
