@@ -38,3 +38,13 @@ test.each([
 test("of a program that failed its exit code is told", () => {
   expect(said("{}", "3\n")).toBe("Failure executing fact script (site.fact), rc: 3");
 });
+
+test("a section's first line may be indented, like any", () => {
+  expect(said("[one]\na=1\n[two]\n  b=2\n")).toEqual({ one: { a: "1" }, two: { b: "2" } });
+});
+
+test("a value that holds itself is filled in ten deep, and never fills the memory", () => {
+  expect(said("[one]\na=x%(a)s\n")).toEqual({ one: { a: `${"x".repeat(11)}%(a)s` } });
+  const { one } = said(`[one]\na=${"x".repeat(20_000)}%(a)s%(a)s\n`) as { one: { a: string } };
+  expect(one.a.length).toBeLessThan(1_500_000);
+});

@@ -53,3 +53,22 @@ test("the default route is the one to everywhere with the lowest metric, and IPv
     default_ipv6: { interface: "best", gateway: "2001:0:0:1::1", address: "2001::5" },
   });
 });
+
+test("no address of the loopback's network counts as the host's, on whatever interface", () => {
+  const ip = "2: eth0    inet 127.0.1.1/8 scope host eth0\n2: eth0    inet 10.0.0.5/24 scope global eth0\n";
+  expect(facts(ip)["all_ipv4_addresses"]).toEqual(["10.0.0.5"]);
+});
+
+test("the first route may be the default one, and an interface with a link's address alone shows that", () => {
+  const zero = "0".repeat(32);
+  const files = {
+    "/proc/net/route": "Iface\neth0 00000000 0100000A 3 0 0 0 00000000\n",
+    "/proc/net/ipv6_route": `${zero} 00 ${zero} 00 20010001000200030004000500060007 00 1 0 3 eth0\n`,
+    "/proc/net/if_inet6": "fe800000000000000000000000000001 02 40 20 80 eth0\n",
+  };
+  expect(facts("2: eth0    inet6 fe80::1/64 scope link\n", files)).toMatchObject({
+    eth0: { ipv6: [{ address: "fe80::1" }] },
+    default_ipv4: { gateway: "10.0.0.1" },
+    default_ipv6: { gateway: "2001:1:2:3:4:5:6:7", address: "fe80::1" },
+  });
+});

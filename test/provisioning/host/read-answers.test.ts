@@ -8,22 +8,13 @@ import { parseListing, permissionBits } from "../../../src/provisioning/host/pat
 import type { AnswerOf, Question } from "../../../src/provisioning/host/question.ts";
 import { readAnswers } from "../../../src/provisioning/host/read-answers.ts";
 import fc from "../../support/property.ts";
+import { type Bodies, badAnswer, nonce, printed } from "./printed.ts";
 
-const nonce = "0123456789abcdef0123456789abcdef";
-/** What a host would have printed: sections with these bodies. */
-const output = (sections: Readonly<Record<string, string>>) => ({
-  stdout: Buffer.from(
-    `${nonce}\n${Object.entries(sections)
-      .map(([name, body]) => `\n${nonce} ${name}\n${body}`)
-      .join("")}\n${nonce} end\n`,
-  ),
-  stderr: Buffer.alloc(0),
-});
 function values<K extends Question["of"]>(
-  sections: Readonly<Record<string, string>>,
+  sections: Bodies,
   questions: readonly (Question & { of: K })[],
 ): AnswerOf[K][] {
-  return readAnswers(output(sections), questions).map(({ value }) => value as AnswerOf[K]);
+  return readAnswers(printed(sections), questions).map(({ value }) => value as AnswerOf[K]);
 }
 
 describe("units under systemd", () => {
@@ -37,13 +28,14 @@ describe("units under systemd", () => {
     "Id=pod.service\nNames=pod.service\nLoadState=loaded\nActiveState=active\nUnitFileState=generated\nSourcePath=/etc/containers/systemd/pod.container\n",
   ].join("\n");
   const names = ["haproxy", "mysql", "old", "off", "nope", "apt.timer", "pod"];
-  const units = values(
-    { systemd, rc: "old\n" },
-    names.map((name) => ({ of: "unit" as const, name })),
-  );
+  const units = () =>
+    values(
+      { systemd, rc: "old\n" },
+      names.map((name) => ({ of: "unit" as const, name })),
+    );
 
   test("each is found, by its name or by an alias", () => {
-    expect(units.map(({ exists, active, enabled }) => [exists, active, enabled])).toEqual([
+    expect(units().map(({ exists, active, enabled }) => [exists, active, enabled])).toEqual([
       [true, "active", "enabled"],
       [true, "failed", "disabled"],
       [true, "inactive", "enabled"],
@@ -54,8 +46,39 @@ describe("units under systemd", () => {
     ]);
   });
 
+  test.each([
+    [
+      "by its own name",
+      "Id=b.service\n\nId=a.service\nLoadState=loaded\n",
+      { Id: "a.service", LoadState: "loaded" },
+    ],
+    [
+      "by an alias",
+      "Id=b.service\n\nId=c.service\nNames=c.service a.service",
+      { Id: "c.service", Names: "c.service a.service" },
+    ],
+    [
+      "by its place, where systemd writes the name otherwise",
+      "Id=a\\x2d.service\n",
+      { Id: "a\\x2d.service" },
+    ],
+    ["not at all, where there are more than were asked for", "Id=b.service\n\nId=c.service\n", {}],
+  ])("a unit is found %s", (_how, systemd, properties) => {
+    expect(values({ systemd }, [{ of: "unit" as const, name: "a" }])[0]?.properties).toEqual(properties);
+  });
+
+  test.each([
+    ["UnitFileState=generated\nSourcePath=/etc/init.d/a", "disabled"],
+    ["UnitFileState=enabled-runtime\nSourcePath=/etc/fstab", "enabled"],
+    ["UnitFileState=linked", "disabled"],
+    ["LoadState=masked", "masked"],
+  ])("%j is %s", (state, enabled) => {
+    const [unit] = values({ systemd: `Id=a.service\n${state}\n` }, [{ of: "unit" as const, name: "a" }]);
+    expect(unit?.enabled).toBe(enabled);
+  });
+
   test("properties keep what stands behind the first =", () => {
-    expect(units[0]?.properties.ExecStart).toBe("{ path=/x ; argv[]=/x -a=b }");
+    expect(units()[0]?.properties.ExecStart).toBe("{ path=/x ; argv[]=/x -a=b }");
   });
 });
 
@@ -95,6 +118,18 @@ describe("packages", () => {
     ]);
   });
 
+  test("one that is held stays so when it is removed, and a host without a package manager has none", () => {
+    const dpkg =
+      "name=a\tversion=1\tstatus=hold ok config-files\nname=b\tversion=1\nname=c\tstatus=install ok installed\n";
+    const missing = { installed: false };
+    expect(values({ dpkg, repoquery: "name=b\n" }, ["a", "b", "c"].map(ask))).toEqual([
+      { ...missing, held: true },
+      missing,
+      missing,
+    ]);
+    expect(values({}, [ask("a")])).toEqual([missing]);
+  });
+
   test("rpm and apk", () => {
     expect(
       values(
@@ -131,6 +166,52 @@ test("a user that only a directory service knows has its groups from there", () 
       groups: ["staff", "ops"],
     },
   ]);
+});
+
+test("users and groups are what the files say; a user's own group is none of his further ones", () => {
+  const accounts =
+    "u:ann:x:1000:100:Ann:/home/ann:/bin/sh\ns:ann:$6$hash\ng:ops:x:10:bob,ann\ng:staff:x:100:\n";
+  const asked = (of: "user" | "group", ...names: string[]) =>
+    values(
+      { accounts },
+      names.map((name) => ({ of, name })),
+    );
+  const ann = { exists: true, uid: 1000, gid: 100, gecos: "Ann", home: "/home/ann", shell: "/bin/sh" };
+  expect(asked("user", "ann", "bob")).toEqual([
+    { ...ann, groups: ["ops"], primaryGroup: "staff", passwordHash: "$6$hash" },
+    { exists: false },
+  ]);
+  expect(asked("group", "ops", "staff", "ann")).toEqual([
+    { exists: true, gid: 10, members: ["bob", "ann"] },
+    { exists: true, gid: 100, members: [] },
+    { exists: false },
+  ]);
+});
+
+test("a script's answer is its own streams and exit code, also where it is asked twice", () => {
+  const questions = ["a", "b", "a"].map((arg): Question => ({ of: "script", sh: "ls", args: [arg] }));
+  const output = printed({ x0: "out", "z0 3": "", x1: "", "z1 0": "" }, { x0: "err" });
+  const first = { code: 3, stdout: Buffer.from("out"), stderr: Buffer.from("err") };
+  const second = { code: 0, stdout: Buffer.of(), stderr: Buffer.of() };
+  expect(readAnswers(output, questions).map(({ value }) => value)).toEqual([first, second, first]);
+});
+
+test.each<[Question, Bodies, string]>([
+  [{ of: "user", name: "a" }, {}, "the host has no awk, or it failed"],
+  [{ of: "user", name: "a" }, { accounts: "", noawk: "" }, "the host has no awk, or it failed"],
+  [{ of: "unit", name: "a" }, {}, "the units are missing"],
+  [{ of: "script", sh: ":", args: [] }, { x0: "" }, "a script ended without its mark"],
+  [{ of: "script", sh: ":", args: [] }, { "z0 0": "" }, "a script ended without its mark"],
+])("%j is never answered from %j", (question, sections, state) => {
+  expect(() => values(sections, [question])).toThrow(expect.objectContaining(badAnswer(state)));
+});
+
+test("output is read from any bytes that open with the mark, and from no others", () => {
+  const { stdout, stderr } = printed({ sysv: "0 a\n" });
+  const read = (bytes: Uint8Array) => readAnswers({ stdout: bytes, stderr }, [{ of: "unit", name: "a" }]);
+  expect(read(new Uint8Array(stdout))).toMatchObject([{ value: { active: "active" } }]);
+  for (const bytes of [Buffer.concat([Buffer.from("Welcome\n"), stdout]), Buffer.from(`${nonce}0`)])
+    expect(() => read(bytes)).toThrow("the output does not open with its mark");
 });
 
 describe("ls instead of stat", () => {

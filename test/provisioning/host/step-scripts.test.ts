@@ -1,9 +1,11 @@
 /** The sh of each kind of step, whole but for the functions that all share. What it does is in steps.integration.test.ts. */
 import { expect, test } from "vitest";
+import { compileQuestions } from "../../../src/provisioning/host/compile-questions.ts";
 import { compileRuns, isRepeatable } from "../../../src/provisioning/host/compile-runs.ts";
 import { compileStep, readStepResult } from "../../../src/provisioning/host/compile-step.ts";
 import { limits } from "../../../src/provisioning/host/limits.ts";
-import { safePathsSh } from "../../../src/provisioning/host/safe-paths.ts";
+import type { Question } from "../../../src/provisioning/host/question.ts";
+import { safePathsSh, vetRsyncSh } from "../../../src/provisioning/host/safe-paths.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 
 type Run = Extract<Step, { do: "run" }>;
@@ -152,4 +154,41 @@ test.each([
     elapsedMs: 5,
   });
   expect({ ...result, stdout: String(result.stdout) }).toEqual({ ...wanted, stderr: bytes, elapsedMs: 5 });
+});
+
+test("a file that is replaced must still be its owner's, unless no link was followed to read it", () => {
+  const isLookedAt = (follow: boolean) =>
+    compileStep(write({ replaces, follow })).script.includes('2>/dev/null)" = 1 ] || ours');
+  expect([true, false].map(isLookedAt)).toEqual([true, false]);
+});
+
+test("a validation has to say where the file goes", () => {
+  expect(() => compileStep(write({ validate: "visudo -c" }))).toThrow("does not say where the file goes");
+});
+
+test("rsync is held to the folder of what it sends, and to every place where it may write or link", () => {
+  const argv = ["rsync", "--link-dest=../old", "--copy-dest=/copies"];
+  const script = vetRsyncSh(argv, { path: "/from/file", sends: true }, { path: "/to/new", sends: false });
+  expect(script.match(/(?<=^vet )\S+(?= \|\| exit$)/gm)).toEqual(["/from/", "/to/new", "/to/old", "/copies"]);
+});
+
+test.each<[Question[], string[]]>([
+  [[], []],
+  [[{ of: "path", path: "/a", want: ["stat"] }], ["S()", "set -- /a"]],
+  [[{ of: "package", name: "a=1" }], ["P()", "P a"]],
+  [[{ of: "package", name: "a", wantCandidate: true }], ["P()", "P a", "PC a"]],
+  [[{ of: "unit", name: "a" }], ["U()", "U a"]],
+  [
+    [...["ann", "", "a:b"].map((name) => ({ of: "user", name }) as const), { of: "group", name: "ops" }],
+    ["A()", "PU=ann; PG=ops"],
+  ],
+  [
+    ["a", "b"].map((arg) => ({ of: "script", sh: "ls", args: [arg] })),
+    ["_asks0=ls", 'set -- a; eval "$_asks0', 'set -- b; eval "$_asks0'],
+  ],
+])("the questions %j send what they need, once, and nothing else", (questions, parts) => {
+  const { script } = compileQuestions(questions);
+  const sent = /^[SPUA]\(\)|^(P|PC|U|set --) .*|^PU=.*PG=\w*|_asks\d=\w+|set -- \w; eval "\$\w+/gm;
+  expect(script.match(sent) ?? []).toEqual(parts);
+  expect(script).toMatch(/\nm end\nm end >&2\nexit 0$/);
 });

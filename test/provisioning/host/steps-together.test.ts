@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
-import { fileKind, readDone } from "../../../src/provisioning/host/compile-files.ts";
-import { isRepeatable } from "../../../src/provisioning/host/compile-runs.ts";
+import { compileFiles, fileKind, readDone } from "../../../src/provisioning/host/compile-files.ts";
+import { compileRuns, isRepeatable } from "../../../src/provisioning/host/compile-runs.ts";
+import { limits } from "../../../src/provisioning/host/limits.ts";
 import type { PathStat } from "../../../src/provisioning/host/question.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 
@@ -17,6 +18,10 @@ test.each([
   [run("mkdir -p -- /a"), true],
   [run("mkdir -- /a"), false],
   [run("chmod 0644 /a"), false],
+  [run("rmdir -- /a"), false],
+  [run("chattr +i -- /a"), false],
+  [run("ln -f -- /b /a"), false],
+  [run("ln -sfn -- /b /a"), true],
   [run("sed -i -- /a"), false],
   [run("rm -- /a", { touches: undefined }), false],
   [run("rm -- /a", { cwd: "/b" }), false],
@@ -68,4 +73,32 @@ test("what is done is all, or what is printed", () => {
   const stdout = Buffer.from("done 0\nundone 1\ndone 2\n");
   expect([...readDone(3, { code: 0, stdout })]).toEqual([0, 1, 2]);
   expect([...readDone(3, { code: 1, stdout })]).toEqual([0, 2]);
+});
+
+test.each<[object, PathStat | "nothing", string[]]>([
+  [{}, "nothing", []],
+  [{ owner: "ann" }, "nothing", ["chown -- ann ./a"]],
+  [{ group: "staff" }, "nothing", ["chown -- :staff ./a"]],
+  [{}, file, ["stat -c %u ./a", "chown -- 1:2 ./a"]],
+  [{ follow: true }, file, ["stat -c %u ./a", "chown -- 1:2 ./a"]],
+  [{ follow: false }, file, ["chown -- 1:2 ./a"]],
+])("files with %j over %j see to their owners by %j", (more, before, commands) => {
+  const bytes = Buffer.from("x");
+  const step = { do: "write", why: "x", path: "/d/a", from: { bytes }, ...more } as const;
+  const script = compileFiles([{ step, bytes, before }]);
+  expect(script.match(/(stat -c %u|chown -- \S+) \.\/a/g) ?? []).toEqual(commands);
+  // Only a file that was there has an ACL to keep.
+  expect(script.includes("setfacl")).toBe(before !== "nothing");
+});
+
+test("one command gets no more paths than it takes, and no more bytes, were each character three", () => {
+  const sizesOf = (paths: readonly string[]): number[] => {
+    const step = run(`rm -- ${paths.join(" ")}`) as Extract<Step, { do: "run" }>;
+    return (compileRuns([[step]]).match(/rm -- \/[^&;]*/g) ?? []).map((call) => call.split(" /").length - 1);
+  };
+  const many = Array.from({ length: limits.argumentCount + 1 }, (_, at) => `/${at}`);
+  expect(sizesOf(many)).toEqual([limits.argumentCount, 1]);
+  const quarter = `/${"x".repeat((limits.argumentBytes / 4 - 1) / 3 - 1)}`;
+  expect(sizesOf(Array(4).fill(quarter))).toEqual([4]);
+  expect(sizesOf([...Array(3).fill(quarter), `${quarter}x`, ...Array(3).fill(quarter)])).toEqual([3, 3, 1]);
 });

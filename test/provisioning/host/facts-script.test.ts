@@ -1,0 +1,114 @@
+/** Which parts of the facts are asked for, and how a host's output is taken apart. */
+import { describe, expect, test } from "vitest";
+import { readBaseFacts } from "../../../src/provisioning/host/base-facts.ts";
+import { kindsWanted, unknownSubsets } from "../../../src/provisioning/host/fact-subsets.ts";
+import { gatherFactsScript, readGatheredFacts } from "../../../src/provisioning/host/facts-script.ts";
+import { type Bodies, badAnswer, contents, printed } from "./printed.ts";
+
+test.each([
+  [[], ["network", "hardware", "virtual", "local"]],
+  [["!hardware"], ["local"]],
+  [["!min", "mounts"], ["hardware"]],
+  [
+    ["all", "!network"],
+    ["hardware", "virtual", "local"],
+  ],
+])("the subset %j means %j", (subset, kinds) => expect([...kindsWanted(subset)]).toEqual(kinds));
+
+test("a subset has one of Ansible's names, unless it is left out", () => {
+  expect(unknownSubsets(["min", "mounts", "", "colour", "!colour"])).toEqual(["", "colour"]);
+});
+
+test.each(["network", "hardware", "local"])("what %s alone needs is run for it alone", (kind) => {
+  const { script } = gatherFactsScript(["!min", kind]);
+  const marks = { network: "ip -o addr", hardware: "ls -l /dev/disk", local: "/etc/ansible/facts.d" };
+  expect(Object.entries(marks).flatMap(([name, words]) => (script.includes(words) ? [name] : []))).toEqual([
+    kind,
+  ]);
+  expect(script).toContain(`head -q -c ${2 ** 20} `);
+});
+
+describe("gathered facts", () => {
+  const read = (sections: Bodies) => readGatheredFacts(printed({ date: "epoch=0\n", ...sections }), 0);
+  const [hostname, hostKey] = ["/proc/sys/kernel/hostname", "/etc/ssh/ssh_host_rsa_key.pub"];
+
+  test.each([
+    ["", [], ["min"]],
+    ["local", ["local"], ["min"]],
+    ["network", ["interfaces"], ["min", "network"]],
+    ["hardware virtual", ["mounts", "virtualization_type"], ["min", "hardware", "virtual"]],
+    ["network hardware virtual local", ["interfaces", "mounts", "virtualization_type", "local"], ["all"]],
+  ])("of the kinds %j hold %j", (kinds, names, gather_subset) => {
+    const facts = read({ kinds: `${kinds}\n` });
+    expect(["interfaces", "mounts", "virtualization_type", "local"].filter((name) => name in facts)).toEqual(
+      names,
+    );
+    expect(facts).toMatchObject({ gather_subset, module_setup: true });
+  });
+
+  test.each<[string, Bodies]>([
+    ["together", { files: `${hostKey}\n${hostname}\n`, contents: contents("ssh-rsa AAAA\n", "web1\n") }],
+    [
+      "one by one",
+      {
+        files: `${hostKey}\n${hostname}\n`,
+        [`one ${hostKey}`]: "ssh-rsa AAAA\n",
+        [`one ${hostname}`]: "web1\n",
+      },
+    ],
+  ])("come from files that are read %s; what is not there is empty", (_how, sections) => {
+    expect(read(sections)).toMatchObject({
+      hostname: "web1",
+      ssh_host_key_rsa_public: "AAAA",
+      kernel: "",
+      machine: "",
+    });
+  });
+
+  test.each<[Bodies, string]>([
+    [{ files: `${hostname}\n`, contents: "we" }, "a fact's file has no end"],
+    [{ date: "epoch=soon\n" }, "its date is no date"],
+    [{ date: "epoch=253402300800\n" }, "its date is no date"],
+  ])("are never made of %j", (sections, state) => {
+    expect(() => read(sections)).toThrow(expect.objectContaining(badAnswer(state)));
+  });
+
+  test("are never made of output that is cut off", () => {
+    const { stdout, stderr } = printed({ date: "epoch=0\n" });
+    expect(() => readGatheredFacts({ stdout: stdout.subarray(0, -1), stderr }, 0)).toThrow(
+      expect.objectContaining(badAnswer("the facts were cut off")),
+    );
+  });
+
+  test("know the last second of the year 9999", () => {
+    expect(read({ date: "epoch=253402300799\n" })["date_time"]).toMatchObject({
+      iso8601: "9999-12-31T23:59:59Z",
+    });
+  });
+});
+
+describe("the base facts", () => {
+  const said =
+    "machine=aarch64\nid=1000\nann\nhome=/home/ann\nroot_home=/root\nmachine_id=abc\nservice_manager=upstart\npackage_manager=dnf\ntool=curl\ntool=git\nend=\n";
+
+  test("are what the host says", () => {
+    expect(readBaseFacts(Buffer.from(said))).toEqual({
+      machine: "aarch64",
+      uid: 1000,
+      user: "ann",
+      home: "/home/ann",
+      rootHome: "/root",
+      machineId: "abc",
+      serviceManager: "upstart",
+      packageManager: "dnf",
+      tools: ["curl", "git"],
+    });
+    expect(readBaseFacts(Buffer.from(said.replace("=abc", "=")))).not.toHaveProperty("machineId");
+  });
+
+  test.each(["end=\n", "id=1000\n"])("are a bad answer without %j", (line) => {
+    expect(() => readBaseFacts(Buffer.from(said.replace(line, "")))).toThrow(
+      expect.objectContaining(badAnswer("the host's base facts were cut off")),
+    );
+  });
+});

@@ -1,0 +1,19 @@
+/** What a host would have printed for a script of ours: sections with these bodies. */
+export const nonce = "0123456789abcdef0123456789abcdef";
+export type Bodies = Readonly<Record<string, string>>;
+
+const streamOf = (sections: Bodies): string =>
+  Object.entries({ ...sections, end: "" })
+    .map(([name, body]) => `\n${nonce} ${name}\n${body}`)
+    .join("");
+
+export const printed = (stdout: Bodies, stderr: Bodies = {}) => ({
+  stdout: Buffer.from(`${nonce}\n${streamOf(stdout)}`),
+  stderr: Buffer.from(streamOf(stderr)),
+});
+
+/** Contents of files, as one `head` prints them with its environment behind each. */
+export const contents = (...texts: readonly string[]): string =>
+  texts.map((text) => `${text}N=${nonce}\0`).join("");
+
+export const badAnswer = (state: string) => ({ code: "bad-answer", state });
