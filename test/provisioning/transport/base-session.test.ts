@@ -1,43 +1,71 @@
-import { describe, expect, test } from "vitest";
-import { BaseSession } from "../../../src/provisioning/transport/base-session.ts";
+import {
+  chmodSync,
+  chownSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setImmediate as turn } from "node:timers/promises";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import type { HttpAnswer, HttpRequest } from "../../../src/provisioning/host/question.ts";
+import { BaseSession, type Network } from "../../../src/provisioning/transport/base-session.ts";
 import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
 import { type Launch, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
+import { spawnChannel } from "../../../src/provisioning/transport/local-channel.ts";
+import { openSession } from "../../../src/provisioning/transport/open-session.ts";
+import { ScriptedHost } from "./scripted-host.ts";
+import { ask, localPlan, step } from "./sessions.ts";
+
+vi.mock("../../../src/provisioning/transport/local-channel.ts");
 
 const sudo = (user: string): Become => ({ user, method: "sudo" });
 
-/** Which programs are started for these shells. */
-async function launchesOf(loginUser: string, wanted: readonly (Become | null)[]): Promise<Launch[]> {
+/** A session whose hosts are played, one a channel. */
+function played(loginUser = "ann", network: Partial<Network> = {}) {
   const launches: Launch[] = [];
+  const hosts: ScriptedHost[] = [];
+  const close = vi.fn(async () => undefined);
+  const notAsked = () => Promise.reject(new Error("not asked here"));
+  const openChannel = async (launch: Launch) => {
+    const host = new ScriptedHost();
+    launches.push(launch);
+    hosts.push(host);
+    return host;
+  };
   const session = new BaseSession({
     key: "a",
-    plan: {
-      name: "a",
-      connection: "local",
-      host: "a",
-      connectTimeoutMs: 1000,
-      hostKeyChecking: "strict",
-    },
+    plan: localPlan,
     loginUser,
-    openChannel: async (launch) => {
-      launches.push(launch);
-      return {
-        write: async () => undefined,
-        listen: () => undefined,
-        hold: () => undefined,
-        end: () => undefined,
-        close: () => undefined,
-      };
-    },
-    network: {
-      dial: () => Promise.reject(new Error("not asked here")),
-      http: () => Promise.reject(new Error("not asked here")),
-      tcp: () => Promise.reject(new Error("not asked here")),
-    },
-    close: async () => undefined,
+    openChannel,
+    network: { dial: notAsked, http: notAsked, tcp: notAsked, ...network },
+    close,
   });
+  onTestFinished(() => session.close());
+  /** The far end of that channel, once it has been spoken to. */
+  const hostAt = async (at: number): Promise<ScriptedHost> => {
+    await vi.waitFor(() => expect(hosts[at]?.written).toBeTruthy(), { interval: 1, timeout: 30_000 });
+    await turn();
+    return hosts[at] as ScriptedHost;
+  };
+  return { session, launches, hosts, hostAt, close };
+}
+
+/** Which programs are started for these shells. */
+async function launchesOf(loginUser: string, wanted: readonly (Become | null)[]): Promise<Launch[]> {
+  const { session, launches } = played(loginUser);
   for (const become of wanted) await session.shell(become);
-  await session.close();
   return launches;
+}
+
+function newFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), "provision-session-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  return folder;
 }
 
 describe("shells of a session", () => {
@@ -61,4 +89,170 @@ test.each([
   [{ method: "sudo", exe: "/opt/'my tools'/sudo" }, /^exec '\/opt\/my tools\/sudo' -H /],
 ] as const)("a program to become somebody may be several words: %j", (become, command) => {
   expect(launchOf({ user: "root", ...become }).command).toMatch(command);
+});
+
+test.each([
+  ["all", [true, true, true]],
+  ["non-root", [false, false, true]],
+] as const)("%s shells are left to be opened anew: of the login, root and www %j", async (whose, left) => {
+  const { session, hosts } = played();
+  const shells = [
+    await session.shell(null),
+    await session.shell(sudo("root")),
+    await session.shell(sudo("www")),
+  ];
+  expect(shells.map(({ user }) => user)).toEqual(["ann", "root", "www"]);
+  await session.retireShells(whose);
+  await turn();
+  expect(hosts.map(({ isClosed }) => isClosed)).toEqual(left);
+});
+
+test("a program runs as the user that is asked for, and root needs no sudo to be root", async () => {
+  const { session, launches } = played("root");
+  for (const user of ["root", "www"]) await session.program({ script: "id" }, sudo(user));
+  expect(launches).toEqual([launchOf(null), launchOf(sudo("www"))]);
+});
+
+test("each message, program, request and port that is tried counts as a round trip", async () => {
+  const { session, hostAt } = played("ann", {
+    http: async () => ({ status: 200 }) as HttpAnswer,
+    tcp: async () => ({ open: true }),
+  });
+  const sent = (await session.shell(null)).exchange([ask("one"), ask("two")]);
+  const host = await hostAt(0);
+  host.greets();
+  for (const id of [1, 2]) host.marks(`end ${id} 0`);
+  await sent;
+  await session.program({ script: "id" }, null);
+  await session.http({} as HttpRequest);
+  await session.tcp({ host: "db", port: 1, timeoutMs: 1 });
+  expect([session.key, session.roundTrips]).toEqual(["a", 4]);
+});
+
+test("a long body is kept until a script has taken it or the session ends, and the user's own files stay", async () => {
+  const folder = newFolder();
+  for (const name of ["taken", "left", "own"]) writeFileSync(join(folder, name), "");
+  const http = async ({ url }: HttpRequest) => ({ file: { file: join(folder, url) } }) as HttpAnswer;
+  const { session, hostAt } = played("ann", { http });
+  for (const url of ["taken", "left"]) await session.http({ url } as HttpRequest);
+  const sent = (await session.shell(null)).exchange(
+    ["taken", "own"].map((name) => step("cat", { stream: { from: join(folder, name), sizeBytes: 0 } })),
+  );
+  const host = await hostAt(0);
+  host.greets();
+  for (const id of [1, 2]) host.finishes(id);
+  await sent;
+  expect(readdirSync(folder).sort()).toEqual(["left", "own"]);
+  await session.close();
+  expect(readdirSync(folder)).toEqual(["own"]);
+});
+
+test("a shell that is cut off in the middle of a message is ended by the next session, as its user", async () => {
+  const [first, next] = [played(), played()];
+  await first.session.shell(null);
+  const cut = (await first.session.shell(sudo("www"))).exchange([step("sleep 9")]).catch(String);
+  const host = await first.hostAt(1);
+  host.greets();
+  host.ends(null);
+  await cut;
+  const left = first.session.leftBehind();
+  expect(left).toEqual([{ become: sudo("www"), process: { pid: "42", startedAt: "777" } }]);
+  const ended = next.session.endShells(left);
+  const other = await next.hostAt(0);
+  expect([next.launches, other.written]).toEqual([
+    [launchOf(sudo("www"))],
+    expect.stringContaining("= 777 ] && kill -KILL 42"),
+  ]);
+  other.greets();
+  other.marks("end 1 0");
+  await ended;
+});
+
+test("an interrupt ends what runs in shells and beside them", async () => {
+  const { session, hosts, hostAt } = played();
+  void (await session.shell(null)).exchange([step("sleep 9")]).catch(String);
+  (await hostAt(0)).greets();
+  const program = await session.program({ script: "sleep 9" }, null);
+  session.interrupt();
+  await turn();
+  expect([hosts[1]?.isClosed, hosts[2]?.written]).toEqual([
+    true,
+    expect.stringContaining("kill -KILL -40 42"),
+  ]);
+  expect(await program.code()).toBe(-1);
+});
+
+test("a session that is closed leaves its shells, waits for its connection, and opens nothing more", async () => {
+  const { session, hosts, close } = played();
+  const shell = await session.shell(null);
+  let hasLeft = false;
+  close.mockImplementationOnce(async () => {
+    await turn();
+    hasLeft = true;
+  });
+  await session.close();
+  expect(hasLeft).toBe(true);
+  const gone = { code: "connection-lost", state: "the connection was closed" };
+  await expect(shell.exchange([ask(":")])).rejects.toMatchObject(gone);
+  await expect(session.program({ script: ":" }, null)).rejects.toMatchObject(gone);
+  expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true]);
+});
+
+test.each([
+  [undefined, []],
+  ["ann", ["--user", "ann"]],
+])("a container is entered as %s by docker exec %j", async (user, words) => {
+  const spawn = vi.mocked(spawnChannel).mockReset().mockResolvedValue(new ScriptedHost());
+  const session = await openSession({ ...localPlan, connection: "docker", host: "box", user });
+  await session.program({ script: "id" }, null);
+  expect(spawn.mock.calls).toEqual([
+    ["docker", ["exec", "-i", ...words, "box", "/bin/sh", "-c", "exec /bin/sh"]],
+  ]);
+});
+
+test("no session is opened for a run that was interrupted", async () => {
+  await expect(openSession(localPlan, AbortSignal.abort("interrupted"))).rejects.toBe("interrupted");
+});
+
+describe("a file that is fetched", () => {
+  /** Of six bytes at most. */
+  async function fetched(folder: string, pieces: readonly string[], code: number | null) {
+    const { session, hostAt } = played();
+    const done = session.download("/etc/key", join(folder, "key"), { maxBytes: 6 });
+    const host = await hostAt(0);
+    host.goes();
+    for (const piece of pieces) host.out(piece);
+    host.ends(code);
+    const problem = await done.catch((error: { code: string }) => error.code);
+    const files = readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), "utf8")]);
+    return { problem, files, isClosed: host.isClosed };
+  }
+
+  test("is there whole, with the mode of any new file", async () => {
+    const folder = newFolder();
+    expect(await fetched(folder, ["one", "two"], 0)).toEqual({ files: [["key", "onetwo"]], isClosed: true });
+    writeFileSync(join(folder, "other"), "");
+    expect(statSync(join(folder, "key")).mode).toBe(statSync(join(folder, "other")).mode);
+  });
+
+  test("keeps owner and mode of the one that it replaces", async () => {
+    const folder = newFolder();
+    const key = join(folder, "key");
+    writeFileSync(key, "old");
+    chmodSync(key, 0o640);
+    if (process.getuid?.() === 0) chownSync(key, 1, 2);
+    const { mode, uid, gid } = statSync(key);
+    expect((await fetched(folder, ["new"], 0)).files).toEqual([["key", "new"]]);
+    expect(statSync(key)).toMatchObject({ mode, uid, gid });
+  });
+
+  test.each([
+    ["output-too-large", ["one", "four"], 0],
+    ["transfer-failed", ["one"], 1],
+    ["connection-lost", ["one"], null],
+  ])("leaves the old one, and nothing beside it, after %s", async (problem, pieces, code) => {
+    const folder = newFolder();
+    writeFileSync(join(folder, "key"), "old");
+    expect(await fetched(folder, pieces, code)).toEqual({ problem, files: [["key", "old"]], isClosed: true });
+  });
 });

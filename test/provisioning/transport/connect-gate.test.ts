@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { paced } from "../../../src/provisioning/transport/connect-gate.ts";
+import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { DroppedError } from "../../../src/provisioning/transport/ssh-problems.ts";
 
 test("a server that drops connects is asked by as many at once as it takes", async () => {
@@ -22,4 +23,32 @@ test("a server that drops connects is asked by as many at once as it takes", asy
   await Promise.all(Array.from({ length: 100 }, connectInTheEnd));
   expect(drops).toBeGreaterThan(0);
   expect(drops).toBeLessThan(10);
+});
+
+test.each([
+  [1, limits.connectsInFlight - 1],
+  [limits.connectsInFlight + 1, 1],
+])("after %d drops %d connect at once, and all again when none is under way", async (drops, most) => {
+  const address = `${drops} drops`;
+  const mostAtOnce = async (): Promise<number> => {
+    let [underWay, seen] = [0, 0];
+    const connect = async (): Promise<void> => {
+      seen = Math.max(seen, ++underWay);
+      await new Promise(setImmediate);
+      underWay--;
+    };
+    await Promise.all(Array.from({ length: 20 }, () => paced(address, connect)));
+    return seen;
+  };
+  const slow = Promise.withResolvers<void>();
+  const first = paced(address, () => slow.promise);
+  const dropped = Array.from({ length: drops }, () =>
+    paced(address, () => Promise.reject(new DroppedError())).catch(String),
+  );
+  await dropped[0];
+  const crowd = mostAtOnce();
+  slow.resolve();
+  expect(await crowd).toBe(most);
+  await Promise.all([first, ...dropped]);
+  expect(await mostAtOnce()).toBe(limits.connectsInFlight);
 });

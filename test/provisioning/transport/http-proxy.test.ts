@@ -59,15 +59,22 @@ test("what follows the proxy's answer belongs to the tunnel", async () => {
   expect(heard).toEqual([
     "CONNECT [::1]:443 HTTP/1.1\r\nHost: [::1]:443\r\nProxy-Authorization: Basic x\r\n\r\n",
   ]);
-  expect(String(socket.read())).toBe("x");
+  expect([String(socket.read()), socket.listenerCount("data")]).toEqual(["x", 0]);
 });
 
 test.each([
   ["with HTTP/1.1 407 Who", ["HTTP/1.1 407 Who\r\nA: b\r\n\r\n"]],
   ["has no end", ["x".repeat(17_000)]],
+  ["hung up", ["x".repeat(16 * 1024), null]],
   ["hung up", ["HTTP/1.1 200 OK\r\n", null]],
 ])("there is no tunnel: %s", async (words, answers) => {
   await expect(throughProxy(answers).opened).rejects.toThrow(words);
+});
+
+test("a connection to the proxy that breaks is told", async () => {
+  const { socket, opened } = throughProxy([]);
+  socket.destroy(new Error("reset"));
+  await expect(opened).rejects.toThrow("reset");
 });
 
 test("a silent proxy is left when the request is given up", async () => {

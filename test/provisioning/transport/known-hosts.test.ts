@@ -53,6 +53,15 @@ describe("known_hosts", () => {
     expect(judgeHostKey(parseKnownHosts(text), "web1", key).is).toBe(is);
   });
 
+  test("lines are told by their numbers; comments, unknown markers and half lines are none", () => {
+    const text =
+      "#web1 a b\n\n@odd web1 a b\nweb1 a\n@revoked web1\n@cert-authority * a b\n  web1 c d comment\n";
+    expect(parseKnownHosts(text)).toEqual([
+      { marker: "@cert-authority", hosts: "*", keyType: "a", key: "b", line: 6 },
+      { marker: "", hosts: "web1", keyType: "c", key: "d", line: 7 },
+    ]);
+  });
+
   test("a port beside 22 is part of the name", () => {
     expect([listedName("Web1", 22), listedName("web1", 2222)]).toEqual(["web1", "[web1]:2222"]);
     expect(judgeHostKey(parseKnownHosts(line("[web1]:2222", key)), "[web1]:2222", key).is).toBe("known");

@@ -1,5 +1,5 @@
 import { PassThrough } from "node:stream";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { listenTo } from "../../../src/provisioning/transport/listen.ts";
 
@@ -22,6 +22,13 @@ describe("listening to what a peer says by itself", () => {
 
   test("ends when the peer has ended", async () => {
     expect(await hear("ready", longMs, (peer) => peer.end("bye"))).toBe("bye");
+  });
+
+  test("ends with the peer's last word also where our side stays open, and leaves no timer", async () => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    expect(await hear("ready", longMs, (peer) => peer.push(null))).toBe("");
+    expect(vi.getTimerCount()).toBe(0);
   });
 
   test("ends when the connection is lost", async () => {

@@ -33,6 +33,11 @@ function live() {
   return { hosts, told, shell };
 }
 
+/** The pause for a killed shell's last words runs on the test's clock too. */
+vi.mock("node:timers/promises", () => ({
+  setTimeout: (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
+}));
+
 test("messages wait for each other, on one connection", async () => {
   const { hosts, told, shell } = live();
   shell.open();
@@ -71,8 +76,10 @@ describe("a frame that hangs", () => {
     expect(hosts[1]?.written).toMatch(/^\{ kill -TERM -40 42 .*\nkill -KILL -40 42 /);
     expect(hosts[0]?.isClosed).toBe(false);
     hosts[1]?.marks("end 1 0");
-    await vi.waitFor(() => expect(hosts[0]?.isClosed).toBe(true), 30_000);
-    await elapse(0);
+    await elapse(limits.lateWordsMs - 1);
+    expect(hosts[0]?.isClosed).toBe(false);
+    await elapse(1);
+    expect(hosts[0]?.isClosed).toBe(true);
     expect(hosts[1]?.written).toContain("_ok=0\n{ _a 2 next");
     hosts[1]?.marks("end 2 0");
     hosts[1]?.marks("skip 3 0");
@@ -88,8 +95,25 @@ describe("a frame that hangs", () => {
     hosts[0]?.finishes(1);
     hosts[0]?.marks("begin 2 0");
     hosts[1]?.marks("end 1 0");
+    await elapse(limits.lateWordsMs);
     await sent;
     expect(hosts[1]?.written).not.toContain("_s 2 b");
+  });
+
+  test("is killed once, and fails what stands behind it although the frames before it went well", async () => {
+    const { hosts, shell } = live();
+    const sent = shell.exchange([ask("a"), step("b", { timeoutMs: 100 }), ask("c")]).catch(String);
+    await elapse(0);
+    hosts[0]?.marks("end 1 0");
+    await elapse(100);
+    hosts[1]?.marks("end 1 0");
+    await elapse(limits.lateWordsMs);
+    expect(hosts.map(({ written }) => written.match(/^_ok=\d/gm))).toEqual([["_ok=1"], ["_ok=1", "_ok=0"]]);
+    hosts[1]?.ends(null);
+    await sent;
+    void shell.exchange([ask("d")]);
+    await elapse(0);
+    expect(hosts[2]?.written).toMatch(/^exec /);
   });
 });
 
@@ -110,6 +134,39 @@ describe("a daemon that holds a step's output", () => {
     expect(made.hosts.map(({ isClosed }) => isClosed)).toEqual([false, false]);
     made.shell.close();
     expect(made.hosts.map(({ isClosed }) => isClosed)).toEqual([true, true]);
+  });
+
+  test("with frames behind it has its shell killed, and they go on in the one that killed it", async () => {
+    const { hosts, shell } = live();
+    const sent = shell.exchange([step("daemon &"), step("next")]);
+    await elapse(0);
+    for (const mark of ["begin 1 0", "end 1 0"]) hosts[0]?.marks(mark);
+    await elapse(limits.cleanTimeoutMs);
+    expect(hosts[1]?.written).toMatch(/^\{ kill -KILL 42 /);
+    hosts[1]?.marks("end 1 0");
+    await elapse(limits.lateWordsMs);
+    expect(hosts[1]?.written).toContain("_ok=1\n{ _s 2 next");
+    hosts[1]?.finishes(2);
+    expect(brief(await sent)).toEqual(["0:|", "0:|"]);
+    expect(hosts.map(({ isClosed }) => isClosed)).toEqual([false, false]);
+  });
+
+  test("keeps no interrupt from the step that its killed shell had begun", async () => {
+    const { hosts, shell } = live();
+    const sent = shell.exchange([step("daemon &"), step("next")]);
+    await elapse(0);
+    hosts[0]?.marks("end 1 0");
+    await elapse(limits.cleanTimeoutMs);
+    for (const mark of ["clean 1 0", "begin 2 0"]) hosts[0]?.marks(mark);
+    hosts[1]?.marks("end 1 0");
+    await elapse(limits.lateWordsMs);
+    shell.interrupt();
+    await elapse(0);
+    expect(hosts[2]?.written).toMatch(/^\{ kill -TERM -40 42 /);
+    hosts[2]?.marks("end 1 0");
+    await elapse(limits.lateWordsMs);
+    expect(brief(await sent)).toEqual(["0:|", "T:"]);
+    expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true, true, false]);
   });
 
   test("loses it once there are too many: sshd has room for ten", async () => {
@@ -150,4 +207,27 @@ test("a shell that is to be fresh is left once what was given to it before is do
   expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true, false]);
   hosts[1]?.marks("end 1 0");
   await next;
+});
+
+test("a shell is opened once, however often that is asked for, and anew after it was left", async () => {
+  const { hosts, shell } = live();
+  shell.open();
+  shell.open();
+  shell.retire();
+  await elapse(0);
+  void shell.exchange([ask("one")]);
+  await elapse(0);
+  shell.open();
+  expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true, false]);
+});
+
+test("a shell that cannot be opened tells that to the first message, and the next one tries again", async () => {
+  let tries = 0;
+  const shell = new LiveShell("root", () => Promise.reject(`try ${++tries}`), {
+    message: vi.fn(),
+    taken: vi.fn(),
+  });
+  shell.open();
+  await elapse(0);
+  for (const reason of ["try 1", "try 2"]) await expect(shell.exchange([ask("one")])).rejects.toBe(reason);
 });

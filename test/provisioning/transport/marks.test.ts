@@ -25,6 +25,57 @@ function readAll(bytes: Buffer, cuts: readonly number[]) {
   return seen;
 }
 
+function listening() {
+  const heard: string[] = [];
+  const reader = new MarkReader("N", {
+    data: (bytes) => heard.push(bytes.toString()),
+    mark: (words) => heard.push(`<${words}>`),
+  });
+  return { heard, reader };
+}
+
+test.each([
+  [["a\nN end 1\nb"], ["a", "<end,1>", "b"]],
+  [
+    ["a\nN en", "d 1\n"],
+    ["a", "<end,1>"],
+  ],
+  [
+    ["a\n", "N", " end\n"],
+    ["a", "<end>"],
+  ],
+  [
+    ["a\n\n", "N end\n"],
+    ["a\n", "<end>"],
+  ],
+  [["a\nb"], ["a\nb"]],
+  [
+    ["a\nN", "o"],
+    ["a", "\nNo"],
+  ],
+])("%j is heard as %j: only what may begin a mark is held back", (chunks, wanted) => {
+  const { heard, reader } = listening();
+  for (const chunk of chunks) reader.feed(Buffer.from(chunk));
+  expect(heard).toEqual(wanted);
+});
+
+test("what was held back is given out once when nothing more is coming", () => {
+  const { heard, reader } = listening();
+  reader.feed(Buffer.from("a\nN"));
+  reader.flush();
+  reader.flush();
+  expect(heard).toEqual(["a", "\nN"]);
+});
+
+test.each([
+  ["", "''"],
+  ["-a-", "'\\055a-'"],
+  ["a-", "'a-'"],
+  ["5% it's\\\0.", "'5%% it'\\''s\\\\\\000.'"],
+])("printf gives %j back from %s", (text, format) => {
+  expect(printfFormat(Buffer.from(text)).toString()).toBe(format);
+});
+
 describe("marks", () => {
   test("data and marks are the same however the stream is cut", () => {
     const body = fc.oneof(

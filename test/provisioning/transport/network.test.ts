@@ -1,14 +1,27 @@
 /** Redirects and failures of a host's network, with the single requests played; what users are told of ssh. */
-import { describe, expect, test, vi } from "vitest";
+import { getEventListeners } from "node:events";
+import { connect } from "node:net";
+import { PassThrough } from "node:stream";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
 import { requestOnce } from "../../../src/provisioning/transport/http-request.ts";
 import { limits } from "../../../src/provisioning/transport/limits.ts";
-import { networkOver, unlessAborted } from "../../../src/provisioning/transport/network.ts";
+import { dialDirectly, networkOver, unlessAborted } from "../../../src/provisioning/transport/network.ts";
 import { noShell } from "../../../src/provisioning/transport/shell-problems.ts";
-import { DroppedError, dialFailed, loginFailed } from "../../../src/provisioning/transport/ssh-problems.ts";
+import {
+  DroppedError,
+  dialFailed,
+  jumpCircle,
+  loginEnded,
+  loginFailed,
+  timedOut,
+  unresolvedInTime,
+} from "../../../src/provisioning/transport/ssh-problems.ts";
 import type { SshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
 
 vi.mock("../../../src/provisioning/transport/http-request.ts", () => ({ requestOnce: vi.fn() }));
+
+vi.mock("node:net", async (real) => ({ ...(await real<object>()), connect: vi.fn() }));
 
 const failing = (error: unknown) =>
   networkOver(
@@ -66,6 +79,17 @@ describe("a redirect", () => {
     ]);
   });
 
+  test.each([
+    [303, ["Accept"]],
+    [307, ["Content-Type", "Accept"]],
+  ])("%d of a POST keeps %j: what tells of a body goes with it", async (status, names) => {
+    const { next } = await followed(status, {
+      method: "POST",
+      headers: { "Content-Type": "a", Accept: "b" },
+    });
+    expect(Object.keys(next?.headers ?? {})).toEqual(names);
+  });
+
   test("without end is given up", async () => {
     const { last, count } = await followed(302, {}, "/", true);
     expect(last).toMatchObject({ status: -1, failure: `more than ${limits.redirects} redirects` });
@@ -87,6 +111,63 @@ test.each<[unknown, object]>([
   });
 });
 
+test.each([
+  ["is answered", { status: 200, headers: {} }, 7],
+  ["fails", undefined, 7],
+  ["is led in a circle", { status: 302, headers: { location: "/" } }, 7 * (limits.redirects + 1)],
+])("a request that %s is told how long all of it took", async (_how, answer, elapsedMs) => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  vi.advanceTimersByTime(100);
+  vi.mocked(requestOnce)
+    .mockReset()
+    .mockImplementation(async () => {
+      vi.advanceTimersByTime(7);
+      if (answer === undefined) throw new Error("reset");
+      return { ...answer, body: new Uint8Array() };
+    });
+  const request = { url: "http://a/", method: "GET", headers: {}, timeoutMs: 60_000 };
+  expect(await failing("unused").http(request as HttpRequest, {})).toMatchObject({ elapsedMs });
+});
+
+test.each([
+  [undefined, undefined],
+  [{ pattern: "SSH", forMs: 60_000 }, Buffer.from("SSH-2.0")],
+])("a port that is open is listened to as %j says, and left", async (listen, said) => {
+  const peer = new PassThrough();
+  peer.write("SSH-2.0");
+  const dial = async () => peer;
+  expect(await networkOver(dial, dial).tcp({ host: "h", port: 1, timeoutMs: 60_000, listen })).toEqual({
+    open: true,
+    said,
+  });
+  expect(peer.destroyed).toBe(true);
+  expect(() => peer.emit("error", new Error("reset"))).not.toThrow();
+});
+
+test.each([
+  [false, "too late"],
+  [true, "connected"],
+])(
+  "a dial that is given up ends its socket, unless that is connected (%s) and the caller's",
+  async (isConnected, end) => {
+    const [socket, giveUp] = [new PassThrough(), new AbortController()];
+    vi.mocked(connect).mockReturnValue(socket as never);
+    const dialled = dialDirectly("h", 1, giveUp.signal).then(() => "connected", String);
+    if (isConnected) socket.emit("connect");
+    giveUp.abort("too late");
+    expect([await dialled, socket.destroyed]).toEqual([end, !isConnected]);
+  },
+);
+
+test("work that is done leaves nothing on the signal, which may last as long as the run", async () => {
+  const { signal } = new AbortController();
+  expect([await unlessAborted(Promise.resolve(1), signal), getEventListeners(signal, "abort")]).toEqual([
+    1,
+    [],
+  ]);
+});
+
 test("what cannot be ended is no longer waited for, also where the signal came first", async () => {
   const [never, later] = [new Promise(() => undefined), new AbortController()];
   const waiting = unlessAborted(never, later.signal);
@@ -105,6 +186,34 @@ describe("what users are told", () => {
     ["EACCES", "connection-failed", "words"],
   ])("of %s", (cause, code, words) => {
     expect(dialFailed(settings, coded(cause))).toMatchObject({ code, state: expect.stringContaining(words) });
+  });
+
+  test.each([
+    [{ namedIdentities: false, jumps: [] }, "ssh -p 22 u@h"],
+    [{ namedIdentities: true, jumps: ["a", "b"] }, "ssh -i /key -J a,b -p 22 u@h"],
+  ])("silence is told in seconds, with the command that tries the same for %j", (more, command) => {
+    const waited = { ...settings, connectTimeoutMs: 2_000, identityFiles: ["/key"], ...more };
+    expect([
+      timedOut(waited).fix?.split("  #")[0],
+      timedOut(waited).state,
+      unresolvedInTime(waited).state,
+    ]).toEqual([command, "there was no answer within 2 s", "no name server answered within 2 s"]);
+  });
+
+  test.each([
+    ["", ""],
+    ["System is\r\n\x1bbooting\n", ", and said: System is booting"],
+  ])("a host that hangs up at the login with %j is quoted on one line", (words, quoted) => {
+    expect(loginEnded(settings, "agent", words).state).toBe(
+      `the host hung up at the login with agent${quoted}`,
+    );
+  });
+
+  test("a circle of jump hosts is broken at its last one", () => {
+    expect(jumpCircle(["web", "one", "two"])).toMatchObject({
+      action: 'connect to "web"',
+      fix: expect.stringContaining("Host two,"),
+    });
   });
 
   test("a server that hangs up is tried again", () => {

@@ -100,6 +100,26 @@ describe("what leaves for a shell", () => {
     rmSync(folder, { recursive: true });
   });
 
+  test("behind a file waits for that one's end, also where it is given later", async () => {
+    const { channel, written, take } = slowChannel();
+    const out = new Outgoing(channel, "n", events());
+    out.allow("all");
+    out.push([{ id: 1, stream: { from: text("file"), sizeBytes: 4 } }]);
+    out.push([text("later")]);
+    for (let i = 0; i < 3; i++) await take();
+    expect(written.map(String)).toEqual(["n 4\nfile", "n 0\n", "later"]);
+  });
+
+  test.each([new Uint8Array(), "/no/such/file"])("of nothing (%j) is its end alone", async (from) => {
+    const { channel, written, take } = slowChannel();
+    const told = events();
+    const out = new Outgoing(channel, "n", told);
+    out.allow("all");
+    out.push([{ id: 1, stream: { from, sizeBytes: 0 } }]);
+    for (let i = 0; i < 2; i++) await take();
+    expect([written.map(String), told.unreadable.mock.calls]).toEqual([["n 0\n"], []]);
+  });
+
   test("is nothing once it is closed", async () => {
     const { channel, written, take } = slowChannel();
     const out = new Outgoing(channel, "n", events());

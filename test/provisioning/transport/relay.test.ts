@@ -1,10 +1,13 @@
 /** A connection that the host's bash passes on. The channel is played. */
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import { expect, test, vi } from "vitest";
+import { setImmediate as turn } from "node:timers/promises";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Channel } from "../../../src/provisioning/transport/channel.ts";
 import { NoWayOut } from "../../../src/provisioning/transport/dial.ts";
+import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { dialByRelay } from "../../../src/provisioning/transport/relay.ts";
+import { ScriptedHost } from "./scripted-host.ts";
 
 async function dial(signal = new AbortController().signal) {
   const listening = Promise.withResolvers<Parameters<Channel["listen"]>[0]>();
@@ -68,4 +71,27 @@ test.each([
   host.closed(code, "ended");
   await expect(opened).rejects.toEqual(error);
   expect(channel.close).toHaveBeenCalledOnce();
+});
+
+test("when the peer has ended, so does our side: bash cannot close one direction alone", async () => {
+  const { opened, channel, host, mark, print } = await dial();
+  print(mark);
+  host.closed(0, "ended");
+  await once((await opened).resume(), "close");
+  expect(channel.close).toHaveBeenCalledOnce();
+});
+
+test("new connections take turns, and one that is given up while it waits is never opened", async () => {
+  const patience = vi.spyOn(AbortSignal, "timeout").mockImplementation(() => new AbortController().signal);
+  onTestFinished(() => patience.mockRestore());
+  const hosts: ScriptedHost[] = [];
+  const relay = dialByRelay(async () => hosts[hosts.push(new ScriptedHost()) - 1] as ScriptedHost, "");
+  const callers = Array.from({ length: limits.youngRelays + 3 }, () => new AbortController());
+  for (const { signal } of callers) relay("db", 1, signal).catch(String);
+  await turn();
+  expect(hosts).toHaveLength(limits.youngRelays);
+  callers[limits.youngRelays]?.abort();
+  hosts[0]?.ends(1);
+  await turn();
+  expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true, ...Array(limits.youngRelays).fill(false)]);
 });

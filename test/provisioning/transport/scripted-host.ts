@@ -4,13 +4,20 @@ import type { Channel, ChannelEvents } from "../../../src/provisioning/transport
 export class ScriptedHost implements Channel {
   written = "";
   isClosed = false;
+  hasEndedInput = false;
+  /** Each time that its stdout was held, or let go. */
+  readonly holds: boolean[] = [];
   #events: ChannelEvents | undefined;
 
   async write(bytes: Uint8Array): Promise<void> {
     this.written += Buffer.from(bytes).toString("latin1");
   }
-  end(): void {}
-  hold(): void {}
+  end(): void {
+    this.hasEndedInput = true;
+  }
+  hold(isHeld: boolean): void {
+    this.holds.push(isHeld);
+  }
   close(): void {
     this.isClosed = true;
   }
@@ -39,6 +46,17 @@ export class ScriptedHost implements Channel {
   /** Its first word: process 42 of group 40, started at tick 777. */
   greets(word = "provision", printf = "builtin"): void {
     this.marks(`hello 42 40 ${printf} ${word} 777`);
+  }
+
+  /** What the line of a program prints once its shell runs, and once it is prepared. */
+  get programWords(): { readonly hello: string; readonly go: string } {
+    const [hello = "", go = ""] = this.written.match(/(?<=printf '%s\\n' )[0-9a-f]{32}/g) ?? [];
+    return { hello: `${hello}\n`, go: `${go}\n` };
+  }
+
+  /** The program is prepared, and says this first. */
+  goes(text = ""): void {
+    this.out(`${this.programWords.hello}${this.programWords.go}${text}`);
   }
 
   /** The script of that number has ended, and nobody holds its output. */

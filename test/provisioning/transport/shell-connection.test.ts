@@ -66,6 +66,7 @@ describe("a message", () => {
     const { host, shell } = connected();
     const sent = expect(shell.send([ask("yes")], true, kill)).rejects.toMatchObject({
       code: "output-too-large",
+      state: "it is longer than 64 MiB",
     });
     const half = "x".repeat(limits.frameOutputBytes / 2);
     host.out(half);

@@ -1,10 +1,12 @@
 import { Writable } from "node:stream";
 import { setImmediate as soon } from "node:timers/promises";
 import type { Client } from "ssh2";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { limits } from "../../../src/provisioning/transport/limits.ts";
 import {
   EarlyInput,
   gatherWrites,
+  leave,
   leaveKeysUnproven,
   signAtOnce,
 } from "../../../src/provisioning/transport/ssh-ahead.ts";
@@ -89,14 +91,32 @@ describe("a program's first input", () => {
     expect(fake.left).toEqual(["exec 5 sh", "data 5 2", "exec 6 sh", "data 6 1"]);
   });
 
-  test("waits as usual where ssh2 looks otherwise", () => {
-    const client = clientOf({});
+  test("leaves once: the next channel of that number gets neither it nor its bill", () => {
+    const fake = new FakeClient();
+    const early = new EarlyInput(clientOf(fake));
+    early.during(inputOf(100), () => fake.reserve(0));
+    early.started(fake.confirm(0, 7, 10));
+    const next = fake.confirm(0, 8, 10);
+    early.started(next);
+    expect([fake.left, next.outgoing.window]).toEqual([["exec 7 sh", "data 7 10", "exec 8 sh"], 10]);
+  });
+
+  test("waits where it is not clear which channel is its own", () => {
+    const fake = new FakeClient();
+    new EarlyInput(clientOf(fake)).during(inputOf(1), () => [0, 1].map((own) => fake.reserve(own)));
+    fake.confirm(0, 7, 0);
+    expect(fake.left).toEqual(["exec 7 sh"]);
+  });
+
+  test.each([{}, { _protocol: { _handlers: {} } }])("waits as usual where ssh2 looks like %j", (parts) => {
+    const client = clientOf(structuredClone(parts));
     const early = new EarlyInput(client);
     const input = inputOf(3);
     early.during(input, () => undefined);
-    early.started({});
+    for (const channel of [{}, null, undefined, { incoming: { id: 0 } }]) early.started(channel);
     signAtOnce(client);
-    expect(input.left()).toBe(3);
+    leaveKeysUnproven(client);
+    expect([input.left(), client]).toEqual([3, parts]);
   });
 });
 
@@ -106,12 +126,24 @@ describe("a key", () => {
     ["a private one signs at once", privateKey, undefined, "sign plain"],
     ["an RSA key signs by the newer ways only", privateKey, "rsa-sha2-512", "sign rsa-sha2-512"],
     ["its old way is asked for first", privateKey, "ssh-rsa", "ask ssh-rsa"],
+    ["one that is no object is left to ssh2", "ssh-ed25519 AAAA", undefined, "ask plain"],
     ["an agent's is asked for first", { isPrivateKey: (): boolean => false }, undefined, "ask plain"],
   ])("%s", (_what, key, algorithm, left) => {
     const fake = new FakeClient();
     signAtOnce(clientOf(fake));
     fake._protocol.authPK("me", key, algorithm);
     expect(fake.left).toEqual([left]);
+  });
+
+  test("that cannot sign says why, and gives nothing in a signature's place", () => {
+    const protocol = {
+      authPK: (...words: unknown[]) =>
+        (words[3] as (...all: unknown[]) => void)(Buffer.of(), () => undefined),
+    };
+    signAtOnce(clientOf({ _protocol: protocol }));
+    expect(() => protocol.authPK("me", { ...privateKey, sign: () => new Error("too short") })).toThrow(
+      "too short",
+    );
   });
 });
 
@@ -121,7 +153,11 @@ test("a server's other host keys are left unproven; what it asks besides is answ
   leaveKeysUnproven(clientOf({ _protocol: { _handlers: handlers } }));
   handlers.GLOBAL_REQUEST({}, "hostkeys-00@openssh.com", false, "keys");
   handlers.GLOBAL_REQUEST({}, "keepalive@openssh.com", true);
-  expect(heard).toEqual([["keepalive@openssh.com", true]]);
+  handlers.GLOBAL_REQUEST({}, "other", false);
+  expect(heard).toEqual([
+    ["keepalive@openssh.com", true],
+    ["other", false],
+  ]);
 });
 
 test("what is written in one go leaves together, and in order", async () => {
@@ -133,7 +169,46 @@ test("what is written in one go leaves together, and in order", async () => {
   gatherWrites(sock as never);
   for (const part of ["a", "b", "c"]) sock.write(part);
   await soon();
-  sock.write("d");
+  for (const part of ["d", "e"]) sock.write(part);
   await soon();
-  expect(packets).toEqual(["abc", "d"]);
+  expect(packets).toEqual(["abc", "de"]);
+});
+
+describe("a goodbye", () => {
+  async function leaving(sock: Writable) {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const [end, left] = [vi.fn(), vi.fn()];
+    void leave(clientOf({ end, _sock: sock })).then(left);
+    await soon();
+    expect(end).toHaveBeenCalledOnce();
+    return () => left.mock.calls.length > 0;
+  }
+  const open = () => new Writable({ autoDestroy: false });
+
+  test.each(["end", "destroy"] as const)(
+    "is waited for until the socket's %s, not for an answer",
+    async (how) => {
+      const sock = open();
+      const hasLeft = await leaving(sock);
+      expect(hasLeft()).toBe(false);
+      sock[how]();
+      await soon();
+      // What is left is the timer that ends the socket, which keeps no process alive.
+      expect([hasLeft(), vi.getTimerCount()]).toEqual([true, 1]);
+    },
+  );
+
+  test.each(["end", "destroy"] as const)("is not waited for after the socket's %s", async (how) => {
+    const sock = open()[how]();
+    await soon();
+    expect((await leaving(sock))()).toBe(true);
+  });
+
+  test("that cannot leave is given up, with its socket", async () => {
+    const sock = open();
+    const hasLeft = await leaving(sock);
+    await vi.advanceTimersByTimeAsync(limits.closeTimeoutMs);
+    expect([hasLeft(), sock.destroyed]).toEqual([true, true]);
+  });
 });

@@ -13,6 +13,7 @@ test.each([
   ["+aes128-cbc", [...usual, "aes128-cbc"]],
   ["^aes256-ctr", ["aes256-ctr", ...usual.filter((name) => name !== "aes256-ctr")]],
   ["-aes*", ["chacha20-poly1305@openssh.com"]],
+  ["-aes*,other", ["chacha20-poly1305@openssh.com"]],
   // What nobody here speaks is left out.
   ["nonsense,aes256-ctr", ["aes256-ctr"]],
 ])("Ciphers %s offers %j", (cipher, names) => expect(offered({ cipher })["cipher"]).toEqual(names));

@@ -1,16 +1,25 @@
 /** Connecting and forwarding with ssh2 played: when it is tried again, which logins are offered, what is told. */
-import { EventEmitter } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
-import { PassThrough, Readable } from "node:stream";
+
+import { spawn } from "node:child_process";
+import { lookup } from "node:dns/promises";
+import { EventEmitter, getEventListeners } from "node:events";
+import { connect } from "node:net";
+import { Duplex, PassThrough } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, ConnectConfig } from "ssh2";
-import { describe, expect, test, vi } from "vitest";
-import { acceptHostKey } from "../../../src/provisioning/transport/host-key.ts";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { acceptHostKey, knownKeyTypes } from "../../../src/provisioning/transport/host-key.ts";
 import { loadSsh2 } from "../../../src/provisioning/transport/load-ssh2.ts";
 import { dialDirectly } from "../../../src/provisioning/transport/network.ts";
 import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
-import { dropSpooled, readBody } from "../../../src/provisioning/transport/spool.ts";
-import { connectSsh } from "../../../src/provisioning/transport/ssh-client.ts";
+import {
+  gatherWrites,
+  leaveKeysUnproven,
+  signAtOnce,
+} from "../../../src/provisioning/transport/ssh-ahead.ts";
+import { connectSsh, isUnsafe } from "../../../src/provisioning/transport/ssh-client.ts";
 import { forward, forwardBack, forwardSocket } from "../../../src/provisioning/transport/ssh-forward.ts";
+import { holdJump } from "../../../src/provisioning/transport/ssh-jumps.ts";
 import type { SshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
 
 vi.mock("../../../src/provisioning/transport/load-ssh2.ts");
@@ -21,41 +30,82 @@ vi.mock("../../../src/provisioning/transport/network.ts", async (real) => ({
   ...(await real<object>()),
   dialDirectly: vi.fn(),
 }));
-vi.mock("../../../src/provisioning/transport/ssh-auth.ts", () => ({
+vi.mock("../../../src/provisioning/transport/ssh-auth.ts", async (real) => ({
+  ...(await real<object>()),
   planLogin: async () => ({
     attempts: ["none", "agent", "publickey", "password"].map((type) => ({ label: type, method: { type } })),
     leftOut: [],
   }),
 }));
-vi.mock("../../../src/provisioning/transport/limits.ts", async (real) => ({
-  limits: { ...(await real<{ limits: object }>()).limits, connectRetryMs: 0, attemptPauseMs: 0 },
-}));
+vi.mock("../../../src/provisioning/transport/ssh-jumps.ts");
+vi.mock("node:child_process", () => ({ spawn: vi.fn() }));
+vi.mock("node:dns/promises", () => ({ lookup: vi.fn(async (address: string) => ({ address })) }));
+vi.mock("node:net", async (real) => ({ ...(await real<object>()), connect: vi.fn() }));
+vi.mock("node:timers/promises", () => ({ setTimeout: vi.fn() }));
+
+beforeEach(() => {
+  vi.resetAllMocks();
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+});
+afterEach(() => void vi.useRealTimers());
 
 type Server = (client: EventEmitter, config: ConnectConfig) => unknown;
 
-/** How it ends, and how often it was dialled. */
-async function connected(server: Server | { code: string }, more: Partial<SshSettings> = {}) {
+function connecting(
+  server: Server | { code: string },
+  more: Partial<SshSettings> = {},
+  signal?: AbortSignal,
+) {
+  const socket = Object.assign(new PassThrough(), { setNoDelay: vi.fn() });
   const dial = vi.mocked(dialDirectly).mockReset();
-  if (typeof server === "function")
-    dial.mockResolvedValue(Object.assign(new PassThrough(), { setNoDelay: vi.fn() }));
+  if (typeof server === "function") dial.mockResolvedValue(socket);
   else dial.mockRejectedValue(server);
+  const destroy = vi.fn();
   class Played extends EventEmitter {
-    destroy = vi.fn();
+    destroy = destroy;
     connect = (config: ConnectConfig) => typeof server === "function" && server(this, config);
   }
   vi.mocked(loadSsh2).mockReturnValue({ Client: Played } as unknown as ReturnType<typeof loadSsh2>);
-  const settings = {
+  const settings: Partial<SshSettings> = {
     name: "web",
     host: "127.0.0.1",
     port: 22,
+    user: "ann",
     jumps: [],
     connectTimeoutMs: 60_000,
     connectAttempts: 1,
     ...more,
   };
-  const end = await connectSsh(settings as SshSettings, {} as ConnectionPlan).then(() => "connected", String);
-  return [end, dial.mock.calls.length];
+  const client = connectSsh(settings as SshSettings, {} as ConnectionPlan, signal);
+  return { client, end: client.then(() => "connected", String), socket, dial, destroy };
 }
+
+/** How it ends, and how often it was dialled. */
+async function connected(server: Server | { code: string }, more: Partial<SshSettings> = {}) {
+  const { end, dial } = connecting(server, more);
+  return [await end, dial.mock.calls.length];
+}
+const ready: Server = (client) => client.emit("ready");
+const silent: Server = () => undefined;
+const showingKey =
+  (then: Server): Server =>
+  (client, config) =>
+    (config.hostVerifier as (key: Buffer, verify: (ok: boolean) => void) => void)(Buffer.of(), (ok) =>
+      ok ? then(client, config) : client.emit("close"),
+    );
+/** Takes these ways to log in, and refuses each try. */
+const refusing =
+  (left: string[]): Server =>
+  (client, config) => {
+    const ask = config.authHandler as (
+      left: string[] | null,
+      partial: boolean,
+      next: (method: unknown) => void,
+    ) => void;
+    const next = (method: unknown) =>
+      method === false ? failing(true, "client-authentication")(client, config) : ask(left, false, next);
+    ask(null, false, next);
+  };
 const failing =
   (greets: boolean, level?: string): Server =>
   (client) => {
@@ -79,16 +129,127 @@ test.each([
   [["publickey"], "none, agent, publickey"],
   [["password"], "none, password"],
 ])("a server that takes %j is offered %s, each once", async (left, tried) => {
+  expect(await connected(refusing(left))).toEqual([
+    expect.stringMatching(new RegExp(`refused ${tried}$`)),
+    1,
+  ]);
+});
+
+test.each([
+  ["ECONNRESET", [500, 1_000, 1_500, 2_000]],
+  ["ECONNREFUSED", [1_000, 1_000]],
+])("after %s the pauses are %j ms: longer each time for a server that is crowded", async (code, pauses) => {
+  const random = vi.spyOn(Math, "random").mockReturnValue(0.75);
+  onTestFinished(() => random.mockRestore());
+  await connected({ code }, { connectAttempts: 3 });
+  expect(vi.mocked(sleep).mock.calls.map(([ms]) => ms)).toEqual(pauses);
+});
+
+test("a host that hangs up at a login is quoted, with the last that was tried", async () => {
   const server: Server = (client, { authHandler }) => {
-    const ask = authHandler as (
-      left: string[] | null,
-      partial: boolean,
-      next: (method: unknown) => void,
-    ) => void;
-    const next = (method: unknown) => (method === false ? client.emit("close") : ask(left, false, next));
-    ask(null, false, next);
+    for (const _try of [1, 2]) (authHandler as (...words: unknown[]) => void)(null, false, () => undefined);
+    client.emit("banner", "System is booting");
+    client.emit("close");
   };
-  expect(await connected(server)).toEqual([expect.stringMatching(new RegExp(`refused ${tried}$`)), 1]);
+  expect(await connected(server)).toEqual([
+    expect.stringContaining("with agent, and said: System is booting"),
+    1,
+  ]);
+});
+
+test.each([
+  ["trusted", false, /refused none, password$/],
+  ["unsafe", true, /refused none; not tried: the password/],
+] as const)("a host whose key is %s counts as unsafe: %s", async (trust, isHeldUnsafe, end) => {
+  vi.mocked(acceptHostKey).mockResolvedValue(trust);
+  expect(isUnsafe(await connecting(showingKey(ready)).client)).toBe(isHeldUnsafe);
+  expect(await connecting(showingKey(refusing(["password"]))).end).toMatch(end);
+});
+
+test("a connection takes every short cut, leaves no timer, and outlives an interrupt", async () => {
+  const run = new AbortController();
+  const { client, socket } = connecting(ready, {}, run.signal);
+  const made = await client;
+  // Hundreds of hosts share this signal.
+  expect(getEventListeners(run.signal, "abort")).toEqual([]);
+  run.abort();
+  const shortCuts = [socket.setNoDelay, gatherWrites, signAtOnce, leaveKeysUnproven];
+  expect(shortCuts.map((each) => vi.mocked(each).mock.calls)).toEqual([
+    [[true]],
+    [[socket]],
+    [[made]],
+    [[made]],
+  ]);
+  expect([vi.getTimerCount(), socket.destroyed]).toEqual([0, false]);
+});
+
+test("the time to connect stands still while a human is asked, and begins anew then", async () => {
+  const answer = Promise.withResolvers<"trusted">();
+  vi.mocked(acceptHostKey).mockReturnValue(answer.promise);
+  const { end, socket, destroy } = connecting(showingKey(silent));
+  await vi.advanceTimersByTimeAsync(100_000);
+  answer.resolve("trusted");
+  await vi.advanceTimersByTimeAsync(59_999);
+  expect(socket.destroyed).toBe(false);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(await end).toContain("no answer within 60 s");
+  expect([socket.destroyed, destroy.mock.calls.length]).toEqual([true, 1]);
+});
+
+describe("an interrupt", () => {
+  test("while keys are read dials nobody", async () => {
+    const run = new AbortController();
+    vi.mocked(knownKeyTypes).mockImplementation(async () => {
+      run.abort("interrupted");
+      return [];
+    });
+    const { end, dial } = connecting(ready, {}, run.signal);
+    expect([await end, dial.mock.calls]).toEqual(["interrupted", []]);
+  });
+
+  test("ends a socket that is connected just then", async () => {
+    const run = new AbortController();
+    const { end, dial, socket } = connecting(ready, {}, run.signal);
+    dial.mockImplementation(async () => {
+      run.abort("interrupted");
+      return socket;
+    });
+    expect([await end, socket.destroyed]).toEqual(["interrupted", true]);
+  });
+
+  test("ends a handshake, and is the reason whatever the server does meanwhile", async () => {
+    for (const before of [silent, failing(true)]) {
+      const run = new AbortController();
+      const { end, socket } = connecting(
+        (...both) => [before(...both), run.abort("interrupted")],
+        {},
+        run.signal,
+      );
+      expect([await end, socket.destroyed]).toEqual(["interrupted", true]);
+    }
+  });
+});
+
+test("a name that nobody knows is told from a name server that is silent", async () => {
+  vi.mocked(lookup).mockRejectedValueOnce(new Error("ENOTFOUND"));
+  expect(await connecting(ready).end).toContain("no name server knows");
+  vi.mocked(lookup).mockReturnValueOnce(new Promise(() => undefined));
+  const over = vi.spyOn(AbortSignal, "timeout").mockReturnValue(AbortSignal.abort());
+  onTestFinished(() => over.mockRestore());
+  expect(await connecting(ready).end).toContain("no name server answered");
+});
+
+test("a jump host carries the connection, and is let go when that ends or fails", async () => {
+  const release = vi.fn();
+  const forwardOut = (...words: unknown[]) =>
+    (words.at(-1) as (...answer: unknown[]) => void)(undefined, new PassThrough());
+  vi.mocked(holdJump).mockResolvedValue({ client: { forwardOut } as unknown as Client, release });
+  const { client, dial } = connecting(ready, { jumps: ["bastion"] });
+  const made = await client;
+  expect([dial.mock.calls, release.mock.calls]).toEqual([[], []]);
+  made.emit("close");
+  await connecting(failing(true), { jumps: ["bastion"] }).end;
+  expect(release).toHaveBeenCalledTimes(2);
 });
 
 test("a host key that is refused is the reason, whatever ssh2 says after it", async () => {
@@ -114,6 +275,42 @@ test("the agent is lent only where that is asked for, and the user's keep-alive 
   expect(configs[0]).toMatchObject({ keepaliveInterval: 7, keepaliveCountMax: 8 });
 });
 
+describe("a ProxyCommand", () => {
+  /** Its process begins with this event. */
+  function starting(event: string, error?: Error) {
+    const child = Object.assign(new EventEmitter(), {
+      stdin: new PassThrough(),
+      stdout: new PassThrough(),
+      kill: vi.fn(),
+    });
+    vi.mocked(spawn).mockImplementation(() => {
+      queueMicrotask(() => child.emit(event, error));
+      return child as never;
+    });
+    return child;
+  }
+
+  test("is run in the place of a dial, and ends with the connection", async () => {
+    const child = starting("spawn");
+    const server: Server = (client, config) => {
+      config.sock?.on("error", () => undefined);
+      failing(true)(client, config);
+    };
+    expect(await connected(server, { proxyCommand: "nc h 22" })).toEqual([
+      expect.stringContaining("broke"),
+      0,
+    ]);
+    expect(vi.mocked(spawn).mock.lastCall?.slice(0, 2)).toEqual(["/bin/sh", ["-c", "exec nc h 22"]]);
+    await new Promise(setImmediate);
+    expect(child.kill).toHaveBeenCalledOnce();
+  });
+
+  test("that cannot be started is told", async () => {
+    starting("error", new Error("no more processes"));
+    expect(await connecting(ready, { proxyCommand: "nc h 22" }).end).toContain("no more processes");
+  });
+});
+
 describe("forwarding", () => {
   const answering = (...answer: unknown[]) => {
     const open = vi.fn((...words: unknown[]) => (words.at(-1) as (...answer: unknown[]) => void)(...answer));
@@ -123,13 +320,29 @@ describe("forwarding", () => {
   const [there, { signal }] = [{ host: "h", port: 1 }, new AbortController()];
 
   test("fails in the host's words, and closes what comes too late", async () => {
-    const refusing = answering(new Error("(SSH) Channel open failure: refused")).client;
-    await expect(forward(refusing, there, signal)).rejects.toThrow(/^refused$/);
-    await expect(forwardSocket(refusing, "/s", signal)).rejects.toThrow("does not lead to the socket /s");
+    const refuses = answering(new Error("(SSH) Channel open failure: refused")).client;
+    await expect(forward(refuses, there, signal)).rejects.toThrow(/^refused$/);
+    await expect(forwardSocket(refuses, "/s", signal)).rejects.toThrow("does not lead to the socket /s");
     const [late, early] = [new PassThrough(), new PassThrough()];
     await forward(answering(undefined, late).client, there, AbortSignal.abort()).catch(String);
     await forwardSocket(answering(undefined, early).client, "/s", signal);
     expect([late.destroyed, early.destroyed]).toEqual([true, false]);
+  });
+
+  test("back leads the host's connections to that port here, and either end's failure ends both", async () => {
+    const client = Object.assign(new EventEmitter(), { forwardIn: answering().open });
+    await forwardBack(client as unknown as Client, "80 h:81", { name: "web" });
+    const end = () => new Duplex({ read: () => undefined, write: vi.fn() });
+    const [here, there] = [end(), end()];
+    vi.mocked(connect).mockReturnValue(here as never);
+    client.emit("tcp connection", { destPort: 79 }, end);
+    client.emit("tcp connection", { destPort: 80 }, () => there);
+    expect(vi.mocked(connect).mock.calls).toEqual([[81, "h"]]);
+    here.emit("data", "from here");
+    there.emit("data", "from there!");
+    expect([there.writableLength, here.writableLength]).toEqual(["from here".length, "from there!".length]);
+    here.emit("error", new Error("reset"));
+    expect([here.destroyed, there.destroyed]).toEqual([true, true]);
   });
 
   test.each([
@@ -142,22 +355,4 @@ describe("forwarding", () => {
     expect(open.mock.lastCall?.slice(0, 2)).toEqual(listens);
     expect(warn.mock.calls.flat()).toEqual(warnings.map((words) => expect.stringContaining(words)));
   });
-});
-
-test("a body stays in memory up to its limit, then goes into a file up to the next", async () => {
-  const read = (text: string, spool?: { aboveBytes: number; digests: string[] }) =>
-    readBody(Readable.from([...text].map((char) => Buffer.from(char))), { maxBodyBytes: 3, spool });
-  const spool = { aboveBytes: 1, digests: ["md5"] };
-  expect([await read("abc"), await read("a", spool)]).toEqual([
-    { body: Buffer.from("abc") },
-    { body: Buffer.from("a") },
-  ]);
-  const { file: { file = "", ...rest } = {} } = await read("abc", spool);
-  expect([readFileSync(file, "utf8"), rest]).toEqual([
-    "abc",
-    { sizeBytes: 3, digests: { md5: "900150983cd24fb0d6963f7d28e17f72" } },
-  ]);
-  dropSpooled(file);
-  expect(existsSync(file)).toBe(false);
-  for (const each of [undefined, spool]) await expect(read("abcd", each)).rejects.toThrow("longer than 3");
 });

@@ -1,10 +1,11 @@
 /** What a login is tried with, and how the way there leads from host to host: decided before anybody is connected to. */
 import { EventEmitter } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import ssh2Module from "ssh2";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, test, vi } from "vitest";
+import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { loadSsh2 } from "../../../src/provisioning/transport/load-ssh2.ts";
 import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
 import { planLogin, withoutPassword } from "../../../src/provisioning/transport/ssh-auth.ts";
@@ -20,10 +21,11 @@ const write = (name: string, text: string): string => {
   return join(folder, name);
 };
 const { generateKeyPairSync } = ssh2Module.utils;
-const good = write("good", generateKeyPairSync("ed25519").private);
+// Of the ed25519 keys that ssh2 makes, it cannot read one in some 200 itself.
+const good = write("good", generateKeyPairSync("ecdsa", { bits: 256 }).private);
 const locked = write(
   "locked",
-  generateKeyPairSync("ed25519", { passphrase: "pass", cipher: "aes256-ctr", rounds: 1 }).private,
+  generateKeyPairSync("ecdsa", { bits: 256, passphrase: "pass", cipher: "aes256-ctr", rounds: 1 }).private,
 );
 const broken = write("broken", "no key\n");
 
@@ -71,6 +73,17 @@ describe("a login", () => {
       expect.stringContaining('key "broken" cannot be read'),
       'key "locked" needs a passphrase',
     ]);
+  });
+
+  test("asks once for a key's passphrase, for all hosts; without a password none is said to be left out", async () => {
+    const askSecret = vi.fn(async () => "pass");
+    const identityFiles = [write("shared", readFileSync(locked, "utf8"))];
+    for (let host = 0; host < 2; host++)
+      expect(await labels({ identityFiles, askSecret })).toEqual({ tried: ['key "shared"'], leftOut: [] });
+    expect(askSecret).toHaveBeenCalledOnce();
+    expect(withoutPassword(await planLogin(loadSsh2(), await settingsOf({ identityFiles }))).leftOut).toEqual(
+      [],
+    );
   });
 
   test("answers every question with the password, and never a host whose key is not the known one", async () => {
@@ -136,6 +149,34 @@ describe("a jump host", () => {
     expect([made.length, client.hasEnded]).toEqual([1, false]);
     second.release();
     expect(client.hasEnded).toBe(true);
+  });
+
+  test("is connected to anew once it was left or lost, and the old one's end does not concern the new one", async () => {
+    const { made, hold } = jumping();
+    (await hold("ProxyJump again")).release();
+    const lost = await hold("ProxyJump again");
+    lost.client.emit("error", new Error("reset"));
+    lost.client.emit("close");
+    const third = await hold("ProxyJump again");
+    lost.release();
+    const fourth = await hold("ProxyJump again");
+    expect([made.length, fourth.client === third.client]).toEqual([3, true]);
+    for (const held of [third, fourth]) held.release();
+  });
+
+  test("that could not be reached is tried again for the next host", async () => {
+    const wanted = plan({ sshOptions: options("ProxyJump off") });
+    for (const reason of ["first", "second"])
+      await expect(holdJump(await sshSettings(wanted), wanted, () => Promise.reject(reason))).rejects.toBe(
+        reason,
+      );
+  });
+
+  test("has only so many before it", async () => {
+    const { hold } = jumping();
+    const way = (length: number) => `ProxyJump ${Array.from({ length }, (_, at) => `hop${at}`)}`;
+    (await hold(way(limits.proxyJumps))).release();
+    await expect(hold(way(limits.proxyJumps + 1))).rejects.toThrow("more than 8 jump hosts");
   });
 
   test("is the last of several, with the others on the way to it", async () => {

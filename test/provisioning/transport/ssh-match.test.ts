@@ -1,6 +1,10 @@
-import { expect, test } from "vitest";
+import { spawn } from "node:child_process";
+import { EventEmitter } from "node:events";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { parseConfigLines } from "../../../src/provisioning/transport/ssh-config-lines.ts";
 import { isForHost, isMatched } from "../../../src/provisioning/transport/ssh-match.ts";
+
+vi.mock("node:child_process", () => ({ spawn: vi.fn() }));
 
 const lineOf = (text: string) => {
   const [line] = parseConfigLines(text, "a test");
@@ -37,6 +41,7 @@ test.each([
   ["sessiontype exec", true],
   ["localnetwork 127.0.0.0/8", true],
   ["localnetwork 203.0.113.0/24,2001:db8::/32", false],
+  ["localnetwork 127.0.0.1", true],
   ["canonical", false],
 ])("Match %s: %s", async (criteria, wanted) => {
   const request = { names, tag: "home", isFinal: false, wantFinal: () => undefined };
@@ -60,4 +65,38 @@ test.each([
 ])("Match %s is refused", async (criteria, state) => {
   const request = { names, tag: undefined, isFinal: false, wantFinal: () => undefined };
   await expect(isMatched(lineOf(`Match ${criteria}`), request)).rejects.toThrow(state);
+});
+
+describe("Match exec", () => {
+  let count = 0;
+  /** Of a command that nobody has asked for yet, and that ends with this event. */
+  function ending(event: string, ...words: readonly unknown[]) {
+    const run = vi
+      .mocked(spawn)
+      .mockReset()
+      .mockImplementation(() => {
+        const child = new EventEmitter();
+        queueMicrotask(() => child.emit(event, ...words));
+        return child as never;
+      });
+    const command = `check${count++}`;
+    const request = { names, tag: undefined, isFinal: false, wantFinal: () => undefined };
+    return { run, command, holds: () => isMatched(lineOf(`Match exec "${command} %n"`), request) };
+  }
+
+  test.each([
+    [0, true],
+    [1, false],
+  ])("runs once in the user's shell, and with exit code %d holds: %s", async (code, wanted) => {
+    vi.stubEnv("SHELL", "/bin/own");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { run, command, holds } = ending("exit", code, null);
+    expect([await holds(), await holds()]).toEqual([wanted, wanted]);
+    expect(run.mock.calls).toEqual([["/bin/own", ["-c", `${command} web1`], expect.anything()]]);
+  });
+
+  test("that is killed, or cannot be started, is an error and no answer", async () => {
+    await expect(ending("exit", null, "SIGTERM").holds()).rejects.toThrow("the command was ended by SIGTERM");
+    await expect(ending("error", new Error("no shell")).holds()).rejects.toThrow("no shell");
+  });
 });

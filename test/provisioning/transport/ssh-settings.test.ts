@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
@@ -135,6 +135,12 @@ describe("ssh settings", () => {
     ["ssh -W %h:%p bastion", { jumps: ["bastion"] }],
     ["ssh -q -l me -p 2222 bastion -W [%h]:%p", { jumps: ["me@bastion:2222"] }],
     ["ssh -i other.pem -W %h:%p bastion", { proxyCommand: "ssh -i other.pem -W web1:22 bastion" }],
+    ["ssh -p 2222 -W %h:%p bastion", { jumps: ["bastion:2222"] }],
+    ["ssh bastion", { proxyCommand: "ssh bastion" }],
+    ["other -W %h:%p bastion", { proxyCommand: "other -W web1:22 bastion" }],
+    ["ssh -W %h:%p", { proxyCommand: "ssh -W web1:22" }],
+    ["ssh -W %h:%p -v", { proxyCommand: "ssh -W web1:22 -v" }],
+    ["ssh -W %h:%p bastion -v", { proxyCommand: "ssh -W web1:22 bastion -v" }],
     ["none", { jumps: [] }],
   ])("ProxyCommand %s", async (command, way) => {
     expect(await settingsOf(`ProxyCommand ${command}\nProxyJump late\n`)).toMatchObject(way);
@@ -145,6 +151,7 @@ describe("ssh settings", () => {
     ["GSSAPIAuthentication yes", [":1: ssh's option gssapiauthentication has no effect here"]],
     ["ConectTimeout 3", [':1: "conecttimeout" is no option of ssh: is connecttimeout meant?']],
     ["IgnoreUnknown New*\nNewest yes", []],
+    ["IgnoreUnknown Other,New*\nNewest yes\nNext yes", [':3: "next" is no option of ssh']],
   ])("%j: what has no effect is told", async (config, said) => {
     const heard: string[] = [];
     await settingsOf(config, { warn: (message) => heard.push(message) });
@@ -171,3 +178,91 @@ test.each<[string, Partial<SshSettings>]>([
     { connectTimeoutMs: 10_000, port: 65_535, connectAttempts: 1 },
   ],
 ])("%j means %j", async (config, settings) => expect(await settingsOf(config)).toMatchObject(settings));
+
+test.each<[string, Partial<SshSettings>]>([
+  ["ConnectionAttempts 3", { connectAttempts: 3, localAddress: undefined }],
+  ["BindInterface lo", { localAddress: "127.0.0.1" }],
+  ["RemoteForward 80 a:81\nRemoteForward 82 b:83\nPort 1", { remoteForwards: ["80 a:81", "82 b:83"] }],
+  ["IdentityFile /a\nIdentityFile /b\nIdentityFile /a", { identityFiles: ["/a", "/b"] }],
+  ["# Ann's Port 1\nPort 2 # or 3", { port: 2 }],
+  ["Host db\n Port 1\nHost web1\n Port 2", { port: 2 }],
+  ["Match user nobody\n Port 1\nMatch all\n Port 2", { port: 2 }],
+  ["HostName %h.lan\nMatch host web1.lan\n Port 1", { port: 1 }],
+  ["Match host web1\n Port 1", { port: 1 }],
+  ["HostName real\nHost real\n Port 1", { host: "real", port: 22 }],
+  ["Match canonical\n Port 1", { port: 22 }],
+  ["HostName real\nHost real\n Port 1\nMatch final\n User late", { port: 1, user: "late" }],
+  ["Match final\n HostName late", { host: "web1" }],
+  [String.raw`User "a b"\ c\"\\`, { user: 'a b c"\\' }],
+  [String.raw`User 'a\ b'\c`, { user: "a\\ b\\c" }],
+])("%j is read as ssh reads it: %j", async (config, settings) => {
+  expect(await settingsOf(config)).toMatchObject(settings);
+});
+
+test.each([
+  ['User "ann', "its quotes do not end", 'User "ann'],
+  ["User", "no value follows the name", "User"],
+  ["User ann\nPort x", "it is no port", "port x"],
+])("%j is refused at its line: %s", async (config, state, line) => {
+  await expect(settingsOf(config)).rejects.toMatchObject({
+    state,
+    action: expect.stringContaining(`read "${line}" (`),
+  });
+});
+
+test("what the machine's own defaults ask for is never warned of", async () => {
+  const warn = vi.fn();
+  await settingsOf("", {
+    warn,
+    sshOptions: { behind: [{ from: "/etc/ssh/ssh_config:3", text: "GSSAPIAuthentication yes" }] },
+  });
+  expect(warn).not.toHaveBeenCalled();
+});
+
+test("in BatchMode nobody is asked", async () => {
+  const asking = { confirmHostKey: async () => true, askSecret: async () => "" };
+  expect(await settingsOf("", asking)).toMatchObject(asking);
+  expect(await settingsOf("BatchMode yes", asking)).toMatchObject({
+    confirmHostKey: undefined,
+    askSecret: undefined,
+  });
+});
+
+test("a timeout that is asked for is never cut short to whole seconds", async () => {
+  expect((await settingsOf("", { isTimeoutGiven: true, connectTimeoutMs: 1_500 })).connectTimeoutMs).toBe(
+    2_000,
+  );
+});
+
+describe("of the user's home and environment", () => {
+  /** A new home with these files in its .ssh, which is returned. */
+  function sshFolder(files: Readonly<Record<string, string>>): string {
+    const home = join(folder, `home-${count++}`);
+    mkdirSync(join(home, ".ssh"), { recursive: true });
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(home, ".ssh", name), text);
+    for (const [name, value] of Object.entries({ HOME: home, SSH_AUTH_SOCK: "/usual", OTHER: "/other" }))
+      vi.stubEnv(name, value);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    return join(home, ".ssh");
+  }
+
+  test("the usual keys that are there count, and the agent that is named", async () => {
+    const identityFiles = [join(sshFolder({ id_rsa: "" }), "id_rsa")];
+    expect(await settingsOf("")).toMatchObject({ identityFiles, namedIdentities: false, agent: "/usual" });
+    expect((await settingsOf("IdentityAgent $OTHER")).agent).toBe("/other");
+  });
+
+  test("files are included from .ssh, sixteen deep, by ssh_config and by an option", async () => {
+    sshFolder({
+      ...Object.fromEntries(Array.from({ length: 16 }, (_, at) => [`in${at}`, `Include in${at + 1}`])),
+      in16: "User deep",
+    });
+    expect((await settingsOf("Include in1")).user).toBe("deep");
+    expect((await settingsOf("", { sshOptions: options("Include in1") })).user).toBe("deep");
+    expect((await settingsOf("Match final\n Include in1")).user).toBe("deep");
+    // The machine's own files include from /etc/ssh.
+    const ofMachine = { behind: [{ from: "/etc/ssh/ssh_config:3", text: "Include in1" }] };
+    expect((await settingsOf("User own", { sshOptions: ofMachine })).user).toBe("own");
+    await expect(settingsOf("Include in0")).rejects.toThrow("files include each other 16 deep");
+  });
+});

@@ -2,12 +2,15 @@ import { homedir, hostname } from "node:os";
 import { expect, test, vi } from "vitest";
 import { expandPath } from "../../../src/provisioning/transport/ssh-tokens.ts";
 
+vi.mock("node:os", async (real) => ({ ...(await real<object>()), hostname: () => "desk.example.com" }));
+
 const values = { host: "10.0.0.1", original: "web", port: 2222, user: "ann" };
 
 test.each([
   ["%r@%h:%p for %n", {}, "ann@10.0.0.1:2222 for web"],
   ["%k<%j>", {}, "10.0.0.1<>"],
   ["%k<%j>", { alias: "key", jump: "gate" }, "key<gate>"],
+  ["%L of %l", {}, "desk of desk.example.com"],
   ["%%h %z", {}, "%h %z"],
   ["~/a/~ %d", {}, `${homedir()}/a/~ ${homedir()}`],
   ["~ann/%l/%i", {}, `~ann/${hostname()}/${process.getuid?.()}`],

@@ -1,0 +1,137 @@
+/** Which host keys are accepted, and what is written down of them. With a real sshd: host-key.integration.test.ts. */
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { acceptHostKey, knownKeyTypes } from "../../../src/provisioning/transport/host-key.ts";
+import { fingerprint } from "../../../src/provisioning/transport/known-hosts.ts";
+import type { SshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
+
+const keyOf = (text: string): Buffer => Buffer.from(`\0\0\0\x0bssh-ed25519${text}`);
+const [key, other] = [keyOf("one"), keyOf("two")];
+const line = (hosts: string, of = key): string => `${hosts} ssh-ed25519 ${of.toString("base64")}\n`;
+
+/** Without a text there is neither the file nor its folder. */
+function knowing(text: string | undefined, more: Partial<SshSettings> = {}) {
+  const folder = mkdtempSync(join(tmpdir(), "provision-host-key-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const file = join(folder, text === undefined ? ".ssh" : "", "known_hosts");
+  if (text !== undefined) writeFileSync(file, text);
+  const warn = vi.fn();
+  const given: Partial<SshSettings> = {
+    name: "web",
+    host: "web1",
+    port: 22,
+    hostKeyChecking: "strict",
+    knownHostsFiles: [file, "/dev/null/known_hosts"],
+    warn,
+    ...more,
+  };
+  return { file, warn, settings: given as SshSettings, written: () => readFileSync(file, "utf8") };
+}
+
+test.each<[string, Partial<SshSettings>]>([
+  ["web1", {}],
+  ["[web1]:2222", { port: 2222 }],
+  ["alias", { port: 2222, hostKeyAlias: "alias" }],
+])("a key that is listed for %s is trusted with %j", async (hosts, more) => {
+  const { settings, written } = knowing(line(hosts), more);
+  expect([await acceptHostKey(settings, key), written()]).toEqual(["trusted", line(hosts)]);
+});
+
+test("the types that a host is known by are those of its own valid lines", async () => {
+  const { settings } = knowing("web1 ssh-rsa a\nweb2 ssh-dss b\n@revoked web1 ssh-ed25519 c\n");
+  expect(await knownKeyTypes(settings)).toEqual(["ssh-rsa"]);
+});
+
+test.each([
+  ["host-key-changed", `# mine\n${line("web1", other)}`, ":2 knows"],
+  ["host-key-revoked", line("web1") + line("@revoked *"), "known_hosts:2"],
+])("%s is never accepted as new, and its line is named", async (code, text, words) => {
+  const { settings, written } = knowing(text, { hostKeyChecking: "accept-new" });
+  await expect(acceptHostKey(settings, key)).rejects.toMatchObject({
+    code,
+    state: expect.stringContaining(words),
+  });
+  expect(written()).toBe(text);
+});
+
+test.each(["strict", "off"] as const)(
+  "a file that cannot be read is told, checking %s",
+  async (hostKeyChecking) => {
+    const { settings } = knowing("", { hostKeyChecking, knownHostsFiles: [tmpdir()] });
+    await expect(acceptHostKey(settings, key)).rejects.toMatchObject({ action: "read the known host keys" });
+  },
+);
+
+describe("a key that is not known", () => {
+  test.each([
+    [line("web2") + line("@cert-authority db*"), /^a host is trusted only by a key/],
+    [line("web2") + line("@cert-authority web*"), /known_hosts:2 trusts an authority for it/],
+  ])("is refused with its fingerprint and the reason (%#)", async (text, why) => {
+    const { settings, file } = knowing(text);
+    await expect(acceptHostKey(settings, key)).rejects.toMatchObject({
+      code: "host-key-unknown",
+      state: `its ssh-ed25519 key of "web1" is ${fingerprint(key)}, which is not in "${file}"`,
+      why: expect.stringMatching(why),
+    });
+  });
+
+  test("is not remembered where the user says no", async () => {
+    const { settings, file } = knowing(undefined, { confirmHostKey: async () => false });
+    await expect(acceptHostKey(settings, key)).rejects.toMatchObject({ code: "host-key-unknown" });
+    expect(existsSync(file)).toBe(false);
+  });
+
+  test("is remembered where the user says yes, in a folder that is made for it", async () => {
+    const { settings, written } = knowing(undefined, { confirmHostKey: async () => true });
+    expect([await acceptHostKey(settings, key), written()]).toEqual(["trusted", line("web1")]);
+  });
+
+  test("is asked about once, however many connect at once, and kept where nobody else reads", async () => {
+    const confirmHostKey = vi.fn(async () => true);
+    const { settings, file, written } = knowing(undefined, { confirmHostKey });
+    await Promise.all([1, 2, 3].map(() => acceptHostKey(settings, key)));
+    expect([confirmHostKey.mock.calls.length, written()]).toEqual([1, line("web1")]);
+    expect([file, dirname(file)].map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o700]);
+  });
+
+  test.each([
+    ["", ""],
+    ["# mine\n", "# mine\n"],
+    ["# mine", "# mine\n"],
+  ])("gets a line of its own behind %j with accept-new", async (before, kept) => {
+    const { settings, written } = knowing(before, { hostKeyChecking: "accept-new" });
+    expect([await acceptHostKey(settings, key), written()]).toEqual(["trusted", kept + line("web1")]);
+  });
+
+  test("is listed by a hash where that is asked for, and found by it again", async () => {
+    const { settings, written } = knowing("", { hostKeyChecking: "accept-new", hashesKnownHosts: true });
+    await acceptHostKey(settings, key);
+    expect(written()).toMatch(/^\|1\|\S+ ssh-ed25519 \S+\n$/);
+    expect(await acceptHostKey({ ...settings, hostKeyChecking: "strict" }, key)).toBe("trusted");
+  });
+
+  test("is accepted where there is no file to keep it in", async () => {
+    const { settings } = knowing("", { hostKeyChecking: "accept-new", knownHostsFiles: [] });
+    expect(await acceptHostKey(settings, key)).toBe("trusted");
+  });
+});
+
+test.each([
+  ["unknown", "", "trusted", []],
+  [
+    "changed",
+    line("web1", other),
+    "unsafe",
+    [/^web: its key has changed.*no password is sent to it; if you know why/],
+  ],
+  ["revoked", line("@revoked *"), "unsafe", [/^web: its key .* is revoked .*no password is sent to it$/]],
+])(
+  "where keys are not checked, one that is %s is used, and not written down",
+  async (_is, text, trust, told) => {
+    const { settings, warn, written } = knowing(text, { hostKeyChecking: "off" });
+    expect([await acceptHostKey(settings, key), written()]).toEqual([trust, text]);
+    expect(warn.mock.calls).toEqual(told.map((words) => [expect.stringMatching(words)]));
+  },
+);

@@ -1,0 +1,184 @@
+/** One request, on a socket whose far end is played. Real servers, with TLS, are in http.integration.test.ts. */
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import { Duplex, Readable } from "node:stream";
+import { setImmediate as turn } from "node:timers/promises";
+import { connect as connectTls } from "node:tls";
+import { gzipSync } from "node:zlib";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
+import { requestOnce } from "../../../src/provisioning/transport/http-request.ts";
+import { dropSpooled, readBody } from "../../../src/provisioning/transport/spool.ts";
+
+vi.mock("node:tls", async (real) => ({ ...(await real<object>()), connect: vi.fn() }));
+
+const ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi";
+const env = { http_proxy: "proxy:3128", https_proxy: "proxy:3129" };
+
+/** Each request's head gets the next of `answers`; `null` hangs up. TLS leaves the socket as it is. */
+function asked(
+  url: string,
+  more: Partial<HttpRequest> = {},
+  answers: readonly (string | Buffer | null)[] = [ok],
+) {
+  const [left, heard, dialled, giveUp] = [
+    [...answers],
+    [] as string[],
+    [] as string[],
+    new AbortController(),
+  ];
+  const socket = new Duplex({
+    read() {},
+    write(bytes: Buffer, _encoding, done) {
+      heard.push(...bytes.toString().split("\r\n").filter(Boolean));
+      if (bytes.includes("\r\n\r\n") && left.length > 0) this.push(left.shift());
+      done();
+    },
+  });
+  const tls = vi.mocked(connectTls).mockReset();
+  tls.mockImplementation(() => {
+    queueMicrotask(() => socket.emit("secureConnect"));
+    return socket.resume() as never;
+  });
+  const dial = async (...where: unknown[]) => {
+    dialled.push(where.slice(0, -1).join(" "));
+    return socket;
+  };
+  const usual = {
+    method: "GET",
+    headers: {},
+    timeoutMs: 1,
+    followRedirects: "none",
+    validateCerts: true,
+  } as const;
+  const request = { url, ...usual, maxBodyBytes: 100, body: undefined, tls: undefined, ...more };
+  const answer = requestOnce({ dial, dialSocket: dial, env }, request, giveUp.signal);
+  return { answer, heard, dialled, socket, tls, giveUp };
+}
+
+test.each<[string, Partial<HttpRequest>, string, string[]]>([
+  ["http://a/b?c", {}, "a 80", ["GET /b?c HTTP/1.1"]],
+  ["https://a/", {}, "a 443", ["GET / HTTP/1.1"]],
+  ["http://[::1]:81/", { useProxy: false }, "::1 81", ["GET / HTTP/1.1"]],
+  ["http://a/b", { useProxy: true }, "proxy 3128", ["GET http://a/b HTTP/1.1"]],
+  ["https://a/b", { useProxy: true }, "proxy 3129", ["CONNECT a:443 HTTP/1.1", "GET /b HTTP/1.1"]],
+  ["http://a/b", { useProxy: true, unixSocket: "/socket" }, "/socket", ["GET /b HTTP/1.1"]],
+])("%s with %j dials %s, asks %j, and hangs up", async (url, more, where, lines) => {
+  const { answer, heard, dialled, socket } = asked(url, more, [
+    ...lines.slice(1).map(() => "HTTP/1.1 200 OK\r\n\r\n"),
+    ok,
+  ]);
+  expect(await answer).toEqual({
+    status: 200,
+    reason: "OK",
+    headers: { "content-length": "2" },
+    body: Buffer.from("hi"),
+  });
+  expect([dialled, heard.filter((line) => line.endsWith("HTTP/1.1")), socket.destroyed]).toEqual([
+    [where],
+    lines,
+    true,
+  ]);
+});
+
+test.each([
+  ["http://a/", []],
+  ["http://me:a%40b@a/", [`Authorization: Basic ${btoa("me:a@b")}`]],
+])("%s logs in with %j", async (url, lines) => {
+  const { answer, heard } = asked(url);
+  await answer;
+  expect(heard).toEqual(["GET / HTTP/1.1", "host: a", "connection: close", ...lines]);
+});
+
+test.each([
+  [true, "gzip", Buffer.from("hi")],
+  [false, "gzip", gzipSync("hi")],
+  [true, "identity", gzipSync("hi")],
+])(
+  "with decompress %s, a body in %s is unpacked only where both say so",
+  async (decompress, encoding, body) => {
+    const packed = gzipSync("hi");
+    const head = `HTTP/1.1 200 OK\r\nContent-Encoding: ${encoding}\r\nContent-Length: ${packed.length}\r\n\r\n`;
+    expect(
+      (await asked("http://a/", { decompress }, [Buffer.concat([Buffer.from(head), packed])]).answer).body,
+    ).toEqual(body);
+  },
+);
+
+test.each([
+  ["is neither http nor https", "ftp://a/", ok],
+  ["socket hang up", "http://a/", null],
+  [
+    "changes to another protocol",
+    "http://a/",
+    "HTTP/1.1 101 On\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n",
+  ],
+])("there is no answer: %s", async (words, url, said) => {
+  await expect(asked(url, {}, [said]).answer).rejects.toThrow(words);
+});
+
+test("a request that is given up ends with the reason for that", async () => {
+  const { answer, giveUp } = asked("http://a/", {}, []);
+  await turn();
+  giveUp.abort("too late");
+  await expect(answer).rejects.toBe("too late");
+});
+
+describe("TLS", () => {
+  test.each([
+    ["a", { servername: "a" }],
+    ["127.0.0.1", {}],
+  ])("to %s names a server only by a name, and believes whom it is told to", async (host, name) => {
+    const { answer, tls, socket } = asked(`https://${host}/`, {
+      tls: { ca: Uint8Array.of(1), key: undefined },
+    });
+    await answer;
+    expect(tls.mock.calls).toEqual([[{ socket, host, ...name, ca: Buffer.of(1), rejectUnauthorized: true }]]);
+  });
+
+  test.each(["fails", "is given up"])("that %s ends the request, and the socket with it", async (how) => {
+    const { answer, tls, socket, giveUp } = asked("https://a/");
+    const secured = new Duplex();
+    tls.mockReturnValue(secured as never);
+    await turn();
+    if (how === "fails") secured.emit("error", how);
+    else giveUp.abort(how);
+    await expect(answer).rejects.toBe(how);
+    expect(socket.destroyed).toBe(true);
+    expect(() => socket.emit("error", new Error("reset"))).not.toThrow();
+  });
+});
+
+test("a body stays in memory up to its limit, then goes into a file up to the next", async () => {
+  const read = (text: string, spool?: { aboveBytes: number; digests: string[] }) =>
+    readBody(Readable.from([...text].map((char) => Buffer.from(char))), { maxBodyBytes: 3, spool });
+  const spool = { aboveBytes: 1, digests: ["md5"] };
+  expect([await read("abc"), await read("a", spool)]).toEqual([
+    { body: Buffer.from("abc") },
+    { body: Buffer.from("a") },
+  ]);
+  const { file: { file = "", ...rest } = {} } = await read("abc", spool);
+  expect([readFileSync(file, "utf8"), rest]).toEqual([
+    "abc",
+    { sizeBytes: 3, digests: { md5: "900150983cd24fb0d6963f7d28e17f72" } },
+  ]);
+  dropSpooled(file);
+  expect(existsSync(file)).toBe(false);
+  for (const each of [undefined, spool]) await expect(read("abcd", each)).rejects.toThrow("longer than 3");
+  // One folder holds them all, and nothing of a body that was too long.
+  const { file: { file: next = "" } = {} } = await read("ab", spool);
+  expect(readdirSync(dirname(file))).toEqual([basename(next)]);
+  dropSpooled(next);
+  expect(() => dropSpooled(next)).not.toThrow();
+});
+
+test("long bodies that nobody has dropped go with the process", async () => {
+  vi.resetModules();
+  const fresh = await import("../../../src/provisioning/transport/spool.ts");
+  const once = vi.spyOn(process, "once").mockReturnValue(process);
+  onTestFinished(() => once.mockRestore());
+  const wanted = { maxBodyBytes: 9, spool: { aboveBytes: 0, digests: [] } };
+  const { file: { file = "" } = {} } = await fresh.readBody(Readable.from([Buffer.from("a")]), wanted);
+  for (const [event, clearUp] of once.mock.calls) if (event === "exit") clearUp();
+  expect(existsSync(dirname(file))).toBe(false);
+});

@@ -1,0 +1,89 @@
+/** A program of this machine as a channel. */
+import { setImmediate as turn } from "node:timers/promises";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { spawnChannel } from "../../../src/provisioning/transport/local-channel.ts";
+
+async function run(script: string) {
+  const channel = await spawnChannel("sh", ["-c", script]);
+  onTestFinished(() => channel.close());
+  const heard = { stdout: "", stderr: "" };
+  const ended = Promise.withResolvers<object>();
+  const spoken = Promise.withResolvers<void>();
+  const closed = vi.fn((code: number | null, why: string) => ended.resolve({ ...heard, code, why }));
+  const hear = (side: keyof typeof heard) => (bytes: Buffer) => {
+    heard[side] += bytes;
+    spoken.resolve();
+  };
+  channel.listen({ stdout: hear("stdout"), stderr: hear("stderr"), closed });
+  return { channel, heard, closed, ended: ended.promise, spoken: spoken.promise };
+}
+
+test("a program reads its input to the end, and its streams and its exit code come back", async () => {
+  const { channel, ended } = await run('read -r line; echo "$line"; read -r line || echo ended >&2; exit 3');
+  await channel.write(Buffer.from("one\n"));
+  channel.end();
+  await channel.write(Buffer.from("too late\n"));
+  expect(await ended).toEqual({ stdout: "one\n", stderr: "ended\n", code: 3, why: "exit code 3" });
+});
+
+test("it leads a process group of its own, and an end by a signal is told", async () => {
+  const { ended } = await run("kill -KILL -$$");
+  expect(await ended).toEqual({ stdout: "", stderr: "", code: -1, why: "ended by SIGKILL" });
+});
+
+test("a program that is missing is told at once", async () => {
+  await expect(spawnChannel("/no/such/program", [])).rejects.toThrow("/no/such/program");
+});
+
+test("what is written to a program that reads no more is no error of its own", async () => {
+  const { channel, ended, spoken } = await run("exec <&-; echo closed");
+  await spoken;
+  await channel.write(Buffer.alloc(1024 * 1024));
+  expect(await ended).toMatchObject({ code: 0 });
+});
+
+test("a writer waits while the program takes no more, as it does while its output is held", async () => {
+  const { channel, heard, ended } = await run("exec cat");
+  const bytes = 2 * 1024 * 1024;
+  channel.hold(true);
+  const writing = channel.write(Buffer.alloc(bytes, "x")).then(() => "written");
+  expect(await Promise.race([writing, turn("waits")])).toBe("waits");
+  expect(heard.stdout).toBe("");
+  channel.hold(false);
+  await writing;
+  channel.end();
+  await ended;
+  expect(heard.stdout).toHaveLength(bytes);
+});
+
+test("output that is held is not heard, while what is said behind it on stderr is", async () => {
+  const { channel, heard, spoken } = await run("read -r line; echo out; echo err >&2; read -r line");
+  channel.hold(true);
+  await channel.write(Buffer.from("go\n"));
+  await spoken;
+  await turn();
+  expect(heard).toEqual({ stdout: "", stderr: "err\n" });
+});
+
+const endOf = (pid: number) =>
+  vi.waitFor(() => expect(() => process.kill(pid, 0)).toThrow(), { interval: 1, timeout: 30_000 });
+
+test.each([1, 2])(
+  "a program that never stops writing to stream %d ends when its channel is closed",
+  async (fd) => {
+    const { channel, heard, spoken } = await run(`echo $$; read -r line; exec yes >&${fd}`);
+    await spoken;
+    channel.close();
+    await endOf(Number(heard.stdout));
+  },
+);
+
+test("a channel that is closed ends the program's input, and nothing more is heard of it", async () => {
+  const { channel, heard, closed, spoken } = await run("echo $$; read -r line; echo late; echo late >&2");
+  await spoken;
+  const pid = Number(heard.stdout);
+  channel.close();
+  await endOf(pid);
+  await turn();
+  expect([heard, closed.mock.calls]).toEqual([{ stdout: `${pid}\n`, stderr: "" }, []]);
+});

@@ -1,0 +1,161 @@
+/** A program on a channel of its own, with the host played: when it runs, what is its output, and whose fault an end is. */
+import { text } from "node:stream/consumers";
+import { setImmediate as turn } from "node:timers/promises";
+import { describe, expect, test, vi } from "vitest";
+import { type Become, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
+import { ChannelProgram } from "../../../src/provisioning/transport/program.ts";
+import type { ProgramScript } from "../../../src/provisioning/transport/session.ts";
+import { ScriptedHost } from "./scripted-host.ts";
+
+function start(become: Become | null = null, more: Partial<ProgramScript> = {}, host = new ScriptedHost()) {
+  const launch = launchOf(become);
+  const program = new ChannelProgram(host, { script: "cat", launch, become, host: "web1", ...more });
+  return { host, launch, program, prompt: String(launch.prompt?.text) };
+}
+const sudo: Become = { user: "www", method: "sudo" };
+const asking: Become = { ...sudo, password: "secret" };
+const said = ({ stderr }: ChannelProgram): string => stderr.toString();
+
+describe("a program's output", () => {
+  test.each([0, 1, 32, 33, 65, 66, 67])(
+    "begins behind the shell's words, which are cut at %d",
+    async (cut) => {
+      const { host, program } = start();
+      const output = text(program.output());
+      const all = `${host.programWords.hello}${host.programWords.go}one `;
+      for (const piece of [`Welcome\n${all.slice(0, cut)}`, all.slice(cut), "two"]) host.out(piece);
+      await turn();
+      host.ends(0);
+      expect(await output).toBe("one two");
+    },
+  );
+
+  test("reaches who waits for it piece by piece, before the program ends", async () => {
+    const { host, program } = start();
+    host.goes();
+    const first = program.output().next();
+    await turn();
+    host.out("one");
+    expect(await first).toEqual({ done: false, value: Buffer.from("one") });
+  });
+
+  test("stays with the host while more than 4 MiB of it are unread, until all that came is taken", async () => {
+    const { host, program } = start();
+    const output = program.output();
+    host.goes("x");
+    host.out("x".repeat(4 * 2 ** 20 - 1));
+    expect(host.holds).toEqual([]);
+    host.out("x");
+    expect(host.holds).toEqual([true]);
+    host.out("x");
+    for (let piece = 0; piece < 4; piece++) await output.next();
+    expect(host.holds).toEqual([true]);
+    const more = output.next();
+    await turn();
+    host.out("x");
+    await more;
+    const last = output.next();
+    host.ends(0);
+    await last;
+    expect(host.holds).toEqual([true, false]);
+  });
+
+  test("of stderr is kept by its end", () => {
+    const { host, program } = start(null, { stderrBytes: 4 });
+    for (const piece of ["a", "bbb", "c"]) host.err(piece);
+    expect(said(program)).toBe("abbbc");
+    host.err("d");
+    expect(said(program)).toBe("bbbcd");
+  });
+});
+
+test("a program reads what is written to it, up to its end, and tells its exit code", async () => {
+  const { host, program } = start();
+  const ended = vi.fn();
+  program.onEnd(ended);
+  host.goes();
+  await program.ready;
+  await program.write(Buffer.from("input"));
+  program.end();
+  expect([host.written.endsWith("}\ninput"), host.hasEndedInput]).toEqual([true, true]);
+  expect(ended).not.toHaveBeenCalled();
+  host.ends(0);
+  await program.finished("read");
+  program.close();
+  expect([await program.code(), ended.mock.calls.length]).toEqual([0, 1]);
+});
+
+test("a program that is closed while it runs ends with -1, and so does its output", async () => {
+  const { host, program } = start();
+  host.goes("so far");
+  const output = text(program.output());
+  program.close();
+  expect([await program.code(), await output, host.isClosed]).toEqual([-1, "so far", true]);
+});
+
+test("a channel that takes nothing is a lost connection", async () => {
+  const host = Object.assign(new ScriptedHost(), { write: () => Promise.reject("broken pipe") });
+  const { program } = start(null, {}, host);
+  await turn();
+  await expect(text(program.output())).rejects.toMatchObject({
+    code: "connection-lost",
+    state: "the connection ended: broken pipe",
+  });
+});
+
+test.each<[string, Become | null, boolean, number | null, string, string, string]>([
+  ["the login's", null, false, 1, "no such file\n", "transfer-failed", "no such file"],
+  ["a silent", null, true, 1, " \n", "transfer-failed", "the connection ended: it ended"],
+  ["sudo's", sudo, false, 1, "sudo: a password is required\n", "become-failed", "sudo wants a password"],
+  ["the other user's", sudo, true, 1, "No such file\n", "transfer-failed", "No such file"],
+  ["the connection's", sudo, false, null, "", "connection-lost", "the connection ended: it ended"],
+])("%s failure is told as such", async (_whose, become, hasShell, exit, stderr, code, state) => {
+  const { host, program } = start(become);
+  if (hasShell) host.out(host.programWords.hello);
+  host.err(stderr);
+  host.ends(exit);
+  await expect(program.ready).rejects.toMatchObject({ code, state });
+  await expect(program.finished("fetch a file")).rejects.toMatchObject({ code, state });
+});
+
+describe("a program of another user", () => {
+  test("is run by no shell but the one that sudo was asked for", () => {
+    expect(start(sudo).host.written).toMatch(/^\{ \[ "\$1" = provision \] \|\| /);
+    expect(start().host.written).toMatch(/^\{ printf /);
+  });
+
+  test("gets the password at the prompt, and its line once, when the shell is there", async () => {
+    const { host, launch, program, prompt } = start(asking, { stderrBytes: 60 });
+    host.out("Welcome\n");
+    host.err("Password: ");
+    expect(host.written).toBe("");
+    host.err(prompt);
+    expect(host.written).toBe("secret\n");
+    host.out(`${launch.ready}\n`);
+    const { written } = host;
+    expect(written).toMatch(/^secret\n\{ printf .*; cat; exit \$\?; \}\n$/);
+    host.out(host.programWords.hello);
+    host.out(`${host.programWords.go}text`);
+    for (const piece of ["a warning, ", "and another"]) host.err(piece);
+    host.ends(0);
+    expect([await text(program.output()), said(program)]).toEqual(["text", "a warning, and another"]);
+    expect(host.written).toBe(written);
+  });
+
+  test("never gets the password a second time", async () => {
+    const { host, program, prompt } = start(asking);
+    host.err(prompt);
+    host.err(`sudo: Authentication failed\n${prompt}`);
+    host.ends(1);
+    expect(host.written).toBe("secret\n");
+    await expect(program.ready).rejects.toMatchObject({ state: "sudo refused the password" });
+  });
+
+  test("never gets the password by asking for it itself", () => {
+    const { host, launch, prompt } = start(asking);
+    host.out(`${launch.ready}\n`);
+    host.goes();
+    host.err(prompt);
+    expect(host.written).not.toContain("secret");
+  });
+});

@@ -1,0 +1,364 @@
+/** A shell at its edges: what is written to it, streams that are out of step, files on their way, ends of all kinds. */
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { type Become, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
+import { limits } from "../../../src/provisioning/transport/limits.ts";
+import type { Frame } from "../../../src/provisioning/transport/session.ts";
+import { ShellConnection } from "../../../src/provisioning/transport/shell-connection.ts";
+import { encodeMessage, preamble } from "../../../src/provisioning/transport/shell-text.ts";
+import { ScriptedHost } from "./scripted-host.ts";
+import { ask, brief, step, streaming } from "./sessions.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+const elapse = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
+
+/** Takes a piece of a file in 10 ms, and only counts it. */
+class SlowHost extends ScriptedHost {
+  pieces = 0;
+  override async write(bytes: Uint8Array): Promise<void> {
+    if (bytes.length < limits.transferChunkBytes) return super.write(bytes);
+    this.pieces += 1;
+    await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+  /** A mark on one stream alone. */
+  mark(side: "out" | "err", words: string): void {
+    this[side](`\n${/_n=(\w+)/.exec(this.written)?.[1]} ${words}\n`);
+  }
+}
+
+function connect(become: Become | null = null) {
+  const [host, launch] = [new SlowHost(), launchOf(become)];
+  const shell = new ShellConnection(host, { host: "web1", become, launch, kill: [] });
+  const send = (...frames: Frame[]) => shell.send(frames, true, () => new Promise(() => undefined));
+  /** Resolves with the reason why the message fails. */
+  const refusal = (frame = ask(":")): Promise<unknown> => send(frame).catch((error: unknown) => error);
+  return { host, launch, shell, send, refusal };
+}
+function connected() {
+  const made = connect();
+  made.host.greets();
+  return made;
+}
+const sudo: Become = { user: "www", method: "sudo" };
+
+describe("what is written", () => {
+  const stdin = Buffer.from("in");
+  const textOf = (frames: readonly Frame[], succeeded = true): string =>
+    encodeMessage(frames, 7, succeeded)
+      .map((part) =>
+        part instanceof Uint8Array ? Buffer.from(part).toString().replace(/^ +\n/, "") : `<${part.id}>`,
+      )
+      .join("");
+
+  test.each<[string, Frame, string]>([
+    ["a question", ask("a"), "{ _a 7 a '0'\n}\n"],
+    ["a step with an empty input", step("a", { stdin: Buffer.of(), okCodes: [0, 2] }), "{ _s 7 a '0 2'\n}\n"],
+    ["a question with an input", ask("a", { stdin }), "_i='in'\n{ _A 7 a '0'\n}\n"],
+    ["a step with a stream", step("a", streaming(stdin)), "_z=7\n{ _S 7 a '0'\n}\n<7>"],
+    [
+      "a step that may be skipped",
+      step("a", { onlyAfterSuccess: true }),
+      "if [ $_ok = 1 ]; then\n_s 7 a '0'\nelse _k 7; fi\n",
+    ],
+    [
+      "a stream that may be skipped, and is read away then",
+      step("a", { onlyAfterSuccess: true, ...streaming(stdin) }),
+      "if [ $_ok = 1 ]; then\n_z=7\n_S 7 a '0'\nelse _k 7; _z=7; _y >/dev/null 8>&1; _z=; fi\n<7>",
+    ],
+  ])("for %s", (_what, frame, text) => expect(textOf([frame])).toBe(`_ok=1\n${text}`));
+
+  test("numbers its frames on, and tells of a failure before them", () => {
+    expect(textOf([ask("a"), ask("b")], false)).toBe("_ok=0\n{ _a 7 a '0'\n}\n{ _a 8 b '0'\n}\n");
+  });
+
+  test.each([
+    [[], []],
+    [["42"], ["-KILL 42"]],
+    [["-40 42"], ["-TERM -40 42", "-KILL -40 42"]],
+  ])("first of all kills %j by %j: a group may clear up", (kill, signals) => {
+    expect(preamble("n", kill).match(/(?<=kill )-(TERM|KILL)( -?\d\d)+/g) ?? []).toEqual(signals);
+  });
+});
+
+describe("a frame's time", () => {
+  test("begins when both streams of the shell have spoken, and nothing is interrupted before", async () => {
+    const { host, shell, send } = connect();
+    const sent = send(step("a", { timeoutMs: 100 }));
+    host.mark("out", "hello 42 40 builtin provision 777");
+    shell.interrupt();
+    await elapse(1_000);
+    host.mark("err", "hello 42 40 builtin provision 777");
+    await elapse(99);
+    expect(shell.isUsable).toBe(true);
+    await elapse(1);
+    expect((await sent).results).toMatchObject([{ timedOut: true, code: -1 }]);
+  });
+
+  test("never begins in a shell of which one stream alone speaks: that is given up", async () => {
+    const { host, refusal } = connect();
+    const sent = refusal();
+    host.mark("out", "hello 42 40 builtin provision 777");
+    await elapse(limits.shellOpenTimeoutMs);
+    expect(await sent).toMatchObject({ code: "connection-timeout", state: "it said nothing for 30 s" });
+  });
+
+  test("is no longer than Node's timers hold", async () => {
+    const { shell, send } = connected();
+    void send(step("a", { timeoutMs: Number.POSITIVE_INFINITY }));
+    await elapse(2 ** 31 - 2);
+    expect(shell.isUsable).toBe(true);
+  });
+
+  test("is its own: neither of the frame before it, nor longer for the end of one stream", async () => {
+    const { host, shell, send } = connected();
+    void send(ask("a", { timeoutMs: 10 }), ask("b", { timeoutMs: 100 }));
+    host.marks("end 1 0");
+    await elapse(99);
+    host.mark("out", "end 2 0");
+    expect(shell.isUsable).toBe(true);
+    await elapse(1);
+    expect(shell.isUsable).toBe(false);
+  });
+
+  test("when over leaves all that was said, up to the last newline, and the frame is not taken for a further one", async () => {
+    const { host, shell, send } = connected();
+    const sent = send(step("a"), step("b", { timeoutMs: 10 }));
+    host.finishes(1);
+    host.marks("begin 2 0");
+    host.out("out\n");
+    host.err("err\n");
+    await elapse(10);
+    const { results } = await sent;
+    host.finishes(2);
+    expect(results.slice(1)).toMatchObject([{ stdout: Buffer.from("out\n"), stderr: Buffer.from("err\n") }]);
+    expect([shell.hasGoneOn, shell.leftBehind]).toEqual([false, undefined]);
+  });
+});
+
+test("what is said between messages, or behind a step's end, belongs to no frame", async () => {
+  const { host, send } = connected();
+  host.out("before");
+  const sent = send(step("a"));
+  host.out("own");
+  host.marks("end 1 0");
+  host.out("of a daemon");
+  host.mark("out", "clean 1 0");
+  host.out("behind");
+  host.mark("err", "clean 1 0");
+  expect(brief((await sent).results)).toEqual(["0:own|"]);
+});
+
+describe("a file on its way", () => {
+  const fivePieces = streaming(new Uint8Array(5 * limits.transferChunkBytes));
+
+  test("has its time anew with each piece, and is told how long it took to leave", async () => {
+    const { host, send } = connected();
+    await elapse(7);
+    const sent = send(ask("a"), step("cat", { ...fivePieces, timeoutMs: 15 }));
+    host.marks("end 1 0");
+    await elapse(64);
+    host.finishes(2);
+    expect((await sent).results.map(({ timedOut, sendingMs }) => [timedOut, sendingMs])).toEqual([
+      [false, undefined],
+      [false, 50],
+    ]);
+  });
+
+  test("that has left before its frame began took none of that one's time", async () => {
+    const { host, send } = connected();
+    const sent = send(ask("a"), step("cat", fivePieces));
+    await elapse(60);
+    host.marks("end 1 0");
+    host.finishes(2);
+    expect((await sent).results[1]?.sendingMs).toBe(0);
+  });
+
+  test("gives no more time to a frame before it that hangs, and stops when that is given up", async () => {
+    const { host, shell, send } = connected();
+    void send(step("a", { timeoutMs: 15 }), step("cat", fivePieces));
+    await elapse(15);
+    expect(shell.isUsable).toBe(false);
+    await elapse(100);
+    expect(host.pieces).toBe(2);
+  });
+
+  test.each<[string, (made: ReturnType<typeof connected>) => void]>([
+    ["its script reads no more", ({ host }) => host.mark("out", "enough 2 0")],
+    ["its frame is skipped", ({ host }) => host.marks("skip 2 0")],
+    ["the run is interrupted", ({ shell }) => shell.interrupt()],
+    ["the shell is closed", ({ shell }) => shell.close()],
+  ])("is sent no further when %s", async (_when, stop) => {
+    const made = connected();
+    made.send(ask("a"), step("cat", fivePieces)).catch(String);
+    made.host.marks("end 1 0");
+    await elapse(15);
+    stop(made);
+    await elapse(100);
+    expect(made.host.pieces).toBe(2);
+  });
+
+  test("whose last piece leaves after its message is done harms nobody", async () => {
+    const { host, shell, send } = connected();
+    void send(step("cat", fivePieces));
+    await elapse(5);
+    host.marks("skip 1 0");
+    await elapse(100);
+    expect(shell.isUsable).toBe(true);
+  });
+
+  test("behind a daemon's step stops when that shell is to be killed, and nothing is told before it is dead", async () => {
+    const { host, send } = connected();
+    const told = vi.fn();
+    void send(step("daemon &"), step("cat", fivePieces)).then(told);
+    host.marks("end 1 0");
+    // The first piece is under way when the time for the daemon's step is over.
+    vi.advanceTimersByTime(limits.cleanTimeoutMs - 5);
+    await elapse(100);
+    host.marks("clean 1 0");
+    host.finishes(2, 1);
+    await elapse(0);
+    expect([host.pieces, told.mock.calls]).toEqual([1, []]);
+  });
+
+  test("that is interrupted has the time to clear up, and no other", async () => {
+    const { shell, send } = connected();
+    void send(step("cat", { ...fivePieces, timeoutMs: 15 }));
+    await elapse(5);
+    shell.interrupt();
+    await elapse(limits.clearUpMs - 1);
+    expect(shell.isUsable).toBe(true);
+    await elapse(1);
+    expect(shell.isUsable).toBe(false);
+  });
+
+  test("that was interrupted and has cleared up leaves the shell to the next message", async () => {
+    const { host, shell, send } = connected();
+    const sent = send(step("cat", fivePieces));
+    shell.interrupt();
+    host.finishes(1, 1);
+    await sent;
+    const next = send(ask("a"), ask("b"));
+    for (const id of [2, 3]) host.marks(`end ${id} 0`);
+    expect(brief((await next).results)).toEqual(["0:|", "0:|"]);
+  });
+
+  test("that cannot be read is told behind what its script says", async () => {
+    const { host, send } = connected();
+    const sent = send(step("cat", { stream: { from: "/no/such/file", sizeBytes: 9 } }));
+    await vi.waitFor(() => expect(host.written).toMatch(/ 0\n$/), { interval: 1, timeout: 30_000 });
+    host.err("cut short");
+    host.finishes(1, 1);
+    expect(brief((await sent).results)).toEqual([expect.stringMatching(/^1:\|cut short\nprovision: ENOENT/)]);
+  });
+});
+
+describe("no timer keeps the process alive", () => {
+  test.each<[string, (made: ReturnType<typeof connected>) => void]>([
+    ["its message is done", ({ host }) => host.marks("end 1 0")],
+    ["it is interrupted", ({ shell }) => shell.interrupt()],
+    ["its connection is lost", ({ host }) => host.ends(null)],
+    ["it is closed", ({ shell }) => shell.close()],
+  ])("behind a shell when %s", async (_when, end) => {
+    const made = connected();
+    const sent = made.refusal();
+    end(made);
+    await sent;
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  test("behind one that never spoke, of which no process is known", async () => {
+    const { host, shell, refusal } = connect();
+    const sent = refusal();
+    host.ends(null);
+    expect(await sent).toMatchObject({ code: "connection-lost" });
+    expect([vi.getTimerCount(), shell.leftBehind]).toEqual([0, undefined]);
+  });
+});
+
+describe("a shell that ends", () => {
+  test("after it has spoken is a lost connection, and stays so for that reason", async () => {
+    const { host, shell, refusal } = connected();
+    const sent = refusal();
+    host.ends(137, "killed");
+    shell.close();
+    const lost = { code: "connection-lost", state: "the connection ended: killed" };
+    expect([await sent, await refusal(), shell.leftBehind]).toMatchObject([
+      lost,
+      lost,
+      { pid: "42", startedAt: "777" },
+    ]);
+  });
+
+  test("is left alone where its host does not tell when it was started: its number may be another's by now", async () => {
+    const { host, shell, refusal } = connect();
+    host.marks("hello 42 42 builtin provision");
+    const sent = refusal();
+    host.ends(null);
+    await sent;
+    expect(shell.leftBehind).toBeUndefined();
+  });
+
+  test.each<[Become | null, "out" | "err", string[], object]>([
+    [
+      null,
+      "out",
+      ["Go ", "away"],
+      { code: "unsupported-shell", state: 'it ended with exit code 1, saying "Go away"' },
+    ],
+    [null, "err", ["Your password has expired"], { fix: expect.stringContaining("chage") }],
+    [
+      null,
+      "err",
+      ["No"],
+      { state: 'it ended with exit code 1, saying "No"', fix: expect.stringContaining("chsh") },
+    ],
+    [
+      sudo,
+      "err",
+      ["sudo: unknown user www"],
+      { code: "become-failed", state: 'the host has no user "www"', why: undefined },
+    ],
+  ])("before it has spoken, as %j, is told by its words on std%s: %j", async (become, side, words, error) => {
+    const { host, refusal } = connect(become);
+    const sent = refusal();
+    for (const piece of words) host[side](piece);
+    host.ends(1);
+    expect(await sent).toMatchObject(error);
+  });
+});
+
+describe("the password of become", () => {
+  const su: Become = { user: "www", method: "su", password: "secret" };
+
+  test("goes to su at a prompt on stderr, and a second prompt means that it was wrong", async () => {
+    const { host, launch, refusal } = connect(su);
+    const sent = refusal();
+    host.out("Last login: ");
+    host.err(`${launch.ready} is not said here`);
+    expect(host.written).toBe("");
+    host.err("Passwort: ");
+    host.err("Passwort: ");
+    expect(await sent).toMatchObject({
+      state: "su refused the password",
+      why: undefined,
+      fix: expect.stringContaining("-K"),
+    });
+    expect(host.written).toBe("secret\n");
+  });
+
+  test("never goes to what asks once the shell is there", () => {
+    const { host, launch } = connect(su);
+    host.out(`${launch.ready}\n`);
+    host.err("Password: ");
+    expect(host.written).toMatch(/^exec 5>&1/);
+    expect(host.written).not.toContain("secret");
+  });
+
+  test("that is not asked for is not blamed", async () => {
+    const { host, refusal } = connect({ ...sudo, password: "secret" });
+    const sent = refusal();
+    host.err("odd");
+    host.ends(1);
+    expect(await sent).toMatchObject({ state: "sudo ended: odd", why: "a shell of that user was expected" });
+  });
+});

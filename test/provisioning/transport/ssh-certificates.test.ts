@@ -1,0 +1,208 @@
+/** Certificates of users, byte by byte as PROTOCOL.certkeys and RFC 4252 have them. The agent's socket is played. */
+import { generateKeyPairSync, verify } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Duplex } from "node:stream";
+import ssh2Module, { type Client, type ParsedKey } from "ssh2";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { loadSsh2, type Ssh2 } from "../../../src/provisioning/transport/load-ssh2.ts";
+import { signAtOnce } from "../../../src/provisioning/transport/ssh-ahead.ts";
+import { planLogin } from "../../../src/provisioning/transport/ssh-auth.ts";
+import {
+  certificatesOfAgent,
+  certified,
+  isCertified,
+} from "../../../src/provisioning/transport/ssh-certificates.ts";
+import type { SshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
+
+vi.mock("node:net", async (real) => ({ ...(await real<object>()), connect: vi.fn() }));
+
+const ssh2 = loadSsh2();
+const number = (value: number): Buffer => Buffer.from(value.toString(16).padStart(8, "0"), "hex");
+const strings = (...parts: readonly (string | Buffer)[]): Buffer =>
+  Buffer.concat(parts.flatMap((part) => [number(part.length), Buffer.from(part)]));
+
+function certify(text: string) {
+  const key = ssh2.parseKey(text) as ParsedKey;
+  const type = `${key.type}-cert-v01@openssh.com`;
+  const ownParts = key.getPublicSSH().subarray(4 + key.type.length);
+  const certificate = Buffer.concat([strings(type, "nonce"), ownParts, strings("what the authority says")]);
+  return { text, key, certificate, line: `${type} ${certificate.toString("base64")} ann\n` };
+}
+const rsa = certify(
+  generateKeyPairSync("rsa", { modulusLength: 1024 })
+    .privateKey.export({ type: "pkcs1", format: "pem" })
+    .toString(),
+);
+const ecdsa = certify(ssh2Module.utils.generateKeyPairSync("ecdsa", { bits: 256 }).private);
+
+test("a certificate counts for its own key alone, and one that is cut off for none", () => {
+  expect(certified(rsa.key, rsa.certificate)?.getPublicSSH()).toEqual(rsa.certificate);
+  expect(certified(ecdsa.key, rsa.certificate)).toBeUndefined();
+  for (const length of [0, 3, 34])
+    expect(certified(rsa.key, rsa.certificate.subarray(0, length))).toBeUndefined();
+  expect([certified(rsa.key, rsa.certificate), rsa.key, null, "key"].map(isCertified)).toEqual([
+    true,
+    false,
+    false,
+    false,
+  ]);
+});
+
+/** Answers in these pieces; `null` hangs up. */
+function playAgent(pieces: readonly (Buffer | Error | null)[]) {
+  const heard: Buffer[] = [];
+  const socket = new Duplex({
+    read() {},
+    write(bytes: Buffer, _encoding, done) {
+      heard.push(bytes);
+      done();
+      queueMicrotask(() => {
+        for (const piece of pieces) {
+          if (!Buffer.isBuffer(piece)) socket.destroy(piece ?? undefined);
+          else if (!socket.destroyed) socket.emit("data", piece);
+        }
+      });
+    },
+  });
+  vi.mocked(connect).mockReturnValue(socket as never);
+  return { socket, heard };
+}
+const listing = (...blobs: readonly Buffer[]): Buffer =>
+  strings(
+    Buffer.concat([Buffer.of(12), number(blobs.length), ...blobs.map((blob) => strings(blob, "a comment"))]),
+  );
+
+describe("an agent", () => {
+  test.each([1, 4, 9, -30])(
+    "is asked for its certificates, and may answer in two pieces (%d)",
+    async (cut) => {
+      const answer = listing(
+        rsa.certificate,
+        rsa.key.getPublicSSH(),
+        strings("odd-cert-v01@openssh.com"),
+        ecdsa.certificate,
+      );
+      const { socket, heard } = playAgent([answer.subarray(0, cut), answer.subarray(cut)]);
+      const keys = await certificatesOfAgent(ssh2, "/agent");
+      expect(keys.map((key) => key.getPublicSSH())).toEqual([rsa.certificate, ecdsa.certificate]);
+      expect([heard, socket.destroyed]).toEqual([[strings(Buffer.of(11))], true]);
+    },
+  );
+
+  test.each([
+    ["refuses", [strings(Buffer.of(5))]],
+    ["says nothing in four bytes", [number(0)]],
+    ["hangs up", [null]],
+    ["is not there", [new Error("ENOENT")]],
+    ["never ends", [Buffer.concat([number(2 ** 31), Buffer.alloc(1024 * 1024)])]],
+    ["promises more than it has", [strings(Buffer.concat([Buffer.of(12), number(2 ** 32 - 1)]))]],
+  ])("that %s has none", async (_what, pieces) => {
+    playAgent(pieces);
+    expect(await certificatesOfAgent(ssh2, "/agent")).toEqual([]);
+  });
+});
+
+describe("a login", () => {
+  /** With the key "id", and these files beside it. */
+  async function planned(
+    files: Readonly<Record<string, string>>,
+    more: Partial<SshSettings> = {},
+    parts = ssh2,
+  ) {
+    const folder = mkdtempSync(join(tmpdir(), "provision-certificates-"));
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    for (const [name, text] of Object.entries({ id: rsa.text, ...files }))
+      writeFileSync(join(folder, name), text);
+    const settings: Partial<SshSettings> = {
+      user: "ann",
+      logins: ["publickey"],
+      identityFiles: [join(folder, "id")],
+      certificateFiles: Object.keys(files).flatMap((name) =>
+        name === "id-cert.pub" ? [] : [join(folder, name)],
+      ),
+      ...more,
+    };
+    return (await planLogin(parts, settings as SshSettings)).attempts;
+  }
+
+  test("is tried with a key's named certificates, the one beside it, and then the key alone", async () => {
+    const plain = rsa.line.replace("-cert-v01@openssh.com", "");
+    const attempts = await planned({ named: rsa.line, others: ecdsa.line, plain, "id-cert.pub": rsa.line });
+    expect(attempts.map(({ label }) => label.replace(/"[^" ]*\//g, '"'))).toEqual([
+      'key "id" with certificate "named"',
+      'key "id" with certificate "id-cert.pub"',
+      'key "id"',
+    ]);
+  });
+
+  test.each([
+    [false, [ecdsa.certificate, rsa.certificate, ecdsa.key.getPublicSSH(), rsa.key.getPublicSSH()]],
+    [true, [rsa.certificate, rsa.key.getPublicSSH()]],
+  ])(
+    "takes the agent's certificates before its keys, with IdentitiesOnly %s",
+    async (identitiesOnly, offered) => {
+      playAgent([listing(ecdsa.certificate, rsa.certificate)]);
+      class OpenSSHAgent {
+        getIdentities(answer: (error: undefined, keys: ParsedKey[]) => void): void {
+          answer(undefined, [ecdsa.key, rsa.key]);
+        }
+      }
+      const parts = { ...ssh2, OpenSSHAgent } as unknown as Ssh2;
+      const [, { method } = expect.fail("no agent is tried")] = await planned(
+        {},
+        { agent: "/agent", identitiesOnly },
+        parts,
+      );
+      const { agent } = method as unknown as { agent: OpenSSHAgent };
+      const keys = await new Promise<ParsedKey[]>((resolve) => agent.getIdentities((_, all) => resolve(all)));
+      expect(keys.map((key) => key.getPublicSSH())).toEqual(offered);
+    },
+  );
+});
+
+describe("the message that logs in", () => {
+  function sentFor(key: ParsedKey, certificate: Buffer, algorithm: string) {
+    const sent: Buffer[] = [];
+    const protocol = {
+      authPK: vi.fn(),
+      _authsQueue: [],
+      _kex: { sessionID: Buffer.from("session") },
+      _packetRW: {
+        write: {
+          allocStart: 5,
+          alloc: (size: number) => Buffer.alloc(5 + size),
+          finalize: (packet: Buffer) => packet.subarray(5),
+        },
+      },
+      _cipher: { encrypt: (packet: Buffer) => sent.push(packet) },
+    };
+    signAtOnce({ _protocol: protocol } as unknown as Client);
+    protocol.authPK("ann", certified(key, certificate), algorithm);
+    expect(protocol._authsQueue).toEqual(["publickey"]);
+    return Buffer.concat(sent);
+  }
+  const request = (isSigned: boolean): Buffer =>
+    Buffer.concat([
+      Buffer.of(50),
+      strings("ann", "ssh-connection", "publickey"),
+      Buffer.of(Number(isSigned)),
+      strings("rsa-sha2-512-cert-v01@openssh.com", rsa.certificate),
+    ]);
+
+  test("asks first whether the certificate would do, where only the agent can sign", () => {
+    const ofAgent = ssh2.parseKey(rsa.key.getPublicSSH()) as ParsedKey;
+    expect(sentFor(ofAgent, rsa.certificate, "rsa-sha2-512")).toEqual(request(false));
+  });
+
+  test("is signed at once by a key at hand, together with the session's id", () => {
+    const sent = sentFor(rsa.key, rsa.certificate, "rsa-sha2-512");
+    const signature = sent.subarray(-1024 / 8);
+    expect(sent).toEqual(Buffer.concat([request(true), strings(strings("rsa-sha2-512", signature))]));
+    expect(verify("sha512", Buffer.concat([strings("session"), request(true)]), rsa.text, signature)).toBe(
+      true,
+    );
+  });
+});
