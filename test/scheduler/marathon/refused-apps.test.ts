@@ -68,6 +68,12 @@ test.each<JsonObject>([
   mapped(["a"]),
 ])("what is just inside the rules is taken (%#)", (json) => expect(faultsOf(json)).toEqual([]));
 
+test("a volume stays where a client sends the kinds that it is not as empty", () => {
+  const volume = { containerPath: "/data", hostPath: "/srv", mode: "RW" };
+  const volumes = [{ ...volume, persistent: null, external: {} }];
+  expect(specOf({ container: { ...container, volumes } }).container?.volumes).toEqual([volume]);
+});
+
 test("options of the oldest container say what docker run would do with them", () => {
   const { container: made } = specOf(
     oldest("--privileged", "-p", "0.0.0.0:81:80", "--publish=53/udp", "-u", "www"),

@@ -154,10 +154,11 @@ export class JsonReader {
     for (const key of keys) this.#look(object, key, path);
   }
 
-  /** Fields of the original that cannot be fulfilled here, each with what to write instead. */
-  refuseEach(object: JsonObject, path: string, reasons: Readonly<Record<string, string>>): void {
-    for (const [key, reason] of Object.entries(reasons))
-      if (!isIdle(this.#look(object, key, path))) this.refuse(`${path}/${key}`, reason);
+  /** Fields of the original that cannot be fulfilled here, each with what to write instead. True: one was said. */
+  refuseEach(object: JsonObject, path: string, reasons: Readonly<Record<string, string>>): boolean {
+    const said = Object.entries(reasons).filter(([key]) => !isIdle(this.#look(object, key, path)));
+    for (const [key, reason] of said) this.refuse(`${path}/${key}`, reason);
+    return said.length > 0;
   }
 
   /** The same of fields that nothing depends on. */

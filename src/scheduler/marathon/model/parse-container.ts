@@ -94,8 +94,7 @@ const readVolume =
     if (object === undefined) return undefined;
     const containerPath = reader.required(object, "containerPath", path, reader.string);
     const mode = reader.optional(object, "mode", path, reader.oneOf("RO", "RW")) ?? "RW";
-    reader.refuseEach(object, path, ofVolume);
-    if (Object.keys(ofVolume).some((kind) => object[kind] !== undefined)) return undefined;
+    if (reader.refuseEach(object, path, ofVolume)) return undefined;
     const hostPath = reader.optional(object, "hostPath", path, reader.string);
     if (hostPath === undefined) return reader.refuse(`${path}/hostPath`, "undefined");
     return containerPath === undefined ? undefined : { containerPath, hostPath, mode };
