@@ -28,3 +28,15 @@ test.each([
 test("a pattern of megabytes is not read", () => {
   expect(likePattern("[".repeat(2_000_000))).toEqual({ refused: ["a pattern has at most 4096 characters"] });
 });
+
+test("a pattern has 4096 characters at most", () => {
+  expect(likePattern("a".repeat(4_096))).toHaveProperty("regexp");
+  expect(likePattern("a".repeat(4_097))).toEqual({ refused: ["a pattern has at most 4096 characters"] });
+});
+
+test("a pattern is read once, and kept until a thousand others have come", () => {
+  const first = likePattern("rack-1");
+  expect(likePattern("rack-1")).toBe(first);
+  for (let at = 0; at < 1_000; at += 1) likePattern(`\\p${at}`);
+  expect(likePattern("rack-1")).not.toBe(first);
+});
