@@ -1,7 +1,10 @@
 import { describe, expect, test, vi } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import type { ProbeTarget } from "../../../src/scheduler/http/probe.ts";
+import type { MarathonState } from "../../../src/scheduler/marathon/core/state.ts";
 import { Prober } from "../../../src/scheduler/marathon/health/prober.ts";
+import type { AppDefinition } from "../../../src/scheduler/marathon/model/app.ts";
+import { appOf, instancesLike, is, type Looks, now, stateOf } from "./support/scene.ts";
 import { World } from "./support/world.ts";
 
 const turnMs = 250;
@@ -263,4 +266,117 @@ test("one app has at most 256 looks under way, and no instance two", async () =>
   launch(world, { ...withCheck(), id: "b" });
   await world.pass(5_000);
   expect(world.looks).toHaveLength(257);
+});
+
+describe("a look", () => {
+  /** A prober of one moment, whose clock and answers are the test's. */
+  function watching(state: MarathonState | undefined, status: number | "never" = 200) {
+    const seen = { atMs: 0, targets: [] as ProbeTarget[], results: [] as object[], faults: [] as unknown[] };
+    const prober = new Prober({
+      state: () => state,
+      onHealth: (result) => seen.results.push(result),
+      onReadiness: () => undefined,
+      onFault: (_, error) => seen.faults.push(error),
+      clock: { now: () => 0, monotonic: () => now + seen.atMs },
+      probe: async (target) => {
+        seen.targets.push(target);
+        return status === "never" ? await new Promise(() => undefined) : { status };
+      },
+    });
+    /** How many looks a turn at that time begins. */
+    const turnAt = async (ms: number): Promise<number> => {
+      const before = seen.targets.length;
+      seen.atMs = ms;
+      prober.turn();
+      await new Promise((resolve) => setImmediate(resolve));
+      expect(seen.faults).toEqual([]);
+      return seen.targets.length - before;
+    };
+    return { seen, prober, turnAt };
+  }
+  const checked = (check: JsonObject = {}, more: JsonObject = {}) =>
+    appOf({ healthChecks: [{ delaySeconds: 0, ...check }], ...more });
+  const of = (app: AppDefinition, ...looks: Looks[]) => stateOf([app], instancesLike(app, ...looks));
+  const many = (count: number): Looks[] => Array(count).fill({ since: now });
+
+  test.each<[string, AppDefinition, Looks, number]>([
+    ["at what serves comes at its interval", checked(), is.serving, 60_000],
+    ["but not within a tenth of a second", checked({ intervalSeconds: 0 }), is.serving, 100],
+    ["at what is awaited comes after an eighth of its age", checked(), {}, 12_500],
+    ["but not after its grace period", checked({ gracePeriodSeconds: 100 }), {}, 60_000],
+    [
+      "for readiness comes at its interval at the latest",
+      appOf({ readinessChecks: [{ portName: "default", intervalSeconds: 11 }] }),
+      {},
+      11_000,
+    ],
+  ])("%s", async (_, app, looks, afterMs) => {
+    const { turnAt } = watching(of(app, looks));
+    expect([await turnAt(0), await turnAt(afterMs - 1), await turnAt(afterMs)]).toEqual([1, 0, 1]);
+  });
+
+  test("at each of 240 that are awaited comes every 600 ms", async () => {
+    const { turnAt } = watching(of(checked(), ...many(240)));
+    expect([await turnAt(0), await turnAt(500), await turnAt(1_099), await turnAt(1_100)]).toEqual([
+      240, 240, 0, 240,
+    ]);
+  });
+
+  test("does not begin while the last is under way", async () => {
+    const { turnAt } = watching(of(checked(), {}), "never");
+    expect([await turnAt(0), await turnAt(60_000)]).toEqual([1, 0]);
+  });
+
+  test("leaves an app 256 at once, and no more than is free for others", async () => {
+    const apps = [..."abcd"].map((name) => ({ ...checked(), id: `/${name}` }));
+    const state = stateOf(
+      apps,
+      apps.flatMap((app) => instancesLike(app, ...many(257))),
+    );
+    expect(await watching(state, "never").turnAt(0)).toBe(3 * 256 + 128);
+  });
+
+  test.each([
+    ["while another leads", undefined],
+    ["at what starts or ends", of(checked(), is.starting, is.ending)],
+    ["at what belongs to no app", stateOf([], instancesLike(checked(), {}))],
+    ["for readiness without its port", of(appOf({ readinessChecks: [{}] }), {})],
+  ])("is not taken %s", async (_, state) => expect(await watching(state).turnAt(0)).toBe(0));
+
+  test.each<[string, AppDefinition, number, object[]]>([
+    [
+      "at no port is a failure",
+      checked({ portIndex: 1 }),
+      200,
+      [{ alive: false, cause: "the instance has no such port" }],
+    ],
+    ["that is answered with 1xx may count for nothing", checked({ ignoreHttp1xx: true }), 199, []],
+    ["one with 200 counts all the same", checked({ ignoreHttp1xx: true }), 200, [{ alive: true }]],
+  ])("%s", async (_, app, status, results) => {
+    const { seen, turnAt } = watching(of(app, {}), status);
+    await turnAt(0);
+    expect(seen.results).toMatchObject(results);
+  });
+
+  test("in a bridge goes to the host's port, or to the container for a port that is named", async () => {
+    const container = { docker: { image: "a", network: "BRIDGE" } };
+    const { seen, turnAt } = watching(
+      of(checked({}, { container, healthChecks: [{}, { port: 80 }] }), { ipAddresses: ["10.0.0.1"] }),
+    );
+    await turnAt(0);
+    expect(seen.targets.map(({ host, port }) => `${host}:${port}`)).toEqual(["a1:31000", "10.0.0.1:80"]);
+  });
+
+  test("is taken by itself from the start to the stop", () => {
+    vi.useFakeTimers();
+    try {
+      const { seen, prober } = watching(of(checked(), {}));
+      prober.start();
+      vi.advanceTimersByTime(turnMs);
+      prober.stop();
+      expect([seen.targets.length, vi.getTimerCount()]).toEqual([1, 0]);
+    } finally {
+      vi.useRealTimers();
+    }
+  });
 });
