@@ -1,11 +1,15 @@
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ProvisionError } from "../../../src/base/errors.ts";
+import { hostsByGroup } from "../../../src/provisioning/inventory/group-order.ts";
 import { HostLayers } from "../../../src/provisioning/inventory/host-layers.ts";
 import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
 import { findVarsFiles, readVarsFile } from "../../../src/provisioning/inventory/vars-files.ts";
+import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import type { Variable } from "../../../src/provisioning/vars/variable.ts";
+import { folderWith, refusalAwaited } from "../written-files.ts";
 
 const root = mkdtempSync(join(tmpdir(), "provision-inventory-"));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -252,4 +256,135 @@ test.each([
     hosts: readonly string[];
   }) => `${name}: ${(name === "all" ? children : [...children, ...hosts]).join(" ")}`;
   expect([...groups.values()].map(shown).join("; ")).toBe(members);
+});
+
+describe("what is passed over", () => {
+  const hostsIn = async (files: Record<string, string>, filesOnly = false) => [
+    ...(await loadInventory([folderWith(files)], { filesOnly })).hosts.keys(),
+  ];
+
+  test("hidden files, but not folders, which are nested sixteen deep at most", async () => {
+    expect(await hostsIn({ ".hidden": "a", [`${"d/".repeat(16)}hosts`]: "b" })).toEqual(["b"]);
+    await expect(hostsIn({ [`${"d/".repeat(17)}hosts`]: "b" })).rejects.toThrow("nested too deeply");
+  });
+
+  test.each([
+    ["a", "#!/bin/sh\nexit 1", []],
+    ["a", "\x7fELF", []],
+    ["a.yml", "plugin: cloud\nregion: x", []],
+    ["a.toml", "[", []],
+    ["a.yml", "version: 1\nplugin: {hosts: {e: }}", ["e"]],
+    ["a.yml", "plugin:\nweb: {hosts: {f: }}", ["f"]],
+  ])("programs, plugins and TOML, by who wants files only: %s with %j has %j", async (name, text, hosts) => {
+    expect(await hostsIn({ [name]: text }, true)).toEqual(hosts);
+  });
+
+  test("/dev/null, while other devices are refused", async () => {
+    expect((await loadInventory(["/dev/null"])).hosts.size).toBe(0);
+    await expect(loadInventory(["/dev/zero"])).rejects.toThrow("a pipe, a socket or a device");
+  });
+});
+
+test("a list of hosts is a source, and a slip in it has its column", async () => {
+  expect((await loadInventory(["a,b"])).sources).toEqual(["a,b"]);
+  expect(await refusalAwaited(loadInventory(["a,b:0"]))).toMatchObject({ at: "1:3", length: 3 });
+});
+
+test("a file that ends in .ini is never YAML", async () => {
+  await expect(loadInventory(["h.ini"], { cwd: folderWith({ "h.ini": "all:\n" }) })).rejects.toThrow(
+    "no host and port",
+  );
+});
+
+describe("a program", () => {
+  const run = (script: string) => loadInventory(["i"], { cwd: folderWith({ i: `#!/bin/sh\n${script}` }) });
+  const prints = (json: unknown) => `echo '${JSON.stringify(json)}'`;
+  const varsOf = (all: Iterable<{ name: string; vars: ReadonlyMap<string, Variable> }>) =>
+    [...all].flatMap(({ name, vars }) =>
+      [...vars].map(([key, each]) => `${name} ${key}=${each.kind === "template" && toPlain(each.node)}`),
+    );
+
+  test("tells groups, their children and variables, and those of hosts", async () => {
+    const inventory = await run(
+      prints({
+        top: { children: ["web", "empty"], vars: { a: 1 } },
+        web: ["w1", "w2"],
+        _meta: { hostvars: { w1: { b: 2 } } },
+      }),
+    );
+    const hosts = ["w1", "w2"];
+    expect(hostsByGroup(inventory)).toEqual({ all: hosts, ungrouped: [], top: hosts, web: hosts, empty: [] });
+    expect(varsOf([...inventory.groups.values(), ...inventory.hosts.values()])).toEqual([
+      "top a=1",
+      "w1 b=2",
+    ]);
+  });
+
+  test("without _meta is asked for each host, and may say nothing of one", async () => {
+    const { hosts } = await run(
+      `case $2 in a) ${prints({ x: 1 })};; b) ;; *) ${prints({ web: ["a", "b"] })};; esac`,
+    );
+    expect(varsOf(hosts.values())).toEqual(["a x=1"]);
+  });
+
+  test.each([
+    ["", '"--list" printed no JSON object'],
+    ["echo no token >&2; exit 3", '"--list" ended with 3: no token'],
+    [prints({ g: ["a", 1] }), 'the hosts of group "g" are no list of names'],
+    [prints({ g: { children: "a" } }), 'the children of group "g" are no list of names'],
+    [prints({ g: { vars: [] } }), 'the vars of group "g" are no object'],
+    [prints({ g: ["a"], _meta: { hostvars: { a: 1 } } }), 'the variables of host "a" are no object'],
+  ])("%j is refused", async (script, state) => {
+    expect(await refusalAwaited(run(script))).toMatchObject({
+      state,
+      at: "1:1",
+      action: expect.stringMatching(/\/i"$/),
+    });
+  });
+});
+
+describe("what Python reads, with a script in its place", () => {
+  function withPython(script: string, files: Record<string, string>): string {
+    const cwd = folderWith({
+      ...files,
+      "bin/python3": `#!/bin/sh\n${script}`,
+      "lib/python3/site-packages/ansible/module_utils/basic.py": "",
+    });
+    vi.stubEnv("VIRTUAL_ENV", cwd);
+    vi.stubEnv("PATH", join(cwd, "bin"));
+    onTestFinished(() => void vi.unstubAllEnvs());
+    return cwd;
+  }
+
+  test("TOML keeps its times", async () => {
+    const json =
+      '{"web": {"hosts": {"a": {"days": [{"__provision_time": "2026-01-02"}, {"b": "2026-01-02"}]}}}}';
+    const { hosts } = await loadInventory(["h.toml"], {
+      cwd: withPython(`echo '${json}'`, { "h.toml": "" }),
+    });
+    expect(hosts.get("a")?.vars.get("days")).toMatchObject({
+      node: { items: [{ value: "2026-01-02", time: true }, { kind: "map" }] },
+    });
+  });
+
+  test("of TOML that cannot be read the last line is told", async () => {
+    const cwd = withPython("printf 'Traceback\\nhere\\nInvalid value\\n' >&2; exit 1", { "h.toml": "" });
+    expect((await refusalAwaited(loadInventory(["h.toml"], { cwd }))).state).toBe("Invalid value");
+  });
+
+  test("a plugin gets the sources before it, and the vault's passwords on its input", async () => {
+    const script = `shift 2; read -r heard; echo "{\\"g\\": {\\"vars\\": {\\"sources\\": \\"$*\\", \\"heard\\": $heard}}}"`;
+    const cwd = withPython(script, {
+      hosts: "b",
+      program: "#!/bin/sh\necho {}",
+      "p.yml": "plugin: constructed",
+    });
+    const vaultSecrets = [{ id: "prod", password: () => Buffer.from("abc") }];
+    const { groups } = await loadInventory(["a[1:2],", "hosts", "program", "p.yml"], { cwd, vaultSecrets });
+    expect(
+      [...(groups.get("g")?.vars.values() ?? [])].map(
+        (each) => each.kind === "template" && toPlain(each.node),
+      ),
+    ).toEqual([`a1,a2, ${cwd}/hosts ${cwd}/program ${cwd}/p.yml --list`, [["prod", "YWJj"]]]);
+  });
 });

@@ -1,8 +1,47 @@
 import { expect, test } from "vitest";
-import { pluginVariables } from "../../../src/provisioning/inventory/plugin-variables.ts";
+import { InventoryBuilder } from "../../../src/provisioning/inventory/inventory-builder.ts";
+import { nodeFromPython } from "../../../src/provisioning/inventory/node-from-python.ts";
+import { parseYamlInventory } from "../../../src/provisioning/inventory/parse-yaml-inventory.ts";
+import {
+  inventoryForPlugins,
+  pluginVariables,
+} from "../../../src/provisioning/inventory/plugin-variables.ts";
+import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
+import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 
 test("a plugin that fails, or finds something else than variables, is told with its folder", () => {
   const said = (answer: Parameters<typeof pluginVariables>[0]) => () => pluginVariables(answer, "", "/p");
   expect(said({ problem: "ValueError: no luck" })).toThrow("ValueError: no luck");
   expect(said({ json: "[1]" })).toThrow("they answered with no mapping");
+});
+
+test("times and mappings with keys of any kind come back from Python as what they were", () => {
+  const span = { file: "f", line: 1, column: 1 };
+  const pairs = { __provision_kind: "map", of: [[1, "one"], [["a"], "list"], ["half"], "none"] };
+  expect(toPlain(nodeFromPython({ pairs: [pairs], plain: { of: "text" } }, span))).toEqual({
+    pairs: [{ 1: "one", '["a"]': "list" }],
+    plain: { of: "text" },
+  });
+  const time = nodeFromPython({ __provision_kind: "time", of: "2026-01-02" }, span);
+  expect(time).toEqual({ kind: "scalar", value: "2026-01-02", time: true, span });
+});
+
+test("what a plugin finds are variables of its layer", () => {
+  const span = { file: "/i", line: 1, column: 1 };
+  expect([...pluginVariables({ json: '{"a": 1}' }, "plugins", "/i")]).toEqual([
+    ["a", { kind: "template", node: { kind: "scalar", value: 1, span }, origin: { layer: "plugins", span } }],
+  ]);
+});
+
+test("a plugin is told where a host stands, and which of its variables are closed or no templates", () => {
+  const builder = new InventoryBuilder();
+  parseYamlInventory(
+    parseYaml("all: {hosts: {h: {a: 1, b: !vault x, c: !unsafe y}}}", "h"),
+    "/i/h.yml",
+    builder,
+  );
+  const vars = { a: 1, b: { __provision_kind: "vault", of: "x" }, c: { __ansible_unsafe: "y" } };
+  expect(inventoryForPlugins(builder.build([]))).toHaveProperty("hosts", [
+    { name: "h", vars: { inventory_file: "/i/h.yml", inventory_dir: "/i", ...vars } },
+  ]);
 });

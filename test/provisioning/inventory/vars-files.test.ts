@@ -1,8 +1,9 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
-import { findVarsFiles } from "../../../src/provisioning/inventory/vars-files.ts";
+import { expect, test, vi } from "vitest";
+import { findVarsFiles, VarsFolder } from "../../../src/provisioning/inventory/vars-files.ts";
 import { inNewFolders } from "../../support/run-playbook.ts";
+import { folderWith } from "../written-files.ts";
 
 let folder = "";
 inNewFolders((made) => {
@@ -18,4 +19,28 @@ test("no name of a host leads out of the folder of its variables", () => {
   expect(found("a")).toEqual([join(folder, "host_vars/a/b.yml")]);
   for (const name of ["../outside", "a/../../outside", `${folder}/outside`, "none"])
     expect(found(name)).toEqual([]);
+});
+
+test("an editor's backups and names from the root are no files of variables", () => {
+  const folder = folderWith({ "group_vars/web/a": "", "group_vars/web/a~": "" });
+  expect(findVarsFiles(folder, "group_vars", "web")).toEqual([join(folder, "group_vars/web/a")]);
+  expect(findVarsFiles(folder, "group_vars", "/web")).toEqual([]);
+});
+
+test("folders of variables are nested sixteen deep at most", () => {
+  const found = (depth: number) =>
+    findVarsFiles(folderWith({ [`group_vars/web/${"d/".repeat(depth)}a`]: "" }), "group_vars", "web");
+  expect(found(16)).toHaveLength(1);
+  expect(() => found(17)).toThrow("nested too deeply");
+});
+
+test("a file that another hides is told once", () => {
+  const warn = vi.fn();
+  const folder = new VarsFolder(
+    folderWith({ "host_vars/h.yml": "a: 1", "host_vars/h.yaml": "" }),
+    undefined,
+    warn,
+  );
+  expect([folder.read("host_vars", "h").length, folder.read("host_vars", "h").length]).toEqual([1, 1]);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('h.yaml" is not read'), undefined]]);
 });

@@ -1,0 +1,311 @@
+/** What an inventory comes to, whatever it is written in: its groups, their order, and what is said of slips. */
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import type { JsonValue } from "../../../src/base/json.ts";
+import { expandRange } from "../../../src/provisioning/inventory/expand-range.ts";
+import { groupNamesOf, groupsOfHost, hostsByGroup } from "../../../src/provisioning/inventory/group-order.ts";
+import { parseHostAddress } from "../../../src/provisioning/inventory/host-address.ts";
+import { HostLayers, type Variables } from "../../../src/provisioning/inventory/host-layers.ts";
+import type {
+  Inventory,
+  InventoryGroup,
+  InventoryHost,
+} from "../../../src/provisioning/inventory/inventory.ts";
+import { InventoryBuilder } from "../../../src/provisioning/inventory/inventory-builder.ts";
+import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
+import {
+  isImplicitLocalhost,
+  listedName,
+  matchPattern,
+} from "../../../src/provisioning/inventory/match-pattern.ts";
+import { parseIni } from "../../../src/provisioning/inventory/parse-ini.ts";
+import { parseYamlInventory } from "../../../src/provisioning/inventory/parse-yaml-inventory.ts";
+import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
+import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import type { Plugins } from "../../../src/provisioning/vars/plugins.ts";
+import { folderWith, refusalFrom } from "../written-files.ts";
+
+function ini(text: string, warnings: string[] = [], builder = new InventoryBuilder()): Inventory {
+  parseIni(text, "hosts", builder);
+  return builder.build([], (message) => warnings.push(message));
+}
+function yaml(text: string, warnings: string[] = []): Inventory {
+  const builder = new InventoryBuilder();
+  parseYamlInventory(parseYaml(text, "h.yml"), "h.yml", builder, (message) => warnings.push(message));
+  return builder.build([]);
+}
+const hostOf = (inventory: Inventory, name: string) => inventory.hosts.get(name) as InventoryHost;
+const valuesOf = (vars: Variables): Record<string, JsonValue> =>
+  Object.fromEntries(
+    [...vars].map(([name, each]) => [name, each.kind === "data" ? each.value : toPlain(each.node)]),
+  );
+
+describe("groups", () => {
+  test("count by their longest way down, then by priority, then by name", () => {
+    const inventory = ini(
+      "[c]\nh\n[b]\nh\n[a]\nh\n[a:vars]\nansible_group_priority=10\n[deep]\nh\n[mid:children]\ndeep\n[top:children]\nmid\ndeep\n[B]\nh\n[d]\nh\n[d:vars]\nansible_group_priority=0",
+    );
+    const order = groupsOfHost(inventory, hostOf(inventory, "h")).map(
+      ({ name, depth }) => `${name} ${depth}`,
+    );
+    expect(order).toEqual(["all 0", "d 1", "B 1", "b 1", "c 1", "top 1", "a 1", "mid 2", "deep 3"]);
+    expect(groupNamesOf(inventory, hostOf(inventory, "h"))).toEqual([
+      "B",
+      "a",
+      "b",
+      "c",
+      "d",
+      "deep",
+      "mid",
+      "top",
+    ]);
+  });
+
+  test("a host is ungrouped until a group has it", () => {
+    const inventory = ini("a\n[all]\nb\n[web]\na");
+    expect(hostsByGroup(inventory)).toEqual({ all: ["b", "a"], ungrouped: ["b"], web: ["a"] });
+    expect(hostsByGroup(inventory)).toBe(hostsByGroup(inventory));
+    expect(["a", "b"].map((name) => groupNamesOf(inventory, hostOf(inventory, name)))).toEqual([
+      ["web"],
+      ["ungrouped"],
+    ]);
+  });
+
+  test("keep their names, unless valid ones are asked for", () => {
+    const names = (builder: InventoryBuilder) => [...ini("[1web-a]\nh", [], builder).groups.keys()].at(-1);
+    expect([names(new InventoryBuilder()), names(new InventoryBuilder(true))]).toEqual(["1web-a", "_web_a"]);
+  });
+});
+
+test.each([
+  ["[web]\nweb", '"web" is a host and a group (hosts:1): patterns mean the host'],
+  [
+    "a:22\na:23",
+    'port 23 does not count: host "a" was named with port 22 in hosts:1 (write ansible_port=23)',
+  ],
+  ["ab x=1#2", 'the line ends at this "#": put the word in quotes, or a blank before a comment'],
+])("%j is read with a warning", (text, warning) => {
+  const warnings: string[] = [];
+  expect([...ini(text, warnings).hosts.keys()]).toEqual([/^\w+/m.exec(text)?.[0]]);
+  expect(warnings).toEqual([warning]);
+});
+
+test("a host with the name of a group that only a program has declared is no slip", () => {
+  const [builder, warnings] = [new InventoryBuilder(), [] as string[]];
+  builder.addGroup("web");
+  ini("web", warnings, builder);
+  expect(warnings).toEqual([]);
+  ini("[web]", warnings, builder);
+  expect(warnings).toEqual([expect.stringContaining("is a host and a group")]);
+});
+
+test.each<[string, object]>([
+  ["[a:children]\nall", { why: '"all" is above every group' }],
+  ["[a:children]\na", { why: "a group cannot be its own child" }],
+  ["[a]\n[b:children]\na\n[a:children]\nb", { why: '"a" is already below "b", so "b" cannot be below "a"' }],
+  [
+    "[a]\n[a:vars]\nansible_group_priority =  high",
+    { state: "ansible_group_priority is no whole number", at: "3:27" },
+  ],
+  ["[a:children]\nb", { state: '[a:children] names group "b", which is declared nowhere' }],
+  ["ungrouped", { state: '"ungrouped" is a host and a group' }],
+  ["all", { state: '"all" is a host and a group' }],
+  ["[web children]", { fix: "write [web:children]" }],
+  ["[web vars]", { fix: "write [web:vars]" }],
+  ["[web host]", { fix: "write [web:hosts]" }],
+  ["[web", { fix: "write [web]" }],
+  ["[web:childs]", { fix: 'write ":children" instead of ":childs"' }],
+  ["[web:var]", { fix: 'write ":vars" instead of ":var"' }],
+  ["[web:other]", { fix: undefined }],
+  ["[all:vars]\nport: 22", { fix: "write port=22" }],
+  ["[all:vars]\nport", { fix: undefined }],
+  ["h port =22", { fix: "write key=value without blanks around =" }],
+  ["h other", { fix: "one host a line; variables are name=value" }],
+  ["- h", { state: "a dash stands where a host should" }],
+  ["{{name}}", { state: "a template stands where a host should" }],
+  ["''", { state: "a host has an empty name" }],
+  ["web[1-3].lan", { fix: 'write "web[1:3].lan"' }],
+  ["web[1:3", { fix: 'write "web[1:3]"' }],
+  ["web[3:1]", { fix: undefined }],
+  ["web:", { fix: "leave the colon out; if this is YAML, the file's name ends in .yml" }],
+  ["web:ssh", { fix: 'write "web", or a number behind the colon' }],
+  ["web:0", { state: "there is no port 0" }],
+  ["web:65536", { state: "there is no port 65536" }],
+])("INI %j is refused, and told what was meant", (text, said) => {
+  expect(refusalFrom(() => ini(text))).toMatchObject(said);
+});
+
+test("ports are 1 to 65535, comments begin with # or ;, and a name need not be one of DNS", () => {
+  const { hosts } = ini("\n# one\n; two\n\na:1\nb:65535\nc- x=;");
+  expect([...hosts.values()].map(({ name, vars }) => [name, valuesOf(vars)])).toEqual([
+    ["a", { ansible_port: 1 }],
+    ["b", { ansible_port: 65535 }],
+    ["c-", { x: ";" }],
+  ]);
+});
+
+test("reading ends after a hundred mistakes", () => {
+  expect(refusalFrom(() => ini("h x\n".repeat(102))).also).toHaveLength(99);
+});
+
+test("a line may have 100,000 characters", () => {
+  expect(ini(`h x=${"a".repeat(99_996)}`).hosts.size).toBe(1);
+});
+
+test("ranges make 50,000 hosts at most, alone and together", () => {
+  const tooMany = { problem: "the range makes more than 50000 hosts" };
+  expect(expandRange("[1:50000]")).toHaveProperty("names.length", 50_000);
+  expect(["[0:50000]", "[1:99999999999]", "[1:250]-[0:200]"].map(expandRange)).toEqual([
+    tooMany,
+    tooMany,
+    tooMany,
+  ]);
+});
+
+test("an inventory has 50,000 hosts at most", () => {
+  const builder = new InventoryBuilder();
+  const add = (names: string[]) => builder.addHosts({ names, group: "all", file: "hosts" });
+  add(Array.from({ length: 50_000 }, (_, at) => `h${at}`));
+  expect(() => add(["more"])).toThrow("it names more than 50000 hosts");
+});
+
+test.each([
+  ...[
+    "::",
+    "::1",
+    "fe80::",
+    "1:2:3:4:5:6:7:8",
+    "1:2:3::5:6:7:8",
+    "::ffff:192.0.2.1",
+    "1:2:3:4:5:6:192.0.2.1",
+  ].map((text) => [text, true] as const),
+  ...[
+    "1::2::3",
+    ":::",
+    "1:2:3",
+    "1:2:3:4::5:6:7:8",
+    ":1:2:3:4:5:6:7:8",
+    "1:2:3:4:5:6:7:8:",
+    ":1::2",
+    "1::2:",
+    "1::zz",
+    "zz::192.0.2.1",
+    "1:zz::192.0.2.1",
+    "::1:zz:192.0.2.1",
+    "1:2:3:4:5:6:7:192.0.2.1",
+  ].map((text) => [text, false] as const),
+])("%s is an IPv6 address: %s", (host, isOne) => {
+  expect(parseHostAddress(`[${host}]:22`)).toEqual(isOne ? { host, port: 22 } : undefined);
+});
+
+describe("in YAML", () => {
+  test("single values beside groups and sections are passed over with a warning", () => {
+    const warnings: string[] = [];
+    expect([
+      ...yaml("version: 2\nweb: {owner: ann, vars: , hosts: {a: [], b: ''}}", warnings).hosts.keys(),
+    ]).toEqual(["a", "b"]);
+    expect(warnings).toEqual([
+      '"version" is no group, and is passed over',
+      '"owner" of group "web" is passed over: its variables stand below "vars:"',
+    ]);
+  });
+
+  test.each<[string, object]>([
+    ["web: text", { state: 'group "web" is a scalar' }],
+    ["web: [a]", { state: 'group "web" is a list' }],
+    ["web: {host: a}", { fix: 'write "hosts:"' }],
+    ["web: {hosts: {1: }}", { state: "the host 1 is no text" }],
+    ["web: {hosts: {a: [x]}}", { fix: 'write "a:", with name: value below it' }],
+    ["web: {hosts: {ansible_user: ann}}", { fix: "indent it below its host, or write it below vars:" }],
+  ])("%j is refused", (text, said) => {
+    expect(refusalFrom(() => yaml(text))).toMatchObject(said);
+  });
+});
+
+describe("patterns", () => {
+  test("the controller goes by the name that the inventory has for it", () => {
+    const inventory = ini("127.0.0.1\nweb");
+    const names = ["localhost", "127.0.0.1", "web", "other"];
+    expect(names.map((name) => isImplicitLocalhost(name, inventory))).toEqual([true, false, false, false]);
+    expect(names.map((name) => listedName(name, inventory))).toEqual([
+      "127.0.0.1",
+      "127.0.0.1",
+      "web",
+      "other",
+    ]);
+  });
+
+  test.each([
+    ["~(?:a|b)1", ["a1", "b1"]],
+    ["~a1:~b1", ["a1", "b1"]],
+    ["::1", ["::1"]],
+    ["all,!fe80::1", ["a1", "b1", "c"]],
+    ["c", ["c"]],
+    ["@at 12:00", ["b1"]],
+  ])("%s is %j", (pattern, hosts) => {
+    const cwd = folderWith({ "at 12:00": "b1\n" });
+    expect(matchPattern(pattern, ini("[c]\na1\nb1\n[d]\nc\nfe80::1"), { cwd })).toEqual(hosts);
+  });
+
+  test("a host is the first of itself", () => {
+    expect(matchPattern("a1[0]", ini("a1\nb1"))).toEqual(["a1"]);
+  });
+
+  test("who asks is told of a name that matches nothing, and of what may be meant", () => {
+    const near: unknown[] = [];
+    expect(matchPattern("wbe", ini("[web]\na"), { onUnmatched: (each) => near.push(each.near) })).toEqual([]);
+    expect(near).toEqual(["web"]);
+  });
+
+  test("twelve hosts are named in an error, and dots stand for more", () => {
+    const why = (hosts: string) => refusalFrom(() => matchPattern("nobody", ini(hosts))).why;
+    const twelve = "its hosts are a, b, c, d, e, f, g, h, i, j, k, l";
+    expect([why("[a:l]''"), why("[a:m]''")]).toEqual([twelve, `${twelve}, …`]);
+  });
+});
+
+describe("files of variables", () => {
+  const files = {
+    "inventory/hosts": "[web]\nh",
+    "inventory/group_vars/web.yml": "{near: web, map: {a: 1}}",
+    "inventory/group_vars/all.yml": "{near: all, far: all}",
+    "inventory/host_vars/h.yml": "map: {b: 2}",
+    "play/group_vars/all.yml": "{near: play, far: play}",
+    "play/group_vars/web.yml": "own: play",
+  };
+  async function layersOf(playbooks: string, plugins?: Plugins) {
+    const cwd = folderWith(files);
+    const inventory = await loadInventory(["inventory/hosts"], { cwd });
+    const layers = new HostLayers(inventory, { playbookDirs: [join(cwd, playbooks)], plugins });
+    return { layers, host: hostOf(inventory, "h"), web: inventory.groups.get("web") as InventoryGroup };
+  }
+
+  test("those of a group win over those of all, wherever they lie, and maps are merged only if that is asked for", async () => {
+    const { layers, host } = await layersOf("play");
+    expect(valuesOf(layers.merged(host))).toEqual({ near: "web", far: "play", own: "play", map: { b: 2 } });
+    expect(valuesOf(layers.merged(host, true))["map"]).toEqual({ a: 1, b: 2 });
+  });
+
+  test("a group alone has the playbook's only if they are asked for", async () => {
+    const { layers, web } = await layersOf("play");
+    const names = (withPlaybooks: boolean) =>
+      layers.ofGroup(web, withPlaybooks).flatMap((vars) => [...vars.keys()]);
+    expect([names(false), names(true)]).toEqual([
+      ["near", "map"],
+      ["near", "map", "own"],
+    ]);
+  });
+
+  test("each is read once, also where the playbook lies beside the inventory", async () => {
+    const { layers, host } = await layersOf("inventory");
+    const [first, again] = [layers.ofHost(host), layers.ofHost(host)];
+    expect(first.map((vars, at) => vars === again[at])).toEqual([true, true, true]);
+  });
+
+  test("what plugins find counts, below the files of the same folder", async () => {
+    const variables: Plugins["variables"] = ({ of }) =>
+      of === "host" ? { json: '{"map": 0, "found": 1}' } : undefined;
+    const { layers, host } = await layersOf("inventory", { variables } as Plugins);
+    expect(valuesOf(layers.merged(host))).toEqual({ near: "web", far: "all", map: { b: 2 }, found: 1 });
+  });
+});

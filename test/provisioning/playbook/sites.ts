@@ -1,0 +1,41 @@
+/** Playbooks of one play, loaded from a folder of their own. */
+import { join } from "node:path";
+import { catalogue } from "../../../src/provisioning/modules/index.ts";
+import { type LoadOptions, loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
+import type { Block, Play, Task } from "../../../src/provisioning/playbook/model.ts";
+import { type Files, folderWith } from "../written-files.ts";
+
+export function load(
+  files: Files,
+  more: (dir: string) => Partial<LoadOptions> = () => ({}),
+  name = "site.yml",
+) {
+  const dir = folderWith(files);
+  const warnings: string[] = [];
+  const options = {
+    catalogue,
+    rolesPath: [],
+    collectionsPath: [],
+    warn: (said: string) => warnings.push(said),
+    ...more(dir),
+  };
+  const [play] = loadPlaybook(join(dir, name), options).plays;
+  return { play: play as Play, warnings };
+}
+export const site = (keywords: string, files: Files = {}): Files => ({
+  "site.yml": `- {hosts: all, ${keywords}}`,
+  ...files,
+});
+export const playOf = (keywords: string, files?: Files) => load(site(keywords, files)).play;
+export const first = <T = Task>(task: string, files?: Files) =>
+  playOf(`tasks: [{${task}}]`, files).tasks[0] as T;
+export const role = { "roles/r/tasks/main.yml": "[ping: ]" };
+export const actionsOf = (statements: readonly unknown[]): string[] =>
+  (statements as (Task | Block)[]).flatMap((each) =>
+    each.kind === "block" ? actionsOf(each.block) : [each.action],
+  );
+
+export const specs = (main: string): Files => ({
+  ...role,
+  "roles/r/meta/argument_specs.yml": `argument_specs: {${main}}`,
+});

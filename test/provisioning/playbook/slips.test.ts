@@ -1,0 +1,196 @@
+import { describe, expect, test } from "vitest";
+import {
+  type Block,
+  type IncludeRole,
+  type IncludeTasks,
+  metaOf,
+} from "../../../src/provisioning/playbook/model.ts";
+import { pairEntries, partSpan } from "../../../src/provisioning/playbook/read-values.ts";
+import { splitKeyValues } from "../../../src/provisioning/source/split-key-values.ts";
+import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import { type Files, refusalFrom } from "../written-files.ts";
+import { actionsOf, first, load, playOf, role, site, specs } from "./sites.ts";
+
+test.each<[string | undefined, Files, object]>([
+  [undefined, {}, { why: "no .yml file is in its folder" }],
+  [undefined, { "sites.yml": "" }, { fix: 'write "sites.yml" instead of "site.yml"' }],
+  [undefined, { "a.yml": "", "b.yaml": "", c: "" }, { why: "in its folder are a.yml, b.yaml" }],
+  ["", {}, { state: expect.stringContaining("holds no play"), fix: 'begin with "- hosts: all"' }],
+  ["[]", {}, { state: expect.stringContaining("holds no play"), fix: 'begin with "- hosts: all"' }],
+  ["text", {}, { state: 'it is the text "text"', fix: 'begin with "- hosts: all"' }],
+  ["{hosts: all, become: true}", {}, { state: "it is a mapping", fix: 'begin each with "- "' }],
+  ["-hosts: all\nname: x", {}, { fix: 'a space is missing behind the dash: write "- hosts"' }],
+  ["all: {hosts: }", {}, { fix: "as the inventory: -i site.yml" }],
+  ["[web]\na\n[db]\nb\n", {}, { fix: "as the inventory: -i site.yml" }],
+  [
+    "[{import_playbook: b.yml, tag: x}]",
+    { "b.yml": "[hosts: all]" },
+    { fix: 'write "tags" instead of "tag"' },
+  ],
+  ["$ANSIBLE_VAULT;1.1;AES256\n00", {}, { state: "it is encrypted" }],
+])("the playbook %j beside %j is refused", (text, files, said) => {
+  expect(refusalFrom(() => load(text === undefined ? files : { ...files, "site.yml": text }))).toMatchObject(
+    said,
+  );
+});
+
+test.each<[string, object]>([
+  ["become: yess", { fix: "write true" }],
+  ["become: never", { fix: "write false" }],
+  ["become: [yes]", { state: "it is a list", fix: undefined }],
+  ["tasks: text", { fix: 'write it below, a line each: "- text"' }],
+  ["tasks: [text]", { action: 'read "a task"', fix: 'write "name: value", a line each' }],
+  ["vars: text", { why: '"vars" takes a mapping' }],
+  ["name: [a]", { why: '"name" takes a text' }],
+  ["rescue: []", { state: 'there is no keyword "rescue"', why: undefined }],
+  ["vars_prompt: [{name: a, promt: b}]", { fix: 'write "prompt" instead of "promt"' }],
+  ["handlers: [include_role: {name: r}]", { state: "it stands among handlers" }],
+  ["tasks: [{action: [ping]}]", { why: '"action" takes a text' }],
+  ["tasks: [{ping: , when: x, args: 1}]", { why: '"args" takes a mapping' }],
+  ["tasks: [{ping: {when: x}}, text]", { fix: 'it is a keyword of the task: indent it like "ping"' }],
+  ["tasks: [{ping: {with_items: x}}, text]", { fix: 'it is a keyword of the task: indent it like "ping"' }],
+  [
+    "tasks: [{wehn: x, pingg: }]",
+    { fix: 'write "when" instead of "wehn"', also: ['there is no module "pingg"'] },
+  ],
+  ["tasks: [{ping: , loop: [], loop_control: {extended: maybe}}]", { action: 'read "extended"' }],
+  ["tasks: [{ping: , with_own_lookup: []}]", { state: 'there is no keyword "with_own_lookup"' }],
+  ["tasks: [{ping: , module_defaults: {pingg: {}}}]", { action: 'read "module_defaults"' }],
+  ["tasks: [{block: [], module_defaults: {pingg: {}}}]", { action: 'read "module_defaults"' }],
+  ["tasks: [{import_role: {name: r}, wehn: x}]", { fix: 'write "when" instead of "wehn"' }],
+  ["tasks: [include_role: {name: r, task_from: x}]", { fix: 'write "tasks_from" instead of "task_from"' }],
+  ["tasks: [include_role: {name: r, public: maybe}]", { action: 'read "public"' }],
+  ["tasks: [include_tasks: {file: a, aply: {}}]", { fix: 'write "apply" instead of "aply"' }],
+  ["tasks: [import_tasks: '{{ x }}']", { fix: 'write "include_tasks" instead of "import_tasks"' }],
+  ["roles: ['{{ x }}']", { state: expect.stringContaining("not known yet"), fix: undefined }],
+  ["tasks: [import_tasks: '{{ 1 + }}']", { state: expect.not.stringContaining("not known yet") }],
+  ["tasks: [import_role: {name: r, tasks_from: gone}]", { state: 'it has no file "tasks/gone"' }],
+  [
+    "tasks: [import_tasks: self.yml]",
+    { why: expect.stringMatching(/^\S+site.yml → \S+self.yml → \S+self.yml$/) },
+  ],
+  ["roles: [self]", { why: expect.stringMatching(/^\S+site.yml → \S+self → \S+self$/) }],
+  ["tasks: [debug: msg=two words]", { fix: 'write msg="two words"' }],
+  ["tasks: [debug: 'msg=\"open']", { state: "a quote is not closed" }],
+])("a play with %s is refused", (keywords, said) => {
+  const files = {
+    ...role,
+    "self.yml": "[import_tasks: self.yml]",
+    "roles/self/meta/main.yml": "dependencies: [self]",
+  };
+  expect(refusalFrom(() => playOf(keywords, files))).toMatchObject(said);
+});
+
+test.each<[Files, string[]]>([
+  [site("module_defaults: {group/aws: {}, a.b.c: {}}"), []],
+  [site("tasks: [set_fact: a= 1]"), [expect.stringMatching(/"1" is no key=value \(.+\)$/)]],
+  [
+    site("tasks: [debug: 'msg=a {{ b }}']"),
+    ['"{{ b }}" must come to a mapping of arguments (else write msg="a {{ b }}")'],
+  ],
+  [site("tasks: [debug: '{{ b }} msg={{ a }}']"), []],
+  [site("tasks: [{ping: , when: {}}]"), [expect.stringContaining("always false")]],
+  [
+    site("roles: [r]", specs("main: {descripton: x, todo: x, author: x}")),
+    [expect.stringContaining('(write "description" instead')],
+  ],
+  [
+    site("roles: [r]", specs("main: {options: {a: {requird: true, todo: x, type: str}}}")),
+    [expect.stringContaining('(write "required" instead')],
+  ],
+  [
+    { "site.yml": "[{include: b.yml, become: true}]", "b.yml": "[hosts: all]" },
+    ['"become" has no effect on an import of a playbook: it belongs to its plays'],
+  ],
+])("%j is read, with the warnings %j", (files, warnings) => {
+  expect(load(files).warnings).toEqual(warnings);
+});
+
+describe("arguments", () => {
+  const argsOf = (task: string) => {
+    const { map, freeForm, variable } = first(task).args;
+    return {
+      map: toPlain(map),
+      text: freeForm && toPlain(freeForm),
+      variable: variable && toPlain(variable),
+    };
+  };
+  test.each<[string, object]>([
+    ["debug: '{{ a }} '", { map: {}, variable: "{{ a }} " }],
+    ["debug: '{{ a }} msg={{ b }}'", { map: { msg: "{{ b }}" }, variable: "{{ a }}" }],
+    ["set_fact: 'a=1 {{ b }}'", { map: { a: "1" } }],
+    ["shell: 'echo \"open'", { map: {}, text: 'echo "open' }],
+    ["ping: , args: ''", { map: {} }],
+  ])("of %s are %j", (task, args) => expect(argsOf(task)).toEqual(args));
+
+  test("are no templates in any part where their text is unsafe", () => {
+    const tags = (text: string) => {
+      const { map, freeForm } = first(text).args;
+      return [freeForm, map.entries[0]?.value].map((node) => (node?.kind === "scalar" ? node.tag : "absent"));
+    };
+    expect(["shell: !unsafe ls chdir=/", "shell: ls chdir=/", "debug: !unsafe msg=a"].map(tags)).toEqual([
+      ["!unsafe", "!unsafe"],
+      [undefined, undefined],
+      ["absent", "!unsafe"],
+    ]);
+  });
+
+  test("in one line have each their own columns, or those of the whole where they are quoted", () => {
+    const text = 'src=/etc c=1 b= dest="x y"';
+    const span = { file: "f", line: 1, column: 7, length: text.length, sourceLine: `copy: ${text} # more` };
+    const split = splitKeyValues(text);
+    const places = pairEntries("pairs" in split ? split.pairs : [], span).map(({ key, value }) =>
+      [key, value].flatMap((node) => [node.span.column, node.span.length]),
+    );
+    expect(places).toEqual([
+      [7, 3, 11, 4],
+      [16, 1, 18, 1],
+      [20, 1, 22, 1],
+      [23, 4, 7, 26],
+    ]);
+    expect(["more", "absent", "", '"x y"'].map((part) => partSpan(span, part).column)).toEqual([7, 7, 7, 28]);
+  });
+});
+
+test("what is left empty says nothing", () => {
+  const play = playOf(
+    "vars: [[], ~], roles: {}, pre_tasks: , tasks: [~, {ping: , loop: , tags: [[a], b], notify: , when: [~]}]",
+  );
+  expect(play).toMatchObject({
+    roles: [],
+    preTasks: [],
+    tasks: [{ loop: undefined, tags: ["a", "b"], notify: [], when: [{ expression: true }] }],
+  });
+  expect(first("ping: , with_items: , loop_control: {loop_var: ''}").loop).toMatchObject({
+    form: "items",
+    loopVar: "item",
+  });
+});
+
+test("a play keeps its order and its environment, a loop the short name of its lookup", () => {
+  expect(playOf("order: sorted, environment: '{{ e }}'")).toMatchObject({
+    order: { value: "sorted" },
+    environment: [{ value: "{{ e }}" }],
+  });
+  expect(first("ping: , with_ansible.builtin.items: []").loop?.form).toBe("items");
+});
+
+test("only a task of meta has an action of meta", () => {
+  expect([metaOf(first("meta: noop")), metaOf(first("shell: noop"))]).toEqual(["noop", undefined]);
+});
+
+test("a task in a block that forgives may fail", () => {
+  expect(first<Block>("block: [ping: ], ignore_errors: true").block).toMatchObject([{ mayFail: true }]);
+});
+
+test("modules of facts besides setup become tasks, and one that is unknown is refused", () => {
+  const { factTasks } = playOf("name: x");
+  expect(actionsOf(factTasks?.(["smart", "ansible.legacy.setup", "ping"]) ?? [])).toEqual(["ping"]);
+  expect(() => factTasks?.(["pingg"])).toThrow('there is no module "pingg"');
+});
+
+test("what is read at its turn is refused then", () => {
+  expect(() => first<IncludeTasks>("action: '{{ m }}'").load("pingg")).toThrow('there is no module "pingg"');
+  const include = first<IncludeRole>("include_role: {name: r}", { "roles/r/tasks/main.yml": "[pingg: ]" });
+  expect(() => include.load({ role: "r" })).toThrow('there is no module "pingg"');
+});

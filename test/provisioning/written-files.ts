@@ -1,0 +1,38 @@
+/** For tests of what reads a project: its files, and what it says of those that it refuses. */
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { onTestFinished } from "vitest";
+import { ProvisionError } from "../../src/base/errors.ts";
+
+export type Files = Readonly<Record<string, string>>;
+
+/** A new folder, which goes when the test ends. What begins with `#!` is executable. */
+export function folderWith(files: Files): string {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "provision-files-")));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text, { mode: text.startsWith("#!") ? 0o755 : 0o644 });
+  }
+  return folder;
+}
+
+function told(error: unknown) {
+  if (!(error instanceof ProvisionError)) throw error;
+  const { action, state, why, fix, span, also } = error;
+  const at = span && `${span.line}:${span.column}`;
+  return { action, state, why, fix, at, length: span?.length, also: also.map((each) => each.state) };
+}
+
+export function refusalFrom(work: () => unknown) {
+  try {
+    work();
+  } catch (error) {
+    return told(error);
+  }
+  throw new Error("nothing was refused");
+}
+
+export const refusalAwaited = (work: Promise<unknown>) =>
+  work.then(() => Promise.reject(new Error("nothing was refused")), told);
