@@ -1,6 +1,14 @@
 /** What a run does with the vaults that it opens. That they are Ansible's: vault.integration.test.ts. */
-import { expect, test } from "vitest";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { formatEnvelope, parseEnvelope } from "../../../src/provisioning/vars/vault/envelope.ts";
+import {
+  parseVaultId,
+  readPasswordFile,
+  readSecret,
+} from "../../../src/provisioning/vars/vault/password-source.ts";
 import { encryptVault, Vault, type VaultSecret } from "../../../src/provisioning/vars/vault/vault.ts";
+import { folderWith, refusalFrom } from "../written-files.ts";
 
 const secret = (id: string, word = id): VaultSecret => ({ id, password: () => Buffer.from(word) });
 const [prod, dev] = [secret("prod"), secret("dev")];
@@ -44,4 +52,63 @@ test.each([
       fix: expect.stringContaining("--vault-id prod@FILE"),
     }),
   );
+});
+
+test("a text is filled up to whole blocks, and its checksum is the one of ansible-vault", () => {
+  const { ciphertext, hmac } = parseEnvelope(
+    encryptVault(Buffer.from("fifteen letters"), prod, Buffer.alloc(32, 1)),
+  );
+  expect([ciphertext.toString("hex"), hmac.toString("hex")]).toEqual([
+    "0406dc6e281f909968332661a7f96980",
+    "57c7315bf78bb6966cf8739f46ce486a5fe709abc7f94b3ab28428d9c7249e72",
+  ]);
+  expect(new Vault([prod]).openText(sealed("fifteen letters"))).toBe("fifteen letters");
+});
+
+test.each<[string, VaultSecret[], object]>([
+  ["default", [], { why: "it is encrypted under no id", fix: "--vault-password-file FILE" }],
+  [
+    "prod",
+    [dev],
+    {
+      why: 'it is encrypted under the id "prod"',
+      fix: "--vault-id prod@FILE, with the password it was encrypted with",
+    },
+  ],
+])("one of the id %s that stays closed says which option opens it", (id, secrets, said) => {
+  const text = formatEnvelope({ ...parseEnvelope(sealed("x")), id });
+  expect(refusalFrom(() => new Vault(secrets).open(text))).toMatchObject(said);
+});
+
+test("a vault is opened once, and a file is hidden up to 64 KiB", () => {
+  const vault = new Vault([prod]);
+  const [text, larger] = [sealed("a".repeat(65_536)), sealed("b".repeat(65_537))];
+  expect(vault.openFile(text)).toBe(vault.openFile(text));
+  vault.openFile(larger);
+  expect([...vault.plaintexts].map((each) => each.length)).toEqual([65_536]);
+});
+
+describe("a password", () => {
+  const ask = async (question: string) => `typed at ${question}`;
+  async function passwordOf(option: string) {
+    const cwd = folderWith({ "prompts/pw": "of the file\n" });
+    const found = await readSecret(parseVaultId(option), { cwd, home: undefined, ask });
+    return [found.id, Buffer.from(found.password()).toString()];
+  }
+  test.each([
+    ["prompt", "default", "typed at Vault password: "],
+    ["prod@prompt_ask_vault_pass", "prod", "typed at Vault password (prod): "],
+    ["prompts/pw", "default", "of the file"],
+    ["@prompts/pw", "default", "of the file"],
+  ])("of %s has the id %s and is %j", async (option, id, password) => {
+    expect(await passwordOf(option)).toEqual([id, password]);
+  });
+
+  test("whose file is missing is refused before it is needed", async () => {
+    const cwd = folderWith({});
+    await expect(readSecret(parseVaultId("gone"), { cwd, home: undefined, ask })).rejects.toThrow(
+      'gone" does not exist',
+    );
+    expect(refusalFrom(() => readPasswordFile(join(cwd, "gone"), "it")).state).toContain("does not exist");
+  });
 });

@@ -29,7 +29,8 @@ export function parseVaultId(text: string): VaultSource {
     throw usage(`--vault-id "${text}" names no source`, "write label@file, label@program or label@prompt");
   return { id: text.slice(0, at) || defaultVaultId, source };
 }
-const isPrompt = ({ source }: VaultSource): boolean => source.startsWith("prompt");
+const isPrompt = ({ source }: VaultSource): boolean =>
+  source === "prompt" || source === "prompt_ask_vault_pass";
 
 export interface SecretOptions {
   readonly cwd: string;
