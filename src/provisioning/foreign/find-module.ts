@@ -151,7 +151,7 @@ function foldersIn(folder: string): string[] {
 /** Folders of folders count as well, and a module needs no ending. */
 function fileIn(folder: string, name: string): string | undefined {
   const direct = [`${name}.py`, name].map((each) => join(folder, each));
-  const found = direct.find((file) => existsSync(file) && !isFolder(file));
+  const found = direct.find((file) => existsSync(file) && statPath(file)?.isFile());
   if (found !== undefined || !existsSync(folder)) return found;
   const entries = readdirSync(folder, { withFileTypes: true });
   const other = entries.find((entry) => !entry.isDirectory() && isModuleFile(entry.name, name));
@@ -162,7 +162,6 @@ function fileIn(folder: string, name: string): string | undefined {
     .find((each) => each !== undefined);
 }
 
-const isFolder = (path: string): boolean => existsSync(join(path, "."));
 const isModuleFile = (file: string, name: string): boolean =>
   parse(file).name === name && !/\.(?:pyc|pyo|md|txt|ya?ml|rst|ini|json|orig|bak|swp)$/.test(file);
 

@@ -1,0 +1,337 @@
+/** Which of the modules and plugins of others a name means, and what travels of them. No Python runs here. */
+import { homedir } from "node:os";
+import { join, relative } from "node:path";
+import { inflateSync } from "node:zlib";
+import { describe, expect, test } from "vitest";
+import { programArchive, pythonArchive } from "../../../src/provisioning/foreign/archive.ts";
+import { isAction } from "../../../src/provisioning/foreign/companions.ts";
+import { type FoundModule, findModule, isOwnModule } from "../../../src/provisioning/foreign/find-module.ts";
+import { ForeignModules } from "../../../src/provisioning/foreign/foreign-modules.ts";
+import { moduleFiles } from "../../../src/provisioning/foreign/module-files.ts";
+import { modulesOfGroup } from "../../../src/provisioning/foreign/module-groups.ts";
+import { styleOf } from "../../../src/provisioning/foreign/module-style.ts";
+import { type ForeignPlaces, foreignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { PythonPlugins } from "../../../src/provisioning/foreign/python-plugins.ts";
+import { readAnswer } from "../../../src/provisioning/foreign/read-answer.ts";
+import { type Files, folderWith } from "../written-files.ts";
+
+function project(files: Files, more: Partial<ForeignPlaces> = {}) {
+  const dir = folderWith(files);
+  const places: ForeignPlaces = {
+    collections: [join(dir, "none"), join(dir, "shared")],
+    ansible: join(dir, "ansible"),
+    python: join(dir, "python"),
+    library: [join(dir, "none"), join(dir, "library")],
+    moduleUtils: [],
+    varsPlugins: [],
+    enabledVarsPlugins: [],
+    actionPlugins: [],
+    plugins: { filter: [], test: [], lookup: [] },
+    ...more,
+  };
+  const near = [join(dir, "play/roles/web"), join(dir, "play")];
+  return { dir, places, near, search: { near, collections: [] } };
+}
+const empty = (...names: readonly string[]): Files => Object.fromEntries(names.map((name) => [name, ""]));
+const routes = (kind: string, moved: Record<string, string>) =>
+  `plugin_routing:\n  ${kind}:\n${Object.entries(moved)
+    .map(([from, to]) => `    ${from}:\n      redirect: ${to}\n`)
+    .join("")}`;
+
+test.each<[string, string[], (string | undefined)[]]>([
+  ["m", ["play/library/m.ps1", "play/library/m.py"], ["play/library/m.py", undefined]],
+  ["m", ["play/library/m/m.py"], ["play/library/m/m.py", undefined]],
+  ["m", ["play/library/m.py", "play/roles/web/library/m.py"], ["play/library/m.py", undefined]],
+  ["m", ["play/library/m.py", "play/action_plugins/m.py"], ["play/library/m.py", "play/action_plugins/m.py"]],
+  ["m", ["play/action_plugins/m.py"], ["play/action_plugins/m.py", "play/action_plugins/m.py"]],
+  ["../m", ["play/m.py"], []],
+  ["deep/m", ["play/library/deep/m.py"], []],
+  ["a.b", ["shared/a/b/plugins/action/.py"], []],
+  [
+    "a.b.c.d.m",
+    ["shared/a/b/plugins/modules/c/d/m.py", "shared/a/b/plugins/modules/c/m.py"],
+    ["shared/a/b/plugins/modules/c/d/m.py", undefined],
+  ],
+  ["ansible.posix.m", ["ansible/modules/m.py"], []],
+  ["ansible.builtin.m", ["ansible/plugins/action/m.py"], []],
+  [
+    "a.b.m",
+    ["shared/a/b/plugins/action/m.py"],
+    ["shared/a/b/plugins/action/m.py", "shared/a/b/plugins/action/m.py"],
+  ],
+])("%s among %j is the file, with the companion, %j", (name, files, paths) => {
+  const { dir, places, search } = project(empty(...files));
+  const result = findModule(name, search, places);
+  const found = result && "found" in result ? [result.found.file, result.found.companion] : [];
+  expect(found.map((path) => path && relative(dir, path))).toEqual(paths);
+});
+
+test("five redirects are followed, and no more", () => {
+  const moved = Object.fromEntries([0, 1, 2, 3, 4, 5].map((at) => [`m${at}`, `a.b.m${at + 1}`]));
+  const { places, search } = project({
+    "shared/a/b/meta/runtime.yml": routes("modules", moved),
+    "shared/a/b/plugins/modules/m6.py": "",
+  });
+  expect(["a.b.m1", "a.b.m0"].map((name) => findModule(name, search, places))).toMatchObject([
+    { found: { name: "a.b.m6" } },
+    undefined,
+  ]);
+});
+
+test("a module of the playbook or of ansible.cfg replaces one that is built in; one of a role that is not in use does not", () => {
+  const { places, search } = project(
+    empty("play/library/a.py", "library/b.py", "play/roles/other/library/c.py"),
+  );
+  expect(["a", "b", "c"].map((name) => isOwnModule(name, search, places))).toEqual([true, true, false]);
+});
+
+describe("the modules of a run", () => {
+  test("a role counts once it is in use, if it has code", () => {
+    const { dir, places, search } = project(
+      empty("far/library/ping.py", "far/tasks/main.yml", "plain/tasks/main.yml"),
+    );
+    const modules = new ForeignModules(places);
+    expect(modules.beside("ping", search)).toBeUndefined();
+    for (const role of ["far", "plain"]) modules.useRole(join(dir, role));
+    expect([[...modules.usedRoles], modules.beside("ping", search)]).toEqual([
+      [join(dir, "far")],
+      "ansible.legacy.ping",
+    ]);
+  });
+
+  test("two of one name are told apart", () => {
+    const { dir, places } = project(empty("one/library/m.py", "two/library/m.py"));
+    const modules = new ForeignModules(places);
+    const names = ["one", "two", "one"].map((each) =>
+      modules.find("m", { near: [join(dir, each)], collections: [] }),
+    );
+    expect(names).toEqual(["m", `m (${dir}/two/library/m.py)`, "m"]);
+  });
+
+  test("one takes the arguments that it declares, unless a part of it runs inside Ansible", () => {
+    const source = "path=dict(aliases=['dest'])";
+    const { places, search } = project({
+      "play/library/m.py": source,
+      "play/library/n.py": source,
+      "play/action_plugins/n.py": "",
+    });
+    const modules = new ForeignModules(places);
+    for (const name of ["m", "n"]) modules.find(name, search);
+    modules.miss("missing");
+    expect([modules.takes("m", ["path", "dest"]), modules.takes("m", ["path", "other"])]).toEqual([
+      true,
+      false,
+    ]);
+    expect(["n", "missing", "unknown"].map((name) => modules.takes(name, ["path"]))).toEqual([
+      false,
+      false,
+      false,
+    ]);
+  });
+
+  test("each is loaded once, as a module, an action, or one that fails", async () => {
+    const { places, search } = project(empty("play/library/m.py", "play/action_plugins/act.py"));
+    const modules = new ForeignModules(places);
+    const names = [modules.find("m", search), modules.find("act", search), modules.miss("gone")];
+    const [module, action, missing] = await Promise.all(names.map((name) => modules.load(name ?? "")));
+    expect([module, action]).toMatchObject([
+      { kind: "host", alwaysActs: true, judgesItself: true },
+      { kind: "controller", judgesItself: true },
+    ]);
+    expect(missing?.kind === "controller" && missing.run({} as never, {} as never)).toMatchObject({
+      failed: true,
+    });
+    expect(await modules.load("m")).toBe(module);
+  });
+
+  test("a group has what a collection beside the playbook says, or Ansible itself", () => {
+    const groups = "action_groups:\n  g: [m, {other: 1}]\n";
+    const { dir, places } = project({
+      "play/collections/ansible_collections/a/b/meta/runtime.yml": groups,
+      "ansible/config/ansible_builtin_runtime.yml": groups,
+    });
+    const modules = new ForeignModules(places);
+    expect(["m", "b_other"].map((name) => modules.isInGroup(name, "a.b.g", join(dir, "play")))).toEqual([
+      true,
+      false,
+    ]);
+    expect(modulesOfGroup("g", places)).toEqual(["m"]);
+  });
+});
+
+test.each([
+  ["ansible.modules.m", "m.py", true],
+  ["ansible.modules.m", undefined, false],
+  ["ansible.modules.uri", "uri.py", false],
+  ["ansible_collections.community.general.plugins.modules.iptables_state", "iptables_state.py", false],
+])("%s with the companion %s is an action: %s", (pythonName, companion, is) => {
+  expect(isAction({ pythonName, companion } as FoundModule)).toBe(is);
+});
+
+describe("what travels", () => {
+  test("is named by what it holds, in whatever order that was found", () => {
+    const files: [string, string][] = [
+      ["b.py", "2"],
+      ["a.py", "1"],
+      ["c.py", "3"],
+    ];
+    const archive = pythonArchive(new Map(files));
+    expect(archive.name).toMatch(/^[0-9a-f]{40}$/);
+    expect(pythonArchive(new Map(files.toReversed())).name).toBe(archive.name);
+    expect(JSON.parse(inflateSync(archive.bytes()).toString()).files).toEqual(Object.fromEntries(files));
+    expect(programArchive(Buffer.from("abc")).name).toBe("ba7816bf8f01cfea414140de5dae2223b00361a3");
+  });
+
+  test("of a collection is its module_utils alone; what has moved leads to its new place", () => {
+    const plugins = "ansible_collections.a.b.plugins";
+    const { places } = project({
+      "ansible/module_utils/__init__.py": "never",
+      "ansible/module_utils/common/__init__.py": "common",
+      "ansible/module_utils/common/text.py": "text",
+      "ansible/config/ansible_builtin_runtime.yml": routes("module_utils", { older: "a.b.api" }),
+      "shared/a/b/meta/runtime.yml": routes("module_utils", { old: `${plugins}.module_utils.api` }),
+      "shared/a/b/plugins/module_utils/api.py": "api",
+      "shared/a/b/plugins/module_utils/__init__.py": "never",
+      "shared/a/b/plugins/filter/f.py": "never",
+    });
+    const imports = [
+      "os.path.join",
+      "ansible.module_utils.older",
+      "ansible.module_utils.common.text",
+      `${plugins}.module_utils.old`,
+      `${plugins}.filter.f`,
+    ];
+    const source = imports.map((name) => `import ${name}\n`).join("");
+    const files = [...moduleFiles({ pythonName: "ansible.modules.m", source }, places, [])];
+    const [leads, extended] = [
+      expect.stringContaining(`import ${plugins}.module_utils.api as moved`),
+      expect.stringContaining("extend_path"),
+    ];
+    expect(Object.fromEntries(files.filter(([, text]) => text !== ""))).toEqual({
+      "ansible/__init__.py": extended,
+      "ansible/modules/__init__.py": extended,
+      "ansible/modules/m.py": source,
+      "ansible/module_utils/__init__.py": extended,
+      "ansible/module_utils/older.py": leads,
+      "ansible/module_utils/common/__init__.py": "common",
+      "ansible/module_utils/common/text.py": "text",
+      "ansible_collections/a/b/plugins/module_utils/old.py": leads,
+      "ansible_collections/a/b/plugins/module_utils/api.py": "api",
+    });
+  });
+
+  test("a folder without __init__.py is an empty package", () => {
+    const { places } = project(empty("ansible/module_utils/net/tools.py"));
+    const files = moduleFiles(
+      { pythonName: "ansible.modules.m", source: "import ansible.module_utils.net.tools" },
+      places,
+      [],
+    );
+    expect(files.get("ansible/module_utils/net/__init__.py")).toBe("");
+  });
+});
+
+test("a module with a control character is a binary; bells, returns and escapes are text", () => {
+  const takes = (byte: number) => styleOf(Uint8Array.of(byte, 65));
+  expect([0, 6, 14, 31, 127].map(takes)).toMatchObject(Array(5).fill({ takes: "json" }));
+  expect([7, 13, 27, 32].map(takes)).toMatchObject(Array(4).fill({ takes: "pairs" }));
+});
+
+test("a module of Ansible 1 gets its import", () => {
+  expect(styleOf(Buffer.from("#<<INCLUDE_ANSIBLE_MODULE_COMMON>>"))).toEqual({
+    kind: "python",
+    source: "from ansible.module_utils.basic import *",
+  });
+});
+
+test("warnings without an event stay as they are", () => {
+  const stdout = '{"deprecations": [{"msg": "old"}], "warnings": [null]}';
+  expect(readAnswer({ code: 0, stdout, stderr: "" })).toMatchObject({
+    deprecations: [{ msg: "old" }],
+    warnings: [null],
+  });
+});
+
+test("places that are set replace the usual ones, and the collections of the installed Ansible come last", () => {
+  const env = { VIRTUAL_ENV: folderWith(empty("lib/python3/site-packages/ansible/module_utils/basic.py")) };
+  const configured = {
+    collectionsPath: ["/a", "/b/ansible_collections"],
+    library: [],
+    moduleUtils: [],
+    varsPlugins: [],
+    enabledVarsPlugins: ["host_group_vars", "sops"],
+    plugins: { filter: [], test: [], lookup: [] },
+  };
+  expect(foreignPlaces(configured, env)).toMatchObject({
+    collections: [
+      "/a/ansible_collections",
+      "/b/ansible_collections",
+      `${env.VIRTUAL_ENV}/lib/python3/site-packages/ansible_collections`,
+    ],
+    library: [join(homedir(), ".ansible/plugins/modules"), "/usr/share/ansible/plugins/modules"],
+    enabledVarsPlugins: ["sops"],
+  });
+});
+
+describe("plugins", () => {
+  const files = {
+    ...empty(
+      "shared/a/b/plugins/filter/f.py",
+      "ansible/plugins/lookup/dig.py",
+      "play/lookup_plugins/README",
+      "play/lookup_plugins/own.py",
+    ),
+    "ansible/config/ansible_builtin_runtime.yml": routes("filter", { ipaddr: "a.b.ipaddr" }),
+    "play/test_plugins/t.py": "def tests(self): return {'even': even}",
+  };
+  test.each([
+    ["filter", "urlize", true],
+    ["filter", "a.b.f", true],
+    ["filter", "ipaddr", true],
+    ["filter", "other", false],
+    ["filter", "a.c.f", false],
+    ["lookup", "any", true],
+    ["lookup", "no name", false],
+  ] as const)("there may be a %s %s: %s", (kind, name, may) => {
+    const { places, near } = project(files);
+    expect(new PythonPlugins(places).mayHave(kind, name, near)).toBe(may);
+    expect(new PythonPlugins({ ...places, ansible: undefined }).mayHave(kind, name, near)).toBe(false);
+  });
+
+  test("a project's own are known by the look of their files, where Ansible is there to run them", () => {
+    const { places, near } = project(files);
+    const own = (plugins: PythonPlugins) => [
+      plugins.hasOwn("lookup", "own", near),
+      plugins.hasOwn("test", "even", near),
+      plugins.hasOwn("lookup", "dig", near),
+    ];
+    expect(own(new PythonPlugins(places))).toEqual([true, true, false]);
+    expect(own(new PythonPlugins({ ...places, ansible: undefined }))).toEqual([false, false, false]);
+  });
+
+  test("none is asked for variables where none finds any; a role that does counts once it is in use", () => {
+    const { dir, places, near } = project(empty("far/vars_plugins/v.py"));
+    const [used, wanted] = [
+      new Set<string>(),
+      { of: "host", name: "h", folder: dir, near, inventory: () => null } as const,
+    ];
+    const plugins = new PythonPlugins(places, used);
+    expect([plugins.variables(wanted), plugins.rolesWithVariables()]).toEqual([undefined, []]);
+    used.add(dir).add(join(dir, "far"));
+    expect(plugins.rolesWithVariables()).toEqual([join(dir, "far")]);
+    expect(new PythonPlugins({ ...places, ansible: undefined }, used).variables(wanted)).toBeUndefined();
+  });
+});
+
+test("an import of a part that is a module brings no package of that name, and nothing comes from outside of module_utils", () => {
+  const { places } = project(empty("ansible/module_utils/urls.py", "shared/a/b/plugins/module_utils/api.py"));
+  const source =
+    "import ansible.module_utils.urls\nimport json.x.y.z.module_utils.api\nimport other.a.b.plugins.module_utils.api";
+  expect([...moduleFiles({ pythonName: "ansible.modules.m", source }, places, []).keys()].sort()).toEqual([
+    "ansible/__init__.py",
+    "ansible/module_utils/__init__.py",
+    "ansible/module_utils/urls.py",
+    "ansible/modules/__init__.py",
+    "ansible/modules/m.py",
+  ]);
+});
