@@ -20,7 +20,6 @@ export function assignmentFix(line: string, word: ShellWord): string {
   const rest = line.slice(word.start);
   const [, key, value] = /^(\w+):\s*(\S+)/.exec(rest) ?? [];
   if (key !== undefined) return `write ${key}=${value}`;
-  if (line.startsWith("- ")) return "leave the dash out";
   return "one host a line; variables are name=value";
 }
 

@@ -63,9 +63,7 @@ class LiteralReader {
   #number(): ScalarNode {
     const found = this.#match(number);
     if (found === undefined) throw new NoLiteral();
-    const digits = found.replace(/[-+_ \t]/g, (char) => (char === "-" ? "-" : ""));
-    const exponent = /[eE]-/.test(found.slice(1)) && !/^[-+]?\s*0[xX]/.test(found);
-    const plain = exponent ? found.replace(/[_ \t]/g, "") : digits;
+    const plain = found.replace(/[_ \t]/g, "");
     const body = plain.replace(/^[-+]/, "");
     if (/^0\d*[1-9]/.test(body) && /^\d+$/.test(body)) throw new NoLiteral();
     const value = plain.startsWith("-") ? -Number(body) : Number(body);

@@ -212,10 +212,7 @@ class Translation {
   #class(): string {
     const negated = this.#take(/\^/y) !== undefined;
     let inside = "";
-    for (let first = true; first || this.#text[this.#at] !== "]"; first = false) {
-      if (this.#at >= this.#text.length) throw new NotTranslatable("a class, [, has no end", literalFix);
-      inside += this.#classPart();
-    }
+    for (let first = true; first || this.#text[this.#at] !== "]"; first = false) inside += this.#classPart();
     this.#at++;
     return `[${negated ? "^" : ""}${inside}]`;
   }
