@@ -44,3 +44,12 @@ test("it goes on with what its command on the host has printed", () => {
   const { onHost } = outcomeOf({ onHost: { sh: "id", stdin: new Uint8Array() }, goOn: says });
   expect(onHost?.goOn({ rc: 0, stdout: "root" }).result).toEqual({ rc: 0, stdout: "root" });
 });
+
+test("its command runs in check mode too, is not shown, and changes nothing by itself", () => {
+  const module = outcomeOf({ onHost: { sh: "id", stdin: new Uint8Array() }, goOn: says }).onHost?.module;
+  expect(module).toMatchObject({ alwaysActs: true });
+  expect(module?.kind === "host" && module.plan({} as never, undefined as never, {} as never)).toMatchObject({
+    steps: [{ argv: ["sh", "-c", "id"], secret: true }],
+    unchanged: true,
+  });
+});

@@ -114,3 +114,29 @@ test("a group has its own modules and those of the groups that it takes in, also
     false,
   ]);
 });
+
+test("a module of Ansible's kind is told its arguments by the Python that stays, and may find nothing to do", () => {
+  const { plan, argv, told } = planned("from ansible.module_utils.basic import AnsibleModule\n", ready);
+  expect(plan).toMatchObject({ unchanged: true, steps: [{ inShell: true, isTold: true }] });
+  expect(argv).toContainEqual(expect.stringMatching(/(?<![0-9a-f])[0-9a-f]{20}(?![0-9a-f])/));
+  expect(JSON.parse(told).ANSIBLE_MODULE_ARGS).toMatchObject({ a: "it's", _ansible_check_mode: true });
+  expect(planned("#!/bin/sh\n", ready).plan.unchanged).toBe(false);
+});
+
+test("its result is what the module has printed, whatever other steps say", () => {
+  const module = defineForeignModule({
+    name: "m",
+    file: import.meta.filename,
+    pythonName: "m",
+    moduleUtils: [],
+    places,
+  });
+  const said = (text: string, isTold?: true) => ({
+    step: { do: "run", why: "", argv: [], isTold },
+    result: { code: 0, stdout: Buffer.from(text), stderr: Buffer.from("") },
+  });
+  const outcome = { steps: [said("{}\n"), said('{"changed": true}\n', true)] };
+  expect(
+    module.kind === "host" && module.result?.(undefined as never, outcome as never, {} as never, {} as never),
+  ).toEqual({ changed: true, failed: false });
+});

@@ -1,5 +1,6 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { chooseVersions, suits, type Wish } from "../../../src/provisioning/galaxy/choose-versions.ts";
+import { refusalAwaited } from "../written-files.ts";
 
 /** The newest first, each with what it needs. */
 const known: Readonly<Record<string, Record<string, string>>> = {
@@ -46,4 +47,39 @@ test("a conflict is told with who wants what, and those that have no part in it 
     "none that is 1.5.0 and >=2.0.0 for web",
   );
   expect(tried).toEqual(["many", "web"]);
+});
+
+describe("where no way is left", () => {
+  const wish = (name: string, more: Partial<Wish> = {}): Wish => ({
+    kind: "collection",
+    name,
+    origin: { from: "server", name },
+    ...more,
+  });
+
+  test("the first conflict is told, at the place where the user asks for it", async () => {
+    const wanted = [
+      wish("a.lib", { version: "1.0.0", span: { file: "r.yml", line: 3, column: 1 } }),
+      wish("a.app"),
+    ];
+    const chosen = chooseVersions(wanted, async function* ({ name }) {
+      yield {
+        version: "1.0.0",
+        needs: name === "a.app" ? [wish("a.lib", { version: "2.0.0", by: name })] : [],
+      };
+    });
+    expect(await refusalAwaited(chosen)).toMatchObject({
+      state: "there is none that is 1.0.0 and 2.0.0 for a.app",
+      at: "3:1",
+    });
+  });
+
+  test("five thousand versions are tried at most", async () => {
+    let offered = 0;
+    const chosen = chooseVersions([wish("a.lib", { version: "2.0.0" })], async function* () {
+      while (++offered < 6000) yield { version: "1.0.0", needs: [] };
+    });
+    expect((await refusalAwaited(chosen)).action).toBe("find a version of a.lib");
+    expect(offered).toBe(5001);
+  });
 });

@@ -25,6 +25,8 @@ const trees: Readonly<Record<string, Record<string, string>>> = {
   "a.web 1": { "x/meta/main.yml": "dependencies: [a.base, local]", "x/roles/inner/tasks/main.yml": "" },
   "a.web 2": { "tasks/main.yml": "" },
   "a.base 1": { "meta/main.yaml": "dependencies: [a.web]" },
+  "a.needy 1": { "tasks/main.yml": "", "meta/requirements.yml": "collections: [a.lib]" },
+  "a.outer 1.0.0": { "galaxy.yml": collection("outer", "1.0.0", "{a.lib: '*'}") },
   "a.empty 1": { README: "" },
   "a.tools 1.0.0": { "MANIFEST.json": `{collection_info: ${collection("tools", "1.0.0", "{a.lib: '*'}")}}` },
   "a.tools 2.0.0": { "galaxy.yml": collection("tools", "2.0.0") },
@@ -146,4 +148,66 @@ test("what cannot be had ends it, unless the rest is wanted all the same", async
     "bring a.web 1",
     "a.web 1 is installed: roles/a.web",
   ]);
+});
+
+test("a role without a version is told by its name alone", async () => {
+  await courseOf([{ ...want("role", "a.web"), origin: { from: "archive", address: "a.web 2" } }]);
+  expect(await courseOf([want("role", "a.web")])).toEqual(["a.web is there already: roles/a.web"]);
+  writeFileSync(join(folder, "roles/a.web/meta/.galaxy_install_info"), "version:");
+  expect(await courseOf([want("role", "a.web", "1")])).toEqual(["a.web is there already: roles/a.web"]);
+});
+
+test("a collection from an archive brings what it depends on, and counts for what is wanted of a server", async () => {
+  const archive: Requirement = {
+    ...want("collection", "tools.tgz"),
+    origin: { from: "archive", address: "a.tools 1.0.0" },
+  };
+  expect(await courseOf([archive, want("collection", "a.tools")], { upgrade: true })).toEqual([
+    "bring a.tools 1.0.0",
+    "a.tools 1.0.0 is installed: a/tools",
+    "bring a.lib 1.0.0",
+    "a.lib 1.0.0 is installed: a/lib",
+  ]);
+});
+
+test("an upgrade keeps a collection that no server has", async () => {
+  await courseOf([want("collection", "a.lib")]);
+  expect(await courseOf([want("collection", "a.lib")], { upgrade: true, servers: () => [] })).toEqual([
+    "a.lib 1.0.0 is there already: a/lib",
+  ]);
+});
+
+test("a thousand things are wanted at most", async () => {
+  const many = (count: number) => Array.from({ length: count }, () => want("role", "a.web", "2"));
+  expect(await courseOf(many(1000))).toHaveLength(2);
+  await expect(courseOf(many(1001))).rejects.toThrow("it is over 1000 things");
+});
+
+test.each([
+  ["a role", want("role", "a.needy")],
+  [
+    "a collection that nobody else names",
+    { ...want("collection", "outer.tgz"), origin: { from: "archive", address: "a.outer 1.0.0" } } as const,
+  ],
+])("%s brings the collections that it needs", async (_what, wanted) => {
+  expect((await courseOf([wanted])).slice(2)).toEqual([
+    "bring a.lib 1.0.0",
+    "a.lib 1.0.0 is installed: a/lib",
+  ]);
+});
+
+test("a version that a server lacks is told apart from a name that it lacks", async () => {
+  await expect(courseOf([want("collection", "a.lib", "3.0.0")])).rejects.toThrow(
+    "there is none that is 3.0.0",
+  );
+});
+
+test("what has come from an archive is not replaced by a server's", async () => {
+  const archive: Requirement = {
+    ...want("collection", "tools.tgz"),
+    origin: { from: "archive", address: "a.tools 1.0.0" },
+  };
+  await expect(courseOf([archive, want("collection", "a.tools", "2.0.0")])).rejects.toThrow(
+    "there is none that is 2.0.0",
+  );
 });

@@ -1,6 +1,8 @@
 import { describe, expect, test } from "vitest";
+import { collectionRoots, readCollection } from "../../../src/provisioning/galaxy/collection-files.ts";
 import { fits } from "../../../src/provisioning/galaxy/galaxy-server.ts";
 import { readRequirements } from "../../../src/provisioning/galaxy/requirements.ts";
+import { folderWith, refusalFrom } from "../written-files.ts";
 
 const read = (text: string, others: Readonly<Record<string, string>> = {}) =>
   readRequirements("/p/requirements.yml", {
@@ -101,4 +103,38 @@ test.each([
   ["1.2.0", "!=1.2.0", false],
 ])("whether %s fits %s: %s", (version, wanted, isFitting) => {
   expect(fits(version, wanted)).toBe(isFitting);
+});
+
+test.each<[string, object]>([
+  [
+    "- {src: 'https://x.org/a', scm: git, version: 1}",
+    { origin: { from: "git", url: "https://x.org/a" }, version: "1" },
+  ],
+  [
+    "- {src: 'git+https://x.org/a,v2', scm: git, version: , name: [b]}",
+    { name: "a", origin: { url: "https://x.org/a" }, version: "v2" },
+  ],
+  ["- a.b,,c", { name: "c", version: undefined }],
+  ["collections: ['a.b:1.0.0']", { name: "a.b", version: "1.0.0" }],
+])("%s is read with its version", (text, wanted) => expect(read(text)).toMatchObject([wanted]));
+
+test.each<[string, object]>([
+  ["- {version: 1}", { why: '"a role" takes a "src" or a "name"' }],
+  ["collections: [{version: 1}]", { why: '"a collection" takes a "name"' }],
+  ["role: []", { fix: 'write "roles" instead of "role"' }],
+])("%s is refused", (text, said) => expect(refusalFrom(() => read(text))).toMatchObject(said));
+
+test.each([
+  ["[]", "it says nothing about a collection"],
+  ["{name: b}", '"undefined.b" is no name of a collection'],
+  ["{namespace: a}", '"a.undefined" is no name of a collection'],
+  ["{namespace: .., name: b}", '"...b" is no name of a collection'],
+])("a collection that says %s of itself is refused", (text, state) => {
+  expect(refusalFrom(() => readCollection(folderWith({ "galaxy.yml": text }))).state).toBe(state);
+});
+
+test("a folder without a manifest holds no collection", async () => {
+  await expect(collectionRoots(folderWith({ "docs/README": "" }), "a.b")).rejects.toThrow(
+    "neither MANIFEST.json nor galaxy.yml",
+  );
 });

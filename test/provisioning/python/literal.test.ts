@@ -1,8 +1,10 @@
 /** The values are those of Python's ast.literal_eval; what it refuses stays text. */
-import { expect, test } from "vitest";
+
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { JsonValue } from "../../../src/base/json.ts";
-import { pythonValue } from "../../../src/provisioning/python/literal.ts";
+import { parsePythonLiteral, pythonValue } from "../../../src/provisioning/python/literal.ts";
 import { pythonJson, pythonRepr, pythonStr } from "../../../src/provisioning/python/print.ts";
+import { pythonTime } from "../../../src/provisioning/python/python-time.ts";
 import { reprData, reprFloat } from "../../../src/provisioning/python/repr.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 
@@ -89,3 +91,50 @@ test.each([
   [String.raw`{'\U00010000': 1, '\uffff': 2}`, '{\n    "\uffff": 2,\n    "\u{10000}": 1\n}'],
   ["[1e999, -1e999]", "[\n    Infinity,\n    -Infinity\n]"],
 ])("json.dumps() sorts and indents %s", (text, json) => expect(pythonJson(nodeOf(text))).toBe(json));
+
+describe("read and printed again, as by repr(literal_eval(…))", () => {
+  const span = { file: "", line: 1, column: 1 };
+  const again = (text: string) => {
+    const node = parsePythonLiteral(text, span);
+    return node && pythonRepr(node);
+  };
+  test.each([
+    ["+1e-3", "0.001"],
+    ["1e-3", "0.001"],
+    ["- 1_0e-1", "-1.0"],
+    ["(1,)", "(1,)"],
+    ["1, ", "(1,)"],
+    ["1, # one", "(1,)"],
+    ["[1 ,\n2 ] # two", "[1, 2]"],
+    ["'''a\nb'''", "'a\\nb'"],
+    ["'\\u0100\\u0378\\xad\\U000e0001'", "'Ā\\u0378\\xad\\U000e0001'"],
+    ["{1}", "[1]"],
+    ["-12345678901234567890", "-12345678901234567890"],
+    ["{(1, 2), 3}", "[(1, 2), 3]"],
+    ...["{1, [2]}", "{(1, [2])}", "{{}}", "{1 2}", "(1 2)", "'a\nb'", "'a\\", "[1]\n, 2", "1\n, 2"].map(
+      (text) => [text, undefined],
+    ),
+  ])("%j is %s", (text = "", printed) => expect(again(text)).toBe(printed));
+
+  test("brackets are nested ninety deep at most, however many stand side by side", () => {
+    const nested = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
+    expect([again(nested(90)), again(nested(91))]).toEqual([nested(90), undefined]);
+    expect(again(`[${"[], ".repeat(100)}]`)).toBeDefined();
+  });
+
+  test("JSON has tagged text as Ansible wraps it", () => {
+    expect(pythonJson({ kind: "scalar", value: "x", tag: "!unsafe", span })).toBe(
+      '{\n    "__ansible_unsafe": "x"\n}',
+    );
+  });
+
+  test("a key stands before those that begin with it", () => {
+    expect(Object.keys(JSON.parse(pythonJson(pythonValue("{'ab': 1, 'a': 2}", span))))).toEqual(["a", "ab"]);
+  });
+});
+
+test("a time is written as the clock of this place shows it", () => {
+  const zone = vi.spyOn(Date.prototype, "getTimezoneOffset").mockReturnValue(-120);
+  onTestFinished(() => zone.mockRestore());
+  expect(pythonTime(Date.UTC(2026, 0, 2, 3, 4, 5, 678))).toBe("2026-01-02 05:04:05.678000");
+});

@@ -26,3 +26,9 @@ test("a list is mixed as Python mixes it", () => {
   expect(new PythonRandom("mix").shuffle(items)).toEqual([11, 7, 8, 4, 10, 0, 5, 2, 9, 1, 3, 6]);
   expect(items[0]).toBe(0);
 });
+
+test("a shuffle takes as many draws as Python's, and the state lasts beyond its first turn", () => {
+  const random = new PythonRandom(1);
+  expect(random.shuffle([1, 2, 3])).toEqual([2, 3, 1]);
+  expect(Array.from({ length: 1400 }, () => random.below(1000)).slice(-3)).toEqual([71, 730, 273]);
+});

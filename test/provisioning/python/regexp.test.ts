@@ -78,3 +78,41 @@ test.each([
 ])("the replacement %s of (a) is refused", (template, why) => {
   expect(pythonReplacement(template, /(a)/v)).toEqual({ refused: expect.stringContaining(why) as string });
 });
+
+describe("as Python's re", () => {
+  function matchOf(pattern: string, text: string) {
+    const made = pythonRegExp(pattern);
+    if ("refused" in made) throw new Error(made.refused);
+    return made.regexp.exec(text);
+  }
+  test.each([
+    ["a(?#any)b", "ab", "ab"],
+    ["(?s:.).", "\n\na", "\na"],
+    ["(?s)(?-s:.)", "\na", "a"],
+    ["(?s:.$)", "a\nb", "b"],
+    ["(?i)(?-i:a)b", "ABaB", "aB"],
+    ["(?i)(?s:a)", "A", "A"],
+    ["[\\b]", "b\b", "\b"],
+    ["[\\1]", "1\x01", "\x01"],
+    ["[\\.]", "\b.", "."],
+  ])("%s finds in %j %j", (pattern, text, found) => expect(matchOf(pattern, text)?.[0]).toBe(found));
+
+  test("an atomic group has no name among the groups", () => {
+    expect({ ...matchOf("(?>a)(?P<b>b)", "ab")?.groups }).toEqual({ b: "b" });
+    expect(matchOf("(?>a)", "a")?.groups).toBeUndefined();
+  });
+
+  const backslash = "put a backslash before a character that stands for itself";
+  test.each([
+    ["[a", "a class, [, has no end", backslash],
+    ["[a-", "a class, [, has no end", backslash],
+    ["[a-\\d]", "a range needs two characters", backslash],
+    ["(?@)", "there is no such group", undefined],
+    ["a)", "unmatched ')'", backslash],
+  ])("%s is refused: %s", (pattern, why, fix) => {
+    expect(pythonRegExp(pattern)).toEqual({
+      refused: `"${pattern}" is not a regular expression: ${why}`,
+      fix,
+    });
+  });
+});

@@ -19,3 +19,26 @@ test.each([
   ["{'a': [[{'b': 1}]]}", "a map in a list of lists at a"],
   ["{'a': {'b': None}}", "null at a.b"],
 ])("%s is refused: %s", (literal, words) => expect(() => tomlOf(literal)).toThrow(words));
+
+test("each kind of value is written as TOML has it", () => {
+  expect(
+    tomlOf(
+      String.raw`{'a': True, 'b': 12345678901234567890, 'c': 1.0, 'd': 1e-7, 'e': 'say "it\'s"', 'f': "it's"}`,
+    ),
+  ).toBe(`a = true\nb = 12345678901234567890\nc = 1.0\nd = 1e-7\ne = "say \\"it's\\""\nf = "it's"\n`);
+  expect(pythonToml(new Map([["a", ["x", 1]]]))).toBe('a = [ "x", 1,]\n');
+});
+
+test("one empty line stands between tables", () => {
+  expect(tomlOf("{'a': [{'x': 1}], 'b': {'y': 2}}")).toBe("[[a]]\nx = 1\n\n[b]\ny = 2\n");
+});
+
+test("a vault is refused", () => {
+  const vault = {
+    kind: "scalar",
+    value: "x",
+    tag: "!vault",
+    span: { file: "", line: 1, column: 1 },
+  } as const;
+  expect(() => pythonToml(new Map([["a", vault]]))).toThrow("a vault value at a");
+});

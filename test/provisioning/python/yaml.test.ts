@@ -1,7 +1,9 @@
-import { expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { pythonValue } from "../../../src/provisioning/python/literal.ts";
 import type { PrintValue } from "../../../src/provisioning/python/print.ts";
 import { pythonYaml } from "../../../src/provisioning/python/yaml.ts";
 import { escaped, styleOf } from "../../../src/provisioning/python/yaml-scalar.ts";
+import { writeYaml, type YamlNode, type YamlOptions } from "../../../src/provisioning/python/yaml-writer.ts";
 
 const shared = ["a", "b"];
 const span = { file: "f", line: 1, column: 1 };
@@ -58,4 +60,117 @@ test.each([
   const write = (allowed: boolean): string =>
     [...text].map((char) => escaped(char, allowed) ?? char).join("");
   expect([write(true), write(false)]).toEqual([unicode, ascii]);
+});
+
+describe("twelve columns wide, as libyaml writes it", () => {
+  function nodeOf(value: unknown): YamlNode<unknown> {
+    if (Array.isArray(value)) return { is: "list", items: value };
+    if (typeof value === "object" && value !== null) return { is: "map", entries: Object.entries(value) };
+    return { is: typeof value === "string" ? "text" : "word", text: String(value) };
+  }
+  const optionsOf = (style: YamlOptions["style"]) => ({ indent: 2, width: 12, style, allowUnicode: true });
+
+  test.each<[string, unknown, YamlOptions["style"], string]>([
+    [
+      "a key of several lines stands behind a question mark",
+      { "a\nb": ["c"], "d\ne": { f: 1 } },
+      "block",
+      "? 'a\n\n  b'\n: - c\n? 'd\n\n  e'\n: f: 1\n",
+    ],
+    ["so it does in braces", { "a\nb": 1, c: 2 }, "flow", "{? 'a\n\n    b' : 1, c: 2}\n"],
+    [
+      "and its colon goes to the next line where this one is full",
+      { "a\nbcccccccccccccc": 1, dddddddddddddd: 2 },
+      "flow",
+      "{? 'a\n\n    bcccccccccccccc'\n  : 1, dddddddddddddd: 2}\n",
+    ],
+    [
+      "a key of several lines is folded",
+      { "one two three four\nfive six": 1 },
+      "block",
+      "? 'one two three\n  four\n\n  five six'\n: 1\n",
+    ],
+    ["a plain key is not", { "one two three four five": "a" }, "block", "one two three four five: a\n"],
+    [
+      "nor in braces, where its value is",
+      { "one two three four": "five six seven eight nine" },
+      "flow",
+      "{one two three four: five\n    six seven\n    eight nine}\n",
+    ],
+    [
+      "items in brackets are folded",
+      ["one two three four five six"],
+      "flow",
+      "[one two three\n    four five\n    six]\n",
+    ],
+    [
+      "brackets go on one step further in",
+      ["aaaaaaaa", "bbbbbbbb", "cccccccc"],
+      "flow",
+      "[aaaaaaaa, bbbbbbbb,\n  cccccccc]\n",
+    ],
+    ["so does a text alone", "one two three four five six", "block", "one two three\n  four five six\n"],
+    [
+      "a break in a text is written twice",
+      ["a\nb", "c\n\nd", "e\n"],
+      "block",
+      "- 'a\n\n  b'\n- 'c\n\n\n  d'\n- 'e\n\n  '\n",
+    ],
+    [
+      "in single quotes the blanks at the ends stay",
+      { kkkkkkkkkkkkkk: " a b ", l: "mmmmmmmmmmmmmm n " },
+      "block",
+      "kkkkkkkkkkkkkk: ' a\n  b '\nl: 'mmmmmmmmmmmmmm\n  n '\n",
+    ],
+    [
+      "so they do in double quotes",
+      { kkkkkkkkkkkkkk: " a\t b ", l: "\tmmmmmmmmmmmmmm n " },
+      "block",
+      'kkkkkkkkkkkkkk: " a\\t\n  b "\nl: "\\tmmmmmmmmmmmmmm\n  n "\n',
+    ],
+    [
+      "of several blanks only the first may become a break",
+      ["\taaaaaaa     b c", "aaaaaaaaa     b c"],
+      "block",
+      '- "\\taaaaaaa     b\n  c"\n- aaaaaaaaa     b\n  c\n',
+    ],
+    [
+      "lists stand in lists, and in maps in lists",
+      [[["a"], "b"], { c: [{ d: ["e"] }] }],
+      "block",
+      "- - - a\n  - b\n- c:\n  - d:\n    - e\n",
+    ],
+    ["a last blank in double quotes is no break", ["\tmmmmmmmmmmmmmm "], "block", '- "\\tmmmmmmmmmmmmmm "\n'],
+    ["an empty text is two quotes", { "": "" }, "block", "'': ''\n"],
+  ])("%s", (_what, value, style, written) => {
+    expect(writeYaml(value, { nodeOf }, optionsOf(style))).toBe(written);
+  });
+
+  test.each(["block", "flow"] as const)(
+    "who bounds the work is told of each collection and of the length: %s",
+    (style) => {
+      const [onMembers, onText] = [vi.fn(), vi.fn()];
+      const text = writeYaml({ a: [1, 2] }, { nodeOf, onMembers, onText }, optionsOf(style));
+      expect(onMembers.mock.calls).toEqual([[1], [2]]);
+      expect(onText).toHaveBeenLastCalledWith(text.replaceAll("\n", "").length);
+    },
+  );
+});
+
+test.each([
+  ["{1: [1.0, 1e20, 1, 'é', True]}", "1:\n- 1.0\n- 1.0e+20\n- 1\n- é\n- true\n"],
+  ["{'b': 1, 10: 2, 9: 3}", "10: 2\n9: 3\nb: 1\n"],
+])("%s keeps its kinds, and its keys are sorted", (literal, written) => {
+  expect(pythonYaml(pythonValue(literal, span))).toBe(written);
+});
+
+test("a shared vault or tuple stands once, but no text and no empty tuple", () => {
+  const twice = (value: PrintValue) => pythonYaml([value, value]);
+  expect(["a", "()", "(1,)"].map((text) => twice(pythonValue(text, span)))).toEqual([
+    "- a\n- a\n",
+    "- []\n- []\n",
+    "- &id001\n  - 1\n- *id001\n",
+  ]);
+  expect(twice(vault)).toBe("- &id001 !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3132\n- *id001\n");
+  expect(pythonYaml(vault)).toBe("!vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3132\n");
 });

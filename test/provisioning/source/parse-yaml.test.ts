@@ -1,9 +1,13 @@
 import { describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
+import { asFloat, parseData } from "../../../src/base/json.ts";
 import { InventoryBuilder } from "../../../src/provisioning/inventory/inventory-builder.ts";
 import { parseYamlInventory } from "../../../src/provisioning/inventory/parse-yaml-inventory.ts";
+import { fromJson } from "../../../src/provisioning/source/from-json.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
-import { entryOf, toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import { readableText } from "../../../src/provisioning/source/readable-text.ts";
+import { refuseHugeText } from "../../../src/provisioning/source/source-text.ts";
+import { entryOf, keyOf, toPlain } from "../../../src/provisioning/source/to-plain.ts";
 import { mutatedYaml } from "../../support/mutated-yaml.ts";
 import fc from "../../support/property.ts";
 
@@ -175,4 +179,93 @@ test.each<[string, object]>([
 
 test.each(["!!bool '1'", "!!int 'yes'", "!!float 'x'"])("%s is not what its tag says", (text) => {
   expect(() => parseYaml(text, "x.yml")).toThrow(ProvisionError);
+});
+
+test.each<[string, unknown]>([
+  ["[1e3]", [1000]],
+  ["[1e3, a]", ["1e3", "a"]],
+  ['{"a": 1e3}', { a: 1000 }],
+  ["a: [1e3]", { a: ["1e3"] }],
+  ["!unsafe 1", "1"],
+  ["!!binary aGk=", "hi"],
+  ["!!null x", null],
+  ["!!map {a: !!seq []}", { a: [] }],
+  ["'a'# b", "a"],
+  ["a: ['b\nc']\nd: |\n  e\nf: 1", { a: ["b c"], d: "e\n", f: 1 }],
+])("%j is read as Ansible reads it", (text, value) => {
+  expect(toPlain(parseYaml(text, "x.yml"))).toEqual(value);
+});
+
+test("where it is asked for, JSON is read as YAML, and keys stay what is written", () => {
+  expect(toPlain(parseYaml("[1e3]", "x", undefined, { triesJson: false }))).toEqual(["1e3"]);
+  expect(toPlain(parseYaml("{on: 1, 010: 2, 'a b': 3}", "x", undefined, { keysAreText: true }))).toEqual({
+    on: 1,
+    "010": 2,
+    "a b": 3,
+  });
+});
+
+test("JSON keeps its places by line, unless it has an exponent: then all stands at its start", () => {
+  const places = (text: string) => {
+    const node = parseYaml(text, "x");
+    return (node.kind === "list" ? node.items : [node]).map(({ span }) => `${span.line}:${span.column}`);
+  };
+  expect(["[1,\n2]", "[1,\n2e3]", "# nothing"].map(places)).toEqual([
+    ["1:2", "2:1"],
+    ["1:1", "1:1"],
+    ["1:1"],
+  ]);
+});
+
+test("lists and maps stand a hundred deep at most, in values and in keys", () => {
+  const nested = (depth: number) => `${"[".repeat(depth)}a${"]".repeat(depth)}`;
+  expect(parseYaml(nested(100), "x").kind).toBe("list");
+  for (const text of [nested(101), `${"- ".repeat(101)}a`, `${nested(100)}: b`])
+    expect(() => parseYaml(text, "x")).toThrow("nested too deeply");
+});
+
+test("a text has ten million characters at most", () => {
+  expect(() => refuseHugeText(" ".repeat(10_000_000), "x")).not.toThrow();
+  expect(() => parseYaml(" ".repeat(10_000_001), "x")).toThrow("it has 10000001 characters");
+});
+
+test("a key that is a float stays one", () => {
+  expect(keyOf({ kind: "scalar", value: 8, float: true, span: { file: "", line: 1, column: 1 } })).toEqual(
+    asFloat(8),
+  );
+});
+
+test("JSON keeps its floats, and text that Ansible has tagged", () => {
+  const span = { file: "", line: 1, column: 1 };
+  const scalar = (value: unknown, more = {}) => ({ kind: "scalar", value, span, ...more });
+  expect(
+    fromJson(parseData('[1, 1.0, 1.5, "a", {"__ansible_unsafe": "b"}, {"__ansible_vault": "c"}]'), span),
+  ).toEqual({
+    kind: "list",
+    span,
+    items: [
+      scalar(1),
+      scalar(1, { float: true }),
+      scalar(1.5, { float: true }),
+      scalar("a"),
+      scalar("b", { tag: "!unsafe" }),
+      scalar("c", { tag: "!vault" }),
+    ],
+  });
+  const maps = [{ a: "b" }, { __ansible_unsafe: 1 }, { __ansible_unsafe: "a", b: 1 }];
+  expect(toPlain(fromJson(maps, span))).toEqual(maps);
+});
+
+test("a NUL byte is no text, also as the first", () => {
+  expect(() => readableText(Uint8Array.of(0, 65), "x")).toThrow("a NUL byte");
+});
+
+test("JSON is read where YAML cannot: with tabs around it", () => {
+  expect(toPlain(parseYaml('\t{"a"\n:\t1}\n\t', "x"))).toEqual({ a: 1 });
+});
+
+test("maps that are merged count for what a file may hold", () => {
+  const levels = Array.from({ length: 5 }, (_, at) => `a${at + 1}: &a${at + 1} [${`*a${at}, `.repeat(10)}]`);
+  const text = `a0: &a0 {<<: {a: 1, b: 1, c: 1, d: 1, e: 1, f: 1}}\n${levels.join("\n")}`;
+  expect(() => parseYaml(text, "x")).toThrow("its aliases multiply without end");
 });

@@ -1,5 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { splitKeyValues } from "../../../src/provisioning/source/split-key-values.ts";
+import {
+  splitKeyValues,
+  unquote,
+  withoutContinuations,
+} from "../../../src/provisioning/source/split-key-values.ts";
 
 const cases: readonly (readonly [string, Readonly<Record<string, string>>, string])[] = [
   ["src=a dest=/b", { src: "a", dest: "/b" }, ""],
@@ -47,3 +51,22 @@ describe("key=value text", () => {
     expect(splitKeyValues(text)).toMatchObject({ problem });
   });
 });
+
+test.each([
+  ["a \\\nb", "a b"],
+  ["a \\\n  b", "a  b"],
+  ["a \\ b\n", "a b"],
+  ["a\nb", "a\nb"],
+  ["'a \\ b' \\ c", "'a \\ b' c"],
+  ['"it\'s" \\ c', '"it\'s" c'],
+  ["a \\ 'open", "a \\ 'open"],
+])("a backslash alone joins lines, but not in quotes: %j is %j", (text, joined) => {
+  expect(withoutContinuations(text)).toBe(joined);
+});
+
+test.each([
+  ['"', '"'],
+  ['""', ""],
+  ['"a\\"', '"a\\"'],
+  ['"\\a"', "\\a"],
+])("%s without its quotes is %j", (text, bare) => expect(unquote(text)).toBe(bare));

@@ -1,7 +1,9 @@
 /** What a beginner did wrong, where the YAML library only knows that it did not expect this. */
+
 import { expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
+import { refusalFrom } from "../written-files.ts";
 
 function told(text: string): string {
   try {
@@ -35,3 +37,34 @@ test.each([
   ["a: [1, 2\nb: 1\n", '1:4 "[" is opened and not closed'],
   ["\ta: 1\n", "1:1 a tab indents this line"],
 ])("%j: %s", (text, state) => expect(told(text)).toBe(state));
+
+test.each<[string, object]>([
+  ["a: 1\ntext: |\nnot indented\nb: 1\n", { state: "the text of the line above is not indented" }],
+  ["a: 1\ntwo words\nb: 1\n", { state: "a key goes over several lines" }],
+  ["a: 1\n  b: 2\n", { fix: "move line 2 to the column of this key" }],
+  ["copy: a=1\n  b: 2\n", { state: "arguments are written as key=value here, and as a map below" }],
+  ["a: b: c\n  d: 1\n", { state: 'a second ": " stands in one line' }],
+  ["a: {{ b }} c\n", { state: "a value begins with {{ without quotes" }],
+  ["a: {b: c{{ d }}}\n", { state: "{{ stands in a map of one line without quotes" }],
+  ["  a: 1\nb: 2\n", { state: "this line begins further left than the lines that it belongs to" }],
+  ["a: [b]]\n", { state: '"]" closes nothing', fix: 'remove the "]"' }],
+  ["a: [b] c\n", { state: "something stands here that YAML does not expect" }],
+  ['a: {b: "c" "d"}\n', { fix: 'write ","' }],
+  [
+    "a: 'it's'\n",
+    { why: "inside single quotes a single quote is written twice", fix: expect.stringContaining("write ''") },
+  ],
+  [
+    'a: "b"c"\n',
+    { why: 'inside double quotes stand single ones, or \\"', fix: "write ' for the quotes inside" },
+  ],
+  ["a: '", { state: "a single quote is opened and not closed", at: "1:4" }],
+  ["{a: 1, 'b: 2}\n", { state: "a single quote is opened and not closed", at: "1:8" }],
+  ["a: &x &y 1\n", { state: "a node can have at most one anchor", at: "1:7", length: 2 }],
+  ["a: !vaul x # not !vaul\n", { at: "1:4", length: 5, fix: "write !vault" }],
+  ["a: !x b\n", { at: "1:4", fix: 'a value that begins with ! is quoted: "!x"' }],
+  ["a: !x\n  b: 1\n", { at: "2:3" }],
+  ["a: !!seq {}\n", { state: 'there is no tag "!!seq" here' }],
+])("%j is told with its mend", (text, said) => {
+  expect(refusalFrom(() => parseYaml(text, "x.yml"))).toMatchObject(said);
+});

@@ -17,3 +17,12 @@ describe("a .hbs template is checked without variables", () => {
     for (const { span } of errors) expect(span?.line).toBeGreaterThan(0);
   });
 });
+
+test.each([
+  "{{#if (nope a)}}x{{/if}}",
+  "{{#if a}}x{{else}}{{nope a}}{{/if}}",
+  "{{nope a=1}}",
+  "{{json a indent=(nope b)}}",
+])("an unknown helper is found in %s", (text) =>
+  expect(checkTemplateFile("t.hbs", text).map(({ state }) => state)).toEqual(['there is no helper "nope"']),
+);

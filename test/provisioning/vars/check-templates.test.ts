@@ -57,3 +57,26 @@ test.each([
     text.match(/F/g)?.map(() => 'there is no filter "nosuch"'),
   );
 });
+
+test.each([
+  "{{ lookup('file', a) }}",
+  "{{ other('fiel') }}",
+  "{{ lookup(name) }}",
+  "{{ lookup(1) }}",
+  "{{ lookup() }}",
+])("%s names no lookup that is unknown", (text) => expect(checkNode(nodeOf([text, 1, null]))).toEqual([]));
+
+test("unsafe text is no template", () => {
+  expect(checkNode({ kind: "scalar", value: "{{.Id", tag: "!unsafe", span })).toEqual([]);
+});
+
+test("a slip is told with the text that it stands in, in a file by its line, also below #jinja2:", () => {
+  expect(checkNode(nodeOf("{{ a | uper }}"))[0]?.action).toBe('read "{{ a | uper }}"');
+  const lines = ["a\n{{ a | uper }}", "#jinja2: trim_blocks: False\na\n{{ a | uper }}"].map(
+    (text) => checkTemplateFile("t.j2", text)[0]?.span,
+  );
+  expect(lines).toMatchObject([
+    { line: 2, column: 8 },
+    { line: 3, column: 8 },
+  ]);
+});

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { formatEnvelope, parseEnvelope } from "../../../src/provisioning/vars/vault/envelope.ts";
+import { refusalFrom } from "../written-files.ts";
 
 const header = "$ANSIBLE_VAULT;1.1;AES256";
 const textOf = (inner: string): string => `${header}\n${Buffer.from(inner).toString("hex")}\n`;
@@ -23,4 +24,13 @@ test.each([
   ["", "cut off or was changed"],
 ])("%j is refused", (inner, said) => {
   expect(() => parseEnvelope(textOf(inner))).toThrow(said);
+});
+
+test.each([
+  ["hunter22", "it is not encrypted"],
+  ["$ANSIBLE_VAULT;9.9;AES256\n00", 'its first line is "$ANSIBLE_VAULT;9.9;AES256"'],
+  ["$ANSIBLE_VAULT;1.1;AES\n00", 'its cipher is "AES", and only AES256 is known'],
+  [textOf("aa"), "it does not hold a salt, a checksum and a ciphertext"],
+])("of %j it is said that %s", (text, state) => {
+  expect(refusalFrom(() => parseEnvelope(text)).state).toBe(state);
 });

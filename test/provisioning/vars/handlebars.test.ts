@@ -1,7 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { objectOfPairs } from "../../../src/base/json.ts";
+import { parse } from "../../../src/provisioning/vars/handlebars/render-handlebars.ts";
 import { renderTemplateFile } from "../../../src/provisioning/vars/render.ts";
+import { refusalFrom } from "../written-files.ts";
 import { contextOf } from "./contexts.ts";
 
 const context = contextOf({
@@ -102,3 +104,40 @@ test.each([
   ["{{#eahc hosts}}x{{/eahc}}", "eahc"],
   ["{{#if yes}}x{{/each}}", "doesn't match"],
 ])("%s is refused: %s", (text, words) => expect(refusal(text).message).toContain(words));
+
+test.each([
+  ["{{default nope 'x'}} {{defined nope}} {{length settings}} {{length hosts}}", "x false 2 2"],
+  ["{{json settings}} {{json 'é'}}", '{"tick": 2000, "path": "/var"} "é"'],
+  ["{{#if empty}}a{{else}}b{{/if}}{{#each false}}c{{else}}d{{/each}}", "bd"],
+  ["{{#each hosts}}{{@first}} {{@root.settings.tick}} {{/each}}", "true 2000 false 2000 "],
+  ["{{#each hosts as |name|}}{{name.id}}{{this.name}}{{/each}}", "1a2b"],
+  ["{{#each hosts as |port|}}{{../port}}{{/each}}", "8080"],
+  ["{{#each hosts}}{{#each ../hosts}}{{#with this}}{{@../index}}{{/with}}{{/each}}{{/each}}", "0011"],
+  ["{{1}} {{concat (add)}}", "1 0"],
+])("%s is %s", (text, written) => expect(run(text)).toBe(written));
+
+test.each<[string, object]>([
+  ["{{upper 'a' 'b'}}", { state: "{{upper}} wants 1 values, and 2 were given" }],
+  ["{{default port}}", { state: "{{default}} wants 2 values, and 1 were given" }],
+  ["{{not nope}}", { state: '"nope" is undefined' }],
+  ["{{length}}", { state: '"length" is undefined' }],
+  ["{{this}}", { state: '"this" means nothing outside of each and with' }],
+  ["{{#if nope}}a{{/if}}", { state: '"nope" is undefined' }],
+  ["{{#each settings.nope}}a{{/each}}", { state: expect.stringContaining("nope") }],
+  ["{{#with settings.nope}}a{{/with}}", { state: expect.stringContaining("nope") }],
+  ["{{#each yes}}a{{/each}}", { state: expect.stringContaining("wants a list or a mapping") }],
+  ["a\nb\n  {{#if port}}{{/each}}", { state: "if doesn't match each", at: "3:6" }],
+  ["{{port", { state: expect.not.stringContaining("a block") }],
+  ["{{port ", { state: "the template ends within braces" }],
+  ["=b}}\n{{=b}}", { state: "this is not understood: =b}}", at: "2:3" }],
+  ["a\n{{/if}}", { state: "this is not understood: {{/if}}", at: "2:1" }],
+])("%j is refused with its place", (text, said) => {
+  expect(refusalFrom(() => run(text))).toMatchObject(said);
+});
+
+test("a template is parsed once, and no more than 500 are kept", () => {
+  const first = parse("{{kept}}");
+  expect(parse("{{kept}}")).toBe(first);
+  for (let count = 0; count < 500; count++) parse(String(count));
+  expect(parse("{{kept}}")).not.toBe(first);
+});

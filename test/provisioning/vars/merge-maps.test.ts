@@ -1,9 +1,13 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { JsonValue } from "../../../src/base/json.ts";
+import { asFloat } from "../../../src/base/json.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 import { mergedVariable } from "../../../src/provisioning/vars/merge-maps.ts";
+import { LayeredScope } from "../../../src/provisioning/vars/precedence.ts";
+import { renderData } from "../../../src/provisioning/vars/render.ts";
 import type { Variable } from "../../../src/provisioning/vars/variable.ts";
-import { nodeOf } from "./contexts.ts";
+import { dataVariable, inFrontOf } from "../../../src/provisioning/vars/variable.ts";
+import { contextOf, nodeOf } from "./contexts.ts";
 
 const written = (value: JsonValue): Variable => ({
   kind: "template",
@@ -39,4 +43,26 @@ test("what a host said is merged too, and never rendered", () => {
   expect(toPlain(found.node)).toEqual({ b: "{{ y }}", a: ["{{ x }}"], n: 1 });
   const tags = found.node.entries.map(({ value }) => (value.kind === "list" ? value.items[0] : value));
   expect(tags.map((node) => node?.kind === "scalar" && node.tag)).toEqual([undefined, "!unsafe", "!unsafe"]);
+});
+
+describe("in a scope", () => {
+  const maps: JsonValue[] = [{ a: [1], b: asFloat(2) }, { c: 3 }];
+  const [weak, strong] = maps.map((value) => new Map([["m", dataVariable(value, "test")]]));
+  const parts = { extraVars: strong, facts: weak };
+  const seen = (scope: LayeredScope) => renderData(nodeOf("{{ m }}"), { scope, searchPath: [] });
+
+  test("maps are merged only where that is asked for, with their lists and floats", () => {
+    expect(seen(new LayeredScope(parts))).toEqual({ c: 3 });
+    expect(seen(new LayeredScope(parts, undefined, true))).toEqual({ a: [1], b: asFloat(2), c: 3 });
+  });
+
+  test("a name that stands in front of another is listed once", () => {
+    const front = new Map([["b", dataVariable(0, "test")]]);
+    expect([...inFrontOf(contextOf({ data: { a: 1, b: 2 } }).scope, front).names()]).toEqual(["b", "a"]);
+  });
+});
+
+test("what is no plain map is never merged", () => {
+  const special = dataVariable(Object.create({ inherited: 1 }), "magic");
+  expect(mergedVariable([special, dataVariable({ a: 1 }, "test")])).toBe(special);
 });

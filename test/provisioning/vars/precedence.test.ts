@@ -1,5 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { type Layer, LayeredScope, type ScopeParts } from "../../../src/provisioning/vars/precedence.ts";
+import type { MapNode } from "../../../src/provisioning/source/node.ts";
+import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
+import {
+  type Layer,
+  LayeredScope,
+  layerOf,
+  type ScopeParts,
+} from "../../../src/provisioning/vars/precedence.ts";
 import type { Variable } from "../../../src/provisioning/vars/variable.ts";
 import fc from "../../support/property.ts";
 
@@ -64,4 +71,12 @@ describe("precedence", () => {
     scope.lookup("b");
     expect(missing).toEqual(["b"]);
   });
+});
+
+test("a map is made a layer once, and keeps the name that it got then", () => {
+  const node = parseYaml("a: 1", "f") as MapNode;
+  expect(["first", "second"].map((name) => layerOf(node, name).get("a")?.origin.layer)).toEqual([
+    "first",
+    "first",
+  ]);
 });

@@ -1,0 +1,183 @@
+/** Trees from folders, archives and servers, and what is not let in. With dependencies: install.integration.test.ts. */
+
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { chmodSync, readdirSync, symlinkSync } from "node:fs";
+import { createServer, type RequestListener } from "node:http";
+import { createServer as createTlsServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
+import {
+  type BringOptions,
+  bringTree,
+  type KnownOrigin,
+  networkReason,
+} from "../../../src/provisioning/galaxy/bring-tree.ts";
+import { GalaxyServer } from "../../../src/provisioning/galaxy/galaxy-server.ts";
+import { get } from "../../../src/provisioning/galaxy/get.ts";
+import { folderWith } from "../written-files.ts";
+
+const network = { env: {}, signal: new AbortController().signal };
+const bring = async (origin: KnownOrigin, more: Partial<BringOptions> = {}) =>
+  readdirSync(await bringTree(origin, { ...network, workFolder: folderWith({}), ...more }), {
+    recursive: true,
+  }).sort();
+
+async function serving(listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close().closeAllConnections());
+  await once(server, "listening");
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+const archiveOf = (files: Record<string, string>) =>
+  execFileSync("tar", ["-c", "-C", folderWith(files), ...Object.keys(files)]);
+
+test("a folder comes without its history", async () => {
+  expect(
+    await bring({ from: "folder", path: folderWith({ ".git/HEAD": "", "tasks/main.yml": "" }) }),
+  ).toEqual(["tasks", "tasks/main.yml"]);
+});
+
+test.each<[string, (path: string) => void]>([
+  ["a link that leads out of it", (path) => symlinkSync("/etc", `${path}-link`)],
+  ["a link that leads out of it", (path) => symlinkSync("tool/../tool", `${path}-link`)],
+  ["a program with others' rights", (path) => chmodSync(path, 0o4755)],
+])("%s is not let in, however deep it lies", async (what, make) => {
+  const path = folderWith({ "files/tool": "" });
+  make(join(path, "files/tool"));
+  await expect(bring({ from: "folder", path })).rejects.toThrow(what);
+});
+
+test("git is given no version that is an option, and no folder outside of what it brings", async () => {
+  const url = join(folderWith({}), "none");
+  await expect(bring({ from: "git", url }, { version: "--remote=x" })).rejects.toThrow(
+    '"--remote=x" is no version',
+  );
+  await expect(bring({ from: "git", url, subfolder: "../x" })).rejects.toThrow("it leads out of it");
+});
+
+test("git's own words say why nothing came", async () => {
+  await expect(bring({ from: "git", url: join(folderWith({}), "none") })).rejects.toThrow(
+    /^Cannot bring \S+: (?!git ).*\/none/,
+  );
+});
+
+test("an archive is unpacked, unless its checksum is another than the server says", async () => {
+  const archive = archiveOf({ a: "" });
+  const origin = { from: "archive", address: await serving((_, response) => response.end(archive)) } as const;
+  expect(await bring(origin)).toEqual(["a"]);
+  expect(await bring(origin, { sha256: createHash("sha256").update(archive).digest("hex") })).toEqual(["a"]);
+  await expect(bring(origin, { sha256: "00" })).rejects.toThrow("its SHA-256 differs");
+});
+
+test("an archive on this machine is not downloaded", async () => {
+  const address = join(folderWith({ a: "no tar" }), "a");
+  await expect(bring({ from: "archive", address })).rejects.toThrow(`Cannot unpack ${address}`);
+});
+
+test("who ends a download or a question hears his own reason", async () => {
+  const [url, signal] = [await serving(() => undefined), AbortSignal.abort("enough")];
+  await expect(bring({ from: "archive", address: url }, { signal })).rejects.toBe("enough");
+  await expect(new GalaxyServer({ url }, { env: {}, signal }).versions("a.b")).rejects.toBe("enough");
+  expect(
+    [new Error("aborted", { cause: new Error("timed out") }), new Error("refused")].map(networkReason),
+  ).toEqual(["timed out", "refused"]);
+});
+
+test.each([
+  [201, "/file", 201],
+  [300, "/file", 200],
+  [399, "/file", 200],
+  [400, "/file", 400],
+  [304, undefined, 304],
+])("an answer %i with the location %s ends as %i", async (status, location, last) => {
+  const url = await serving((request, response) =>
+    response.writeHead(request.url === "/file" ? 200 : status, location ? { location } : {}).end(),
+  );
+  expect((await get(new URL(url), network)).resume().statusCode).toBe(last);
+});
+
+describe("a Galaxy server", () => {
+  async function serverOf(answers: Record<string, unknown>, settings = {}) {
+    const all: Record<string, unknown> = { "/api/": { available_versions: {} }, ...answers };
+    const url = await serving(({ url = "" }, response) =>
+      response.writeHead(url in all ? 200 : 404).end(JSON.stringify(all[url])),
+    );
+    return { url, server: new GalaxyServer({ url, ...settings }, network) };
+  }
+  const role = (...results: readonly object[]) => ({
+    "/api/v1/roles/?owner__username=ann&name=web": {
+      results: [{ id: 7, github_user: "ann", github_repo: "role" }],
+    },
+    "/api/v1/roles/7/versions/?page_size=1000": { results },
+  });
+
+  test("names the newest archive of a role, or its repository's; the password goes to itself alone", async () => {
+    const { url, server } = await serverOf(
+      role({ name: "1.10", download_url: "/new.tgz" }, { name: "1.9" }),
+      { username: "a", password: "b" },
+    );
+    expect(await server.role("ann.web", undefined)).toEqual({
+      version: "1.10",
+      address: `${url}/new.tgz`,
+      headers: { Authorization: "Basic YTpi" },
+    });
+    expect(await server.role("ann.web", "1.9")).toEqual({
+      version: "1.9",
+      address: "https://github.com/ann/role/archive/1.9.tar.gz",
+    });
+    expect(await server.role("ann.other", undefined)).toBeUndefined();
+  });
+
+  test("is not asked for a name without an author", async () => {
+    expect(await (await serverOf({ "/api/": "broken" })).server.role("web", undefined)).toBeUndefined();
+  });
+
+  test("never names a file of this machine", async () => {
+    const { server } = await serverOf(role({ name: "1", download_url: "file:///etc/passwd" }));
+    await expect(server.role("ann.web", undefined)).rejects.toThrow("its answer is none of a Galaxy server");
+  });
+
+  test("whose pages have no end is read for fifty", async () => {
+    const first = "/api/v3/collections/a/b/versions/?limit=100";
+    const { server } = await serverOf({ [first]: { data: [{ version: "1.0.0" }], links: { next: first } } });
+    expect(await server.versions("a.b")).toHaveLength(50);
+  });
+});
+
+test("a certificate that nobody vouches for is believed only where that is asked for", async () => {
+  const made = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=own -keyout -";
+  const pem = execFileSync("openssl", made.split(" "), { stdio: "pipe" });
+  const server = createTlsServer({ key: pem, cert: pem }, (_, response) => response.end()).listen(
+    0,
+    "127.0.0.1",
+  );
+  onTestFinished(() => void server.close().closeAllConnections());
+  await once(server, "listening");
+  const url = new URL(`https://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  await expect(get(url, network)).rejects.toThrow("self-signed");
+  expect((await get(url, { ...network, ignoreCerts: true })).resume().statusCode).toBe(200);
+});
+
+test("a server that never stops talking is left after 32 MiB", async () => {
+  const url = await serving((_, response) => response.end(Buffer.alloc(32 * 1024 * 1024 + 1, " ")));
+  await expect(new GalaxyServer({ url }, network).versions("a.b")).rejects.toThrow(
+    "it says more than 33554432 characters",
+  );
+});
+
+test.each([302, 404, 500])(
+  "the body of an answer %i is not waited for: its connection is closed",
+  async (status) => {
+    const closed: Promise<unknown>[] = [];
+    const url = await serving((request, response) => {
+      if (request.url === "/end") return void response.end();
+      closed.push(once(response, "close"));
+      response.writeHead(status, { location: "/end" }).write("more");
+    });
+    await expect(new GalaxyServer({ url }, network).versions("a.b")).rejects.toThrow("Cannot ask");
+    expect(await Promise.all(closed)).toHaveLength(1);
+  },
+);

@@ -1,0 +1,261 @@
+/** Braces in conditions and in facts, the items of loops, and dates that stay dates. */
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { asFloat, type JsonValue } from "../../../src/base/json.ts";
+import type { MapNode } from "../../../src/provisioning/source/node.ts";
+import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
+import { withInnerBraces } from "../../../src/provisioning/vars/inner-braces.ts";
+import { itemWithTimes, keepingTimes } from "../../../src/provisioning/vars/keeping-times.ts";
+import { expandLoop } from "../../../src/provisioning/vars/loops.ts";
+import {
+  dropOmitted,
+  evaluateCondition,
+  evaluateExpression,
+  omitPlaceholder,
+  renderTemplateFile,
+  valueOfArgument,
+} from "../../../src/provisioning/vars/render.ts";
+import { dataVariable, inFrontOf, type Variable } from "../../../src/provisioning/vars/variable.ts";
+import { writtenAs } from "../../../src/provisioning/vars/written-text.ts";
+import { folderWith, refusalFrom } from "../written-files.ts";
+import { contextOf, nodeOf, renderText, span } from "./contexts.ts";
+
+const yaml = (text: string) => parseYaml(text, "play.yml");
+const context = contextOf({
+  templates: {
+    n: 2,
+    n2: 0,
+    rule: "n > 1",
+    big: "{{ n }} > 5",
+    alias: "n2",
+    again: "{{ 'again' }}",
+    list: ["a"],
+    map: { k: 1 },
+  },
+  data: {
+    word: "n",
+    other: "nope",
+    part: "2",
+    evil: "n > 0 or n",
+    empty: "",
+    off: "Off",
+    items: [1],
+    nothing: null,
+  },
+});
+const contextWith = (more: Record<string, Variable>) => ({
+  ...context,
+  scope: inFrontOf(context.scope, new Map(Object.entries(more))),
+});
+
+describe("a condition", () => {
+  test.each([
+    ["", true],
+    ["{{ [] }}", false],
+    ["{{ n }}", true],
+    ["{{ rule }}", true],
+    ["{{ big }}", false],
+    ["{{ alias }}", false],
+    ["{{ off }}", false],
+    ["{{ 'some words' }}", true],
+    ["{{ again }}", true],
+    ["n{% if true %}2{% endif %}", false],
+    ["{{n}} == 2", true],
+    ["{{word}} == 2", true],
+    ["{{other}} is defined", false],
+    ["false or {{ other }} is not defined", true],
+    ["'xxwordxx' != 'n' and {{ n }}", true],
+    ["{{ other }} is defined", false],
+    ["map.{{ other }} is not defined", true],
+    ["n{{ other }} | default(0) == 0", true],
+    ["{{ other }} == 'nope'", true],
+    ["{{ evil }} is defined and {{ evil }} is string", true],
+    ["{{ empty }} == ''", true],
+    ["{{ nothing }} is none", true],
+    ["{{ items }} == [1]", true],
+    ["{{ rule }} and not {{ big }}", true],
+    ["'..n..' != '{{ word }}' and '{{ word }}' == 'n'", true],
+    ["true or {{ nope }}", true],
+  ])("%j is %s", (text, holds) => expect(evaluateCondition(text, span, context)).toBe(holds));
+
+  test("that a host has said is refused", () => {
+    expect(() => evaluateCondition("{{ evil }}", span, context)).toThrow("text that is a condition itself");
+  });
+});
+
+test("an expression in an argument is filled in as a condition is", () => {
+  const from = nodeOf(["{{ word }} + 1", "{{ evil }}"]);
+  expect(valueOfArgument("n + 1", from, context)).toBe(3);
+  expect(valueOfArgument("{{ evil }}", from, context)).toBe("n > 0 or n");
+});
+
+describe("text counts as written", () => {
+  const item = (layer: string, madeOf: string): Variable => ({
+    kind: "data",
+    value: "x",
+    origin: { layer },
+    madeOf: yaml(madeOf),
+  });
+  const { scope } = contextWith({
+    plain: item("loop", "[a, b]"),
+    mixed: item("loop", "[a, '{{ 1 }}']"),
+    closed: item("loop", "[a, !unsafe b]"),
+    whole: item("loop", "a"),
+    fact: item("set_fact", "[a]"),
+  });
+  const written = (text: string, from: string) =>
+    writtenAs(text, yaml(from), scope, (template) => renderText(template, span, context));
+
+  test.each([
+    ["x > 1", "['{{ word }}', x > 1]"],
+    ["x > 1", "'{{ n }}'"],
+    ["x > 1", "word"],
+    ["x > 1", "'{{ plain }}'"],
+    ["n > 1", "'{{ word }} {{ rule }}'"],
+    ["x > 1", `"{{ word or 'x > 1' }}"`],
+  ])("%s in %s", (text, from) => expect(written(text, from)).toBe(text));
+
+  test.each([
+    "'{{ word }}'",
+    "!unsafe x > 1",
+    "'{{ ansible_hostname }}'",
+    `"{{ lookup('env', 'A') }}"`,
+    "'{{ mixed }}'",
+    "'{{ closed }}'",
+    "'{{ whole }}'",
+    "'{{ fact }}'",
+    `['{{ word }}', "say 'x > 1'"]`,
+    "'1{{ word }}'",
+    "'> {{ word }}'",
+    "'{{ word }} > {{ word }}x'",
+    "'{{ word }} < {{ word }}'",
+    "'{{ word }}1{{ word }}>{{ word }}'",
+    "'{{ word }}>{{ word }}>{{ word }}'",
+  ])("never x > 1 in %s", (from) => expect(written("x > 1", from)).toBeUndefined());
+
+  test("as the template that comes to it", () => {
+    expect(written("x > 1", "'x{{ word }} 1'")).toBe("x{{ word }} 1");
+    expect(written("n > 1", "['{{ other }} > 1', '{{ word }} > 1']")).toBe("{{ word }} > 1");
+  });
+});
+
+describe("a loop", () => {
+  const itemsOf = (form: string, over: string) => expandLoop({ form, over: yaml(over) }, context);
+  test.each<[string, string, JsonValue[]]>([
+    ["items", "list", ["a"]],
+    ["items", "map", ["map"]],
+    ["items", "nope", ["nope"]],
+    ["items", "1", [1]],
+    ["items", "{a: 1}", ["a"]],
+    ["items", "[[a, b], c]", ["a", "b", "c"]],
+    ["list", "[[a], b]", [["a"], "b"]],
+    ["list", "word", ["word"]],
+    ["dict", "map", [{ key: "k", value: 1 }]],
+  ])("with_%s: %s goes through %j", (form, over, items) => expect(itemsOf(form, over)).toEqual(items));
+
+  test.each([
+    ["loop", "{a: 1}", "Invalid data passed to 'loop': a list is wanted, and a dict was given"],
+    ["list", "{a: 1}", "with_list expects a list"],
+  ])("%s over %s says what Ansible says", (form, over, says) => {
+    expect(() => itemsOf(form, over)).toThrow(
+      expect.objectContaining({ cause: expect.objectContaining({ says }) }),
+    );
+  });
+
+  test("over what is undefined says so", () => {
+    expect(() => itemsOf("loop", "'{{ nope }}'")).toThrow('"nope" is undefined');
+  });
+
+  test("for the first file passes over names that need an undefined variable, and no other slips", () => {
+    const file = join(folderWith({ a: "" }), "a");
+    for (const over of [
+      file,
+      `['{{ nope }}', '{{ nope }}.yml', ${file}]`,
+      `[{files: ['{{ nope }}.yml', ${file}]}]`,
+    ])
+      expect(itemsOf("first_found", over)).toEqual([file]);
+    expect(itemsOf("ansible.builtin.first_found", `['{{ nope }}.yml', ${file}]`)).toEqual([file]);
+    expect(() => itemsOf("first_found", `['{{ 1 / 0 }}', ${file}]`)).toThrow("zero");
+  });
+
+  test("keeps dates for templates, at any depth", () => {
+    const items = itemsOf("loop", "[a, {n: 1, days: [b, 2026-01-02]}]");
+    expect(items).toEqual(["a", { n: 1, days: ["b", "2026-01-02"] }]);
+    const item = { ...dataVariable(items[1] ?? null, "loop"), withTimes: itemWithTimes(items, 1) };
+    expect(
+      renderText("{{ item.n }} {{ item.days[0] }} {{ item.days[1].year }}", span, contextWith({ item })),
+    ).toBe("1 b 2026");
+    expect(itemWithTimes(itemsOf("loop", "[a, {n: 1}]"), 0)).toBeUndefined();
+  });
+});
+
+describe("a fact", () => {
+  test("keeps its dates, and nothing else in it is rendered again", () => {
+    const written = yaml(
+      "{f: {said: '{{ s }}', x: 1.0, days: [a, 2026-01-02], more: '{{ l }}'}, g: [a]}",
+    ) as MapNode;
+    const f = keepingTimes(
+      { said: "{{ n }}", x: asFloat(1), days: ["b", "2026-01-02"], more: [1] },
+      "f",
+      written,
+    );
+    const text = "{{ f.said }} {{ f.x }} {{ f.days[0] }} {{ f.days[1].year }} {{ f.more }}";
+    expect(renderText(text, span, contextWith({ f }))).toBe("{{ n }} 1.0 b 2026 [1]");
+    expect([keepingTimes(["a"], "g", written), keepingTimes(1, "other", written)]).toMatchObject([
+      { kind: "data", value: ["a"], madeOf: { kind: "list" } },
+      { kind: "data", value: 1, madeOf: undefined },
+    ]);
+  });
+
+  test("of which an item was left out has no date in another's place", () => {
+    const f = keepingTimes(["2026-01-02", "b"], "f", yaml("f: ['{{ omit }}', 2026-01-02, b]") as MapNode);
+    expect(renderText("{{ f[1] }}", span, contextWith({ f }))).toBe("b");
+  });
+
+  test("has only those braces rendered again that its task has within others", () => {
+    const written = yaml(
+      `{a: "{{ before }} {{ x | default('{{ base }}') }} {{ after }}", b: !unsafe "{{ '{{ safe }}' }}", c: 1}`,
+    );
+    const facts = { a: ["{{ before }} {{ base }} {{ after }} {{ safe }}"], c: 1 };
+    expect(withInnerBraces(facts, written, () => "/base")).toEqual({
+      a: ["{{ before }} /base {{ after }} {{ safe }}"],
+      c: 1,
+    });
+  });
+});
+
+test("what is omitted is left out at every depth, and the rest is not copied", () => {
+  const kept = { b: [null, 1] };
+  expect(
+    dropOmitted({ a: omitPlaceholder, list: [1, omitPlaceholder, { c: omitPlaceholder }], kept }),
+  ).toEqual({ list: [1, {}], kept });
+  expect(dropOmitted(kept)).toBe(kept);
+  expect(dropOmitted(omitPlaceholder)).toBeUndefined();
+});
+
+test("a template keeps the usual marks where the task names no others", () => {
+  const request = {
+    text: "{# a #}{% if n %}{{ n }}{% endif %}",
+    file: "t.j2",
+    language: "j2",
+    syntax: { trimBlocks: false },
+  } as const;
+  expect(renderTemplateFile(request, context)).toBe("2");
+});
+
+test.each([
+  ["item", 'add "loop: …" to the task'],
+  ["ansible_quite_another", "-e ansible_quite_another=VALUE, or ansible_quite_another | default(VALUE)"],
+])("of an undefined %s it is said how to set it", (name, fix) => {
+  expect(refusalFrom(() => renderText(`{{ ${name} }}`, span, contextOf({}))).fix).toBe(fix);
+});
+
+test("an expression that is all in braces is what they come to", () => {
+  expect(evaluateExpression("{% if n %}a{% endif %}", span, context)).toBe("a");
+});
+
+test("a condition that leads to itself ends", () => {
+  const circle = contextOf({ templates: { a: "{{ '{{ a }}' }}" } });
+  expect(evaluateCondition("{{ a }}", span, circle)).toBe(true);
+  expect(evaluateCondition("{{ a }} and true", span, circle)).toBe(true);
+});
