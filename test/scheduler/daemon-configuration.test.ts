@@ -5,6 +5,8 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { ProvisionError } from "../../src/base/errors.ts";
 import { daemonHelp, readDaemonConfiguration } from "../../src/scheduler/daemon-configuration.ts";
 import type { DaemonSpec, FlagSet } from "../../src/scheduler/daemon-spec.ts";
+import { parseDefaultFile } from "../../src/scheduler/default-file.ts";
+import { durationText, flagKinds } from "../../src/scheduler/flag-kinds.ts";
 
 const flags = {
   zk: { kind: "text", summary: "where ZooKeeper is" },
@@ -238,4 +240,64 @@ test.each([
   mkdirSync(dirname(file));
   writeFileSync(file, value);
   failsBy([], { file });
+});
+
+test.each([
+  ["boolean", ["True", "1", "", "false", "0", "yes"], [true, true, true, false, false, undefined]],
+  ["port", ["0", "65535", "65536"], [0, 65_535, undefined]],
+  ["number", ["0.5", "2", "half"], [0.5, 2, undefined]],
+  ["duration", ["1.5secs", "1years", "secs"], [1_500, undefined, undefined]],
+] as const)("as a %s, %j are %j", (kind, texts, values) => {
+  expect(texts.map((text) => flagKinds[kind].read(text))).toEqual(values);
+});
+
+test("a duration is written in the largest unit that gives a whole number", () => {
+  expect([0, 999, 1_000, 90_000, 3_600_000].map(durationText)).toEqual([
+    "0secs",
+    "999ms",
+    "1secs",
+    "90secs",
+    "1hrs",
+  ]);
+});
+
+test("a default file may read a file, escape within quotes, and export by name", () => {
+  write("zk", "there\n");
+  const lines = [`A=$(cat ${etc}/zk)`, String.raw`B="\$A \"$A\""`, "export A B"];
+  expect(parseDefaultFile("f", lines.join("\n"), new Map())).toEqual(
+    [
+      ["A", "there"],
+      ["B", '$A "there"'],
+    ].map(([variable, value], at) => ({
+      variable,
+      value,
+      span: { file: "f", line: at + 1, column: 1, length: lines[at]?.length, sourceLine: lines[at] },
+    })),
+  );
+});
+
+test("a secret that is no value of its kind is not shown", () => {
+  const secret = {
+    ...spec,
+    flags: { pin: { kind: "integer", summary: "a secret", isSecret: true } } as const,
+  };
+  expect(() => readDaemonConfiguration(secret, { argv: ["--pin=s3cret"], env: {} })).toThrow(
+    '"…" is not a whole number',
+  );
+});
+
+test("a daemon without a folder of flags neither reads one nor names it", () => {
+  write("mesos-master/port", "1");
+  const without = { ...spec, flagFolder: undefined };
+  expect(readDaemonConfiguration(without, { argv: [], env: {}, etc }).values.port).toBe(5050);
+  expect([spec, without].map((each) => daemonHelp(each).split("\n")[3])).toEqual([
+    "Each flag may also be set by MESOS_<FLAG> or by a file /etc/mesos-master/<flag>.",
+    "Each flag may also be set by MESOS_<FLAG>.",
+  ]);
+});
+
+test("a flag whose own name sounds like a denial is that flag, and another program's variable is none", () => {
+  const own = { ...spec, flags: { ...flags, disable_ha: { kind: "boolean", summary: "" } } as const };
+  const { values } = readDaemonConfiguration(own, { argv: ["--disable_ha"], env: { OTHER_PORT: "1" } });
+  expect(values).toMatchObject({ disable_ha: true, port: 5050 });
 });

@@ -1,6 +1,6 @@
 import type { LookupAddress } from "node:dns";
 import { connect, createServer } from "node:net";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { HostAddresses } from "../../src/scheduler/host-addresses.ts";
 
 const at = (address: string): readonly LookupAddress[] => [{ address, family: 4 }];
@@ -76,4 +76,23 @@ test("connections are made by it, and say why there is none", async () => {
     expect(await new Promise((resolve) => failed.once("error", resolve))).toBe(notFound);
   }
   server.close();
+});
+
+test("name servers are asked once for all who ask at a time, again after 5 s, and never for an address", async () => {
+  let now = 60_000;
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => now);
+  onTestFinished(() => clock.mockRestore());
+  const resolve = vi.fn(async () => at("10.0.0.1"));
+  const hosts = new HostAddresses({ resolve });
+  const asked: number[] = [];
+  for (now of [60_000, 64_999, 65_000]) {
+    const found = await Promise.all(["slave1", "slave1", "10.0.0.9"].map((host) => hosts.find(host)));
+    expect(found).toEqual(["10.0.0.1", "10.0.0.1", "10.0.0.9"]);
+    asked.push(resolve.mock.calls.length);
+  }
+  expect(asked).toEqual([1, 1, 2]);
+});
+
+test("the machine's own table of hosts is asked unless something else is given", async () => {
+  expect(await new HostAddresses().find("localhost")).toMatch(/^(127\.0\.0\.1|::1)$/);
 });

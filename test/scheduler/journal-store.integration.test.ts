@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { giveUp } from "../../src/base/give-up.ts";
 import { JournalStore } from "../../src/scheduler/journal-store.ts";
+import { syncsIn, testFolder } from "./disk-watch.ts";
 
 // It would end the process of the tests.
 vi.mock("../../src/base/give-up.ts");
@@ -41,4 +42,25 @@ test("a journal that was removed acknowledges nothing more, and ends its process
   await expect(store.commit([{ op: "put", key: "/a", value: Buffer.from("1") }])).rejects.toThrow("ENOENT");
   expect(giveUp).toHaveBeenCalledWith(expect.objectContaining({ code: "unusable-folder" }));
   await store.close();
+});
+
+test("after a write that the disk has failed, which may have happened, no other is tried", async () => {
+  const folder = testFolder();
+  const store = await JournalStore.open({ folder });
+  const disk = vi.fn().mockRejectedValueOnce(new Error("no disk"));
+  await syncsIn(folder, disk);
+  vi.mocked(giveUp).mockClear();
+  const commit = (key: string) =>
+    store.commit([{ op: "put", key, value: Buffer.of() }]).catch((error: unknown) => error);
+  const failures = [...(await Promise.all([commit("/written"), commit("/waiting")])), await commit("/later")];
+  await store.close();
+  const message = `Cannot write "${folder}/journal": no disk`;
+  expect(failures).toMatchObject(
+    [true, false, false].map((mayHaveHappened) => ({ message, mayHaveHappened, isFinal: true })),
+  );
+  expect([disk.mock.calls.length, vi.mocked(giveUp).mock.calls.length, await store.get("/later")]).toEqual([
+    1,
+    1,
+    undefined,
+  ]);
 });

@@ -1,16 +1,18 @@
-import { chmod, mkdtemp, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { chmod, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { afterEach, describe, expect, test } from "vitest";
 import { FairQueue } from "../../src/scheduler/fair-queue.ts";
-import { HeldRoom } from "../../src/scheduler/held-room.ts";
+import { HeldRoom, holdRoom, withRoom } from "../../src/scheduler/held-room.ts";
 import { decodeJournal, encodeRecord } from "../../src/scheduler/journal-format.ts";
 import { JournalStore, type JournalStoreOptions } from "../../src/scheduler/journal-store.ts";
 import { KeyIndex } from "../../src/scheduler/key-index.ts";
 import { lastAtMost } from "../../src/scheduler/last-at-most.ts";
+import { lockFolder } from "../../src/scheduler/lock-folder.ts";
 import { makeOwnFolder } from "../../src/scheduler/own-folder.ts";
 import { testStoreContract } from "../support/store-contract.ts";
+import { openIn, syncsIn } from "./disk-watch.ts";
 
 const opened: JournalStore[] = [];
 const folders: string[] = [];
@@ -193,7 +195,10 @@ describe("a journal on its disk", () => {
   test("that is closed takes no commit, and surely has not", async () => {
     const store = await JournalStore.open({ folder: await newFolder() });
     await store.close();
-    await expect(store.commit([put("/a", "1")])).rejects.toMatchObject({ mayHaveHappened: false });
+    await expect(store.commit([put("/a", "1")])).rejects.toMatchObject({
+      mayHaveHappened: false,
+      isFinal: true,
+    });
   });
 });
 
@@ -262,3 +267,104 @@ test("a journal that is written anew in several records holds each value, and on
   expect(await again.list("/")).toEqual([..."abcd"]);
   expect(Math.round((await stat(join(options.folder, "journal"))).size / 400_000)).toBe(4);
 });
+
+describe("a journal that must outlive a loss of power", () => {
+  test("is safe with its name before it is used, and each commit before it is acknowledged", async () => {
+    const folder = await newFolder();
+    const synced = await syncsIn(folder);
+    const store = await open({ folder });
+    expect(synced.splice(0)).toEqual(["journal", "."]);
+    await store.commit([put("/a", "1")]);
+    await store.commit([{ op: "delete", key: "/none" }]);
+    expect(synced.splice(0)).toEqual(["journal"]);
+    // Those that come while the disk is busy share the next turn.
+    await Promise.all([..."bcd"].map((name) => store.commit([put(`/${name}`, "1")])));
+    expect(synced).toEqual(["journal", "journal"]);
+  });
+
+  test("is safe before it replaces the old one; closing waits for that, and leaves nothing open", async () => {
+    const folder = await newFolder();
+    const store = await JournalStore.open({ folder, compactFromBytes: 1 });
+    const synced = await syncsIn(folder);
+    await Promise.all([store.commit([put("/a", "1")]), store.close()]);
+    expect([synced, openIn(folder), await readdir(folder)]).toEqual([
+      ["journal", "journal.new", "."],
+      [],
+      ["journal", "journal.room"],
+    ]);
+  });
+
+  test("stays where the new one cannot be made safe", async () => {
+    const folder = await newFolder();
+    const store = await JournalStore.open({ folder, compactFromBytes: 1 });
+    await syncsIn(folder, (name) => name === "journal.new" && Promise.reject(new Error("no disk")));
+    await store.commit([put("/a", "1")]);
+    await store.close();
+    expect([openIn(folder), await readdir(folder)]).toEqual([[], ["journal", "journal.room"]]);
+    expect(await (await open({ folder })).list("/")).toEqual(["a"]);
+  });
+
+  test("opens with room held, and without the half of a new one", async () => {
+    const folder = await newFolder();
+    await writeFile(join(folder, "journal.new"), "half");
+    await open({ folder });
+    expect(await readdir(folder)).toEqual(["journal", "journal.room", "lock"]);
+  });
+
+  test("is neither taken for empty where it cannot be read, nor cut where it is somebody else's; its folder is let go", async () => {
+    const folder = await newFolder();
+    await writeFile(join(folder, "journal"), "dear diary");
+    await expect(open({ folder })).rejects.toThrow("it is no journal of this program");
+    await rm(join(folder, "journal"));
+    await symlink("journal", join(folder, "journal"));
+    await expect(open({ folder })).rejects.toMatchObject({
+      code: "unusable-folder",
+      cause: { code: "ELOOP" },
+    });
+    expect(await readdir(folder)).toEqual(["journal"]);
+  });
+
+  test("takes zeros for a torn end, and a journal without records for whole", () => {
+    const [magic, record] = [Buffer.from("PRVJRNL1"), encodeRecord([{ op: "delete", key: "/a" }])];
+    const wholeOf = (...pieces: readonly Buffer[]) =>
+      decodeJournal(Buffer.concat([magic, ...pieces]), "j").wholeBytes;
+    expect([wholeOf(), wholeOf(Buffer.alloc(64)), wholeOf(record, record.subarray(0, -1))]).toEqual([
+      8,
+      8,
+      8 + record.length,
+    ]);
+  });
+
+  test("is asked for keys only", async () => {
+    const store = await open({ folder: await newFolder() });
+    await expect(store.get("a")).rejects.toThrow(TypeError);
+    await expect(store.list("a")).rejects.toThrow(TypeError);
+  });
+});
+
+test("a folder that is not there cannot be locked, and one whose lock was removed can be let go", async () => {
+  const folder = await newFolder();
+  await expect(lockFolder(join(folder, "none"))).rejects.toMatchObject({ code: "ENOENT" });
+  const unlock = await lockFolder(folder);
+  await rm(join(folder, "lock"));
+  await unlock();
+});
+
+test.each([
+  ["ENOSPC", 2, [4096, 2048, 1024], "written", 4096],
+  ["EDQUOT", 99, [4096, 2048, 1024, 512, 256, 128, 64, 32, 16, 8, 4], "EDQUOT", 4],
+  ["EIO", 1, [4096], "EIO", 4096],
+])(
+  "a write that fails by %s, %i times, is tried with %j kB of room held",
+  async (code, times, wanted, end, heldAfter) => {
+    const file = join(await newFolder(), "file");
+    const held = async () => (await stat(`${file}.room`)).size / 1024;
+    holdRoom(file);
+    const sizes: number[] = [];
+    const ended = await withRoom(file, async () => {
+      if (sizes.push(await held()) <= times) throw Object.assign(new Error(code), { code });
+      return "written";
+    }).catch(({ message }: Error) => message);
+    expect([sizes, ended, await held()]).toEqual([wanted, end, heldAfter]);
+  },
+);

@@ -1,6 +1,19 @@
+import { setFlagsFromString } from "node:v8";
+import { Worker } from "node:worker_threads";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../src/base/errors.ts";
-import { type DaemonProcess, untilEnded } from "../../src/scheduler/run-daemon.ts";
+import { type DaemonProcess, runDaemon, untilEnded } from "../../src/scheduler/run-daemon.ts";
+import { endIfHung } from "../../src/scheduler/watchdog.ts";
+
+vi.mock("node:v8", () => ({ setFlagsFromString: vi.fn() }));
+vi.mock("node:worker_threads", () => ({
+  Worker: vi.fn(
+    class {
+      on = () => this;
+      unref = () => this;
+    },
+  ),
+}));
 
 let said: string[];
 let closed: string[];
@@ -60,4 +73,74 @@ test("an error that nobody catches ends it with 1, also where closing hangs", as
   listeners.get("uncaughtException")?.(broken);
   await vi.advanceTimersByTimeAsync(8_000);
   expect(await ended).toBe(1);
+});
+
+test("what fails while it closes is said, and a log that cannot be written is no failure", async () => {
+  const listen = vi.spyOn(process.stderr, "on").mockReturnThis();
+  await untilEnded("d", async ({ onEnd, end }) => {
+    onEnd(() => Promise.reject(broken));
+    end("done");
+  });
+  expect(said.at(-1)).toBe("error[bad-flag]: Cannot start: it is broken\n");
+  expect(listen).toHaveBeenCalledWith("error", expect.any(Function));
+});
+
+const run = (argv: readonly string[], check = (): void => undefined) =>
+  runDaemon({
+    spec: {
+      name: "d",
+      summary: "",
+      flags: { user: { kind: "text", summary: "" }, password: { kind: "text", summary: "", isSecret: true } },
+      environmentPrefix: "D_",
+      defaultFiles: [],
+      unheeded: ["firewall"],
+    },
+    version: "1",
+    argv,
+    env: {},
+    check,
+    start: async (_, { end }) => end("done"),
+  });
+
+test("a daemon warns of flags without effect, hides secrets from the list of processes, and keeps its heap small", async () => {
+  const { title } = process;
+  const titles: string[] = [];
+  Object.defineProperty(process, "title", {
+    configurable: true,
+    get: () => title,
+    set: (set) => titles.push(set),
+  });
+  try {
+    await run(["--password=s3cret", "--user=ann", "--firewall=on"]);
+  } finally {
+    Object.defineProperty(process, "title", { configurable: true, writable: true, value: title });
+  }
+  expect(titles).toEqual(["d --password=… --user=ann --firewall=on"]);
+  expect(said[0]).toContain('"firewall" from the command line has no effect');
+  expect(setFlagsFromString).toHaveBeenCalledWith("--heap-growing-percent=50");
+});
+
+test.each([broken, new Error("defect")])(
+  "what its check throws of no single flag stays as it is: %s",
+  async (error) => {
+    const check = () => {
+      throw error;
+    };
+    await expect(run([], check)).rejects.toBe(error);
+  },
+);
+
+test("a daemon that works tells its watch so every 5 s, which gives it a minute", () => {
+  vi.useFakeTimers();
+  vi.mocked(Worker).mockClear();
+  endIfHung("d");
+  const options = vi.mocked(Worker).mock.lastCall?.[1];
+  expect(options).toMatchObject({
+    eval: true,
+    workerData: { roundMs: 5_000, words: expect.stringContaining("for 60 seconds") },
+  });
+  const missed: Int32Array = options?.workerData.missed;
+  missed[0] = 11;
+  vi.advanceTimersByTime(5_000);
+  expect([...missed]).toEqual([0, 0]);
 });

@@ -1,9 +1,13 @@
 /** What the front keeps and removes around an order. A line of shell stands for the authority. */
-import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { AcmeCertificates } from "../../../src/scheduler/discovery/acme-certificates.ts";
+import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { inNewFolders } from "../../support/run-playbook.ts";
+import { syncsIn } from "../disk-watch.ts";
+
+vi.mock("../../../src/scheduler/http/http-client.ts");
 
 const [minuteMs, dayMs] = [60_000, 86_400_000];
 const wanted = [{ host: "shop.example", app: "/shop" }];
@@ -14,11 +18,11 @@ inNewFolders((made) => {
   now = Date.now();
 });
 
-const front = (script: string) =>
+const front = (script: string, checksHosts = false) =>
   new AcmeCertificates({
     folder,
     order: ["sh", "-c", `cd "$0"; ${script}`],
-    checksHosts: false,
+    checksHosts,
     clock: { now: () => now, monotonic: () => now },
   });
 const issues = (host: string, key = "-key key.pem"): string =>
@@ -84,4 +88,41 @@ test("a folder that cannot be used is a problem, and no end of the front", async
   const acme = front("false");
   expect(await acme.obtain(wanted)).toBe("idle");
   expect(acme.problems).toMatchObject([{ matter: "no certificates are asked for" }]);
+});
+
+test("an order that was cut off is in nobody's way, and notes and certificate are safe on the disk", async () => {
+  mkdirSync(join(folder, "order", "left"), { recursive: true });
+  const synced = await syncsIn(folder);
+  expect(await front(issues("shop.example")).obtain(wanted)).toBe("obtained");
+  expect(synced).toEqual(["attempts.json.new", "order/whole.pem", "attempts.json.new"]);
+});
+
+const notHere = "http://shop.example does not lead here";
+const failing = (code: string) => () =>
+  Promise.reject(new Error("failed", { cause: Object.assign(new Error(), { code }) }));
+test.each<[string, (token: string) => Promise<string>, string]>([
+  ["answers as a front does", async (token) => `${token}.print`, "asked"],
+  ["answers otherwise", async (token) => `${token}.other`, notHere],
+  ["refuses connections", failing("ECONNREFUSED"), notHere],
+  ["has no address", failing("ENOTFOUND"), "DNS has no address for it"],
+])("of a host that %s the authority hears or not, and the reason is told", async (_, answer, why) => {
+  vi.mocked(requestBytes).mockImplementation(
+    async ({ url }) =>
+      ({ bytes: Buffer.from(await answer(url.split("/").at(-1) ?? "")) }) as Awaited<
+        ReturnType<typeof requestBytes>
+      >,
+  );
+  const acme = front("echo asked; false", true);
+  vi.spyOn(acme, "thumbprint").mockResolvedValue("print");
+  expect([await acme.obtain(wanted), await acme.obtain(wanted)]).toEqual(["tried", "idle"]);
+  expect(acme.problems.map(({ what }) => what)).toEqual([
+    `shop.example, which leads to app "/shop", has no certificate yet: ${why}`,
+  ]);
+});
+
+test("each host has notes of its own", async () => {
+  vi.mocked(requestBytes).mockRejectedValue(new Error("refused"));
+  const both = [...wanted, { host: "blog.example", app: "/blog" }];
+  for (const _each of both) await front("false", true).obtain(both);
+  expect(attempts()).toMatchObject(both.map((each) => ({ ...each, failures: 1 })));
 });

@@ -18,6 +18,7 @@ describe("bridge.json", () => {
     config: "/etc/haproxy/haproxy.cfg",
     reload: ["systemctl", "reload", "haproxy"],
   };
+  const acme = { folder: "/acme", order: ["x"] };
   const write = async (content: unknown): Promise<string> => {
     const path = join(folder, "bridge.json");
     await writeFile(path, typeof content === "string" ? content : JSON.stringify(content));
@@ -54,11 +55,36 @@ describe("bridge.json", () => {
     ["a front on the port of apps' ids", { ...least, frontPort: 9091 }],
     ["a front on the port of HTTPS", { ...least, frontPort: 443, certificates: "/a.pem" }],
     ["a front on the port of statistics", { ...least, frontPort: 9090, statsPasswordFile: "/dev/null" }],
+    ["a front on the port that ACME brings", { ...least, frontPort: 443, acme }],
+    ["a domain that is none", { ...least, acme: { ...acme, domain: "a b" } }],
+    ["the port 0", { ...least, statsPort: 0 }],
+    ["no command", { ...least, reload: [] }],
+    ["a command without a name", { ...least, reload: [""] }],
+    ["no place for the file", { ...least, config: "" }],
+    ["polling without a rest", { ...least, pollIntervalMs: 999 }],
+    ["no time to connect", { ...least, connectTimeoutMs: 9 }],
     ["a file that is missing", { ...least, statsPasswordFile: "/nonexistent" }],
   ])("%s is an error that names the file", async (_, content) => {
     const path = await write(content);
     expect(() => readBridgeConfig(path)).toThrow(ProvisionError);
     expect(() => readBridgeConfig(path)).toThrow(/"\//);
+  });
+
+  test.each([
+    [
+      { config: "c", reload: ["x"], pollIntervalMs: 1_000 },
+      { config: "c", reload: ["x"], pollIntervalMs: 1_000 },
+    ],
+    [
+      { frontPort: 1, statsPort: 65_535, connectTimeoutMs: 10 },
+      { haproxy: { frontPort: 1, statsPort: 65_535, connectTimeoutMs: 10 } },
+    ],
+    [{ frontPort: 443, certificates: [] }, { haproxy: { frontPort: 443 } }],
+    [{ appIdPort: 443, certificates: "/a.pem" }, { certificates: ["/a.pem"] }],
+    [{ acme: { ...acme, domain: "" } }, { acme: { checksHosts: true }, haproxy: { acmeDomain: undefined } }],
+    [{ acme: { ...acme, domain: "example.org" } }, { haproxy: { acmeDomain: "example.org" } }],
+  ])("%j is taken", async (more, options) => {
+    expect(readBridgeConfig(await write({ ...least, ...more }))).toMatchObject(options);
   });
 
   test.each([[[]], [["--once"]], [["--config=x", "--twice"]]])("%j is refused", async (argv) => {

@@ -2,15 +2,23 @@
  * What a round of the bridge decides where HAProxy refuses, or ports are taken. HAProxy and the kernel are played: with
  * the real ones each of these takes seconds, in bridge.slow.test.ts.
  */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { AcmeCertificates } from "../../../src/scheduler/discovery/acme-certificates.ts";
 import { Bridge, type BridgeOptions } from "../../../src/scheduler/discovery/bridge.ts";
 import { bindsIn, markOf, socketOf } from "../../../src/scheduler/discovery/config-text.ts";
-import { checkConfig, installConfig, startIfDead } from "../../../src/scheduler/discovery/install-config.ts";
+import { FrontCertificates } from "../../../src/scheduler/discovery/front-certificates.ts";
+import {
+  checkConfig,
+  installConfig,
+  installServers,
+  startIfDead,
+} from "../../../src/scheduler/discovery/install-config.ts";
 import { MarathonSource, NoMarathon } from "../../../src/scheduler/discovery/marathon-source.ts";
+import { runCommand } from "../../../src/scheduler/discovery/run-command.ts";
 import {
   askHaproxy,
   isHaproxyThere,
@@ -18,13 +26,15 @@ import {
 } from "../../../src/scheduler/discovery/running-haproxy.ts";
 import { readServedApps } from "../../../src/scheduler/discovery/served-app.ts";
 import { findUnbindable, untilBindable } from "../../../src/scheduler/discovery/unbindable.ts";
+import { holdRoom } from "../../../src/scheduler/held-room.ts";
 
 vi.mock("../../../src/scheduler/discovery/install-config.ts", { spy: true });
 vi.mock("../../../src/scheduler/discovery/unbindable.ts", { spy: true });
 vi.mock("../../../src/scheduler/discovery/running-haproxy.ts");
+vi.mock("../../../src/scheduler/discovery/run-command.ts");
 vi.mock("../../../src/scheduler/held-room.ts");
 
-beforeEach(() => void vi.useFakeTimers({ toFake: ["performance"] }));
+beforeEach(() => void vi.useFakeTimers({ toFake: ["performance", "Date"], now: 0 }));
 afterEach(() => {
   vi.useRealTimers();
   vi.resetAllMocks();
@@ -50,7 +60,7 @@ function played(more: Partial<BridgeOptions> = {}) {
   const node = {
     runs: undefined as string | undefined,
     answers: true,
-    refuses: (_text: string): "check" | "load" | undefined => undefined,
+    refuses: (_text: string): "check" | "reload" | "load" | undefined => undefined,
     /** By other programs. */
     taken: new Set<string>(),
     lost: new Set<string>(),
@@ -65,6 +75,7 @@ function played(more: Partial<BridgeOptions> = {}) {
   vi.mocked(lostSections).mockResolvedValue(node.lost);
   vi.mocked(untilBindable).mockImplementation(async () => void node.given.push("wait"));
   vi.mocked(startIfDead).mockImplementation(async () => void node.given.push("start"));
+  vi.mocked(installServers).mockResolvedValue(false);
   vi.mocked(findUnbindable).mockImplementation(async (binds, own) => {
     const isHeld = (bind: string) => node.taken.has(bind) || bindsIn(node.runs ?? "").includes(bind);
     return new Map([...binds].filter((b) => isHeld(b) && own?.has(b) === false).map((b) => [b, "taken"]));
@@ -84,7 +95,9 @@ function played(more: Partial<BridgeOptions> = {}) {
   const apps = vi.spyOn(MarathonSource.prototype, "apps");
   const haproxy = { haproxyVersion: "2.6", adminSocket: "/run/s", taskPorts: [] };
   const log = (line: string) => void node.logged.push(line);
-  const bridge = new Bridge({ marathons: [], config, haproxy, reload: [], log, ...more });
+  const status = join(folder, "status.json");
+  const problems = (): unknown => JSON.parse(readFileSync(status, "utf8")).problems;
+  const bridge = new Bridge({ marathons: [], config, status, haproxy, reload: [], log, ...more });
   /** How it ends, and what HAProxy was given on the way. */
   async function round(answer: readonly JsonObject[] | Error): Promise<string[]> {
     node.logged = [];
@@ -92,7 +105,7 @@ function played(more: Partial<BridgeOptions> = {}) {
     else apps.mockResolvedValue(readServedApps({ apps: [...answer] }) ?? []);
     return [(await bridge.sync()).outcome, ...node.given.splice(0)];
   }
-  return { node, round, bridge, config, folder };
+  return { node, round, bridge, config, problems };
 }
 
 test("only a file that is loaded is spoken of", async () => {
@@ -231,4 +244,116 @@ test("a certificate that HAProxy refuses costs no app", async () => {
   node.refuses = (text) => (text.includes(" crt ") ? "check" : undefined);
   expect(await round([app(1)])).toEqual(["replaced", "1", "1"]);
   expect(node.logged).toContain(`the certificate ${import.meta.filename} is left out: no`);
+});
+
+test.each([
+  ["reload", true, { cannotReload: true }],
+  ["reload", false, { cannotReload: true, followsNothing: true }],
+  ["check", true, {}],
+] as const)(
+  "where the %s fails, and HAProxy is told of servers all the same (%s), doctor reads %j",
+  async (by, follows, marks) => {
+    const { node, round, problems } = played();
+    node.refuses = () => by;
+    vi.mocked(installServers).mockResolvedValue(follows);
+    expect(await round([app(1)])).toEqual(["refused", "1"]);
+    expect(problems()).toEqual([
+      { what: expect.any(String), matter: expect.any(String), since: 0, ...marks },
+    ]);
+  },
+);
+
+test("after a refusal servers are told before the next try, and no more once a file was taken", async () => {
+  const { node, round } = played();
+  vi.mocked(installServers).mockImplementation(async () => node.given.push("servers") > 0);
+  node.refuses = () => "reload";
+  expect(await round([app(1)])).toEqual(["refused", "1", "servers"]);
+  expect(await round([app(2)])).toEqual(["refused", "servers", "2"]);
+  node.refuses = () => undefined;
+  expect(await round([app(3)])).toEqual(["replaced", "servers", "3"]);
+  expect(await round([app(2)])).toEqual(["replaced", "2"]);
+});
+
+test("doctor reads since when Marathon is away this time, and that nothing is followed", async () => {
+  const { round, problems } = played();
+  const away = new NoMarathon("down");
+  const after = async (answer: Parameters<typeof round>[0]) => {
+    vi.advanceTimersByTime(1_000);
+    await round(answer);
+    return problems();
+  };
+  const alone = { lacksMarathon: true, followsNothing: true };
+  expect(await after(away)).toMatchObject([{ ...alone, since: 1_000 }]);
+  expect(await after(new Error("full"))).toMatchObject([{ followsNothing: true, since: 2_000 }]);
+  expect(await after(away)).toMatchObject([{ ...alone, since: 1_000 }]);
+  expect(await after([])).toEqual([]);
+  expect(await after(away)).toMatchObject([{ ...alone, since: 5_000 }]);
+});
+
+test("a round brings back the file that runs where an earlier one was cut off, and holds room for the next", async () => {
+  const { node, round, config } = played();
+  await round([app(1)]);
+  writeFileSync(`${config}.former`, node.runs ?? "");
+  writeFileSync(config, "never loaded");
+  await round(new NoMarathon("down"));
+  expect([readFileSync(config, "utf8"), vi.mocked(holdRoom).mock.calls]).toEqual([
+    node.runs,
+    [[config], [config]],
+  ]);
+});
+
+const tasks = (...ids: readonly number[]): JsonObject => ({
+  tasks: ids.map((id) => ({ id: `t${id}`, host: "127.0.0.1", ports: [32_000 + id, 33_000 + id] })),
+});
+
+test("an app counts as served by any of its instances, though it has others by now", async () => {
+  const { node, round } = played();
+  await round([app(2, tasks(1))]);
+  node.refuses = (text) => (portsIn(text) === "1 2" ? "check" : undefined);
+  expect(await round([app(1), app(2, tasks(1, 2))])).toEqual(["replaced", "1 2", "2"]);
+});
+
+test("after fifteen reloads an app that keeps falling brings no more of them", async () => {
+  const { round } = played();
+  const outcomes: unknown[] = [];
+  for (let id = 1; id <= 16; id++) {
+    vi.advanceTimersByTime(id === 15 ? 10_000 : 0);
+    outcomes.push((await round([app(1, tasks(id))]))[0]);
+  }
+  expect(outcomes).toEqual([...Array(15).fill("replaced"), "unchanged"]);
+});
+
+test("HAProxy is asked for its version once, and given nothing that it does not know", async () => {
+  const { node, round } = played({ haproxy: { frontPort: 80 } });
+  vi.mocked(runCommand).mockResolvedValue({
+    isSuccess: true,
+    output: "HA-Proxy version 1.8.19-1 2019/02/12",
+  });
+  for (const port of [1, 2]) await round([app(port)]);
+  expect([vi.mocked(runCommand).mock.calls.length, node.runs?.includes("retry-on")]).toEqual([1, false]);
+});
+
+test("certificates are asked for once a round has named the hosts, and for none that was given one", async () => {
+  const acme = { folder: "/nowhere", order: [], checksHosts: false };
+  const { round, bridge } = played({ acme, haproxy: { haproxyVersion: "2.6", frontPort: 80 } });
+  const obtain = vi.spyOn(AcmeCertificates.prototype, "obtain").mockResolvedValue("tried");
+  vi.spyOn(FrontCertificates.prototype, "isGivenFor").mockImplementation((host) => host === "given.org");
+  expect(await bridge.obtainCertificate()).toBe("idle");
+  await round([app(1, { labels: { HAPROXY_0_VHOST: "given.org,new.org" } })]);
+  expect([await bridge.obtainCertificate(), obtain.mock.calls]).toEqual([
+    "tried",
+    [[[{ host: "new.org", app: "/app1" }]]],
+  ]);
+});
+
+test.each<[string, JsonObject[] | Error, RegExp, string | undefined]>([
+  ["nothing", [app(1)], /never/, undefined],
+  ["an app", [app(1)], /app1/, undefined],
+  ["all", [app(1)], /global/, "no"],
+  ["all, while Marathon is away", new NoMarathon("down"), /global/, "no"],
+])("where HAProxy refuses %s, the template is to blame or not", async (_, answer, refused, blame) => {
+  const { node, round, bridge } = played();
+  await round(answer);
+  node.refuses = (text) => (refused.test(text) ? "check" : undefined);
+  expect(await bridge.refusalOfTemplate()).toBe(blame);
 });

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import {
+  bindsBeside,
   bindsIn,
   marked,
   markOf,
@@ -37,4 +38,8 @@ test.each([
 test("what cannot listen is taken out, with its section", () => {
   expect(bindsIn(text)).toEqual(["*:1", "[::1]:2", "127.0.0.1:4"]);
   expect(bindsIn(withoutBinds(text, new Map([["[::1]:2", "taken"]])))).toEqual(["127.0.0.1:4"]);
+});
+
+test("the ports of sections that are named are not counted", () => {
+  expect(bindsBeside(text, new Set(["a"]))).toEqual(["127.0.0.1:4"]);
 });

@@ -1,7 +1,13 @@
-import { expect, test, vi } from "vitest";
+import { existsSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Bridge, type SyncOutcome } from "../../../src/scheduler/discovery/bridge.ts";
+import { readBridgeConfig } from "../../../src/scheduler/discovery/bridge-config.ts";
 import { nextRoundMs, restMs } from "../../../src/scheduler/discovery/daemon.ts";
 import { bridgeMain } from "../../../src/scheduler/discovery/main.ts";
+import { NoMarathon } from "../../../src/scheduler/discovery/marathon-source.ts";
+import { requireMeans } from "../../../src/scheduler/discovery/require-means.ts";
+import { testFolder } from "../disk-watch.ts";
 
 vi.mock("../../../src/scheduler/discovery/bridge.ts");
 vi.mock("../../../src/scheduler/discovery/bridge-config.ts");
@@ -32,4 +38,81 @@ test.each([
 test("a round that failed is soon tried again, and ever more seldom", () => {
   const waits = [0, 1, 2, 6, 2_000].map((failures) => nextRoundMs(failures, 30_000));
   expect(waits).toEqual([30_000, 1_000, 2_000, 30_000, 30_000]);
+});
+
+describe("haproxy-bridge", () => {
+  /** The exit code, and what it has written to each stream. */
+  async function run(...argv: readonly string[]) {
+    const streams = [process.stdout, process.stderr].map((stream) =>
+      vi.spyOn(stream, "write").mockReturnValue(true),
+    );
+    try {
+      return [
+        await bridgeMain(argv),
+        ...streams.map(({ mock }) => mock.calls.map(([text]) => text).join("")),
+      ];
+    } finally {
+      for (const stream of streams) stream.mockRestore();
+    }
+  }
+  function configured(options: object): void {
+    const read = vi
+      .mocked(readBridgeConfig)
+      .mockReturnValue({ marathons: [], config: "", reload: [], haproxy: {}, ...options });
+    onTestFinished(() => void read.mockReset());
+  }
+
+  test("--help needs no configuration", async () => {
+    expect(await run("--help")).toEqual([0, expect.stringMatching(/^Usage: haproxy-bridge/), ""]);
+  });
+
+  test.each([
+    [["--once"], "--config is missing"],
+    [["--config=x", "--twice"], '"--twice" is unknown'],
+  ])("%j is told: %s", async (argv, told) => {
+    await expect(run(...argv)).rejects.toThrow(told);
+  });
+
+  test("--print keeps the file apart from what is wrong, and hides no defect behind Marathon's absence", async () => {
+    const render = vi.mocked(Bridge.prototype.render);
+    render.mockResolvedValue({ text: "global\n", problems: [{ app: "/a", what: "odd" }], hosts: [] });
+    expect(await run("--config=x", "--print")).toEqual([0, "global\n", 'app "/a": odd\n']);
+    render.mockRejectedValue(new NoMarathon("down"));
+    expect(await run("--config=x", "--print")).toEqual([1, "", "no Marathon answers: down\n"]);
+    render.mockRejectedValue(new Error("defect"));
+    await expect(run("--config=x", "--print")).rejects.toThrow("defect");
+  });
+
+  test("--check refuses an address that this host does not have", async () => {
+    configured({ haproxy: { serviceAddress: "192.0.2.7" } });
+    await expect(run("--config=x", "--check")).rejects.toThrow("192.0.2.7 is no address of this node");
+  });
+
+  test("--check refuses a template that HAProxy does, and removes what it has tried it with", async () => {
+    configured({ template: "odd" });
+    const tried = () => vi.mocked(Bridge).mock.lastCall?.[0].config ?? "";
+    vi.mocked(Bridge.prototype.refusalOfTemplate).mockImplementation(async () => {
+      writeFileSync(tried(), "");
+      return "unknown keyword";
+    });
+    await expect(run("--config=x", "--check")).rejects.toThrow(
+      "Cannot use haproxy_template: unknown keyword",
+    );
+    expect(existsSync(dirname(tried()))).toBe(false);
+  });
+});
+
+test.each([
+  [{}, undefined],
+  [{ config: "/nowhere/cfg" }, "there is no folder /nowhere"],
+  [{ config: "/etc/passwd/cfg" }, "there is no folder /etc/passwd"],
+  // Not even root may write there.
+  [{ config: "/proc/sys/cfg" }, "it may not write to /proc/sys"],
+  [{ reload: ["no-such-program"] }, 'there is no program "no-such-program" to reload it'],
+  [{ check: ["./sh"] }, 'there is no program "./sh" to check it'],
+])("a bridge with %j lacks the means for a round: %s", (more, lack) => {
+  const look = () =>
+    requireMeans({ config: `${testFolder()}/cfg`, check: ["sh"], reload: [process.execPath], ...more });
+  if (lack === undefined) expect(look).not.toThrow();
+  else expect(look).toThrow(lack);
 });

@@ -1,12 +1,16 @@
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { basename, join } from "node:path";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
+import { hostsOf } from "../../../src/scheduler/discovery/certificate-files.ts";
 import {
   type CertificateRefusal,
   FrontCertificates,
 } from "../../../src/scheduler/discovery/front-certificates.ts";
 import { TestAuthority } from "../../support/certificates.ts";
+import { testFolder } from "../disk-watch.ts";
+
+vi.mock("../../../src/scheduler/discovery/certificate-files.ts", { spy: true });
 
 test("a host counts as certified while one of its certificates is valid", async () => {
   const authority = new TestAuthority();
@@ -87,4 +91,91 @@ test("a certificate that HAProxy refuses costs none of the others", async () => 
   ]);
   const hosts = ["www.example.com", "a.b.example.com", "example.org"];
   expect(hosts.filter((host) => certificates.isGivenFor(host))).toEqual(["www.example.com"]);
+});
+
+describe("of certificates whose dates are played", () => {
+  const hourMs = 3_600_000;
+  type Files = Readonly<Record<string, readonly [hosts: string, fromHour: number, untilHour: number]>>;
+
+  function given(files: Files, ownName = "own") {
+    const root = testFolder();
+    const [folder, own] = [join(root, "given"), join(root, ownName)];
+    mkdirSync(folder);
+    for (const name of Object.keys(files)) writeFileSync(join(folder, name), "");
+    const reads = vi
+      .mocked(hostsOf)
+      .mockClear()
+      .mockImplementation(async (file) => {
+        const [hosts = "", from = 0, until = 0] = files[basename(file)] ?? [];
+        return (hosts.match(/\S+/g) ?? []).map((host) => ({
+          host,
+          startsAt: from * hourMs,
+          endsAt: until * hourMs,
+        }));
+      });
+    onTestFinished(() => void reads.mockReset());
+    let nowMs = 0;
+    const clock = { ...systemClock, now: () => nowMs };
+    const certificates = new FrontCertificates({
+      given: [folder],
+      obtained: join(root, "none-yet"),
+      own,
+      clock,
+    });
+    const shownAt = async (ms: number): Promise<string> => {
+      nowMs = ms;
+      await certificates.look();
+      return readdirSync(certificates.front.certificates ?? "")
+        .join(" ")
+        .replaceAll("0-", "");
+    };
+    return { certificates, shownAt, reads, folder };
+  }
+
+  test("one is shown from its first moment, and gives way an hour before its last", async () => {
+    const { certificates, shownAt } = given({ a: ["h.org", 0, 10], b: ["h.org", 5, 20] });
+    const shown: string[] = [];
+    for (const ms of [0, 5 * hourMs - 1, 5 * hourMs, 9 * hourMs - 1, 9 * hourMs])
+      shown.push(await shownAt(ms));
+    expect(shown).toEqual(["a", "a", "a b", "a b", "b"]);
+    expect([certificates.problems, certificates.isGivenFor("h.org")]).toEqual([[], true]);
+  });
+
+  test("one for two hosts stays to its end for the sake of either, and its key with it; one without hosts is HAProxy's matter", async () => {
+    const { shownAt } = given({
+      a: ["x.h.org other.org", 0, 10],
+      b: ["*.h.org", 0, 20],
+      "b.key": ["", 0, 0],
+      c: ["", 0, 0],
+    });
+    expect([await shownAt(10 * hourMs - 1), await shownAt(10 * hourMs)]).toEqual([
+      "a b b.key c",
+      "b b.key c",
+    ]);
+  });
+
+  test("they are read again only when a file has changed or a date has come", async () => {
+    const { shownAt, reads, folder } = given({ a: ["h.org", 0, 10] });
+    for (const ms of [0, 1, 9 * hourMs - 1]) await shownAt(ms);
+    expect(reads).toHaveBeenCalledTimes(1);
+    writeFileSync(join(folder, "b"), "");
+    expect(await shownAt(1)).toBe("a b");
+  });
+
+  test("all are shown where no links can be made", async () => {
+    const { shownAt } = given({ a: ["h.org", 0, 1], b: ["h.org", 0, 20] }, "missing/own");
+    expect(await shownAt(2 * hourMs)).toBe("a b");
+  });
+
+  test("where HAProxy refuses each there is no https, and it is not asked again", async () => {
+    const { certificates, shownAt, folder } = given({ a: ["h.org", 0, 10] });
+    const refusal: CertificateRefusal = async (front) => front.certificates && "bad";
+    expect(await certificates.leaveOutBad(refusal)).toBe(false);
+    await shownAt(0);
+    expect([await certificates.leaveOutBad(refusal), certificates.front]).toStrictEqual([true, {}]);
+    expect(certificates.problems.map(({ what }) => what)).toEqual([
+      `the certificate ${folder}/a is left out: bad`,
+      "there is no https: no certificate can be used",
+    ]);
+  });
 });

@@ -1,16 +1,29 @@
 /** One file on its way into HAProxy, which is played: what stands on the disk after each way that it can end. */
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { marked, markOf } from "../../../src/scheduler/discovery/config-text.ts";
 import {
   type InstallOptions,
   installConfig,
+  installServers,
   settleConfig,
 } from "../../../src/scheduler/discovery/install-config.ts";
+import { withTables } from "../../../src/scheduler/discovery/route-tables.ts";
 import { runCommand } from "../../../src/scheduler/discovery/run-command.ts";
 import { adjustHaproxy, askHaproxy, lostSections } from "../../../src/scheduler/discovery/running-haproxy.ts";
+import { openIn, syncsIn } from "../disk-watch.ts";
 
 vi.mock("../../../src/scheduler/discovery/running-haproxy.ts");
 vi.mock("../../../src/scheduler/discovery/run-command.ts", async (real) => ({
@@ -113,4 +126,127 @@ test.each([old, fresh])("after an end in the middle the file that runs stands (%
   writeFileSync(`${options.config}.former`, old);
   await settleConfig(options);
   expect([left().text, existsSync(`${options.config}.former`)]).toEqual([runs, false]);
+});
+
+test.each<[string, Played, string[]]>([
+  ["is taken", {}, ["cfg.new", "."]],
+  ["is put back", { fails: "reload" }, ["cfg.new", ".", "."]],
+])(
+  "a file that %s is safe on the disk before its name is, and nothing stays open",
+  async (_, haproxy, safe) => {
+    const { options } = played(haproxy);
+    const folder = dirname(options.config);
+    const synced = await syncsIn(folder);
+    await installConfig(fresh, options);
+    expect([synced, openIn(folder)]).toEqual([safe, []]);
+  },
+);
+
+test("the new file has the owner and mode of the old one, less what all may read", async () => {
+  const { options } = played({});
+  chmodSync(options.config, 0o664);
+  if (process.getuid?.() === 0) chownSync(options.config, 65_534, 65_533);
+  const { uid, gid } = statSync(options.config);
+  await installConfig(fresh, options);
+  expect(statSync(options.config)).toMatchObject({ uid, gid, mode: 0o100660 });
+});
+
+test.each<[Played, string]>([
+  [{ runs: null }, "replaced"],
+  [{ runs: null, fails: "reload" }, "refused"],
+])("the very first file is its owner's alone, and has none to give way to: %j", async (haproxy, outcome) => {
+  const { options, left } = played(haproxy);
+  rmSync(options.config);
+  expect(await installConfig(fresh, options)).toMatchObject({ outcome });
+  expect([left(), statSync(options.config).mode]).toEqual([
+    { reloads: 1, text: fresh, files: ["cfg"] },
+    0o100600,
+  ]);
+});
+
+test("a former file that was left behind is not what comes back", async () => {
+  const { options, left } = played({ fails: "reload" });
+  writeFileSync(`${options.config}.former`, "older");
+  await installConfig(fresh, options);
+  expect(left()).toEqual({ reloads: 1, text: old, files: ["cfg"] });
+});
+
+test("a dead HAProxy that does not start from the file that stands is not tried with the same again", async () => {
+  const { options, left } = played({ runs: null, fails: "reload" });
+  await installConfig(old, options);
+  expect(left()).toEqual({ reloads: 1, text: old, files: ["cfg"] });
+});
+
+test.each([
+  ["is another program's at 2 s and at 6", [true, true], [0], "another program took *:80 meanwhile"],
+  ["was the new worker's own at 2 s", [true, false], [0, 6, 14], "it does not run it after 15 s"],
+  ["is taken at 10 s alone", [false, true], [0, 2, 14], "it does not run it after 15 s"],
+])("where a port %s (%j), HAProxy is reloaded at %j seconds", async (_, looks, seconds, told) => {
+  const { options } = played({});
+  vi.advanceTimersByTime(100_000);
+  const [startMs, reloads, left] = [performance.now(), [] as number[], [...looks]];
+  vi.mocked(runCommand).mockImplementation(async ([word]) => {
+    if (word === "reload") reloads.push(Math.floor((performance.now() - startMs) / 1_000));
+    return { isSuccess: true, output: "" };
+  });
+  const outcome = await installConfig(fresh, {
+    ...options,
+    takenPorts: async () => (left.shift() ? ["*:80"] : []),
+  });
+  expect([outcome, reloads]).toEqual([
+    { outcome: "refused", by: "load", output: expect.stringContaining(told) },
+    seconds,
+  ]);
+});
+
+const backend = (name: string, server: string): string =>
+  `backend ${name}\n    balance first\n    server ${server} 10.0.0.1:1\n\n`;
+const ours = (...sections: readonly string[]): string =>
+  marked(`# Written by provision (haproxy-bridge)\n${sections.join("")}`);
+const [a1, a2, b1, c1] = [backend("a", "a1"), backend("a", "a2"), backend("b", "b1"), backend("c", "c1")];
+
+test.each<[string, string | undefined, string, Played, string | undefined]>([
+  ["go to the apps that HAProxy has", ours(a1, b1), ours(a2, c1), {}, ours(a2, b1)],
+  ["are not tried again where they were all that was new", ours(a1), ours(a2), {}, undefined],
+  ["may be refused, too", ours(a1), ours(a2, c1), { fails: "check" }, undefined],
+  ["never go into somebody's own file", a1, ours(a2, c1), {}, undefined],
+  ["make no file where there is none", undefined, ours(a2, c1), {}, undefined],
+])("the servers of a file that was refused %s", async (_, before, refused, haproxy, after) => {
+  const { options } = played({ runs: before, adjusts: true, ...haproxy });
+  if (before === undefined) rmSync(options.config);
+  else writeFileSync(options.config, before);
+  expect(await installServers(refused, options)).toBe(after !== undefined);
+  expect(existsSync(options.config) ? readFileSync(options.config, "utf8") : undefined).toBe(after ?? before);
+});
+
+const rules = (count: number): string =>
+  Array.from(
+    { length: count },
+    (_, at) => `    use_backend app:a${at} if { var(txn.host) -m str h${at % 49} }\n`,
+  ).join("");
+
+test("fifty rules in a row become a table, unless its path would need quotes", () => {
+  const isTabled = (count: number, config: string) =>
+    /map_str\(\/cfg\.[0-9a-f]{16}\.map\)/.test(withTables(rules(count), config));
+  expect([isTabled(49, "/cfg"), isTabled(50, "/cfg")]).toEqual([false, true]);
+  expect(withTables(rules(50), "/my cfg")).toBe(rules(50));
+});
+
+test("a table is written once, with the first rule of each name, and goes when no file names it", async () => {
+  const { options, left } = played({});
+  const folder = dirname(options.config);
+  writeFileSync(join(folder, "other.0123456789abcdef.map"), "");
+  const text = ours(withTables(rules(50), options.config));
+  const synced = await syncsIn(folder);
+  await installConfig(text, options);
+  const table = readFileSync(/map_str\((.+?)\)/.exec(text)?.[1] ?? "", "utf8");
+  expect(table.split("\n").sort()).toEqual(
+    ["", ...Array.from({ length: 49 }, (_, at) => `h${at} app:a${at}`)].sort(),
+  );
+  vi.mocked(askHaproxy).mockImplementation(async () => ({ pid: 1, mark: markOf(left().text) }));
+  for (const next of [old, fresh]) await installConfig(next, options);
+  expect([synced.filter((name) => name.includes("map")), left().files]).toEqual([
+    ["cfg.map.new"],
+    ["cfg", "other.0123456789abcdef.map"],
+  ]);
 });

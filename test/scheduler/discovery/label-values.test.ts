@@ -12,6 +12,7 @@ import {
 } from "../../../src/scheduler/discovery/label-values.ts";
 import type { Problem } from "../../../src/scheduler/discovery/problem.ts";
 import { readHost } from "../../../src/scheduler/host-names.ts";
+import { testFolder } from "../disk-watch.ts";
 
 test.each([
   ["$6$abcdefgh$abcdefghijklmnopqrstuvwxyz", true],
@@ -102,13 +103,35 @@ test.each<[(value: string) => unknown, string[], string[]]>([
   [
     readNetworks,
     ["10.0.0.1", "10.0.0.0/32 ::/128", words("::1", 32)],
-    ["10.0.0.0/33", "::/129", "::/x", "::/", "::/1/2", "fe80::1%a", words("::1", 33)],
+    ["10.0.0.0/33", "::/129", "::/x", "::/", "::/1/2", "fe80::1%a", "::1 x", words("::1", 33)],
   ],
   [readPaths, ["/a", "-i /a", words("/a", 32)], ["-i", "a", "/a b", words("/a", 33)]],
   [readHost, ["a".repeat(253), "*.a.org"], ["a".repeat(254), "a.*.org"]],
+  [readAuth, ["a realm:ann:abJnggxhB/yWI"], ['a"realm:ann:abJnggxhB/yWI', "realm:a n:abJnggxhB/yWI"]],
   [readAddress, ["*", "[fd00::1]"], ["a.org", "fe80::1%a"]],
 ])("%o takes what HAProxy takes, to its bounds", (read, good, bad) => {
   expect([...good, ...bad].filter((value) => read(value) !== undefined)).toEqual(good);
 });
 
 test("all addresses have one name", () => expect(["*", "0.0.0.0"].map(readAddress)).toEqual(["*", "*"]));
+
+test.each([
+  [0, true],
+  [2 ** 20, true],
+  [2 ** 20 + 1, false],
+])("a file of %i bytes may be a certificate: %s", (size, isTaken) => {
+  const file = join(testFolder(), "a.pem");
+  writeFileSync(file, Buffer.alloc(size));
+  expect(readFile(file)).toBe(isTaken ? file : undefined);
+});
+
+test.each([
+  [500, 100, 100, []],
+  [500, 101, 100, ["only its first 100 ports are served"]],
+  [501, 1, 0, [expect.stringContaining("an app is left out")]],
+])("an app with an id of %i characters and %i ports has %i served", (idLength, count, served, told) => {
+  const ports = Array(count).fill({ servicePort: 0, protocol: "tcp", healthPath: undefined });
+  const app = { id: "/".padEnd(idLength, "a"), labels: {}, ports, hasHealthChecks: false, instances: [] };
+  const problems: Problem[] = [];
+  expect([appPorts([app], {}, problems).length, problems.map(({ what }) => what)]).toEqual([served, told]);
+});

@@ -45,3 +45,19 @@ test.each([
 ])("%s needs a reload", (_, before, after) => {
   expect(ordersBetween(before, after)).toBeUndefined();
 });
+
+test("each app is told of its own servers only", () => {
+  const shop = "backend app:shop\n    server shop.1 10.0.0.3:1\n";
+  expect(told(config(one, two) + shop, config(one) + shop)).toEqual([
+    "set server app:www/www.2 state maint",
+    "del server app:www/www.2",
+  ]);
+});
+
+test("two hundred orders are given; for more a reload is quicker", () => {
+  const servers = (count: number) => Array.from({ length: count }, (_, at) => `www.${at} 10.0.0.1:${at}`);
+  expect([100, 101].map((count) => told(config(...servers(count)), config())?.length)).toEqual([
+    200,
+    undefined,
+  ]);
+});

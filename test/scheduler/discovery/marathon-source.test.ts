@@ -1,6 +1,14 @@
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { MarathonSource, NoMarathon } from "../../../src/scheduler/discovery/marathon-source.ts";
+import { type OpenStream, openEventStream } from "../../../src/scheduler/http/open-stream.ts";
+import { requestJson } from "../../../src/scheduler/http/request-json.ts";
 import { FakeMarathon } from "../../support/fake-marathon.ts";
+
+vi.mock("../../../src/scheduler/http/request-json.ts", { spy: true });
+vi.mock("../../../src/scheduler/http/open-stream.ts", async (real) => {
+  const all = await real<{ openEventStream: typeof openEventStream }>();
+  return { ...all, openEventStream: vi.fn(all.openEventStream) };
+});
 
 const started: FakeMarathon[] = [];
 afterEach(async () => {
@@ -63,3 +71,54 @@ test("a stream that misses the beats that it promised is given up, and its Marat
   await source.apps();
   expect([first.asked, second.asked]).toEqual([0, 1]);
 });
+
+test("a receipt says whether HAProxy has refused, and counts only where it is taken", async () => {
+  const source = new MarathonSource({ marathons: ["http://m"] });
+  const asked = vi.mocked(requestJson).mockClear();
+  onTestFinished(() => void asked.mockReset());
+  const answer = (status: number) =>
+    asked.mockResolvedValue({ status, json: { apps: [], wantsReceipt: true } } as Awaited<
+      ReturnType<typeof requestJson>
+    >);
+  answer(200);
+  const taken = [await source.tellServed()];
+  await source.apps();
+  taken.push(await source.tellServed());
+  await source.apps();
+  answer(503);
+  taken.push(await source.tellServed(true));
+  expect([taken, asked.mock.calls.map(([{ url }]) => new URL(url).searchParams.get("refused"))]).toEqual([
+    [true, true, false],
+    [null, "false", null, "true"],
+  ]);
+});
+
+test.each([1, 1_000])(
+  "a stream with a beat every %i ms may miss two, and is not watched past its end",
+  async (beatMs) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const { promise: done, resolve: end } = Promise.withResolvers<void>();
+    const close = vi.fn();
+    const headers = { "x-heartbeat-ms": String(beatMs) };
+    const opened = vi
+      .mocked(openEventStream)
+      .mockResolvedValueOnce({ headers, done, close } as unknown as OpenStream);
+    await new MarathonSource({ marathons: ["http://m"] }).events(
+      () => undefined,
+      new AbortController().signal,
+    );
+    const beat = () => opened.mock.lastCall?.[0].onActivity?.();
+    for (let left = 3; left > 0; left--) {
+      vi.advanceTimersByTime(3 * beatMs - 1);
+      beat();
+    }
+    expect(close).not.toHaveBeenCalled();
+    vi.advanceTimersByTime(3 * beatMs);
+    expect(close).toHaveBeenCalledOnce();
+    beat();
+    end();
+    await done;
+    expect(vi.getTimerCount()).toBe(0);
+  },
+);

@@ -5,6 +5,7 @@ import { renderHaproxy } from "../../../src/scheduler/discovery/render-haproxy.t
 test.each([
   ["1024                 524288 ", 65_536],
   ["20000                20000  ", 2_500],
+  ["1001                 1001   ", 126],
   ["unlimited            unlimited", undefined],
 ])("with %s open files an app has %s connections", (files, most) => {
   expect(

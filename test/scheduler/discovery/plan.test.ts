@@ -49,6 +49,27 @@ describe("a service port", () => {
     expect(binds(apps, { before: new Set(["listen a_b-7"]) })).toEqual(["/a/b *:7"]);
   });
 
+  test.each([
+    ["*", { isOfThisNode: false, port: 7 }],
+    ["10.0.0.1", { isOfThisNode: true, port: undefined }],
+  ])("that cannot be had at %s is told as %j", (BIND_ADDR, marks) => {
+    const unbindable = new Map([[`${BIND_ADDR}:7`, "taken"]]);
+    expect(plan([app("/a", { PORT: "7", BIND_ADDR })], { unbindable }).problems).toEqual([
+      { app: "/a", what: "its service port 7 is not served: taken", ...marks },
+    ]);
+  });
+
+  test("is one of 4000 at most, and each app's first goes before anybody's last", () => {
+    const ports = (from: number, length: number) =>
+      Array.from({ length }, (_, at) => ({ servicePort: from + at, protocol: "tcp" }));
+    const many = Array.from({ length: 40 }, (_, at) =>
+      app(`/a${100 + at}`, {}, { ports: ports(10_000 + 100 * at, 100) }),
+    );
+    expect(plan([...many, app("/z", { PORT: "7" })]).problems).toEqual([
+      { app: "/a139", what: "1 of its service ports are not served: all apps together have 4000 at most" },
+    ]);
+  });
+
   test("is sticky by a cookie over HTTP, and by the address over TCP", () => {
     const apps = [
       app("/h", { PORT: "7", STICKY: "true" }, {}, { healthPath: "/" }),
@@ -72,6 +93,7 @@ describe("a host that two apps ask for", () => {
     [{ PATH: "-i /x" }, { PATH: "/X" }, ["/a"]],
     [{ PATH: "/x" }, { PATH: "-i /x" }, ["/a", "/b"]],
     [{ PATH: "/x" }, { PATH: "/X" }, ["/a", "/b"]],
+    [{ PATH: "/x", BACKEND_WEIGHT: "2" }, { PATH: "/x/y" }, ["/a"]],
   ])("with %j and %j leads to %j", (a, b, wanted) => {
     const { view, problems } = plan([at("/a", a), at("/b", b)]);
     const routes = view.front?.routes.filter(({ condition }) => condition.includes("h.org"));

@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
+import { labelProblems } from "../../../src/scheduler/discovery/label-problems.ts";
 import { readPortWishes } from "../../../src/scheduler/discovery/port-labels.ts";
 import type { ServedApp } from "../../../src/scheduler/discovery/served-app.ts";
+import { namesAskedBy } from "../../../src/scheduler/host-names.ts";
 
 function wishesOf(labels: Readonly<Record<string, string>>) {
   const told: string[] = [];
@@ -26,4 +28,49 @@ test.each([
 
 test("what was meant as a password is never told", () => {
   expect(wishesOf({ HAPROXY_1_AUTH: "s3cret" }).told.join()).not.toContain("s3cret");
+});
+
+test("a host is not served where the part of it that was asked for cannot be read", () => {
+  expect(wishesOf({ HAPROXY_1_VHOST: "h.org", HAPROXY_1_PATH: "api" })).toMatchObject({
+    hosts: [],
+    told: [
+      'label HAPROXY_1_PATH is not valid: "api"',
+      "label HAPROXY_1_VHOST: not served without a valid path",
+    ],
+  });
+});
+
+test("the lowest port, the first index and as many hosts as it may have are taken", () => {
+  const hosts = [..."abcdefghij"];
+  const labels = {
+    HAPROXY_1_PORT: "1",
+    HAPROXY_1_BACKEND_HEALTHCHECK_PORT_INDEX: "0",
+    HAPROXY_1_VHOST: hosts.join(),
+  };
+  expect(wishesOf(labels)).toMatchObject({ port: 1, healthPortIndex: 0, hosts, told: [] });
+});
+
+test.each<[Record<string, string>, string[]]>([
+  [{ HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "h.org" }, []],
+  [{ HAPROXY_0_SSL_CERT: "only hosts know" }, []],
+  [{ HAPROXY_1_MODE: "udp" }, ['label HAPROXY_1_MODE is not valid: "udp"']],
+  [{ HAPROXY_2_MODE: "udp" }, ["label HAPROXY_2_MODE has no effect: the app has 2 ports"]],
+  [
+    { HAPROXY_0_MODE: "tcp", HAPROXY_1_AUTH: "x" },
+    [
+      "label HAPROXY_1_AUTH is not valid",
+      "HAProxy will not serve it at all, as it would be open to more than it should",
+    ],
+  ],
+])("of an app with two ports and the labels %j Marathon says %j", (labels, told) => {
+  expect(labelProblems({ labels, ports: [1, 2] })).toEqual(told);
+});
+
+test("an app asks for all of a host, unless it names a path", () => {
+  expect(
+    namesAskedBy({ HAPROXY_0_VHOST: "a.org", HAPROXY_1_VHOST: "B.org", HAPROXY_1_PATH: " /x " }),
+  ).toEqual([
+    { host: "a.org", path: "/" },
+    { host: "b.org", path: "/x" },
+  ]);
 });

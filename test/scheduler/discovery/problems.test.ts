@@ -6,10 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
+import { pause } from "../../../src/base/timers.ts";
 import { LeftOutApps } from "../../../src/scheduler/discovery/left-out-apps.ts";
+import { quoted } from "../../../src/scheduler/discovery/problem.ts";
 import { ProblemReport } from "../../../src/scheduler/discovery/problem-report.ts";
 import type { ServedApp } from "../../../src/scheduler/discovery/served-app.ts";
-import { findUnbindable } from "../../../src/scheduler/discovery/unbindable.ts";
+import { findUnbindable, movedBinds, untilBindable } from "../../../src/scheduler/discovery/unbindable.ts";
+
+vi.mock("../../../src/base/timers.ts");
 
 const app = (id: string, labels = {}): ServedApp => ({
   id,
@@ -94,4 +98,57 @@ test("the kernel knows where HAProxy could not listen", async () => {
   } finally {
     other.close();
   }
+});
+
+test("only a port that is given up at one address and wanted at another has moved", () => {
+  const own = new Set(["*:1", "10.0.0.1:2", "*:3"]);
+  const wanted = ["10.0.0.1:1", "10.0.0.1:2", "10.0.0.2:2", "*:3", "*:4"];
+  expect([...movedBinds(wanted, own)]).toEqual(["10.0.0.1:1"]);
+});
+
+test.each([
+  [0, 0],
+  [100, 100],
+  [9_000, 2_000],
+])("a port that is let go after %i ms is waited for %i ms", async (heldMs, waitsMs) => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  vi.advanceTimersByTime(60_000);
+  const holder = createServer();
+  onTestFinished(() => void holder.close());
+  // An address of its own: other tests take ports at 127.0.0.1.
+  await new Promise<void>((listening) => holder.listen(0, "127.0.7.7", listening));
+  const bind = `127.0.7.7:${(holder.address() as { port: number }).port}`;
+  let waitedMs = 0;
+  vi.mocked(pause).mockImplementation(async (ms) => {
+    vi.advanceTimersByTime(ms);
+    waitedMs += ms;
+    if (waitedMs === heldMs) holder.close();
+  });
+  if (heldMs === 0) holder.close();
+  await untilBindable(new Set([bind]));
+  expect(waitedMs).toBe(waitsMs);
+});
+
+test("a port that another program has at one address cannot be had at all of them", async () => {
+  await using holder = createServer();
+  await new Promise<void>((listening) => holder.listen(0, "127.0.0.1", listening));
+  const binds = ["*", ""].map((all) => `${all}:${(holder.address() as { port: number }).port}`);
+  expect([...(await findUnbindable(binds, new Set())).keys()]).toEqual(binds);
+});
+
+test("an app that is refused late in a bridge's life is left out as long", () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  vi.advanceTimersByTime(3_600_000);
+  const out = new LeftOutApps();
+  out.add(new Map([[app("/bad"), "no"]]));
+  expect(out.without([app("/bad")])).toEqual([]);
+});
+
+test("a hundred characters of an app's text are quoted", () => {
+  expect([98, 99].map((length) => quoted("x".repeat(length)))).toEqual([
+    `"${"x".repeat(98)}"`,
+    `"${"x".repeat(99)}…"`,
+  ]);
 });

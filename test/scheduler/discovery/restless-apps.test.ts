@@ -122,3 +122,41 @@ test("an instance that is told to leave has not fallen", () => {
   expect(look(restless, 25_000, app("/a", [{ ...a1, isLeaving: true }, a2]))).toEqual(["a1 true", "a2 true"]);
   expect(look(restless, 26_000, app("/a", [a2]))).toEqual(["a2 true"]);
 });
+
+test.each([
+  [3_600_000, 12_000, "a2 true"],
+  [3_600_000, 899_999, "a2 true"],
+  [3_600_000, 900_000, "a3 true"],
+])(
+  "with reloads at %i ms, an app whose second fall comes %i ms later is served as %s",
+  (atMs, laterMs, served) => {
+    const restless = new RestlessApps();
+    for (let left = 15; left > 0; left--) restless.reloaded(atMs);
+    const nowMs = atMs + laterMs;
+    const stays = instance("stays");
+    look(restless, nowMs - 11_000, app("/a", [a1, stays]));
+    look(restless, nowMs - 10_000, app("/a", [a2, stays]));
+    expect(look(restless, nowMs, app("/a", [a3, stays]))).toEqual([served, "stays true"]);
+  },
+);
+
+test("an app that fell twice is free again five minutes after the first time", () => {
+  const restless = fallen([a1]);
+  look(restless, 21_000, app("/a", [a2]));
+  look(restless, 300_000, app("/a", [a2]));
+  expect([310_999, 311_000].map((nowMs) => look(restless, nowMs, app("/a", [a2, a3])).length)).toEqual([
+    1, 2,
+  ]);
+});
+
+test.each([false, undefined])("an instance that was never well (%s) does not fall by going", (isHealthy) => {
+  const restless = fallen([a1, { ...a2, isHealthy }]);
+  expect(look(restless, 21_000, app("/a", [a1, a3]))).toEqual(["a1 true", "a3 true"]);
+});
+
+test("an instance that has fallen is given up where another has any of its ports now", () => {
+  const restless = fallen([{ ...a1, ports: [1_001, 1_002] }]);
+  expect(look(restless, 21_000, app("/a", []), app("/b", [instance("b1", { ports: [1_002] })]))).toEqual([
+    "b1 true",
+  ]);
+});

@@ -10,6 +10,7 @@ import {
   runBridge,
 } from "../../../src/scheduler/discovery/daemon.ts";
 import { NumbersFile } from "../../../src/scheduler/discovery/numbers-file.ts";
+import { testFolder } from "../disk-watch.ts";
 
 const fresh = () => ({
   tell: (): void => undefined,
@@ -18,6 +19,12 @@ const fresh = () => ({
   isAlive: true,
   /** Whether the next ones arrive. */
   receipts: [] as boolean[],
+  /** Whether each receipt said that HAProxy has refused. */
+  refusals: [] as boolean[],
+  /** How the next rounds end. */
+  outcomes: [] as string[],
+  roundMs: 0,
+  lack: undefined as Error | undefined,
   orders: [] as string[],
   logged: [] as string[],
 });
@@ -26,7 +33,10 @@ let world = fresh();
 vi.mock("../../../src/scheduler/discovery/bridge.ts", () => ({
   Bridge: class {
     source = {
-      tellServed: async () => world.receipts.shift() ?? true,
+      tellServed: async (isRefused: boolean) => {
+        world.refusals.push(isRefused);
+        return world.receipts.shift() ?? true;
+      },
       events: async (onEvent: () => void, signal: AbortSignal) => {
         if (!world.streams) throw new Error("no stream");
         const { promise, resolve } = Promise.withResolvers<void>();
@@ -35,8 +45,13 @@ vi.mock("../../../src/scheduler/discovery/bridge.ts", () => ({
         return { done: promise };
       },
     };
-    requireMeans = () => undefined;
-    sync = async () => ({ outcome: "unchanged" });
+    requireMeans = () => {
+      if (world.lack !== undefined) throw world.lack;
+    };
+    sync = async () => {
+      if (world.roundMs > 0) await new Promise((resolve) => setTimeout(resolve, world.roundMs));
+      return { outcome: world.outcomes.shift() ?? "unchanged" };
+    };
     isHaproxyAlive = async () => world.isAlive;
     obtainCertificate = async () => world.orders.shift() ?? "idle";
   },
@@ -101,6 +116,60 @@ describe("rounds", () => {
     ]).toEqual([1, 0, 1, 0]);
   });
 
+  test("Marathon hears of each that it has answered, and whether HAProxy refused", async () => {
+    Object.assign(world, { outcomes: ["refused", "away", "unchanged"], refusals: [] });
+    await roundsIn(32_000 + 30_000);
+    expect(world.refusals).toEqual([true, false]);
+  });
+
+  test("one without Marathon is tried again after 1 s, 2 s and 4 s, and the one that works after 30 s", async () => {
+    world.outcomes = ["away", "away", "away"];
+    world.tell();
+    const rounds: number[] = [];
+    for (const ms of [50, 999, 1, 1_999, 1, 3_999, 1, 29_999, 1]) rounds.push(await roundsIn(ms));
+    expect(rounds).toEqual([1, 0, 1, 0, 1, 0, 1, 0, 1]);
+  });
+
+  test.each([
+    ["replaced", 1_000],
+    ["adjusted", 200],
+  ])(
+    "after one of 200 ms that has %s, news wait for %i ms and are not forgotten",
+    async (outcome, restsMs) => {
+      await roundsIn(5_000);
+      Object.assign(world, { outcomes: [outcome], roundMs: 200 });
+      world.tell();
+      expect(await roundsIn(250)).toBe(1);
+      world.roundMs = 0;
+      world.tell();
+      expect([await roundsIn(restsMs + 49), await roundsIn(1), await roundsIn(5_000)]).toEqual([0, 1, 0]);
+    },
+  );
+
+  test("each loss of the stream is told", async () => {
+    for (const streams of [false, true, false]) {
+      world.streams = streams;
+      world.endStream();
+      await roundsIn(4_000);
+    }
+    expect(world.logged).toHaveLength(2);
+  });
+
+  test("the end waits for one that is under way", async () => {
+    world.roundMs = 200;
+    world.tell();
+    await roundsIn(100);
+    const before = bridge.rounds();
+    const atEnd = bridge.stop().then(() => bridge.rounds());
+    await roundsIn(200);
+    expect(await atEnd).toBe(before + 1);
+  });
+
+  test("an order that was tried is followed by the next in half a second, not in ten", async () => {
+    world.orders = ["tried", "obtained"];
+    expect([await roundsIn(10_400), await roundsIn(100)]).toEqual([0, 1]);
+  });
+
   test("each new certificate brings one", async () => {
     world.orders = ["obtained", "obtained"];
     expect(await roundsIn(11_000)).toBe(2);
@@ -126,4 +195,43 @@ test("the numbers count rounds by their end, and say when HAProxy was last in st
   expect(readFileSync(file, "utf8").replaceAll(/^#.*\n|haproxy_bridge_/gm, "")).toBe(
     `in_step_timestamp_seconds ${inStep}\nproblems 7\nreloads_total 1\nrefusals_total 2\nrounds_without_marathon_total 3\n`,
   );
+});
+
+describe("a bridge that starts", () => {
+  const start = (state: Partial<typeof world>, more: Partial<RunningOptions> = {}) => {
+    world = { ...fresh(), ...state };
+    return runBridge({ log: (line: string) => void world.logged.push(line), ...more } as RunningOptions);
+  };
+
+  test("without a stream says so, and makes one round", async () => {
+    const bridge = start({ streams: false });
+    await vi.advanceTimersByTimeAsync(5_000);
+    await bridge.stop();
+    expect([bridge.rounds(), world.logged]).toEqual([1, [expect.stringContaining("polling goes on")]]);
+  });
+
+  test("without the means for a round ends", async () => {
+    await expect(start({ lack: new Error("no haproxy") }).stop()).rejects.toThrow("no haproxy");
+  });
+
+  test("writes its numbers, with the time in seconds", async () => {
+    vi.setSystemTime(7_000);
+    const numbers = join(testFolder(), "bridge.prom");
+    await start({}, { numbers }).stop();
+    expect(readFileSync(numbers, "utf8")).toContain("\nhaproxy_bridge_in_step_timestamp_seconds 7\n");
+  });
+});
+
+test("numbers that cannot be written are told of again once they could be", async () => {
+  const folder = join(testFolder(), "numbers");
+  const log = vi.fn();
+  const numbers = new NumbersFile(join(folder, "bridge.prom"), log);
+  const counts: number[] = [];
+  for (const isThere of [false, false, true, false]) {
+    if (isThere) mkdirSync(folder);
+    else rmSync(folder, { recursive: true, force: true });
+    await numbers.note({ outcome: "unchanged" }, 0);
+    counts.push(log.mock.calls.length);
+  }
+  expect(counts).toEqual([1, 1, 1, 2]);
 });

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
+import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { marked, markOf } from "../../../src/scheduler/discovery/config-text.ts";
 import {
   adjustHaproxy,
@@ -10,6 +10,7 @@ import {
   isHaproxyThere,
   lostSections,
 } from "../../../src/scheduler/discovery/running-haproxy.ts";
+import { testFolder } from "../disk-watch.ts";
 
 test("a HAProxy that hears only some of what it is told runs neither the old file nor the new one", async () => {
   const folder = mkdtempSync(join(tmpdir(), "provision-haproxy-"));
@@ -86,4 +87,94 @@ test("HAProxy is there where anybody holds its socket, though he says nothing th
   );
   await new Promise<void>((resolve) => server.listen(`${folder}/s`, resolve));
   expect([await isHaproxyThere(config), await askHaproxy(config)]).toEqual([true, undefined]);
+});
+
+/** The start of a configuration, whose socket is served so. */
+async function served(answer: (command: string, socket: Socket) => void): Promise<string> {
+  const path = join(testFolder(), "s");
+  const server = createServer({ allowHalfOpen: true }, (socket) =>
+    socket.on("error", () => undefined).once("data", (command) => answer(String(command).trim(), socket)),
+  );
+  await new Promise<void>((resolve) => server.listen(path, resolve));
+  onTestFinished(() => void server.close());
+  return `global\n    stats socket ${path}\n`;
+}
+
+describe("a HAProxy that is told of servers", () => {
+  let lastPid = 100;
+  async function playing(answers: Readonly<Record<string, string>> = {}) {
+    const worker = { pid: ++lastPid, began: "" };
+    const head = await served((command, socket) => {
+      const usual = {
+        show: `Pid: ${worker.pid}\ndescription: provision-${markOf(worker.began)}\n`,
+        add: "New server registered.\n",
+      };
+      const said: Record<string, string> = { ...usual, ...answers };
+      socket.end(said[command.split(" ")[0] ?? ""] ?? "\n");
+    });
+    const file = (server: string, app = "www") =>
+      marked(`${head}backend ${app}\n    server ${server} 10.0.0.1:1\n`);
+    worker.began = file("a");
+    return { worker, file, runs: async () => (await askHaproxy(head))?.mark };
+  }
+
+  test("runs the new file, change after change, though it names the one that it began with", async () => {
+    const { worker, file, runs } = await playing({ del: "Server still has connections.\n" });
+    expect([await adjustHaproxy(file("a"), file("b")), await runs()]).toEqual([true, markOf(file("b"))]);
+    expect([await adjustHaproxy(file("b"), file("c")), await runs()]).toEqual([true, markOf(file("c"))]);
+    worker.began = file("d");
+    expect(await runs()).toBe(markOf(file("d")));
+    Object.assign(worker, { pid: ++lastPid, began: file("a") });
+    expect(await runs()).toBe(markOf(file("a")));
+  });
+
+  test.each<Record<string, string>>([
+    { add: "No such backend.\n" },
+    { enable: "No such server.\n" },
+    { del: "" },
+  ])("and answers %j runs what nobody knows", async (answers) => {
+    const { file, runs } = await playing(answers);
+    expect([await adjustHaproxy(file("a"), file("b")), await runs()]).toEqual([false, undefined]);
+  });
+
+  test("is left alone where it runs another file, more than servers change, or the new file has no mark", async () => {
+    const { file, runs } = await playing();
+    const unmarked = file("b").replace(/provision-\w+/, "provision-none");
+    for (const [before, after] of [
+      [file("x"), file("b")],
+      [file("a"), file("a", "shop")],
+      [file("a"), unmarked],
+    ] as const)
+      expect([await adjustHaproxy(before, after), await runs()]).toEqual([false, markOf(file("a"))]);
+  });
+
+  test("is none where nobody answers", async () => {
+    const { file } = await playing({ show: "" });
+    expect(await adjustHaproxy(file("a"), file("b"))).toBe(false);
+  });
+});
+
+test("a socket that talks without end is not listened to", async () => {
+  const config = await served((_, socket) => socket.write(`${"x".repeat(1_000_000)}\nPid: 1\n`));
+  expect(await askHaproxy(config)).toBeUndefined();
+});
+
+test("the statistics of thousands of sections are read to their end", async () => {
+  const line = (name: string, state: string) =>
+    `${name},FRONTEND,${",".repeat(15)}${state},${"0,".repeat(100)}\n`;
+  const config = await served((_, socket) =>
+    socket.end(line("s", "OPEN").repeat(4_000) + line("last", "PAUSED")),
+  );
+  expect([...(await lostSections(config))]).toEqual(["last"]);
+});
+
+test("a HAProxy that has stepped aside with all its ports for more than 5 s has lost them", async () => {
+  let [nowMs, asked] = [60_000, 0];
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+  const config = await served((_, socket) => {
+    nowMs += ++asked === 1 ? 5_000 : 1;
+    socket.end(`s,FRONTEND,${",".repeat(15)}PAUSED,\n`);
+  });
+  expect([[...(await lostSections(config))], asked]).toEqual([["s"], 2]);
 });

@@ -76,3 +76,29 @@ test("of thousands of labels that have no effect, some are told", () => {
   tellUnheededLabels(read({ labels }), (problem) => told.push(problem));
   expect(told).toHaveLength(20);
 });
+
+test.each<[JsonObject, object]>([
+  [
+    { deployments: [], instances: 1, dependencies: ["/b"] },
+    { isChanging: false, heirs: undefined },
+  ],
+  [
+    { deployments: [{ id: "d" }], instances: 0, dependencies: ["/b"] },
+    { isChanging: true, heirs: ["/b"] },
+  ],
+  [{ container: { portMappings: [] }, ports: [7, 1.5] }, { ports: [{ servicePort: 7 }, { servicePort: 0 }] }],
+  [
+    { healthChecks: [{ protocol: "HTTP", isUnproven: true }] },
+    { ports: [{ isHealthUnproven: true }, { isHealthUnproven: false }] },
+  ],
+  [
+    { tasks: [{ host: "h", ipAddresses: [{ ipAddress: "10.1.0.7" }] }] },
+    { instances: [{ host: "h", isHealthy: true }] },
+  ],
+  [
+    { healthChecks: [{}, {}], tasks: [{ healthCheckResults: [{ alive: true }, { alive: false }] }] },
+    { instances: [{ isHealthy: false }] },
+  ],
+])("%j is read as %j", (fields, app) => {
+  expect(read(fields)).toMatchObject(app);
+});

@@ -48,3 +48,12 @@ test("when there are too many to find, those that come first are kept", async ()
   expect(known.some((item) => refused.has(item))).toBe(false);
   expect(tries).toBe(20);
 });
+
+test("no try is spent on nothing, and those that none was left for are told so", async () => {
+  const { refused } = await siftNumbers([[], [1], [2, 3]], new Set([3]), 2);
+  const why = "it is one of many, and there was no time to find out which";
+  expect([...refused]).toEqual([
+    [2, why],
+    [3, why],
+  ]);
+});

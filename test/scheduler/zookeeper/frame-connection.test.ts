@@ -103,3 +103,15 @@ test.each([
   await vi.advanceTimersByTimeAsync(2_000);
   expect([sent, await asking]).toEqual([["srvr"], { server: "z:2181", ...state }]);
 });
+
+test.each([
+  [4_096, "leader"],
+  [4_097, undefined],
+])("a server that says %i characters before its mode is heard to be %s", async (length, mode) => {
+  const asking = askServer(dialled);
+  socket.push("x".repeat(length));
+  await vi.advanceTimersByTimeAsync(0);
+  socket.push("\nMode: leader\n");
+  socket.push(null);
+  expect([(await asking).mode, vi.getTimerCount()]).toEqual([mode, 0]);
+});

@@ -13,3 +13,10 @@ test("what a contender has read is known when he leads, and not when he stands a
   known.beginTerm("member_2");
   expect(known.recall(put)).toEqual(nothing);
 });
+
+test("a node that was deleted is known no more", () => {
+  const known = new KnownNodes();
+  known.note("/a", there, undefined);
+  known.noteCommit({ operations: [{ op: "delete", key: "/a" }], seen: [there], values: new Map() });
+  expect(known.recall(put)).toEqual({ exists: false, isFolder: false, version: -1, childrenCount: 0 });
+});

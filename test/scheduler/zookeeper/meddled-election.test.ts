@@ -1,23 +1,35 @@
 /** An election whose nodes somebody else makes, changes and removes, and answers that come too late. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { LeaderElection } from "../../../src/scheduler/zookeeper/leader-election.ts";
-import { PlayedClient } from "./played-client.ts";
+import { giveUp } from "../../../src/base/give-up.ts";
+import {
+  LeaderElection,
+  type LeaderElectionOptions,
+} from "../../../src/scheduler/zookeeper/leader-election.ts";
+import type { SessionEvent } from "../../../src/scheduler/zookeeper/session.ts";
+import { PlayedClient, zooKeeperError } from "./played-client.ts";
+
+vi.mock("../../../src/base/give-up.ts");
 
 const pathOf = (number: number): string => `/e/n${String(number).padStart(10, "0")}`;
 const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
 const after = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
-function contend() {
+function contend(more: Partial<LeaderElectionOptions> = {}) {
   const tree = new PlayedClient(["/e"]);
   const { exists, setData } = tree;
   const told: string[] = [];
   let made = 0;
   let onWatch = (): void => undefined;
+  let onSession = (_event: SessionEvent): void => undefined;
   const delay = vi.fn(async (): Promise<void> => undefined);
   Object.assign(tree, {
     sessionId: 1n,
     sessionTimeoutMs: 6_000,
     deleteRecursive: tree.delete,
+    onSession: (listener: typeof onSession) => {
+      onSession = listener;
+      return () => undefined;
+    },
     setData: (path: string, data: Buffer) => setData(path, data).then(() => exists(path)),
     create: async (_: string, data: Buffer) => {
       await delay();
@@ -38,6 +50,7 @@ function contend() {
     onElected: () => told.push("elected"),
     onLost: (why) => told.push(`lost: ${why}`),
     log: (line) => told.push(line),
+    ...more,
   });
   const start = (ms = 0) => {
     election.start();
@@ -47,7 +60,11 @@ function contend() {
     onWatch();
     return pass();
   };
-  return { tree, election, told, start, notice, delayOfCreate: delay };
+  const hear = (event: SessionEvent) => {
+    onSession(event);
+    return pass();
+  };
+  return { tree, election, hear, told, start, notice, delayOfCreate: delay };
 }
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -113,4 +130,159 @@ test("an error that nobody expects is told, and all is tried again after half a 
   expect(told).toEqual(["Election in /e: Error: odd"]);
   await pass(1);
   expect(election.isLeader()).toBe(true);
+});
+
+test("the folder is made where it is missing", async () => {
+  const { tree, told, start } = contend();
+  tree.nodes.delete("/e");
+  await start();
+  expect(told).toEqual(["elected"]);
+});
+
+test.each([
+  ["a process before it", "past", 9n, ["elected"]],
+  ["its own session", "other", 1n, ["elected"]],
+  ["a rival", "other", 9n, []],
+])(
+  "a contender that finds a node of %s, and one that has just gone, is %j",
+  async (_, content, ephemeralOwner, wanted) => {
+    const { tree, told, start } = contend({ isOwnPast: (found) => String(found) === "past" });
+    tree.put(pathOf(0), content, { ephemeralOwner });
+    vi.spyOn(tree, "getChildren").mockResolvedValueOnce([pathOf(0), pathOf(7)].map((path) => path.slice(3)));
+    await start();
+    expect(told).toEqual(wanted);
+  },
+);
+
+test.each([
+  ["disconnected", []],
+  ["expired", ["lost: the session with ZooKeeper has ended: so"]],
+  ["closed", ["lost: the session with ZooKeeper has ended: so"]],
+] as const)("a leader whose session is %s hears %j", async (type, lost) => {
+  const { tree, election, told, start, hear } = contend();
+  await start();
+  tree.isConnected = false;
+  await hear({ type, why: "so" });
+  const leads = lost.length === 0;
+  expect([told.slice(1), election.isLeader(), election.ownPath]).toEqual([
+    lost,
+    leads,
+    leads ? pathOf(1) : undefined,
+  ]);
+  expect(vi.getTimerCount()).toBe(leads ? 2 : 0);
+});
+
+test("who starts without a connection stands when there is one", async () => {
+  const { tree, told, start, hear } = contend();
+  tree.isConnected = false;
+  await start(1_000);
+  tree.isConnected = true;
+  await hear({ type: "connected", isNewSession: true, server: "a" });
+  expect(told).toEqual(["elected"]);
+});
+
+test("a node that was made in a session that has ended since is not taken for its own", async () => {
+  const { tree, election, start, delayOfCreate } = contend();
+  delayOfCreate.mockImplementationOnce(async () => void Object.assign(tree, { sessionId: 2n }));
+  await start();
+  expect([election.ownPath, election.isLeader()]).toEqual([pathOf(2), false]);
+});
+
+test.each([
+  ["answered", async () => undefined],
+  ["lost", () => Promise.reject(zooKeeperError("ConnectionLoss"))],
+])(
+  "news that come while it looks bring one more look, and no second node (the look is %s)",
+  async (_, end) => {
+    const { tree, told, start, notice } = contend();
+    tree.put(pathOf(0), "other", { ephemeralOwner: 9n });
+    await start();
+    const names = tree.childrenOf("/e");
+    const stat = await tree.getData(pathOf(0));
+    vi.spyOn(tree, "exists").mockImplementationOnce(() =>
+      after(100)
+        .then(end)
+        .then(() => stat.stat),
+    );
+    await notice();
+    tree.nodes.delete(pathOf(0));
+    await notice();
+    expect(told).toEqual([]);
+    await pass(100);
+    expect([told, tree.childrenOf("/e"), vi.getTimerCount()]).toEqual([["elected"], names.slice(1), 2]);
+  },
+);
+
+test("a predecessor that goes between the list and the look is not waited for", async () => {
+  const { tree, told, start } = contend();
+  tree.put(pathOf(0), "other", { ephemeralOwner: 9n });
+  vi.spyOn(tree, "exists").mockImplementationOnce(async (path) => void tree.nodes.delete(path));
+  await start();
+  expect(told).toEqual(["elected"]);
+});
+
+test("a node whose making was not answered is found and removed, without a word", async () => {
+  const { tree, told, start, delayOfCreate } = contend();
+  delayOfCreate.mockImplementationOnce(async () => {
+    tree.put(pathOf(0), "us", { ephemeralOwner: 1n });
+    throw zooKeeperError("ConnectionLoss");
+  });
+  await start(500);
+  expect([told, tree.nodes.has(pathOf(0))]).toEqual([["elected"], false]);
+});
+
+test("a new node is not put right for what was written to the one before", async () => {
+  const { tree, told, start, notice } = contend();
+  await start();
+  tree.put(pathOf(1), "impostor", { version: 1 });
+  await notice();
+  tree.nodes.delete(pathOf(1));
+  await notice();
+  expect(told.slice(2)).toEqual(["lost: our node was removed", "elected"]);
+});
+
+test("a leader goes on while its proofs come, and steps down by itself 4 s after it asked for the last", async () => {
+  const { tree, election, told, start } = contend();
+  await start(10_000);
+  vi.spyOn(tree, "multi").mockImplementation(() => new Promise(() => undefined));
+  await pass(3_999);
+  expect([told, tree.multis.length]).toEqual([["elected"], 11]);
+  await pass(1);
+  expect([told.at(-1), tree.childrenOf("/e"), election.isLeader()]).toEqual([
+    "lost: ZooKeeper did not answer for two thirds of the session",
+    [pathOf(2).slice(3)],
+    false,
+  ]);
+});
+
+test.each(["getChildren", "multi"] as const)(
+  "who resigns while %s is under way never leads, and waits to leave no node",
+  async (method) => {
+    const { tree, election, told, start, notice } = contend();
+    tree.put(pathOf(0), "other", { ephemeralOwner: 9n });
+    await start();
+    tree.nodes.delete(pathOf(0));
+    const late = () => after(100).then(() => tree.childrenOf("/e"));
+    Object.assign(tree, { [method]: late });
+    await notice();
+    const left = election.resign().then(() => tree.childrenOf("/e"));
+    await pass(100);
+    expect([await left, told, vi.getTimerCount()]).toEqual([[], [], 0]);
+  },
+);
+
+test("who resigns tries nothing again", async () => {
+  const { tree, election, start } = contend();
+  vi.spyOn(tree, "getChildren").mockRejectedValueOnce(zooKeeperError("Timeout"));
+  await start();
+  await election.resign();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test("a contender that ZooKeeper refuses ends its daemon, and does not try again", async () => {
+  const { tree, told, start } = contend();
+  vi.mocked(giveUp).mockClear();
+  vi.spyOn(tree, "getChildren").mockRejectedValueOnce(zooKeeperError("NoAuth"));
+  await start(1_000);
+  expect([told, vi.mocked(giveUp).mock.calls]).toMatchObject([[], [[{ code: "zookeeper-refused" }]]]);
 });

@@ -1,7 +1,7 @@
 /** Store, trees, access lists and the detector at the moments that a real ZooKeeper cannot be brought to: it is played. */
 import { randomBytes } from "node:crypto";
 import { setImmediate as turn } from "node:timers/promises";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { StoreClosed, StoreConflict, StoreUnavailable } from "../../../src/scheduler/store.ts";
 import { LeaderDetector } from "../../../src/scheduler/zookeeper/leader-detector.ts";
 import {
@@ -14,6 +14,8 @@ import { readTree, writeTree } from "../../../src/scheduler/zookeeper/tree.ts";
 import { ZooKeeperStore } from "../../../src/scheduler/zookeeper/zookeeper-store.ts";
 import { testStoreContract } from "../../support/store-contract.ts";
 import { PlayedClient, zooKeeperError } from "./played-client.ts";
+
+vi.mock("../../../src/base/give-up.ts");
 
 describe("the store", () => {
   const storeOn = (played: PlayedClient, guard?: () => string) =>
@@ -138,6 +140,45 @@ describe("a tree", () => {
     expect(String(nodes.get("/a"))).toBe("new");
   });
 
+  test("is not given in part where a read fails", async () => {
+    const played = new PlayedClient();
+    vi.spyOn(played, "getData").mockRejectedValue(zooKeeperError("Timeout"));
+    await expect(readTree(played.client)).rejects.toThrow("Timeout");
+  });
+
+  test("is read again only where it has changed", async () => {
+    const played = new PlayedClient(["/a"]);
+    const reads = vi.spyOn(played, "getData");
+    vi.spyOn(played, "sync")
+      .mockResolvedValueOnce()
+      .mockImplementationOnce(async () => played.watchers.get("/")?.({ type: "changed", path: "/" }));
+    await readTree(played.client);
+    expect(reads.mock.calls.map(([path]) => path)).toEqual(["/", "/a", "/"]);
+  });
+
+  test.each([
+    [[], []],
+    [[1_000_000], [1]],
+    // Each operation counts 200 bytes and its path.
+    [[460_597, 460_597], [2]],
+    [
+      [460_597, 460_598],
+      [1, 1],
+    ],
+  ])(
+    "with nodes of %j bytes is written in transactions of %j, below a root that is made",
+    async (sizes, multis) => {
+      const played = new PlayedClient();
+      played.nodes.clear();
+      await writeTree(
+        played.client,
+        new Map(sizes.map((size, at) => [`/n${at}`, new Uint8Array(size)])),
+        "/",
+      );
+      expect([played.multis, played.nodes.has("/")]).toEqual([multis, true]);
+    },
+  );
+
   test("is written in as few transactions as requests hold", async () => {
     const played = new PlayedClient(["/old", "/old/x"]);
     const wanted = new Map(["/a", "/b", "/c"].map((path) => [path, new Uint8Array(400 * 1024)]));
@@ -178,7 +219,12 @@ describe("access lists of before", () => {
   test("are opened again where there are no certificates any more", async () => {
     const played = new PlayedClient(paths);
     for (const path of ["/m", "/"])
-      played.put(path, "", { acl: [{ scheme: "x509", id: "m", permissions: 31 }] });
+      played.put(path, "", {
+        acl: [
+          { scheme: "x509", id: "m", permissions: 31 },
+          { scheme: "world", id: "anyone", permissions: 1 },
+        ],
+      });
     expect(await takenOver(played, { isCertified: false, aclOf: () => openAcl })).toEqual(["/m", "/"]);
     expect(played.nodes.get("/")?.acl).toEqual(openAcl);
   });
@@ -255,6 +301,40 @@ describe("the detector", () => {
       expect([told, log.mock.calls]).toEqual([["a"], []]);
     },
   );
+
+  test("looks once at a time, however often it is started or woken", async () => {
+    const played = new PlayedClient();
+    const { detector, hear, stand } = detecting(played);
+    stand("a");
+    const looks = vi.spyOn(played, "getChildren");
+    detector.start();
+    await turn();
+    detector.start();
+    expect(looks).toHaveBeenCalledTimes(1);
+    for (let left = 5; left > 0; left--) hear();
+    await turn();
+    expect(looks).toHaveBeenCalledTimes(3);
+  });
+
+  test.each<[string, "Timeout" | "NoAuth", (detector: LeaderDetector, hear: () => void) => Promise<unknown>]>(
+    [
+      ["is stopped while it looks", "Timeout", async (detector) => detector.stop()],
+      ["is stopped while it waits", "Timeout", (detector) => turn().then(() => detector.stop())],
+      ["has had news meanwhile", "Timeout", (_, hear) => turn().then(hear)],
+      ["is refused", "NoAuth", async () => undefined],
+    ],
+  )("does not try again where it %s", async (_, reason, happen) => {
+    const played = new PlayedClient();
+    const { detector, hear, stand } = detecting(played);
+    stand("a");
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    vi.spyOn(played, "getData").mockRejectedValueOnce(zooKeeperError(reason));
+    detector.start();
+    await happen(detector, hear);
+    await turn();
+    expect(vi.getTimerCount()).toBe(0);
+  });
 
   test.each([
     ["Timeout", 0],

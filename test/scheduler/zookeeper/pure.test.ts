@@ -48,6 +48,18 @@ describe("an address of ZooKeeper", () => {
     expect(() => parseZooKeeperAddress(text)).toThrow(BadZooKeeperAddress);
   });
 
+  test("ports go from 1 to 65535", () => {
+    expect(parseZooKeeperAddress("a:1,b:65535").servers).toEqual([server("a", 1), server("b", 65_535)]);
+  });
+
+  test.each([
+    ["http://h1/x", "the scheme must be zk"],
+    ["/x", '"" is no host:port'],
+    ["@h1", 'credentials are written "user:password@"'],
+  ])("%j is told: %s", (text, why) => {
+    expect(() => parseZooKeeperAddress(text)).toThrow(why);
+  });
+
   test("a password never stands in a message", () => {
     for (const text of [
       "zk://ann:secret@h1:0/x",
@@ -145,6 +157,20 @@ describe("reconnecting", () => {
     const hasty = new ReconnectPlan(["a"], () => 0.999, 1_500);
     for (let left = 9; left > 0; left--) hasty.failed();
     expect(hasty.next().waitMs).toBe(150);
+  });
+
+  test.each([
+    [0, "bca", 100],
+    [0.5, "acb", 150],
+  ])("by the chance %d the order is %s, and the first pause %i ms", (chance, order, waitMs) => {
+    const plan = new ReconnectPlan([..."abc"], () => chance, 30_000);
+    const tried = [..."abc"].map(() => plan.next().server);
+    for (const _server of tried) plan.failed();
+    expect([tried.join(""), plan.next().waitMs]).toEqual([order, waitMs]);
+  });
+
+  test("takes a server", () => {
+    expect(() => new ReconnectPlan([], Math.random, 30_000)).toThrow("No ZooKeeper server is given");
   });
 
   test("every server gets its turn, in an order of this client's own", () => {

@@ -56,3 +56,12 @@ test("parts fill their nodes, and give the value again", () => {
   const parts = cutIntoParts(bytes).map((part) => Buffer.from(part));
   expect([parts.length, isGzip, joinParts(parts, isGzip).equals(value)]).toEqual([2, true, true]);
 });
+
+test.each([
+  ["empty", Buffer.of()],
+  ["like a mark", Buffer.of(1, 2, 3)],
+  ["packed", Buffer.alloc(16_384, "a")],
+])("a value that is %s is read without its mark", (_, value) => {
+  const node = decodeNode(stored(value));
+  expect(node.form === "whole" && node.value.equals(value)).toBe(true);
+});

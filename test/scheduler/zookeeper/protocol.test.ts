@@ -1,0 +1,184 @@
+/** Bytes on the wire, as ZooKeeper's records are defined, and the operations that wait for them. */
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { JuteReader, JuteWriter } from "../../../src/scheduler/zookeeper/jute.ts";
+import { OperationQueue } from "../../../src/scheduler/zookeeper/operation-queue.ts";
+import {
+  decodeConnect,
+  frameRequest,
+  readMulti,
+  requests,
+  xid,
+} from "../../../src/scheduler/zookeeper/protocol.ts";
+import { serverError } from "../../../src/scheduler/zookeeper/zookeeper-error.ts";
+
+const bytes = (...hex: readonly string[]): Buffer => Buffer.from(hex.join("").replaceAll(" ", ""), "hex");
+const endOfMulti = "ffffffff 01 ffffffff";
+
+test.each([
+  ["a ping", xid.ping, requests.ping(), ["00000008 fffffffe 0000000b"]],
+  [
+    "a login",
+    xid.auth,
+    requests.auth("s", "c"),
+    ["00000016 fffffffc 00000064", "00000000 00000001 73 00000001 63"],
+  ],
+  [
+    "watches",
+    xid.setWatches,
+    requests.setWatches({ lastZxid: 9n, data: [], exists: ["/"], children: [] }),
+    ["00000021 fffffff8 00000065", "0000000000000009 00000000 00000001 00000001 2f 00000000"],
+  ],
+  [
+    "a multi",
+    7,
+    requests.multi([
+      { op: "check", path: "/", version: 3 },
+      { op: "set", path: "/", data: Buffer.from("x"), version: 4 },
+    ]),
+    [
+      "0000003a 00000007 0000000e",
+      "0000000d 00 ffffffff 00000001 2f 00000003",
+      "00000005 00 ffffffff 00000001 2f 00000001 78 00000004",
+      endOfMulti,
+    ],
+  ],
+])("%s: length, number and kind come before the fields", (_, number, request, hex) => {
+  expect(frameRequest(number, request)).toEqual(bytes(...hex));
+});
+
+test("the answer to a hello has the protocol's version before the session", () => {
+  expect(decodeConnect(bytes("00000000 00000fa0 0000000000000033 00000002 7077 00"))).toEqual({
+    timeoutMs: 4_000,
+    sessionId: 0x33n,
+    password: Buffer.from("pw"),
+  });
+});
+
+test("each part of a multi has an answer of its kind", () => {
+  const [long, int] = [16, 8].map((width) => (number: number) => number.toString(16).padStart(width, "0"));
+  const stat = [long, long, long, long, int, int, int, long, int, int, long].map(
+    (field, at) => field?.(at) ?? "",
+  );
+  const answer = bytes(
+    "00000005 00 00000000",
+    ...stat,
+    "00000001 00 00000000 00000002 2f61",
+    "00000002 00 00000000",
+    "0000000d 00 00000000",
+    "ffffffff 00 ffffff9b ffffff9b",
+    endOfMulti,
+  );
+  expect(readMulti(new JuteReader(answer))).toEqual([
+    {
+      op: "set",
+      stat: {
+        ...{ createdZxid: 0n, modifiedZxid: 1n, createdAt: 2, modifiedAt: 3, version: 4, childrenVersion: 5 },
+        ...{ aclVersion: 6, ephemeralOwner: 7n, dataLength: 8, childrenCount: 9 },
+      },
+    },
+    { op: "create", path: "/a" },
+    { op: "delete" },
+    { op: "check" },
+    { op: "error", error: -101 },
+  ]);
+});
+
+test("null has the length -1, and is read as nothing", () => {
+  const written = new JuteWriter().buffer(undefined).buffer(undefined).int(7).finish();
+  expect(written).toEqual(bytes("ffffffff ffffffff 00000007"));
+  const reader = new JuteReader(written);
+  expect([reader.buffer(), reader.string(), reader.int()]).toEqual([Buffer.of(), "", 7]);
+});
+
+test.each([250, 300, 5_000])("a field of %i bytes stands whole between the others", (length) => {
+  const long = "x".repeat(length);
+  const reader = new JuteReader(new JuteWriter().int(-7).string(long).bool(true).finish());
+  expect([reader.int(), reader.string(), reader.bool()]).toEqual([-7, long, true]);
+  expect(() => reader.bool()).toThrow("shorter than its fields");
+});
+
+test("the servers' own failures have names", () => {
+  expect([-1, -2, -3].map((number) => serverError(number, "ask").reason)).toEqual([
+    "SystemError",
+    "RuntimeInconsistency",
+    "Unknown",
+  ]);
+});
+
+describe("an operation", () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => vi.useRealTimers());
+
+  function queued() {
+    const queue = new OperationQueue({ operationTimeoutMs: 1_000, maxOperations: 2 });
+    const add = (more: object = {}) =>
+      queue
+        .add({ action: "ask", request: requests.ping(), decode: (reader) => reader.int(), ...more })
+        .catch((error: unknown) => error);
+    const answer = (number: number, hex: string) =>
+      queue.answer({ xid: number, zxid: 0n, error: 0 }, new JuteReader(bytes(hex)));
+    return { queue, add, answer };
+  }
+
+  test("that is answered leaves no timer", async () => {
+    const { queue, add, answer } = queued();
+    const asked = add();
+    queue.takeFrames(5);
+    expect([answer(1, "00000007"), await asked, vi.getTimerCount()]).toEqual([5, 7, 0]);
+  });
+
+  test("whose answer cannot be read may have happened, and breaks the connection", async () => {
+    const { queue, add, answer } = queued();
+    const asked = add();
+    queue.takeFrames(0);
+    expect(() => answer(1, "00")).toThrow("shorter");
+    expect(await asked).toMatchObject({ reason: "MarshallingError", mayHaveHappened: true });
+  });
+
+  test("of a session that has expired neither takes room in the next one, nor is sent there", async () => {
+    const { queue, add, answer } = queued();
+    const sent = add();
+    queue.takeFrames(0);
+    const waiting = add();
+    queue.failAll("SessionExpired", "it is over");
+    expect([await sent, await waiting, vi.getTimerCount()]).toMatchObject([
+      { reason: "SessionExpired", mayHaveHappened: true },
+      { reason: "SessionExpired", mayHaveHappened: false },
+      0,
+    ]);
+    const next = add();
+    expect(queue.takeFrames(0)).toHaveLength(1);
+    answer(2, "00000007");
+    expect(await next).toBe(7);
+  });
+
+  test("that has run out of time is never sent, be it a read whose connection was lost; the next one is", async () => {
+    const { queue, add } = queued();
+    const read = add({ isRead: true });
+    queue.takeFrames(0);
+    queue.failInFlight("cut");
+    vi.advanceTimersByTime(500);
+    void add({ request: requests.close() });
+    vi.advanceTimersByTime(500);
+    expect(await read).toMatchObject({ state: "no ZooKeeper server could be reached within 1000 ms" });
+    expect(queue.takeFrames(0)).toEqual([frameRequest(2, requests.close())]);
+  });
+
+  test("that only reads, and was given up unanswered, is not asked again", () => {
+    const { queue, add } = queued();
+    void add({ isRead: true });
+    queue.takeFrames(0);
+    vi.advanceTimersByTime(1_000);
+    queue.failInFlight("cut");
+    expect(queue.takeFrames(0)).toEqual([]);
+  });
+
+  test("may be a kilobyte short of the megabyte that servers take", async () => {
+    const { queue, add } = queued();
+    const ofSize = (size: number) => add({ request: { opcode: 1, body: Buffer.alloc(size) } });
+    void ofSize(1_047_552);
+    const refused = ofSize(1_047_553);
+    expect(queue.takeFrames(0).length).toBe(1);
+    expect(await refused).toMatchObject({ reason: "TooLarge", mayHaveHappened: false });
+  });
+});

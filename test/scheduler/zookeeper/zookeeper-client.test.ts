@@ -1,0 +1,296 @@
+/** What a client makes of a server's answers, and of its moods. The server is played. */
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import type { FrameConnectionOptions } from "../../../src/scheduler/zookeeper/frame-connection.ts";
+import { JuteWriter } from "../../../src/scheduler/zookeeper/jute.ts";
+import { xid } from "../../../src/scheduler/zookeeper/protocol.ts";
+import { askServer } from "../../../src/scheduler/zookeeper/server-state.ts";
+import { ZooKeeperClient, type ZooKeeperOptions } from "../../../src/scheduler/zookeeper/zookeeper-client.ts";
+
+const { open } = vi.hoisted(() => ({ open: vi.fn() }));
+vi.mock("../../../src/scheduler/zookeeper/frame-connection.ts", () => ({ openConnection: open }));
+vi.mock("../../../src/scheduler/zookeeper/server-state.ts");
+
+const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
+const jute = () => new JuteWriter();
+const [noNode, noAuth] = [-101, -102];
+
+class Server {
+  is: "up" | "down" | "forgetful" | "silent" = "up";
+  helloTakesMs = 0;
+  readonly dials: (FrameConnectionOptions & { readonly at: number })[] = [];
+  /** The words in each request. */
+  readonly heard: string[] = [];
+  readonly ends: string[] = [];
+  cut = (): void => undefined;
+  #lastNumber = 0;
+
+  async connect(options: FrameConnectionOptions) {
+    this.dials.push({ ...options, at: Date.now() });
+    if (this.helloTakesMs > 0) await new Promise((resolve) => setTimeout(resolve, this.helloTakesMs));
+    if (this.is === "down") throw new Error("refused");
+    const closed = Promise.withResolvers<Error>();
+    this.cut = () => closed.resolve(new Error("cut"));
+    const isForgotten = this.is === "forgetful" && options.hello.sessionId !== 0n;
+    return {
+      answer: { timeoutMs: isForgotten ? 0 : 24_000, sessionId: 1n, password: Buffer.from("pw") },
+      closed: closed.promise,
+      destroy: (why: string) => this.ends.push(why) && this.cut(),
+      write: (frame: Buffer) => {
+        this.#lastNumber = frame.readInt32BE(4);
+        if (this.#lastNumber !== xid.ping) this.heard.push(wordsIn(frame));
+        else if (this.is !== "silent") this.answer();
+      },
+    };
+  }
+
+  /** To the last request, unless a number is given. */
+  answer(body = jute(), error = 0, number = this.#lastNumber): Promise<unknown> {
+    const head = jute().int(number).long(7n).int(error);
+    this.dials.at(-1)?.onFrame(Buffer.concat([head.finish(), body.finish()]));
+    return Promise.resolve();
+  }
+
+  tell = (type: number, path: string) => this.answer(jute().int(type).int(3).string(path), 0, xid.watchEvent);
+}
+
+const wordsIn = (frame: Buffer): string =>
+  (frame.toString("latin1", 12).match(/[a-z/:]{2,}/g) ?? []).join(" ");
+
+async function begin(state: Partial<Server> = {}, more: Partial<ZooKeeperOptions> = {}) {
+  const server: Server = Object.assign(new Server(), state);
+  open.mockImplementation((options) => server.connect(options));
+  const told: string[] = [];
+  const logged: string[] = [];
+  const client = ZooKeeperClient.open({
+    servers: [{ host: "a", port: 1 }],
+    chroot: "/root",
+    clock: { now: Date.now, monotonic: Date.now },
+    random: () => 0,
+    log: (line) => logged.push(line),
+    ...more,
+  });
+  client.onSession(({ type }) => told.push(type));
+  await pass();
+  return { server, client, told, logged };
+}
+
+beforeEach(() => void vi.useFakeTimers({ now: 0 }));
+afterEach(() => vi.useRealTimers());
+
+describe("a session", () => {
+  test("goes on by its password, and a new one begins without", async () => {
+    const { server } = await begin();
+    await server.answer(jute(), 0, xid.setWatches);
+    server.is = "forgetful";
+    server.cut();
+    await pass(1_000);
+    const none = { sessionId: 0n, lastZxid: 0n, password: Buffer.alloc(16) };
+    const known = { sessionId: 1n, lastZxid: 7n, password: Buffer.from("pw") };
+    expect(server.dials.map(({ hello }) => hello)).toMatchObject([none, known, none]);
+    expect(server.ends).toEqual(["the session has expired"]);
+    expect(server.dials[0]?.maxAnswerBytes).toBe(64 * 2 ** 20);
+  });
+
+  test("logs in with what it was given, and with what it is given later", async () => {
+    const { server, client } = await begin({}, { auth: { scheme: "digest", credentials: "ann:one" } });
+    client.addAuth("digest", "bob:two");
+    expect(server.heard).toEqual(["digest ann:one", "digest bob:two"]);
+  });
+
+  test("keeps what is asked of it without a server, logins too, until there is one", async () => {
+    const { server, client } = await begin({ is: "down" });
+    client.addAuth("digest", "ann:one");
+    const deleted = client.delete("/a");
+    server.is = "up";
+    await pass(100);
+    expect([client.isConnected, server.heard]).toEqual([true, ["digest ann:one", "/root/a"]]);
+    await Promise.all([server.answer(), deleted]);
+  });
+
+  test("counts as answered from when it sent the hello, and no ping of a lost connection counts", async () => {
+    const { server, client } = await begin({ is: "silent" });
+    await pass(5_000);
+    Object.assign(server, { is: "up", helloTakesMs: 500 });
+    server.cut();
+    await pass(500);
+    expect(client.lastAnsweredSentAt).toBe(5_000);
+    await pass(3_000);
+    expect(client.lastAnsweredSentAt).toBe(8_500);
+  });
+
+  test.each([
+    [999, 100],
+    [1_000, 0],
+  ])(
+    "whose connection lived %i ms dials again after %i ms, whatever failed before",
+    async (livesMs, waitMs) => {
+      const { server } = await begin();
+      await pass(2_000);
+      server.cut();
+      await pass(livesMs);
+      server.cut();
+      await pass(1_000);
+      expect(server.dials.map(({ at }) => at)).toEqual([0, 2_000, 2_000 + livesMs + waitMs]);
+    },
+  );
+
+  test("pauses after a server that takes long to refuse, and not for that of an outage before", async () => {
+    const { server } = await begin({ is: "down" });
+    server.is = "up";
+    await pass(2_000);
+    Object.assign(server, { is: "down", helloTakesMs: 1_500 });
+    server.cut();
+    await pass(1_700);
+    expect(server.dials.map(({ at }) => at)).toEqual([0, 100, 2_000, 3_600]);
+  });
+
+  test("names a server that is waited for once a minute, and at once in the next outage", async () => {
+    const { server, logged } = await begin({ is: "down" });
+    const waited = "ZooKeeper a:1 is waited for: refused";
+    await pass(59_999);
+    expect(logged).toEqual([waited]);
+    await pass(1_001);
+    server.is = "up";
+    await pass(2_000);
+    server.is = "down";
+    server.cut();
+    await pass(1_000);
+    expect(logged).toEqual([waited, waited, "ZooKeeper a:1 answers", expect.stringMatching(/cut$/), waited]);
+  });
+
+  test("that never began does not expire; one that began late has all its time", async () => {
+    const { server, told } = await begin({ is: "down" }, { sessionTimeoutMs: 20_000 });
+    await pass(150_000);
+    server.is = "up";
+    await pass(1_000);
+    server.is = "down";
+    server.cut();
+    await pass(140_000);
+    expect(told).toEqual(["connected", "disconnected"]);
+    await pass(10_000);
+    expect(told).toEqual(["connected", "disconnected", "expired"]);
+  });
+
+  test.each<[string, Partial<Server>, string[]]>([
+    ["while it pauses dials no more", { is: "down" }, []],
+    ["while it says hello hangs up", { helloTakesMs: 500 }, ["the session has expired"]],
+  ])("that is closed %s", async (_, state, ends) => {
+    const { server, client, told } = await begin(state);
+    await client.close();
+    await pass(5_000);
+    expect([server.dials.length, server.ends, told, vi.getTimerCount()]).toEqual([1, ends, ["closed"], 0]);
+  });
+
+  test("that is closed twice at once says so once", async () => {
+    const { client, told } = await begin();
+    await Promise.all([client.close(), client.close(), pass(1_000)]);
+    expect([told, vi.getTimerCount()]).toEqual([["connected", "closed"], 0]);
+  });
+});
+
+describe("who waits for a connection", () => {
+  test("has it at once where there is one", async () => {
+    const { client } = await begin();
+    await expect(client.connected(1)).resolves.toBeUndefined();
+  });
+
+  test("waits past a session that has expired, and leaves no timer behind", async () => {
+    const { server, client } = await begin({ is: "forgetful" });
+    const timers = vi.getTimerCount();
+    server.cut();
+    await pass();
+    const isConnected = client.connected(60_000).then(() => client.isConnected);
+    await pass(1_000);
+    expect([await isConnected, vi.getTimerCount()]).toEqual([true, timers]);
+  });
+
+  test("hears when the client is closed", async () => {
+    const { client } = await begin({ is: "down" });
+    const failure = client.connected(60_000).catch((error: unknown) => error);
+    await client.close();
+    expect([await failure, vi.getTimerCount()]).toMatchObject([{ reason: "Closed" }, 0]);
+  });
+
+  test("in vain at the start leaves no client that dials on", async () => {
+    open.mockRejectedValue(new Error("refused"));
+    const failure = ZooKeeperClient.connect({ servers: [{ host: "a", port: 1 }] }, 50).catch(String);
+    await pass(50);
+    expect([await failure, vi.getTimerCount()]).toEqual([expect.stringContaining("within 50 ms"), 0]);
+  });
+});
+
+describe("a client", () => {
+  const part = (writer: JuteWriter, type: number) => writer.int(type).bool(false).int(0);
+  const done = (writer: JuteWriter) => writer.int(-1).bool(true).int(-1);
+  const operations = [
+    { op: "create", path: "/a" },
+    { op: "delete", path: "/b" },
+  ] as const;
+
+  test("gives what a multi has made by its own paths", async () => {
+    const { server, client } = await begin();
+    const results = client.multi(operations);
+    await server.answer(done(part(part(jute(), 1).string("/root/a"), 2)));
+    expect(await results).toEqual([{ op: "create", path: "/a" }, { op: "delete" }]);
+  });
+
+  test("names the part of a multi that stood in the way", async () => {
+    const { server, client } = await begin();
+    const failure = client.multi(operations).catch((error: unknown) => error);
+    await server.answer(done(part(part(jute(), -1).int(0), -1).int(noNode)));
+    expect(await failure).toMatchObject({ reason: "NoNode", action: "delete /b", operationIndex: 1 });
+  });
+
+  test.each([
+    [noNode, undefined],
+    [noAuth, "NoAuth"],
+  ])("that looks at a node and hears %i has %s", async (error, found) => {
+    const { server, client } = await begin();
+    const looking = client.exists("/a").catch(({ reason }) => reason);
+    await server.answer(jute(), error);
+    expect(await looking).toBe(found);
+  });
+
+  test("tells a watcher once, of its node and not of the session", async () => {
+    const { server, client } = await begin();
+    const watch = vi.fn();
+    await Promise.all([client.exists("/", { watch }), server.answer(jute(), noNode)]);
+    for (const type of [-1, 1, 3]) await server.tell(type, "/root");
+    expect(watch.mock.calls).toEqual([[{ type: "created", path: "/" }]]);
+  });
+
+  test("tells a watcher once that its session is gone, and asks the next one for no watch", async () => {
+    const { server, client } = await begin({ is: "forgetful" });
+    const watch = vi.fn();
+    await Promise.all([client.exists("/a", { watch }), server.answer(jute(), noNode)]);
+    server.cut();
+    await pass(1_000);
+    expect([watch.mock.calls, server.heard]).toEqual([[[{ type: "lost", path: "/a" }]], ["/root/a"]]);
+  });
+
+  test("removes a tree from below", async () => {
+    const { client } = await begin();
+    vi.spyOn(client, "getChildren").mockImplementation(async (path) => (path === "/a" ? ["b", "c"] : []));
+    const removed = vi.spyOn(client, "delete").mockResolvedValue();
+    await client.deleteRecursive("/a");
+    expect(removed.mock.calls.flat()).toEqual(["/a/b", "/a/c", "/a"]);
+  });
+
+  test("does not try to make the root, nor anything by a path that is none", async () => {
+    const { server, client } = await begin({}, { chroot: "" });
+    await client.createRecursive("/");
+    await expect(client.create("a")).rejects.toThrow('"a" is no path');
+    expect(server.heard).toEqual([]);
+  });
+
+  test("asks the servers once for all who ask at a time, and anew for the next", async () => {
+    const { client } = await begin();
+    let nodes = 0;
+    vi.mocked(askServer).mockImplementation(async ({ server }) => ({ server: server.host, nodes: ++nodes }));
+    const answers = [
+      ...(await Promise.all([client.askServers(), client.askServers()])),
+      await client.askServers(),
+    ];
+    expect(answers).toEqual([1, 1, 2].map((nodes) => [{ server: "a", nodes }]));
+  });
+});

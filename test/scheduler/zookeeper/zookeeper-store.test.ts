@@ -1,0 +1,273 @@
+/** What a store asks of ZooKeeper and what it spares it, and what it makes of nodes that are odd. ZooKeeper is played. */
+import { randomBytes } from "node:crypto";
+import { describe, expect, test, vi } from "vitest";
+import { giveUp } from "../../../src/base/give-up.ts";
+import { StoreConflict, StoreUnavailable } from "../../../src/scheduler/store.ts";
+import { RecentTransactions } from "../../../src/scheduler/zookeeper/recent-transactions.ts";
+import { ZooKeeperStore } from "../../../src/scheduler/zookeeper/zookeeper-store.ts";
+import { PlayedClient, zooKeeperError } from "./played-client.ts";
+
+vi.mock("../../../src/base/give-up.ts");
+// Packing noise takes longer than all else here.
+vi.mock("../../../src/scheduler/zookeeper/stored-node.ts", async (real) => ({
+  ...(await real<object>()),
+  packValue: (bytes: Uint8Array) => ({ bytes, isGzip: false }),
+}));
+
+const kb = 1024;
+const put = (key: string, value: Uint8Array | string = "1", version?: number) =>
+  ({ op: "put", key, value: typeof value === "string" ? Buffer.from(value) : value, version }) as const;
+const remove = (key: string) => ({ op: "delete", key }) as const;
+const noise = randomBytes(1_100 * kb).fill("x", 0, 1);
+const large = noise.subarray(0, 600 * kb);
+
+function played(guard?: () => string | undefined) {
+  const tree = new PlayedClient(["/term1", "/term2"]);
+  const another = (own?: typeof guard) => new ZooKeeperStore({ client: tree.client, root: "/s", guard: own });
+  const owners = () =>
+    tree.childrenOf("/s/.parts").map((id) => String(tree.nodes.get(`/s/.parts/${id}`)?.data));
+  const paths = () => [...tree.nodes.keys()].filter((path) => path.startsWith("/s/")).sort();
+  return { tree, store: another(guard), another, owners, paths };
+}
+
+test("no key is neither read nor listed, and a name with a dot is a name", async () => {
+  const { store } = played();
+  await expect(store.get("/.parts")).rejects.toThrow(TypeError);
+  await expect(store.list("/.parts")).rejects.toThrow(TypeError);
+  await store.commit([put("/a.", large)]);
+  expect(await store.list("/")).toEqual(["a."]);
+});
+
+test("a commit that changes nothing writes nothing", async () => {
+  const { tree, store } = played();
+  await store.commit([remove("/a/b")]);
+  await played(() => undefined).store.commit([]);
+  expect([tree.multis, tree.childrenOf("/")]).toEqual([[], ["term1", "term2"]]);
+});
+
+describe("folders", () => {
+  test("are made apart only where nothing above them is known; else along with their first value", async () => {
+    const { tree, store, paths } = played();
+    const apart = vi.spyOn(tree, "createRecursive");
+    for (const key of ["/v/a/1", "/v/a/2", "/v/b/1", "/v/b/2", "/w/x/y/1"]) await store.commit([put(key)]);
+    expect([apart.mock.calls.flat(), tree.multis]).toEqual([
+      ["/s/v/a", "/s/w/x/y"],
+      [1, 1, 2, 1, 1],
+    ]);
+    expect([await store.get("/v/b"), paths().length]).toEqual([undefined, 11]);
+  });
+
+  test("are known by what was read in them, as that is", async () => {
+    const { tree, store, another } = played();
+    await another().commit([put("/v/a"), put("/v/b")]);
+    await store.get("/v/a");
+    const asked = [vi.spyOn(tree, "createRecursive"), vi.spyOn(tree, "getData")];
+    await store.commit([put("/v/a", "2", 0), put("/v/c")]);
+    expect([tree.multis, ...asked.map(({ mock }) => mock.calls)]).toEqual([[2, 2], [], []]);
+  });
+
+  test("that somebody else has made or removed cost one more try", async () => {
+    const { tree, store, another } = played();
+    await store.commit([put("/v/a/1")]);
+    await another().commit([put("/v/b/1"), remove("/v/a/1")]);
+    await store.commit([put("/v/b/2")]);
+    await store.commit([put("/v/a/2")]);
+    expect([await store.list("/v/a"), await store.list("/v/b"), tree.multis]).toEqual([
+      ["2"],
+      ["1", "2"],
+      [1, 2, 2, 1, 1, 1],
+    ]);
+  });
+
+  test("go with their last value, and come again with the next at the first try", async () => {
+    const { tree, store, paths } = played();
+    await store.commit([put("/v/a/1")]);
+    await store.commit([remove("/v/a/1")]);
+    expect(paths()).toEqual([]);
+    await store.commit([put("/v/a/1")]);
+    expect(tree.multis).toEqual([1, 1, 1]);
+  });
+
+  test("are looked at only after a delete, up to the first that stays", async () => {
+    const { tree, store } = played();
+    const looks = vi.spyOn(tree, "exists");
+    await store.commit([put("/u/v/a/1"), put("/u/v/b")]);
+    await store.commit([remove("/u/v/a/1")]);
+    expect(looks.mock.calls.flat()).toEqual(["/s/u/v/a", "/s/u/v"]);
+  });
+
+  test("that cannot be removed fail no commit; one that is gone already keeps none above it", async () => {
+    const { tree, store, paths } = played();
+    await store.commit([put("/v/a/1")]);
+    const removals = vi.spyOn(tree, "delete").mockRejectedValueOnce(zooKeeperError("NotEmpty"));
+    const looks = vi.spyOn(tree, "exists");
+    await store.commit([remove("/v/a/1")]);
+    expect([paths(), looks.mock.calls.length]).toEqual([["/s/v", "/s/v/a"], 1]);
+    tree.nodes.delete("/s/v/a");
+    await store.commit([remove("/v/a/1")]);
+    expect([paths(), removals.mock.calls.length]).toEqual([[], 2]);
+  });
+});
+
+describe("a large value", () => {
+  test.each([
+    [[512 * kb], []],
+    [[512 * kb + 1], ["/k0"]],
+    // Each operation counts 200 bytes for what frames it.
+    [[500 * kb, 400 * kb - 400], []],
+    [[500 * kb, 400 * kb - 399], ["/k0"]],
+  ])("among those of %j bytes has parts: %j", async (sizes, keys) => {
+    const { store, owners } = played();
+    await store.commit(sizes.map((size, at) => put(`/k${at}`, noise.subarray(0, size))));
+    expect(owners()).toEqual(keys);
+  });
+
+  test("comes back whole, and its parts go when it is replaced, by whoever", async () => {
+    const { store, another, owners, paths } = played();
+    await store.commit([put("/a", noise), put("/b", large)]);
+    expect(noise.equals((await another().get("/a"))?.value ?? Buffer.of())).toBe(true);
+    await store.commit([put("/a")]);
+    expect(owners()).toEqual(["/b"]);
+    await another().commit([remove("/b")]);
+    expect(paths()).toEqual(["/s/.parts", "/s/a"]);
+  });
+
+  test("that another leader wrote between two terms leaves no parts either", async () => {
+    let term = "/term1";
+    const { store, another, owners } = played(() => term);
+    await store.commit([put("/a")]);
+    await another().commit([put("/a", large)]);
+    term = "/term2";
+    await store.commit([put("/a")]);
+    expect(owners()).toEqual([]);
+  });
+
+  test.each([
+    ["ConnectionLoss", true, ["/a"]],
+    ["Timeout", false, []],
+    ["QuotaExceeded", false, []],
+  ] as const)(
+    "whose commit ends by %s (may have happened: %s) leaves parts of %j",
+    async (reason, mayHaveHappened, left) => {
+      const { tree, store, owners } = played();
+      vi.spyOn(tree, "multi").mockRejectedValue(zooKeeperError(reason, { mayHaveHappened }));
+      await expect(store.commit([put("/a", large)])).rejects.toThrow(reason);
+      expect(owners()).toEqual(left);
+    },
+  );
+
+  test("is replaced though its old parts cannot be removed", async () => {
+    const { tree, store, owners } = played();
+    await store.commit([put("/a", large)]);
+    vi.spyOn(tree, "delete").mockRejectedValue(zooKeeperError("Timeout"));
+    await store.commit([put("/a")]);
+    expect([await store.get("/a"), owners()]).toEqual([{ value: Buffer.from("1"), version: 1 }, ["/a"]]);
+  });
+
+  test("that has lost a part for good is given as its node stands", async () => {
+    const { tree, store, paths } = played();
+    await store.commit([put("/a", large)]);
+    tree.nodes.delete(paths().find((path) => path.endsWith("/1")) ?? "");
+    expect(await store.get("/a")).toEqual({ value: tree.nodes.get("/s/a")?.data, version: 0, isTorn: true });
+  });
+
+  test("sweeps, as a store's first, the parts that no value has had for ten minutes", async () => {
+    const { tree, store, another, owners } = played();
+    tree.now = 1_000_000;
+    await another().commit([put("/kept", large)]);
+    tree.put("/s/.parts/old", "/old");
+    tree.put("/s/.parts/young", "/young", { createdAt: tree.now + 1 });
+    for (const key of ["/first", "/second"]) {
+      tree.now += 600_000;
+      await store.commit([put(key, large)]);
+    }
+    expect(owners()).toEqual(["/kept", "/young", "/first", "/second"]);
+  });
+});
+
+test.each([
+  ["whole", 512 * kb, 32],
+  ["in parts", 1_023 * kb, 16],
+])(
+  "after 16 MB of values that stand %s, short transactions make the servers forget the first",
+  async (_, size, count) => {
+    const { tree, store } = played();
+    const short = vi.spyOn(tree, "setData");
+    const write = () => store.commit([put("/a", noise.subarray(0, size))]);
+    for (let left = count; left > 0; left--) await write();
+    expect(short).not.toHaveBeenCalled();
+    await write();
+    expect(short.mock.calls.length).toBeGreaterThan(400);
+    expect(short.mock.calls.length).toBeLessThan(500);
+  },
+);
+
+test("no more short transactions are asked for than push the oldest long one out of the last 500", () => {
+  const recent = new RecentTransactions();
+  for (let left = 16; left > 0; left--) recent.add(kb * kb);
+  expect([0, 1, 2 * kb * kb, 17 * kb * kb].map((bytes) => recent.shortOnesBefore(bytes))).toEqual([
+    0, 484, 485, 499,
+  ]);
+  for (let left = 484; left > 0; left--) recent.add(0);
+  expect([1, 2 * kb * kb].map((bytes) => recent.shortOnesBefore(bytes))).toEqual([0, 1]);
+});
+
+describe("a commit that somebody gets in the way of", () => {
+  test.each([
+    ["BadVersion", 0, 1],
+    ["BadVersion", undefined, 4],
+    ["NodeExists", 0, 4],
+  ] as const)(
+    "by %s, asking for the version %s, is a conflict after %i tries",
+    async (reason, version, tries) => {
+      const { tree, store } = played();
+      await store.commit([put("/a")]);
+      const multi = vi.spyOn(tree, "multi").mockRejectedValue(zooKeeperError(reason, { operationIndex: 0 }));
+      const failure = await store
+        .commit([put("/a", "2", version), put("/b")])
+        .catch((error: unknown) => error);
+      expect(failure).toBeInstanceOf(StoreConflict);
+      expect([String(failure).includes("/a and others"), multi.mock.calls.length]).toEqual([
+        tries > 1,
+        tries,
+      ]);
+    },
+  );
+
+  test("whose answer was lost is not taken for undone: the next one looks", async () => {
+    const { tree, store } = played();
+    await store.commit([put("/a")]);
+    vi.spyOn(tree, "multi").mockRejectedValueOnce(zooKeeperError("Timeout", { mayHaveHappened: true }));
+    const failure = await store.commit([put("/a", "2")]).catch((error: unknown) => error);
+    expect(failure).toBeInstanceOf(StoreUnavailable);
+    expect(failure).toMatchObject({ mayHaveHappened: true, isFinal: false });
+    const looks = vi.spyOn(tree, "getData");
+    await store.commit([put("/a", "2", 0)]);
+    expect(looks).toHaveBeenCalledWith("/s/a");
+  });
+});
+
+describe("where access lists keep the store out", () => {
+  function closed(...paths: readonly string[]) {
+    const { tree, store } = played();
+    vi.mocked(giveUp).mockClear();
+    const ask = async (path: string) =>
+      paths.includes(path) ? Promise.reject(zooKeeperError("NoAuth")) : [];
+    Object.assign(tree, { getChildren: ask, getData: ask });
+    return store;
+  }
+
+  test("of one value, it is told and the daemon goes on", async () => {
+    expect(await closed("/s/a").get("/a")).toEqual({ value: new Uint8Array(), version: 0, isClosed: true });
+    expect(giveUp).not.toHaveBeenCalled();
+  });
+
+  test.each([
+    ["get", "/a", ["/s", "/s/a"]],
+    ["list", "/a/b", ["/s", "/s/a/b"]],
+    ["list", "/a", ["/s/a"]],
+  ] as const)("%s %s ends the daemon where they are those of %j", async (method, key, paths) => {
+    await expect(closed(...paths)[method](key)).rejects.toMatchObject({ reason: "NoAuth" });
+    expect(giveUp).toHaveBeenCalledWith(expect.objectContaining({ code: "zookeeper-refused" }));
+  });
+});
