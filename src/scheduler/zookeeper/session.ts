@@ -156,6 +156,7 @@ export class Session {
       const startedAt = this.#now();
       const why = await this.#serveOn(server).catch((error: unknown) => reasonOf(error));
       if (this.#now() - startedAt < shortLifeMs || !this.#wasEstablished) this.#plan.failed();
+      else this.#plan.succeeded();
       if (!this.isClosed) this.#tell(`ZooKeeper ${formatServer(server)} is waited for: ${why}`);
       this.#giveUpIfForgotten();
     }
@@ -212,7 +213,6 @@ export class Session {
     this.#wasEstablished = true;
     if (this.#toldAt.size > 0) this.#options.log(`ZooKeeper ${formatServer(server)} answers`);
     this.#toldAt.clear();
-    this.#plan.succeeded();
     this.#connection = connection;
     this.#id = answer.sessionId;
     this.#password = answer.password;

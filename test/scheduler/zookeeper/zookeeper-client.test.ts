@@ -134,6 +134,15 @@ describe("a session", () => {
     },
   );
 
+  test("pauses between rounds of servers that all say hello and hang up, longer each time", async () => {
+    const { server } = await begin({}, { servers: ["a", "b"].map((host) => ({ host, port: 1 })) });
+    for (let left = 40; left > 0; left--) {
+      server.cut();
+      await pass(10);
+    }
+    expect(server.dials.map(({ at }) => at)).toEqual([0, 0, 110, 110, 320, 320]);
+  });
+
   test("pauses after a server that takes long to refuse, and not for that of an outage before", async () => {
     const { server } = await begin({ is: "down" });
     server.is = "up";
