@@ -64,6 +64,7 @@ test("a new certificate counts a second after the last look, and gets connection
   const pool = hosts.agent(5);
   vi.advanceTimersByTime(1_000);
   expect(hosts.agent(5)).toBe(pool);
+  expect(pool.options).toMatchObject({ keepAlive: true, timeout: 5 });
   write("host.pem", pemOf(slave));
   vi.advanceTimersByTime(999);
   expect(hosts.ownRole()).toBe("master");

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -63,4 +63,26 @@ test("after a write that the disk has failed, which may have happened, no other 
     1,
     undefined,
   ]);
+});
+
+test("room that was given up is taken back with the next commit", async () => {
+  const folder = testFolder();
+  const store = await JournalStore.open({ folder });
+  rmSync(join(folder, "journal.room"));
+  await store.commit([{ op: "put", key: "/a", value: Buffer.of() }]);
+  await store.close();
+  expect(readdirSync(folder)).toEqual(["journal", "journal.room"]);
+});
+
+test("unless told otherwise, a journal is written anew from 4 MiB on", async () => {
+  const folder = testFolder();
+  const megabytes: number[] = [];
+  for (const size of [3 * 2 ** 20, 2 ** 20]) {
+    const store = await JournalStore.open({ folder });
+    await store.commit([{ op: "put", key: "/a", value: Buffer.alloc(size) }]);
+    await store.commit([{ op: "delete", key: "/a" }]);
+    await store.close();
+    megabytes.push(Math.round(statSync(join(folder, "journal")).size / 2 ** 20));
+  }
+  expect(megabytes).toEqual([3, 0]);
 });

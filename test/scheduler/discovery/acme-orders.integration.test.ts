@@ -120,6 +120,12 @@ test.each<[string, (token: string) => Promise<string>, string]>([
   ]);
 });
 
+test("a request that openssl does not make is not ordered", async () => {
+  const acme = front("echo asked; false");
+  await acme.obtain([{ host: "a,b", app: "/a" }]);
+  expect(attempts()).toMatchObject([{ why: expect.not.stringContaining("asked") }]);
+});
+
 test("each host has notes of its own", async () => {
   vi.mocked(requestBytes).mockRejectedValue(new Error("refused"));
   const both = [...wanted, { host: "blog.example", app: "/blog" }];

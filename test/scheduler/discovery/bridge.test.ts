@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 import type { JsonObject } from "../../../src/base/json.ts";
 import { AcmeCertificates } from "../../../src/scheduler/discovery/acme-certificates.ts";
 import { Bridge, type BridgeOptions } from "../../../src/scheduler/discovery/bridge.ts";
-import { bindsIn, markOf, socketOf } from "../../../src/scheduler/discovery/config-text.ts";
+import { bindsIn, marked, markOf, socketOf } from "../../../src/scheduler/discovery/config-text.ts";
 import { FrontCertificates } from "../../../src/scheduler/discovery/front-certificates.ts";
 import {
   checkConfig,
@@ -356,4 +356,25 @@ test.each<[string, JsonObject[] | Error, RegExp, string | undefined]>([
   await round(answer);
   node.refuses = (text) => (refused.test(text) ? "check" : undefined);
   expect(await bridge.refusalOfTemplate()).toBe(blame);
+});
+
+test("a bridge knows that it lacks a program", () => {
+  expect(() => played({ reload: ["no-such-program"] }).bridge.requireMeans()).toThrow(
+    'no program "no-such-program"',
+  );
+});
+
+test("the ports of a HAProxy that runs somebody's own file are not taken for another program's", async () => {
+  const { node, round, config } = played();
+  node.runs = "listen own\n    bind *:1\n";
+  writeFileSync(config, marked("global\n"));
+  expect(await round([app(1)])).toEqual(["replaced", "1"]);
+});
+
+test("certificates are not blamed where HAProxy refuses an app, or cannot be reloaded", async () => {
+  const { node, round } = played();
+  const sifted = vi.spyOn(FrontCertificates.prototype, "leaveOutBad");
+  node.refuses = (text) => (portsIn(text).includes("2") ? "check" : "reload");
+  expect(await round([app(1), app(2)])).toEqual(["refused", "1 2", "1"]);
+  expect(sifted).not.toHaveBeenCalled();
 });

@@ -107,3 +107,10 @@ test.each([
   );
   expect(plan({ wanted: [host("a")], attempts }).next !== undefined).toBe(isAsked);
 });
+
+test("a certificate with just a third of its life left is kept; a host that nobody wants is remembered for a week", () => {
+  const held = new Map([[host("a").host, { startsAtMs: nowMs - 60 * day, endsAtMs: nowMs + 30 * day }]]);
+  expect(plan({ wanted: [host("a")], held }).next).toBeUndefined();
+  const rememberedAfter = (ms: number) => memorable([refused(host("a"), nowMs)], [], nowMs + ms).length;
+  expect([7 * day - 1, 7 * day].map(rememberedAfter)).toEqual([1, 0]);
+});

@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
@@ -118,7 +118,7 @@ describe("of certificates whose dates are played", () => {
     const clock = { ...systemClock, now: () => nowMs };
     const certificates = new FrontCertificates({
       given: [folder],
-      obtained: join(root, "none-yet"),
+      obtained: join(root, "obtained"),
       own,
       clock,
     });
@@ -160,6 +160,19 @@ describe("of certificates whose dates are played", () => {
     expect(reads).toHaveBeenCalledTimes(1);
     writeFileSync(join(folder, "b"), "");
     expect(await shownAt(1)).toBe("a b");
+  });
+
+  test("one that the front has got by itself is shown beside those that were given, and is none of them", async () => {
+    const { certificates, folder } = given({ a: ["given.org", 0, 10], b: ["got.org", 0, 10] });
+    const obtained = join(folder, "..", "obtained");
+    mkdirSync(obtained);
+    renameSync(join(folder, "b"), join(obtained, "b"));
+    await certificates.look();
+    expect(certificates.front).toEqual({
+      certificates: `${folder} crt ${obtained}`,
+      certifiedHosts: ["given.org", "got.org"],
+    });
+    expect(["given.org", "got.org"].map((host) => certificates.isGivenFor(host))).toEqual([true, false]);
   });
 
   test("all are shown where no links can be made", async () => {

@@ -48,6 +48,20 @@ test("events come from the leader, wherever that is, and a circle of redirects e
   await expect(source.events(() => undefined, AbortSignal.timeout(10_000))).rejects.toThrow(NoMarathon);
 });
 
+test("a leader that is none of the given Marathons is followed, by three redirects at most", async () => {
+  const [first, second] = await two();
+  const source = new MarathonSource({ marathons: [first.url] });
+  const follow = () => source.events(() => undefined, new AbortController().signal);
+  first.leader = second.url;
+  const stream = await follow();
+  expect(second.followers.size).toBe(1);
+  stream.close();
+  second.leader = first.url;
+  const opened = vi.mocked(openEventStream).mockClear();
+  await expect(follow()).rejects.toThrow(NoMarathon);
+  expect(opened).toHaveBeenCalledTimes(4);
+});
+
 test("a Marathon that wants to hear that its answer is served does so once, and no other", async () => {
   const [first, second, source] = await two();
   await source.apps();
@@ -77,7 +91,7 @@ test("a receipt says whether HAProxy has refused, and counts only where it is ta
   const asked = vi.mocked(requestJson).mockClear();
   onTestFinished(() => void asked.mockReset());
   const answer = (status: number) =>
-    asked.mockResolvedValue({ status, json: { apps: [], wantsReceipt: true } } as Awaited<
+    asked.mockResolvedValue({ status, headers: {}, json: { apps: [], wantsReceipt: true } } as Awaited<
       ReturnType<typeof requestJson>
     >);
   answer(200);

@@ -371,6 +371,15 @@ describe("a route that would lead nowhere", () => {
     ]);
   });
 
+  test.each([
+    [{}, one()],
+    [{ heirs: [], ...one() }, one()],
+    [{ heirs: [] }, {}],
+  ])("of an app with %j is no fault of its own, beside one with %j", (blue, green) => {
+    const { problems } = plan([app("/blue", site, blue), app("/green", site, green)]);
+    expect(problems.map(({ app }) => app)).toEqual(["/green"]);
+  });
+
   test("takes a path from another app only once it has an instance, and keeps it from then on", () => {
     const [www, api] = [
       app("/www", site, one()),

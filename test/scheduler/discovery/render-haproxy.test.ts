@@ -231,3 +231,7 @@ describe("haproxy.cfg", () => {
     expect(claimsIn(text)).toContain("server www.instance-a._app.1:31002");
   });
 });
+
+test("a template gets values as they are: haproxy.cfg is no HTML", () => {
+  expect(renderHaproxy([], { statsPassword: "a&b=<" }, "{{stats.password}}").text).toBe("a&b=<");
+});

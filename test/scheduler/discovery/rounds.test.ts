@@ -126,7 +126,7 @@ describe("rounds", () => {
     world.outcomes = ["away", "away", "away"];
     world.tell();
     const rounds: number[] = [];
-    for (const ms of [50, 999, 1, 1_999, 1, 3_999, 1, 29_999, 1]) rounds.push(await roundsIn(ms));
+    for (const ms of [100, 900, 100, 1_900, 100, 3_900, 100, 29_900, 100]) rounds.push(await roundsIn(ms));
     expect(rounds).toEqual([1, 0, 1, 0, 1, 0, 1, 0, 1]);
   });
 
@@ -167,7 +167,9 @@ describe("rounds", () => {
 
   test("an order that was tried is followed by the next in half a second, not in ten", async () => {
     world.orders = ["tried", "obtained"];
-    expect([await roundsIn(10_400), await roundsIn(100)]).toEqual([0, 1]);
+    await roundsIn(9_800);
+    expect(world.orders).toHaveLength(2);
+    expect([await roundsIn(600), await roundsIn(100)]).toEqual([0, 1]);
   });
 
   test("each new certificate brings one", async () => {

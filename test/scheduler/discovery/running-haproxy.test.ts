@@ -1,5 +1,5 @@
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer, type Socket } from "node:net";
+import { createServer, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -177,4 +177,18 @@ test("a HAProxy that has stepped aside with all its ports for more than 5 s has 
     socket.end(`s,FRONTEND,${",".repeat(15)}PAUSED,\n`);
   });
   expect([[...(await lostSections(config))], asked]).toEqual([["s"], 2]);
+});
+
+test("a socket that says nothing is given up after 2 s", async () => {
+  const { setTimeout } = Socket.prototype;
+  const patience = vi.spyOn(Socket.prototype, "setTimeout").mockImplementation(function (
+    this: Socket,
+    _ms,
+    end,
+  ) {
+    return setTimeout.call(this, 1, end);
+  });
+  onTestFinished(() => patience.mockRestore());
+  expect(await askHaproxy(await served((_, socket) => socket.unref()))).toBeUndefined();
+  expect(patience.mock.lastCall?.[0]).toBe(2_000);
 });

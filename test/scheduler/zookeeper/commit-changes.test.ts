@@ -56,3 +56,13 @@ test.each([
 ] as const)("%j on a node of the kind %s is a conflict", (operation, kind) => {
   expect(() => changes([operation], [nodes[kind]])).toThrow(StoreConflict);
 });
+
+test.each([
+  [0, "none", "is at version none, not at 0"],
+  [-1, "value", "is at version 3, not at none"],
+] as const)(
+  "who asks for the version %i of a node of the kind %s hears that it %s",
+  (version, kind, told) => {
+    expect(() => changes([put(version)], [nodes[kind]])).toThrow(told);
+  },
+);

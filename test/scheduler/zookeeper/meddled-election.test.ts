@@ -286,3 +286,25 @@ test("a contender that ZooKeeper refuses ends its daemon, and does not try again
   await start(1_000);
   expect([told, vi.mocked(giveUp).mock.calls]).toMatchObject([[], [[{ code: "zookeeper-refused" }]]]);
 });
+
+test("a proof that comes back after the lead was lost starts no second row of proofs", async () => {
+  const { tree, start, notice } = contend();
+  await start();
+  const prove = vi.spyOn(tree, "multi").mockImplementationOnce(() => after(500));
+  await pass(1_000);
+  tree.nodes.delete(pathOf(1));
+  await notice();
+  await pass(2_900);
+  expect(prove.mock.calls.map(([[check]]) => check?.path)).toEqual([1, 2, 2, 2].map(pathOf));
+});
+
+test("a list from before the session ended makes nobody lead by the node of that session", async () => {
+  const { tree, election, told, start, notice, hear } = contend();
+  tree.put(pathOf(0), "other", { ephemeralOwner: 9n });
+  await start();
+  vi.spyOn(tree, "getChildren").mockImplementationOnce(() => after(100).then(() => [pathOf(1).slice(3)]));
+  await notice();
+  await hear({ type: "expired", why: "so" });
+  await pass(100);
+  expect([told, tree.multis, election.ownPath]).toEqual([[], [], pathOf(2)]);
+});

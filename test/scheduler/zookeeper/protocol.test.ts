@@ -15,26 +15,27 @@ const bytes = (...hex: readonly string[]): Buffer => Buffer.from(hex.join("").re
 const endOfMulti = "ffffffff 01 ffffffff";
 
 test.each([
-  ["a ping", xid.ping, requests.ping(), ["00000008 fffffffe 0000000b"]],
+  ["a ping", xid.ping, () => requests.ping(), ["00000008 fffffffe 0000000b"]],
   [
     "a login",
     xid.auth,
-    requests.auth("s", "c"),
+    () => requests.auth("s", "c"),
     ["00000016 fffffffc 00000064", "00000000 00000001 73 00000001 63"],
   ],
   [
     "watches",
     xid.setWatches,
-    requests.setWatches({ lastZxid: 9n, data: [], exists: ["/"], children: [] }),
+    () => requests.setWatches({ lastZxid: 9n, data: [], exists: ["/"], children: [] }),
     ["00000021 fffffff8 00000065", "0000000000000009 00000000 00000001 00000001 2f 00000000"],
   ],
   [
     "a multi",
     7,
-    requests.multi([
-      { op: "check", path: "/", version: 3 },
-      { op: "set", path: "/", data: Buffer.from("x"), version: 4 },
-    ]),
+    () =>
+      requests.multi([
+        { op: "check", path: "/", version: 3 },
+        { op: "set", path: "/", data: Buffer.from("x"), version: 4 },
+      ]),
     [
       "0000003a 00000007 0000000e",
       "0000000d 00 ffffffff 00000001 2f 00000003",
@@ -43,7 +44,7 @@ test.each([
     ],
   ],
 ])("%s: length, number and kind come before the fields", (_, number, request, hex) => {
-  expect(frameRequest(number, request)).toEqual(bytes(...hex));
+  expect(frameRequest(number, request())).toEqual(bytes(...hex));
 });
 
 test("the answer to a hello has the protocol's version before the session", () => {

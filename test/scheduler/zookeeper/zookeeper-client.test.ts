@@ -44,10 +44,9 @@ class Server {
   }
 
   /** To the last request, unless a number is given. */
-  answer(body = jute(), error = 0, number = this.#lastNumber): Promise<unknown> {
+  answer(body = jute(), error = 0, number = this.#lastNumber): void {
     const head = jute().int(number).long(7n).int(error);
     this.dials.at(-1)?.onFrame(Buffer.concat([head.finish(), body.finish()]));
-    return Promise.resolve();
   }
 
   tell = (type: number, path: string) => this.answer(jute().int(type).int(3).string(path), 0, xid.watchEvent);
@@ -80,7 +79,7 @@ afterEach(() => vi.useRealTimers());
 describe("a session", () => {
   test("goes on by its password, and a new one begins without", async () => {
     const { server } = await begin();
-    await server.answer(jute(), 0, xid.setWatches);
+    server.answer(jute(), 0, xid.setWatches);
     server.is = "forgetful";
     server.cut();
     await pass(1_000);
@@ -104,7 +103,8 @@ describe("a session", () => {
     server.is = "up";
     await pass(100);
     expect([client.isConnected, server.heard]).toEqual([true, ["digest ann:one", "/root/a"]]);
-    await Promise.all([server.answer(), deleted]);
+    server.answer();
+    await deleted;
   });
 
   test("counts as answered from when it sent the hello, and no ping of a lost connection counts", async () => {
@@ -239,14 +239,14 @@ describe("a client", () => {
   test("gives what a multi has made by its own paths", async () => {
     const { server, client } = await begin();
     const results = client.multi(operations);
-    await server.answer(done(part(part(jute(), 1).string("/root/a"), 2)));
+    server.answer(done(part(part(jute(), 1).string("/root/a"), 2)));
     expect(await results).toEqual([{ op: "create", path: "/a" }, { op: "delete" }]);
   });
 
   test("names the part of a multi that stood in the way", async () => {
     const { server, client } = await begin();
     const failure = client.multi(operations).catch((error: unknown) => error);
-    await server.answer(done(part(part(jute(), -1).int(0), -1).int(noNode)));
+    server.answer(done(part(part(jute(), -1).int(0), -1).int(noNode)));
     expect(await failure).toMatchObject({ reason: "NoNode", action: "delete /b", operationIndex: 1 });
   });
 
@@ -256,7 +256,7 @@ describe("a client", () => {
   ])("that looks at a node and hears %i has %s", async (error, found) => {
     const { server, client } = await begin();
     const looking = client.exists("/a").catch(({ reason }) => reason);
-    await server.answer(jute(), error);
+    server.answer(jute(), error);
     expect(await looking).toBe(found);
   });
 
@@ -264,7 +264,7 @@ describe("a client", () => {
     const { server, client } = await begin();
     const watch = vi.fn();
     await Promise.all([client.exists("/", { watch }), server.answer(jute(), noNode)]);
-    for (const type of [-1, 1, 3]) await server.tell(type, "/root");
+    for (const type of [-1, 1, 3]) server.tell(type, "/root");
     expect(watch.mock.calls).toEqual([[{ type: "created", path: "/" }]]);
   });
 

@@ -262,6 +262,13 @@ describe("where access lists keep the store out", () => {
     expect(giveUp).not.toHaveBeenCalled();
   });
 
+  test("of a value, and the root cannot be asked just then, the store is unavailable and no more", async () => {
+    const { tree, store } = played();
+    vi.spyOn(tree, "getData").mockRejectedValue(zooKeeperError("NoAuth"));
+    vi.spyOn(tree, "getChildren").mockRejectedValue(zooKeeperError("Timeout"));
+    await expect(store.get("/a")).rejects.toThrow(StoreUnavailable);
+  });
+
   test.each([
     ["get", "/a", ["/s", "/s/a"]],
     ["list", "/a/b", ["/s", "/s/a/b"]],
