@@ -62,9 +62,11 @@ export function decodeJournal(bytes: Buffer, path: string): JournalContent {
     entries.push(...decodeEntries(bytes.subarray(at + headBytes, next)));
     at = next;
   }
-  const claimed = at + headBytes <= bytes.length ? at + headBytes + bytes.readUInt32BE(at) : bytes.length;
-  if (claimed > at + headBytes && recordEnd(bytes, claimed) !== undefined) {
-    throw damaged(path, `the record at byte ${at} is damaged, and others follow it`);
+  // Its length may be what is damaged, so the next record may begin anywhere.
+  for (let later = at + 1; later + headBytes < bytes.length; later++) {
+    const op = bytes[later + headBytes];
+    if ((op === opPut || op === opDelete) && recordEnd(bytes, later) !== undefined)
+      throw damaged(path, `the record at byte ${at} is damaged, and others follow it`);
   }
   return { entries, wholeBytes: at };
 }

@@ -244,6 +244,7 @@ test.each([
 
 test.each([
   ["boolean", ["True", "1", "", "false", "0", "yes"], [true, true, true, false, false, undefined]],
+  ["boolean", ["constructor"], [undefined]],
   ["port", ["0", "65535", "65536"], [0, 65_535, undefined]],
   ["number", ["0.5", "2", "half"], [0.5, 2, undefined]],
   ["duration", ["1.5secs", "1years", "secs"], [1_500, undefined, undefined]],

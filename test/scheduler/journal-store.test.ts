@@ -335,6 +335,12 @@ describe("a journal that must outlive a loss of power", () => {
     ]);
   });
 
+  test.each([0, 3])("tells of a record whose length is damaged in byte %i, where others follow it", (at) => {
+    const record = encodeRecord([{ op: "delete", key: "/a" }]);
+    const bytes = Buffer.concat([Buffer.from("PRVJRNL1"), record.with(at, 0x7f), record]);
+    expect(() => decodeJournal(bytes, "j")).toThrow("the record at byte 8 is damaged, and others follow it");
+  });
+
   test("is asked for keys only", async () => {
     const store = await open({ folder: await newFolder() });
     await expect(store.get("a")).rejects.toThrow(TypeError);
