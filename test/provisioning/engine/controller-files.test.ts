@@ -136,3 +136,23 @@ test.each([
   [ofFiles("none"), "there is no such file on the controller"],
   [{ from: "template", path: "d" }, "it is a folder on the controller, and a file is wanted"],
 ])("%j is refused: %s", (request, state) => expect(() => read(request)).toThrow(state));
+
+test("a device has no end and is refused, but /dev/null is an empty file", () => {
+  symlinkSync("/dev/full", at("d/device"));
+  for (const path of ["d/device", "d"])
+    expect(() => read(ofFiles(path))).toThrow("it is a socket or device on the controller");
+  expect(read(ofFiles("/dev/null"))).toMatchObject({ kind: "file", sha256: sum("") });
+});
+
+test("a vault is opened however large it is, and only with a password", () => {
+  put("large", vault + "0".repeat(limits.inlineBytes));
+  expect(read(ofFiles("large"))).toEqual(file("opened"));
+  expect(read(ofFiles("large"), { ...search(), openVaultFile: undefined })).toMatchObject({ kind: "large" });
+});
+
+test("a place keeps one slash at its end, and gets none", () => {
+  const places = [at("d/"), at("d")];
+  expect(places.map((path) => read({ from: "place", path }))).toEqual(
+    places.map((path) => ({ kind: "place", path, exists: true })),
+  );
+});

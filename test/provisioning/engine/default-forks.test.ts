@@ -12,6 +12,7 @@ test.each([
   ["many cores stop at the most", { cores: 64, freeBytes: 64_000 * mib, openFiles: 1_048_576 }, 500],
   ["little memory", { cores: 4, freeBytes: 100 * mib, openFiles: 1_048_576 }, 50],
   ["few open files", { cores: 4, freeBytes: 8_000 * mib, openFiles: 256 }, 96],
+  ["half a host is none", { cores: 4, freeBytes: 8_000 * mib, openFiles: 257 }, 96],
   ["next to nothing still works on a few", { cores: 1, freeBytes: mib, openFiles: 64 }, 5],
   ["no limit of files", { cores: 1, freeBytes: 8_000 * mib, openFiles: Number.POSITIVE_INFINITY }, 100],
 ])("%s", (_what, carrier, forks) => {

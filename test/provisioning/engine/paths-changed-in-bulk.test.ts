@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import {
   type BulkItem,
@@ -203,4 +204,42 @@ test.each([
   changed.add([{ do: "write", path: "/etc/x" } as Step]);
   const folder = answerWith({ type: "directory" });
   expect(changed.foresee({ ...question, path }, folder, [])).toBe(isKnown ? folder : undefined);
+});
+
+describe("after the content of /etc/x has changed", () => {
+  const bytes = Buffer.from("new");
+  const foresee = (value: object, path = "/etc/x") => {
+    const changed = new ChangedPaths();
+    changed.add([write("/etc/x")]);
+    changed.addContent("/etc/x", bytes);
+    const asked = { ...question, path };
+    return changed.foresee(asked, { of: "path", value: { stat, ...value } }, [asked])?.value;
+  };
+
+  test("its hash and content are new, as far as they were asked for", () => {
+    const sha256 = createHash("sha256").update(bytes).digest("hex");
+    expect(foresee({ sha256: "old" })).toEqual({ stat, sha256 });
+    expect(foresee({ content: Buffer.from("old") })).toEqual({ stat, content: bytes });
+  });
+
+  test.each<[string, object, string?]>([
+    ["what was too large to be read", { contentTooLarge: true }],
+    ["what was not there", { stat: { exists: false } }],
+    ["a relative path", {}, "x"],
+    ["what lies below it", {}, "/etc/x/y"],
+    ["the root", { stat: { ...stat, type: "directory" } }, "/"],
+  ])("nothing is known of %s", (_what, value, path = undefined) => {
+    expect(foresee(value, path)).toBeUndefined();
+  });
+});
+
+test("a step of which one path is unclear is unclear", () => {
+  expect(new ChangedPaths().add([{ do: "run", why: "", argv: [], touches: ["/a", "b"] }])).toBe(false);
+});
+
+test("a file's content is forgotten when something else is done to it, and its folder is guarded", () => {
+  const changed = new ChangedPaths();
+  changed.addContent("/etc/x", Buffer.from("new"));
+  changed.add([write("/etc/x")]);
+  expect([changed.knowsContentOf("/etc/x"), changed.guarded().folders]).toEqual([false, ["/etc"]]);
 });

@@ -50,3 +50,38 @@ test.each<[string, Taken | undefined, string]>([
 ])("a module whose step said %j", (stderr, last, msg) => {
   expect(failureWords({ message: "m", stderr }, {}, last)).toMatchObject({ msg });
 });
+
+test.each([
+  [{ do: "write" }, "No space left on device", "Cannot run it: the disk is full"],
+  [{ touches: ["/a"] }, "No space left on device", "Cannot run it: the disk is full"],
+  [{ touches: ["/a"] }, "Permission denied", "Cannot run it"],
+  [{ touches: ["/a"], isTold: true }, "No space left on device", "Cannot run it"],
+  [{}, "No space left on device", "Cannot run it"],
+])("only a step of our own is believed that the disk is full: %j says %j", (step, said, message) => {
+  expect(stepFailure(taken(step, { ...output, stderr: Buffer.from(said) })).message).toBe(message);
+});
+
+test.each([
+  [["sh", "-c", "exec ~/x"], "[Errno 2] No such file or directory: b'/home/x'"],
+  [["sh", "-c", "~/x"], "non-zero return code"],
+  [["bash", "-c", "exec ~/x"], "non-zero return code"],
+  [["sh", "-c", "exec ~/x", "more"], "non-zero return code"],
+])("a program that %j does not find registers %j", (argv, msg) => {
+  const failure = { message: "m", argv, code: 127, stderr: "sh: 1: exec: /home/x: not found" };
+  expect(failureWords(failure, { rc: 127 }, undefined)["msg"]).toBe(msg);
+});
+
+test("a program that was not started has changed nothing", () => {
+  expect(failureWords(command(127, "sh: 1: /bin/x: not found"), { rc: 127 }, undefined)).toMatchObject({
+    changed: false,
+    stderr: "",
+  });
+});
+
+test.each([
+  ["/tmp/x.deb", "A later version is already installed"],
+  ["x=1.0", "m: E: Packages were downgraded"],
+])("apt-get that would downgrade to %s registers %j", (name, msg) => {
+  const failure = { message: "m", argv: ["apt-get", "install", name], stderr: "E: Packages were downgraded" };
+  expect(failureWords(failure, {}, undefined)).toEqual({ msg });
+});

@@ -1,0 +1,237 @@
+/** When facts are gathered, by whom, and who gets them; and variables that tasks read from files. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import {
+  endings,
+  gatheringPlay,
+  type MadeUpRun,
+  onMadeUpHosts,
+  play,
+  runTasks,
+  type World,
+} from "../../support/made-up-hosts.ts";
+import { failures, shown } from "../../support/run-playbook.ts";
+
+const say = (expression: string): string => `debug: {msg: "{{ ${expression} }}"}`;
+const arch = say("ansible_architecture");
+/** No text of the play names the fact. */
+const hidden = say("lookup('vars', 'ansible' + '_architecture')");
+const when = ({ gatherings }: MadeUpRun): string =>
+  gatherings.map(({ withFirstMessage }) => (withFirstMessage ? "at once" : "later")).join(", ");
+
+describe("facts are gathered", () => {
+  const role = (files: Record<string, string>): World => ({
+    files: Object.fromEntries(
+      Object.entries({ "tasks/main.yml": "[]", ...files }).flatMap(([name, text]) => [
+        [`roles/r/${name}`, text],
+        ["roles/plain/tasks/main.yml", "[]"],
+      ]),
+    ),
+  });
+  const roles = "roles: [plain, r]";
+  const factCache = { read: () => undefined, write: () => undefined };
+
+  test.each<[string, string, string[], string, World?]>([
+    ["not if nothing names one", "", [say("ansible_host")], ""],
+    ["at once if a task names one", "at once", [say("ansible_host ~ ansible_architecture")], ""],
+    ["later if one is touched after all", "later", [hidden, hidden], ""],
+    ["not if the play says no", "", [arch], "gather_facts: false"],
+    ["not if plays have to ask for them", "", [arch], "", { request: { gathersExplicitly: true } }],
+    [
+      "at once if it does ask",
+      "at once",
+      [arch],
+      "gather_facts: true",
+      { request: { gathersExplicitly: true } },
+    ],
+    ["at once for a cache", "at once", [], "", { request: { factCache } }],
+    ["at once if the inventory names one", "at once", [], "", { inventory: "a x='{{ ansible_fqdn }}'\n" }],
+    ["at once if a role is given one", "at once", [], "roles: [plain, {role: r, x: ansible_fqdn}]", role({})],
+    [
+      "at once if a role's defaults name one",
+      "at once",
+      [],
+      roles,
+      role({ "defaults/main.yml": "x: ansible_fqdn" }),
+    ],
+    [
+      "at once if a role's template does",
+      "at once",
+      [],
+      roles,
+      role({ "templates/a": "", "templates/d/b": "ansible_fqdn" }),
+    ],
+    ["not for a role that names none", "", [], roles, role({ "templates/a": "x" })],
+  ])("%s", async (_what, expected, tasks, keywords, world = {}) => {
+    expect(when(await onMadeUpHosts(gatheringPlay(tasks, keywords), world))).toBe(expected);
+  });
+
+  test.each<[string, string, string[], string?, string?]>([
+    ["once for two plays", "at once", []],
+    ["again after a change", "at once, later", ["act: "]],
+    ["not again after a minute", "at once", ["pause: {seconds: 59}"]],
+    ["again after more", "at once, later", ["pause: {seconds: 61}"]],
+    ["again if more are wanted", "at once, later", [], "gather_subset: ['!all']"],
+    ["not again if fewer are wanted", "at once", [], "", "gather_subset: ['!all']"],
+    ["again for another user", "at once, later", [], "", "become: true"],
+    [
+      "not again for the login user by another way",
+      "at once",
+      [],
+      "remote_user: me",
+      "remote_user: me, become: true, become_user: me",
+    ],
+  ])("%s", async (_what, expected, tasks, one = "", other = "") => {
+    const ran = await onMadeUpHosts(gatheringPlay([arch, ...tasks], one) + gatheringPlay([arch], other));
+    expect([when(ran), ...shown(ran)]).toEqual([expected, "a: of-a", "a: of-a"]);
+  });
+
+  test("by the user whom the play becomes, with its environment", async () => {
+    const who = [say("ansible_user_id ~ ansible_env.X | default('')")];
+    const ran = await onMadeUpHosts(
+      gatheringPlay(who, "become: true, become_user: ann, environment: {X: '!'}") + gatheringPlay(who),
+    );
+    expect(shown(ran)).toEqual(["a: ann!", "a: me"]);
+  });
+
+  test.each(["nothing", "ansible_user_id"])(
+    "by the login user if the play becomes {{ %s }}",
+    async (name) => {
+      const ran = await onMadeUpHosts(gatheringPlay([arch], `become: true, become_user: "{{ ${name} }}"`));
+      expect(ran.gatherings.map(({ user }) => user)).toEqual(["me"]);
+    },
+  );
+
+  test.each([
+    ["gather_subset: ['!all', network], gather_timeout: 7", "network", 7000],
+    ["gather_subset: '!all, virtual', gather_timeout: 0", "virtual", 120_000],
+    ["module_defaults: {setup: {gather_subset: ['!all', network], gather_timeout: 7}}", "network", 7000],
+  ])("as the play says: %s", async (keywords, kind, timeoutMs) => {
+    const { gatherings } = await onMadeUpHosts(gatheringPlay([arch], keywords));
+    expect(gatherings.map(({ kinds, frame }) => [kinds.split(" ").sort(), frame.timeoutMs])).toEqual([
+      [["local", kind], timeoutMs],
+    ]);
+  });
+
+  test("never of a kind that does not exist", async () => {
+    const ofPlay = await onMadeUpHosts(gatheringPlay([arch], "gather_subset: netwrok")).then(
+      ({ summary }) => summary.stopped,
+      String,
+    );
+    const ofTask = failures(await runTasks([`setup: {gather_subset: "{{ 'netwrok' }}"}`]));
+    expect([ofPlay, ...ofTask]).toEqual([
+      expect.stringContaining("netwrok"),
+      expect.stringContaining("netwrok"),
+    ]);
+  });
+});
+
+describe("setup", () => {
+  test.each([
+    ["ansible_arch*", ["ansible_architecture"]],
+    ["[architecture, module_setup, '']", ["ansible_architecture", "module_setup"]],
+  ])("with the filter %s registers %j", async (filter, names) => {
+    const ran = await runTasks([`setup: {filter: ${filter}}`, arch]);
+    expect([Object.keys(endings(ran)[0]?.result["ansible_facts"] ?? {}), shown(ran)]).toEqual([
+      names,
+      ["a: of-a"],
+    ]);
+  });
+
+  test.each(["'*'", "''"])("with the filter %s registers all", async (filter) => {
+    const [all, filtered] = endings(await runTasks(["setup: ", `setup: {filter: [${filter}]}`]));
+    expect(filtered?.result).toEqual(all?.result);
+  });
+
+  test.each([
+    ["setup: ", "later"],
+    ["setup: {filter: user_id}", "later, later"],
+  ])("after %s, a fact that is touched makes it %j", async (task, expected) => {
+    const ran = await onMadeUpHosts(gatheringPlay([task, hidden]));
+    expect([when(ran), ...shown(ran)]).toEqual([expected, "a: of-a"]);
+  });
+
+  test("lets the play read the files that are named after facts", async () => {
+    const text = play(["setup: ", say("x")], `vars_files: ["{{ ansible_architecture }}.yml"]`);
+    expect(shown(await onMadeUpHosts(text, { files: { "of-a.yml": "x: read" } }))).toEqual(["a: read"]);
+  });
+
+  test.each([
+    ["delegate_to: b", "of-b -"],
+    ["delegate_to: b, delegate_facts: true", "- of-b"],
+    ["delegate_to: a, delegate_facts: true", "of-a -"],
+    ["run_once: true, delegate_facts: true", "of-a -"],
+  ])("with %s, a and b know %j", async (keywords, known) => {
+    const [a, b] = ["a", "b"].map((host) => `(hostvars.${host}.ansible_architecture | default('-'))`);
+    const ran = await runTasks([`setup: , ${keywords}`, say(`${a} ~ ' ' ~ ${b}`)], {
+      inventory: "a\nb\n",
+      request: { limit: ["a"] },
+    });
+    expect(shown(ran)).toEqual([`a: ${known}`]);
+  });
+});
+
+test.each<[string, JsonObject | undefined, unknown[]]>([
+  ["set_fact: {x: 1, ansible_y: 2, cacheable: true}", undefined, [{ x: 1, ansible_y: 2 }]],
+  ["set_fact: {x: 1}", undefined, []],
+  ["put: {result: {ansible_facts: {ansible_y: 2}}}", undefined, [{ ansible_y: 2 }]],
+  ["debug: ", { ansible_y: 2 }, []],
+  ["meta: clear_facts", { ansible_y: 2 }, [undefined]],
+])("after %s a cache that had %j is given %j", async (task, had, expected) => {
+  const written: unknown[] = [];
+  const factCache = { read: () => had, write: (_host: string, facts: unknown) => void written.push(facts) };
+  await runTasks([task], { request: { factCache } });
+  expect(written).toEqual(expected);
+});
+
+describe("include_vars", () => {
+  const files = {
+    "v.yml": "m: {b: '{{ 1 + 1 }}'}\nlate: '{{ nothing }}'\n",
+    "d/a.yml": "a: 1",
+    "d/b.yml": "b: 1",
+    "d/e/c.yml": "c: 1",
+    "d/e/f/d.yml": "d: 1",
+  };
+  const read = (args: string, expression = "0") =>
+    runTasks([`include_vars: ${args}`, say(expression)], { files }, "vars: {m: {a: 1}}");
+
+  test.each([
+    ["v.yml", { m: { b: "2" }, late: null }],
+    ["{file: d/a.yml, name: n}", { n: { a: 1 } }],
+    ["{dir: d}", { a: 1, b: 1, c: 1, d: 1 }],
+    ["{dir: d, depth: 2}", { a: 1, b: 1, c: 1 }],
+    ["{dir: d, files_matching: '^[ac]'}", { a: 1, c: 1 }],
+    ["{dir: d, ignore_files: [a.yml, c.yml]}", { b: 1, d: 1 }],
+  ])("%s registers %j", async (args, facts) => {
+    expect(endings(await read(args))[0]?.result["ansible_facts"]).toEqual(facts);
+  });
+
+  test.each([
+    ["v.yml", "m | sort | join", "b"],
+    ["{file: v.yml, hash_behaviour: merge}", "m | sort | join", "ab"],
+    ["{file: d/a.yml, name: n}", "n.a ~ (a is defined)", "1False"],
+  ])("after %s, %s is %j", async (args, expression, value) => {
+    expect(shown(await read(args, expression))).toEqual([`a: ${value}`]);
+  });
+
+  test("tells of a missing file in Ansible's words", async () => {
+    expect(endings(await read("none.yml"))[0]?.result).toMatchObject({
+      message: "Could not find or access 'none.yml' on the Ansible Controller.",
+      ansible_included_var_files: [],
+    });
+  });
+});
+
+test.each([
+  ["name: t, tags: [x, '{{ 1 }}']", { name: "t", tags: ["x", "{{ 1 }}"] }],
+  ["", { name: "", tags: [] }],
+])(
+  "a rescue is told of the task {%s}, and what cannot be rendered stays as it is written",
+  async (keywords, told) => {
+    const args = { msg: "{{ nothing ~ lookup('pipe', 'true') }}" };
+    const ran = await runTasks([
+      `block: [{fail: ${JSON.stringify(args)}, ${keywords}}], rescue: [{debug: {var: ansible_failed_task}}]`,
+    ]);
+    expect(endings(ran)[1]?.result["ansible_failed_task"]).toMatchObject({ ...told, args });
+  },
+);

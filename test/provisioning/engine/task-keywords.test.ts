@@ -1,0 +1,274 @@
+/** What a module is told of its task, and what has to do with time: jobs, timeouts, retries and pauses. */
+import { describe, expect, test } from "vitest";
+import { z } from "zod";
+import type { JsonObject } from "../../../src/base/json.ts";
+import type { ControllerModule, Module } from "../../../src/provisioning/module-kit/module.ts";
+import { endings, madeUp, runTasks, statuses, type World } from "../../support/made-up-hosts.ts";
+import { failures, shown } from "../../support/run-playbook.ts";
+
+const first = async (...call: Parameters<typeof runTasks>) => endings(await runTasks(...call))[0];
+const ok = { changed: false, failed: false };
+
+describe("arguments", () => {
+  const echo = madeUp({ result: (_found, _outcome, args) => ({ args: args as JsonObject }) });
+
+  test.each([
+    ["echo: {a: 1}", "echo: {a: 0, b: 0}", { a: 1, b: 0 }],
+    ["echo: {a: '{{ omit }}'}", "echo: {a: 0, b: 0}", { b: 0 }],
+    [`echo: , args: "{{ {'a': omit, 'b': 1} }}"`, "", { b: 1 }],
+    ["echo: , module_defaults: {echo: {a: 1}}", "echo: {a: 0, b: 0}", { a: 1 }],
+    ["echo: ", "put: {a: 0}", {}],
+    ["echo: ", "ansible.builtin.echo: {a: 0}", { a: 0 }],
+    ["echo: ", "echo: {a: 1}, group/of_echo: {a: 0, b: 0}, group/of_put: {c: 0}", { a: 1, b: 0 }],
+    [`echo: {"{{ 'a' }}b": 1, c: 2}`, "", { ab: 1, c: 2 }],
+  ])("%s with the defaults {%s} gets %j", async (task, defaults, args) => {
+    const ended = await first([task], { modules: { echo } }, `module_defaults: {${defaults}}`);
+    expect(ended?.result["args"]).toEqual(args);
+  });
+
+  const strict = madeUp({
+    args: z
+      .strictObject({ path: z.string("is no text").optional(), add: z.string().optional() })
+      .refine(({ add }) => add !== "x", { message: "they do not fit", params: { fix: "try y" } }),
+  });
+  test.each([
+    [
+      "strict: {add: y,\n   path: [1]}",
+      { code: "bad-argument", state: 'argument "path" of "strict" is no text', span: { line: 3 } },
+    ],
+    ["strict: {odd: 1}", { code: "unknown-argument", state: 'module "strict" has no argument "odd"' }],
+    ["strict: {add: x}", { code: "bad-argument", state: "they do not fit", fix: "try y", span: { line: 2 } }],
+    [`strict: , args: "{{ [1] }}"`, { code: "bad-argument", state: "they are [1]" }],
+  ])("%j is refused", async (task, error) => {
+    expect((await first([task], { modules: { strict } }))?.failure?.error).toMatchObject(error);
+  });
+
+  test("a password among them is masked from then on", async () => {
+    const secrets = new Set<string>();
+    await runTasks(["uri: {url: 'http://localhost', url_password: sesame-open}"], {
+      request: { secrets, check: true },
+    });
+    expect([...secrets]).toEqual(["sesame-open"]);
+  });
+});
+
+describe("a module is told where and how it runs", () => {
+  const result: Module["result"] = (_found, _outcome, _args, { call }) => ({
+    told: `${call?.target} from ${call?.startsOn()}${call?.isLocal() ? " local" : ""}${call?.noLog ? " hidden" : ""}${call?.isJob ? " job" : ""}`,
+    variables: [call?.variable("x") ?? null, call?.variable("ansible_python_interpreter") ?? null],
+  });
+  const modules = {
+    here: madeUp({ result } as object),
+    sync: madeUp({ result, startsOnDelegate: true } as object),
+  };
+  const inventory = "a x=1\nb x=2 ansible_python_interpreter=/p\nl ansible_connection=local\n";
+  const call = (task: string, host = "a") =>
+    runTasks([task], { modules, inventory, request: { limit: [host] } });
+
+  test.each([
+    ["here: ", "a", "a from controller", undefined],
+    ["here: , delegate_to: a", "a", "a from controller", undefined],
+    ["here: , delegate_to: b", "a", "b from controller", "b"],
+    ["here: ", "l", "l from host local", undefined],
+    ["sync: , delegate_to: a", "a", "a from host", undefined],
+    ["sync: , delegate_to: b", "a", "a from other", undefined],
+    ["sync: , delegate_to: l", "a", "a from controller", undefined],
+  ])("%s on %s: %s", async (task, host, told, delegatedTo) => {
+    const ran = await call(task, host);
+    expect(endings(ran)).toMatchObject([{ result: { told }, delegatedTo }]);
+    expect(ran.messages.map((message) => [message.host, message.rsyncFrom !== undefined])).toEqual([
+      [told[0], task.startsWith("sync")],
+    ]);
+  });
+
+  test.each([
+    ["here: ", [1, null]],
+    ["here: , delegate_to: b", [2, "/p"]],
+  ])("%s sees the variables %j of the host that it acts on", async (task, variables) => {
+    expect(endings(await call(task))[0]?.result["variables"]).toEqual(variables);
+  });
+});
+
+describe("an action plugin", () => {
+  const plugin: ControllerModule<JsonObject> = {
+    kind: "controller",
+    name: "plugin",
+    summary: "",
+    example: "",
+    judgesItself: true,
+    args: z.looseObject({}) as z.ZodType<JsonObject>,
+    run: (result) =>
+      result["twice"] === undefined
+        ? { result, changed: result["changed"] === true, failed: result["failed"] === true }
+        : { result: {}, onHost: { module: madeUp(), goOn: (got) => ({ result: { got } }) } },
+  };
+  const modules = { plugin };
+
+  test.each([
+    ["plugin: {skipped: true}", true, "skipped ok"],
+    ["plugin: {}", true, "ok ok"],
+    ["plugin: {changed: true}", false, "changed failed"],
+    ["plugin: {changed: true}", true, "would-change unsure"],
+    ["plugin: {changed: true, failed: true}, ignore_errors: true", true, "ignored failed"],
+  ])("%s in check mode %s, and who needs more of its result: %s", async (task, check, ended) => {
+    const tasks = [`${task}, register: r`, "debug: {msg: '{{ r.changed and r.more }}'}"];
+    expect(statuses(await runTasks(tasks, { modules, request: { check } }))).toBe(ended);
+  });
+
+  test.each([
+    [true, [{ path: "", before: "1", after: "2" }]],
+    [false, []],
+  ])("with diff: %s shows %j", async (diff, diffs) => {
+    const task = `plugin: {diff: {before: "1", after: "2"}}, diff: ${diff}`;
+    expect((await first([task], { modules }))?.diffs).toEqual(diffs);
+  });
+
+  test("goes on with what a module did on the host, unless that failed", async () => {
+    const task = ["plugin: {twice: 1}"];
+    expect((await first(task, { modules }))?.result).toEqual({ ...ok, got: { ...ok, changed: true } });
+    expect(failures(await runTasks(task, { modules, fares: { true: { ok: false } } }))).toEqual([
+      "Cannot true",
+    ]);
+  });
+});
+
+describe("async", () => {
+  const id = "j1010.123456789";
+  const fares = { "start job": { stdout: Buffer.from("/jobs/j") } };
+  const started = { changed: true, failed: false, started: 1, finished: 0 };
+  const folder = "make the folder of jobs";
+
+  test.each<[string, string, object]>([
+    [
+      "act: , async: 5",
+      `${folder}, true`,
+      { ...started, finished: 1, ansible_job_id: id, results_file: `~/.ansible_async/${id}` },
+    ],
+    ["put: , async: 5, poll: 0", `${folder}, true`, { ...started, ansible_job_id: id, results_file: "" }],
+    [
+      "command: x, async: 5, poll: 0",
+      `start job ${id}`,
+      { ...started, ansible_job_id: id, results_file: "/jobs/j" },
+    ],
+    [
+      "theirs: {run: [x, y, z], plan: {unchanged: true}}, async: 5, poll: 0",
+      `x, y, start job ${id}m`,
+      { ...started, ansible_job_id: `${id}m`, results_file: "/jobs/j" },
+    ],
+  ])("%s takes the steps %j", async (task, steps, result) => {
+    const ran = await runTasks([task], { fares });
+    expect([ran.acts, endings(ran)[0]?.result]).toEqual([[steps], result]);
+    expect(ran.messages.at(-1)).toMatchObject({ stepTimeoutMs: 5000, deadline: undefined });
+  });
+
+  test.each(["debug: ", "copy: {content: x, dest: /x}"])("is not for %s", async (task) => {
+    expect((await first([`${task}, async: 5`]))?.result["msg"]).toBe("async is not supported for this task.");
+  });
+
+  test("check mode starts no job", async () => {
+    const ended = await first(["put: , async: 5, poll: 0"], { request: { check: true } });
+    expect([ended?.status, ended?.result]).toEqual(["would-change", { changed: true, failed: false }]);
+  });
+
+  test("the result of what was done at once is kept for async_status", async () => {
+    const tasks = ["put: {result: {x: 1}}, async: 5, poll: 0", `async_status: {jid: ${id}}`];
+    const ran = await runTasks(tasks);
+    expect(endings(ran)[1]?.result).toEqual({ ...started, finished: 1, ansible_job_id: id, x: 1 });
+    expect(ran.trips).toHaveLength(1);
+  });
+
+  const job = "theirs: , async: 5, poll: 0";
+  const [beside, alone] = [["ask /1", "ask /1", "ask /2"], ["ask /1 | ahead /1 /2"]];
+  const status = (finished: number) => `status: {jid: j, result: {finished: ${finished}}}`;
+  test.each([
+    [[job], beside],
+    [[job, status(0)], beside],
+    [[job, "look: {result: {finished: 1}}"], beside],
+    [[job, status(1)], alone],
+    [["theirs: {plan: {steps: []}}, async: 5, poll: 0"], alone],
+  ])("after %j the host is asked %j", async (tasks, trips) => {
+    const modules = { status: madeUp({ name: "async_status", plan: () => ({ steps: [], diffs: [] }) }) };
+    const ran = await runTasks([...tasks, ...[1, 1, 2].map((at) => `look: {path: /${at}}`)], { modules });
+    expect(ran.trips.filter((trip) => trip.startsWith("ask"))).toEqual(trips);
+  });
+});
+
+describe("time", () => {
+  const fares = { x: { ok: false, timedOut: true } };
+  const over = (task: string, period: number) => ({
+    changed: false,
+    failed: true,
+    msg: `The ${task} action failed to execute in the expected time frame (${period}) and was terminated`,
+    timedout: { period },
+  });
+
+  test.each<[string, object]>([
+    ["act: {run: [y, x]}, timeout: 7", over("act", 7)],
+    ["pause: {seconds: 8}, timeout: 7", over("pause", 7)],
+    ["look: {plan: {again: true, waitMs: 3600000}}, timeout: 0.001", over("look", 0.001)],
+    [
+      "act: {run: [x]}, async: 7",
+      { failed: true, finished: 0, msg: "async task did not complete within the requested time - 7s" },
+    ],
+    ["pause: {seconds: 7}, timeout: 7", { failed: false }],
+  ])("%s registers %j", async (task, result) => {
+    expect((await first([task], { fares }))?.result).toMatchObject(result);
+  });
+
+  test.each([
+    ["", 14 * 24 * 3600 * 1000, false],
+    ["timeout: 0", 14 * 24 * 3600 * 1000, false],
+    ["timeout: 700", 700_000, true],
+  ])("with %j a step may take %d ms", async (keywords, stepTimeoutMs, hasDeadline) => {
+    const before = performance.now();
+    const [message] = (await runTasks([`act: , ${keywords}`])).messages;
+    expect([message?.stepTimeoutMs, (message?.deadline ?? 0) >= before + 700_000]).toEqual([
+      stepTimeoutMs,
+      hasDeadline,
+    ]);
+  });
+
+  test.each<[string, string[], World?]>([
+    ["debug: , until: false", ["pause 5000", "pause 5000", "pause 5000"]],
+    ["debug: , until: false, retries: 1, delay: 2", ["pause 2000"]],
+    ["debug: , loop: [1, 2, 3], loop_control: {pause: 2}", ["pause 2000", "pause 2000"]],
+    ["pause: {seconds: 8}, timeout: 7", ["pause 7000"]],
+    ["pause: {minutes: 2}", ["pause 120000"], { inventory: "a\nb\n" }],
+    ["pause: {seconds: 2, prompt: p}", ["pause 2000"]],
+    ["wait_for_connection: {timeout: 2}", ["pause 1000", "pause 1000", "pause 1000"], { isDown: () => true }],
+    ["wait_for_connection: , timeout: 1", ["pause 1000", "pause 1000"], { isDown: () => true }],
+    ["wait_for_connection: ", ["pause 1000"], { isDown: (_host, nowMs) => nowMs < 2000 }],
+  ])("%s waits %j", async (task, pauses, world = {}) => {
+    expect((await runTasks([task], world)).trips.filter((trip) => trip.startsWith("pause"))).toEqual(pauses);
+  });
+
+  test("between two attempts it is told how many are left", async () => {
+    const { events } = await runTasks(["debug: , until: false, retries: 1, delay: 2"]);
+    expect(events.filter(({ type }) => type === "task-progress")).toMatchObject([
+      { what: "attempt 1 of 2 was not enough, waiting 2 s" },
+    ]);
+  });
+
+  test.each([
+    ["{seconds: 90}", "Paused for 90.0 seconds", 90, []],
+    ["{minutes: 2, prompt: wait}", "Paused for 2.0 minutes", 120, ["a: wait"]],
+  ])("pause: %s registers %j", async (args, stdout, delta, said) => {
+    const ran = await runTasks([`pause: ${args}`]);
+    expect([endings(ran)[0]?.result, shown(ran)]).toMatchObject([{ stdout, delta, user_input: "" }, said]);
+  });
+
+  test("a pause asks each time that it is come to, and hides what is not to be echoed", async () => {
+    const asked: unknown[] = [];
+    const prompt = async (...question: unknown[]) => String(asked.push(question));
+    const ran = await runTasks(
+      ["pause: {prompt: word, echo: false}"],
+      { inventory: "a\nb\n", request: { prompt } },
+      "serial: 1",
+    );
+    expect(asked).toEqual([
+      ["word: ", true],
+      ["word: ", true],
+    ]);
+    expect(endings(ran).map(({ result }) => result["user_input"])).toEqual(["1", "2"]);
+  });
+});

@@ -1,0 +1,126 @@
+/** Tasks that do not come to their end: in check mode, at an interrupt, and when the connection is lost. */
+import { describe, expect, test } from "vitest";
+import { endings, runTasks, statuses, type World } from "../../support/made-up-hosts.ts";
+import { failures, outcomes } from "../../support/run-playbook.ts";
+
+const put = "put: {path: /a}";
+const look = "look: {path: /a}";
+const fails = "put: {path: /b, plan: {fail: never}}";
+const breaks = { ok: false };
+
+describe("check mode", () => {
+  const unmade = "act: , register: r";
+  const never = "act: , register: n, changed_when: false";
+
+  test.each<[string[], string, World?]>([
+    [[look, put, look], "ok would-change unsure"],
+    [[put, put], "would-change would-change"],
+    [[fails], "failed"],
+    [[put, fails], "would-change unsure"],
+    [[put, `${fails}, check_mode: false`], "would-change failed"],
+    [[put, "put: {run: [x], plan: {unchanged: true}}"], "would-change failed", { fares: { x: breaks } }],
+    [[`${put}, check_mode: false`, look], "changed ok"],
+    [[`${put}, check_mode: true`, look], "would-change ok"],
+    [[`${put}, check_mode: "{{ ansible_check_mode }}"`, look], "would-change unsure"],
+    [
+      [`${put}, when: "inventory_hostname == 'a'", throttle: 1`, look],
+      "would-change skipped unsure unsure",
+      { inventory: "a ansible_host=m\nb ansible_host=m\n" },
+    ],
+    [["far: {plan: {skip: s}}, register: r", "debug: {msg: '{{ r.status }}'}"], "skipped unsure"],
+    [
+      ["far: {plan: {skip: s}}, register: r, check_mode: true", "debug: {msg: '{{ r.status }}'}"],
+      "skipped failed",
+    ],
+    [["far: , register: r", "debug: {msg: '{{ r.status }}'}"], "ok failed"],
+    [["look: {plan: {skip: s}}, register: r", "debug: {msg: '{{ r.status }}'}"], "skipped failed"],
+    [["far: {plan: {skip: s}}, until: false"], "skipped"],
+    [
+      [unmade, "debug: , when: r.rc == 0", "debug: , when: not r.changed", "debug: , when: false"],
+      "would-change unsure unsure skipped",
+    ],
+    [
+      [unmade, `${put}, when: r.changed`, "debug: , when: r.changed", put],
+      "would-change unsure ok would-change",
+    ],
+    [
+      [unmade, "debug: , loop: '{{ r.stdout_lines }}'", "debug: {msg: '{{ r.rc }}'}, loop: [1, 2]"],
+      "would-change unsure unsure unsure unsure",
+    ],
+    [[unmade, "debug: , loop: [1], loop_control: {label: '{{ r.rc }}'}"], "would-change ok ok"],
+    [[unmade, "debug: , failed_when: r.rc"], "would-change unsure"],
+    [[unmade, "copy: {src: none, dest: /x}"], "would-change failed"],
+    [[unmade, "debug: , register: r", "debug: , when: r.rc"], "would-change ok failed"],
+    [[never, "debug: , when: n.changed", "debug: , when: n is changed"], "unsure skipped skipped"],
+    [[never, "debug: , when: n.changed or n.failed"], "unsure unsure"],
+    [[never, unmade, "debug: , when: n.changed or not r.changed"], "unsure would-change unsure"],
+    [[never, "act: , register: n", "debug: , when: not n.changed"], "unsure would-change unsure"],
+    [[put, `${look}, register: r`, "debug: , when: r.changed"], "would-change unsure unsure"],
+    [[`${unmade}, changed_when: r.rc == 1`], "would-change"],
+    [["put: {result: {rc: 1}}, register: r, failed_when: r.rc"], "failed"],
+    [["act: , failed_when: true"], "failed"],
+    [[`${put}, until: false`], "would-change"],
+    [[`${look}, until: false`], "failed"],
+    [[put, "debug: , until: false"], "would-change unsure"],
+  ])("%j end %s", async (tasks, ended, world = {}) => {
+    expect(statuses(await runTasks(tasks, { ...world, request: { check: true } }))).toBe(ended);
+  });
+
+  const unsure = { changed: false, failed: false };
+  test.each<[string, object]>([
+    ["act: {result: {rc: 0}}", { changed: true, failed: false }],
+    [never, unsure],
+    [fails, { ...unsure, msg: "cannot be told without the changes before it: never" }],
+    [
+      "fail: , until: false",
+      { ...unsure, attempts: 1, msg: "would wait here for what the changes before it bring about" },
+    ],
+    [
+      "debug: , when: r.rc",
+      { ...unsure, skipped: true, msg: "would depend on the result of r, which check mode did not make" },
+    ],
+    [
+      "debug: , loop: '{{ r.rc }}'",
+      { ...unsure, skipped: true, msg: "would depend on the result of r, s, which check mode did not make" },
+    ],
+  ])("behind changes that were not made, %s takes no step and registers %j", async (task, result) => {
+    const ran = await runTasks([unmade, "act: , register: s", task], { request: { check: true } });
+    expect([ran.acts, endings(ran).at(-1)?.result]).toEqual([[], result]);
+  });
+});
+
+describe("on its way", () => {
+  test("a step that an interrupt has ended is told so, and no rescue runs", async () => {
+    const stop = new AbortController();
+    const ran = await runTasks(["block: [{name: t, act: {run: [x]}, until: false}], rescue: [{debug: }]"], {
+      fares: { x: breaks },
+      signal: stop.signal,
+      onEvent: ({ type }) => (type === "task-progress" ? stop.abort() : undefined),
+    });
+    expect([...ran.trips, ...outcomes(ran), ...failures(ran)]).toEqual([
+      "x",
+      "t a failed",
+      "interrupted: it was ended on the host",
+    ]);
+  });
+
+  test.each([
+    ["act: ", "skipped"],
+    ["act: , loop: [1, 2]", "skipped skipped"],
+  ])("%s whose connection an interrupt has closed is no failure", async (task, ended) => {
+    const stop = new AbortController();
+    const onEvent: World["onEvent"] = ({ type }) => (type === "task-progress" ? stop.abort() : undefined);
+    expect(statuses(await runTasks([task], { losses: { 0: "unsent" }, signal: stop.signal, onEvent }))).toBe(
+      ended,
+    );
+  });
+
+  test.each<[string, "unsent" | "unanswered", string, string[]]>([
+    [put, "unanswered", "changed", ["write /a"]],
+    [put, "unsent", "changed", ["write /a"]],
+    ["act: ", "unanswered", "unreachable", []],
+    ["put: {plan: {leavesNoTrace: true}}", "unanswered", "unreachable", []],
+  ])("%s, %s, is %s", async (task, how, status, steps) => {
+    expect(endings(await runTasks([task], { losses: { 0: how } }))[0]).toMatchObject({ status, steps });
+  });
+});

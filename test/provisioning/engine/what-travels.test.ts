@@ -1,0 +1,370 @@
+/** What leaves for a host in which message: questions of later tasks, steps of later items, and notes of handlers. */
+import { describe, expect, test } from "vitest";
+import { endings, madeUp, runTasks, statuses, type Wish, type World } from "../../support/made-up-hosts.ts";
+import { failures, shown } from "../../support/run-playbook.ts";
+
+const look = (path: string | number): string => `look: {path: "/${path}"}`;
+const each = (items: readonly unknown[], module = "put"): string =>
+  `${module}: , args: "{{ item }}", loop: ${JSON.stringify(items)}`;
+const at = (...names: readonly (string | number)[]): Wish[] => names.map((name) => ({ path: `/${name}` }));
+const oneByOne = { request: { askAhead: false } };
+
+describe("the first message asks for the tasks of the play", () => {
+  const acts = "it is executed every time, so what follows is asked after it";
+  const notYet = '"r" is not known before its turn';
+  const names = "which names it sets is not known before its turn";
+  const brings = "what it brings is not known before its turn";
+  const usesR = look("{{ r | length }}");
+  const modules = {
+    home: madeUp({ ask: (_args, { facts }) => [{ of: "path", path: facts.base.home, want: [] }] }),
+  };
+
+  test.each<[string[], string, ...string[]]>([
+    [[look("b")], "/b /z"],
+    [[look("a")], "/z"],
+    [[`${look("a")}, become: true, become_user: ann`], "/a(ann) /z"],
+    [[each(at("b", "c"), "look")], "/b /c /z"],
+    [[`${each(at("b", "c"), "look")}, when: "item.path != '/b'"`], "/c /z"],
+    [[`${look("b")}, when: false`], "/z"],
+    [[`${look("b")}, tags: never`], "/z"],
+    [[`${look("b")}, until: true`], "/z"],
+    [[`${look("b")}, async: 5`], "/z"],
+    [[`${look("b")}, delegate_to: a`], "/z"],
+    [[`${each(at("b"), "look")}, run_once: true`], "/z"],
+    [[`${look("b")}, timeout: 19`], "/z"],
+    [[`${look("b")}, timeout: 20`], "/b /z"],
+    [["far: {path: /b}"], "/z"],
+    [["look: {asks: [{of: script, sh: x, args: [], atItsTurn: true}]}"], "/z"],
+    [["home: "], "/z"],
+    [[look("{{ nothing }}")], "/z"],
+    [[`${look("b")}, when: nothing`], "/z"],
+    [["act: "], "", acts],
+    [["act: , until: true"], "", acts],
+    [["act: , loop: [1, 2]"], "", acts],
+    [["act: , loop: [1], run_once: true, when: false"], "", acts],
+    [["act: , when: false"], "/z"],
+    [["act: {path: /b}"], "/b /z"],
+    [["theirs: {path: /b}"], "/b", acts],
+    [[`${look("a")}, register: r`, usesR], "/z", notYet],
+    [[`${look("a")}, register: r, when: false`, usesR], "/z", notYet],
+    [[`${look("a")}, register: r, until: true`, usesR], "/z", notYet],
+    [["debug: , register: r", "act: , when: r.changed"], "/z", notYet],
+    [["debug: , register: r", "act: {result: '{{ r }}'}"], "", notYet, acts],
+    [["set_fact: {r: x}", usesR], "/z", notYet],
+    [[`set_fact: {"{{ 'r' }}": x, s: y}`], "", names],
+    [[`set_fact: , args: "{{ {'r': 1} }}"`], "", names],
+    [["assert: {that: true}"], "/z"],
+    [["group_by: {key: g}"], "", 'what follows waits for "group_by"'],
+    [["meta: noop"], "/z"],
+    [["meta: flush_handlers"], "/z"],
+    [["meta: clear_facts"], "", 'what follows waits for "meta: clear_facts"'],
+    [["include_tasks: none.yml"], "", brings],
+    [["include_tasks: none.yml, when: false"], "/z"],
+    [["include_tasks: none.yml, when: false, loop: [1]"], "", brings],
+    [["include_tasks: none.yml, when: nothing"], ""],
+  ])("with %j between /a and /z it goes on to %j", async (tasks, paths, ...reasons) => {
+    const world = { modules, files: { "none.yml": "[]" } };
+    const { trips, events } = await runTasks([look("a"), ...tasks, look("z")], world);
+    expect([
+      trips[0],
+      ...events.flatMap((event) => (event.type === "barrier" ? [event.reason] : [])),
+    ]).toEqual([`ahead /a ${paths}`.trim(), ...reasons]);
+  });
+});
+
+describe("later messages", () => {
+  const five = [1, 2, 3, 4, 5];
+  const notifies = "put: {path: /a}, notify: h";
+  const http = (...methods: string[]) =>
+    `far: {asks: ${JSON.stringify(methods.map((method) => ({ of: "http", request: { method } })))}}`;
+
+  test.each<[string, string[], World, string[]]>([
+    ["are none on a host that is right", five.map(look), {}, ["ahead /1 /2 /3 /4 /5"]],
+    ["ask task by task if nothing is to be asked ahead", [look(1), look(2)], oneByOne, ["ask /1", "ask /2"]],
+    [
+      "look at so many tasks",
+      five.map(look),
+      { limits: { aheadTasks: 3 } },
+      ["ahead /1 /2 /3", "ask /4 | ahead /5"],
+    ],
+    [
+      "hold so many questions",
+      five.map(look),
+      { limits: { aheadQuestions: 2 } },
+      ["ahead /1 /2", "ask /3 | ahead /4 /5"],
+    ],
+    [
+      "look at so many items, and at no task behind a loop that is not done",
+      [each(at(...five, 6), "look"), look("z")],
+      { limits: { aheadLoopItems: 2 } },
+      ["ahead /1 /2", "ask /3 | ahead /4 /5", "ask /6 | ahead /z"],
+    ],
+    [
+      "take a short look when they carry steps, and ask again what was known",
+      ["put: {path: /a}", ...five.map(look)],
+      { limits: { aheadTasksWhileChanging: 1 } },
+      ["ahead /a /1 /2 /3 /4 /5", "write /a | ahead /1", "ask /2 | ahead /3 /4 /5"],
+    ],
+    [
+      "look as many items ahead as a bulk may take",
+      [each(at(...five, 6))],
+      { limits: { aheadTasksWhileChanging: 1, bulkItems: 2 } },
+      [
+        "ahead /1 /2 /3 /4 /5 /6",
+        "write /1 + /2 by file + /3 by file | ahead /4 /5",
+        "write /4 + /5 by file | ahead /6",
+        "write /6",
+      ],
+    ],
+    [
+      "look at few tasks behind a bulk",
+      [each(at("a", "b")), look(1), look(2)],
+      { limits: { aheadTasksWhileChanging: 1 } },
+      ["ahead /a /b /1 /2", "write /a + /b by file | ahead /1", "ask /2"],
+    ],
+    [
+      "look at few items where these do not travel together",
+      [`${each(at(1, 2, 3))}, retries: 1`],
+      { limits: { aheadTasksWhileChanging: 1 } },
+      ["ahead /1 /2 /3", "write /1 | ahead /2", "write /2 | ahead /3", "write /3"],
+    ],
+    [
+      "ask the world anew, but nothing else that is known",
+      ["far: {path: /1}", look(1)],
+      {},
+      ["ahead /1", "ask /1"],
+    ],
+    [
+      "ask all of a task's questions if one is open",
+      [look(1), "look: {path: /1, asks: [/2]}"],
+      oneByOne,
+      ["ask /1", "ask /1 /2"],
+    ],
+    [
+      "do not take an older result for the one that the task at hand will register",
+      ["set_fact: {r: {now: old}}", "put: {path: /a}, register: r", look("{{ r.now }}")],
+      {},
+      ["ahead /a", "write /a | ask /a", "ask /new"],
+    ],
+    [
+      "leave an item that cannot be rendered to its turn",
+      ['put: {path: "/{{ item.x }}"}, loop: [{x: a}, {}]', look("z")],
+      {},
+      ["ahead /a /z", "write /a"],
+    ],
+    [
+      "do not look behind handlers that are due",
+      [notifies, "put: {path: /b}", "meta: flush_handlers", look("z")],
+      {},
+      ["ahead /a /b /z", "write /a | ahead /b /z", "write /b", "ask /z"],
+    ],
+    [
+      "believe nothing after a POST",
+      [http("GET", "POST"), look(1)],
+      {},
+      ["ahead /1", "ask GET POST", "ask /1"],
+    ],
+    ["believe all after a GET", [http("get"), look(1)], {}, ["ahead /1", "ask get"]],
+    ["ask again what was lost", [look(1)], { ...oneByOne, losses: { 0: "unsent" } }, ["ask /1", "ask /1"]],
+    ["never repeat a POST that was lost", [http("POST")], { losses: { 0: "unsent" } }, ["ask POST"]],
+    [
+      "believe nothing after a pause",
+      ["put: {path: /a}", "pause: ", look(1), "pause: ", look(1)],
+      {},
+      ["ahead /a", "write /a", "ask /1", "ask /1"],
+    ],
+  ])("%s", async (_what, tasks, world, trips) => {
+    expect((await runTasks(tasks, world, "handlers: [{name: h, debug: }]")).trips).toEqual(trips);
+  });
+
+  test.each([
+    ["run", ["ask /1", "x, y"]],
+    ["rsync", ["ask /1", "x, y", "ask /1"]],
+  ])("after a step of %s, another machine is asked %j", async (kind, trips) => {
+    const steps = `[{do: run, why: x, argv: []}, {do: ${kind}, why: y, argv: []}]`;
+    const ran = await runTasks(
+      [look(1), `act: {plan: {steps: ${steps}}}, delegate_to: b`, look(1)],
+      oneByOne,
+    );
+    expect(ran.trips).toEqual(trips);
+  });
+});
+
+describe("items of a loop", () => {
+  const [a, b] = [{ path: "/a" }, { path: "/b" }];
+  const mkdir = (path: string): Wish => ({ path, run: [`mkdir -p -- ${path}`] });
+  const add = (...texts: string[]): Wish[] => texts.map((text) => ({ path: "/old", add: text }));
+  const large = (path: string) => ({ path, step: { from: { file: "f", sha256: "", sizeBytes: 5 } } });
+  const paths = { "/old": "0", "/right": "new", "/link": { type: "link" } } as const;
+  const mode = { path: "/old", add: "m", step: { mode: "0600" } };
+
+  test.each<[string, Wish[], string, World["limits"]?]>([
+    ["new files travel together", at("a", "b", "c"), "write /a + /b by file + /c by file"],
+    ["what is right needs nothing", at("a", "right", "c"), "write /a + /right by nothing + /c by file"],
+    [
+      "edits of one file build on each other",
+      add("1", "2", "2"),
+      "write /old + /old by file + /old by others",
+    ],
+    ["programs share a call", [mkdir("/a"), mkdir("/b")], "mkdir -p -- /a + /b by runs"],
+    [
+      "other programs go by themselves",
+      [a, { ...b, run: ["mkdir -p -- /b", "tar x"] }],
+      "write /a + /b by itself",
+    ],
+    ["so does a file that is validated", [a, { ...b, step: { validate: "x" } }], "write /a + /b by itself"],
+    ["and one that nobody has looked at", [a, { ...b, step: { path: "/c" } }], "write /a + /b by itself"],
+    ["a link may be removed", [{ path: "/link", run: ["rm /link"] }, b], "rm /link + /b by file"],
+    [
+      "nothing follows what else is done to a link",
+      [{ path: "/link", run: ["rm x", "chmod x"] }, b],
+      "rm x, chmod x",
+    ],
+    ["nor a write that has seen one", [{ ...a, asks: ["/link"] }, b], "write /a"],
+    ["nor a change of accounts", at("etc/passwd", "b"), "write /etc/passwd"],
+    ["nor a program that may touch anything", [{ ...a, run: ["x"], step: { touches: ["."] } }, b], "x"],
+    ["a change of accounts waits", at("a", "etc/passwd", "c"), "write /a"],
+    ["a program that may touch anything waits", [a, { run: ["x"] }], "write /a"],
+    ["what lies in a new folder waits", [mkdir("/d"), { path: "/d/x" }], "mkdir -p -- /d"],
+    ["who has looked at a changed path waits", [a, { ...b, asks: ["/a"] }], "write /a"],
+    ["who asks more than paths waits", [a, { ...b, asks: [{ of: "unit", name: "u" }] }], "write /a"],
+    ["an edit of a new file waits", [a, { ...a, add: "1" }], "write /a"],
+    ["an edit behind a change of mode waits", [mode, ...add("1")], "write /old"],
+    ["a change of mode behind an edit waits", [...add("1"), mode], "write /old"],
+    ["a program behind an edit waits", [...add("1"), mkdir("/old")], "write /old"],
+    ["a failure waits", [a, { ...b, plan: { fail: "no" } }], "write /a"],
+    ["what is skipped waits", [a, { ...b, plan: { skip: "no" } }], "write /a"],
+    ["what takes rounds waits", [a, { ...b, plan: { again: true } }], "write /a"],
+    ["and takes nothing along", [{ ...a, plan: { again: true } }, b], "write /a"],
+    ["what only prepares waits", [a, { ...b, plan: { unchanged: true } }], "write /a"],
+    ["so many bytes fit", at("a", "b", "c", "d"), "write /a + /b by file + /c by file", { bulkBytes: 6 }],
+    [
+      "of one file the last content counts",
+      add("1", "2", "3", "4"),
+      "write /old + /old by file + /old by file",
+      { bulkBytes: 4 },
+    ],
+    [
+      "but all of them are held",
+      add("1", "2", "3", "4"),
+      "write /old + /old by file + /old by file",
+      { bulkHeldBytes: 7 },
+    ],
+    [
+      "large files count apart",
+      ["/a", "/b", "/c", "/d"].map(large),
+      "write /a + /b by itself + /c by itself",
+      { bulkBytes: 0, bulkStreamedBytes: 10 },
+    ],
+  ])("%s", async (_what, items, first, limits = undefined) => {
+    expect((await runTasks([each(items)], { paths, limits })).acts[0]).toBe(first);
+  });
+
+  const isB = "item.path == '/b'";
+  test.each([
+    ["until: true"],
+    ["retries: 2"],
+    ["loop_control: {pause: 1}"],
+    ["loop_control: {break_when: [false]}"],
+    [`when: "not ${isB}"`],
+    [`when: "not ${isB} or nothing"`],
+    [`register: r, when: "r is not defined"`],
+    [`delegate_to: "{{ 'b' if ${isB} else 'a' }}"`],
+    [`check_mode: "{{ ${isB} }}"`],
+    [`environment: {X: "{{ item.path }}"}`],
+    ["", "act"],
+    ["", "wide"],
+    ["", "reading"],
+  ])("with %j each waits for its turn (%s)", async (keywords, module = "put") => {
+    const modules = { wide: madeUp({ reads: "world" }), reading: madeUp({ readOnly: true }) };
+    const known = each([a, b], "look");
+    const ran = await runTasks([known, `${each([a, b], module)}, ${keywords}`], { modules });
+    expect(ran.acts[0]).toBe("write /a");
+  });
+
+  test("each waits for its turn if nothing is to be asked ahead, though all is known", async () => {
+    expect((await runTasks([each([a, b], "look"), each([a, b])], oneByOne)).acts).toEqual([
+      "write /a",
+      "write /b",
+    ]);
+  });
+
+  test("each registers the file as it has left it", async () => {
+    const say = `debug: {msg: "{{ r.results | map(attribute='now') | join(' ') }}"}`;
+    const ran = await runTasks([`${each([a, ...add("1", "2")])}, register: r`, say], { paths });
+    expect([...ran.trips.slice(1), ...shown(ran)]).toEqual([
+      "write /a + /old by file | ask /a /old | ahead /old",
+      "write /old | ask /old",
+      "a: new 01 012",
+    ]);
+  });
+
+  test("all folders that were looked into or changed must have one name only", async () => {
+    const { messages } = await runTasks([
+      each([
+        { path: "/v/a", asks: ["/w/a"] },
+        { path: "/x/b", asks: ["/y/b"] },
+      ]),
+    ]);
+    expect(messages[0]?.bulk?.guarded).toEqual({ folders: ["/v", "/w", "/x", "/y"], noLinks: [] });
+  });
+
+  test("after one has failed among others, all that are left go alone", async () => {
+    const ran = await runTasks([each(at("a", "b", "c", "d"))], { fares: { "write /b": { ok: false } } });
+    expect(ran.acts.slice(1)).toEqual(["write /b", "write /c", "write /d"]);
+    expect(statuses(ran)).toBe("changed failed changed changed failed");
+  });
+
+  test.each([
+    ["unanswered", 1],
+    ["unsent", 2],
+  ] as const)("whose message was %s are done once, and told as they were", async (how, messages) => {
+    const items = [..."123"].map((append) => ({ path: "/old", append }));
+    const ran = await runTasks([each([...items, ...at("right", "b")])], { paths, losses: { 0: how } });
+    expect([ran.paths["/old"], ran.acts.length]).toEqual(["0123", messages]);
+    expect(statuses(ran)).toBe("changed changed changed ok changed changed");
+  });
+
+  test("that were done ahead of their turn are told after an interrupt, and no others begin", async () => {
+    const stop = new AbortController();
+    const ran = await runTasks([each(at("a", "b", "etc/passwd"))], {
+      signal: stop.signal,
+      onEvent: ({ type }) => (type === "task-host" ? stop.abort() : undefined),
+    });
+    expect(endings(ran).map(({ item }) => item)).toEqual(["/a", "/b", undefined]);
+  });
+});
+
+describe("the note of a handler is on the host before the step that owes it", () => {
+  const handlers = "handlers: [{name: /a, debug: }, {name: /b, debug: }]";
+  const named = (script = ""): string[] =>
+    [...script.matchAll(/"handler":"(.*?)"/g)].map(([, name]) => name ?? "");
+  const notes = async (task: string, world: World = {}) => {
+    const { messages, scripts } = await runTasks([task], world, handlers);
+    return {
+      along: messages
+        .filter(({ steps }) => steps.length > 0)
+        .map(({ before }) => named(before?.[0]?.script).join()),
+      apart: scripts.filter((script) => named(script).length > 0).map((script) => script.split(":")[0]),
+    };
+  };
+  const modules = { reading: madeUp({ readOnly: true }) };
+
+  test.each<[string, string[], string[], World?]>([
+    ["put: {path: /a}, notify: /a", ["/a"], []],
+    ["put: {path: /a}, notify: /a, become: true, become_user: ann", [""], ["me"]],
+    ["put: {path: /a}, notify: /a", ["/a", "/a"], [], { losses: { 0: "unsent" } }],
+    ["put: {path: /a}, notify: /a, changed_when: false", [""], []],
+    ["reading: {path: /a}, notify: /a", [""], [], { modules }],
+    ["reading: {path: /a}, notify: /a, changed_when: true", ["/a"], [], { modules }],
+    [`${each(at("a", "b"))}, notify: "{{ item.path }}"`, ["/a,/b"], []],
+    [`${each(at("a", "b"))}, notify: "{{ item.path }}", changed_when: false`, [""], []],
+  ])("%s", async (task, along, apart, world = {}) => {
+    expect(await notes(task, world)).toEqual({ along, apart });
+  });
+
+  test("no step is taken for a handler that does not exist", async () => {
+    const ran = await runTasks(["put: {path: /a}, notify: none"], {}, handlers);
+    expect([ran.acts, failures(ran)]).toEqual([[], [expect.stringContaining('notify "none"')]]);
+  });
+});

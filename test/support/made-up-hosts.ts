@@ -1,0 +1,295 @@
+/**
+ * The whole engine on hosts that are a table of paths. Messages are carried out as the data that they are, without a shell,
+ * by modules that do what their arguments say. Each message takes 10 ms of a clock that otherwise stands still.
+ */
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { vi } from "vitest";
+import { z } from "zod";
+import { ProvisionError } from "../../src/base/errors.ts";
+import type { JsonObject } from "../../src/base/json.ts";
+import { makeFolder } from "../../src/base/make-folder.ts";
+import { limits } from "../../src/provisioning/engine/api/run-limits.ts";
+import { questionKey } from "../../src/provisioning/engine/machine/answer-store.ts";
+import { Machine } from "../../src/provisioning/engine/machine/machine.ts";
+import type { Message, QuestionBy, Reply } from "../../src/provisioning/engine/machine/message-types.ts";
+import { RunState } from "../../src/provisioning/engine/state/run-state.ts";
+import { baseFactsScript } from "../../src/provisioning/host/base-facts.ts";
+import type { Answer, Answers, PathStat, Question } from "../../src/provisioning/host/question.ts";
+import type { Step, StepResult } from "../../src/provisioning/host/step.ts";
+import type { AnyModule, Module, Plan } from "../../src/provisioning/module-kit/module.ts";
+import { catalogue, loadModule } from "../../src/provisioning/modules/index.ts";
+import { loadPlaybook } from "../../src/provisioning/playbook/load-playbook.ts";
+import type { Become } from "../../src/provisioning/transport/become-methods.ts";
+import type { Frame, Session } from "../../src/provisioning/transport/session.ts";
+import { lostConnection } from "./lost-connections.ts";
+import { newFolder, type PlaybookRun, type PlaybookText, runText } from "./run-playbook.ts";
+
+/** The arguments of a made-up module. */
+export interface Wish {
+  /** It is to hold "new". */
+  readonly path?: string;
+  /** Added to the file instead, unless it is in there. */
+  readonly add?: string;
+  /** Added each time. */
+  readonly append?: string;
+  /** Programs that are run instead, and touch the path. */
+  readonly run?: readonly string[];
+  /** Further paths and questions. */
+  readonly asks?: readonly (string | Question)[];
+  /** These are laid over what the module makes by itself. */
+  readonly step?: object;
+  readonly plan?: Partial<Plan>;
+  readonly result?: JsonObject;
+}
+
+const about = (path: string | Question): Question =>
+  typeof path === "string" ? { of: "path", path, want: ["stat", "content"] } : path;
+const textIn = ([found]: Answers): string =>
+  found?.of === "path" ? Buffer.from(found.value.content ?? []).toString() : "";
+
+function planOf({ path, add, append, run, step, plan }: Wish, answers: Answers): Plan {
+  if (path === undefined || run !== undefined) {
+    const touches = path === undefined ? undefined : [path];
+    const steps = (run ?? ["true"]).map((why) => ({ why, argv: why.split(" "), touches, ...step }));
+    return { steps: steps.map((each) => ({ do: "run", ...each })), diffs: [], ...plan };
+  }
+  const before = textIn(answers);
+  const more = add !== undefined && before.includes(add) ? "" : (add ?? append);
+  const after = more === undefined ? "new" : before + more;
+  if (after === before) return { steps: [], diffs: [], ...plan };
+  const write: Step = { do: "write", why: `write ${path}`, path, from: { bytes: Buffer.from(after) } };
+  return { steps: [{ ...write, ...step }], diffs: [{ path, before, after }], ...plan };
+}
+
+export const madeUp = (traits: Partial<Module<Wish, Answers>> = {}): Module<Wish, Answers> => ({
+  kind: "host",
+  name: "made-up",
+  summary: "",
+  example: "",
+  reads: "host",
+  args: z.looseObject({}) as z.ZodType<Wish>,
+  ask: ({ path, asks = [] }) => [...(path === undefined ? [] : [path]), ...asks].map(about),
+  read: (answers) => answers,
+  plan: planOf,
+  after: ({ path }) => (path === undefined ? [] : [about(path)]),
+  result: (_found, { after }, { result }) => ({ ...(after && { now: textIn(after) }), ...result }),
+  ...traits,
+});
+
+const usualModules: Record<string, AnyModule> = {
+  put: madeUp(),
+  look: madeUp({ readOnly: true, plan: ({ plan }) => ({ steps: [], diffs: [], ...plan }) }),
+  far: madeUp({ reads: "world", plan: ({ plan }) => ({ steps: [], diffs: [], ...plan }) }),
+  act: madeUp({ alwaysActs: true }),
+  theirs: madeUp({ alwaysActs: true, judgesItself: true }),
+};
+
+export interface World extends Pick<PlaybookText, "inventory" | "files" | "request" | "signal" | "onEvent"> {
+  /** What all hosts have: the text of a file, or the kind of something else. */
+  readonly paths?: Readonly<Record<string, string | Partial<PathStat>>>;
+  readonly modules?: Readonly<Record<string, AnyModule>>;
+  /** How steps end, by what they are for. All others end well. */
+  readonly fares?: Readonly<Record<string, Partial<StepResult>>>;
+  /** The connection ends at these messages, counted from 0 without those of the first contact. */
+  readonly losses?: Readonly<Record<number, "unsent" | "unanswered">>;
+  readonly isDown?: (host: string, nowMs: number) => boolean;
+  readonly limits?: Partial<Record<keyof typeof limits, number>>;
+}
+
+export interface Gathering {
+  readonly host: string;
+  readonly user: string;
+  readonly withFirstMessage: boolean;
+  readonly kinds: string;
+  readonly frame: Frame;
+}
+
+const subject = (question: Question | undefined): string =>
+  question?.of === "path" ? question.path : question?.of === "http" ? question.request.method : "?";
+const subjectBy = ({ question, actingUser: { become } }: QuestionBy): string =>
+  `${subject(question)}${become === null ? "" : `(${become.user})`}`;
+const part = (word: string, names: readonly string[]): string[] =>
+  names.length === 0 ? [] : [`${word} ${names.join(" ")}`];
+
+class Hosts {
+  /** Each message and pause, in a line. */
+  readonly trips: string[] = [];
+  /** Only the steps, and the items that travel with them. */
+  readonly acts: string[] = [];
+  readonly messages: (Message & { readonly host: string })[] = [];
+  readonly gatherings: Gathering[] = [];
+  /** The engine's own scripts, behind the name of the user who ran them. */
+  readonly scripts: string[] = [];
+  readonly paths: Record<string, string | Partial<PathStat>>;
+  nowMs = 1000;
+  readonly #world: World;
+  readonly #names = new WeakMap<Session, string>();
+
+  constructor(world: World) {
+    this.#world = world;
+    this.paths = { ...world.paths };
+  }
+
+  open(host: string): Session {
+    if (this.#world.isDown?.(host, this.nowMs))
+      throw new ProvisionError({ code: "connection-refused", action: "connect", state: "nobody is there" });
+    const shell = async (become: Become | null) => {
+      const user = become?.user ?? "me";
+      const exchange = async (frames: readonly Frame[]) =>
+        frames.map((frame) => {
+          const withFirstMessage = frames[0]?.script === baseFactsScript().script;
+          const stdout = Buffer.from(this.#say({ host, user, withFirstMessage, frame }));
+          return { skipped: false, timedOut: false, code: 0, stdout, stderr: Buffer.alloc(0), elapsedMs: 0 };
+        });
+      return { user, exchange };
+    };
+    const session = { shell, leftBehind: () => [], interrupt() {}, async close() {} } as unknown as Session;
+    this.#names.set(session, host);
+    return session;
+  }
+
+  #say(asked: Omit<Gathering, "kinds">): string {
+    const { host, user, frame } = asked;
+    this.scripts.push(`${user}: ${frame.script}`);
+    if (frame.script === baseFactsScript().script)
+      return `id=1000\nme\nhome=/home/me\nmachine_id=${host}\nend=\n`;
+    const [, nonce, kinds] = /N=(\w+);.*\nm kinds; printf \S+ '(.*)'/.exec(frame.script) ?? [];
+    if (kinds === undefined) return "";
+    this.gatherings.push({ ...asked, kinds });
+    const sections = { kinds, uname: `of-${host}`, user: `${user}:x:7:7::/home/${user}:/bin/sh`, end: "" };
+    return [nonce, ...Object.entries(sections).map(([name, text]) => `${nonce} ${name}\n${text}`)].join("\n");
+  }
+
+  #answer(question: Question): Answer {
+    if (question.of !== "path") return { of: question.of, value: {} } as Answer;
+    const there = this.paths[question.path];
+    if (there === undefined) return { of: "path", value: { stat: { exists: false } } };
+    const stat = { exists: true, type: "file", mode: 0o644, uid: 0, gid: 0, nlink: 1 } as PathStat;
+    const value =
+      typeof there === "string" ? { stat, content: Buffer.from(there) } : { stat: { ...stat, ...there } };
+    return { of: "path", value };
+  }
+
+  /** Up to the first that fails. */
+  #take(steps: readonly Step[]): StepResult[] {
+    const results: StepResult[] = [];
+    for (const step of steps) {
+      const silent = { ok: true, code: 0, stdout: Buffer.alloc(0), stderr: Buffer.alloc(0), elapsedMs: 0 };
+      results.push({ ...silent, ...this.#world.fares?.[step.why.replace(/ j\d.*/, "")] });
+      if (results.at(-1)?.ok === false) break;
+      if (step.do === "write" && "bytes" in step.from)
+        this.paths[step.path] = Buffer.from(step.from.bytes).toString();
+    }
+    return results;
+  }
+
+  learn({ answers }: Machine, asked: readonly QuestionBy[]): void {
+    for (const { question, actingUser } of asked) {
+      const stored = { answer: this.#answer(question), epoch: answers.epoch, atMs: this.nowMs };
+      answers.keep(questionKey(question, actingUser.key), stored);
+    }
+    this.nowMs += 10;
+  }
+
+  async send(machine: Machine, message: Message): Promise<Reply> {
+    const { actingUser, own, ahead, bulk } = message;
+    const loss = this.#world.losses?.[this.messages.length];
+    this.messages.push({ ...message, host: this.#names.get(await machine.session()) ?? "" });
+    const items = (bulk?.items ?? []).map(
+      (item) => ` + ${subject(item.questions[0])} by ${item.delivery.by}`,
+    );
+    const act =
+      message.steps.length === 0 ? [] : [message.steps.map(({ why }) => why).join(", ") + items.join("")];
+    this.acts.push(...act);
+    this.trips.push(
+      [...act, ...part("ask", own.map(subject)), ...part("ahead", ahead.map(subjectBy))].join(" | "),
+    );
+    if (act.length > 0 || loss !== undefined) machine.answers.bump(this.nowMs);
+    if (loss === "unsent") throw lostConnection();
+    const steps = this.#take(message.steps);
+    let isWhole = steps.every(({ ok }) => ok);
+    const doneItems = (bulk?.items ?? []).flatMap((item) => {
+      const results = isWhole ? this.#take(item.steps) : [];
+      isWhole &&= results.every(({ ok }) => ok);
+      return isWhole ? [{ ...item, results }] : [];
+    });
+    if (loss === "unanswered") throw lostConnection();
+    this.learn(machine, [...own.map((question) => ({ actingUser, question })), ...ahead]);
+    const timing = { networkMs: 3, hostMs: 4 };
+    return { steps, doneItems, timing, own: own.map((question) => this.#answer(question)) };
+  }
+}
+
+export type MadeUpRun = PlaybookRun &
+  Pick<Hosts, "trips" | "acts" | "messages" | "gatherings" | "scripts" | "paths">;
+
+export async function onMadeUpHosts(playbook: string, world: World = {}): Promise<MadeUpRun> {
+  const hosts = new Hosts(world);
+  const usualLimits = Object.getOwnPropertyDescriptors(limits);
+  const spies = [
+    vi.spyOn(Machine.prototype, "send").mockImplementation(function (this: Machine, message) {
+      return hosts.send(this, message);
+    }),
+    vi.spyOn(Machine.prototype, "askEarly").mockImplementation(async function (this: Machine, asked, first) {
+      hosts.trips.push(...part("ahead", asked.map(subjectBy)));
+      hosts.learn(this, asked);
+      return first === undefined ? [] : this.run(first.actingUser, first.frames);
+    }),
+    vi.spyOn(RunState.prototype, "pause").mockImplementation(async function (this: RunState, ms) {
+      if (hosts.trips.push(`pause ${ms}`) > 100) throw new Error("it waits without end");
+      hosts.nowMs += ms;
+      this.machines.expire();
+    }),
+  ];
+  const folder = newFolder();
+  try {
+    Object.assign(limits, world.limits);
+    return { ...(await runOn(hosts, { ...world, playbook, folder })), ...hosts };
+  } finally {
+    for (const spy of spies) spy.mockRestore();
+    Object.defineProperties(limits, usualLimits);
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function runOn(hosts: Hosts, text: World & { playbook: string; folder: string }): Promise<PlaybookRun> {
+  const { folder, playbook, files } = text;
+  const modules = { ...usualModules, ...text.modules };
+  for (const [name, content] of Object.entries({ ...files, "play.yml": playbook })) {
+    makeFolder(join(folder, name, ".."));
+    writeFileSync(join(folder, name), content);
+  }
+  const resolve = (name: string) => (name in modules ? name : catalogue.resolve(name));
+  const options = { catalogue: { ...catalogue, resolve }, rolesPath: [] };
+  const environment = {
+    clock: { now: () => hosts.nowMs, monotonic: () => hosts.nowMs },
+    openSession: async ({ host }: { readonly host: string }) => hosts.open(host),
+    loadModule: async (name: string) => modules[name] ?? loadModule(name),
+    isInGroup: (module: string, group: string) => group === `of_${module}`,
+    random: () => 0.1234567895,
+    env: {},
+    cwd: folder,
+  };
+  const playbooks = [loadPlaybook(join(folder, "play.yml"), options)];
+  const request = { playbooks, environment, ...text.request };
+  return runText({ inventory: "a\n", ...text, playbook: play([]), files: {}, request });
+}
+
+/** Each task is the inside of a mapping, and stands in a line of its own: the first in line 2. */
+export const gatheringPlay = (tasks: readonly string[], keywords = ""): string =>
+  `- {hosts: all, tasks: [\n${tasks.map((task) => `  {${task}},\n`).join("")}  ], ${keywords}}\n`;
+export const play = (tasks: readonly string[], keywords = ""): string =>
+  gatheringPlay(tasks, `gather_facts: false, ${keywords}`);
+
+export const runTasks = (tasks: readonly string[], world: World = {}, keywords = ""): Promise<MadeUpRun> =>
+  onMadeUpHosts(play(tasks, keywords), world);
+
+/** How each task and item has ended, in the order in which it was told. */
+export const endings = ({ events }: PlaybookRun) => events.filter((event) => event.type === "task-host");
+export const statuses = (ran: PlaybookRun): string =>
+  endings(ran)
+    .map(({ status }) => status)
+    .join(" ");
+export const warnings = ({ events }: PlaybookRun): string[] =>
+  events.flatMap((event) => (event.type === "warning" ? [event.message] : []));
