@@ -9,7 +9,9 @@ import { z } from "zod";
 import { ProvisionError } from "../../src/base/errors.ts";
 import type { JsonObject } from "../../src/base/json.ts";
 import { makeFolder } from "../../src/base/make-folder.ts";
+import { playbookKey } from "../../src/provisioning/engine/api/owed-notes-folder.ts";
 import { limits } from "../../src/provisioning/engine/api/run-limits.ts";
+import { owedListScript } from "../../src/provisioning/engine/handlers/owed-notes.ts";
 import { questionKey } from "../../src/provisioning/engine/machine/answer-store.ts";
 import { Machine } from "../../src/provisioning/engine/machine/machine.ts";
 import type { Message, QuestionBy, Reply } from "../../src/provisioning/engine/machine/message-types.ts";
@@ -88,12 +90,15 @@ const usualModules: Record<string, AnyModule> = {
 export interface World extends Pick<PlaybookText, "inventory" | "files" | "request" | "signal" | "onEvent"> {
   /** What all hosts have: the text of a file, or the kind of something else. */
   readonly paths?: Readonly<Record<string, string | Partial<PathStat>>>;
+  /** "ansibles.NAME" is Ansible's own module of that name. */
   readonly modules?: Readonly<Record<string, AnyModule>>;
   /** How steps end, by what they are for. All others end well. */
   readonly fares?: Readonly<Record<string, Partial<StepResult>>>;
   /** The connection ends at these messages, counted from 0 without those of the first contact. */
   readonly losses?: Readonly<Record<number, "unsent" | "unanswered">>;
   readonly isDown?: (host: string, nowMs: number) => boolean;
+  /** A handler that an earlier run has left undone. */
+  readonly owes?: string;
   readonly limits?: Partial<Record<keyof typeof limits, number>>;
 }
 
@@ -122,6 +127,7 @@ class Hosts {
   /** The engine's own scripts, behind the name of the user who ran them. */
   readonly scripts: string[] = [];
   readonly paths: Record<string, string | Partial<PathStat>>;
+  notes = "";
   nowMs = 1000;
   readonly #world: World;
   readonly #names = new WeakMap<Session, string>();
@@ -154,6 +160,7 @@ class Hosts {
     this.scripts.push(`${user}: ${frame.script}`);
     if (frame.script === baseFactsScript().script)
       return `id=1000\nme\nhome=/home/me\nmachine_id=${host}\nend=\n`;
+    if (frame.script === owedListScript) return this.notes;
     const [, nonce, kinds] = /N=(\w+);.*\nm kinds; printf \S+ '(.*)'/.exec(frame.script) ?? [];
     if (kinds === undefined) return "";
     this.gatherings.push({ ...asked, kinds });
@@ -261,7 +268,13 @@ function runOn(hosts: Hosts, text: World & { playbook: string; folder: string })
     writeFileSync(join(folder, name), content);
   }
   const resolve = (name: string) => (name in modules ? name : catalogue.resolve(name));
-  const options = { catalogue: { ...catalogue, resolve }, rolesPath: [] };
+  const find = (name: string) => (`ansibles.${name}` in modules ? `ansibles.${name}` : undefined);
+  const foreign = { find, useRole() {}, beside: () => undefined, takes: () => true, miss: String };
+  if (text.owes !== undefined) {
+    const note = { playbook: playbookKey(join(folder, "play.yml")), role: "", handler: text.owes };
+    hosts.notes = `/notes ${JSON.stringify(note)}\n`;
+  }
+  const options = { catalogue: { ...catalogue, resolve, foreign }, rolesPath: [] };
   const environment = {
     clock: { now: () => hosts.nowMs, monotonic: () => hosts.nowMs },
     openSession: async ({ host }: { readonly host: string }) => hosts.open(host),

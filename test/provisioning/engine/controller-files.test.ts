@@ -1,6 +1,17 @@
 /** Whole answers about files of the controller, in a folder with a role in it. */
 import { createHash } from "node:crypto";
-import { chmodSync, mkdirSync, renameSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import {
+  chmodSync,
+  closeSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { createServer } from "node:net";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
@@ -137,9 +148,10 @@ test.each([
   [{ from: "template", path: "d" }, "it is a folder on the controller, and a file is wanted"],
 ])("%j is refused: %s", (request, state) => expect(() => read(request)).toThrow(state));
 
-test("a device has no end and is refused, but /dev/null is an empty file", () => {
-  symlinkSync("/dev/full", at("d/device"));
-  for (const path of ["d/device", "d"])
+test("what is no file may have no end and is refused, but /dev/null is an empty file", async () => {
+  await using server = createServer().listen(at("d/socket"));
+  await once(server, "listening");
+  for (const path of ["d/socket", "d"])
     expect(() => read(ofFiles(path))).toThrow("it is a socket or device on the controller");
   expect(read(ofFiles("/dev/null"))).toMatchObject({ kind: "file", sha256: sum("") });
 });
@@ -155,4 +167,15 @@ test("a place keeps one slash at its end, and gets none", () => {
   expect(places.map((path) => read({ from: "place", path }))).toEqual(
     places.map((path) => ({ kind: "place", path, exists: true })),
   );
+});
+
+test("no file stays open", () => {
+  const lowestFree = (): number => {
+    const descriptor = openSync(at("f"), "r");
+    closeSync(descriptor);
+    return descriptor;
+  };
+  const before = lowestFree();
+  read({ from: "tree", path: "d" });
+  expect(lowestFree()).toBe(before);
 });

@@ -55,6 +55,18 @@ test.each<[string, JsonObject, boolean, object]>([
     { diffs: [{ path: "/f", before: "a", after: "b" }] },
   ],
   [
+    "a diff of what is new",
+    { diff: { after: "b" } },
+    false,
+    { diffs: [{ path: "", before: "", after: "b" }] },
+  ],
+  [
+    "a diff of what is gone",
+    { diff: { before: "a", after: null } },
+    false,
+    { diffs: [{ path: "", before: "a", after: "" }] },
+  ],
+  [
     "a diff of what moved",
     { diff: { before: "a", after: "b", before_header: "/old", after_header: "/new" } },
     false,
@@ -98,4 +110,14 @@ test("one that never ran, or could not be brought, has nothing to say", () => {
     { ...ran, failed: true, result },
   ])
     expect(asItSays(given, false)).toBe(given);
+});
+
+test("the job of a module that has left itself out is skipped", () => {
+  const result = { finished: 1, rc: 0, stdout: '{"skipped": true, "msg": "why"}', stderr: "" };
+  const status = { module: { name: "async_status" }, args: { jid: "j1m" } } as PreparedTask;
+  expect(withAnswer({ ...ran, acted: false, failed: true, result }, status)).toMatchObject({
+    skipped: "why",
+    failed: false,
+    wouldAct: false,
+  });
 });

@@ -5,6 +5,7 @@ import {
   endings,
   gatheringPlay,
   type MadeUpRun,
+  madeUp,
   onMadeUpHosts,
   play,
   runTasks,
@@ -69,7 +70,7 @@ describe("facts are gathered", () => {
   test.each<[string, string, string[], string?, string?]>([
     ["once for two plays", "at once", []],
     ["again after a change", "at once, later", ["act: "]],
-    ["not again after a minute", "at once", ["pause: {seconds: 59}"]],
+    ["not again after a minute", "at once", ["pause: {seconds: 60}"]],
     ["again after more", "at once, later", ["pause: {seconds: 61}"]],
     ["again if more are wanted", "at once, later", [], "gather_subset: ['!all']"],
     ["not again if fewer are wanted", "at once", [], "", "gather_subset: ['!all']"],
@@ -92,6 +93,27 @@ describe("facts are gathered", () => {
       gatheringPlay(who, "become: true, become_user: ann, environment: {X: '!'}") + gatheringPlay(who),
     );
     expect(shown(ran)).toEqual(["a: ann!", "a: me"]);
+  });
+
+  test("what another user was told of himself is forgotten, and the rest stays", async () => {
+    const known = say("ansible_architecture ~ ' ' ~ ansible_facts.user_id | default('-')");
+    const text = (keywords: string) =>
+      gatheringPlay([arch], "become: true") + gatheringPlay([], keywords) + play([known]);
+    expect(shown(await onMadeUpHosts(text(""))).at(-1)).toMatch(/^a: of-a (-|me)$/);
+    expect(shown(await onMadeUpHosts(text("become: true"))).at(-1)).toBe("a: of-a root");
+  });
+
+  test("with the first message to a host that was not reached before", async () => {
+    const ran = await onMadeUpHosts(gatheringPlay(["look: , delegate_to: b", hidden], "gather_facts: true"));
+    expect([when(ran), ...shown(ran)]).toEqual(["at once", "a: of-a"]);
+  });
+
+  test("over the connection that the play has", async () => {
+    const { events } = await onMadeUpHosts(gatheringPlay([hidden], "remote_user: other"));
+    expect(events.filter((event) => event.type === "connect").map(({ state }) => state)).toEqual([
+      "connecting",
+      "connected",
+    ]);
   });
 
   test.each(["nothing", "ansible_user_id"])(
@@ -160,7 +182,7 @@ describe("setup", () => {
     ["delegate_to: b", "of-b -"],
     ["delegate_to: b, delegate_facts: true", "- of-b"],
     ["delegate_to: a, delegate_facts: true", "of-a -"],
-    ["run_once: true, delegate_facts: true", "of-a -"],
+    ["delegate_facts: true", "of-a -"],
   ])("with %s, a and b know %j", async (keywords, known) => {
     const [a, b] = ["a", "b"].map((host) => `(hostvars.${host}.ansible_architecture | default('-'))`);
     const ran = await runTasks([`setup: , ${keywords}`, say(`${a} ~ ' ' ~ ${b}`)], {
@@ -182,6 +204,17 @@ test.each<[string, JsonObject | undefined, unknown[]]>([
   const factCache = { read: () => had, write: (_host: string, facts: unknown) => void written.push(facts) };
   await runTasks([task], { request: { factCache } });
   expect(written).toEqual(expected);
+});
+
+test.each([
+  ["", "1 -"],
+  ["delegate_to: b", "1 -"],
+  ["delegate_to: b, delegate_facts: true", "- 1"],
+  ["run_once: true, delegate_facts: true", "1 1"],
+])("after set_fact with %j on a, a and b have %j", async (keywords, known) => {
+  const both = say("hostvars.a.x | default('-') ~ ' ' ~ hostvars.b.x | default('-')");
+  const set = `set_fact: {x: 1}, when: "inventory_hostname == 'a'", ${keywords}`;
+  expect(shown(await runTasks([set, both], { inventory: "a\nb\n" }))[0]).toBe(`a: ${known}`);
 });
 
 describe("include_vars", () => {
@@ -214,12 +247,49 @@ describe("include_vars", () => {
     expect(shown(await read(args, expression))).toEqual([`a: ${value}`]);
   });
 
+  test("reads before failed_when is asked", async () => {
+    const ran = await runTasks(["include_vars: d/a.yml, failed_when: a != 1"], { files });
+    expect(failures(ran)).toEqual([]);
+  });
+
   test("tells of a missing file in Ansible's words", async () => {
     expect(endings(await read("none.yml"))[0]?.result).toMatchObject({
       message: "Could not find or access 'none.yml' on the Ansible Controller.",
       ansible_included_var_files: [],
     });
   });
+});
+
+test("a template of Handlebars is known by its ending, and rendered as one", async () => {
+  const sources = () => ({ src: { from: "template", path: "t.hbs" } }) as const;
+  const show = madeUp({
+    sources,
+    result: (_found, _outcome, _args, { sources: { src } }) => ({
+      text: src?.kind === "file" ? Buffer.from(src.bytes).toString() : "",
+    }),
+  });
+  const ran = await runTasks(
+    ["show: "],
+    { modules: { show }, files: { "t.hbs": "{{#if x}}yes{{/if}}" } },
+    "vars: {x: 1}",
+  );
+  expect(endings(ran)[0]?.result["text"]).toBe("yes");
+});
+
+test.each([
+  ["{{ x }}", "The error was: {{ nothing }}: 'nothing' is undefined"],
+  ["{{ nothing }}", "The error was: 'nothing' is undefined"],
+  ["{{ 1 / 0 }}", "division by zero"],
+  ["{{ nothing | mandatory('give it') }}", "give it"],
+])("what is wrong with %s is registered in Ansible's words", async (msg, words) => {
+  const ran = await runTasks([`debug: {msg: "${msg}"}`], {}, "vars: {x: '{{ nothing }}'}");
+  expect(endings(ran)[0]?.result["msg"]).toContain(words);
+});
+
+test("a command in the arguments of a task is not run again for its rescue", async () => {
+  const msg = "{{ lookup('pipe', 'true') }}";
+  const block = `block: [{fail: {msg: "${msg}"}, when: nothing}], rescue: [{debug: {var: ansible_failed_task.args}}]`;
+  expect(endings(await runTasks([block]))[1]?.result["ansible_failed_task.args"]).toEqual({ msg });
 });
 
 test.each([

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import {
   type Acted,
   type Lost,
@@ -6,7 +6,7 @@ import {
   type ModuleRequest,
   runModule,
 } from "../../../src/provisioning/engine/task/run-module.ts";
-import type { Answer } from "../../../src/provisioning/host/question.ts";
+import type { Answer, Question } from "../../../src/provisioning/host/question.ts";
 import type { Module, Plan } from "../../../src/provisioning/module-kit/module.ts";
 import { lostConnection } from "../../support/lost-connections.ts";
 
@@ -146,4 +146,112 @@ test.each([
   };
   const ended = await runModule(request({ plan: () => ({ steps: [write], diffs: [] }) }), host);
   expect(ended).toMatchObject({ failed: true, result: { msg } });
+});
+
+const asking: Question = { of: "path", path: "/x", want: ["stat"] };
+const [none, one]: [Plan, Plan] = [
+  { steps: [], diffs: [] },
+  { steps: [step], diffs: [] },
+];
+
+/** The plans follow each other, and the last one stays. What is heard of the host is told in order. */
+async function follow(plans: readonly Plan[], more: Partial<ModuleRequest> = {}, losses = 0) {
+  const heard: string[] = [];
+  let [planned, acts] = [0, 0];
+  const module: Tested = {
+    ask: () => [asking],
+    plan: (_args, _state, { round }) => {
+      heard.push(`plan ${round}`);
+      return plans[Math.min(planned++, plans.length - 1)] ?? none;
+    },
+    result: (_state, { steps }) => ({ taken: steps.length }),
+  };
+  const host: ModuleHost = {
+    ...willingHost,
+    ask: (questions) => {
+      heard.push("ask");
+      return willingHost.ask(questions);
+    },
+    act: async (action) => {
+      heard.push("act");
+      return acts++ < losses ? { lost: lostConnection(), later: [] } : willingHost.act(action);
+    },
+  };
+  const ended = await runModule({ ...request(module), ...more }, host);
+  return {
+    heard: heard.join(", "),
+    changed: ended.changed,
+    steps: ended.steps,
+    taken: ended.result["taken"],
+  };
+}
+
+const sent = { questions: [asking], answers: [nothingThere], steps: [step] };
+const done = { ...sent, results: [result] };
+const again = { ...one, again: true };
+
+test.each<[string, Plan[], Partial<ModuleRequest>, string, number]>([
+  [
+    "answers that came with the steps serve the next round, and no other",
+    [again, { ...none, again: true }, none],
+    {},
+    "ask, plan 0, act, plan 1, ask, plan 2",
+    1,
+  ],
+  ["steps that were done ahead of their turn are not taken again", [one], { done }, "plan 0", 1],
+  ["those of a later round are", [again, one], { done }, "plan 0, ask, plan 1, act", 2],
+  ["so are others than were done", [one], { done: { ...done, steps: [] } }, "plan 0, ask, plan 0, act", 1],
+  [
+    "and those that come of other questions",
+    [one],
+    { done: { ...done, questions: [] } },
+    "ask, plan 0, act",
+    1,
+  ],
+])("%s", async (_what, plans, more, heard, taken) => {
+  expect(await follow(plans, more)).toMatchObject({ heard, taken, changed: true });
+});
+
+test("a module has five rounds", async () => {
+  expect((await follow([again])).taken).toBe(5);
+});
+
+test("where a lost message has left nothing to do, its steps are told once, and are a change", async () => {
+  expect(await follow([one, { ...none, again: true }, none], {}, 1)).toMatchObject({
+    steps: ["act"],
+    changed: true,
+  });
+  expect((await follow([none], { mayBeDone: { ...sent, later: [] } })).changed).toBe(true);
+});
+
+test("a host that is lost twice is given up at the last step of its message", async () => {
+  const two = { ...one, steps: [step, { ...step, why: "end it" }] };
+  await expect(follow([two], {}, 2)).rejects.toThrow('"end it"');
+});
+
+test("of several steps, those are told apart whose output is the result", async () => {
+  const steps = [step, { ...step, why: "tell", isTold: true }];
+  expect((await runModule(request({ plan: () => ({ steps, diffs: [] }) }), willingHost)).toldSteps).toEqual([
+    "tell",
+  ]);
+});
+
+test("a command that could not be started has changed nothing", async () => {
+  const missing = { ...result, ok: false, code: 127, stderr: Buffer.from("sh: 1: true: not found") };
+  const host = {
+    ...willingHost,
+    act: async () => ({ taken: [{ step, result: missing }], answers: undefined }),
+  };
+  const module: Tested = { alwaysActs: true, plan: () => one, result: () => ({ rc: 127 }) };
+  expect(await runModule(request(module), host)).toMatchObject({ failed: true, changed: false });
+});
+
+test("a module is told how long it has been at work", async () => {
+  const now = vi.spyOn(performance, "now").mockReturnValueOnce(100).mockReturnValue(130);
+  const module: Tested = {
+    plan: () => none,
+    result: (_state, _outcome, _args, { elapsedMs }) => ({ elapsedMs }),
+  };
+  const ended = await runModule(request(module), willingHost).finally(() => now.mockRestore());
+  expect(ended.result).toEqual({ elapsedMs: 30 });
 });

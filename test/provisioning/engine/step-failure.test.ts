@@ -1,6 +1,11 @@
 /** What a failed step registers, in the words that conditions of playbooks look for. */
 import { expect, test } from "vitest";
-import { failureWords, stepFailure, type Taken } from "../../../src/provisioning/engine/task/step-failure.ts";
+import {
+  failureResult,
+  failureWords,
+  stepFailure,
+  type Taken,
+} from "../../../src/provisioning/engine/task/step-failure.ts";
 
 const taken = (step: object, result: object = {}): Taken =>
   ({ step: { do: "run", why: "run it", ...step }, result: { code: 1, ...result } }) as unknown as Taken;
@@ -84,4 +89,9 @@ test.each([
 ])("apt-get that would downgrade to %s registers %j", (name, msg) => {
   const failure = { message: "m", argv: ["apt-get", "install", name], stderr: "E: Packages were downgraded" };
   expect(failureWords(failure, {}, undefined)).toEqual({ msg });
+});
+
+test("a failure registers an exit code only where a program has run", () => {
+  expect(failureResult({ message: "m" })).toStrictEqual({});
+  expect(failureResult({ message: "m", code: 1, stderr: "e" })).toEqual({ rc: 1 });
 });

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { JsonObject } from "../../../src/base/json.ts";
 import type { ControllerModule, Module } from "../../../src/provisioning/module-kit/module.ts";
-import { endings, madeUp, runTasks, statuses, type World } from "../../support/made-up-hosts.ts";
+import { endings, madeUp, runTasks, statuses, type World, warnings } from "../../support/made-up-hosts.ts";
 import { failures, shown } from "../../support/run-playbook.ts";
 
 const first = async (...call: Parameters<typeof runTasks>) => endings(await runTasks(...call))[0];
@@ -42,6 +42,32 @@ describe("arguments", () => {
   ])("%j is refused", async (task, error) => {
     expect((await first([task], { modules: { strict } }))?.failure?.error).toMatchObject(error);
   });
+
+  test("a misspelt name is told, and not what is missing for it", async () => {
+    const { error } = (await first(["file: {pth: /a}, when: 1 == 1"]))?.failure ?? {};
+    expect(error).toMatchObject({ code: "unknown-argument", fix: expect.stringContaining("path"), also: [] });
+  });
+
+  test("defaults count for a module that the task names in full", async () => {
+    const defaults = "module_defaults: {ansible.legacy.debug: {msg: usual}}";
+    expect(shown(await runTasks(["ansible.builtin.debug: "], {}, defaults))).toEqual(["a: usual"]);
+  });
+
+  test.each([
+    [true, "changed", ["sesame"]],
+    [false, "failed", []],
+  ])(
+    "that ours refuses go to Ansible's module if they are for it (%s): %s",
+    async (isForAnsible, status, masked) => {
+      const ours = madeUp({
+        args: z.looseObject({}).refine(() => false, { params: { isForAnsible } }) as never,
+      });
+      const secrets = new Set<string>();
+      const world = { modules: { ours, "ansibles.ours": echo }, request: { secrets } };
+      const ran = await runTasks(["ours: {url: 'http://me:sesame@localhost'}"], world);
+      expect([statuses(ran), [...secrets]]).toEqual([status, masked]);
+    },
+  );
 
   test("a password among them is masked from then on", async () => {
     const secrets = new Set<string>();
@@ -123,6 +149,10 @@ describe("an action plugin", () => {
     expect((await first([task], { modules }))?.diffs).toEqual(diffs);
   });
 
+  test("may change something, so a handler that does not exist is worth a warning", async () => {
+    expect(warnings(await runTasks(["plugin: {}, notify: none"], { modules }))).toHaveLength(1);
+  });
+
   test("goes on with what a module did on the host, unless that failed", async () => {
     const task = ["plugin: {twice: 1}"];
     expect((await first(task, { modules }))?.result).toEqual({ ...ok, got: { ...ok, changed: true } });
@@ -140,7 +170,7 @@ describe("async", () => {
 
   test.each<[string, string, object]>([
     [
-      "act: , async: 5",
+      "act: , async: 5, timeout: 9",
       `${folder}, true`,
       { ...started, finished: 1, ansible_job_id: id, results_file: `~/.ansible_async/${id}` },
     ],
@@ -163,6 +193,39 @@ describe("async", () => {
 
   test.each(["debug: ", "copy: {content: x, dest: /x}"])("is not for %s", async (task) => {
     expect((await first([`${task}, async: 5`]))?.result["msg"]).toBe("async is not supported for this task.");
+  });
+
+  test("the start of a job is a change, which check mode leaves out, even if its module only prepares", async () => {
+    const ran = await runTasks(["theirs: {plan: {unchanged: true}}, async: 5, poll: 0"], {
+      request: { check: true },
+    });
+    expect([ran.acts, statuses(ran)]).toEqual([[], "would-change"]);
+  });
+
+  test("only async_status is answered by the result of a job", async () => {
+    const ran = await runTasks(["put: , async: 5, poll: 0", `act: {jid: ${id}, run: [x]}`]);
+    expect(ran.acts.at(-1)).toBe("x");
+  });
+
+  test("a module is told that nobody waits for it", async () => {
+    const plan: Module["plan"] = (_args, _found, { call }) => ({
+      steps: [
+        { do: "run", why: `${call?.isJob}`, argv: [] },
+        { do: "run", why: "x", argv: [] },
+      ],
+      diffs: [],
+    });
+    const modules = { job: madeUp({ judgesItself: true, plan } as object) };
+    expect((await runTasks(["job: ", "job: , async: 5, poll: 0"], { modules })).acts).toEqual([
+      "false, x",
+      expect.stringMatching(/^true, start job/),
+    ]);
+  });
+
+  test("a job whose start got no answer is never started again", async () => {
+    const modules = { job: madeUp({ judgesItself: true }) };
+    const ran = await runTasks(["job: , async: 5, poll: 0"], { modules, losses: { 0: "unanswered" } });
+    expect([ran.acts.length, statuses(ran)]).toEqual([1, "unreachable"]);
   });
 
   test("check mode starts no job", async () => {
@@ -240,6 +303,23 @@ describe("time", () => {
     ["wait_for_connection: ", ["pause 1000"], { isDown: (_host, nowMs) => nowMs < 2000 }],
   ])("%s waits %j", async (task, pauses, world = {}) => {
     expect((await runTasks([task], world)).trips.filter((trip) => trip.startsWith("pause"))).toEqual(pauses);
+  });
+
+  test("the answers that come with a step are due by the task's timeout, too", async () => {
+    const { messages } = await runTasks(["put: {path: /a}, timeout: 700"]);
+    expect(messages.map(({ deadline }) => typeof deadline)).toEqual(["number"]);
+  });
+
+  test("a throttle of 0 is none, and no time is told that was not taken", async () => {
+    expect(await first(["debug: , throttle: 0"])).toMatchObject({
+      status: "ok",
+      timing: { controllerMs: 0 },
+    });
+  });
+
+  test("the timeout of one item does not bound the answers of a message that carries others", async () => {
+    const { messages } = await runTasks(['put: {path: "/{{ item }}"}, loop: [a, b], timeout: 700']);
+    expect(messages.map(({ deadline }) => deadline)).toEqual([undefined]);
   });
 
   test("between two attempts it is told how many are left", async () => {

@@ -10,11 +10,14 @@ test("what a task waits for is told once, and makes what is known of hosts old e
     play: { run },
     host: { name: "web1" },
     task: { span: { file: "site.yml", line: 3 } },
-    onStep: () => undefined,
+    onStep: (what: string) => told.push(what),
   };
   const messages = new HostMessages({ work, actingUser: actingAsLogin } as unknown as TaskAttempt);
   await messages.wait(0, "the lock of apt");
   await messages.wait(0, "the lock of apt");
   await messages.wait(0, undefined);
-  expect({ told, expired }).toEqual({ told: ["web1 waits for the lock of apt"], expired: 3 });
+  expect({ told, expired }).toEqual({
+    told: ["waits for the lock of apt", "web1 waits for the lock of apt"],
+    expired: 3,
+  });
 });

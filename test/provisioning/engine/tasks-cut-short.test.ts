@@ -1,6 +1,6 @@
 /** Tasks that do not come to their end: in check mode, at an interrupt, and when the connection is lost. */
 import { describe, expect, test } from "vitest";
-import { endings, runTasks, statuses, type World } from "../../support/made-up-hosts.ts";
+import { endings, madeUp, runTasks, statuses, type World } from "../../support/made-up-hosts.ts";
 import { failures, outcomes } from "../../support/run-playbook.ts";
 
 const put = "put: {path: /a}";
@@ -59,11 +59,28 @@ describe("check mode", () => {
     [[`${unmade}, changed_when: r.rc == 1`], "would-change"],
     [["put: {result: {rc: 1}}, register: r, failed_when: r.rc"], "failed"],
     [["act: , failed_when: true"], "failed"],
+    [[put, "fail: , until: false"], "would-change unsure"],
+    [[put, `${look}, until: false`], "would-change unsure"],
     [[`${put}, until: false`], "would-change"],
     [[`${look}, until: false`], "failed"],
     [[put, "debug: , until: false"], "would-change unsure"],
   ])("%j end %s", async (tasks, ended, world = {}) => {
     expect(statuses(await runTasks(tasks, { ...world, request: { check: true } }))).toBe(ended);
+  });
+
+  test.each([`${put}, until: false`, "far: {plan: {skip: s}}, until: false"])(
+    "%s is tried once, and says nothing of waiting",
+    async (task) => {
+      const ran = await runTasks([task], { request: { check: true } });
+      expect(endings(ran)).toMatchObject([
+        { attempts: 1, message: task.startsWith("far") ? "s" : undefined },
+      ]);
+    },
+  );
+
+  test("who waits for what was not brought about says so", async () => {
+    const ran = await runTasks([put, `${look}, until: false`], { request: { check: true } });
+    expect(endings(ran)[1]?.message).toBe("would wait here for what the changes before it bring about");
   });
 
   const unsure = { changed: false, failed: false };
@@ -90,6 +107,43 @@ describe("check mode", () => {
 });
 
 describe("on its way", () => {
+  test("a defect of a module is no failure of its task: it ends the run", async () => {
+    const modules = { odd: madeUp({ plan: () => JSON.parse("{") }) };
+    await expect(runTasks(["odd: , ignore_errors: true"], { modules })).rejects.toThrow(SyntaxError);
+  });
+
+  test("an interrupt ends the wait for a host", async () => {
+    const stop = new AbortController();
+    const onEvent: World["onEvent"] = ({ type }) => (type === "connect" ? stop.abort() : undefined);
+    const ran = await runTasks(["wait_for_connection: "], {
+      isDown: () => true,
+      signal: stop.signal,
+      onEvent,
+    });
+    expect(ran.trips).toEqual([]);
+  });
+
+  test("an edit whose answer was lost is known by the file's content, and not made twice", async () => {
+    const ran = await runTasks(["put: {path: /a, append: x}"], {
+      paths: { "/a": "0" },
+      losses: { 0: "unanswered" },
+    });
+    expect([ran.paths["/a"], statuses(ran)]).toEqual(["0x", "changed"]);
+  });
+
+  test("a host that comes up late is still told what an earlier run owes it", async () => {
+    const world = { owes: "h", isDown: (_host: string, nowMs: number) => nowMs < 2000 };
+    const ran = await runTasks(["pause: {seconds: 1}", look], world, "handlers: [{name: h, debug: }]");
+    expect(outcomes(ran).at(-1)).toBe("h a ok");
+  });
+
+  test("an item that was right is not told as changed because the answer of others was lost", async () => {
+    const tasks = ['put: {path: "/{{ item }}"}, loop: [a, right]'];
+    expect(statuses(await runTasks(tasks, { paths: { "/right": "new" }, losses: { 0: "unanswered" } }))).toBe(
+      "changed ok changed",
+    );
+  });
+
   test("a step that an interrupt has ended is told so, and no rescue runs", async () => {
     const stop = new AbortController();
     const ran = await runTasks(["block: [{name: t, act: {run: [x]}, until: false}], rescue: [{debug: }]"], {

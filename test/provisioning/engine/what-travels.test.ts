@@ -43,6 +43,7 @@ describe("the first message asks for the tasks of the play", () => {
     [["act: , loop: [1, 2]"], "", acts],
     [["act: , loop: [1], run_once: true, when: false"], "", acts],
     [["act: , when: false"], "/z"],
+    [["act: , loop: [1], when: item == 2"], "/z"],
     [["act: {path: /b}"], "/b /z"],
     [["theirs: {path: /b}"], "/b", acts],
     [[`${look("a")}, register: r`, usesR], "/z", notYet],
@@ -232,6 +233,7 @@ describe("items of a loop", () => {
     ["an edit behind a change of mode waits", [mode, ...add("1")], "write /old"],
     ["a change of mode behind an edit waits", [...add("1"), mode], "write /old"],
     ["a program behind an edit waits", [...add("1"), mkdir("/old")], "write /old"],
+    ["a fetch waits", [a, { ...b, step: { do: "fetch" } }], "write /a"],
     ["a failure waits", [a, { ...b, plan: { fail: "no" } }], "write /a"],
     ["what is skipped waits", [a, { ...b, plan: { skip: "no" } }], "write /a"],
     ["what takes rounds waits", [a, { ...b, plan: { again: true } }], "write /a"],
@@ -271,13 +273,13 @@ describe("items of a loop", () => {
     [`register: r, when: "r is not defined"`],
     [`delegate_to: "{{ 'b' if ${isB} else 'a' }}"`],
     [`check_mode: "{{ ${isB} }}"`],
-    [`environment: {X: "{{ item.path }}"}`],
+    [`environment: "{{ {'X': 1} if ${isB} else {} }}"`],
     ["", "act"],
     ["", "wide"],
     ["", "reading"],
   ])("with %j each waits for its turn (%s)", async (keywords, module = "put") => {
     const modules = { wide: madeUp({ reads: "world" }), reading: madeUp({ readOnly: true }) };
-    const known = each([a, b], "look");
+    const known = `${each([a, b], "look")}, ${keywords.startsWith("environment") ? keywords : ""}`;
     const ran = await runTasks([known, `${each([a, b], module)}, ${keywords}`], { modules });
     expect(ran.acts[0]).toBe("write /a");
   });
