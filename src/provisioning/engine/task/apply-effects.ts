@@ -62,12 +62,6 @@ async function applyEffect(
         target.moduleFacts = { ...target.moduleFacts, ...bareNames(effect.facts) };
       }
       return outcome;
-    case "include-vars":
-      for (const target of targets) {
-        for (const [name, value] of Object.entries(effect.vars))
-          target.includeVars.set(name, dataVariable(value, "include_vars"));
-      }
-      return outcome;
     case "load-vars":
       return loadVarsFiles(work, targets, effect, outcome);
     case "add-host": {
