@@ -95,12 +95,14 @@ describe("facts are gathered", () => {
     expect(shown(ran)).toEqual(["a: ann!", "a: me"]);
   });
 
-  test("what another user was told of himself is forgotten, and the rest stays", async () => {
-    const known = say("ansible_architecture ~ ' ' ~ ansible_facts.user_id | default('-')");
-    const text = (keywords: string) =>
-      gatheringPlay([arch], "become: true") + gatheringPlay([], keywords) + play([known]);
-    expect(shown(await onMadeUpHosts(text(""))).at(-1)).toMatch(/^a: of-a (-|me)$/);
-    expect(shown(await onMadeUpHosts(text("become: true"))).at(-1)).toBe("a: of-a root");
+  test.each([
+    ["", "of-a me"],
+    ["become: true", "of-a root"],
+  ])("by root, and then by a play with %j that names none: %s", async (keywords, known) => {
+    const fact = (name: string): string => `lookup('vars', 'ansible' + '_${name}')`;
+    const asks = [say(`${fact("architecture")} ~ ' ' ~ ${fact("user_id")}`)];
+    const ran = await onMadeUpHosts(gatheringPlay([arch], "become: true") + gatheringPlay(asks, keywords));
+    expect(shown(ran)).toEqual(["a: of-a", `a: ${known}`]);
   });
 
   test("with the first message to a host that was not reached before", async () => {
