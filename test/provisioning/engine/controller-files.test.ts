@@ -1,6 +1,17 @@
 /** Whole answers about files of the controller, in a folder with a role in it. */
 import { createHash } from "node:crypto";
-import { chmodSync, mkdirSync, renameSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import {
+  chmodSync,
+  closeSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { createServer } from "node:net";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
@@ -136,3 +147,35 @@ test.each([
   [ofFiles("none"), "there is no such file on the controller"],
   [{ from: "template", path: "d" }, "it is a folder on the controller, and a file is wanted"],
 ])("%j is refused: %s", (request, state) => expect(() => read(request)).toThrow(state));
+
+test("what is no file may have no end and is refused, but /dev/null is an empty file", async () => {
+  await using server = createServer().listen(at("d/socket"));
+  await once(server, "listening");
+  for (const path of ["d/socket", "d"])
+    expect(() => read(ofFiles(path))).toThrow("it is a socket or device on the controller");
+  expect(read(ofFiles("/dev/null"))).toMatchObject({ kind: "file", sha256: sum("") });
+});
+
+test("a vault is opened however large it is, and only with a password", () => {
+  put("large", vault + "0".repeat(limits.inlineBytes));
+  expect(read(ofFiles("large"))).toEqual(file("opened"));
+  expect(read(ofFiles("large"), { ...search(), openVaultFile: undefined })).toMatchObject({ kind: "large" });
+});
+
+test("a place keeps one slash at its end, and gets none", () => {
+  const places = [at("d/"), at("d")];
+  expect(places.map((path) => read({ from: "place", path }))).toEqual(
+    places.map((path) => ({ kind: "place", path, exists: true })),
+  );
+});
+
+test("no file stays open", () => {
+  const lowestFree = (): number => {
+    const descriptor = openSync(at("f"), "r");
+    closeSync(descriptor);
+    return descriptor;
+  };
+  const before = lowestFree();
+  read({ from: "tree", path: "d" });
+  expect(lowestFree()).toBe(before);
+});

@@ -1,6 +1,11 @@
 /** What a failed step registers, in the words that conditions of playbooks look for. */
 import { expect, test } from "vitest";
-import { failureWords, stepFailure, type Taken } from "../../../src/provisioning/engine/task/step-failure.ts";
+import {
+  failureResult,
+  failureWords,
+  stepFailure,
+  type Taken,
+} from "../../../src/provisioning/engine/task/step-failure.ts";
 
 const taken = (step: object, result: object = {}): Taken =>
   ({ step: { do: "run", why: "run it", ...step }, result: { code: 1, ...result } }) as unknown as Taken;
@@ -49,4 +54,44 @@ test.each<[string, Taken | undefined, string]>([
   ["", undefined, "m"],
 ])("a module whose step said %j", (stderr, last, msg) => {
   expect(failureWords({ message: "m", stderr }, {}, last)).toMatchObject({ msg });
+});
+
+test.each([
+  [{ do: "write" }, "No space left on device", "Cannot run it: the disk is full"],
+  [{ touches: ["/a"] }, "No space left on device", "Cannot run it: the disk is full"],
+  [{ touches: ["/a"] }, "Permission denied", "Cannot run it"],
+  [{ touches: ["/a"], isTold: true }, "No space left on device", "Cannot run it"],
+  [{}, "No space left on device", "Cannot run it"],
+])("only a step of our own is believed that the disk is full: %j says %j", (step, said, message) => {
+  expect(stepFailure(taken(step, { ...output, stderr: Buffer.from(said) })).message).toBe(message);
+});
+
+test.each([
+  [["sh", "-c", "exec ~/x"], "[Errno 2] No such file or directory: b'/home/x'"],
+  [["sh", "-c", "~/x"], "non-zero return code"],
+  [["bash", "-c", "exec ~/x"], "non-zero return code"],
+  [["sh", "-c", "exec ~/x", "more"], "non-zero return code"],
+])("a program that %j does not find registers %j", (argv, msg) => {
+  const failure = { message: "m", argv, code: 127, stderr: "sh: 1: exec: /home/x: not found" };
+  expect(failureWords(failure, { rc: 127 }, undefined)["msg"]).toBe(msg);
+});
+
+test("a program that was not started has changed nothing", () => {
+  expect(failureWords(command(127, "sh: 1: /bin/x: not found"), { rc: 127 }, undefined)).toMatchObject({
+    changed: false,
+    stderr: "",
+  });
+});
+
+test.each([
+  ["/tmp/x.deb", "A later version is already installed"],
+  ["x=1.0", "m: E: Packages were downgraded"],
+])("apt-get that would downgrade to %s registers %j", (name, msg) => {
+  const failure = { message: "m", argv: ["apt-get", "install", name], stderr: "E: Packages were downgraded" };
+  expect(failureWords(failure, {}, undefined)).toEqual({ msg });
+});
+
+test("a failure registers an exit code only where a program has run", () => {
+  expect(failureResult({ message: "m" })).toStrictEqual({});
+  expect(failureResult({ message: "m", code: 1, stderr: "e" })).toEqual({ rc: 1 });
 });
