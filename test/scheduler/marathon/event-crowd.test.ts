@@ -24,3 +24,15 @@ test("of too many streams of events to one address the oldest that is open ends,
   join("10.0.0.1", "fourth");
   expect(ended).toEqual(["second"]);
 });
+
+test("a stream that was ended counts no more, though it is not closed yet", () => {
+  const ended: string[] = [];
+  const crowd = new EventCrowd(1);
+  for (const name of ["first", "second", "third"])
+    crowd.join("10.0.0.1", {
+      send: () => true,
+      end: () => ended.push(name),
+      closed: new AbortController().signal,
+    });
+  expect(ended).toEqual(["first", "second"]);
+});

@@ -1,8 +1,12 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { HttpCallError, requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { EventHub } from "../../../src/scheduler/marathon/api/event-hub.ts";
+import { holdClock, pass, settle } from "./support/pass.ts";
+
+vi.mock("../../../src/scheduler/http/http-client.ts", { spy: true });
 
 afterEach(() => vi.useRealTimers());
 
@@ -62,4 +66,78 @@ test("a callback where nobody is any more is dialled once a second, not for each
   vi.advanceTimersByTime(1_000);
   publish();
   await expect.poll(() => log.length).toBe(2);
+});
+
+describe("a callback", () => {
+  const event = { eventType: "e", timestamp: "" };
+  const chars = JSON.stringify(event).length;
+  function calling(answer: () => Promise<unknown>) {
+    holdClock();
+    const posts = vi
+      .mocked(requestBytes)
+      .mockClear()
+      .mockImplementation(answer as typeof requestBytes);
+    onTestFinished(() => void posts.mockReset());
+    const log: string[] = [];
+    const hub = new EventHub({
+      callbackUrls: () => ["http://ann:pw@ui/hook?token=t"],
+      log: (line) => log.push(line),
+    });
+    return { hub, posts, log };
+  }
+  const never = () => new Promise(() => undefined);
+
+  test("gets each event after the one before, marked as an event", async () => {
+    const answers: (() => void)[] = [];
+    const { hub, posts } = calling(() => new Promise<void>((resolve) => answers.push(resolve)));
+    for (const one of [event, event]) hub.publish(one);
+    await settle();
+    answers[0]?.();
+    await settle();
+    hub.publish(event);
+    await settle();
+    const post = {
+      method: "POST",
+      body: JSON.stringify(event),
+      headers: { "X-Marathon-Event": "1" },
+      maxBodyBytes: 65_536,
+    };
+    expect([posts.mock.calls, hub.pendingChars]).toMatchObject([[[post], [post]], 2 * chars]);
+  });
+
+  test("misses what comes while 1,000 events wait for it, and no more once it has caught up", async () => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const { hub } = calling(() => promise);
+    for (let count = 0; count < 1_001; count += 1) hub.publish(event);
+    expect(hub.pendingChars).toBe(1_000 * chars);
+    resolve();
+    await settle();
+    hub.publish(event);
+    expect(hub.pendingChars).toBe(chars);
+  });
+
+  test("misses what comes while 16 MB wait for it", () => {
+    const { hub } = calling(never);
+    const most = 16 * 1024 * 1024;
+    for (const one of [{ ...event, timestamp: "x".repeat(most - 2 * chars) }, event, event]) hub.publish(one);
+    expect(hub.pendingChars).toBe(most);
+  });
+
+  test.each([
+    [false, 1],
+    [true, 2],
+  ])(
+    "that fails is named without its secrets, and passed over for a second unless it was reached: %s",
+    async (sent, times) => {
+      const { hub, log } = calling(() =>
+        Promise.reject(new HttpCallError({ url: "u", message: "no", sent })),
+      );
+      for (const one of [event, event]) hub.publish(one);
+      await pass(1_000);
+      expect(log.splice(0)).toEqual(Array(times).fill("event callback http://ui/hook: u: no"));
+      hub.publish(event);
+      await settle();
+      expect(log).toHaveLength(1);
+    },
+  );
 });

@@ -255,3 +255,13 @@ test("who may not end a deployment by force is told so, and not advised to use f
     message: expect.stringMatching(`^ann may not end by force .*apps of others.*${id}`),
   });
 });
+
+test("force is taken from a change of several apps where one of them is in a deployment of others", () => {
+  const updates = ["/team-a/new", "/team-a/www"].map((id) => ({ id, update: {} }));
+  const command = { kind: "updateApps", updates, ...many } as const;
+  expect(permitted(command, ann, shared().state)).toEqual({ ...command, force: false });
+});
+
+test("a copy of what he sees has his apps", () => {
+  expect([...{ ...viewOf(shared().state, ann) }.apps.keys()]).toEqual(["/team-a/www"]);
+});

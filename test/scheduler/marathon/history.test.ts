@@ -85,3 +85,43 @@ test("a drain is told once, and so is its end", () => {
     { text: expect.stringContaining("its agent is drained"), taskId: ids[0], host: "s1.local" },
   ]);
 });
+
+const fellIll = (history: History, appId: string, times = 1): void => {
+  const event = { eventType: "health_status_changed_event", timestamp: "", appId, instanceId: "i" };
+  for (let turn = 0; turn < times; turn += 1) history.note(event);
+};
+
+test("beyond 50,000 happenings in all the app is forgotten that was quiet for longest, and no other", () => {
+  const history = new History();
+  fellIll(history, "/first", 199);
+  for (let app = 0; app < 249; app += 1) fellIll(history, `/a${app}`, 200);
+  fellIll(history, "/first", 3);
+  const kept = () => ["/first", "/a0", "/a1"].map((id) => history.of(id).length);
+  expect(kept()).toEqual([200, 200, 200]);
+  fellIll(history, "/new");
+  expect(kept()).toEqual([200, 0, 200]);
+});
+
+test("how deployments ended is known of the last 5,000", () => {
+  const history = new History();
+  const note = (eventType: string, id: string) => history.note({ eventType, timestamp: "", id });
+  const ends = () => ["good", "bad", "running"].map((id) => history.hasSucceeded(id));
+  note("deployment_success", "good");
+  note("deployment_failed", "bad");
+  note("deployment_info", "running");
+  for (let count = 0; count < 4_998; count += 1) note("deployment_success", `d${count}`);
+  expect(ends()).toEqual([true, false, undefined]);
+  note("deployment_success", "one more");
+  expect(ends()).toEqual([undefined, false, undefined]);
+});
+
+test.each([
+  ["Running", "Running", "running"],
+  ["Running", "Decommissioned", "leaves the proxies, and is to end"],
+  ["Killed", "Decommissioned", "killed"],
+])("an instance that is %s with the goal %s: %s", (condition, goal, text) => {
+  const history = new History();
+  const instance = { runSpecId: "/www", instanceId: "i", condition, goal };
+  history.note({ eventType: "instance_changed_event", timestamp: "t", ...instance });
+  expect(history.of("/www")).toEqual([{ timestamp: "t", text, taskId: "i" }]);
+});

@@ -29,3 +29,7 @@ test.each(["a in b", "a some (b)", "a b", "a in (b", "a in (,)", "a==", "==b", "
     expect(() => parseLabelSelector(text)).toThrow(`Cannot parse label selector '${text}'`);
   },
 );
+
+test.each(["a b c", "a in (b c d)", "a in b c)", "a in (b,c"])("nor is %s taken in part", (text) => {
+  expect(() => parseLabelSelector(text)).toThrow("Cannot parse label selector");
+});
