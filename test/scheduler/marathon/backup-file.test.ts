@@ -67,3 +67,12 @@ test("nodes are made after their parents and removed before them; what is right 
     "delete /old",
   ]);
 });
+
+test("a node as large as ZooKeeper takes comes back, and a larger one is refused", () => {
+  const ofSize = (bytes: number) => () => {
+    const marathon = new Map([["/", Buffer.alloc(bytes)]]);
+    return decodeBackup(encodeBackup({ ...backup, marathon }), "monday");
+  };
+  expect(ofSize(1024 * 1024)).not.toThrow();
+  expect(ofSize(1024 * 1024 + 6)).toThrow("no backup of a cluster (marathon.0.1");
+});

@@ -1,10 +1,16 @@
 /** An older backup comes back into a cluster that has lived on. The real ZooKeeper is in backup.integration.test.ts. */
-import { expect, test } from "vitest";
-import { keepRunning, stateIn } from "../../../src/scheduler/marathon/backup/keep-running.ts";
+import { describe, expect, test, vi } from "vitest";
+import {
+  keepRunning,
+  stateIn,
+  withAgentsAtWork,
+} from "../../../src/scheduler/marathon/backup/keep-running.ts";
 import type { Write } from "../../../src/scheduler/marathon/core/draft.ts";
 import { rulesFor } from "../../../src/scheduler/marathon/core/readiness.ts";
+import { instancesOf } from "../../../src/scheduler/marathon/core/state.ts";
 import { operationsOf } from "../../../src/scheduler/marathon/storage/state-store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
+import { holdClock } from "./support/pass.ts";
 import { World } from "./support/world.ts";
 
 async function storeOf(writes: readonly Write[]): Promise<MemoryStore> {
@@ -90,4 +96,105 @@ test("after a loss the backup's instances count, also where a new framework has 
     await restore(world, backup, present);
     expect([idsIn(world), world.killed()]).toEqual([first, []]);
   }
+});
+
+describe("what a restore leaves in the store", () => {
+  async function restored(backup: readonly Write[], present: readonly Write[]) {
+    const store = await storeOf(backup);
+    await keepRunning(store, await stateIn(await storeOf(present)));
+    const state = await stateIn(store);
+    return { app: state.apps.get("/web"), instances: [...instancesOf(state, "/web").values()], store };
+  }
+  const idsOf = ({ instances }: Awaited<ReturnType<typeof restored>>) => instances.map(({ id }) => id).sort();
+
+  test.each([
+    ["before", "2020-01-01T00:00:00.000Z", "2026-01-01T00:00:00.002Z"],
+    ["after", "2030-01-01T00:00:00.000Z", "2030-01-01T00:00:00.000Z"],
+  ])(
+    "instances of a later definition are to be replaced by a version newer than all, with the clock %s them",
+    async (_, now, version) => {
+      holdClock();
+      vi.setSystemTime(now);
+      const { world, backup } = saved();
+      world.update("/web", { cmd: "new" });
+      rollOut(world);
+      expect(await restored(backup, world.writes)).toMatchObject({
+        app: { cmd: "old", version },
+        instances: [{ isToBeReplaced: true }, { isToBeReplaced: true }],
+      });
+    },
+  );
+
+  test("those that were only restarted, and changed in place, are as good as the backup's", async () => {
+    const { world, backup } = saved();
+    world.update("/web", { labels: { HAPROXY_0_VHOST: "a" } });
+    world.run({ kind: "restartApp", id: "/web", force: true });
+    rollOut(world);
+    const { app, instances } = await restored(backup, world.writes);
+    const expected = [app?.lastConfigChangeAt, undefined];
+    expect(instances.map((one) => [one.configVersion, one.isToBeReplaced])).toEqual([expected, expected]);
+  });
+
+  test.each([
+    [false, undefined],
+    [true, true],
+  ])(
+    "one whose definition is lost stays unless it is of another configuration: %s",
+    async (isChanged, isToBeReplaced) => {
+      const { world, backup } = saved();
+      world.update("/web", { instances: 3, ...(isChanged && { cmd: "new" }) });
+      rollOut(world);
+      const known = new Set(backup.flatMap((write) => (write.kind === "instance" ? [write.id] : [])));
+      const present = world.writes.filter(({ kind }) => kind !== "version");
+      const { instances } = await restored(backup, present);
+      expect(instances.find(({ id }) => !known.has(id))?.isToBeReplaced).toBe(isToBeReplaced);
+    },
+  );
+
+  test("one that the backup knows is left to the deployment that the backup has", async () => {
+    const { world } = saved();
+    world.update("/web", { cmd: "new" });
+    const { instances } = await restored(world.writes, world.writes);
+    expect(instances.map((one) => one.isToBeReplaced)).toEqual([undefined, undefined]);
+  });
+
+  test("an app that has no instances now keeps those of the backup", async () => {
+    const { world, backup, first } = saved();
+    world.run({ kind: "deleteApp", id: "/web", force: true });
+    world.killAll("/web");
+    world.up({ id: "other", cmd: "x" }, { a1: {} });
+    expect(idsOf(await restored(backup, world.writes))).toEqual(first);
+  });
+
+  test("of two stores with the same apps the one counts that has launched last, and else the present one", async () => {
+    const { world } = saved();
+    const replaceOne = (afterMs: number): [Write[], string[]] => {
+      world.status(world.living("/web")[0] ?? expect.fail(), "TASK_KILLED");
+      world.wait(afterMs);
+      world.offer({ a1: {} });
+      return [[...world.writes], idsIn(world)];
+    };
+    const [[older], [newer, newerIds]] = [replaceOne(60_000), replaceOne(60_000)];
+    expect(idsOf(await restored(newer, older))).toEqual(newerIds);
+    world.status(world.living("/web")[0] ?? expect.fail(), "TASK_KILLED");
+    expect(idsOf(await restored(newer, world.writes))).toEqual(idsIn(world));
+  });
+
+  test("the instances of another framework never count, however new", async () => {
+    const [{ backup, first }, anew] = [saved(), new World()];
+    anew.send({ type: "subscribed", frameworkId: "another", master: "m:5050" });
+    anew.wait(60_000);
+    anew.up({ id: "web", cmd: "old", instances: 3 }, { a1: {} });
+    expect(idsOf(await restored(backup, anew.writes))).toEqual(first);
+  });
+});
+
+test("Mesos keeps its present records of the agents that instances run on, and of no others", () => {
+  const tree = (text: string, ...paths: string[]) => new Map(paths.map((path) => [path, Buffer.from(text)]));
+  const atWork = ["/registry", "/registry/agents", "/registry/agents/a1"];
+  const [then, now] = [tree("then", "/"), tree("now", "/", ...atWork, "/registry/agents/idle")];
+  expect(withAgentsAtWork(then, now, saved().world.state)).toEqual(
+    new Map([...then, ...tree("now", ...atWork)]),
+  );
+  expect(withAgentsAtWork(then, now, new World().state)).toEqual(then);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { StoreRoom } from "../../../src/scheduler/marathon/storage/store-room.ts";
-import type { StoreOperation } from "../../../src/scheduler/store.ts";
+import { StoreClosed, type StoreOperation } from "../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 
 const put = (key: string, bytes: number): StoreOperation => ({
@@ -29,4 +29,33 @@ test("what is removed, or written over by what is no longer, needs no room", asy
   expect(room.problemWith([put("/versions/a/1", 1_999)])).toBe(undefined);
   room.note([{ op: "delete", key: "/versions/a/1" }]);
   expect(room.problemWith([put("/versions/b/1", 1)])).toBe(undefined);
+});
+
+const mb = 1024 * 1024;
+
+test("of 64 MB a request may take a quarter, and is told the numbers where it takes more", () => {
+  const room = new StoreRoom();
+  const group = (bytes: number) => [put("/apps/a", 1), put("/groups/g", bytes - 1)];
+  expect(room.problemWith(group(16 * mb))).toBe(undefined);
+  expect(room.problemWith(group(16 * mb + 1))).toContain(
+    "no room for 16.0 MB more: it holds 0.0 MB of 64.0 MB",
+  );
+});
+
+test("what was removed and is written again counts as new", () => {
+  const room = new StoreRoom(1_000);
+  room.note([put("/versions/a/1", 200)]);
+  room.note([{ op: "delete", key: "/versions/a/1" }]);
+  expect([250, 251].map((bytes) => room.problemWith([put("/versions/a/1", bytes)]) === undefined)).toEqual([
+    true,
+    false,
+  ]);
+});
+
+test("nothing is written of an app whose instances cannot be listed, and all of the others", async () => {
+  const [room, store] = [new StoreRoom(), new MemoryStore()];
+  store.list = (key) => Promise.reject(new StoreClosed(key));
+  await expect(room.counting(store).list("/instances/odd")).rejects.toThrow(StoreClosed);
+  const operations = ["/versions/odd/1", "/apps/odd", "/apps/good"].map((key) => put(key, 1));
+  expect(room.openOnly(operations)).toEqual([put("/apps/good", 1)]);
 });

@@ -1,0 +1,168 @@
+/** What stands in single nodes of the store, and what the next leader makes of it. */
+import { expect, test } from "vitest";
+import { defaultSettings } from "../../../src/scheduler/marathon/core/state.ts";
+import { loadState, operationsOf, oversized } from "../../../src/scheduler/marathon/storage/state-store.ts";
+import { closedWords, StoreClosed } from "../../../src/scheduler/store.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+import { World } from "./support/world.ts";
+
+const [v1, v2] = ["2026-01-01T00:00:00.000Z", "2026-01-02T00:00:00.000Z"];
+const instance = {
+  id: "a.1",
+  appId: "/a",
+  version: v1,
+  configVersion: v1,
+  agentId: "a1",
+  host: "h",
+  attributes: {},
+  hostPorts: [],
+  role: "*",
+  frameworkId: "fw",
+  condition: "running",
+  goal: "running",
+  stagedAt: 10_000,
+};
+const deployment = { id: "d", version: v1, changes: [{ app: "/a" }], steps: [], currentStep: 0 };
+const definition = (version: string) => ({
+  id: "/a",
+  cmd: "x",
+  version,
+  lastScalingAt: v1,
+  lastConfigChangeAt: v1,
+});
+
+function storeOf(nodes: Readonly<Record<string, object>>): MemoryStore {
+  const store = new MemoryStore();
+  for (const [key, json] of Object.entries({ "/framework": { id: "fw" }, ...nodes }))
+    store.values.set(key, { value: Buffer.from(JSON.stringify(json)), version: 0 });
+  return store;
+}
+
+/** By a leader whose date is 50,000, and whose monotonic clock shows 100,000. */
+async function load(store: MemoryStore) {
+  const log: string[] = [];
+  const options = { settings: defaultSettings, monotonic: 100_000, date: 50_000 };
+  return { log, state: await loadState(store, { ...options, log: (line) => log.push(line) }) };
+}
+
+test.each([
+  ["is launched: since then", { condition: "staging" }, 60_000],
+  ["runs: since its start", { startedAt: 20_000, unreachableSince: 30_000 }, 70_000],
+  [
+    "is unreachable: since that",
+    { condition: "unreachable", startedAt: 20_000, unreachableSince: 30_000 },
+    80_000,
+  ],
+  ["started by a clock that was ahead: since now", { startedAt: 60_000 }, 100_000],
+])("the next leader reckons how long an instance has been as it is, where it %s", async (_, more, since) => {
+  const { state } = await load(storeOf({ "/instances/a/1": { ...instance, ...more } }));
+  expect(state.instances.get("/a")?.get("a.1")?.since).toBe(since);
+});
+
+test("a deployment is paused from when it is read, with the time that its step has taken", async () => {
+  const { state } = await load(storeOf({ "/deployments/d": { ...deployment, stepStartedAt: 45_000 } }));
+  expect(state.deployments.get("d")).toMatchObject({ since: 95_000, pausedAfterMs: 5_000 });
+});
+
+test("versions and failed deployments come back in the order of their times, however they are listed", async () => {
+  const failed = (id: string, at: number) => ({
+    id,
+    version: v1,
+    at,
+    app: "/a",
+    reason: "r",
+    remedy: "hold",
+  });
+  const store = storeOf({
+    [`/versions/a/${v2}`]: definition(v2),
+    [`/versions/a/${v1}`]: definition(v1),
+    "/failed/a": failed("a", 2),
+    "/failed/b": failed("b", 1),
+    "/failed/c": failed("c", 3),
+  });
+  const list = store.list.bind(store);
+  store.list = async (key) => (await list(key)).toReversed();
+  const { state } = await load(store);
+  expect([state.versions.get("/a")?.map(({ version }) => version), state.lastVersion]).toEqual([
+    [v1, v2],
+    v2,
+  ]);
+  expect([...state.failedDeployments.keys()]).toEqual(["b", "a", "c"]);
+});
+
+const numbers: [string, string, (value: number) => object][] = [
+  ["/instances/a/1", "stagedAt", (stagedAt) => ({ ...instance, stagedAt })],
+  [`/versions/a/${v1}`, "instances", (instances) => ({ ...definition(v1), instances })],
+  ["/deployments/d", "currentStep", (currentStep) => ({ ...deployment, currentStep })],
+  ["/deployments/d", "pausedAfterMs", (pausedAfterMs) => ({ ...deployment, pausedAfterMs })],
+  ["/deployments/d", "failures./a", (count) => ({ ...deployment, failures: { "/a": count } })],
+  [
+    "/deployments/d",
+    "changes.0.scaledTo",
+    (scaledTo) => ({ ...deployment, changes: [{ app: "/a", scaledTo }] }),
+  ],
+];
+
+test.each(numbers)(
+  "%s is read with any %s from 0 on, and else the field is named",
+  async (key, field, make) => {
+    const logOf = async (value: number) => (await load(storeOf({ [key]: make(value) }))).log;
+    const refusal = `passed over: ${key} in the store cannot be understood: ${field}: Too small`;
+    expect([await logOf(0), await logOf(3), await logOf(-1)]).toEqual([
+      [],
+      [],
+      [expect.stringContaining(refusal)],
+    ]);
+  },
+);
+
+test("a node that stands in the place of another is passed over", async () => {
+  const { log, state } = await load(storeOf({ "/instances/a/2": instance }));
+  expect([log, state.instances.size]).toEqual([
+    ["passed over: /instances/a/2 in the store belongs to /instances/a/1"],
+    0,
+  ]);
+});
+
+test("a node or a folder that is closed is named, with what to do", async () => {
+  const store = storeOf({ "/instances/a/1": instance });
+  store.values.set("/callbacks", { value: new Uint8Array(), version: 0, isClosed: true });
+  const list = store.list.bind(store);
+  store.list = (key) => (key === "/instances/a" ? Promise.reject(new StoreClosed(key)) : list(key));
+  expect((await load(store)).log.toSorted()).toEqual([
+    `passed over: /callbacks in the store cannot be read: ${closedWords}`,
+    `passed over: /instances/a in the store cannot be listed: ${closedWords}`,
+  ]);
+});
+
+test("a folder that cannot be listed for another reason is never taken for empty", async () => {
+  const store = storeOf({ "/instances/a/1": instance });
+  const list = store.list.bind(store);
+  store.list = (key) => (key === "/instances/a" ? Promise.reject(new Error("away")) : list(key));
+  await expect(load(store)).rejects.toThrow("away");
+});
+
+test("callbacks are stored, and nothing that only this leader's clock can tell", async () => {
+  const world = new World();
+  world.create({ id: "a", cmd: "x" });
+  world.offer({ a1: {} });
+  world.run({ kind: "callBack", url: "http://ui/", wanted: true });
+  const store = new MemoryStore();
+  await store.commit(operationsOf(world.writes));
+  const { state } = await load(store);
+  expect([state.callbackUrls, state.instances.size, state.deployments.size]).toEqual([["http://ui/"], 1, 1]);
+  expect([...store.values.values()].map(({ value }) => Buffer.from(value)).join()).not.toContain('"since"');
+});
+
+test.each([
+  [921_600, undefined],
+  [921_601, "/a would have 921601 bytes in the store, expected 921600 or less"],
+])("a node may have 900 KB: %d bytes", (bytes, problem) => {
+  const value = new Uint8Array(bytes);
+  expect(
+    oversized([
+      { op: "delete", key: "/b" },
+      { op: "put", key: "/a", value },
+    ]),
+  ).toBe(problem);
+});
