@@ -212,6 +212,30 @@ test("Marathon stands as its address, stores below /state, and ends when it give
   expect([await code, closed.toSorted()]).toEqual([0, ["client", "daemon"]]);
 });
 
+test("Marathon follows its master in ZooKeeper, and ends both sessions with itself", async () => {
+  played.put("/json.info_0000000001", encodeMasterInfo(info("A")), { ephemeralOwner: 1n });
+  played.put("/leader");
+  for (const [name, who] of Object.entries({ member_0000000002: "me:8080", member_0000000001: "other:8080" }))
+    played.put(`/leader/${name}`, who, { ephemeralOwner: 1n });
+  const { options, stop } = await started(marathonMain, runMarathon, "--master=zk://z:2181/mesos");
+  expect(() => options.store.get("/k")).toThrow("before the election");
+  const leadership = options.leadership("me:8080");
+  leadership.stand({ elected: vi.fn(), deposed: vi.fn() });
+  await turn();
+  expect([options.detector.current?.port, leadership.leader(), await leadership.contenders?.()]).toEqual([
+    5050,
+    "other:8080",
+    ["other:8080", "me:8080"],
+  ]);
+  election()?.onElected();
+  expect(takeOverNodes).toHaveBeenCalledOnce();
+  await leadership.withdraw();
+  const [own] = vi.mocked(LeaderElection).mock.instances;
+  expect(own?.start).toHaveBeenCalledOnce();
+  expect(own?.resign).toHaveBeenCalledWith("withdrawn");
+  expect([await stop(), closed.toSorted()]).toEqual([0, ["client", "client", "daemon"]]);
+});
+
 test.each([
   ["--version", /^mesos master \d\S+ \(provision\)\n$/],
   ["--help", /--work_dir/],
@@ -240,6 +264,7 @@ test.each([
   ["marathon/conf", "mesos_role", "a b"],
   ["marathon/conf", "zk", "zk://"],
   ["marathon/conf", "master", "a b"],
+  ["marathon/conf", "master", "zk://m:2181/😀"],
 ] as const)(
   "--version refuses, as a start would, %s/%s with %j, and names the file",
   async (folder, flag, value) => {

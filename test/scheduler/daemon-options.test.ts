@@ -72,6 +72,18 @@ describe("marathon's flags", () => {
     expect(detectorOf(master).current).toEqual(current);
   });
 
+  test("one service port may be all that there is to give out", () => {
+    const { settings } = options("--local_port_min=10000", "--local_port_max=10000");
+    expect(settings).toMatchObject({ servicePortMin: 10_000, servicePortMax: 10_000 });
+  });
+
+  test.each(["http_credentials", "mesos_authentication_secret"])(
+    "the value of --%s is never shown",
+    (flag) => {
+      expect(JSON.stringify(options(`--${flag}=ann:s3cret`).info)).not.toContain("s3cret");
+    },
+  );
+
   test("a master without a host is refused", () => {
     expect(() => detectorOf("http://")).toThrow('"http://" is no address');
   });

@@ -22,6 +22,7 @@ vi.mock("../../../src/scheduler/zookeeper/leader-detector.ts", () => ({
 
 test("Marathon follows the leading master, and knows of none while none leads or its node cannot be read", () => {
   const logged: string[] = [];
+  done.length = 0;
   const detector = masterInZooKeeper({} as ZooKeeperAddress, undefined, (line) => logged.push(line));
   const seen: unknown[] = [];
   const unlisten = detector.onChange(() => seen.push(detector.current?.port));

@@ -3,13 +3,19 @@ import { systemClock } from "../../../src/base/clock.ts";
 import type { HostTls } from "../../../src/scheduler/host-tls.ts";
 import { EventHub } from "../../../src/scheduler/marathon/api/event-hub.ts";
 import { replacementEvent } from "../../../src/scheduler/marathon/core/kill.ts";
-import { defaultSettings, emptyState } from "../../../src/scheduler/marathon/core/state.ts";
+import {
+  defaultSettings,
+  emptyState,
+  type MarathonState,
+} from "../../../src/scheduler/marathon/core/state.ts";
 import { fixedMaster } from "../../../src/scheduler/marathon/detector.ts";
 import { lastWordsOf } from "../../../src/scheduler/marathon/driver/last-words.ts";
 import { SchedulerDriver } from "../../../src/scheduler/marathon/driver/scheduler-driver.ts";
 import { Engine } from "../../../src/scheduler/marathon/engine.ts";
 import { Prober } from "../../../src/scheduler/marathon/health/prober.ts";
 import { LeaderTerm, type TermOptions } from "../../../src/scheduler/marathon/leader-term.ts";
+import type { Deployment } from "../../../src/scheduler/marathon/model/deployment.ts";
+import type { Instance } from "../../../src/scheduler/marathon/model/instance.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 
 vi.mock("../../../src/scheduler/marathon/driver/scheduler-driver.ts");
@@ -65,10 +71,11 @@ test("a term that was ended from outside does not end by itself as well", async 
 });
 
 describe("a term, with an engine that takes notes", () => {
-  async function begun(more: Partial<TermOptions> = {}) {
+  async function begun(more: Partial<TermOptions> = {}, stored: Partial<MarathonState> = {}) {
     vi.useFakeTimers();
+    vi.mocked(lastWordsOf).mockClear();
     const [posted, published]: [object[], object[]] = [[], []];
-    const state = { ...emptyState(defaultSettings), frameworkId: "f" };
+    const state = { ...emptyState(defaultSettings), frameworkId: "f", ...stored };
     const engine = { state, post: (event: object) => posted.push(event), end: vi.fn() };
     const start = vi.spyOn(Engine, "start").mockResolvedValue(engine as unknown as Engine);
     onTestFinished(() => {
@@ -155,5 +162,69 @@ describe("a term, with an engine that takes notes", () => {
     expect(vi.mocked(lastWordsOf).mock.calls).toMatchObject(
       Array(2).fill([{ taskId: "t", agentId: "a", frameworkId: "f" }]),
     );
+  });
+
+  const instancesWith = (...goals: string[]) => ({
+    instances: new Map([["/a", new Map(goals.map((goal, at) => [`a.${at}`, { goal } as Instance]))]]),
+  });
+  const held = [{ type: "tick", servedUntil: Number.NEGATIVE_INFINITY }];
+
+  test.each<[string, Partial<MarathonState>, object[]]>([
+    ["a deployment", { deployments: new Map([["d", {} as Deployment]]) }, held],
+    ["an instance that is to end", instancesWith("running", "stopped"), held],
+    ["nothing", instancesWith("running"), []],
+  ])(
+    "waits for the proxies from its start only where something was under way: %s",
+    async (_, stored, events) => {
+      expect((await begun({}, stored)).posted).toEqual(events);
+    },
+  );
+
+  test("takes a proxy to be behind that a deployment has waited for in vain", async () => {
+    const clock = { now: () => 0, monotonic: () => 20_000 };
+    const { term } = await begun({ clock }, { unserved: new Map([["d", 0]]) });
+    term.proxies.asks("late", 20_000);
+    vi.advanceTimersToNextTimer();
+    expect(term.proxies.behind()).toEqual(["late"]);
+  });
+
+  test("hands the master's welcome and events to the engine, and tells its log what happens", async () => {
+    const logged: string[] = [];
+    const clock = { now: () => 0, monotonic: vi.fn(() => 1_250).mockReturnValueOnce(1_000) };
+    const log = (line: string) => void logged.push(line);
+    const { term, posted, driver, tell } = await begun({ clock, log }, instancesWith("running", "running"));
+    const master = driver.lastCall?.[0];
+    master?.onSubscribed("f", { host: "m", port: 1 });
+    master?.onEvent({ type: "OFFERS", offers: { offers: [] } });
+    master?.onError("Framework failed over");
+    vi.mocked(lastWordsOf).mockRejectedValueOnce(new Error("gone"));
+    await tell({ eventType: "deployment_failed", id: "d", taskId: "t", slaveId: "a" });
+    expect(posted).toEqual([
+      { type: "subscribed", frameworkId: "f", master: "m:1" },
+      { type: "offers", offers: [] },
+    ]);
+    expect(logged).toEqual([
+      "loaded 0 apps, 2 instances in 250 ms",
+      "subscribed at m:1 as f",
+      "the master refuses the framework: Framework failed over",
+      "what t wrote last cannot be read: Error: gone",
+    ]);
+    expect(term.history.hasSucceeded("d")).toBe(false);
+  });
+
+  test("that is ended while it reads what is stored starts nothing", async () => {
+    const { engine } = await begun();
+    const hub = {} as EventHub;
+    const term = new LeaderTerm({
+      ...usual,
+      store: new MemoryStore(),
+      hub,
+      log: expect.fail,
+      onEnd: vi.fn(),
+    });
+    const started = term.start();
+    term.end("deposed");
+    await started;
+    expect(engine.end).toHaveBeenCalledOnce();
   });
 });

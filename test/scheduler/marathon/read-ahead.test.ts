@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { LoadedAhead } from "../../../src/scheduler/marathon/engine.ts";
 import { ReadAhead } from "../../../src/scheduler/marathon/read-ahead.ts";
 import { StoreUnavailable } from "../../../src/scheduler/store.ts";
+import { pass } from "./support/pass.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -23,4 +24,42 @@ test.each([
   ahead.stop();
   expect(load).toHaveBeenCalledTimes(times);
   expect(await ahead.take()).toBe(times === 2 ? loaded : undefined);
+});
+
+function standingBy(answers: () => Promise<boolean>, leader: () => string | undefined = () => "m1:8080") {
+  const [loaded, logged] = [{} as LoadedAhead, [] as string[]];
+  const load = vi.fn(async () => loaded);
+  const ahead = new ReadAhead({ leader, answers, load, log: (line) => logged.push(line) });
+  ahead.start();
+  return { ahead, loaded, load, logged };
+}
+
+test("what was read is handed over once, and after the stop nothing is read", async () => {
+  const { ahead, loaded } = standingBy(async () => false);
+  await pass(1_000);
+  ahead.stop();
+  expect([await ahead.take(), ahead.take(), vi.getTimerCount()]).toEqual([loaded, undefined, 0]);
+});
+
+test("what was read is dropped when the leader answers again", async () => {
+  const { ahead } = standingBy(vi.fn(async () => true).mockResolvedValueOnce(false));
+  await pass(2_000);
+  expect(ahead.take()).toBeUndefined();
+});
+
+test.each([
+  ["m1:8080", 1],
+  [undefined, 0],
+])("the leader %s is asked %d times as long as no answer has come", async (leader, times) => {
+  const answers = vi.fn(() => new Promise<boolean>(() => undefined));
+  standingBy(answers, () => leader);
+  await pass(3_000);
+  expect(answers).toHaveBeenCalledTimes(times);
+});
+
+test("the log says why all is read, and why that failed", async () => {
+  const { load, logged } = standingBy(async () => false);
+  load.mockRejectedValue(new Error("odd"));
+  await pass(1_000);
+  expect(logged).toEqual([expect.stringContaining("m1:8080 does not answer"), "reading ahead: Error: odd"]);
 });

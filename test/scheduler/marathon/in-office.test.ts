@@ -1,0 +1,378 @@
+/** One Marathon as it gains and loses the lead. Its server, the other Marathons and the clock are played. */
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
+import { createServer, type HttpServer } from "../../../src/scheduler/http/http-server.ts";
+import { NotDelivered, proxyRequest } from "../../../src/scheduler/http/proxy-request.ts";
+import { callerOf } from "../../../src/scheduler/http/refuse-caller.ts";
+import { emptyResponse } from "../../../src/scheduler/http/response.ts";
+import { SchedulerDriver } from "../../../src/scheduler/marathon/driver/scheduler-driver.ts";
+import { type Leadership, soleLeadership } from "../../../src/scheduler/marathon/leadership.ts";
+import { type MarathonOptions, runMarathon } from "../../../src/scheduler/marathon/marathon.ts";
+import { NothingChanged } from "../../../src/scheduler/marathon/model/api-error.ts";
+import { operationsOf } from "../../../src/scheduler/marathon/storage/state-store.ts";
+import { ToLeader } from "../../../src/scheduler/marathon/to-leader.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+import { answerOf, contentOf, requestOf } from "./support/asking.ts";
+import { holdClock, outcomeOf, pass, settle } from "./support/pass.ts";
+import { World } from "./support/world.ts";
+
+vi.mock("../../../src/scheduler/http/http-client.ts", { spy: true });
+vi.mock("../../../src/scheduler/http/http-server.ts", { spy: true });
+vi.mock("../../../src/scheduler/http/proxy-request.ts", { spy: true });
+vi.mock("../../../src/scheduler/http/refuse-caller.ts");
+vi.mock("../../../src/scheduler/marathon/driver/scheduler-driver.ts");
+
+const clock = { now: () => Date.now(), monotonic: () => 100_000 + Date.now() };
+const passedOn = emptyResponse(299);
+
+function playOthers(): void {
+  holdClock();
+  vi.clearAllMocks();
+  vi.mocked(callerOf).mockReset();
+  vi.mocked(proxyRequest).mockReset().mockResolvedValue(passedOn);
+  vi.mocked(requestBytes)
+    .mockReset()
+    .mockResolvedValue({} as never);
+}
+
+/** It is me:1, and stands for election. */
+async function standing(more: Partial<MarathonOptions> = {}) {
+  playOthers();
+  const close = vi.fn(async () => undefined);
+  vi.mocked(createServer).mockReturnValue({
+    listen: async () => ({ port: 1 }),
+    close,
+  } as unknown as HttpServer);
+  const [store, logged] = [new MemoryStore(), [] as string[]];
+  const office = { leader: undefined as string | undefined };
+  const leadership = {
+    stand: vi.fn<Leadership["stand"]>(),
+    isLeader: () => office.leader === "me:1",
+    leader: () => office.leader,
+    stepDown: vi.fn(async () => undefined),
+    withdraw: vi.fn(async () => undefined),
+  };
+  const marathon = await runMarathon({
+    bindIp: "127.0.0.1",
+    port: 0,
+    hostname: "me",
+    detector: { current: { host: "m", port: 5050 }, onChange: () => () => undefined, close: () => undefined },
+    leadership: () => leadership,
+    store,
+    framework: { user: "nobody", name: "marathon" },
+    log: (line) => logged.push(line),
+    clock,
+    ...more,
+  });
+  onTestFinished(() => marathon.stop());
+  const server = vi.mocked(createServer).mock.lastCall?.[0] ?? expect.fail();
+  const watcher = leadership.stand.mock.lastCall?.[0] ?? expect.fail();
+  const elect = (): Promise<void> => {
+    office.leader = "me:1";
+    watcher.elected();
+    return settle();
+  };
+  const depose = (): void => {
+    office.leader = "other:2";
+    watcher.deposed("its session ended");
+  };
+  const ask = async (line: string, body?: unknown) => {
+    const response = await answerOf(server.routes, requestOf(line, body));
+    return { status: response.status, body: contentOf(response) };
+  };
+  const driver = () => vi.mocked(SchedulerDriver).mock.instances.at(-1);
+  return { marathon, store, logged, office, leadership, server, close, elect, depose, ask, driver };
+}
+
+const app = { id: "www", cmd: "x", instances: 0 };
+
+describe("a Marathon", () => {
+  test("serves only while it is elected and has read what is stored", async () => {
+    const { marathon, office, elect, ask } = await standing();
+    office.leader = "me:1";
+    expect([marathon.isLeading, (await ask("GET /v2/apps")).status]).toEqual([false, 503]);
+    await elect();
+    expect([marathon.isLeading, await ask("GET /v2/apps")]).toEqual([
+      true,
+      { status: 200, body: { apps: [] } },
+    ]);
+    office.leader = undefined;
+    expect([marathon.isLeading, (await ask("GET /v2/apps")).status]).toEqual([false, 503]);
+  });
+
+  test("tells its log how it fares", async () => {
+    const { logged, server, elect, depose } = await standing();
+    await elect();
+    depose();
+    server.log?.("plain");
+    server.log?.("GET / failed", new Error("odd"));
+    expect(logged).toEqual([
+      "marathon listening on 127.0.0.1:1",
+      "elected as leader",
+      "loaded 0 apps, 0 instances in 0 ms",
+      "no longer the leader: its session ended",
+      "plain",
+      "GET / failed: Error: odd",
+    ]);
+  });
+
+  test("names the leader in its answers, and the master's pages in /v2/info", async () => {
+    const { server, elect, ask } = await standing();
+    const named = () => server.headers?.(requestOf("GET /"))["X-Marathon-Leader"];
+    expect(named()).toBeUndefined();
+    await elect();
+    expect([named(), (await ask("GET /v2/info")).body]).toMatchObject([
+      "http://me:1",
+      {
+        marathon_config: { mesos_leader_ui_url: "http://m:5050/" },
+        event_subscriber: { type: "http_callback" },
+      },
+    ]);
+  });
+
+  test("that is deposed leaves Mesos, ends the streams of events, and passes changes on", async () => {
+    const { server, elect, depose, ask, driver } = await standing();
+    await elect();
+    await ask("POST /v2/apps", app);
+    const request = requestOf("GET /v2/events", undefined, { accept: "text/event-stream" });
+    const { body } = await answerOf(server.routes, request);
+    const sink = { write: () => true, pipe: vi.fn(), end: vi.fn(), closed: new AbortController().signal };
+    if (body !== undefined && "stream" in body) await body.stream(sink);
+    depose();
+    expect(driver()?.stop).toHaveBeenCalled();
+    expect(sink.end).toHaveBeenCalled();
+    expect([(await ask("GET /v2/apps")).status, (await ask("GET /v2/history/www")).body]).toEqual([
+      503,
+      { history: [] },
+    ]);
+    const answer = outcomeOf(ask("DELETE /v2/apps/www"));
+    await pass(250);
+    expect(answer.is).toMatchObject({ status: passedOn.status });
+  });
+
+  test("answers a change that was stored as it was deposed, and nothing after it", async () => {
+    const { store, elect, depose, ask } = await standing();
+    await elect();
+    vi.spyOn(store, "commit").mockImplementationOnce(async () => depose());
+    expect((await ask("POST /v2/apps", app)).status).toBe(201);
+    await pass(0);
+    expect((await ask("GET /v2/apps")).status).toBe(503);
+  });
+
+  test("steps down when its store fails", async () => {
+    const { marathon, store, leadership, elect, ask, driver } = await standing();
+    await elect();
+    store.fault = new Error("the disk is full");
+    expect([(await ask("POST /v2/apps", app)).status, marathon.isLeading]).toEqual([503, false]);
+    expect(leadership.stepDown).toHaveBeenCalledOnce();
+    expect(driver()?.stop).toHaveBeenCalled();
+  });
+
+  test("abdicates half a second after it was told to, so that its answer gets out", async () => {
+    const onAbdicated = vi.fn();
+    const { marathon, logged, leadership, elect, ask } = await standing({ onAbdicated });
+    await elect();
+    await ask("DELETE /v2/leader");
+    await pass(499);
+    expect(marathon.isLeading).toBe(true);
+    await pass(1);
+    expect([marathon.isLeading, logged.at(-1)]).toEqual([false, "abdicating"]);
+    for (const step of [leadership.stepDown, onAbdicated]) expect(step).toHaveBeenCalledOnce();
+  });
+
+  test("that stops withdraws, closes its server, and leaves no timer", async () => {
+    const { marathon, leadership, close, elect } = await standing();
+    await elect();
+    await marathon.stop();
+    for (const step of [leadership.withdraw, close]) expect(step).toHaveBeenCalledOnce();
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  test("posts events to the callbacks of its flags and to those that were added, once to each", async () => {
+    const { elect, ask } = await standing({ info: { callbackUrls: ["http://a/", "http://b/"] } });
+    await elect();
+    await ask("POST /v2/eventSubscriptions?callbackUrl=http://b/");
+    await settle();
+    expect(vi.mocked(requestBytes).mock.calls.map(([{ url }]) => url)).toEqual(["http://b/", "http://a/"]);
+  });
+
+  test.each([
+    ["other:2", true, ["http://other:2/ping"], false],
+    ["other:2", false, ["http://other:2/ping"], true],
+    ["me:1", false, [], false],
+  ])(
+    "reads ahead only where another leader is silent: %s answers: %s",
+    async (leader, answers, pinged, reads) => {
+      const { store, office } = await standing();
+      const list = vi.spyOn(store, "list");
+      office.leader = leader;
+      if (!answers) vi.mocked(requestBytes).mockRejectedValue(new Error("silent"));
+      await pass(1_000);
+      expect(vi.mocked(requestBytes).mock.calls.map(([{ url }]) => url)).toEqual(pinged);
+      expect(list.mock.calls.length > 0).toBe(reads);
+    },
+  );
+
+  test.each([
+    ["at once where it does not lead", false, 0, { is: false, afterMs: 0 }],
+    ["as soon as none is left", true, 0, { is: true, afterMs: 50 }],
+    ["when the time is up for one that stays", true, 1, { is: false, afterMs: 200 }],
+  ])("tells whether its tasks have ended %s", async (_, leads, instances, outcome) => {
+    const { marathon, store, elect } = await standing();
+    const world = new World();
+    world.up({ ...app, instances }, { a1: {} });
+    await store.commit(operationsOf(world.writes));
+    if (leads) await elect();
+    const ended = outcomeOf(marathon.endTasks(200));
+    await pass(300);
+    expect(ended).toEqual(outcome);
+  });
+});
+
+describe("a Marathon that stands by", () => {
+  async function statusOf(request: ReturnType<typeof requestOf>, role?: "slave" | "master") {
+    const { server, office } = await standing();
+    office.leader = "other:2";
+    vi.mocked(callerOf).mockReturnValue(role && { role, names: [] });
+    const answer = outcomeOf(Promise.resolve(server.before?.(request)));
+    await settle();
+    return (answer.is as { status: number } | undefined)?.status;
+  }
+
+  test.each<[string, "slave" | "master" | undefined, number | undefined]>([
+    ["/v2/apps", undefined, 299],
+    ["/v1/apps", undefined, 299],
+    ["/ping", "slave", undefined],
+    ["/v2/apps", "master", 299],
+    ["/v2/apps", "slave", 403],
+    ["/v2/apps?view=routing&id=a", "slave", 299],
+    ["/v2/apps?view=routing&cmd=a", "slave", 403],
+    ["/v2/apps?view=routing&label=a", "slave", 403],
+  ])(
+    "passes on what is about the cluster, and for a slave only what its proxy needs: %s by %s",
+    async (path, role, status) => {
+      expect(await statusOf(requestOf(`GET ${path}`), role)).toBe(status);
+    },
+  );
+
+  test("passes all on for somebody with a password, also from a slave", async () => {
+    const request = requestOf("GET /v2/apps");
+    request.user = { name: "ann", rights: "admin", groups: ["/"] };
+    expect(await statusOf(request, "slave")).toBe(299);
+  });
+
+  test("never takes the event of a Marathon as a request", async () => {
+    expect(await statusOf(requestOf("POST /v2/apps", {}, { "x-marathon-event": "1" }))).toBe(403);
+  });
+});
+
+describe("the way to the leader", () => {
+  function way(first?: string) {
+    playOthers();
+    const office = { other: first, isServing: false };
+    const leaders = { clock, tls: undefined, self: () => "me:1", other: () => office.other };
+    return { office, toLeader: new ToLeader({ ...leaders, isServing: () => office.isServing }) };
+  }
+
+  test("a request goes to its host and port, and an answer is due until it comes", async () => {
+    const { office, toLeader } = way("other:2");
+    const { promise, resolve } = Promise.withResolvers<typeof passedOn>();
+    vi.mocked(proxyRequest).mockReturnValue(promise);
+    const answer = outcomeOf(toLeader.answer(requestOf("PUT /v2/apps", [])));
+    await settle();
+    const target = vi.mocked(proxyRequest).mock.lastCall?.[1];
+    expect(target).toMatchObject({ host: "other", port: 2, body: Buffer.from("[]") });
+    expect([toLeader.isAnswerDue(), target?.isReplaced?.()]).toEqual([true, false]);
+    office.other = "third:3";
+    expect(target?.isReplaced?.()).toBe(true);
+    resolve(passedOn);
+    await settle();
+    expect([answer.is, toLeader.isAnswerDue()]).toEqual([passedOn, false]);
+  });
+
+  test.each([
+    [new NotDelivered({ status: 502, message: "nobody is there" }), 2_500, 11],
+    [new Error("cut in the middle"), 0, 1],
+  ])("it is sent again only where it was not delivered: %s", async (error, afterMs, times) => {
+    const { toLeader } = way("other:2");
+    vi.mocked(proxyRequest).mockRejectedValue(error);
+    const answer = outcomeOf(toLeader.answer(requestOf("GET /v2/info")));
+    await pass(3_000);
+    expect(answer).toMatchObject({ is: { message: error.message }, afterMs });
+    expect(proxyRequest).toHaveBeenCalledTimes(times);
+  });
+
+  test.each([
+    ["GET /v2/apps", 1, 299, 500],
+    ["GET /v2/apps", 3, 299, 1_500],
+    ["GET /v2/apps", 4, 502, 20_000],
+    ["DELETE /v2/leader", 1, 299, 500],
+    ["GET /v2/leader", 1, 502, 2_500],
+    ["GET /v2/info", 1, 502, 2_500],
+    ["GET /v2/apps?view=routing", 1, 502, 2_500],
+  ])(
+    "%s that has come back %d times is answered with %d after %d ms",
+    async (line, returns, status, afterMs) => {
+      const { toLeader } = way("other:2");
+      const headers = { "x-marathon-via": Array(returns).fill("1.1 me:1").join() };
+      const answer = outcomeOf(toLeader.answer(requestOf(line, undefined, headers)));
+      await pass(afterMs);
+      expect(answer).toMatchObject({ is: { status }, afterMs });
+    },
+  );
+
+  test("while nobody leads it waits, and is served here if this one is next", async () => {
+    const { office, toLeader } = way();
+    const answer = outcomeOf(toLeader.answer(requestOf("GET /v2/apps")));
+    await pass(400);
+    office.isServing = true;
+    await pass(100);
+    expect(answer).toEqual({ is: undefined, afterMs: 500 });
+  });
+
+  test.each([
+    [new NothingChanged(), 2_500, 11],
+    [new Error("odd"), 0, 1],
+  ])("the leader itself tries again only where nothing was changed: %s", async (is, afterMs, times) => {
+    const { office, toLeader } = way();
+    office.isServing = true;
+    const handle = vi.fn(() => Promise.reject(is));
+    const route = toLeader.outlasting({ method: "GET", path: "/v2/info", handle });
+    const answer = outcomeOf(Promise.resolve(route.handle(requestOf("GET /v2/info"))));
+    await pass(3_000);
+    expect([answer, handle.mock.calls.length]).toEqual([{ is, afterMs }, times]);
+  });
+});
+
+describe("one that is alone", () => {
+  async function alone() {
+    holdClock();
+    const [leadership, told] = [soleLeadership("me:1"), [] as string[]];
+    const office = () => [leadership.isLeader(), leadership.leader(), told.splice(0)];
+    expect(office()).toEqual([false, undefined, []]);
+    leadership.stand({ elected: () => told.push("elected"), deposed: (why) => told.push(why) });
+    await settle();
+    expect(office()).toEqual([true, "me:1", ["elected"]]);
+    return { leadership, office };
+  }
+
+  test("leads again a second after it has stepped down", async () => {
+    const { leadership, office } = await alone();
+    await leadership.stepDown();
+    await pass(999);
+    expect(office()).toEqual([false, undefined, ["stepped down"]]);
+    await pass(1);
+    expect(office()).toEqual([true, "me:1", ["elected"]]);
+  });
+
+  test.each([
+    [false, "withdrawn"],
+    [true, "stepped down"],
+  ])("never leads again once it has withdrawn (it had stepped down: %s)", async (hadSteppedDown, why) => {
+    const { leadership, office } = await alone();
+    if (hadSteppedDown) await leadership.stepDown();
+    await leadership.withdraw();
+    await pass(1_000);
+    expect(office()).toEqual([false, undefined, [why]]);
+  });
+});
