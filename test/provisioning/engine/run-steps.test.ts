@@ -106,6 +106,23 @@ test("a host is back when its test succeeds on a new connection, and is not wait
   });
 });
 
+test.each([
+  [failure("missing-file"), failure("missing-file").message],
+  [Object.assign(new Error("full"), { syscall: "write" }), `cannot write ${join(dir, "x/a")}: full`],
+])("a file that is not fetched says why (%#)", async (error, said) => {
+  expect(await played([fetch], [error])).toMatchObject({ said, isWhole: false });
+});
+
+test("the wait for a host tells its last error, and ends at once where there is no hope", async () => {
+  const back: Step = { do: "reconnect", why: "wait", delayMs: 0, timeoutMs: 600_000, hopelessCode: 9 };
+  expect(await played([back], [9])).toMatchObject({ done: "drop test", isWhole: false, said: "said" });
+  await expect(played([back], [new TypeError("a defect")])).rejects.toThrow("a defect");
+  const lost = failure("connection-lost");
+  expect((await played([{ ...back, timeoutMs: 1 }], Array(1000).fill(lost))).said).toBe(
+    `the host did not come back in 0.001 s: ${lost.message}`,
+  );
+});
+
 describe("a path with ~ or $", () => {
   const user = (key: string, env: object = {}) => ({ key, env }) as Parameters<ShellExpansion["of"]>[0];
   const shell = {

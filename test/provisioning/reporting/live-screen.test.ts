@@ -75,3 +75,37 @@ test("a question has the screen to itself, and the task is drawn again after it"
   await reporter.close();
   expect(screen.slice(2)).toEqual(["draw install on a,b,c", "wipe"]);
 });
+
+test("hosts that connect are drawn until the last is there, and then the next task is", async () => {
+  const connect = (host: string, state: string) => tell({ type: "connect", host, state });
+  connect("a", "connecting");
+  await aMoment();
+  connect("a", "connected");
+  start();
+  connect("b", "connecting");
+  await aMoment();
+  connect("b", "connected");
+  tell({ type: "run-end", recap: [], exitCode: 130 });
+  await aMoment();
+  expect(screen).toEqual(["draw connecting on a", "a done", "wipe", "draw install on a,b,c", "wipe", "print"]);
+});
+
+test("a task whose hosts are all done is not drawn", async () => {
+  start();
+  for (const host of "abc") ended(host);
+  await aMoment();
+  expect(screen).toEqual([]);
+});
+
+test("nothing is drawn or printed over a question, and a task that ended meanwhile is not drawn again", async () => {
+  start();
+  const release = await reporter.hold?.();
+  await aMoment();
+  ended("a");
+  tell({ type: "task-end" });
+  await aMoment();
+  expect(screen).toEqual([]);
+  release?.();
+  await aMoment();
+  expect(screen).toEqual(["print"]);
+});

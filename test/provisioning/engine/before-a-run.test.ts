@@ -1,0 +1,207 @@
+/** What is found out of playbooks without running them: mistakes, and what they hold. */
+import { writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { systemClock } from "../../../src/base/clock.ts";
+import { ProvisionError } from "../../../src/base/errors.ts";
+import { makeFolder } from "../../../src/base/make-folder.ts";
+import type { RunRequest } from "../../../src/provisioning/engine/api/run-request.ts";
+import { forgetOwedHandlers } from "../../../src/provisioning/engine/forget-owed-handlers.ts";
+import { listPlays } from "../../../src/provisioning/engine/list-plays.ts";
+import { refuseSureMistakes } from "../../../src/provisioning/engine/play/refuse-sure-mistakes.ts";
+import { runPlaybooks } from "../../../src/provisioning/engine/run-playbooks.ts";
+import { checkPlaybooks } from "../../../src/provisioning/engine/syntax-check.ts";
+import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
+import { catalogue, loadModule } from "../../../src/provisioning/modules/index.ts";
+import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
+import type { Plugins } from "../../../src/provisioning/vars/plugins.ts";
+import { inNewFolders } from "../../support/run-playbook.ts";
+import { MadeUpHosts, play } from "./made-up-hosts.ts";
+
+let folder = "";
+let hosts = new MadeUpHosts();
+inNewFolders((made) => {
+  folder = made;
+  hosts = new MadeUpHosts();
+});
+
+async function requestOf(playbook: string, files: Record<string, string> = {}, plugins?: Plugins): Promise<RunRequest> {
+  for (const [name, text] of Object.entries({ "site.yml": playbook, ...files })) {
+    makeFolder(dirname(join(folder, name)));
+    writeFileSync(join(folder, name), text);
+  }
+  const { openSession } = hosts;
+  return {
+    playbooks: [loadPlaybook(join(folder, "site.yml"), { catalogue, rolesPath: [] })],
+    inventory: await loadInventory(["a,"], { cwd: folder }),
+    extraVars: new Map(),
+    check: false,
+    diff: false,
+    tags: { only: [], skip: [] },
+    forks: 1,
+    forceHandlers: false,
+    verbosity: 0,
+    askAhead: true,
+    connection: { hostKeyChecking: "strict", become: false },
+    environment: { clock: systemClock, openSession, loadModule, plugins, random: () => 0, env: {}, cwd: folder },
+  };
+}
+
+describe("--syntax-check", () => {
+  const bad = "'{{ 1 + }}'";
+  const wrong = "{file: {path: /x, state: nonsense}}";
+  const uses = (src: string, more = "") => `{template: {src: ${src}, dest: /x}, ${more}}`;
+  /** "error" ends the check with a failure, "doubt" is a warning. */
+  async function found(rest: string, files: Record<string, string> = {}, plugins?: Plugins): Promise<string> {
+    const request = await requestOf(play(rest), files, plugins);
+    try {
+      return (await checkPlaybooks(request)).map(() => "doubt").join(" ");
+    } catch (error) {
+      if (!(error instanceof ProvisionError)) throw error;
+      return [error, ...error.also].map(() => "error").join(" ");
+    }
+  }
+
+  test.each([
+    [`become_user: ${bad}`, "error"],
+    [`vars_files: [${bad}]`, "error"],
+    [`vars: {x: ${bad}}`, "doubt"],
+    [`tasks: [{debug: {}, tags: [${bad}]}]`, "error"],
+    [`tasks: [{debug: {}, name: ${bad}}]`, "error"],
+    ["tasks: [{debug: {}, when: 1 +}]", "error"],
+    ["tasks: [{debug: {}, until: 1 +}]", "error"],
+    [`tasks: [{debug: {msg: ${bad}}}]`, "error"],
+    [`tasks: [{debug: {msg: ${bad}}, when: x}]`, "doubt"],
+    [`tasks: [{block: [${wrong}], rescue: [${wrong}]}]`, "doubt"],
+    [`tasks: [{block: [${wrong}]}]`, "error"],
+    ["tasks: [{file: {path: /x, state: nonsense}, ignore_errors: true}]", ""],
+    ["tasks: [{file: {path: '{{ x }}', state: nonsense}}]", ""],
+    ["tasks: [{file: {path: !unsafe '{{ x }}', state: nonsense}}]", "error"],
+    ["tasks: [{file: {path: !vault '$ANSIBLE_VAULT;1.1;AES256', state: nonsense}}]", ""],
+    ["tasks: [{file: {path: /x, state: directory}}]", ""],
+    ["tasks: [{file: {state: directory}, args: '{{ more }}'}]", ""],
+    ["tasks: [{file: {state: directory}, module_defaults: {file: {path: /x}}}]", ""],
+    ["tasks: [{command: ls}, {command: '{{ x }}'}, {command: {argv: [ls, -l]}}]", ""],
+    ["tasks: [{command: {argv: [ls, '{{ x }}'], stdin_add_newline: nonsense}}]", ""],
+    ["tasks: [{command: {argv: [ls, -l], stdin_add_newline: nonsense}}]", "error"],
+    ["tasks: [{command: ls, args: {stdin_add_newline: nonsense}}]", "error"],
+    ["tasks: [{uri: {url: 'http://x', headers: {'{{ k }}': v}, timeout: nonsense}}]", ""],
+    ["tasks: [{debug: {mgs: x}}]", "error"],
+    ["tasks: [{debug: {mgs: x}, when: x}]", "doubt"],
+    [`tasks: [${uses("none.j2")}]`, "doubt"],
+    [`tasks: [${uses("none.j2", "ignore_errors: true")}, ${uses("'{{ x }}'")}]`, ""],
+    ["tasks: [{copy: {src: none.j2, dest: /x}}]", ""],
+    ["tasks: [{include_tasks: none.yml}, {include_tasks: none.yml}, {include_role: {name: none}}]", "doubt doubt"],
+    ["tasks: [{include_tasks: none.yml, ignore_errors: true}, {include_tasks: '{{ x }}.yml'}]", ""],
+    ["tasks: [{include_role: {name: none, tasks_from: '{{ x }}'}}]", ""],
+    [`tasks: [{include_role: {name: '{{ x }}', public: ${bad}}}]`, "error"],
+  ])("of {%s} finds %j", async (rest, all) => {
+    expect(await found(rest)).toBe(all);
+  });
+
+  test.each<[string, Record<string, string>, string]>([
+    ["roles: [{role: r, when: 1 +}]", { "roles/r/tasks/main.yml": "[]" }, "error"],
+    [`roles: [{role: r, x: ${bad}}]`, { "roles/r/tasks/main.yml": "[]" }, "doubt"],
+    ["roles: [r, {role: r, x: 1}]", { "roles/r/defaults/main.yml": `x: ${bad}` }, "doubt"],
+    ["roles: [r]", { "roles/r/tasks/main.yml": `[${uses("t.j2")}]`, "roles/r/templates/t.j2": "{{ 1 + }}" }, "error"],
+    [`tasks: [${uses("t.txt")}]`, { "t.txt": "{{ 1 + }}" }, ""],
+    ["tasks: [{import_role: {name: r}}]", { "roles/r/handlers/main.yml": `[${wrong}]` }, "doubt"],
+    ["tasks: [{include_role: {name: r}}]", { "roles/r/tasks/main.yml": `[${wrong}]` }, "error"],
+    ["tasks: [{include_role: {name: r, tasks_from: t}}]", { "roles/r/tasks/t.yml": `[${wrong}]` }, "error"],
+    ["tasks: [{include_tasks: t.yml}]", { "t.yml": `[${wrong}, {include_tasks: t.yml}]` }, "error"],
+    ["tasks: [{include_tasks: t.yml, when: x}]", { "t.yml": `[${wrong}]` }, "doubt"],
+    ["tasks: [{include_tasks: {file: t.yml, apply: {when: x}}}]", { "t.yml": `[${wrong}]` }, "doubt"],
+    ["tasks: [{include_tasks: t.yml, when: x}]", { "t.yml": "{" }, "error"],
+    ["tasks: [{include_tasks: t.yml, loop: [1]}]", { "t.yml": "{" }, "error"],
+    ["tasks: [{include_tasks: t.yml, loop: [1]}]", { "t.yml": "[{import_tasks: '{{ item }}.yml'}]" }, ""],
+  ])("of {%s} with %j finds %j", async (rest, files, all) => {
+    expect(await found(rest, files)).toBe(all);
+  });
+
+  test.each([
+    ["roles: [r], tasks: [{debug: {msg: '{{ 1 | own }}'}}]", ""],
+    ["tasks: [{import_role: {name: r}}, {debug: {msg: '{{ 1 | own }}'}}]", ""],
+    ["tasks: [{debug: {msg: '{{ 1 | own }}'}}]", "error"],
+  ])("knows the filters that roles bring: %s", async (rest, all) => {
+    const plugins: Partial<Plugins> = { mayHave: (_kind, _name, near) => near.includes(join(folder, "roles/r")) };
+    const files = { "roles/r/tasks/main.yml": rest.includes("import") ? "[{debug: {}}]" : "[]" };
+    expect(await found(rest, files, plugins as Plugins)).toBe(all);
+  });
+});
+
+describe("an unknown argument", () => {
+  const wrong = (more = "") => `{debug: {mgs: x}, ${more}}`;
+  async function refused(playbook: string, more: Partial<RunRequest> = {}): Promise<number> {
+    const request = await requestOf(playbook, { "roles/r/tasks/main.yml": `[${wrong()}]` });
+    try {
+      refuseSureMistakes({ ...request, ...more });
+      return 0;
+    } catch (error) {
+      return error instanceof ProvisionError ? error.also.length + 1 : Promise.reject(error);
+    }
+  }
+
+  test.each([
+    [`{include_tasks: x.yml}, {meta: noop}, ${wrong()}, ${wrong("tags: t")}`, 2],
+    [`{meta: end_host}, ${wrong()}`, 0],
+    [wrong("ignore_errors: true"), 0],
+    [wrong("when: x"), 0],
+    [wrong("tags: never"), 0],
+    [wrong("tags: [t, '{{ x }}']"), 0],
+    [wrong("loop: ['{{ x }}', 1]"), 1],
+    [wrong("with_items: [{k: '{{ x }}'}]"), 1],
+    [wrong("with_items: ['{{ x }}', []]"), 0],
+    [wrong("with_fileglob: [x]"), 0],
+    [wrong("loop: '{{ x }}'"), 0],
+  ])("in %s is refused before the run %i times", async (tasks, count) => {
+    expect(await refused(play(`tasks: [${tasks}]`))).toBe(count);
+  });
+
+  test("is none yet where there may be no host, or the user chooses the tasks", async () => {
+    expect(await refused(play("roles: [r]", "'{{ later }}'"))).toBe(0);
+    expect(await refused(play("roles: [r]"), { startAtTask: "x" })).toBe(0);
+    expect(await refused(play("roles: [r]"), { confirmTask: async () => "no" })).toBe(0);
+  });
+
+  test("is told once for a role of two plays, and before any host is connected to", async () => {
+    const text = play("pre_tasks: [{command: do-x}], roles: [r]").repeat(2);
+    expect(await refused(text)).toBe(1);
+    const running = runPlaybooks(await requestOf(text), () => undefined, new AbortController().signal);
+    await expect(running).rejects.toMatchObject({ code: "unknown-argument" });
+    expect(hosts.log).toEqual([]);
+  });
+});
+
+test("tasks are listed as Ansible lists them, those of blocks too", async () => {
+  const ofRole = "[{name: named, debug: {}}, {name: brings, include_role: {name: x}}, {ping: {}}]";
+  const tasks = "{block: [{name: inner, ping: {}}], tags: t}, {include_tasks: x.yml}, {include_role: {name: x}}";
+  const request = await requestOf(play(`roles: [r], tasks: [${tasks}]`), { "roles/r/tasks/main.yml": ofRole });
+  const listed = listPlays(request)[0]?.plays[0];
+  expect(listed?.tasks.map(({ title, tags, isInclude }) => [title, tags, isInclude])).toEqual([
+    ["r : named", [], false],
+    ["brings", [], true],
+    ["ping", [], false],
+    ["inner", ["t"], false],
+    ["include_tasks", [], true],
+    ["include_role", [], true],
+  ]);
+  expect(listed?.hasPrompts).toBe(false);
+});
+
+test.each([
+  [[], ["h", "r : g"], ["a root forget g", "a ann forget h"]],
+  [["g"], ["r : g"], ["a root forget g"]],
+  [["h"], ["h"], ["a ann forget h"]],
+])("of owed handlers %j are forgotten by whoever noted them, and none is run", async (names, told, done) => {
+  const tasks = "{command: do-x, notify: h}, {command: do-x, notify: g, become: true}, {command: do-fail}";
+  const request = await requestOf(play(`roles: [r], tasks: [${tasks}], handlers: [{name: h, command: do-h}]`), {
+    "roles/r/handlers/main.yml": "[{name: g, command: do-g}]",
+  });
+  const io = { emit: () => undefined, signal: new AbortController().signal };
+  await runPlaybooks(request, io.emit, io.signal);
+  hosts.take(/./);
+  expect(await forgetOwedHandlers(request, names, io)).toEqual([
+    { host: "a", handlers: told.map((name) => expect.stringMatching(`^${name} \\(.*site.yml\\)$`)) },
+  ]);
+  expect(hosts.take(/forget|do-|close/)).toEqual([...done, "a close"]);
+});

@@ -1,0 +1,114 @@
+/** Hosts that run nothing: they keep notes of owed handlers, say what they are, and log what they were told. */
+import { ProvisionError } from "../../../src/base/errors.ts";
+import { owedListScript } from "../../../src/provisioning/engine/handlers/owed-notes.ts";
+import { baseFactsScript } from "../../../src/provisioning/host/base-facts.ts";
+import type {
+  ConnectionPlan,
+  Frame,
+  FrameResult,
+  OpenSession,
+  Session,
+} from "../../../src/provisioning/transport/session.ts";
+import type { PlaybookRun } from "../../support/run-playbook.ts";
+
+export const ended = (code = 0, stdout = "", more: Partial<FrameResult> = {}): FrameResult => ({
+  skipped: false,
+  timedOut: false,
+  code,
+  stdout: Buffer.from(stdout),
+  stderr: Buffer.of(),
+  elapsedMs: 0,
+  ...more,
+});
+
+const mark = "0".repeat(16);
+/** The output of a script that answers in sections. */
+export const inSections = (sections: Readonly<Record<string, string>>): string =>
+  `${mark}\n${Object.entries({ ...sections, end: "" })
+    .map(([name, body]) => `\n${mark} ${name}\n${body}`)
+    .join("")}`;
+
+/**
+ * Ann logs in. A host whose name begins with "down" is not there. A command "do-x" is logged as that; "do-fail" fails.
+ */
+export class MadeUpHosts {
+  /** "HOST USER WHAT" */
+  readonly log: string[] = [];
+  readonly plans: ConnectionPlan[] = [];
+  readonly scripts: string[] = [];
+  readonly #notes = new Map<string, { readonly handler: string; readonly line: string }>();
+  /** May answer, or throw, in the host's place. */
+  instead: (what: string) => FrameResult | undefined = () => undefined;
+
+  get owed(): string[] {
+    return [...this.#notes.values()].map(({ handler }) => handler);
+  }
+
+  /** What is logged of this kind since the last look. */
+  take(kind: RegExp): string[] {
+    return this.log.splice(0).filter((line) => kind.test(line));
+  }
+
+  readonly openSession: OpenSession = async (plan) => {
+    const host = plan.name;
+    this.plans.push(plan);
+    this.log.push(`${host} open`);
+    if (host.startsWith("down"))
+      throw new ProvisionError({ code: "connection-refused", action: "connect", state: "nobody is there" });
+    const session: Partial<Session> = {
+      shell: async (become) => {
+        const user = become?.user ?? "ann";
+        this.log.push(`${host} ${user} shell`);
+        return { user, exchange: async (frames) => frames.map((frame) => this.#answer(host, user, frame)) };
+      },
+      retireShells: async () => undefined,
+      leftBehind: () => [],
+      endShells: async () => undefined,
+      interrupt: () => void this.log.push(`${host} interrupt`),
+      close: async () => void this.log.push(`${host} close`),
+    };
+    return session as Session;
+  };
+
+  #answer(host: string, user: string, { script }: Frame): FrameResult {
+    this.scripts.push(script);
+    const [what, stdout] = this.#do(host, user, script);
+    this.log.push(`${host} ${user} ${what}`);
+    return this.instead(what) ?? ended(what === "do-fail" ? 1 : 0, stdout);
+  }
+
+  #do(host: string, user: string, script: string): [what: string, stdout?: string] {
+    if (script === baseFactsScript().script) return ["base", `id=1000\nann\nmachine_id=${host}\nend=\n`];
+    if (script.startsWith("printf 'name ")) return ["world", `name ${host}\n`];
+    if (script === owedListScript) {
+      const own = [...this.#notes].filter(([key]) => key.startsWith(`${host} `));
+      return ["list", own.map(([, { line }]) => line).join("")];
+    }
+    if (script.includes("/etc/os-release")) return ["facts", inSections({ kinds: "local" })];
+    if (script.includes("provision/owed")) return [this.#keepNotes(`${host} ${user}`, script)];
+    return [/do-\w+/.exec(script)?.[0] ?? "other"];
+  }
+
+  #keepNotes(who: string, script: string): string {
+    const folder = who.endsWith(" root") ? "/var/lib/provision/owed" : "/home/ann/owed";
+    const removes = script.includes("rm -f");
+    const names = [...script.matchAll(/(?:'(\{.*\})' >)?"\$d"\/(\w+)/g)].map(([, note = "{}", file]) => {
+      const key = `${who} ${file}`;
+      const handler: string = JSON.parse(note).handler ?? this.#notes.get(key)?.handler ?? "nothing";
+      if (removes) this.#notes.delete(key);
+      else this.#notes.set(key, { handler, line: `${folder} ${note}\n` });
+      return handler;
+    });
+    return `${removes ? "forget" : "note"} ${names.join(",")}`;
+  }
+}
+
+/** A task that shows this word. */
+export const say = (word: string | number, more = ""): string => `{debug: {msg: "${word}"}, ${more}}`;
+
+/** A play without facts, in one line. */
+export const play = (rest: string, hosts = "all"): string =>
+  `- {hosts: ${hosts}, gather_facts: false, ${rest}}\n`;
+
+export const warnings = ({ events }: PlaybookRun): string[] =>
+  events.flatMap((event) => (event.type === "warning" ? [event.message] : []));

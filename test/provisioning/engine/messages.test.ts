@@ -1,0 +1,346 @@
+/** What one message to a machine holds, and what is made of its answer. The machine is played. */
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
+import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
+import { accountChange, wantsUsersAway } from "../../../src/provisioning/engine/machine/account-changes.ts";
+import { actingAsLogin, actingUserOf, rootBy } from "../../../src/provisioning/engine/machine/acting-user.ts";
+import { type BulkItem, bulkFrames, type Delivery } from "../../../src/provisioning/engine/machine/bulk-steps.ts";
+import { type Contact, Machines } from "../../../src/provisioning/engine/machine/machines.ts";
+import type { Message } from "../../../src/provisioning/engine/machine/message-types.ts";
+import { mayHaveMounted, networkMountsScript } from "../../../src/provisioning/engine/machine/network-mounts.ts";
+import { answersOf, questionFrame, withEnvironment } from "../../../src/provisioning/engine/machine/question-frames.ts";
+import { asWritten, isWritten } from "../../../src/provisioning/engine/machine/steps-after-lost-reply.ts";
+import { DeadlinePassed, msUntil } from "../../../src/provisioning/engine/machine/task-deadline.ts";
+import type { Answers, HttpRequest, Question } from "../../../src/provisioning/host/question.ts";
+import type { Step } from "../../../src/provisioning/host/step.ts";
+import type { ConnectionPlan, Frame, FrameResult, Session } from "../../../src/provisioning/transport/session.ts";
+import { ended, inSections } from "./made-up-hosts.ts";
+
+const run = (...argv: string[]) => ({ do: "run", why: "run", argv }) as const;
+const write = (path: string, text = "x") => ({ do: "write", why: "write", path, from: { bytes: Buffer.from(text) } }) as const;
+const script: Question = { of: "script", sh: "asked", args: [] };
+const pathOf = (path: string): Question => ({ of: "path", path, want: ["stat"] });
+const answered = ended(0, inSections({ x0: "said", "z0 0": "" }));
+const late = ended(1, "", { timedOut: true, elapsedMs: 2000 });
+const skipped = ended(0, "", { skipped: true });
+const root = actingUserOf({ user: "root", method: "sudo" }, {});
+
+/** Hosts "a" (over ssh) and "here" (local), with a clock in the test's hand. Questions are `script`. */
+function world(answer: (frame: Frame) => FrameResult | undefined = () => undefined, more: Partial<Session> = {}) {
+  const sent: (Frame & { user: string })[] = [];
+  const events: EngineEvent[] = [];
+  const time = { ms: 1000 };
+  const session: Partial<Session> = {
+    shell: async (become) => ({
+      user: "",
+      exchange: async (frames) =>
+        frames.map((frame) => {
+          sent.push({ ...frame, user: become?.user ?? "ann" });
+          return answer(frame) ?? (frame.script.includes("asked") ? answered : ended());
+        }),
+    }),
+    retireShells: async () => undefined,
+    leftBehind: () => [],
+    endShells: async () => undefined,
+    close: async () => undefined,
+    ...more,
+  };
+  const machines = new Machines({
+    openSession: async ({ warn }) => {
+      warn?.("odd");
+      return session as Session;
+    },
+    signal: new AbortController().signal,
+    clock: { now: () => 0, monotonic: () => time.ms },
+    emit: (event) => events.push(event),
+    firstContact: async (_, host) => {
+      time.ms += 5;
+      return { base: { user: "ann" } as Contact["base"], machineId: host, networkMounts: ["/nfs"] };
+    },
+  });
+  const machine = (host = "a") =>
+    machines.connected(host, { host, connection: host === "a" ? "ssh" : "local" } as ConnectionPlan);
+  const send = async (message: Partial<Message>, host = "a") =>
+    (await machine(host)).send({ actingUser: actingAsLogin, steps: [], own: [], ahead: [], stepTimeoutMs: 9, ...message });
+  const knows = async (host = "a", actingUser = actingAsLogin) =>
+    (await machine(host)).known({ actingUser, question: script }) !== undefined;
+  return { sent, events, time, machines, machine, send, knows };
+}
+
+function stopTimeAt(ms: number): void {
+  const now = vi.spyOn(performance, "now").mockReturnValue(ms);
+  onTestFinished(() => now.mockRestore());
+}
+
+describe("steps", () => {
+  test("follow each other only after success, and their questions come last", async () => {
+    const { send, sent, knows, machines } = world();
+    const reply = await send({ steps: [run("one"), write("/f")], own: [script] });
+    expect(sent.map(({ kind, onlyAfterSuccess, isOptional }) => [kind, onlyAfterSuccess, isOptional])).toEqual([
+      ["step", false, undefined],
+      ["ask", true, undefined],
+      ["ask", true, true],
+    ]);
+    expect(reply).toMatchObject({ steps: [{ ok: true }, { ok: true }], own: [{ value: { code: 0 } }] });
+    expect([await knows(), machines.roundTripsOf("a"), machines.epochOf("a")]).toEqual([true, 1, 2]);
+    expect([machines.roundTripsOf("b"), machines.epochOf("b")]).toEqual([0, 0]);
+  });
+
+  test.each([
+    ["fails", ended(3), [true, false]],
+    ["is late", late, [true, false]],
+    ["does not run", skipped, [true]],
+  ])("end with one that %s, and their questions stay unanswered", async (_, outcome, oks) => {
+    const { send } = world(({ script }) => (script.includes("second") ? outcome : undefined));
+    const { steps, own } = await send({ steps: [run("first"), run("second"), run("third")], own: [script] });
+    expect([steps.map(({ ok }) => ok), own]).toEqual([oks, []]);
+    expect(steps.some(({ stderr }) => Buffer.from(stderr).includes("ended after 2 s"))).toBe(outcome === late);
+    expect(steps.some(({ timedOut }) => timedOut)).toBe(outcome === late);
+  });
+
+  test("whose questions were not answered behind them have these asked again", async () => {
+    const { send, machines } = world(({ isOptional }) => (isOptional ? late : undefined));
+    expect((await send({ steps: [run("one")], own: [script] })).own).toHaveLength(1);
+    expect(machines.roundTripsOf("a")).toBe(2);
+  });
+
+  test.each([
+    [ended(0), [0, 0, 0]],
+    [ended(2, "done 0\n"), [0, 2]],
+    [{ ...late, stdout: Buffer.from("done 0\n") }, [1]],
+  ])("that write small files share a script, and each has its own result: %#", async (outcome, codes) => {
+    const { send, sent } = world(() => outcome);
+    const steps = ["/d/one", "/d/two", "/d/three"].map((path) => write(path));
+    const reply = await send({ steps, found: () => "nothing" });
+    expect(reply.steps.map(({ code }) => code)).toEqual(codes);
+    expect(sent).toMatchObject([{ kind: "ask", script: expect.stringMatching(/one.*two.*three/s) }]);
+  });
+
+  test("write files together up to a bound", async () => {
+    const { send, sent } = world();
+    const steps = [..."abcde"].map((name) => write(`/d/${name}`, "x".repeat(limits.bulkBytes / 4)));
+    await send({ steps, found: () => "nothing" });
+    expect(sent.map(({ script }) => script.length > limits.bulkBytes)).toEqual([true, false]);
+  });
+
+  test("that may mount something have the mounts read anew (rule: world at its turn)", async () => {
+    const { send, machine } = world(({ script }) => (script === networkMountsScript ? ended(0, "mount /new\n") : undefined));
+    const { ahead } = await machine();
+    const waiting = () => ["/nfs", "/nfs/x", "/nfsx", "/new/x"].filter((path) => ahead.isAskedAtItsTurn(pathOf(path)));
+    await send({ steps: [run("ls")] });
+    expect([waiting(), ahead.isAskedAtItsTurn(script)]).toEqual([["/nfs", "/nfs/x"], false]);
+    await send({ steps: [run("mount", "-a")] });
+    expect(waiting()).toEqual(["/new/x"]);
+  });
+
+  test("that remove a user wait for his shell to end, and those that edit sudoers end all (rule: fresh shells)", async () => {
+    const retireShells = vi.fn(async () => undefined);
+    const { send, sent } = world(undefined, { retireShells });
+    await send({ actingUser: actingUserOf({ user: "www", method: "sudo" }, {}), steps: [run("ls")] });
+    await send({ actingUser: root, steps: [run("userdel", "www")] });
+    await send({ actingUser: root, steps: [write("/etc/sudoers")] });
+    expect(sent.map(({ user }) => user)).toEqual(["www", "ann", "root", "root"]);
+    expect(retireShells.mock.calls).toEqual([["non-root"], ["all"]]);
+  });
+
+  test.each<[Step[], string, boolean, boolean]>([
+    [[write("/etc/motd")], "none", false, false],
+    [[write("/etc/motd"), write("/etc/group")], "certain", false, false],
+    [[write("/mount"), run("ls")], "possible", false, false],
+    [[write("/x"), run("usermod", "u"), run("sh", "-c", "mount /x")], "possible", true, true],
+  ])("are judged by what they may do to users and mounts: %#", (steps, ...judged) => {
+    expect([accountChange(steps), wantsUsersAway(steps), mayHaveMounted(steps)]).toEqual(judged);
+  });
+
+  test("whose answer was lost are done if a later one's content stands in their file (rule: lost message)", () => {
+    const holds = (text: string): Answers => [
+      { of: "script", value: { code: 0, stdout: Buffer.of(), stderr: Buffer.of() } },
+      { of: "path", value: { stat: { exists: false }, content: Buffer.from(text) } },
+    ];
+    const lost = { questions: [], answers: holds("0"), steps: [write("/f", "1")], later: [write("/f", "2"), write("/g", "3")] };
+    expect([..."0123"].map((text) => isWritten(lost, holds(text)))).toEqual([false, true, true, false]);
+    expect(asWritten(lost).results).toMatchObject([{ ok: true, code: 0 }]);
+  });
+});
+
+describe("items of a loop behind the steps", () => {
+  const item = (index: number, delivery: Delivery, ...steps: BulkItem["steps"]): BulkItem => ({
+    index,
+    delivery,
+    steps,
+    questions: [],
+    answers: [],
+    after: [],
+  });
+  const file = (index: number, path: string, text: string) => {
+    const step = write(path, text);
+    return item(index, { by: "file", kind: "k", content: { step, bytes: step.from.bytes, before: "nothing" } }, step);
+  };
+  const items = [
+    file(0, "/d/f", "older"),
+    file(1, "/d/g", "second"),
+    file(2, "/d/f", "newer"),
+    item(3, { by: "others", path: "/d/g" }),
+    item(4, { by: "nothing" }),
+    item(5, { by: "runs", steps: [run("mkdir", "--", "/d/made")] }, run("mkdir", "--", "/d/made")),
+    item(6, { by: "itself" }, run("alone"), write("/e/f")),
+  ];
+  const guarded = { folders: ["/d"], noLinks: [] };
+
+  test.each([
+    ["nothing", "0123456"],
+    ["cd -P", ""],
+    ["/d/made", "012346"],
+    ["newer", "02456"],
+    ["alone", "012345"],
+  ])("where the script with %j fails, those that are done are %j", async (failing, done) => {
+    const { send } = world(({ script }) =>
+      script.includes(failing) ? ended(1, failing === "newer" ? "done 0\n" : "") : undefined,
+    );
+    const { doneItems } = await send({ steps: [run("first")], bulk: { items, guarded } });
+    expect(doneItems.map(({ index }) => index).sort().join("")).toBe(done);
+    expect(doneItems.flatMap(({ results }) => results).filter(({ ok }) => !ok)).toEqual([]);
+  });
+
+  const framesOf = (some: readonly BulkItem[]) =>
+    bulkFrames({ items: some, guarded }, { stepTimeoutMs: 1, withEnvironment: String }).frames;
+
+  test("run only after success, and of a file only the last content is sent", () => {
+    const frames = framesOf(items);
+    expect(frames.map(({ kind }) => kind)).toEqual(["ask", "ask", "ask", "step", "ask"]);
+    expect(frames.filter(({ onlyAfterSuccess }) => !onlyAfterSuccess)).toEqual([]);
+    expect(frames[2]?.script.match(/older|second|newer/g)).toEqual(["newer", "second"]);
+  });
+
+  test("may be in a single folder with a second name, unless one of them removes something", () => {
+    const excuses = (some: readonly BulkItem[]) => framesOf(some)[0]?.script.includes("|| exit 0");
+    const removes = item(7, { by: "itself" }, write("/d/h"), run("rm", "/d"));
+    expect([excuses(items), excuses([...items, removes])]).toEqual([true, false]);
+  });
+});
+
+describe("questions", () => {
+  test("that another user asks ahead go beside the task's own, and fail in silence", async () => {
+    const { send, sent, knows } = world();
+    await send({ ahead: [{ actingUser: root, question: script }] });
+    expect(sent).toMatchObject([{ user: "root", isOptional: true, timeoutMs: limits.aheadQuestionTimeoutMs }]);
+    expect([await knows("a", root), await knows()]).toEqual([true, false]);
+    await world(() => late).send({ ahead: [{ actingUser: root, question: script }] });
+  });
+
+  test("of the first message try no password", async () => {
+    const { machine, sent } = world();
+    const locked = actingUserOf({ user: "www", method: "sudo", password: "x" }, {});
+    const frames = [{ kind: "ask", script: "first", timeoutMs: 1 }] as const;
+    const asked = [actingAsLogin, locked].map((actingUser) => ({ actingUser, question: script }));
+    expect(await (await machine()).askEarly(asked, { actingUser: root, frames })).toEqual([ended()]);
+    expect(await (await machine()).askEarly([], { actingUser: locked, frames })).toEqual([]);
+    expect(sent.map(({ user }) => user)).toEqual(["root", "ann"]);
+  });
+
+  test.each<[string, (of: ReturnType<typeof world>) => unknown, boolean[]]>([
+    ["a pause", ({ machines }) => machines.expire(), [false, false]],
+    ["a lookup that acts on the controller", ({ machines }) => machines.expireController(), [true, false]],
+    ["a new connection", ({ machines }) => machines.reset("a"), [false, true]],
+  ])("are asked anew after %s (rule: answers age)", async (_, happen, known) => {
+    const all = world();
+    for (const host of ["a", "here"]) await all.send({ own: [script] }, host);
+    all.time.ms++;
+    await happen(all);
+    expect([await all.knows("a"), await all.knows("here")]).toEqual(known);
+  });
+
+  test("are optional behind steps and ahead, and unanswered where they were skipped", () => {
+    const isOptional = (more: object) => questionFrame([script], { env: {}, timeoutMs: 1, ...more }).isOptional;
+    expect([{}, { afterSteps: true }, { isAhead: true }].map(isOptional)).toEqual([false, true, true]);
+    expect([answersOf([script], skipped, false), answersOf([script], undefined, false)]).toEqual([undefined, undefined]);
+  });
+
+  test.each<[Question[], string]>([
+    [[pathOf("/p")], "a question about /p"],
+    [[script, { of: "unit", name: "u" }, { of: "tcp", host: "h", port: 1, timeoutMs: 1 }], "questions about a script, u, tcp"],
+    [[..."abcd"].map(pathOf), "questions about a, b, c and others"],
+  ])("that are late are named: %#", (questions, named) => {
+    expect(() => answersOf(questions, late, false)).toThrow(expect.objectContaining({ why: `${named} took too long` }));
+  });
+
+  test.each([
+    ["", "/usr/bin:/bin:/usr/sbin:/sbin"],
+    ["/opt:/bin", "/opt:/bin:/usr/bin:/usr/sbin:/sbin"],
+  ])("find the system's programs behind PATH=%s", (PATH, all) => {
+    expect(withEnvironment("x", { PATH }).replaceAll("'", "")).toBe(`export PATH=${all}\nx`);
+  });
+});
+
+describe("a task's timeout", () => {
+  test.each([
+    [1010.5, 11],
+    [900, 1],
+  ])("that ends at %d leaves %i ms at 1000", (deadline, ms) => {
+    stopTimeAt(1000);
+    expect(msUntil(deadline)).toBe(ms);
+  });
+
+  test("bounds its questions, and those ahead get half of it", async () => {
+    stopTimeAt(1000);
+    const { send, sent } = world(() => late);
+    const ahead = [{ actingUser: actingAsLogin, question: pathOf("/p") }];
+    await expect(send({ own: [script], ahead, deadline: 1100 })).rejects.toThrow(DeadlinePassed);
+    await expect(send({ own: [script] })).rejects.toMatchObject({ code: "host-timeout" });
+    expect(sent.map(({ timeoutMs }) => timeoutMs)).toEqual([50, 100, limits.taskQuestionTimeoutMs]);
+  });
+
+  test.each([
+    [100, "timeout", 100, false],
+    [101, "timeout", 100, true],
+    [101, undefined, 100, false],
+  ] as const)("of 100 ms bounds a connection of %i ms that fails by %s", async (timeoutMs, failedBy, given, passes) => {
+    stopTimeAt(1000);
+    const tcp = vi.fn(async () => ({ open: false, failedBy }));
+    const own = [{ of: "tcp", host: "h", port: 1, timeoutMs, listen: { pattern: "", forMs: 500 } }] as const;
+    const sending = world(undefined, { tcp }).send({ own, deadline: 1100 });
+    expect(await sending.then(() => false, (error) => error instanceof DeadlinePassed)).toBe(passes);
+    expect(tcp.mock.calls).toMatchObject([[{ timeoutMs: given, listen: { forMs: 100 } }]]);
+  });
+
+  test("ends the wait for a host that reboots", async () => {
+    stopTimeAt(1000);
+    const steps = [{ do: "reconnect", why: "wait", delayMs: 600_000, timeoutMs: 1 }] as const;
+    await expect(world().send({ steps, deadline: 1000 })).rejects.toThrow(DeadlinePassed);
+  });
+});
+
+test("a host's proxies are read once, and again when its logins may have changed", async () => {
+  const http = async () => ({ status: 200, headers: {}, body: Buffer.of(), url: "", elapsedMs: 0 });
+  const { send, sent, machines } = world(undefined, { http });
+  const own = [{ of: "http", request: { url: "http://inside/", useProxy: true, timeoutMs: 1 } as HttpRequest }] as const;
+  const looks = async () => {
+    sent.length = 0;
+    await send({ own });
+    return sent.length;
+  };
+  expect([await looks(), await looks(), machines.roundTripsOf("a")]).toEqual([1, 0, 3]);
+  await send({ steps: [run("ls")] });
+  expect(await looks()).toBe(0);
+  await send({ steps: [write("/etc/environment")] });
+  expect(await looks()).toBe(1);
+  await machines.reset("a");
+  expect(await looks()).toBe(1);
+});
+
+test("connecting is told with its time, and what it warns of once", async () => {
+  const { send, events } = world();
+  for (const host of ["a", "here"]) await send({ steps: [run("ls")] }, host);
+  expect(events).toMatchObject([
+    { host: "a", state: "connecting", elapsedMs: 0 },
+    { host: "a", state: "connected", elapsedMs: 5 },
+    { type: "warning", message: "odd" },
+    { host: "here", state: "connecting" },
+    { host: "here", state: "connected" },
+  ]);
+});
+
+test("root is become as the task does it, or else by sudo", () => {
+  const su = { user: "root", method: "su" } as const;
+  expect([rootBy(su).become, rootBy({ ...su, user: "www" }).become]).toEqual([su, root.become]);
+});

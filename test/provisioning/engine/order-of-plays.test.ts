@@ -1,0 +1,307 @@
+/** Who runs what, and when: blocks, handlers, includes, meta and limits of failure. No host is needed for it. */
+import { describe, expect, test } from "vitest";
+import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
+import {
+  failures,
+  outcomes,
+  type PlaybookRun,
+  type PlaybookText,
+  runWithoutHosts,
+  shown,
+} from "../../support/run-playbook.ts";
+import { play, say, warnings } from "./made-up-hosts.ts";
+
+const run = (playbook: string, rest: Partial<PlaybookText> = {}) =>
+  runWithoutHosts({ playbook, inventory: "a\nb\n", ...rest });
+/** "a1 b1": who showed what. */
+const said = (ran: PlaybookRun): string => shown(ran).join(" ").replaceAll(": ", "");
+const on = (host: string): string => `when: inventory_hostname == "${host}"`;
+const aFails = `{fail: {msg: no}, ${on("a")}}`;
+const aIsLost = `{command: x, ${on("a")}}`;
+const clear = "{meta: clear_host_errors}";
+const notify = (names: string, more = ""): string => `{set_fact: {n: 1}, changed_when: true, notify: ${names}, ${more}}`;
+const eventsOf = <T extends EngineEvent["type"]>({ events }: PlaybookRun, type: T) =>
+  events.filter((event): event is Extract<EngineEvent, { type: T }> => event.type === type);
+
+describe("hosts that fail", () => {
+  const next = play(`tasks: [${say(9)}]`);
+  const fatal = "Stopped: any_errors_fatal: a failed.";
+  const half = (limit: number) => `Stopped: max_fail_percentage is ${limit}, and 50 % of the hosts failed.`;
+
+  test.each<[string, string, string?]>([
+    [`tasks: [${aFails}, ${say(1)}]`, "b1 b9"],
+    [`tasks: [${aIsLost}, ${say(1)}]`, "b1 b9"],
+    ["tasks: [{fail: {}}]", ""],
+    [`serial: 1, tasks: [${aFails}, ${say(1)}]`, "", "Stopped: every host of the batch failed."],
+    [`any_errors_fatal: true, tasks: [${aFails}, ${say(1)}]`, "", fatal],
+    [`any_errors_fatal: true, tasks: [${aIsLost}, ${say(1)}]`, "", fatal],
+    [`any_errors_fatal: true, tasks: [{include_tasks: none.yml, ${on("a")}}, ${say(1)}]`, "", fatal],
+    [`any_errors_fatal: true, tasks: [{include_role: {name: none}, ${on("a")}}, ${say(1)}]`, "", fatal],
+    [`any_errors_fatal: true, tasks: [{block: [${aFails}], rescue: [${say(1)}]}]`, "a1 b1 a9 b9"],
+    [`any_errors_fatal: true, tasks: [{block: [${aFails}], always: [${say(1)}]}, ${say(2)}]`, "a1 b1", fatal],
+    [`max_fail_percentage: 50, tasks: [${aFails}, ${say(1)}]`, "b1 b9"],
+    [`max_fail_percentage: 49, tasks: [{block: [${aFails}], always: [${say(1)}]}]`, "a1", half(49)],
+    [`max_fail_percentage: 0, tasks: [{block: [${aFails}], rescue: [${say(1)}]}]`, "a1 a9 b9"],
+    [`tasks: [{block: [${say(1)}], rescue: [${say(2)}], always: [${say(3)}]}]`, "a1 b1 a3 b3 a9 b9"],
+    [`tasks: [{block: [${aFails}], always: [${say(1)}]}, ${say(2)}]`, "a1 b1 b2 b9"],
+    [`tasks: [{block: [${aIsLost}], always: [${say(1)}]}]`, "b1 b9"],
+    [`tasks: [${aFails}, {block: [{fail: {}}], rescue: [${say(1)}]}, ${say(2)}]`, "b1 b2 b9"],
+    [`tasks: [${aFails}, ${clear}, ${say(1)}]`, "b1 a9 b9"],
+    [`tasks: [${aFails}, ${clear}, ${say("{{ ansible_play_hosts | join }}")}]`, "bb a9 b9"],
+    [`tasks: [{block: [${aFails}, ${clear}]}, ${say(1)}]`, "b1 a9 b9"],
+    [`tasks: [{block: [${aFails}, ${clear}], rescue: [${say(1)}]}, ${say(2)}]`, "a2 b2 a9 b9"],
+    [`tasks: [{block: [${aFails}, ${clear}], always: [${say(1)}]}]`, "a1 b1 a9 b9"],
+    [`any_errors_fatal: true, tasks: [{block: [${aFails}], always: [${clear}]}, ${say(1)}]`, "a1 b1 a9 b9"],
+    [`tasks: [${aIsLost}, ${say(1)}, ${clear}, ${say(2)}]`, "b1 a1 a2 b2 a9 b9"],
+    [`tasks: [{block: [${say(0)}, ${aIsLost}, ${say(1)}]}, ${say(2)}, ${clear}]`, "a0 b0 b1 b2 a1 a2 a9 b9"],
+    [`tasks: [{block: [{meta: end_host, ${on("a")}}], always: [${say(1)}]}]`, "b1 a9 b9"],
+    [`tasks: [{meta: end_host, ${on("a")}}, ${say("{{ ansible_play_hosts | join }}")}]`, "bb a9 b9"],
+    [`serial: 1, tasks: [${say(1)}, {meta: end_play}, ${say(2)}]`, "a1 a9 b9"],
+    [`serial: 1, tasks: [{meta: end_batch, ${on("a")}}, ${say("{{ ansible_play_hosts | join }}")}]`, "bab a9 b9"],
+    [`tasks: [{rolling: "1", block: [${say(1)}, ${say(2)}]}, ${say(3)}]`, "a1 a2 b1 b2 a3 b3 a9 b9"],
+    [`tasks: [{rolling: 1, block: [{meta: end_host, ${on("a")}}, ${say(1)}]}]`, "b1 a9 b9"],
+    [`tasks: [{rolling: 1, block: [{fail: {}, ${on("b")}}]}, ${say(1)}]`, "a1 a9"],
+  ])("{%s} shows %j", async (rest, words, stopped) => {
+    const ran = await run(play(rest) + next);
+    expect([said(ran), ran.summary.stopped]).toEqual([words, stopped]);
+  });
+
+  test("end the play for all where the settings say so", async () => {
+    const ran = await run(play(`tasks: [${aFails}, ${say(1)}]`), { request: { anyErrorsFatal: true } });
+    expect([said(ran), ran.summary.stopped]).toEqual(["", fatal]);
+  });
+
+  test("in one play are back after a later one has cleared their errors", async () => {
+    const ran = await run(play(`tasks: [${aFails}]`) + play(`tasks: [${say(1)}, ${clear}]`) + next);
+    expect([said(ran), ran.summary.exitCode]).toEqual(["b1 a9 b9", 0]);
+  });
+
+  test("in a wave leave those behind it as they are, and stop those before it", async () => {
+    const block = `{name: roll, rolling: 1, block: [${say(1)}, {fail: {}, ${on("b")}}]}`;
+    const ran = await run(play(`tasks: [{block: [${block}], always: [${say(2)}]}]`), { inventory: "a\nb\nc\n" });
+    const reason = 'b did not get through rolling "roll"';
+    expect([said(ran), ran.summary.stopped]).toEqual(["a1 b1 b2", `Stopped: ${reason}.`]);
+    expect(warnings(ran)).toEqual([`c is left as it is: ${reason}`]);
+  });
+
+  test("are told what failed, in the rescue and in each always on the way to it", async () => {
+    const what = say("{{ ansible_failed_task.name | default('-') }}/{{ ansible_failed_result.msg | default('-') }}");
+    const failing = `{block: [{name: t, fail: {msg: no1}}], always: [${what}]}`;
+    const one = async (tasks: string) => said(await run(play(`tasks: [${tasks}]`, "a")));
+    expect(await one(`{block: [{name: t, fail: {msg: no1}}], rescue: [${what}]}`)).toBe("at/no1");
+    expect(await one(`{block: [${failing}], rescue: [{meta: noop}]}`)).toBe("at/no1");
+    expect(await one(failing)).toBe("a-/-");
+  });
+});
+
+describe("handlers", () => {
+  const h = (name: string, more = "") => say(name, `name: ${name}, ${more}`);
+  const chain = (name: string, next: string) => h(name, `changed_when: true, notify: ${next}`);
+
+  test.each([
+    [
+      `pre_tasks: [${notify("h")}], tasks: [${say(1)}, ${notify("h")}], post_tasks: [${say(2)}, ${notify("h")}], handlers: [${h("h")}]`,
+      "h 1 h 2 h",
+    ],
+    [`roles: [notifies], tasks: [${say(1)}], handlers: [${h("h")}]`, "1 h"],
+    [`tasks: [${notify("h")}, {meta: flush_handlers}, ${say(1)}], handlers: [${h("h")}]`, "h 1"],
+    [`tasks: [${notify("h")}], post_tasks: [${say(1)}], handlers: [${h("g")}, ${chain("h", "g")}]`, "h 1 g"],
+    [`tasks: [${notify("h")}, {meta: flush_handlers}, ${say(1)}], handlers: [${h("g")}, ${chain("h", "g")}]`, "h 1 g"],
+    [`post_tasks: [${notify("h")}], handlers: [${chain("f", "z")}, ${chain("g", "f")}, ${chain("z", "g")}, ${chain("h", "g")}]`, "h g f z"],
+    [`tasks: [${notify("h")}], handlers: [${chain("h", "h")}]`, "h"],
+    [`tasks: [{notify: h, block: [{block: [{set_fact: {n: 1}, changed_when: true}]}]}], handlers: [${h("h")}]`, "h"],
+    [`tasks: [${notify("[null, '', '{{ omit }}']")}, ${say(1)}]`, "1"],
+    [`tasks: [${notify("h")}, {fail: {}}], handlers: [${h("h")}]`, ""],
+    [`force_handlers: true, tasks: [${notify("h")}, {fail: {}}], post_tasks: [${say(1)}], handlers: [${h("h")}]`, "h"],
+    [`force_handlers: false, tasks: [${notify("h")}, {fail: {}}], handlers: [${h("h")}]`, ""],
+    [`force_handlers: true, tasks: [${notify("h")}, {meta: end_host}], handlers: [${h("h")}]`, ""],
+    [`force_handlers: true, tasks: [${notify("[f, h]")}], handlers: [{name: f, fail: {}}, ${h("h")}]`, ""],
+    [`tasks: [${notify("[t, h]")}], handlers: [{listen: t, block: [${say(1)}]}, {block: [${h("h")}]}]`, "1 h"],
+    [`tasks: [${notify("h")}], handlers: [{name: h, include_tasks: roles/ends/tasks/last.yml}]`, "last"],
+    ["roles: [ends, {role: ends, x: 2}]", "first first handled1 handled2"],
+    ["roles: [ends, ends]", "first handled1"],
+    ["tasks: [{include_role: {name: ends}}, {include_role: {name: ends}}]", "first first handled1"],
+    ["tasks: [{import_role: {name: ends}, vars: {x: 1}}, {import_role: {name: ends}, vars: {x: 2}}]", "first first handled1 handled2"],
+    ["tasks: [{include_role: {name: ends}}, {include_role: {name: ends}, vars: {x: 2}}]", "first first handled1 handled2"],
+    ["tasks: [{include_tasks: imports.yml}]", "first handled1"],
+  ])("{%s} shows %j", async (rest, words) => {
+    const files = {
+      "roles/notifies/tasks/main.yml": `[${notify("h")}]`,
+      "roles/ends/tasks/main.yml": `[${say("first")}, ${notify("own")}, {meta: end_role}, ${say("never")}]`,
+      "roles/ends/tasks/last.yml": `[${say("last")}]`,
+      "roles/ends/handlers/main.yml": `[${say("handled{{ x | default(1) }}", "name: own")}]`,
+      "imports.yml": "[{import_role: {name: ends}}]",
+    };
+    const ran = await run(play(rest, "a"), { files });
+    expect(shown(ran).join(" ").replaceAll("a: ", "")).toBe(words);
+  });
+
+  test("that one play has left notified do not run in the next", async () => {
+    const files = { "roles/r/handlers/main.yml": `[${h("h")}]` };
+    const first = play(`roles: [r], tasks: [${notify("h")}, {meta: end_play}]`);
+    expect(said(await run(first + play("roles: [r]"), { files }))).toBe("");
+  });
+
+  test("run whatever tags are chosen, and in waves where they roll", async () => {
+    const files = { "roles/r/handlers/main.yml": `[${h("g")}]` };
+    const rolls = `{name: h, rolling: 1, block: [${say(1)}, ${say(2)}]}`;
+    const text = play(`roles: [r], tasks: [${notify("[g, h]", "tags: t")}], handlers: [${rolls}]`);
+    const request = { tags: { only: ["t"], skip: [] } };
+    expect(said(await run(text, { files, request }))).toBe("ag bg a1 a2 b1 b2");
+  });
+
+  test("that fail at a flush in a block are rescued by it, and at the end of the play by nobody", async () => {
+    const handlers = "handlers: [{name: h, fail: {}}]";
+    const block = `{block: [${notify("h")}, {meta: flush_handlers}], rescue: [${say(1)}]}`;
+    const rescued = await run(play(`tasks: [${block}], ${handlers}`, "a"));
+    expect([said(rescued), rescued.summary.exitCode]).toEqual(["a1", 0]);
+    const { summary } = await run(play(`tasks: [${notify("h")}], ${handlers}`, "a"));
+    expect(summary).toMatchObject({ exitCode: 2, recap: [{ failed: 1, rescued: 0 }] });
+  });
+
+  test("that there are not are an error that names the nearest, unless the settings allow it", async () => {
+    const text = play(`tasks: [${notify("restrat")}], handlers: [${h("restart")}]`, "a");
+    await expect(run(text)).rejects.toMatchObject({ fix: 'write "restart"' });
+    expect(failures(await run(text, { request: { allowsMissingHandlers: true } }))).toEqual([]);
+  });
+});
+
+describe("includes", () => {
+  const files = {
+    "x.yml": `[${say("{{ x | default(0) }}")}]`,
+    "y.yml": `[${say("{{ x }}{{ y }}")}]`,
+    "tagged.yml": `[${say(1, "tags: '{{ nope }}'")}]`,
+    "self.yml": "[{include_tasks: self.yml}]",
+    "imports.yml": "[{import_role: {name: r}, when: false}]",
+    "roles/r/tasks/main.yml": `[${say("r")}]`,
+    "roles/r/defaults/main.yml": "x: default",
+    "roles/needs/meta/main.yml": "dependencies: [r]",
+    "roles/includes/tasks/main.yml": "[{include_tasks: ../../../x.yml}]",
+    "roles/passes/tasks/main.yml": "[{include_role: {name: shows}, vars: {x: inner}}]",
+    "roles/shows/tasks/main.yml": `[${say("{{ x }}")}]`,
+  };
+  const include = (rest: string, hosts = "a", request = {}) => run(play(rest, hosts), { files, request });
+  const role = (args: string) => `{include_role: {name: ${args}}}`;
+  const x = say("{{ x | default(0) }}");
+
+  test.each([
+    ["tasks: [{include_tasks: {file: y.yml, apply: {vars: {x: 1, y: 1}}}, vars: {x: 2}}]", "a21"],
+    ["tasks: [{include_tasks: {file: x.yml, apply: {vars: {x: 1}}}}]", "a1"],
+    ["tasks: [{set_fact: {x: 1}}, {include_tasks: '{{ x }}.yml', vars: {x: x}}]", "ax"],
+    ["tasks: [{set_fact: {x: 1}}, {import_tasks: x.yml, vars: {x: 2}}]", "a1"],
+    ["tasks: [{include_tasks: x.yml, tags: never}]", ""],
+    [`tasks: [${role("r")}, ${x}, ${role("r, public: true")}, ${x}]`, "ar a0 ar adefault"],
+    [`tasks: [${role("r, tasks_from: '{{ omit }}'")}, ${role("r, allow_duplicates: false")}]`, "ar"],
+    [`tasks: [${role("needs")}, ${role("needs")}]`, "ar"],
+    ["roles: [includes, includes]", "a0"],
+    ["roles: [{role: passes, x: outer}]", "aouter"],
+    ["tasks: [{import_role: {name: r}}, {import_role: {name: r}}, {import_role: {name: r, allow_duplicates: false}}]", "ar ar"],
+    [`tasks: [${x}, {block: [{import_role: {name: r}}]}]`, "adefault ar"],
+    [`tasks: [${x}, {include_tasks: imports.yml}, ${x}]`, "a0 adefault"],
+  ])("{%s} shows %j", async (rest, words) => {
+    expect(said(await include(rest))).toBe(words);
+  });
+
+  test.each([
+    ["{include_tasks: x.yml, loop: [1, 2]}", "a0 b0 a0 b0"],
+    ["{include_tasks: x.yml, loop: ['{{ inventory_hostname }}'], loop_control: {loop_var: x}}", "aa bb"],
+    ["{include_tasks: x.yml, run_once: true}", "a0"],
+  ])("of two hosts, %s shows %j", async (tasks, words) => {
+    expect(said(await include(`tasks: [${tasks}]`, "all"))).toBe(words);
+  });
+
+  test.each([
+    ["{include_tasks: x.yml}", { ok: 2, skipped: 0 }],
+    ["{include_tasks: x.yml, when: false}", { ok: 0, skipped: 1 }],
+    ["{include_tasks: x.yml, loop: '{{ nope }}', when: false}", { skipped: 1, failed: 0 }],
+    ["{include_tasks: x.yml, loop: '{{ nope }}', when: item}", { skipped: 0, failed: 1 }],
+    [role("r"), { ok: 1, skipped: 0 }],
+    [`{action: "{{ 'debug' }}"}`, { ok: 1 }],
+    ["{include_tasks: tagged.yml}", { failed: 1 }],
+  ])("%s counts as %j", async (tasks, counts) => {
+    expect((await include(`tasks: [${tasks}]`)).summary.recap).toMatchObject([counts]);
+  });
+
+  test("before --start-at-task count as nothing, though they cannot be judged", async () => {
+    const tasks = `{include_tasks: x.yml}, {include_tasks: x.yml, when: false}, {include_tasks: x.yml, when: nope}`;
+    const { summary } = await include(`tasks: [${tasks}, ${say(1, "name: s")}]`, "a", { startAtTask: "s" });
+    expect(summary.recap).toMatchObject([{ ok: 1, skipped: 0, failed: 0 }]);
+  });
+
+  test.each([
+    ["", { changed: false, failed: false }],
+    ["loop: [1]", { changed: false, failed: false, results: [{ changed: false, failed: false, include: "x.yml", item: 1, ansible_loop_var: "item" }] }],
+    ["when: nope, ignore_errors: true", expect.objectContaining({ failed: true })],
+  ])("register their result {%s}", async (more, result) => {
+    const ran = await include(`tasks: [{include_tasks: x.yml, register: r, ${more}}, {set_fact: {r: "{{ r }}"}}]`);
+    expect(eventsOf(ran, "task-host").at(-1)?.result["ansible_facts"]).toEqual({ r: result });
+  });
+
+  test.each([
+    ["{include_tasks: none.yml}", ["include_tasks a failed"], 2],
+    [role("none"), ["include_role a failed"], 2],
+    ["{include_tasks: x.yml, when: nope, ignore_errors: true}", ["include_tasks a ignored"], 0],
+    [`{block: [{include_tasks: x.yml, when: nope}, ${x}], rescue: [{assert: {that: true}}]}`, ["include_tasks a rescued", "assert a ok"], 0],
+  ])("that fail are told as tasks: %s", async (tasks, told, exitCode) => {
+    const ran = await include(`tasks: [${tasks}]`);
+    expect([outcomes(ran), ran.summary.exitCode]).toEqual([told, exitCode]);
+    expect(eventsOf(ran, "task-start").map(({ handler }) => handler)).toEqual(told.map(() => false));
+    expect(eventsOf(ran, "task-end")).toHaveLength(told.length);
+  });
+
+  test("that have no end are refused", async () => {
+    await expect(include("tasks: [{include_tasks: self.yml}]")).rejects.toMatchObject({
+      state: "includes stand 61 deep in each other",
+    });
+  });
+});
+
+describe("a run", () => {
+  test("tells its plays and batches, and its end", async () => {
+    const ran = await run(play("name: one, serial: 1") + play("name: two"));
+    expect(eventsOf(ran, "play-start").map(({ play, hosts, batch }) => [play, hosts, batch])).toEqual([
+      ["one", ["a"], "1 of 2"],
+      ["one", ["b"], "2 of 2"],
+      ["two", ["a", "b"], undefined],
+    ]);
+    expect(eventsOf(ran, "play-end").map(({ play }) => play)).toEqual(["one", "two"]);
+    expect(ran.events.at(-1)).toMatchObject({ type: "run-end", exitCode: 0, recap: [] });
+    expect(ran.summary).toStrictEqual({ exitCode: 0, recap: [], failedHosts: [] });
+  });
+
+  test("warns of a misspelt group, which is an error if no play had hosts", async () => {
+    const inventory = "[webservers]\na\n";
+    const misspelt = play("tasks: []", "webserver");
+    await expect(run(misspelt, { inventory })).rejects.toMatchObject({ fix: expect.stringContaining("webservers") });
+    expect(eventsOf(await run(misspelt + play("tasks: []"), { inventory }), "warning")).toMatchObject([
+      { message: expect.stringMatching(/ \(.*webservers.*\?\)$/), place: expect.stringMatching(/site\.yml:1$/) },
+    ]);
+  });
+
+  test("takes an empty list of hosts for none, and refuses an empty text", async () => {
+    const hosts = (value: string) => run(play(`vars: {h: ${value}}, tasks: [${say(1)}]`, "'{{ h }}'"));
+    expect([said(await hosts("[]")), said(await hosts("['', b]"))]).toEqual(["", "b1"]);
+    await expect(hosts("' '")).rejects.toMatchObject({ state: '"hosts" is empty' });
+  });
+
+  test("in check mode warns once of a wrong argument that it does not come to", async () => {
+    const text = play("serial: 1, tasks: [{debug: {mgs: x}, when: false}]");
+    expect(warnings(await run(text))).toEqual([]);
+    expect(eventsOf(await run(text, { request: { check: true } }), "warning")).toMatchObject([
+      { message: expect.stringMatching(/\(write "msg" instead of "mgs"\)$/), place: expect.stringMatching(/yml:1$/) },
+    ]);
+  });
+
+  test("keeps the hosts that it added when the inventory is read anew", async () => {
+    const add = "{add_host: {name: c, groups: new}}";
+    const ran = await run(play(`tasks: [${add}, ${add}, {meta: refresh_inventory}]`, "a") + play(`tasks: [${say(1)}]`, "new"), {
+      request: { reloadInventory: async () => ({ hosts: new Map(), groups: new Map(), sources: [] }) as never },
+    });
+    expect(outcomes(ran).filter((line) => !line.startsWith("meta"))).toEqual(["add_host a changed", "add_host a ok", "debug c ok"]);
+  });
+
+  test.each(["1.5", "'1.5'", "0", "true"])("refuses rolling: %s", async (size) => {
+    const text = play(`vars: {n: ${size}}, tasks: [{rolling: "{{ n }}", block: [${say(1)}]}]`);
+    await expect(run(text)).rejects.toMatchObject({ why: "rolling is a whole number from 1 up" });
+  });
+});

@@ -1,0 +1,307 @@
+/** What the engine says to hosts around their tasks: first messages, facts, and notes of owed handlers. */
+import { describe, expect, test, vi } from "vitest";
+import { lostConnection } from "../../support/lost-connections.ts";
+import { failures, inNewFolders, type PlaybookText, runText, shown } from "../../support/run-playbook.ts";
+import { ended, MadeUpHosts, play, say, warnings } from "./made-up-hosts.ts";
+
+let folder = "";
+let hosts = new MadeUpHosts();
+inNewFolders((made) => {
+  folder = made;
+  hosts = new MadeUpHosts();
+});
+const run = (playbook: string, rest: Partial<PlaybookText> = {}) =>
+  runText({ playbook, folder, inventory: "a\n", openSession: hosts.openSession, ...rest });
+
+describe("a handler that is notified", () => {
+  const handlers = "handlers: [{name: h, command: do-h}, {name: g, command: do-g}]";
+  const told = () => hosts.take(/note|forget|do-/).map((line) => line.slice(2));
+  const notifies = (more = "") => `{command: do-x, notify: h, ${more}}`;
+  const fails = "{command: do-fail}";
+
+  test.each([
+    ["", "ann note h, ann do-x, ann do-h, ann forget h"],
+    ["become: true", "root note h, root do-x, ann do-h, root forget h"],
+    ["become: true, become_user: www", "ann note h, www do-x, ann do-h, ann forget h"],
+    ["changed_when: 1 > 2", "ann note h, ann do-x, ann forget h"],
+    ["changed_when: [true, false]", "ann do-x"],
+  ])("is noted before the step of a task with {%s}, and forgotten at the flush", async (more, all) => {
+    await run(play(`tasks: [${notifies(more)}], ${handlers}`));
+    expect([told().join(", "), hosts.owed]).toEqual([all, []]);
+  });
+
+  test.each([
+    [`${notifies()}, ${notifies()}`, "note h, do-x, do-x, do-h, forget h"],
+    [
+      `${notifies()}, {meta: flush_handlers}, ${notifies()}`,
+      "note h, do-x, do-h, forget h, note h, do-x, do-h, forget h",
+    ],
+    ["{command: do-x, notify: [g, '', h]}", "note g,h, do-x, do-h, do-g, forget h,g"],
+    [`${notifies("changed_when: 1 > 2")}, ${notifies()}`, "note h, do-x, do-x, do-h, forget h"],
+  ])("has one note at a time: %s", async (tasks, all) => {
+    await run(play(`tasks: [${tasks}], ${handlers}`));
+    expect(told().join(", ").replaceAll("ann ", "")).toBe(all);
+  });
+
+  test("stays owed when it fails itself", async () => {
+    await run(play(`tasks: [${notifies()}], handlers: [{name: h, command: do-fail}]`));
+    expect(hosts.owed).toEqual(["h"]);
+  });
+
+  test("has run well, though its note cannot be removed", async () => {
+    hosts.instead = (what) => {
+      if (what === "forget h") throw lostConnection();
+      return undefined;
+    };
+    expect((await run(play(`tasks: [${notifies()}], ${handlers}`))).summary.exitCode).toBe(0);
+  });
+
+  test("keeps the step from running where its note cannot be written", async () => {
+    hosts.instead = (what) => (what === "note h" ? ended(1) : undefined);
+    const ran = await run(play(`tasks: [${notifies("become: true, become_user: www")}], ${handlers}`));
+    expect([told(), ran.summary.exitCode]).toEqual([["ann note h"], 2]);
+  });
+
+  test.each([
+    ["", "ann"],
+    ["become: true", "root"],
+  ])("by a run that failed {%s} is shown, run and forgotten by the next", async (more, writer) => {
+    await run(play(`tasks: [${notifies(more)}, ${fails}], ${handlers}`));
+    told();
+    const ran = await run(play(`pre_tasks: [{command: do-pre}], tasks: [${notifies()}], ${handlers}`));
+    expect(told()).toEqual(["ann do-pre", "ann do-x", "ann do-h", `${writer} forget h`]);
+    expect(ran.events.filter(({ type }) => type === "owed-handlers")).toMatchObject([{ handlers: ["h"] }]);
+    expect(warnings(ran)).toEqual([]);
+  });
+
+  describe("by an earlier run", () => {
+    const files = {
+      "roles/one/tasks/main.yml": `[${say("one")}, {meta: flush_handlers}, ${say("one ends")}]`,
+      "roles/two/tasks/main.yml": `[${say("two")}, {meta: flush_handlers}, ${say("two ends")}]`,
+      "roles/two/handlers/main.yml": `[${say("owed", "name: h")}]`,
+    };
+    const owe = () => run(play(`roles: [two], tasks: [${notifies()}, ${fails}]`), { files });
+
+    test.each([
+      ["one, two", "one, one ends, two, owed, two ends"],
+      ["two, one", "two, two ends, one, owed, one ends"],
+    ])("runs at a flush of its own role at the earliest: %s", async (roles, said) => {
+      await owe();
+      const ran = await run(play(`roles: [${roles}]`));
+      expect(shown(ran).join(", ").replaceAll("a: ", "")).toBe(said);
+      expect(ran.events.filter(({ type }) => type === "owed-handlers")).toMatchObject([
+        { host: "a", handlers: ["two : h"] },
+      ]);
+    });
+
+    test("stays owed in check mode", async () => {
+      await owe();
+      const ran = await run(play("roles: [two]"), { request: { check: true } });
+      expect([shown(ran).includes("a: owed"), hosts.owed]).toEqual([true, ["h"]]);
+    });
+
+    test("is warned of where no play defines it any more, unless the host dropped out", async () => {
+      await owe();
+      const ran = await run(play(`tasks: [${say(1)}]`));
+      expect(warnings(ran)).toEqual([expect.stringMatching(/^a still owes handler "two : h", which /)]);
+      expect(ran.events.filter(({ type }) => type === "owed-handlers")).toEqual([]);
+      const lost = play(`tasks: [{fail: {}, when: "inventory_hostname == 'a'"}]`);
+      expect(warnings(await run(lost, { inventory: "a\nb\n" }))).toEqual([]);
+    });
+  });
+});
+
+describe("a play without facts", () => {
+  test.each([
+    ["{wait_for_connection: {}, when: false}", false],
+    [`${say(1)}, {command: do-x, delegate_to: b, when: false}`, false],
+    ["{command: do-x, connection: local, when: false}", false],
+    ["{block: [{command: do-x, when: false}], delegate_to: b}", false],
+    ["{command: do-x, when: false}, {wait_for_connection: {}, when: false}", true],
+    ["{include_tasks: none.yml, when: false}", true],
+    [say(1), true],
+  ])("that begins with %s connects at once: %s", async (tasks, connects) => {
+    await run(play(`tasks: [${tasks}]`));
+    expect(hosts.take(/open|close/)).toEqual(connects ? ["a open", "a close"] : []);
+  });
+
+  test.each([
+    ["become: true", ["a root shell"]],
+    ["become: true, become_user: www", []],
+    ["become: '{{ nope }}'", []],
+  ])("with %s opens the shell of root ahead, and no other", async (head, shells) => {
+    const ran = await run(play(`${head}, tasks: []`));
+    expect([hosts.take(/(root|www) shell/), ran.summary.exitCode]).toEqual([shells, 0]);
+  });
+
+  test("tries a host once for its first task, and again after a step elsewhere", async () => {
+    const inventory = "down\n";
+    await run(play("tasks: [{command: do-x}]"), { inventory });
+    expect(hosts.take(/open/)).toEqual(["down open"]);
+    const makes = "{command: do-x, when: false}, {command: do-make, delegate_to: a}, {command: do-x}";
+    await run(play(`tasks: [${makes}]`), { inventory });
+    expect(hosts.take(/open/)).toEqual(["down open", "a open", "down open"]);
+  });
+
+  test("connects anew after reset_connection, and counts its round trips", async () => {
+    const ran = await run(play("tasks: [{command: do-x}, {meta: reset_connection}, {command: do-y}]"));
+    expect(hosts.take(/open|close|do-/).join()).toBe("a open,a ann do-x,a close,a open,a ann do-y,a close");
+    expect(ran.summary.recap).toMatchObject([{ roundTrips: 4 }]);
+  });
+});
+
+describe("a play with facts", () => {
+  const gathering = (rest: string) => `- {hosts: all, ${rest}}\n`;
+  const uses = say("{{ ansible_facts.module_setup }}");
+
+  test.each([
+    [`tasks: [{command: do-x}, ${uses}]`, ["a ann facts", "a ann do-x"], 2],
+    [`become: true, tasks: [{command: do-x}, ${uses}]`, ["a root facts", "a root do-x"], 2],
+    ["tasks: [{command: do-x}]", ["a ann do-x"], 2],
+    [`tasks: [{command: do-x}, ${say("{{ module_setup }}")}]`, ["a ann do-x", "a ann facts"], 3],
+    [`tasks: [${say("{{ gather_subset }}")}]`, ["a ann facts"], 2],
+    [`tasks: [${say("{{ other | default(1) }} {{ ansible_port | default(1) }}")}]`, [], 1],
+  ])("has them with the first message, or when they are touched: %s", async (rest, told, roundTrips) => {
+    const { summary } = await run(gathering(rest));
+    expect(hosts.take(/facts|do-/)).toEqual(told);
+    expect(summary.recap).toMatchObject([{ failed: 0, roundTrips }]);
+  });
+
+  test("gathers them in its environment, less what needs them or has no value", async () => {
+    const environment = `[{A: 1, B: "{{ ansible_env.A }}{{ '' }}"}, "{{ {'C': ansible_env.A} }}"]`;
+    const ran = await run(gathering(`environment: ${environment}, tasks: [${say("{{ ansible_env }}")}]`));
+    expect(shown(ran).map((line) => line.replace(/\s/g, ""))).toEqual(['a:{"A":"1"}']);
+  });
+
+  test("reads a file of variables that is named by a fact once they are there", async () => {
+    const head = `vars_files: ["{{ ansible_facts.module_setup }}.yml", "late.yml"]`;
+    const files = { "True.yml": "x: early\ny: 1", "late.yml": "x: late" };
+    expect(shown(await run(gathering(`${head}, tasks: [${say("{{ x }} {{ y }}")}]`), { files }))).toEqual([
+      "a: late 1",
+    ]);
+    await expect(run(gathering("vars_files: ['{{ nope }}.yml'], tasks: []"))).rejects.toMatchObject({
+      code: "undefined-variable",
+    });
+  });
+
+  test("runs the other modules that gather first, which a play without facts does not", async () => {
+    const request = { factsModules: ["setup", "debug"] };
+    expect(shown(await run(gathering(`tasks: [${say(1)}]`), { request }))).toEqual(["a: Hello world!", "a: 1"]);
+    expect(shown(await run(play(`tasks: [${say(1)}]`), { request }))).toEqual(["a: 1"]);
+  });
+
+  test("takes none of the cache for its own, and leaves its own there", async () => {
+    const write = vi.fn();
+    const factCache = { read: () => ({ ansible_module_setup: "old", mine: 1 }), write };
+    const ran = await run(gathering(`tasks: [${say("{{ module_setup }} {{ mine }}")}]`), {
+      request: { factCache },
+    });
+    expect(shown(ran)).toEqual(["a: True 1"]);
+    expect(write.mock.calls).toMatchObject([["a", { ansible_module_setup: true, mine: 1 }]]);
+  });
+
+  test("gathers anew, as another user, when one of an earlier play is touched", async () => {
+    const tasks = `tasks: [${say("{{ other | default(0) }}")}, {command: do-x}, ${uses}, ${say("{{ module_setup }}")}]`;
+    const later = `become: true, tasks: [{command: do-x}, ${say("{{ module_setup }}")}]`;
+    await run(gathering(tasks) + gathering(later));
+    expect(hosts.take(/facts|do-/)).toEqual(["a ann facts", "a ann do-x", "a root do-x", "a root facts"]);
+  });
+
+  test.each([
+    ["down", "", 4, ["a: false"], { unreachable: 1 }],
+    ["down", "ignore_unreachable: true,", 0, ["a: false", "down: false"], { ignored: 1, unreachable: 0 }],
+    ["down", "any_errors_fatal: true,", 4, [], { unreachable: 1 }],
+    ["down", "max_fail_percentage: 0,", 4, ["a: false"], { unreachable: 1 }],
+    ["down ansible_port=x", "max_fail_percentage: 0,", 2, [], { failed: 1 }],
+  ])("loses the host %s before its first task {%s}", async (line, head, exitCode, said, counts) => {
+    const tasks = `tasks: [${say("{{ hostvars.down.ansible_hostname is defined }}")}]`;
+    const ran = await run(gathering(`${head} ${tasks}`), { inventory: `a\n${line}\n` });
+    expect([ran.summary.exitCode, shown(ran).sort()]).toEqual([exitCode, said]);
+    expect(ran.summary.recap.find(({ host }) => host === "down")).toMatchObject(counts);
+    expect(ran.events.find((event) => event.type === "connect" && event.state === "failed")).toMatchObject({
+      host: "down",
+      message: expect.stringMatching(/nobody is there|its port is "x"/),
+    });
+  });
+
+  test.each(["base", "world", "list"])("has not reached a host whose answer of %s is late", async (late) => {
+    hosts.instead = (what) => (what === late ? ended(1, "", { timedOut: true }) : undefined);
+    expect((await run(gathering(`tasks: [${say(1)}]`))).summary.exitCode).toBe(4);
+  });
+});
+
+describe("the environment of a command", () => {
+  const exported = () => hosts.scripts.at(-1)?.match(/^export [A-C]=.*$/gm);
+
+  test("is that of play, block and task, the innermost winning, less what needs facts that nobody has", async () => {
+    const task = `{command: do-x, environment: [{B: 3}, "{{ none }}", {C: "{{ ansible_env.PATH }}"}]}`;
+    await run(play(`environment: {A: 1, B: 1}, tasks: [{environment: {A: 2}, block: [${task}]}]`));
+    expect(exported()).toEqual(["export A=2", "export B=3"]);
+  });
+
+  test.each(["{A: '{{ nope }}'}", "{A: '{{ ansible_env.PATH }}', B: '{{ nope }}'}"])(
+    "fails its task where another variable is missing: %s",
+    async (environment) => {
+      const ran = await run(play(`tasks: [{command: do-x, environment: ${environment}}]`));
+      expect(failures(ran)).toEqual([expect.stringContaining("nope")]);
+    },
+  );
+});
+
+describe("the way to a host", () => {
+  const planOf = async (variables: string, request: PlaybookText["request"] = {}) => {
+    const ran = await run(play("tasks: [{command: do-x}]"), { inventory: `a ${variables}\n`, request });
+    return hosts.plans[0] ?? failures(ran)[0];
+  };
+  const lines = (from: string, text: string) => [{ from: `ansible_ssh_${from}`, text }];
+
+  test.each<[string, object]>([
+    ["", { isTimeoutGiven: false, hostKeyChecking: "strict", sshOptions: { before: [], behind: [] } }],
+    ["ansible_timeout=86400", { connectTimeoutMs: 86_400_000, isTimeoutGiven: true }],
+    ["ansible_user=u ansible_ssh_user=''", { user: "u" }],
+    ["ansible_host_key_checking=false", { hostKeyChecking: "off" }],
+    [
+      "ansible_ssh_args='-4 -F one' ansible_ssh_common_args='-C -F two'",
+      {
+        sshConfigFile: "two",
+        sshOptions: {
+          before: lines("args", "AddressFamily inet"),
+          behind: lines("common_args", "Compression yes"),
+        },
+      },
+    ],
+  ])("with %j", async (variables, plan) => {
+    expect(await planOf(variables)).toMatchObject(plan);
+  });
+
+  test.each(["ansible_port=22.5", "ansible_timeout=0", "ansible_timeout=86401"])("is not %s", async (bad) => {
+    expect(await planOf(bad)).toContain(`is "${bad.split("=")[1]}"`);
+  });
+
+  test("starts in the playbook's folder on the controller only, and keeps its password secret", async () => {
+    const secrets = new Set<string>();
+    const inventory = "a ansible_connection=local\nb ansible_password=sesame\n";
+    await run(play("tasks: []"), { inventory, request: { secrets } });
+    expect([hosts.plans.map(({ cwd }) => cwd), [...secrets]]).toEqual([[folder, undefined], ["sesame"]]);
+  });
+
+  test("of a delegate is by its own variables, and by the task's as its host sees them", async () => {
+    const task = `{command: do-x, delegate_to: b, vars: {ansible_user: "{{ inventory_hostname }}-{{ own }}-{{ both }}"}}`;
+    const inventory = "a own=1 both=2 ansible_ssh_private_key_file=key ansible_ssh_args=-4\nb both=3\n";
+    await run(play(`tasks: [${task}]`, "a"), { inventory });
+    expect(hosts.plans).toMatchObject([
+      { name: "b", user: "a-1-3", privateKeyFile: undefined, sshOptions: { before: [] } },
+    ]);
+  });
+});
+
+test("an interrupt ends the programs on hosts and begins nothing more", async () => {
+  const interrupt = new AbortController();
+  const ran = await run(play("tasks: [{command: do-x}, {command: do-y}]") + play(`tasks: [${say(1)}]`), {
+    signal: interrupt.signal,
+    onEvent: ({ type }) => type === "task-end" && interrupt.abort(),
+  });
+  expect(hosts.take(/do-|interrupt|close/)).toEqual(["a ann do-x", "a interrupt", "a close"]);
+  expect(ran.summary).toMatchObject({ exitCode: 130, stopped: "Interrupted." });
+  expect(ran.events.filter(({ type }) => type === "play-start")).toHaveLength(1);
+});

@@ -1,0 +1,227 @@
+/** Variables that nobody wrote down, or that come from files, prompts and facts. No host is needed for them. */
+import { describe, expect, test } from "vitest";
+import { failures, type PlaybookText, runWithoutHosts, shown } from "../../support/run-playbook.ts";
+import { play, say, warnings } from "./made-up-hosts.ts";
+
+const run = (playbook: string, rest: Partial<PlaybookText> = {}) =>
+  runWithoutHosts({ playbook, inventory: "a\n", ...rest });
+/** A task that shows these expressions; "-" for what is undefined. */
+const show = (expressions: string, more = ""): string =>
+  say(
+    expressions
+      .split("; ")
+      .map((each) => `{{ ${each} | default('-') }}`)
+      .join(" "),
+    more,
+  );
+async function seen(playbook: string, rest: Partial<PlaybookText> = {}): Promise<string> {
+  const ran = await run(playbook, rest);
+  return [...shown(ran).map((line) => line.replace(/^\S+ /, "")), ...failures(ran)].join(" | ");
+}
+
+describe("how a host is reached", () => {
+  const all = show(
+    "ansible_host; ansible_ssh_user; ansible_port; ansible_connection; ansible_timeout; ansible_private_key_file; ansible_python_interpreter; ansible_shell_executable",
+  );
+  const given = { user: "u", port: 1, timeoutMs: 5000, privateKeyFile: "k", shellExecutable: "sh" };
+
+  test.each([
+    ["a", "", {}, "a - - ssh 10 - - -"],
+    ["localhost", "", {}, "127.0.0.1 - - local 10 - /usr/bin/python3 -"],
+    ["a", "", { ...given, pythonInterpreter: "py" }, "a u 1 ssh 5 k py sh"],
+    ["a", "remote_user: v, port: 2, connection: docker,", given, "a v 2 docker 5 k - sh"],
+    ["a", "vars: {ansible_ssh_host: '{{ 1 }}', ansible_user: w},", {}, "1 w - ssh 10 - - -"],
+    ["a", "vars: {ansible_ssh_host: '{{ ansible_host }}.x'},", {}, "a - - ssh 10 - - -"],
+  ])("is seen by %s {%s} with the options %j", async (host, head, options, words) => {
+    const connection = { hostKeyChecking: "strict", become: false, ...options } as const;
+    expect(await seen(play(`${head} tasks: [${all}]`, host), { request: { connection } })).toBe(words);
+  });
+
+  test("is among the names of variables where it has a value", async () => {
+    const names = "q('varnames', '^ansible_(host|port)$') | join";
+    expect(await seen(play(`tasks: [${show(`${names}; environment | length`, "environment: {A: 1}")}]`))).toBe(
+      "ansible_host 1",
+    );
+  });
+});
+
+describe("a loop", () => {
+  const fields = "index index0 first last length revindex revindex0 previtem nextitem".split(" ");
+  const loop = (expressions: string, control: string) =>
+    seen(play(`vars: {v: x}, tasks: [${show(expressions, `loop: [p, q, r], loop_control: {${control}}`)}]`));
+
+  test("that is extended tells where each item stands", async () => {
+    expect(await loop(fields.map((name) => `ansible_loop.${name}`).join("; "), "extended: true")).toBe(
+      "1 0 True False 3 3 2 - q | 2 1 False False 3 2 1 p r | 3 2 False True 3 1 0 q -",
+    );
+  });
+
+  test.each([
+    ["ansible_loop; ansible_index_var; ansible_loop_var", "label: x", "- - item"],
+    ["i; ansible_index_var; ansible_loop_var; x", "index_var: i, loop_var: '{{ v }}'", "2 i x r"],
+    ["ansible_loop.allitems | join", "extended: true", "pqr"],
+    ["ansible_loop.allitems", "extended: true, extended_allitems: false", "-"],
+  ])("shows %s with {%s} of its last item", async (expressions, control, words) => {
+    expect((await loop(expressions, control)).split(" | ").at(-1)).toBe(words);
+  });
+});
+
+describe("roles", () => {
+  const files = {
+    "roles/top/meta/main.yml": "dependencies: [base]",
+    "roles/top/defaults/main.yml": "d: top",
+    "roles/base/defaults/main.yml": "{d: base, e: base, size: 1, group: a}",
+    "roles/base/vars/main.yml": "v: base",
+    "roles/sees/meta/main.yml": "dependencies: [top]",
+    "roles/sees/tasks/main.yml": `[${show("d; e; v")}]`,
+    "roles/outer/tasks/main.yml": "[{import_role: {name: inner}}]",
+    "roles/user/meta/main.yml": "dependencies: [inner]",
+    "roles/inner/tasks/main.yml": `[{block: [${show("role_name; role_path | basename; ansible_parent_role_names | default([]) | join('+'); ansible_collection_name is none")}]}]`,
+  };
+
+  test.each([
+    ["tasks: [{include_role: {name: sees}}]", "top base base"],
+    ["roles: [outer]", "inner inner outer True"],
+    ["roles: [user]", "inner inner  True"],
+    [
+      `roles: [top], tasks: [${show("ansible_play_role_names | join; ansible_dependent_role_names | join; v; ansible_collection_name")}]`,
+      "top base base -",
+    ],
+    [`roles: [base], serial: "{{ size }}", tasks: [${show("size")}]`, "1"],
+  ])("{%s} show %j", async (rest, words) => {
+    expect(await seen(play(rest), { files })).toBe(words);
+  });
+
+  test("keep their vars to themselves where the settings say so", async () => {
+    const request = { hidesRoleVars: true };
+    expect(await seen(play(`roles: [base], tasks: [${show("v")}]`), { files, request })).toBe("-");
+  });
+
+  test("may name the hosts of their play", async () => {
+    expect(await seen(play(`roles: [base], tasks: [${say(1)}]`, "'{{ group }}'"), { files })).toBe("1");
+  });
+});
+
+describe("vars_files", () => {
+  const files = {
+    "one.yml": "{x: 1, group: a}",
+    "a.yml": "x: of a",
+    "empty.yml": "",
+    "dashes.yml": "- x: 2\n- y: 3",
+    "mixed.yml": "- x: 2\n- y",
+    "word.yml": "word",
+    "locked.yml": "$ANSIBLE_VAULT;1.1;AES256\n00",
+  };
+  const request = { openVault: () => "x: opened" };
+  const read = (list: string, hosts = "all") =>
+    seen(play(`vars_files: [${list}], tasks: [${show("x")}]`, hosts), { files, request });
+
+  test.each([
+    ["one.yml, empty.yml", "1"],
+    ["dashes.yml", "2"],
+    ["[none.yml, a.yml, one.yml]", "of a"],
+    ["locked.yml", "opened"],
+  ])("%s give %j", async (list, words) => {
+    expect(await read(list)).toBe(words);
+  });
+
+  test.each([
+    ["mixed.yml", "it holds a list"],
+    ["word.yml", "it holds a scalar"],
+    ["[none.yml, nor.yml]", '"none.yml"'],
+  ])("%s are refused", async (list, why) => {
+    await expect(read(list)).rejects.toThrow(why);
+  });
+
+  test("may name the hosts of their play, which does without those that only a host can name", async () => {
+    expect(await read("one.yml, '{{ inventory_hostname }}.yml'", "'{{ group }}'")).toBe("of a");
+  });
+
+  test("alone may have a dash before each variable", async () => {
+    expect(await seen(play("tasks: [{include_vars: dashes.yml}]"), { files })).toContain("it holds a list");
+  });
+});
+
+describe("vars_prompt", () => {
+  async function prompted(entry: string, answers: string[], hosts = "all", extraVars: string[] = []) {
+    const asked: string[] = [];
+    const secrets = new Set<string>();
+    const prompt = async (question: string) => answers[asked.push(question) - 1] ?? "";
+    const text = play(`vars_prompt: [{name: x, prompt: X, ${entry}}], tasks: [${show("x")}]`, hosts);
+    return [await seen(text, { request: { prompt, secrets }, extraVars }), asked, [...secrets]];
+  }
+
+  test.each([
+    ["private: false, default: d", ["typed"], ["typed", ["X [d]: "], []]],
+    ["private: false, default: d", [""], ["d", ["X [d]: "], []]],
+    ["private: true", ["typed"], ["typed", ["X: "], ["typed"]]],
+    ["private: true", [""], ["", ["X: "], []]],
+    [
+      "private: true, encrypt: md5_crypt, salt: saltsalt",
+      ["password"],
+      ["$1$saltsalt$qjXMvbEw8oaL.CzflDtaK/", ["X: "], ["password"]],
+    ],
+  ])("{%s}, answered with %j", async (entry, answers, all) => {
+    expect(await prompted(entry, answers)).toEqual(all);
+  });
+
+  test("is asked before the hosts are chosen only if it may name them, and never for what -e gives", async () => {
+    expect(await prompted("private: false", ["a"], "'{{ x }}'")).toEqual(["a", ["X: "], []]);
+    expect(await prompted("private: false", ["a"], "nobody")).toEqual(["", [], []]);
+    expect(await prompted("private: false", ["a"], "all", ["x=given"])).toEqual(["given", [], []]);
+  });
+
+  test("refuses a salt that the scheme cannot have", async () => {
+    await expect(prompted("encrypt: md5_crypt, salt: 'a b$'", ["x"])).rejects.toThrow('its salt is "a b$"');
+  });
+
+  test("without a terminal takes its default, which is no secret, or says how to give a value", async () => {
+    const secrets = new Set<string>();
+    const text = (more: string) => play(`vars_prompt: [{name: x, private: true, ${more}}], tasks: [${show("x")}]`);
+    const ran = await run(text("default: usual"), { request: { secrets } });
+    expect([shown(ran), warnings(ran), [...secrets]]).toEqual([
+      ["a: usual"],
+      ['no terminal to ask for "x" on: its default is taken'],
+      [],
+    ]);
+    await expect(run(text(""))).rejects.toMatchObject({ code: "no-terminal", fix: "-e x=…" });
+  });
+});
+
+describe("facts of an earlier run", () => {
+  const cached = { ansible_os: "x", ansible_local: { k: 1 }, mine: 2, ansible_connection: "local" };
+  const request = { factCache: { read: () => cached, write: () => undefined } };
+
+  test.each([
+    ["ansible_os; os; mine; ansible_facts.os; ansible_facts.ansible_local.k; ansible_none", "x - 2 x 1 -"],
+    ["ansible_connection", "ssh"],
+    ["hostvars.a | select('match', '.*(_os|mine|_facts|_connection)$') | sort | join(',')", "ansible_facts,ansible_os,mine"],
+  ])("are seen by a play that gathers none: %s", async (expressions, words) => {
+    expect(await seen(play(`tasks: [${show(expressions)}]`), { request })).toBe(words);
+  });
+
+  test("are gone after clear_facts", async () => {
+    const tasks = `{meta: clear_facts}, ${show("ansible_os; ansible_facts | length; 'ansible_facts' in hostvars.a | list")}`;
+    expect(await seen(play(`tasks: [${tasks}]`), { request })).toBe("- 0 False");
+  });
+});
+
+test.each([
+  ["a", "inventory_file | basename; inventory_dir == playbook_dir; ansible_search_path | length > 0", "hosts.ini True True"],
+  ["localhost", "inventory_file; inventory_dir; ansible_connection", "- - local"],
+  ["a", "hostvars.nobody; hostvars.b.own; hostvars.localhost.inventory_hostname", "- 1 localhost"],
+  ["a", "ansible_play_name; extra", "play 7 magic"],
+])("%s sees %s", async (host, expressions, words) => {
+  const text = play(`name: "play {{ n }}", vars: {n: 7}, tasks: [${show(expressions)}]`, host);
+  expect(await seen(text, { inventory: "a\nb own=1\n", request: { extraMagic: { extra: "magic" } } })).toBe(words);
+});
+
+test("the name of a play that only a host can render is seen as written", async () => {
+  const text = play(`name: "on {{ own }}", tasks: [${show("ansible_play_name")}]`);
+  expect(await seen(text, { inventory: "a own=1\n" })).toBe("on {{ own }}");
+});
+
+test("the controller is one host by both of its names", async () => {
+  const first = play("tasks: [{set_fact: {x: 1}}]", "localhost");
+  expect(await seen(first + play(`tasks: [${show("x")}]`, "127.0.0.1") + play(`tasks: [${show("x")}]`))).toBe("1 | -");
+});
