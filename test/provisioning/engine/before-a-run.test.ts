@@ -1,16 +1,20 @@
 /** What is found out of playbooks without running them: mistakes, and what they hold. */
+import { getEventListeners } from "node:events";
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { makeFolder } from "../../../src/base/make-folder.ts";
+import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import type { RunRequest } from "../../../src/provisioning/engine/api/run-request.ts";
 import { forgetOwedHandlers } from "../../../src/provisioning/engine/forget-owed-handlers.ts";
 import { listPlays } from "../../../src/provisioning/engine/list-plays.ts";
 import { refuseSureMistakes } from "../../../src/provisioning/engine/play/refuse-sure-mistakes.ts";
 import { runPlaybooks } from "../../../src/provisioning/engine/run-playbooks.ts";
 import { checkPlaybooks } from "../../../src/provisioning/engine/syntax-check.ts";
+import { ForeignModules } from "../../../src/provisioning/foreign/foreign-modules.ts";
+import { foreignPlaces } from "../../../src/provisioning/foreign/places.ts";
 import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
 import { catalogue, loadModule } from "../../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
@@ -25,14 +29,24 @@ inNewFolders((made) => {
   hosts = new MadeUpHosts();
 });
 
-async function requestOf(playbook: string, files: Record<string, string> = {}, plugins?: Plugins): Promise<RunRequest> {
+async function requestOf(
+  playbook: string,
+  files: Record<string, string> = {},
+  plugins?: Plugins,
+): Promise<RunRequest> {
   for (const [name, text] of Object.entries({ "site.yml": playbook, ...files })) {
     makeFolder(dirname(join(folder, name)));
     writeFileSync(join(folder, name), text);
   }
+  const none = { collectionsPath: [], library: [], moduleUtils: [], varsPlugins: [], enabledVarsPlugins: [] };
+  const foreign = new ForeignModules(
+    foreignPlaces({ ...none, plugins: { filter: [], test: [], lookup: [] } }, {}),
+  );
   const { openSession } = hosts;
   return {
-    playbooks: [loadPlaybook(join(folder, "site.yml"), { catalogue, rolesPath: [] })],
+    playbooks: [
+      loadPlaybook(join(folder, "site.yml"), { catalogue: { ...catalogue, foreign }, rolesPath: [] }),
+    ],
     inventory: await loadInventory(["a,"], { cwd: folder }),
     extraVars: new Map(),
     check: false,
@@ -43,7 +57,15 @@ async function requestOf(playbook: string, files: Record<string, string> = {}, p
     verbosity: 0,
     askAhead: true,
     connection: { hostKeyChecking: "strict", become: false },
-    environment: { clock: systemClock, openSession, loadModule, plugins, random: () => 0, env: {}, cwd: folder },
+    environment: {
+      clock: systemClock,
+      openSession,
+      loadModule: (name) => foreign.load(name) ?? loadModule(name),
+      plugins,
+      random: () => 0,
+      env: {},
+      cwd: folder,
+    },
   };
 }
 
@@ -86,12 +108,18 @@ describe("--syntax-check", () => {
     ["tasks: [{command: {argv: [ls, -l], stdin_add_newline: nonsense}}]", "error"],
     ["tasks: [{command: ls, args: {stdin_add_newline: nonsense}}]", "error"],
     ["tasks: [{uri: {url: 'http://x', headers: {'{{ k }}': v}, timeout: nonsense}}]", ""],
+    ["tasks: [{file: {path: /x, dest: /y}}]", "doubt"],
+    ["tasks: [{command: {argv: [ls]}}]", ""],
+    ["tasks: [{no.such.module: {}}]", "error"],
     ["tasks: [{debug: {mgs: x}}]", "error"],
     ["tasks: [{debug: {mgs: x}, when: x}]", "doubt"],
     [`tasks: [${uses("none.j2")}]`, "doubt"],
     [`tasks: [${uses("none.j2", "ignore_errors: true")}, ${uses("'{{ x }}'")}]`, ""],
     ["tasks: [{copy: {src: none.j2, dest: /x}}]", ""],
-    ["tasks: [{include_tasks: none.yml}, {include_tasks: none.yml}, {include_role: {name: none}}]", "doubt doubt"],
+    [
+      "tasks: [{include_tasks: none.yml}, {include_tasks: none.yml}, {include_role: {name: none}}]",
+      "doubt doubt",
+    ],
     ["tasks: [{include_tasks: none.yml, ignore_errors: true}, {include_tasks: '{{ x }}.yml'}]", ""],
     ["tasks: [{include_role: {name: none, tasks_from: '{{ x }}'}}]", ""],
     [`tasks: [{include_role: {name: '{{ x }}', public: ${bad}}}]`, "error"],
@@ -102,8 +130,22 @@ describe("--syntax-check", () => {
   test.each<[string, Record<string, string>, string]>([
     ["roles: [{role: r, when: 1 +}]", { "roles/r/tasks/main.yml": "[]" }, "error"],
     [`roles: [{role: r, x: ${bad}}]`, { "roles/r/tasks/main.yml": "[]" }, "doubt"],
+    [
+      `tasks: [{import_role: {name: r}, when: x}, {include_role: {name: r}, when: x}]`,
+      { "roles/r/tasks/main.yml": `[${wrong}]` },
+      "doubt",
+    ],
+    [
+      "tasks: [{import_role: {name: r}}]",
+      { "roles/r/meta/main.yml": `dependencies: [{role: d, x: ${bad}}]`, "roles/d/tasks/main.yml": "[]" },
+      "doubt",
+    ],
     ["roles: [r, {role: r, x: 1}]", { "roles/r/defaults/main.yml": `x: ${bad}` }, "doubt"],
-    ["roles: [r]", { "roles/r/tasks/main.yml": `[${uses("t.j2")}]`, "roles/r/templates/t.j2": "{{ 1 + }}" }, "error"],
+    [
+      "roles: [r]",
+      { "roles/r/tasks/main.yml": `[${uses("t.j2")}]`, "roles/r/templates/t.j2": "{{ 1 + }}" },
+      "error",
+    ],
     [`tasks: [${uses("t.txt")}]`, { "t.txt": "{{ 1 + }}" }, ""],
     ["tasks: [{import_role: {name: r}}]", { "roles/r/handlers/main.yml": `[${wrong}]` }, "doubt"],
     ["tasks: [{include_role: {name: r}}]", { "roles/r/tasks/main.yml": `[${wrong}]` }, "error"],
@@ -123,7 +165,9 @@ describe("--syntax-check", () => {
     ["tasks: [{import_role: {name: r}}, {debug: {msg: '{{ 1 | own }}'}}]", ""],
     ["tasks: [{debug: {msg: '{{ 1 | own }}'}}]", "error"],
   ])("knows the filters that roles bring: %s", async (rest, all) => {
-    const plugins: Partial<Plugins> = { mayHave: (_kind, _name, near) => near.includes(join(folder, "roles/r")) };
+    const plugins: Partial<Plugins> = {
+      mayHave: (_kind, _name, near) => near.includes(join(folder, "roles/r")),
+    };
     const files = { "roles/r/tasks/main.yml": rest.includes("import") ? "[{debug: {}}]" : "[]" };
     expect(await found(rest, files, plugins as Plugins)).toBe(all);
   });
@@ -151,6 +195,7 @@ describe("an unknown argument", () => {
     [wrong("loop: ['{{ x }}', 1]"), 1],
     [wrong("with_items: [{k: '{{ x }}'}]"), 1],
     [wrong("with_items: ['{{ x }}', []]"), 0],
+    [wrong("loop: [1, 2]"), 1],
     [wrong("with_fileglob: [x]"), 0],
     [wrong("loop: '{{ x }}'"), 0],
   ])("in %s is refused before the run %i times", async (tasks, count) => {
@@ -174,8 +219,11 @@ describe("an unknown argument", () => {
 
 test("tasks are listed as Ansible lists them, those of blocks too", async () => {
   const ofRole = "[{name: named, debug: {}}, {name: brings, include_role: {name: x}}, {ping: {}}]";
-  const tasks = "{block: [{name: inner, ping: {}}], tags: t}, {include_tasks: x.yml}, {include_role: {name: x}}";
-  const request = await requestOf(play(`roles: [r], tasks: [${tasks}]`), { "roles/r/tasks/main.yml": ofRole });
+  const tasks =
+    "{block: [{name: inner, ping: {}}], tags: t}, {include_tasks: x.yml}, {include_role: {name: x}}";
+  const request = await requestOf(play(`roles: [r], tasks: [${tasks}]`), {
+    "roles/r/tasks/main.yml": ofRole,
+  });
   const listed = listPlays(request)[0]?.plays[0];
   expect(listed?.tasks.map(({ title, tags, isInclude }) => [title, tags, isInclude])).toEqual([
     ["r : named", [], false],
@@ -194,9 +242,12 @@ test.each([
   [["h"], ["h"], ["a ann forget h"]],
 ])("of owed handlers %j are forgotten by whoever noted them, and none is run", async (names, told, done) => {
   const tasks = "{command: do-x, notify: h}, {command: do-x, notify: g, become: true}, {command: do-fail}";
-  const request = await requestOf(play(`roles: [r], tasks: [${tasks}], handlers: [{name: h, command: do-h}]`), {
-    "roles/r/handlers/main.yml": "[{name: g, command: do-g}]",
-  });
+  const request = await requestOf(
+    play(`roles: [r], tasks: [${tasks}], handlers: [{name: h, command: do-h}]`),
+    {
+      "roles/r/handlers/main.yml": "[{name: g, command: do-g}]",
+    },
+  );
   const io = { emit: () => undefined, signal: new AbortController().signal };
   await runPlaybooks(request, io.emit, io.signal);
   hosts.take(/./);
@@ -204,4 +255,31 @@ test.each([
     { host: "a", handlers: told.map((name) => expect.stringMatching(`^${name} \\(.*site.yml\\)$`)) },
   ]);
   expect(hosts.take(/forget|do-|close/)).toEqual([...done, "a close"]);
+});
+
+test("a run and its plays take the time from their start to their end, and leave no listener behind", async () => {
+  const request = await requestOf(play("tasks: []"));
+  let nowMs = 1000;
+  const environment = { ...request.environment, clock: { now: () => 0, monotonic: () => nowMs } };
+  const times: unknown[] = [];
+  const { signal } = new AbortController();
+  const emit = (event: EngineEvent): void => {
+    if (event.type === "run-start" || event.type === "play-start") nowMs += 5;
+    if (event.type === "run-end" || event.type === "play-end") times.push(event.elapsedMs);
+  };
+  await runPlaybooks({ ...request, environment }, emit, signal);
+  expect([times, getEventListeners(signal, "abort")]).toEqual([[5, 10], []]);
+});
+
+test("check mode warns of a module that there is not, though it does not come to it", async () => {
+  const request = await requestOf(play("tasks: [{no.such.module: {}, when: false}]"));
+  const events: EngineEvent[] = [];
+  await runPlaybooks(
+    { ...request, check: true },
+    (event) => events.push(event),
+    new AbortController().signal,
+  );
+  expect(events.filter(({ type }) => type === "warning")).toMatchObject([
+    { message: expect.stringContaining("no.such.module") },
+  ]);
 });

@@ -21,6 +21,9 @@ test("what the task has is run, with its words quoted anew", () => {
 
 test.each([
   ["another program", "sh -c id"],
+  ["another program with the same words", "other --server . /srv/a\\ b"],
+  ["quotes without an end", `${push} . '/srv/a b`],
+  ["a path in the place of the dot", `${push} /etc /srv/a\\ b`],
   ["another path", `${push} . /root/.ssh`],
   ["a path more", `${push} . /etc /srv/a\\ b`],
   ["a command behind it", `${push} . /srv/a\\ b; id`],

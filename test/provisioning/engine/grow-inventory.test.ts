@@ -24,3 +24,28 @@ test("variables are added to those of a known host", () => {
     growInventory(inventory, { name: "a", groups: [], vars: new Map([[name, dataVariable(1, "add_host")]]) });
   expect([...(with_(with_(start, "x"), "y").hosts.get("a")?.vars.keys() ?? [])]).toEqual(["x", "y"]);
 });
+
+test("group_by puts a group below its parents, once, and makes no host", () => {
+  const growth = {
+    name: "a",
+    isKnown: true,
+    groups: ["child"],
+    parents: ["parent"],
+    vars: new Map(),
+  } as const;
+  const grown = growInventory(start, growth);
+  expect([grown.groups.get("parent"), grown.groups.get("child")]).toMatchObject([
+    { children: ["child"], depth: 1 },
+    { hosts: ["a"], depth: 2 },
+  ]);
+  expect(growInventory(grown, growth)).toBe(grown);
+  expect(growInventory(start, { ...growth, name: "nobody" })).toBe(start);
+});
+
+test("a host of a group that gains a variable does not become ungrouped", () => {
+  const grouped = growInventory(start, { name: "a", groups: ["web"], vars: new Map() });
+  const vars = new Map([["x", dataVariable(1, "add_host")]]);
+  expect(growInventory(grouped, { name: "a", groups: [], vars }).groups.get("ungrouped")?.hosts).toEqual([
+    "b",
+  ]);
+});

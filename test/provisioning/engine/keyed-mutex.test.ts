@@ -22,3 +22,13 @@ test("work for one thing is done one after the other, after a failure too; other
   expect(done.filter((each) => !each.startsWith("c"))).toEqual(["a begins", "a ends", "b begins", "b ends"]);
   expect(done.indexOf("c begins")).toBeLessThan(done.indexOf("b begins"));
 });
+
+test("work that comes when the first has ended waits for the second", async () => {
+  const mutex = new KeyedMutex();
+  const done: string[] = [];
+  const first = mutex.run("file", async () => done.push("first"));
+  const second = mutex.run("file", async () => done.push(await soon("second")));
+  await first;
+  await Promise.all([second, mutex.run("file", async () => done.push("third"))]);
+  expect(done).toEqual(["first", "second", "third"]);
+});

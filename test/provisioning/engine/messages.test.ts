@@ -1,23 +1,42 @@
 /** What one message to a machine holds, and what is made of its answer. The machine is played. */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { systemClock } from "../../../src/base/clock.ts";
 import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { accountChange, wantsUsersAway } from "../../../src/provisioning/engine/machine/account-changes.ts";
 import { actingAsLogin, actingUserOf, rootBy } from "../../../src/provisioning/engine/machine/acting-user.ts";
-import { type BulkItem, bulkFrames, type Delivery } from "../../../src/provisioning/engine/machine/bulk-steps.ts";
+import {
+  type BulkItem,
+  bulkFrames,
+  type Delivery,
+} from "../../../src/provisioning/engine/machine/bulk-steps.ts";
+import { Machine, NotContacted } from "../../../src/provisioning/engine/machine/machine.ts";
 import { type Contact, Machines } from "../../../src/provisioning/engine/machine/machines.ts";
 import type { Message } from "../../../src/provisioning/engine/machine/message-types.ts";
-import { mayHaveMounted, networkMountsScript } from "../../../src/provisioning/engine/machine/network-mounts.ts";
-import { answersOf, questionFrame, withEnvironment } from "../../../src/provisioning/engine/machine/question-frames.ts";
+import {
+  mayHaveMounted,
+  networkMountsScript,
+} from "../../../src/provisioning/engine/machine/network-mounts.ts";
+import {
+  answersOf,
+  questionFrame,
+  withEnvironment,
+} from "../../../src/provisioning/engine/machine/question-frames.ts";
 import { asWritten, isWritten } from "../../../src/provisioning/engine/machine/steps-after-lost-reply.ts";
 import { DeadlinePassed, msUntil } from "../../../src/provisioning/engine/machine/task-deadline.ts";
 import type { Answers, HttpRequest, Question } from "../../../src/provisioning/host/question.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
-import type { ConnectionPlan, Frame, FrameResult, Session } from "../../../src/provisioning/transport/session.ts";
+import type {
+  ConnectionPlan,
+  Frame,
+  FrameResult,
+  Session,
+} from "../../../src/provisioning/transport/session.ts";
 import { ended, inSections } from "./made-up-hosts.ts";
 
 const run = (...argv: string[]) => ({ do: "run", why: "run", argv }) as const;
-const write = (path: string, text = "x") => ({ do: "write", why: "write", path, from: { bytes: Buffer.from(text) } }) as const;
+const write = (path: string, text = "x") =>
+  ({ do: "write", why: "write", path, from: { bytes: Buffer.from(text) } }) as const;
 const script: Question = { of: "script", sh: "asked", args: [] };
 const pathOf = (path: string): Question => ({ of: "path", path, want: ["stat"] });
 const answered = ended(0, inSections({ x0: "said", "z0 0": "" }));
@@ -26,7 +45,10 @@ const skipped = ended(0, "", { skipped: true });
 const root = actingUserOf({ user: "root", method: "sudo" }, {});
 
 /** Hosts "a" (over ssh) and "here" (local), with a clock in the test's hand. Questions are `script`. */
-function world(answer: (frame: Frame) => FrameResult | undefined = () => undefined, more: Partial<Session> = {}) {
+function world(
+  answer: (frame: Frame) => FrameResult | undefined = () => undefined,
+  more: Partial<Session> = {},
+) {
   const sent: (Frame & { user: string })[] = [];
   const events: EngineEvent[] = [];
   const time = { ms: 1000 };
@@ -61,7 +83,14 @@ function world(answer: (frame: Frame) => FrameResult | undefined = () => undefin
   const machine = (host = "a") =>
     machines.connected(host, { host, connection: host === "a" ? "ssh" : "local" } as ConnectionPlan);
   const send = async (message: Partial<Message>, host = "a") =>
-    (await machine(host)).send({ actingUser: actingAsLogin, steps: [], own: [], ahead: [], stepTimeoutMs: 9, ...message });
+    (await machine(host)).send({
+      actingUser: actingAsLogin,
+      steps: [],
+      own: [],
+      ahead: [],
+      stepTimeoutMs: 9,
+      ...message,
+    });
   const knows = async (host = "a", actingUser = actingAsLogin) =>
     (await machine(host)).known({ actingUser, question: script }) !== undefined;
   return { sent, events, time, machines, machine, send, knows };
@@ -76,7 +105,9 @@ describe("steps", () => {
   test("follow each other only after success, and their questions come last", async () => {
     const { send, sent, knows, machines } = world();
     const reply = await send({ steps: [run("one"), write("/f")], own: [script] });
-    expect(sent.map(({ kind, onlyAfterSuccess, isOptional }) => [kind, onlyAfterSuccess, isOptional])).toEqual([
+    expect(
+      sent.map(({ kind, onlyAfterSuccess, isOptional }) => [kind, onlyAfterSuccess, isOptional]),
+    ).toEqual([
       ["step", false, undefined],
       ["ask", true, undefined],
       ["ask", true, true],
@@ -94,8 +125,26 @@ describe("steps", () => {
     const { send } = world(({ script }) => (script.includes("second") ? outcome : undefined));
     const { steps, own } = await send({ steps: [run("first"), run("second"), run("third")], own: [script] });
     expect([steps.map(({ ok }) => ok), own]).toEqual([oks, []]);
-    expect(steps.some(({ stderr }) => Buffer.from(stderr).includes("ended after 2 s"))).toBe(outcome === late);
+    expect(steps.some(({ stderr }) => Buffer.from(stderr).includes("ended after 2 s"))).toBe(
+      outcome === late,
+    );
     expect(steps.some(({ timedOut }) => timedOut)).toBe(outcome === late);
+  });
+
+  test("that fail leave the answers of before unbelieved", async () => {
+    const { send, knows } = world(({ script }) => (script.includes("bad") ? ended(1) : undefined));
+    await send({ own: [script] });
+    expect((await send({ steps: [run("good"), run("bad")], own: [script] })).own).toEqual([]);
+    expect(await knows()).toBe(false);
+  });
+
+  test("take time, which is told, and so does a download", async () => {
+    stopTimeAt(1000);
+    const download = async () => stopTimeAt(1007);
+    const { send } = world(() => void stopTimeAt(1005), { download });
+    const fetch = { do: "fetch", why: "fetch", path: "/a", to: "/b" } as const;
+    const { timing, steps } = await send({ steps: [run("one"), fetch] });
+    expect([timing.networkMs + timing.hostMs, steps[1]]).toMatchObject([5, { code: 0, elapsedMs: 2 }]);
   });
 
   test("whose questions were not answered behind them have these asked again", async () => {
@@ -124,9 +173,12 @@ describe("steps", () => {
   });
 
   test("that may mount something have the mounts read anew (rule: world at its turn)", async () => {
-    const { send, machine } = world(({ script }) => (script === networkMountsScript ? ended(0, "mount /new\n") : undefined));
+    const { send, machine } = world(({ script }) =>
+      script === networkMountsScript ? ended(0, "mount /new\n") : undefined,
+    );
     const { ahead } = await machine();
-    const waiting = () => ["/nfs", "/nfs/x", "/nfsx", "/new/x"].filter((path) => ahead.isAskedAtItsTurn(pathOf(path)));
+    const waiting = () =>
+      ["/nfs", "/nfs/x", "/nfsx", "/new/x"].filter((path) => ahead.isAskedAtItsTurn(pathOf(path)));
     await send({ steps: [run("ls")] });
     expect([waiting(), ahead.isAskedAtItsTurn(script)]).toEqual([["/nfs", "/nfs/x"], false]);
     await send({ steps: [run("mount", "-a")] });
@@ -157,7 +209,12 @@ describe("steps", () => {
       { of: "script", value: { code: 0, stdout: Buffer.of(), stderr: Buffer.of() } },
       { of: "path", value: { stat: { exists: false }, content: Buffer.from(text) } },
     ];
-    const lost = { questions: [], answers: holds("0"), steps: [write("/f", "1")], later: [write("/f", "2"), write("/g", "3")] };
+    const lost = {
+      questions: [],
+      answers: holds("0"),
+      steps: [write("/f", "1")],
+      later: [write("/f", "2"), write("/g", "3")],
+    };
     expect([..."0123"].map((text) => isWritten(lost, holds(text)))).toEqual([false, true, true, false]);
     expect(asWritten(lost).results).toMatchObject([{ ok: true, code: 0 }]);
   });
@@ -174,7 +231,11 @@ describe("items of a loop behind the steps", () => {
   });
   const file = (index: number, path: string, text: string) => {
     const step = write(path, text);
-    return item(index, { by: "file", kind: "k", content: { step, bytes: step.from.bytes, before: "nothing" } }, step);
+    return item(
+      index,
+      { by: "file", kind: "k", content: { step, bytes: step.from.bytes, before: "nothing" } },
+      step,
+    );
   };
   const items = [
     file(0, "/d/f", "older"),
@@ -198,7 +259,12 @@ describe("items of a loop behind the steps", () => {
       script.includes(failing) ? ended(1, failing === "newer" ? "done 0\n" : "") : undefined,
     );
     const { doneItems } = await send({ steps: [run("first")], bulk: { items, guarded } });
-    expect(doneItems.map(({ index }) => index).sort().join("")).toBe(done);
+    expect(
+      doneItems
+        .map(({ index }) => index)
+        .sort()
+        .join(""),
+    ).toBe(done);
     expect(doneItems.flatMap(({ results }) => results).filter(({ ok }) => !ok)).toEqual([]);
   });
 
@@ -223,7 +289,9 @@ describe("questions", () => {
   test("that another user asks ahead go beside the task's own, and fail in silence", async () => {
     const { send, sent, knows } = world();
     await send({ ahead: [{ actingUser: root, question: script }] });
-    expect(sent).toMatchObject([{ user: "root", isOptional: true, timeoutMs: limits.aheadQuestionTimeoutMs }]);
+    expect(sent).toMatchObject([
+      { user: "root", isOptional: true, timeoutMs: limits.aheadQuestionTimeoutMs },
+    ]);
     expect([await knows("a", root), await knows()]).toEqual([true, false]);
     await world(() => late).send({ ahead: [{ actingUser: root, question: script }] });
   });
@@ -251,17 +319,26 @@ describe("questions", () => {
   });
 
   test("are optional behind steps and ahead, and unanswered where they were skipped", () => {
-    const isOptional = (more: object) => questionFrame([script], { env: {}, timeoutMs: 1, ...more }).isOptional;
+    const isOptional = (more: object) =>
+      questionFrame([script], { env: {}, timeoutMs: 1, ...more }).isOptional;
     expect([{}, { afterSteps: true }, { isAhead: true }].map(isOptional)).toEqual([false, true, true]);
-    expect([answersOf([script], skipped, false), answersOf([script], undefined, false)]).toEqual([undefined, undefined]);
+    expect([answersOf([script], skipped, false), answersOf([script], undefined, false)]).toEqual([
+      undefined,
+      undefined,
+    ]);
   });
 
   test.each<[Question[], string]>([
     [[pathOf("/p")], "a question about /p"],
-    [[script, { of: "unit", name: "u" }, { of: "tcp", host: "h", port: 1, timeoutMs: 1 }], "questions about a script, u, tcp"],
+    [
+      [script, { of: "unit", name: "u" }, { of: "tcp", host: "h", port: 1, timeoutMs: 1 }],
+      "questions about a script, u, tcp",
+    ],
     [[..."abcd"].map(pathOf), "questions about a, b, c and others"],
   ])("that are late are named: %#", (questions, named) => {
-    expect(() => answersOf(questions, late, false)).toThrow(expect.objectContaining({ why: `${named} took too long` }));
+    expect(() => answersOf(questions, late, false)).toThrow(
+      expect.objectContaining({ why: `${named} took too long` }),
+    );
   });
 
   test.each([
@@ -294,14 +371,24 @@ describe("a task's timeout", () => {
     [100, "timeout", 100, false],
     [101, "timeout", 100, true],
     [101, undefined, 100, false],
-  ] as const)("of 100 ms bounds a connection of %i ms that fails by %s", async (timeoutMs, failedBy, given, passes) => {
-    stopTimeAt(1000);
-    const tcp = vi.fn(async () => ({ open: false, failedBy }));
-    const own = [{ of: "tcp", host: "h", port: 1, timeoutMs, listen: { pattern: "", forMs: 500 } }] as const;
-    const sending = world(undefined, { tcp }).send({ own, deadline: 1100 });
-    expect(await sending.then(() => false, (error) => error instanceof DeadlinePassed)).toBe(passes);
-    expect(tcp.mock.calls).toMatchObject([[{ timeoutMs: given, listen: { forMs: 100 } }]]);
-  });
+  ] as const)(
+    "of 100 ms bounds a connection of %i ms that fails by %s",
+    async (timeoutMs, failedBy, given, passes) => {
+      stopTimeAt(1000);
+      const tcp = vi.fn(async () => ({ open: false, failedBy }));
+      const own = [
+        { of: "tcp", host: "h", port: 1, timeoutMs, listen: { pattern: "", forMs: 500 } },
+      ] as const;
+      const sending = world(undefined, { tcp }).send({ own, deadline: 1100 });
+      expect(
+        await sending.then(
+          () => false,
+          (error) => error instanceof DeadlinePassed,
+        ),
+      ).toBe(passes);
+      expect(tcp.mock.calls).toMatchObject([[{ timeoutMs: given, listen: { forMs: 100 } }]]);
+    },
+  );
 
   test("ends the wait for a host that reboots", async () => {
     stopTimeAt(1000);
@@ -313,7 +400,9 @@ describe("a task's timeout", () => {
 test("a host's proxies are read once, and again when its logins may have changed", async () => {
   const http = async () => ({ status: 200, headers: {}, body: Buffer.of(), url: "", elapsedMs: 0 });
   const { send, sent, machines } = world(undefined, { http });
-  const own = [{ of: "http", request: { url: "http://inside/", useProxy: true, timeoutMs: 1 } as HttpRequest }] as const;
+  const own = [
+    { of: "http", request: { url: "http://inside/", useProxy: true, timeoutMs: 1 } as HttpRequest },
+  ] as const;
   const looks = async () => {
     sent.length = 0;
     await send({ own });
@@ -344,3 +433,46 @@ test("root is become as the task does it, or else by sudo", () => {
   const su = { user: "root", method: "su" } as const;
   expect([rootBy(su).become, rootBy({ ...su, user: "www" }).become]).toEqual([su, root.become]);
 });
+
+test("a machine tells who logs in only after its first contact", async () => {
+  expect((await world().machine()).base).toEqual({ user: "ann" });
+  const fresh = new Machine({ open: vi.fn(), now: () => 0, onSlowStep: vi.fn(), onStep: vi.fn() });
+  expect(() => fresh.base).toThrow(NotContacted);
+});
+
+test("an error that is no lost connection is not tried again, nor passed over ahead if it is a defect", async () => {
+  const { machine, send, sent } = world(() => {
+    throw new TypeError("a defect");
+  });
+  const running = (await machine()).run(actingAsLogin, [{ kind: "ask", script: "", timeoutMs: 1 }]);
+  await expect(running).rejects.toThrow("a defect");
+  expect(sent).toHaveLength(1);
+  await expect(send({ ahead: [{ actingUser: root, question: script }] })).rejects.toThrow("a defect");
+});
+
+test.each<[string, "ahead" | "task", (machines: Machines) => unknown, number]>([
+  ["ahead", "ahead", () => undefined, 1],
+  ["by a task", "task", () => undefined, 2],
+  ["before a pause", "ahead", (machines) => machines.expire(), 2],
+])(
+  "a host that was not reached %s is tried again by the next task only if it may be there now",
+  async (_, asker, happen, tries) => {
+    const firstContact = vi.fn(() => Promise.reject(new Error("not there")));
+    const { signal } = new AbortController();
+    const machines = new Machines({
+      openSession: vi.fn(),
+      signal,
+      clock: systemClock,
+      emit: vi.fn(),
+      firstContact,
+    });
+    const fails = (by?: typeof asker) =>
+      expect(machines.connected("a", {} as ConnectionPlan, by)).rejects.toThrow("not there");
+    await fails(asker);
+    happen(machines);
+    await fails();
+    expect(firstContact).toHaveBeenCalledTimes(tries);
+    await fails();
+    expect(firstContact).toHaveBeenCalledTimes(tries + 1);
+  },
+);

@@ -19,12 +19,14 @@ const on = (host: string): string => `when: inventory_hostname == "${host}"`;
 const aFails = `{fail: {msg: no}, ${on("a")}}`;
 const aIsLost = `{command: x, ${on("a")}}`;
 const clear = "{meta: clear_host_errors}";
-const notify = (names: string, more = ""): string => `{set_fact: {n: 1}, changed_when: true, notify: ${names}, ${more}}`;
+const notify = (names: string, more = ""): string =>
+  `{set_fact: {n: 1}, changed_when: true, notify: ${names}, ${more}}`;
 const eventsOf = <T extends EngineEvent["type"]>({ events }: PlaybookRun, type: T) =>
   events.filter((event): event is Extract<EngineEvent, { type: T }> => event.type === type);
 
 describe("hosts that fail", () => {
   const next = play(`tasks: [${say(9)}]`);
+  const files = { "once.yml": `[{block: [{fail: {}, run_once: true}], rescue: [${say(1)}]}]` };
   const fatal = "Stopped: any_errors_fatal: a failed.";
   const half = (limit: number) => `Stopped: max_fail_percentage is ${limit}, and 50 % of the hosts failed.`;
 
@@ -46,6 +48,17 @@ describe("hosts that fail", () => {
     [`tasks: [{block: [${aFails}], always: [${say(1)}]}, ${say(2)}]`, "a1 b1 b2 b9"],
     [`tasks: [{block: [${aIsLost}], always: [${say(1)}]}]`, "b1 b9"],
     [`tasks: [${aFails}, {block: [{fail: {}}], rescue: [${say(1)}]}, ${say(2)}]`, "b1 b2 b9"],
+    [`tasks: [{block: [{command: x, ${on("a")}}], rescue: [${say(1)}]}, ${say(2)}]`, "b2 b9"],
+    [`tasks: [{block: [{fail: {}, run_once: true}], rescue: [${say(1)}]}, ${say(2)}]`, "a1 b1 a2 b2 a9 b9"],
+    [`tasks: [{include_tasks: once.yml, ${on("a")}}, ${say(2)}]`, "a1 a2 b2 a9 b9"],
+    [
+      `tasks: [{rolling: 1, block: [{set_fact: {x: "{{ inventory_hostname }}"}, run_once: true}]}, ${say("{{ x }}")}]`,
+      "aa bb a9 b9",
+    ],
+    [
+      `tasks: [{rolling: 1, block: [{meta: noop}]}, {set_fact: {x: "{{ inventory_hostname }}"}, run_once: true}, ${say("{{ x }}")}]`,
+      "aa ba a9 b9",
+    ],
     [`tasks: [${aFails}, ${clear}, ${say(1)}]`, "b1 a9 b9"],
     [`tasks: [${aFails}, ${clear}, ${say("{{ ansible_play_hosts | join }}")}]`, "bb a9 b9"],
     [`tasks: [{block: [${aFails}, ${clear}]}, ${say(1)}]`, "b1 a9 b9"],
@@ -57,12 +70,15 @@ describe("hosts that fail", () => {
     [`tasks: [{block: [{meta: end_host, ${on("a")}}], always: [${say(1)}]}]`, "b1 a9 b9"],
     [`tasks: [{meta: end_host, ${on("a")}}, ${say("{{ ansible_play_hosts | join }}")}]`, "bb a9 b9"],
     [`serial: 1, tasks: [${say(1)}, {meta: end_play}, ${say(2)}]`, "a1 a9 b9"],
-    [`serial: 1, tasks: [{meta: end_batch, ${on("a")}}, ${say("{{ ansible_play_hosts | join }}")}]`, "bab a9 b9"],
+    [
+      `serial: 1, tasks: [{meta: end_batch, ${on("a")}}, ${say("{{ ansible_play_hosts | join }}")}]`,
+      "bab a9 b9",
+    ],
     [`tasks: [{rolling: "1", block: [${say(1)}, ${say(2)}]}, ${say(3)}]`, "a1 a2 b1 b2 a3 b3 a9 b9"],
     [`tasks: [{rolling: 1, block: [{meta: end_host, ${on("a")}}, ${say(1)}]}]`, "b1 a9 b9"],
     [`tasks: [{rolling: 1, block: [{fail: {}, ${on("b")}}]}, ${say(1)}]`, "a1 a9"],
   ])("{%s} shows %j", async (rest, words, stopped) => {
-    const ran = await run(play(rest) + next);
+    const ran = await run(play(rest) + next, { files });
     expect([said(ran), ran.summary.stopped]).toEqual([words, stopped]);
   });
 
@@ -78,14 +94,18 @@ describe("hosts that fail", () => {
 
   test("in a wave leave those behind it as they are, and stop those before it", async () => {
     const block = `{name: roll, rolling: 1, block: [${say(1)}, {fail: {}, ${on("b")}}]}`;
-    const ran = await run(play(`tasks: [{block: [${block}], always: [${say(2)}]}]`), { inventory: "a\nb\nc\n" });
+    const ran = await run(play(`tasks: [{block: [${block}], always: [${say(2)}]}]`), {
+      inventory: "a\nb\nc\n",
+    });
     const reason = 'b did not get through rolling "roll"';
     expect([said(ran), ran.summary.stopped]).toEqual(["a1 b1 b2", `Stopped: ${reason}.`]);
     expect(warnings(ran)).toEqual([`c is left as it is: ${reason}`]);
   });
 
   test("are told what failed, in the rescue and in each always on the way to it", async () => {
-    const what = say("{{ ansible_failed_task.name | default('-') }}/{{ ansible_failed_result.msg | default('-') }}");
+    const what = say(
+      "{{ ansible_failed_task.name | default('-') }}/{{ ansible_failed_result.msg | default('-') }}",
+    );
     const failing = `{block: [{name: t, fail: {msg: no1}}], always: [${what}]}`;
     const one = async (tasks: string) => said(await run(play(`tasks: [${tasks}]`, "a")));
     expect(await one(`{block: [{name: t, fail: {msg: no1}}], rescue: [${what}]}`)).toBe("at/no1");
@@ -106,23 +126,54 @@ describe("handlers", () => {
     [`roles: [notifies], tasks: [${say(1)}], handlers: [${h("h")}]`, "1 h"],
     [`tasks: [${notify("h")}, {meta: flush_handlers}, ${say(1)}], handlers: [${h("h")}]`, "h 1"],
     [`tasks: [${notify("h")}], post_tasks: [${say(1)}], handlers: [${h("g")}, ${chain("h", "g")}]`, "h 1 g"],
-    [`tasks: [${notify("h")}, {meta: flush_handlers}, ${say(1)}], handlers: [${h("g")}, ${chain("h", "g")}]`, "h 1 g"],
-    [`post_tasks: [${notify("h")}], handlers: [${chain("f", "z")}, ${chain("g", "f")}, ${chain("z", "g")}, ${chain("h", "g")}]`, "h g f z"],
+    [
+      `tasks: [${notify("h")}, {meta: flush_handlers}, ${say(1)}], handlers: [${h("g")}, ${chain("h", "g")}]`,
+      "h 1 g",
+    ],
+    [
+      `post_tasks: [${notify("h")}], handlers: [${chain("f", "z")}, ${chain("g", "f")}, ${chain("z", "g")}, ${chain("h", "g")}]`,
+      "h g f z",
+    ],
     [`tasks: [${notify("h")}], handlers: [${chain("h", "h")}]`, "h"],
-    [`tasks: [{notify: h, block: [{block: [{set_fact: {n: 1}, changed_when: true}]}]}], handlers: [${h("h")}]`, "h"],
+    [
+      `tasks: [{notify: h, block: [{block: [{set_fact: {n: 1}, changed_when: true}]}]}], handlers: [${h("h")}]`,
+      "h",
+    ],
     [`tasks: [${notify("[null, '', '{{ omit }}']")}, ${say(1)}]`, "1"],
     [`tasks: [${notify("h")}, {fail: {}}], handlers: [${h("h")}]`, ""],
-    [`force_handlers: true, tasks: [${notify("h")}, {fail: {}}], post_tasks: [${say(1)}], handlers: [${h("h")}]`, "h"],
+    [
+      `force_handlers: true, tasks: [${notify("h")}, {fail: {}}], post_tasks: [${say(1)}], handlers: [${h("h")}]`,
+      "h",
+    ],
+    [`force_handlers: true, post_tasks: [${notify("h")}, {fail: {}}], handlers: [${h("h")}]`, "h"],
     [`force_handlers: false, tasks: [${notify("h")}, {fail: {}}], handlers: [${h("h")}]`, ""],
     [`force_handlers: true, tasks: [${notify("h")}, {meta: end_host}], handlers: [${h("h")}]`, ""],
     [`force_handlers: true, tasks: [${notify("[f, h]")}], handlers: [{name: f, fail: {}}, ${h("h")}]`, ""],
-    [`tasks: [${notify("[t, h]")}], handlers: [{listen: t, block: [${say(1)}]}, {block: [${h("h")}]}]`, "1 h"],
+    [
+      `tasks: [${notify("[t, h]")}], handlers: [{listen: t, block: [${say(1)}]}, {block: [${h("h")}]}]`,
+      "1 h",
+    ],
     [`tasks: [${notify("h")}], handlers: [{name: h, include_tasks: roles/ends/tasks/last.yml}]`, "last"],
     ["roles: [ends, {role: ends, x: 2}]", "first first handled1 handled2"],
     ["roles: [ends, ends]", "first handled1"],
     ["tasks: [{include_role: {name: ends}}, {include_role: {name: ends}}]", "first first handled1"],
-    ["tasks: [{import_role: {name: ends}, vars: {x: 1}}, {import_role: {name: ends}, vars: {x: 2}}]", "first first handled1 handled2"],
-    ["tasks: [{include_role: {name: ends}}, {include_role: {name: ends}, vars: {x: 2}}]", "first first handled1 handled2"],
+    [
+      "tasks: [{import_role: {name: ends}, vars: {x: 1}}, {import_role: {name: ends}, vars: {x: 2}}]",
+      "first first handled1 handled2",
+    ],
+    [
+      "tasks: [{include_role: {name: ends}}, {include_role: {name: ends}, vars: {x: 2}}]",
+      "first first handled1 handled2",
+    ],
+    [
+      "tasks: [{include_role: {name: ends}, vars: {x: 1}}, {include_role: {name: ends}, vars: {x: 1}}]",
+      "first first handled1",
+    ],
+    ["roles: [{role: ends, x: 1}, {role: ends, x: 1, tags: t}]", "first first handled1"],
+    [
+      `tasks: [${notify("h")}], handlers: [{name: h, include_tasks: roles/ends/tasks/last.yml}, {name: "{{ nope }} x", debug: {}}]`,
+      "last",
+    ],
     ["tasks: [{include_tasks: imports.yml}]", "first handled1"],
   ])("{%s} shows %j", async (rest, words) => {
     const files = {
@@ -140,6 +191,16 @@ describe("handlers", () => {
     const files = { "roles/r/handlers/main.yml": `[${h("h")}]` };
     const first = play(`roles: [r], tasks: [${notify("h")}, {meta: end_play}]`);
     expect(said(await run(first + play("roles: [r]"), { files }))).toBe("");
+  });
+
+  test("run to their end on one host, though another has none left", async () => {
+    const text = play(`post_tasks: [${notify("h", on("a"))}], handlers: [${h("g")}, ${chain("h", "g")}]`);
+    expect(said(await run(text))).toBe("ah ag");
+  });
+
+  test("are forced on failed hosts where the settings say so", async () => {
+    const text = play(`tasks: [${notify("h")}, {fail: {}}], handlers: [${h("h")}]`, "a");
+    expect(said(await run(text, { request: { forceHandlers: true } }))).toBe("ah");
   });
 
   test("run whatever tags are chosen, and in waves where they roll", async () => {
@@ -193,9 +254,14 @@ describe("includes", () => {
     [`tasks: [${role("r")}, ${x}, ${role("r, public: true")}, ${x}]`, "ar a0 ar adefault"],
     [`tasks: [${role("r, tasks_from: '{{ omit }}'")}, ${role("r, allow_duplicates: false")}]`, "ar"],
     [`tasks: [${role("needs")}, ${role("needs")}]`, "ar"],
+    ["tasks: [{include_role: {name: r}, tags: never}]", ""],
+    ["roles: [passes, passes]", "ainner"],
     ["roles: [includes, includes]", "a0"],
     ["roles: [{role: passes, x: outer}]", "aouter"],
-    ["tasks: [{import_role: {name: r}}, {import_role: {name: r}}, {import_role: {name: r, allow_duplicates: false}}]", "ar ar"],
+    [
+      "tasks: [{import_role: {name: r}}, {import_role: {name: r}}, {import_role: {name: r, allow_duplicates: false}}]",
+      "ar ar",
+    ],
     [`tasks: [${x}, {block: [{import_role: {name: r}}]}]`, "adefault ar"],
     [`tasks: [${x}, {include_tasks: imports.yml}, ${x}]`, "a0 adefault"],
   ])("{%s} shows %j", async (rest, words) => {
@@ -230,10 +296,19 @@ describe("includes", () => {
 
   test.each([
     ["", { changed: false, failed: false }],
-    ["loop: [1]", { changed: false, failed: false, results: [{ changed: false, failed: false, include: "x.yml", item: 1, ansible_loop_var: "item" }] }],
+    [
+      "loop: [1]",
+      {
+        changed: false,
+        failed: false,
+        results: [{ changed: false, failed: false, include: "x.yml", item: 1, ansible_loop_var: "item" }],
+      },
+    ],
     ["when: nope, ignore_errors: true", expect.objectContaining({ failed: true })],
   ])("register their result {%s}", async (more, result) => {
-    const ran = await include(`tasks: [{include_tasks: x.yml, register: r, ${more}}, {set_fact: {r: "{{ r }}"}}]`);
+    const ran = await include(
+      `tasks: [{include_tasks: x.yml, register: r, ${more}}, {set_fact: {r: "{{ r }}"}}]`,
+    );
     expect(eventsOf(ran, "task-host").at(-1)?.result["ansible_facts"]).toEqual({ r: result });
   });
 
@@ -241,12 +316,27 @@ describe("includes", () => {
     ["{include_tasks: none.yml}", ["include_tasks a failed"], 2],
     [role("none"), ["include_role a failed"], 2],
     ["{include_tasks: x.yml, when: nope, ignore_errors: true}", ["include_tasks a ignored"], 0],
-    [`{block: [{include_tasks: x.yml, when: nope}, ${x}], rescue: [{assert: {that: true}}]}`, ["include_tasks a rescued", "assert a ok"], 0],
+    [
+      `{block: [{include_tasks: x.yml, when: nope}, ${x}], rescue: [{assert: {that: true}}]}`,
+      ["include_tasks a rescued", "assert a ok"],
+      0,
+    ],
   ])("that fail are told as tasks: %s", async (tasks, told, exitCode) => {
     const ran = await include(`tasks: [${tasks}]`);
     expect([outcomes(ran), ran.summary.exitCode]).toEqual([told, exitCode]);
     expect(eventsOf(ran, "task-start").map(({ handler }) => handler)).toEqual(told.map(() => false));
     expect(eventsOf(ran, "task-end")).toHaveLength(told.length);
+  });
+
+  test("bring modules that the play has not used, for handlers too", async () => {
+    const files = {
+      "roles/r/tasks/main.yml": `[${notify("h")}]`,
+      "roles/r/handlers/main.yml": "[{name: h, assert: {that: true}}]",
+    };
+    expect(outcomes(await run(play(`tasks: [${role("r")}]`, "a"), { files }))).toEqual([
+      "set_fact a changed",
+      "h a ok",
+    ]);
   });
 
   test("that have no end are refused", async () => {
@@ -272,9 +362,14 @@ describe("a run", () => {
   test("warns of a misspelt group, which is an error if no play had hosts", async () => {
     const inventory = "[webservers]\na\n";
     const misspelt = play("tasks: []", "webserver");
-    await expect(run(misspelt, { inventory })).rejects.toMatchObject({ fix: expect.stringContaining("webservers") });
+    await expect(run(misspelt, { inventory })).rejects.toMatchObject({
+      fix: expect.stringContaining("webservers"),
+    });
     expect(eventsOf(await run(misspelt + play("tasks: []"), { inventory }), "warning")).toMatchObject([
-      { message: expect.stringMatching(/ \(.*webservers.*\?\)$/), place: expect.stringMatching(/site\.yml:1$/) },
+      {
+        message: expect.stringMatching(/ \(.*webservers.*\?\)$/),
+        place: expect.stringMatching(/site\.yml:1$/),
+      },
     ]);
   });
 
@@ -288,16 +383,61 @@ describe("a run", () => {
     const text = play("serial: 1, tasks: [{debug: {mgs: x}, when: false}]");
     expect(warnings(await run(text))).toEqual([]);
     expect(eventsOf(await run(text, { request: { check: true } }), "warning")).toMatchObject([
-      { message: expect.stringMatching(/\(write "msg" instead of "mgs"\)$/), place: expect.stringMatching(/yml:1$/) },
+      {
+        message: expect.stringMatching(/\(write "msg" instead of "mgs"\)$/),
+        place: expect.stringMatching(/yml:1$/),
+      },
     ]);
   });
 
   test("keeps the hosts that it added when the inventory is read anew", async () => {
     const add = "{add_host: {name: c, groups: new}}";
-    const ran = await run(play(`tasks: [${add}, ${add}, {meta: refresh_inventory}]`, "a") + play(`tasks: [${say(1)}]`, "new"), {
-      request: { reloadInventory: async () => ({ hosts: new Map(), groups: new Map(), sources: [] }) as never },
+    const ran = await run(
+      play(`tasks: [${add}, ${add}, {meta: refresh_inventory}]`, "a") + play(`tasks: [${say(1)}]`, "new"),
+      {
+        request: {
+          reloadInventory: async () => ({ hosts: new Map(), groups: new Map(), sources: [] }) as never,
+        },
+      },
+    );
+    expect(outcomes(ran).filter((line) => !line.startsWith("meta"))).toEqual([
+      "add_host a changed",
+      "add_host a ok",
+      "debug c ok",
+    ]);
+  });
+
+  test("ends a pause when it is interrupted", async () => {
+    const interrupt = new AbortController();
+    const onEvent = ({ type }: EngineEvent) => type === "task-start" && setImmediate(() => interrupt.abort());
+    const ran = await run(play(`tasks: [{pause: {minutes: 60}}, ${say("behind")}]`, "a"), {
+      signal: interrupt.signal,
+      onEvent,
     });
-    expect(outcomes(ran).filter((line) => !line.startsWith("meta"))).toEqual(["add_host a changed", "add_host a ok", "debug c ok"]);
+    expect([ran.summary.exitCode, said(ran).includes("behind")]).toEqual([130, false]);
+  });
+
+  test("counts a failure that is ignored as no change, and chooses tasks by tags that are rendered", async () => {
+    const tasks = `{include_tasks: x.yml, when: nope, ignore_errors: true, tags: t}, ${say(1, "tags: [u, '{{ more }}']")}, ${say(2, "tags: u")}`;
+    const request = { tags: { only: ["t"], skip: [] } };
+    const ran = await run(play(`vars: {more: [t, '']}, tasks: [${tasks}]`, "a"), { request });
+    expect([said(ran), ran.summary.recap]).toMatchObject(["a1", [{ ignored: 1, changed: 0 }]]);
+  });
+
+  test.each([
+    ["{{ nope }}", { code: "undefined-variable", action: "render tags" }],
+    ["{{ [1, {}] }}", { state: "{{ [1, {}] }} is {}" }],
+    [
+      "{{ 1 / 0 }}",
+      { code: expect.not.stringMatching("undefined"), action: expect.not.stringMatching("tags") },
+    ],
+  ])("refuses the tag %s before its first task", async (tag, error) => {
+    const types: string[] = [];
+    const running = run(play(`tasks: [${say(1)}, ${say(2, `tags: "${tag}"`)}]`), {
+      onEvent: ({ type }) => types.push(type),
+    });
+    await expect(running).rejects.toMatchObject(error);
+    expect(types).not.toContain("task-start");
   });
 
   test.each(["1.5", "'1.5'", "0", "true"])("refuses rolling: %s", async (size) => {

@@ -1,5 +1,6 @@
 /** What the engine says to hosts around their tasks: first messages, facts, and notes of owed handlers. */
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { lostConnection } from "../../support/lost-connections.ts";
 import { failures, inNewFolders, type PlaybookText, runText, shown } from "../../support/run-playbook.ts";
 import { ended, MadeUpHosts, play, say, warnings } from "./made-up-hosts.ts";
@@ -41,6 +42,34 @@ describe("a handler that is notified", () => {
   ])("has one note at a time: %s", async (tasks, all) => {
     await run(play(`tasks: [${tasks}], ${handlers}`));
     expect(told().join(", ").replaceAll("ann ", "")).toBe(all);
+  });
+
+  test("is noted again after a lost answer", async () => {
+    hosts.instead = (what) => {
+      if (what === "do-lost") throw lostConnection();
+      return undefined;
+    };
+    await run(
+      play(`tasks: [{command: do-lost, notify: h, ignore_unreachable: true}, ${notifies()}], ${handlers}`),
+    );
+    expect(hosts.take(/note/)).toEqual(["a ann note h", "a ann note h"]);
+  });
+
+  test("in vain keeps its note on a host that is lost", async () => {
+    hosts.instead = (what) => {
+      if (what === "do-lost") throw lostConnection();
+      return undefined;
+    };
+    await run(play(`tasks: [${notifies("changed_when: 1 > 2")}, {command: do-lost}], ${handlers}`));
+    expect(told()).toEqual(["ann note h", "ann do-x", "ann do-lost"]);
+  });
+
+  test("in vain stays owed to an earlier run, and runs once where it is notified before its time", async () => {
+    await run(play(`tasks: [${notifies()}, ${fails}], ${handlers}`));
+    await run(play(`pre_tasks: [${notifies("changed_when: 1 > 2")}], tasks: [${fails}], ${handlers}`));
+    expect([hosts.owed, hosts.take(/do-h/)]).toEqual([["h"], []]);
+    await run(play(`pre_tasks: [${notifies()}], ${handlers}`));
+    expect([hosts.owed, hosts.take(/do-h/)]).toEqual([[], ["a ann do-h"]]);
   });
 
   test("stays owed when it fails itself", async () => {
@@ -92,6 +121,12 @@ describe("a handler that is notified", () => {
       expect(ran.events.filter(({ type }) => type === "owed-handlers")).toMatchObject([
         { host: "a", handlers: ["two : h"] },
       ]);
+    });
+
+    test("is nothing to another playbook", async () => {
+      await owe();
+      const ran = await run(play(`roles: [two], tasks: [${say(1)}]`), { files, folder: undefined });
+      expect([shown(ran).includes("a: owed"), warnings(ran)]).toEqual([false, []]);
     });
 
     test("stays owed in check mode", async () => {
@@ -167,6 +202,26 @@ describe("a play with facts", () => {
     expect(summary.recap).toMatchObject([{ failed: 0, roundTrips }]);
   });
 
+  test("connects at once, whatever it begins with", async () => {
+    await run(gathering("tasks: [{command: do-x, delegate_to: b, when: false}]"));
+    expect(hosts.take(/open/)).toEqual(["a open"]);
+  });
+
+  test("has none after clear_facts, and the next play gathers them anew", async () => {
+    const has = say("{{ module_setup | default('none') }} {{ ansible_facts | length > 0 }}");
+    const ran = await run(
+      gathering(`tasks: [${has}, {meta: clear_facts}, ${has}]`) + gathering(`tasks: [${has}]`),
+    );
+    expect(shown(ran)).toEqual(["a: True True", "a: none False", "a: True True"]);
+  });
+
+  test("gathers them for a fact that only an included file names", async () => {
+    const files = { "more.yml": `[${say("{{ ansible_module_setup }}.")}]` };
+    expect(shown(await run(gathering("tasks: [{include_tasks: more.yml}]"), { files }))).toEqual([
+      "a: True.",
+    ]);
+  });
+
   test("gathers them in its environment, less what needs them or has no value", async () => {
     const environment = `[{A: 1, B: "{{ ansible_env.A }}{{ '' }}"}, "{{ {'C': ansible_env.A} }}"]`;
     const ran = await run(gathering(`environment: ${environment}, tasks: [${say("{{ ansible_env }}")}]`));
@@ -186,7 +241,10 @@ describe("a play with facts", () => {
 
   test("runs the other modules that gather first, which a play without facts does not", async () => {
     const request = { factsModules: ["setup", "debug"] };
-    expect(shown(await run(gathering(`tasks: [${say(1)}]`), { request }))).toEqual(["a: Hello world!", "a: 1"]);
+    expect(shown(await run(gathering(`tasks: [${say(1)}]`), { request }))).toEqual([
+      "a: Hello world!",
+      "a: 1",
+    ]);
     expect(shown(await run(play(`tasks: [${say(1)}]`), { request }))).toEqual(["a: 1"]);
   });
 
@@ -304,4 +362,32 @@ test("an interrupt ends the programs on hosts and begins nothing more", async ()
   expect(hosts.take(/do-|interrupt|close/)).toEqual(["a ann do-x", "a interrupt", "a close"]);
   expect(ran.summary).toMatchObject({ exitCode: 130, stopped: "Interrupted." });
   expect(ran.events.filter(({ type }) => type === "play-start")).toHaveLength(1);
+});
+
+test("what holds on after an interrupt loses its connection a little later", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const interrupt = new AbortController();
+  const admission = Promise.withResolvers<void>();
+  const connected = Promise.withResolvers<void>();
+  const running = run(play(`tasks: [${say(1)}]`), {
+    signal: interrupt.signal,
+    request: { admission: admission.promise },
+    onEvent: (event) => event.type === "connect" && event.state === "connected" && connected.resolve(),
+  });
+  await connected.promise;
+  interrupt.abort();
+  await vi.advanceTimersByTimeAsync(limits.interruptGraceMs);
+  expect(hosts.take(/interrupt|close/)).toEqual(["a interrupt", "a close"]);
+  admission.resolve();
+  const ran = await running;
+  expect([ran.summary.stopped, ran.events.filter(({ type }) => type === "task-start")]).toEqual([
+    "Interrupted.",
+    [],
+  ]);
+});
+
+test("a defect while connecting ends the run, and is not taken for a host that is away", async () => {
+  const openSession = () => Promise.reject(new TypeError("a defect"));
+  await expect(run(play("tasks: []"), { openSession })).rejects.toThrow("a defect");
 });

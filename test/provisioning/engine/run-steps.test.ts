@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import {
@@ -19,6 +20,8 @@ import type { FrameResult } from "../../../src/provisioning/transport/session.ts
 vi.mock("../../../src/provisioning/engine/api/run-limits.ts", async (real) => ({
   limits: { ...(await real<{ limits: object }>()).limits, reconnectPauseMs: 0 },
 }));
+
+vi.mock("node:timers/promises", { spy: true });
 
 const dir = mkdtempSync(join(tmpdir(), "provision-steps-"));
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -121,6 +124,12 @@ test("the wait for a host tells its last error, and ends at once where there is 
   expect((await played([{ ...back, timeoutMs: 1 }], Array(1000).fill(lost))).said).toBe(
     `the host did not come back in 0.001 s: ${lost.message}`,
   );
+});
+
+test("a host that reboots is given its delay first, and a pause after each try", async () => {
+  vi.mocked(sleep).mockClear();
+  await played([{ do: "reconnect", why: "wait", delayMs: 2, timeoutMs: 600_000 }], [1, 0]);
+  expect(vi.mocked(sleep).mock.calls).toEqual([[2], [0]]);
 });
 
 describe("a path with ~ or $", () => {

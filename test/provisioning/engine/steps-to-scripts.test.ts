@@ -35,6 +35,13 @@ test.each<[string, readonly Step[], Found, string]>([
   ],
   ["what was not asked of goes alone", [write("/d/a"), write("/d/b")], () => undefined, "0 | 1"],
   ["files behind a command wait for it", [write("/d/a"), run, write("/d/b")], new_, "0 | 1 | 2"],
+  [
+    "a file of the host goes alone",
+    [write("/d/a"), write("/d/b", 1, { from: { hostFile: "/c", sizeBytes: 1 } })],
+    new_,
+    "0 | 1",
+  ],
+  ["the largest small file does not", [write("/d/a", 0), write("/d/b", hostLimits.inlineBytes)], new_, "0 1"],
   ["a large file goes alone", [write("/d/a"), write("/d/b", hostLimits.inlineBytes + 1)], new_, "0 | 1"],
   ["what is read back ends the message", [write("/d/a"), fetch, write("/d/b")], new_, "0 // fetch // 0"],
   [

@@ -39,9 +39,9 @@ describe("how a host is reached", () => {
 
   test("is among the names of variables where it has a value", async () => {
     const names = "q('varnames', '^ansible_(host|port)$') | join";
-    expect(await seen(play(`tasks: [${show(`${names}; environment | length`, "environment: {A: 1}")}]`))).toBe(
-      "ansible_host 1",
-    );
+    expect(
+      await seen(play(`tasks: [${show(`${names}; environment | length`, "environment: {A: 1}")}]`)),
+    ).toBe("ansible_host 1");
   });
 });
 
@@ -177,7 +177,8 @@ describe("vars_prompt", () => {
 
   test("without a terminal takes its default, which is no secret, or says how to give a value", async () => {
     const secrets = new Set<string>();
-    const text = (more: string) => play(`vars_prompt: [{name: x, private: true, ${more}}], tasks: [${show("x")}]`);
+    const text = (more: string) =>
+      play(`vars_prompt: [{name: x, private: true, ${more}}], tasks: [${show("x")}]`);
     const ran = await run(text("default: usual"), { request: { secrets } });
     expect([shown(ran), warnings(ran), [...secrets]]).toEqual([
       ["a: usual"],
@@ -195,7 +196,10 @@ describe("facts of an earlier run", () => {
   test.each([
     ["ansible_os; os; mine; ansible_facts.os; ansible_facts.ansible_local.k; ansible_none", "x - 2 x 1 -"],
     ["ansible_connection", "ssh"],
-    ["hostvars.a | select('match', '.*(_os|mine|_facts|_connection)$') | sort | join(',')", "ansible_facts,ansible_os,mine"],
+    [
+      "hostvars.a | select('match', '.*(_os|mine|_facts|_connection)$') | sort | join(',')",
+      "ansible_facts,ansible_os,mine",
+    ],
   ])("are seen by a play that gathers none: %s", async (expressions, words) => {
     expect(await seen(play(`tasks: [${show(expressions)}]`), { request })).toBe(words);
   });
@@ -207,13 +211,19 @@ describe("facts of an earlier run", () => {
 });
 
 test.each([
-  ["a", "inventory_file | basename; inventory_dir == playbook_dir; ansible_search_path | length > 0", "hosts.ini True True"],
+  [
+    "a",
+    "inventory_file | basename; inventory_dir == playbook_dir; ansible_search_path | length > 0",
+    "hosts.ini True True",
+  ],
   ["localhost", "inventory_file; inventory_dir; ansible_connection", "- - local"],
   ["a", "hostvars.nobody; hostvars.b.own; hostvars.localhost.inventory_hostname", "- 1 localhost"],
   ["a", "ansible_play_name; extra", "play 7 magic"],
 ])("%s sees %s", async (host, expressions, words) => {
   const text = play(`name: "play {{ n }}", vars: {n: 7}, tasks: [${show(expressions)}]`, host);
-  expect(await seen(text, { inventory: "a\nb own=1\n", request: { extraMagic: { extra: "magic" } } })).toBe(words);
+  expect(await seen(text, { inventory: "a\nb own=1\n", request: { extraMagic: { extra: "magic" } } })).toBe(
+    words,
+  );
 });
 
 test("the name of a play that only a host can render is seen as written", async () => {
@@ -223,5 +233,19 @@ test("the name of a play that only a host can render is seen as written", async 
 
 test("the controller is one host by both of its names", async () => {
   const first = play("tasks: [{set_fact: {x: 1}}]", "localhost");
-  expect(await seen(first + play(`tasks: [${show("x")}]`, "127.0.0.1") + play(`tasks: [${show("x")}]`))).toBe("1 | -");
+  expect(await seen(first + play(`tasks: [${show("x")}]`, "127.0.0.1") + play(`tasks: [${show("x")}]`))).toBe(
+    "1 | -",
+  );
+});
+
+test("a host that was added comes from no file", async () => {
+  const added =
+    play("tasks: [{add_host: {name: new}}]") + play(`tasks: [${show("inventory_file is none")}]`, "new");
+  expect(await seen(added)).toBe("true");
+});
+
+test("what a module has learnt stands beside other facts, until they are cleared", async () => {
+  const learnt = "{set_fact: {x: 1, cacheable: true}}";
+  const tasks = [learnt, show("ansible_facts.x; 0"), "{meta: clear_facts}", show("ansible_facts.x; 0")];
+  expect(await seen(play(`tasks: [${tasks}]`))).toBe("1 0 | - 0");
 });

@@ -1,6 +1,7 @@
 /** Where words stand in what reporters print, and which of them are left out. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { diffArrays } from "diff";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import type { EngineEvent, ShownFailure } from "../../../src/provisioning/engine/api/events.ts";
@@ -12,7 +13,11 @@ import { hideInQuotedLine } from "../../../src/provisioning/reporting/hide-in-qu
 import { maskSecrets } from "../../../src/provisioning/reporting/mask-secrets.ts";
 import { hintOf } from "../../../src/provisioning/reporting/program-hints.ts";
 import type { ReporterOptions } from "../../../src/provisioning/reporting/reporter.ts";
-import { diffLines, type TaskHostEvent, taskHostDetails } from "../../../src/provisioning/reporting/task-lines.ts";
+import {
+  diffLines,
+  type TaskHostEvent,
+  taskHostDetails,
+} from "../../../src/provisioning/reporting/task-lines.ts";
 import { unifiedDiff } from "../../../src/provisioning/reporting/unified-diff.ts";
 import { inNewFolders } from "../../support/run-playbook.ts";
 
@@ -21,16 +26,41 @@ const style = { ...look, colours: palette(false) };
 
 async function printed(events: readonly object[], options: Partial<ReporterOptions> = {}, during = () => {}) {
   const texts: string[] = [];
-  const reporter = await createReporter({ ...look, kind: "terminal", write: (text) => void texts.push(text), ...options });
+  const reporter = await createReporter({
+    ...look,
+    kind: "terminal",
+    write: (text) => void texts.push(text),
+    ...options,
+  });
   for (const event of events) reporter.report({ atMs: 0, id: 1, elapsedMs: 1, ...event } as EngineEvent);
   during();
   await reporter.close();
   return texts.join("").split("\n").slice(0, -1);
 }
-const heard = (host: string, status: string, more = {}) => ({ type: "task-host", host, status, steps: [], diffs: [], result: {}, ...more });
+const heard = (host: string, status: string, more = {}) => ({
+  type: "task-host",
+  host,
+  status,
+  steps: [],
+  diffs: [],
+  result: {},
+  ...more,
+});
 const did = (host: string, step: string, item?: string) => heard(host, "changed", { steps: [step], item });
-const start = (hosts: readonly string[], more = {}) => ({ type: "task-start", task: "T", module: "file", handler: false, hosts, place: "p:1", ...more });
-const task = (hosts: readonly string[], during: readonly object[], more = {}) => [start(hosts, more), ...during, { type: "task-end" }];
+const start = (hosts: readonly string[], more = {}) => ({
+  type: "task-start",
+  task: "T",
+  module: "file",
+  handler: false,
+  hosts,
+  place: "p:1",
+  ...more,
+});
+const task = (hosts: readonly string[], during: readonly object[], more = {}) => [
+  start(hosts, more),
+  ...during,
+  { type: "task-end" },
+];
 const end = (more = {}) => ({ type: "run-end", recap: [], exitCode: 0, ...more });
 const x = (count: number): string => "x".repeat(count);
 
@@ -47,7 +77,9 @@ describe("the line of a task on a terminal", () => {
     [25, "changed 1"],
   ])("names a host of %i letters only where half of it stays for the title", async (length, tail) => {
     const host = x(length);
-    expect(await printed(task([host], [heard(host, "changed")]))).toEqual([`    ✔ ${"T".padEnd(40)}  ${tail}`]);
+    expect(await printed(task([host], [heard(host, "changed")]))).toEqual([
+      `    ✔ ${"T".padEnd(40)}  ${tail}`,
+    ]);
   });
 });
 
@@ -58,21 +90,68 @@ describe("below the line of a task", () => {
   const loop = (host: string, item: object) => task([host, "b"], [item, heard(host, "changed")]);
 
   test.each<[string, object[], string[]]>([
-    ["what all hosts did, without their names", task(six, six.map((host) => did(host, "s"))), ["  s"]],
-    ["what the named host did, without its name", task(six, [did("a", "s"), heard("b", "ok"), heard("c", "ok")]), ["  s"]],
+    [
+      "what all hosts did, without their names",
+      task(
+        six,
+        six.map((host) => did(host, "s")),
+      ),
+      ["  s"],
+    ],
+    [
+      "what the named host did, without its name",
+      task(six, [did("a", "s"), heard("b", "ok"), heard("c", "ok")]),
+      ["  s"],
+    ],
     ["the name, where others are named too", task(six, [did("a", "s"), heard("b", "changed")]), ["a  s"]],
     ["the name, where it is not above", task([x(25), "b"], [did(x(25), "s")]), [`${x(25)}  s`]],
-    ["hosts in their order", task(six, [did("c", "3"), did("a", "1"), did("b", "2")]), ["a  1", "b  2", "c  3"]],
-    ["four names", task(six, [...[..."abcd"].map((host) => did(host, "s")), did("f", "t")]), ["a, b, c, d  s", "f  t"]],
-    ["no more than four", task(six, six.map((host) => did(host, host === "f" ? "t" : "s"))), ["a, b, c, d and 1 more  s", "f  t"]],
-    ["items, and not their host again", task(six, [did("a", "s", "1"), did("a", "t", "2"), did("a", "all")]), ["a [1]  s", "a [2]  t"]],
+    [
+      "hosts in their order",
+      task(six, [did("c", "3"), did("a", "1"), did("b", "2")]),
+      ["a  1", "b  2", "c  3"],
+    ],
+    [
+      "four names",
+      task(six, [...[..."abcd"].map((host) => did(host, "s")), did("f", "t")]),
+      ["a, b, c, d  s", "f  t"],
+    ],
+    [
+      "no more than four",
+      task(
+        six,
+        six.map((host) => did(host, host === "f" ? "t" : "s")),
+      ),
+      ["a, b, c, d and 1 more  s", "f  t"],
+    ],
+    [
+      "items, and not their host again",
+      task(six, [did("a", "s", "1"), did("a", "t", "2"), did("a", "all")]),
+      ["a [1]  s", "a [2]  t"],
+    ],
     ["nothing of a host that was ok", task(six, [heard("a", "ok", { steps: ["s"] })]), []],
+    [
+      "no difference that no step made",
+      task(six, [heard("a", "ok", { diffs: [{ path: "f", before: "1", after: "2" }] })]),
+      [],
+    ],
     ["steps, cut at the edge", loop("a", did("a", x(100), "1")), [`a [1]  ${x(66)}…`]],
-    ["steps beside a name that leaves 20 columns", loop("a", did("a", x(21), x(48))), [`a [${x(48)}]  ${x(19)}…`]],
+    [
+      "steps beside a name that leaves 20 columns",
+      loop("a", did("a", x(21), x(48))),
+      [`a [${x(48)}]  ${x(19)}…`],
+    ],
     ["steps below one that leaves less", loop("a", did("a", x(100), x(49))), [`a [${x(49)}]`, `  ${x(71)}…`]],
     ["a long name, cut for its item", loop(x(100), did(x(100), "s", "1")), [`${x(69)}… [1]`, "  s"]],
-    ["a failure below its name", loop("a", heard("a", "failed", { item: "1", failure: { message: "m" } })), ["a [1]", "  m", "  place: p:1"]],
-    ["a short text of debug beside its host", task(six, [show("a", x(58)), heard("b", "changed")], debug), [`a  ${x(58)}`]],
+    [
+      "a failure below its name",
+      loop("a", heard("a", "failed", { item: "1", failure: { message: "m" } })),
+      ["a [1]", "  m", "  place: p:1"],
+    ],
+    [
+      "a short text of debug beside its host",
+      task(six, [show("a", x(58)), heard("b", "changed")], debug),
+      [`a  ${x(58)}`],
+    ],
     ["a long one below it", task(six, [show("a", x(59)), heard("a", "ok")], debug), ["a", `  ${x(59)}`]],
     ["several lines below it", task(six, [show("a", "1\n2"), heard("a", "ok")], debug), ["a", "  1", "  2"]],
   ])("stands %s", async (_, events, lines) => {
@@ -81,12 +160,17 @@ describe("below the line of a task", () => {
 
   test("stand all items with -v", async () => {
     const items = [..."0123456789ab"].map((item) => did("a", "s", item));
-    expect(await printed(task(["a"], [...items, heard("a", "changed")]), { verbosity: 1 })).toHaveLength(1 + 2 * 12);
+    expect(await printed(task(["a"], [...items, heard("a", "changed")]), { verbosity: 1 })).toHaveLength(
+      1 + 2 * 12,
+    );
   });
 });
 
 test("a terminal names a role anew in each play, and shows at once what comes behind a debug task", async () => {
-  const one = [{ type: "play-start", play: "a", hosts: ["a"] }, ...task(["a"], [], { role: "r", module: "debug" })];
+  const one = [
+    { type: "play-start", play: "a", hosts: ["a"] },
+    ...task(["a"], [], { role: "r", module: "debug" }),
+  ];
   const lines = await printed([...one, ...one, { type: "show", host: "a", text: "now" }]);
   expect(lines).toEqual(["", "a", "  r", "", "a", "  r", "      a: now"]);
 });
@@ -99,7 +183,9 @@ describe.each(["plain", "terminal"] as const)("the reporter %s", (kind) => {
 
   test("shows in a plan what debug says, with its task", async () => {
     const plan = { type: "run-start", playbooks: [], hosts: [], check: true };
-    const debug = task(["a"], [{ type: "show", host: "a", text: "hi" }, heard("a", "ok")], { module: "debug" });
+    const debug = task(["a"], [{ type: "show", host: "a", text: "hi" }, heard("a", "ok")], {
+      module: "debug",
+    });
     expect((await printed([plan, ...debug], { kind })).join("\n")).toMatch(/1 host +T|T +ok 1/);
   });
 
@@ -113,8 +199,15 @@ describe.each(["plain", "terminal"] as const)("the reporter %s", (kind) => {
 
 describe("a log", () => {
   test("with -v tells of a connection once it stands", async () => {
-    const events = ["connecting", "connected"].map((state, elapsedMs) => ({ type: "connect", host: "a", state, elapsedMs }));
-    expect(await printed(events, { kind: "plain", verbosity: 1 })).toEqual([expect.stringMatching(/ connected +a {2}in 1 ms$/)]);
+    const events = ["connecting", "connected"].map((state, elapsedMs) => ({
+      type: "connect",
+      host: "a",
+      state,
+      elapsedMs,
+    }));
+    expect(await printed(events, { kind: "plain", verbosity: 1 })).toEqual([
+      expect.stringMatching(/ connected +a {2}in 1 ms$/),
+    ]);
   });
 
   test.each([
@@ -122,14 +215,28 @@ describe("a log", () => {
     ["no task that has just begun", [start(["a"], { atMs: 1001 })], 0],
     ["no task whose hosts are done", [start(["a"]), heard("a", "ok")], 0],
   ])("after a minute reminds of %s", async (_, events, count) => {
-    vi.useFakeTimers({ now: 1000, toFake: ["Date", "setInterval", "setTimeout", "clearInterval", "clearTimeout"] });
+    vi.useFakeTimers({
+      now: 1000,
+      toFake: ["Date", "setInterval", "setTimeout", "clearInterval", "clearTimeout"],
+    });
     onTestFinished(() => void vi.useRealTimers());
-    expect(await printed(events, { kind: "plain" }, () => void vi.advanceTimersByTime(60_000))).toHaveLength(count);
+    expect(await printed(events, { kind: "plain" }, () => void vi.advanceTimersByTime(60_000))).toHaveLength(
+      count,
+    );
   });
 });
 
 describe("the table of hosts", () => {
-  const counts = { ok: 1, changed: 0, unreachable: 0, failed: 0, skipped: 0, rescued: 0, ignored: 0, elapsedMs: 1 };
+  const counts = {
+    ok: 1,
+    changed: 0,
+    unreachable: 0,
+    failed: 0,
+    skipped: 0,
+    rescued: 0,
+    ignored: 0,
+    elapsedMs: 1,
+  };
 
   test.each([
     [{}, "green"],
@@ -186,7 +293,12 @@ describe("an error", () => {
     folder = made;
   });
   const at = (sourceLine: string, more = {}) =>
-    new ProvisionError({ code: "bad-task", action: "go", state: "no", span: { file: "f", line: 1, column: 1, sourceLine, ...more } });
+    new ProvisionError({
+      code: "bad-task",
+      action: "go",
+      state: "no",
+      span: { file: "f", line: 1, column: 1, sourceLine, ...more },
+    });
   const excerpt = (error: ProvisionError) => formatError(error).split("\n").slice(3);
 
   test.each<[string, object, string[]]>([
@@ -203,7 +315,10 @@ describe("an error", () => {
     writeFileSync(file, `${head}\n00\n`);
     const errors = [at(head, { file }), at("inside", { file })];
     expect(errors.map((error) => excerpt(error)[0])).toEqual([`  1 | ${head}`, undefined]);
-    const lines = await printed(errors.map((error) => ({ type: "connect", error })), { kind: "json" });
+    const lines = await printed(
+      errors.map((error) => ({ type: "connect", error })),
+      { kind: "json" },
+    );
     expect(lines.map((line) => JSON.parse(line).error.span.sourceLine)).toEqual([head, undefined]);
   });
 
@@ -221,14 +336,19 @@ test("text is cut only where it does not fit, and a tab takes eight columns at m
 });
 
 test("secrets of four letters are hidden, with quotes in them too", () => {
-  expect([maskSecrets(['a"cd'])('a"cd'), hideInQuotedLine("password: abcd").found]).toEqual(["********", ["abcd"]]);
+  expect([maskSecrets(['a"cd'])('a"cd'), hideInQuotedLine("password: abcd").found]).toEqual([
+    "********",
+    ["abcd"],
+  ]);
 });
 
 describe("a difference", () => {
   const text = (lines: readonly unknown[]): string => lines.map((line) => `${line}\n`).join("");
   const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);
   const changes = (before: readonly unknown[], after: readonly unknown[]) =>
-    unifiedDiff("f", text(before), text(after)).slice(2).filter((line) => /^[-+]/.test(line));
+    unifiedDiff("f", text(before), text(after))
+      .slice(2)
+      .filter((line) => /^[-+]/.test(line));
 
   test.each([
     ["a", "aa", "+a"],
@@ -241,6 +361,17 @@ describe("a difference", () => {
     expect(changes([...before], [...after]).join(" ")).toBe(edits);
   });
 
+  test("has no more changes than that of the library diff", () => {
+    const words = numbers(27).map((at) => [...(at * 10).toString(3).padStart(5, "0")]);
+    const pairs = words.flatMap((before) => words.map((after) => [before, after] as const));
+    const least = (before: string[], after: string[]) =>
+      diffArrays(before, after).flatMap(({ added, removed, value }) => (added || removed ? value : []))
+        .length;
+    expect(pairs.filter(([before, after]) => changes(before, after).length !== least(before, after))).toEqual(
+      [],
+    );
+  });
+
   test("of a long file is short where its ends are the same, and all of it where the search would take long", () => {
     const many = numbers(2001);
     expect(changes([...many, "a", ...many], [...many, "b", ...many])).toEqual(["-a", "+b"]);
@@ -248,7 +379,8 @@ describe("a difference", () => {
   });
 
   test("is cut after a thousand lines, and its heads of hunks are painted", () => {
-    const lines = (count: number) => diffLines({ path: "f", before: "", after: text(numbers(count)) }, { ...style, colours: palette(true) });
+    const lines = (count: number) =>
+      diffLines({ path: "f", before: "", after: text(numbers(count)) }, { ...style, colours: palette(true) });
     expect([lines(997).length, lines(999).length]).toEqual([1000, 1001]);
     expect(lines(1)[2]).toBe(palette(true).cyan("@@ -0,0 +1,1 @@"));
   });

@@ -87,7 +87,14 @@ test("hosts that connect are drawn until the last is there, and then the next ta
   connect("b", "connected");
   tell({ type: "run-end", recap: [], exitCode: 130 });
   await aMoment();
-  expect(screen).toEqual(["draw connecting on a", "a done", "wipe", "draw install on a,b,c", "wipe", "print"]);
+  expect(screen).toEqual([
+    "draw connecting on a",
+    "a done",
+    "wipe",
+    "draw install on a,b,c",
+    "wipe",
+    "print",
+  ]);
 });
 
 test("a task whose hosts are all done is not drawn", async () => {
@@ -108,4 +115,13 @@ test("nothing is drawn or printed over a question, and a task that ended meanwhi
   release?.();
   await aMoment();
   expect(screen).toEqual(["print"]);
+});
+
+test("a host that has connected is not drawn with those that connect later", async () => {
+  start();
+  for (const state of ["connecting", "connected"]) tell({ type: "connect", host: "a", state });
+  tell({ type: "task-end" });
+  tell({ type: "connect", host: "b", state: "connecting" });
+  await aMoment();
+  expect(screen).toEqual(["draw connecting on b"]);
 });

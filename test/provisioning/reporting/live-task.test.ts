@@ -113,3 +113,20 @@ test.each([
   stdout.emit("resize");
   expect(stdout.write.mock.calls).toEqual(written);
 });
+
+test("its time counts from its own start, and in minutes from the first on", async () => {
+  windowOf(24, 80);
+  await drawn(500);
+  showLive("t", ["a"], 80);
+  expect([(await drawn(3_000))[0], (await drawn(57_000))[0]]).toEqual(["t (3 s)", "t (1 min 00 s)"]);
+});
+
+test("lines that were drawn anew in a narrow window are as narrow as that", () => {
+  const stdout = windowOf(24, 80);
+  showLive("x".repeat(60), [], 80);
+  for (const columns of [22, 20]) {
+    stdout.columns = columns;
+    stdout.emit("resize");
+  }
+  expect(stdout.write.mock.calls).toEqual([["\u001b[3A\r\u001b[J\n"]]);
+});

@@ -80,3 +80,21 @@ test("what was not asked ahead is told once a reason and task", () => {
     expect.stringContaining("x.yml:2"),
   ]);
 });
+
+test("of equally slow hosts the first is named, and without a task no connection is", () => {
+  const connects = ["a", "b"].map((host) => ({ type: "connect", host, state: "connected", elapsedMs: 5 }));
+  const lines = linesOf([...connects, ...task(2, 5, { a: 5, b: 5 })]);
+  expect([lines[1], lines.at(-1)]).toEqual([
+    expect.stringMatching(/\(a\)$/),
+    expect.stringMatching(/: a\)$/),
+  ]);
+  expect(linesOf(connects)).toEqual([]);
+});
+
+test.each([
+  [39, "    x.yml:38  t"],
+  [40, "  and 1 more lines: --json has them all"],
+])("of %i tasks that were not asked ahead the last line is %j", (length, last) => {
+  const barrier = (at: number) => ({ type: "barrier", task: "t", place: `x.yml:${at}`, reason: "why" });
+  expect(linesOf(Array.from({ length }, (_, at) => barrier(at))).at(-1)).toBe(last);
+});

@@ -1,0 +1,87 @@
+/** The two ends of rsync are played here; real ones are in relay-rsync.integration.test.ts. */
+import { setImmediate as turn } from "node:timers/promises";
+import { afterEach, expect, test, vi } from "vitest";
+import { actingUserOf } from "../../../src/provisioning/engine/machine/acting-user.ts";
+import { relayRsync } from "../../../src/provisioning/engine/machine/relay-rsync.ts";
+import { runSteps, type StepsRequest } from "../../../src/provisioning/engine/machine/run-steps.ts";
+import type { Program, Session } from "../../../src/provisioning/transport/session.ts";
+
+afterEach(() => void vi.useRealTimers());
+
+const step = {
+  do: "rsync",
+  why: "push",
+  argv: ["rsync", "/a", "h:/b"],
+  far: { rsync: "rsync", path: "/b", sends: false },
+} as const;
+const planned = "rsync --server . /b\0";
+
+/** A program that prints these pieces, each a little later. With `hangs` it then waits until it is closed. */
+function end(pieces: readonly string[], code: number | null = 0, hangs = false) {
+  const told: string[] = [];
+  const closed = Promise.withResolvers<void>();
+  const session: Partial<Session> = {
+    program: async (_, become): Promise<Program> => ({
+      ready: turn().then(() => void told.push(`as ${become?.user ?? "login"}`)),
+      stderr: Buffer.from("said"),
+      output: async function* () {
+        for (const piece of pieces) yield await turn(Buffer.from(piece));
+        if (hangs) await closed.promise;
+      },
+      write: async (bytes) => void told.push(Buffer.from(bytes).toString()),
+      end: () => void told.push("end"),
+      code: async () => code,
+      close: () => {
+        told.push("close");
+        closed.resolve();
+      },
+    }),
+  };
+  return { session: session as Session, told };
+}
+const relay = (near: ReturnType<typeof end>, far: ReturnType<typeof end>) =>
+  relayRsync({ from: near.session, to: far.session, isTrusted: false, become: null, step, timeoutMs: 1000 });
+
+test("each end hears all that the other says behind the command, however it is cut, and then its end", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  vi.advanceTimersByTime(7);
+  const near = end([planned.slice(0, 5), `${planned.slice(5)}one`, "two"]);
+  const far = end(["1", "2", "3", "4"]);
+  expect(await relay(near, far)).toMatchObject({ ok: true, elapsedMs: 0, timedOut: false });
+  expect(far.told).toEqual(["as login", "one", "two", "end", "close"]);
+  expect(near.told).toEqual(["as login", "1", "2", "3", "4", "end", "close"]);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test.each([
+  [null, 0],
+  [0, null],
+])("ends with the codes %s and %s have lost their connection", async (near, far) => {
+  await expect(relay(end([planned], near), end([], far))).rejects.toMatchObject({ code: "connection-lost" });
+});
+
+test("at its time limit it is ended, and what it has printed so far is kept", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const relaying = relay(end([], 143, true), end([]));
+  await vi.advanceTimersByTimeAsync(1000);
+  const { ok, timedOut, stdout } = await relaying;
+  expect([ok, timedOut, Buffer.from(stdout).toString()]).toEqual([false, true, "said"]);
+});
+
+function fromDelegate(asked: string, asLogin?: boolean) {
+  const far = end([]);
+  const message = {
+    steps: [{ ...step, asLogin }],
+    actingUser: actingUserOf({ user: "www", method: "sudo" }, {}),
+    stepTimeoutMs: 600_000,
+    rsyncFrom: async () => end([asked]).session,
+  };
+  const running = runSteps({ session: far.session, message } as unknown as StepsRequest);
+  return running.then(({ results }) => [results[0]?.code, far.told[0]]);
+}
+
+test("the far end runs as the task's user unless the step says otherwise, and only what was planned", async () => {
+  expect(await fromDelegate(planned)).toEqual([0, "as www"]);
+  expect(await fromDelegate(planned, true)).toEqual([0, "as login"]);
+  expect(await fromDelegate("id\0")).toEqual([1, undefined]);
+});
