@@ -1,6 +1,6 @@
 /** Which names share what is known of a machine (epoch, jobs, turns at a file). */
-import { describe, expect, test } from "vitest";
-import type { Clock } from "../../../src/base/clock.ts";
+import { describe, expect, test, vi } from "vitest";
+import { type Clock, systemClock } from "../../../src/base/clock.ts";
 import type { ActingUser } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { type Contact, Machines } from "../../../src/provisioning/engine/machine/machines.ts";
 import { ReconnectingSession } from "../../../src/provisioning/engine/machine/reconnecting-session.ts";
@@ -101,3 +101,30 @@ describe("who acts on a machine", () => {
     expect([`${seen.user} ${seen.uid} ${seen.home}`, knownHome(actual, base)]).toEqual([identity, home]);
   });
 });
+
+test.each<[string, "ahead" | "task", (machines: Machines) => unknown, number]>([
+  ["ahead", "ahead", () => undefined, 1],
+  ["by a task", "task", () => undefined, 2],
+  ["before a pause", "ahead", (machines) => machines.expire(), 2],
+])(
+  "a host that was not reached %s is tried again by the next task only if it may be there now",
+  async (_, asker, happen, tries) => {
+    const firstContact = vi.fn(() => Promise.reject(new Error("not there")));
+    const { signal } = new AbortController();
+    const machines = new Machines({
+      openSession: vi.fn(),
+      signal,
+      clock: systemClock,
+      emit: vi.fn(),
+      firstContact,
+    });
+    const fails = (by?: typeof asker) =>
+      expect(machines.connected("a", {} as ConnectionPlan, by)).rejects.toThrow("not there");
+    await fails(asker);
+    happen(machines);
+    await fails();
+    expect(firstContact).toHaveBeenCalledTimes(tries);
+    await fails();
+    expect(firstContact).toHaveBeenCalledTimes(tries + 1);
+  },
+);

@@ -1,5 +1,6 @@
 /** Hosts that run nothing: they keep notes of owed handlers, say what they are, and log what they were told. */
 import { ProvisionError } from "../../../src/base/errors.ts";
+import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import { owedListScript } from "../../../src/provisioning/engine/handlers/owed-notes.ts";
 import { baseFactsScript } from "../../../src/provisioning/host/base-facts.ts";
 import type {
@@ -9,7 +10,7 @@ import type {
   OpenSession,
   Session,
 } from "../../../src/provisioning/transport/session.ts";
-import type { PlaybookRun } from "../../support/run-playbook.ts";
+import { type PlaybookRun, shown } from "../../support/run-playbook.ts";
 
 export const ended = (code = 0, stdout = "", more: Partial<FrameResult> = {}): FrameResult => ({
   skipped: false,
@@ -112,3 +113,13 @@ export const play = (rest: string, hosts = "all"): string =>
 
 export const warnings = ({ events }: PlaybookRun): string[] =>
   events.flatMap((event) => (event.type === "warning" ? [event.message] : []));
+
+/** "a1 b1": who showed what. */
+export const said = (ran: PlaybookRun): string => shown(ran).join(" ").replaceAll(": ", "");
+
+/** A task that needs no host, and notifies these handlers. */
+export const notify = (names: string, more = ""): string =>
+  `{set_fact: {n: 1}, changed_when: true, notify: ${names}, ${more}}`;
+
+export const eventsOf = <T extends EngineEvent["type"]>({ events }: PlaybookRun, type: T) =>
+  events.filter((event): event is Extract<EngineEvent, { type: T }> => event.type === type);

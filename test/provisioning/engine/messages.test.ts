@@ -1,6 +1,5 @@
 /** What one message to a machine holds, and what is made of its answer. The machine is played. */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { systemClock } from "../../../src/base/clock.ts";
 import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { accountChange, wantsUsersAway } from "../../../src/provisioning/engine/machine/account-changes.ts";
@@ -17,14 +16,8 @@ import {
   mayHaveMounted,
   networkMountsScript,
 } from "../../../src/provisioning/engine/machine/network-mounts.ts";
-import {
-  answersOf,
-  questionFrame,
-  withEnvironment,
-} from "../../../src/provisioning/engine/machine/question-frames.ts";
-import { asWritten, isWritten } from "../../../src/provisioning/engine/machine/steps-after-lost-reply.ts";
 import { DeadlinePassed, msUntil } from "../../../src/provisioning/engine/machine/task-deadline.ts";
-import type { Answers, HttpRequest, Question } from "../../../src/provisioning/host/question.ts";
+import type { HttpRequest, Question } from "../../../src/provisioning/host/question.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 import type {
   ConnectionPlan,
@@ -203,21 +196,6 @@ describe("steps", () => {
   ])("are judged by what they may do to users and mounts: %#", (steps, ...judged) => {
     expect([accountChange(steps), wantsUsersAway(steps), mayHaveMounted(steps)]).toEqual(judged);
   });
-
-  test("whose answer was lost are done if a later one's content stands in their file (rule: lost message)", () => {
-    const holds = (text: string): Answers => [
-      { of: "script", value: { code: 0, stdout: Buffer.of(), stderr: Buffer.of() } },
-      { of: "path", value: { stat: { exists: false }, content: Buffer.from(text) } },
-    ];
-    const lost = {
-      questions: [],
-      answers: holds("0"),
-      steps: [write("/f", "1")],
-      later: [write("/f", "2"), write("/g", "3")],
-    };
-    expect([..."0123"].map((text) => isWritten(lost, holds(text)))).toEqual([false, true, true, false]);
-    expect(asWritten(lost).results).toMatchObject([{ ok: true, code: 0 }]);
-  });
 });
 
 describe("items of a loop behind the steps", () => {
@@ -316,36 +294,6 @@ describe("questions", () => {
     all.time.ms++;
     await happen(all);
     expect([await all.knows("a"), await all.knows("here")]).toEqual(known);
-  });
-
-  test("are optional behind steps and ahead, and unanswered where they were skipped", () => {
-    const isOptional = (more: object) =>
-      questionFrame([script], { env: {}, timeoutMs: 1, ...more }).isOptional;
-    expect([{}, { afterSteps: true }, { isAhead: true }].map(isOptional)).toEqual([false, true, true]);
-    expect([answersOf([script], skipped, false), answersOf([script], undefined, false)]).toEqual([
-      undefined,
-      undefined,
-    ]);
-  });
-
-  test.each<[Question[], string]>([
-    [[pathOf("/p")], "a question about /p"],
-    [
-      [script, { of: "unit", name: "u" }, { of: "tcp", host: "h", port: 1, timeoutMs: 1 }],
-      "questions about a script, u, tcp",
-    ],
-    [[..."abcd"].map(pathOf), "questions about a, b, c and others"],
-  ])("that are late are named: %#", (questions, named) => {
-    expect(() => answersOf(questions, late, false)).toThrow(
-      expect.objectContaining({ why: `${named} took too long` }),
-    );
-  });
-
-  test.each([
-    ["", "/usr/bin:/bin:/usr/sbin:/sbin"],
-    ["/opt:/bin", "/opt:/bin:/usr/bin:/usr/sbin:/sbin"],
-  ])("find the system's programs behind PATH=%s", (PATH, all) => {
-    expect(withEnvironment("x", { PATH }).replaceAll("'", "")).toBe(`export PATH=${all}\nx`);
   });
 });
 
@@ -449,30 +397,3 @@ test("an error that is no lost connection is not tried again, nor passed over ah
   expect(sent).toHaveLength(1);
   await expect(send({ ahead: [{ actingUser: root, question: script }] })).rejects.toThrow("a defect");
 });
-
-test.each<[string, "ahead" | "task", (machines: Machines) => unknown, number]>([
-  ["ahead", "ahead", () => undefined, 1],
-  ["by a task", "task", () => undefined, 2],
-  ["before a pause", "ahead", (machines) => machines.expire(), 2],
-])(
-  "a host that was not reached %s is tried again by the next task only if it may be there now",
-  async (_, asker, happen, tries) => {
-    const firstContact = vi.fn(() => Promise.reject(new Error("not there")));
-    const { signal } = new AbortController();
-    const machines = new Machines({
-      openSession: vi.fn(),
-      signal,
-      clock: systemClock,
-      emit: vi.fn(),
-      firstContact,
-    });
-    const fails = (by?: typeof asker) =>
-      expect(machines.connected("a", {} as ConnectionPlan, by)).rejects.toThrow("not there");
-    await fails(asker);
-    happen(machines);
-    await fails();
-    expect(firstContact).toHaveBeenCalledTimes(tries);
-    await fails();
-    expect(firstContact).toHaveBeenCalledTimes(tries + 1);
-  },
-);

@@ -1,28 +1,15 @@
-/** Who runs what, and when: blocks, handlers, includes, meta and limits of failure. No host is needed for it. */
+/** Who runs what, and when: blocks, handlers, meta and limits of failure. No host is needed for it. */
 import { describe, expect, test } from "vitest";
 import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
-import {
-  failures,
-  outcomes,
-  type PlaybookRun,
-  type PlaybookText,
-  runWithoutHosts,
-  shown,
-} from "../../support/run-playbook.ts";
-import { play, say, warnings } from "./made-up-hosts.ts";
+import { failures, outcomes, type PlaybookText, runWithoutHosts, shown } from "../../support/run-playbook.ts";
+import { eventsOf, notify, play, said, say, warnings } from "./made-up-hosts.ts";
 
 const run = (playbook: string, rest: Partial<PlaybookText> = {}) =>
   runWithoutHosts({ playbook, inventory: "a\nb\n", ...rest });
-/** "a1 b1": who showed what. */
-const said = (ran: PlaybookRun): string => shown(ran).join(" ").replaceAll(": ", "");
 const on = (host: string): string => `when: inventory_hostname == "${host}"`;
 const aFails = `{fail: {msg: no}, ${on("a")}}`;
 const aIsLost = `{command: x, ${on("a")}}`;
 const clear = "{meta: clear_host_errors}";
-const notify = (names: string, more = ""): string =>
-  `{set_fact: {n: 1}, changed_when: true, notify: ${names}, ${more}}`;
-const eventsOf = <T extends EngineEvent["type"]>({ events }: PlaybookRun, type: T) =>
-  events.filter((event): event is Extract<EngineEvent, { type: T }> => event.type === type);
 
 describe("hosts that fail", () => {
   const next = play(`tasks: [${say(9)}]`);
@@ -224,125 +211,6 @@ describe("handlers", () => {
     const text = play(`tasks: [${notify("restrat")}], handlers: [${h("restart")}]`, "a");
     await expect(run(text)).rejects.toMatchObject({ fix: 'write "restart"' });
     expect(failures(await run(text, { request: { allowsMissingHandlers: true } }))).toEqual([]);
-  });
-});
-
-describe("includes", () => {
-  const files = {
-    "x.yml": `[${say("{{ x | default(0) }}")}]`,
-    "y.yml": `[${say("{{ x }}{{ y }}")}]`,
-    "tagged.yml": `[${say(1, "tags: '{{ nope }}'")}]`,
-    "self.yml": "[{include_tasks: self.yml}]",
-    "imports.yml": "[{import_role: {name: r}, when: false}]",
-    "roles/r/tasks/main.yml": `[${say("r")}]`,
-    "roles/r/defaults/main.yml": "x: default",
-    "roles/needs/meta/main.yml": "dependencies: [r]",
-    "roles/includes/tasks/main.yml": "[{include_tasks: ../../../x.yml}]",
-    "roles/passes/tasks/main.yml": "[{include_role: {name: shows}, vars: {x: inner}}]",
-    "roles/shows/tasks/main.yml": `[${say("{{ x }}")}]`,
-  };
-  const include = (rest: string, hosts = "a", request = {}) => run(play(rest, hosts), { files, request });
-  const role = (args: string) => `{include_role: {name: ${args}}}`;
-  const x = say("{{ x | default(0) }}");
-
-  test.each([
-    ["tasks: [{include_tasks: {file: y.yml, apply: {vars: {x: 1, y: 1}}}, vars: {x: 2}}]", "a21"],
-    ["tasks: [{include_tasks: {file: x.yml, apply: {vars: {x: 1}}}}]", "a1"],
-    ["tasks: [{set_fact: {x: 1}}, {include_tasks: '{{ x }}.yml', vars: {x: x}}]", "ax"],
-    ["tasks: [{set_fact: {x: 1}}, {import_tasks: x.yml, vars: {x: 2}}]", "a1"],
-    ["tasks: [{include_tasks: x.yml, tags: never}]", ""],
-    [`tasks: [${role("r")}, ${x}, ${role("r, public: true")}, ${x}]`, "ar a0 ar adefault"],
-    [`tasks: [${role("r, tasks_from: '{{ omit }}'")}, ${role("r, allow_duplicates: false")}]`, "ar"],
-    [`tasks: [${role("needs")}, ${role("needs")}]`, "ar"],
-    ["tasks: [{include_role: {name: r}, tags: never}]", ""],
-    ["roles: [passes, passes]", "ainner"],
-    ["roles: [includes, includes]", "a0"],
-    ["roles: [{role: passes, x: outer}]", "aouter"],
-    [
-      "tasks: [{import_role: {name: r}}, {import_role: {name: r}}, {import_role: {name: r, allow_duplicates: false}}]",
-      "ar ar",
-    ],
-    [`tasks: [${x}, {block: [{import_role: {name: r}}]}]`, "adefault ar"],
-    [`tasks: [${x}, {include_tasks: imports.yml}, ${x}]`, "a0 adefault"],
-  ])("{%s} shows %j", async (rest, words) => {
-    expect(said(await include(rest))).toBe(words);
-  });
-
-  test.each([
-    ["{include_tasks: x.yml, loop: [1, 2]}", "a0 b0 a0 b0"],
-    ["{include_tasks: x.yml, loop: ['{{ inventory_hostname }}'], loop_control: {loop_var: x}}", "aa bb"],
-    ["{include_tasks: x.yml, run_once: true}", "a0"],
-  ])("of two hosts, %s shows %j", async (tasks, words) => {
-    expect(said(await include(`tasks: [${tasks}]`, "all"))).toBe(words);
-  });
-
-  test.each([
-    ["{include_tasks: x.yml}", { ok: 2, skipped: 0 }],
-    ["{include_tasks: x.yml, when: false}", { ok: 0, skipped: 1 }],
-    ["{include_tasks: x.yml, loop: '{{ nope }}', when: false}", { skipped: 1, failed: 0 }],
-    ["{include_tasks: x.yml, loop: '{{ nope }}', when: item}", { skipped: 0, failed: 1 }],
-    [role("r"), { ok: 1, skipped: 0 }],
-    [`{action: "{{ 'debug' }}"}`, { ok: 1 }],
-    ["{include_tasks: tagged.yml}", { failed: 1 }],
-  ])("%s counts as %j", async (tasks, counts) => {
-    expect((await include(`tasks: [${tasks}]`)).summary.recap).toMatchObject([counts]);
-  });
-
-  test("before --start-at-task count as nothing, though they cannot be judged", async () => {
-    const tasks = `{include_tasks: x.yml}, {include_tasks: x.yml, when: false}, {include_tasks: x.yml, when: nope}`;
-    const { summary } = await include(`tasks: [${tasks}, ${say(1, "name: s")}]`, "a", { startAtTask: "s" });
-    expect(summary.recap).toMatchObject([{ ok: 1, skipped: 0, failed: 0 }]);
-  });
-
-  test.each([
-    ["", { changed: false, failed: false }],
-    [
-      "loop: [1]",
-      {
-        changed: false,
-        failed: false,
-        results: [{ changed: false, failed: false, include: "x.yml", item: 1, ansible_loop_var: "item" }],
-      },
-    ],
-    ["when: nope, ignore_errors: true", expect.objectContaining({ failed: true })],
-  ])("register their result {%s}", async (more, result) => {
-    const ran = await include(
-      `tasks: [{include_tasks: x.yml, register: r, ${more}}, {set_fact: {r: "{{ r }}"}}]`,
-    );
-    expect(eventsOf(ran, "task-host").at(-1)?.result["ansible_facts"]).toEqual({ r: result });
-  });
-
-  test.each([
-    ["{include_tasks: none.yml}", ["include_tasks a failed"], 2],
-    [role("none"), ["include_role a failed"], 2],
-    ["{include_tasks: x.yml, when: nope, ignore_errors: true}", ["include_tasks a ignored"], 0],
-    [
-      `{block: [{include_tasks: x.yml, when: nope}, ${x}], rescue: [{assert: {that: true}}]}`,
-      ["include_tasks a rescued", "assert a ok"],
-      0,
-    ],
-  ])("that fail are told as tasks: %s", async (tasks, told, exitCode) => {
-    const ran = await include(`tasks: [${tasks}]`);
-    expect([outcomes(ran), ran.summary.exitCode]).toEqual([told, exitCode]);
-    expect(eventsOf(ran, "task-start").map(({ handler }) => handler)).toEqual(told.map(() => false));
-    expect(eventsOf(ran, "task-end")).toHaveLength(told.length);
-  });
-
-  test("bring modules that the play has not used, for handlers too", async () => {
-    const files = {
-      "roles/r/tasks/main.yml": `[${notify("h")}]`,
-      "roles/r/handlers/main.yml": "[{name: h, assert: {that: true}}]",
-    };
-    expect(outcomes(await run(play(`tasks: [${role("r")}]`, "a"), { files }))).toEqual([
-      "set_fact a changed",
-      "h a ok",
-    ]);
-  });
-
-  test("that have no end are refused", async () => {
-    await expect(include("tasks: [{include_tasks: self.yml}]")).rejects.toMatchObject({
-      state: "includes stand 61 deep in each other",
-    });
   });
 });
 

@@ -1,5 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { answersOf } from "../../../src/provisioning/engine/machine/question-frames.ts";
+import {
+  answersOf,
+  questionFrame,
+  withEnvironment,
+} from "../../../src/provisioning/engine/machine/question-frames.ts";
 import type { Question } from "../../../src/provisioning/host/question.ts";
 import type { FrameResult } from "../../../src/provisioning/transport/session.ts";
 
@@ -20,5 +24,42 @@ describe("an answer that is none (rule: silent ahead)", () => {
   ] as const)("and %s is silent ahead, and told at its turn", (_what, outcome, message) => {
     expect(answersOf(questions, outcome, true)).toBeUndefined();
     expect(() => answersOf(questions, outcome, false)).toThrow(message);
+  });
+});
+
+describe("questions", () => {
+  const script: Question = { of: "script", sh: "asked", args: [] };
+  const pathOf = (path: string): Question => ({ of: "path", path, want: ["stat"] });
+  const late = { ...result, timedOut: true };
+  const skipped = { ...result, skipped: true };
+
+  test("are optional behind steps and ahead, and unanswered where they were skipped", () => {
+    const isOptional = (more: object) =>
+      questionFrame([script], { env: {}, timeoutMs: 1, ...more }).isOptional;
+    expect([{}, { afterSteps: true }, { isAhead: true }].map(isOptional)).toEqual([false, true, true]);
+    expect([answersOf([script], skipped, false), answersOf([script], undefined, false)]).toEqual([
+      undefined,
+      undefined,
+    ]);
+  });
+
+  test.each<[Question[], string]>([
+    [[pathOf("/p")], "a question about /p"],
+    [
+      [script, { of: "unit", name: "u" }, { of: "tcp", host: "h", port: 1, timeoutMs: 1 }],
+      "questions about a script, u, tcp",
+    ],
+    [[..."abcd"].map(pathOf), "questions about a, b, c and others"],
+  ])("that are late are named: %#", (questions, named) => {
+    expect(() => answersOf(questions, late, false)).toThrow(
+      expect.objectContaining({ why: `${named} took too long` }),
+    );
+  });
+
+  test.each([
+    ["", "/usr/bin:/bin:/usr/sbin:/sbin"],
+    ["/opt:/bin", "/opt:/bin:/usr/bin:/usr/sbin:/sbin"],
+  ])("find the system's programs behind PATH=%s", (PATH, all) => {
+    expect(withEnvironment("x", { PATH }).replaceAll("'", "")).toBe(`export PATH=${all}\nx`);
   });
 });

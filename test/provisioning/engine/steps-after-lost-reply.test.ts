@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isWritten } from "../../../src/provisioning/engine/machine/steps-after-lost-reply.ts";
+import { asWritten, isWritten } from "../../../src/provisioning/engine/machine/steps-after-lost-reply.ts";
 import type { Answers } from "../../../src/provisioning/host/question.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 
@@ -25,4 +25,11 @@ test.each<[string, readonly Step[], readonly Step[], Answers, boolean]>([
   ["there was nothing to do", [], [], found("new"), false],
 ])("%s", (_what, steps, later, now, wanted) => {
   expect(isWritten({ questions: [], answers: found("old"), steps, later }, now)).toBe(wanted);
+});
+
+test("a write is done if the content of a later one stands in its file, and counts as a success", () => {
+  const later = [write("2"), write("3", "/b")];
+  const lost = { questions: [], answers: found("0"), steps: [write("1")], later };
+  expect([..."0123"].map((text) => isWritten(lost, found(text)))).toEqual([false, true, true, false]);
+  expect(asWritten(lost).results).toMatchObject([{ ok: true, code: 0 }]);
 });
