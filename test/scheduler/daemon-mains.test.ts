@@ -7,18 +7,25 @@ import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from "vit
 import { lockFolder } from "../../src/scheduler/lock-folder.ts";
 import { marathonMain } from "../../src/scheduler/marathon/main.ts";
 import { runMarathon } from "../../src/scheduler/marathon/marathon.ts";
+import { askMasters } from "../../src/scheduler/mesos/agent/ask-masters.ts";
 import { agentMain } from "../../src/scheduler/mesos/agent/main.ts";
 import { runAgent } from "../../src/scheduler/mesos/agent/run-agent.ts";
-import { zookeeperElectorate } from "../../src/scheduler/mesos/daemon/zookeeper-coordination.ts";
+import {
+  zookeeperElectorate,
+  zookeeperLeaders,
+} from "../../src/scheduler/mesos/daemon/zookeeper-coordination.ts";
 import { masterMain } from "../../src/scheduler/mesos/master/main.ts";
 import { runMaster } from "../../src/scheduler/mesos/master/run-master.ts";
 import { encodeMasterInfo, masterInfo } from "../../src/scheduler/mesos/protocol/master-info.ts";
+import { LeaderDetector } from "../../src/scheduler/zookeeper/leader-detector.ts";
 import { LeaderElection } from "../../src/scheduler/zookeeper/leader-election.ts";
 import { takeOverNodes } from "../../src/scheduler/zookeeper/take-over-nodes.ts";
 import { ZooKeeperClient } from "../../src/scheduler/zookeeper/zookeeper-client.ts";
 import { PlayedClient } from "./zookeeper/played-client.ts";
 
+vi.mock("../../src/scheduler/lock-folder.ts", { spy: true });
 vi.mock("../../src/scheduler/marathon/marathon.ts");
+vi.mock("../../src/scheduler/mesos/agent/ask-masters.ts", { spy: true });
 vi.mock("../../src/scheduler/mesos/agent/run-agent.ts");
 vi.mock("../../src/scheduler/mesos/master/run-master.ts");
 vi.mock("../../src/scheduler/zookeeper/leader-election.ts", async (real) => ({
@@ -140,8 +147,23 @@ describe("a master", () => {
     await standing.withdraw();
     expect(Object.values(watcher).map(({ mock }) => mock.calls)).toEqual([[[]], [["why"]], [[info("B")]]]);
     expect(takeOverNodes).toHaveBeenCalledWith(played.client, "/", log);
+    expect(vi.mocked(LeaderElection).mock.instances[0]?.start).toHaveBeenCalled();
     expect(vi.mocked(LeaderElection).mock.instances[0]?.resign).toHaveBeenCalled();
   });
+});
+
+test("masters and agents are told who leads until they leave, and a master knows when it hears nothing", async () => {
+  const where = { client: played.client, path: "/own", log: vi.fn() };
+  const told = vi.fn();
+  played.put("/own/json.info_0000000001", encodeMasterInfo(info("A")), { ephemeralOwner: 1n });
+  const stops = vi.spyOn(LeaderDetector.prototype, "stop");
+  const electorate = zookeeperElectorate(where);
+  const standing = electorate.stand(info("B"), { elected: vi.fn(), deposed: vi.fn(), leaderChanged: told });
+  const unwatch = zookeeperLeaders(where).watch(told);
+  await turn();
+  expect([told.mock.calls, electorate.isCutOff?.()]).toEqual([[[info("A")], [info("A")]], false]);
+  await Promise.all([standing.withdraw(), unwatch()]);
+  expect(stops).toHaveBeenCalledTimes(2);
 });
 
 describe("an agent", () => {
@@ -156,6 +178,28 @@ describe("an agent", () => {
     expect(await leader.promise).toMatchObject({ port });
     await unwatch();
     expect([await stop(), closed]).toEqual([0, ends]);
+  });
+
+  test("makes its work_dir, and has it for itself until it stops", async () => {
+    const folder = join(mkdtempSync(join(dir, "agent-")), "new");
+    const { stop } = await started(agentMain, runAgent, `--work_dir=${folder} --master=m`);
+    await expect(lockFolder(folder)).rejects.toThrow("uses it");
+    await stop();
+    await (await lockFolder(folder))();
+  });
+
+  test("starts on a disk that is too full for its lock, which it is there to clear", async () => {
+    vi.mocked(lockFolder).mockRejectedValueOnce(Object.assign(new Error("full"), { code: "ENOSPC" }));
+    const { stop } = await started(agentMain, runAgent, `--work_dir=${dir} --master=m`);
+    expect([await stop(), closed]).toEqual([0, ["daemon"]]);
+  });
+
+  test("that is told of its masters asks them, and not ZooKeeper", async () => {
+    const words = `--work_dir=${dir} --master=zk://z:2181/own --masters=m1:7`;
+    const { stop } = await started(agentMain, runAgent, words);
+    await stop();
+    expect(vi.mocked(askMasters).mock.lastCall).toMatchObject([{ masters: [{ host: "m1", port: 7 }] }]);
+    expect(ZooKeeperClient.open).not.toHaveBeenCalled();
   });
 
   test("on the work_dir of one that runs ends with 1", async () => {

@@ -98,10 +98,23 @@ describe("an agent's flags", () => {
     [["--executor_environment_variables=[1]"], "it is no JSON object of the right kind"],
     [['--executor_environment_variables={"A":"\\u0000"}'], "it is no JSON object of the right kind"],
     [['--executor_environment_variables={"A\\u0000":""}'], "it is no JSON object of the right kind"],
+    [['--executor_environment_variables={"":"x"}'], "it is no JSON object of the right kind"],
+    [['--executor_environment_variables={"A=B":"x"}'], "it is no JSON object of the right kind"],
     [["--reconfiguration_policy=none"], '"none" is none of any, additive, equal'],
   ])("%j is refused", (argv, state) => {
     expect(() => options(...argv)).toThrow(state);
   });
+
+  test.each(["docker_config", "executor_environment_variables"])("--%s is never shown", (flag) => {
+    expect(JSON.stringify(read(agentSpec, [`--${flag}={"A":"hunter2"}`]).shown)).not.toContain("hunter2");
+  });
+
+  test.each(["resources", "docker_config", "executor_environment_variables", "modules"])(
+    "--%s may be the path of a file",
+    (flag) => {
+      expect(() => read(agentSpec, [`--${flag}=/nonexistent/file`])).toThrow("/nonexistent/file");
+    },
+  );
 
   test("--master is a host with or without a port", () => {
     expect(fixedMasterInfo("h")).toMatchObject({ hostname: "h", port: 5050 });

@@ -6,6 +6,8 @@ import { masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info
 
 let course: string[] = [];
 let asked: string[] = [];
+/** The end of each stream. */
+let done = Promise.resolve();
 /** The leaders that each stream names before it ends, or why there is no stream. */
 let answer: readonly (string | undefined)[] | Error = [];
 
@@ -18,7 +20,7 @@ vi.mock("../../../../src/scheduler/http/open-stream.ts", async (real) => ({
       const leader = id && masterInfo({ id, hostname: id, ip: "10.0.0.1", port: 5050 });
       onRecord(Buffer.from(JSON.stringify({ leader })));
     }
-    return { done: Promise.resolve() };
+    return { done };
   },
 }));
 
@@ -27,6 +29,7 @@ beforeEach(() => {
   vi.spyOn(Math, "random").mockReturnValue(0.5);
   course = [];
   asked = [];
+  done = Promise.resolve();
 });
 afterEach(() => vi.useRealTimers());
 
@@ -70,4 +73,10 @@ test.each([403, 404])("ZooKeeper is watched only while masters answer %d", async
   expect((await rounds(["x"], refusal(status), ["x"], refusal(status))).join("; ")).toBe(
     `x leads; ${trouble}; watch; x leads; ${relief}; unwatch; ${trouble}; watch; stop; unwatch`,
   );
+});
+
+test("no other master is asked as long as one tells", async () => {
+  done = new Promise((resolve) => setTimeout(resolve, 2_000));
+  await rounds([], [], []);
+  expect(asked.filter((line) => !line.startsWith("2000 "))).toEqual(["0 b"]);
 });

@@ -6,11 +6,14 @@ import type { AgentOptions } from "../../../../src/scheduler/mesos/agent/agent-o
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import { commandWays } from "../../../../src/scheduler/mesos/agent/command-container.ts";
 import { openContainerizers, type Shared } from "../../../../src/scheduler/mesos/agent/containerizers.ts";
-import { usualReserveBytes } from "../../../../src/scheduler/mesos/agent/disk-space.ts";
+import { isFull, usualReserveBytes } from "../../../../src/scheduler/mesos/agent/disk-space.ts";
 import { watchDisk } from "../../../../src/scheduler/mesos/agent/disk-watch.ts";
 import { dockerWays } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
+import { removeOrphans } from "../../../../src/scheduler/mesos/agent/docker-engine.ts";
 import { collectGarbage } from "../../../../src/scheduler/mesos/agent/garbage.ts";
 import { runAgent } from "../../../../src/scheduler/mesos/agent/run-agent.ts";
+
+vi.mock("../../../../src/scheduler/mesos/agent/disk-space.ts", { spy: true });
 
 vi.mock("../../../../src/scheduler/mesos/agent/command-container.ts", { spy: true });
 vi.mock("../../../../src/scheduler/mesos/agent/disk-watch.ts", { spy: true });
@@ -80,7 +83,7 @@ describe("an agent that starts", () => {
   test("has Mesos's defaults where its flags say nothing", async () => {
     const parts = await started({ containerizers });
     expect(parts).toMatchObject({
-      around: { switchUser: true, fetchStallTimeoutMs: 60_000, diskReserveBytes: usualReserveBytes },
+      around: { switchUser: true, fetchStallTimeoutMs: 60_000, diskReserveBytes: 64 * 1024 * 1024 },
       docker: { cfsQuota: false, owner: `${hostname()}:${parts.workDir}` },
       garbage: { gcDelayMs: 7 * 24 * 3_600_000, headroom: 0.1, reserveBytes: usualReserveBytes },
     });
@@ -117,3 +120,38 @@ describe("an agent that starts", () => {
     ]);
   });
 });
+
+const openWith = (containerizers: AgentOptions["containerizers"], shared: Partial<Shared> = {}) =>
+  openContainerizers(
+    { containerizers } as AgentOptions,
+    { workDir: "/nowhere", kindsLeft: [], ...shared } as Shared,
+  );
+
+test("command tasks of before are watched by an agent that takes only containers now", () => {
+  expect(Object.keys(openWith(["docker"], { kindsLeft: ["command"] }).containerizers)).toEqual([
+    "docker",
+    "command",
+  ]);
+});
+
+test.each([
+  ["mesos", 0],
+  ["docker", 1],
+] as const)("an agent of %s asks Docker for orphans %d times", async (kind, times) => {
+  vi.mocked(removeOrphans).mockClear();
+  await openWith([kind]).removeOrphans(() => true, AbortSignal.abort());
+  expect(removeOrphans).toHaveBeenCalledTimes(times);
+});
+
+test.each([
+  ["it took a port", true, "it took a port"],
+  [undefined, true, "the agent's disk is full"],
+  [undefined, false, undefined],
+])(
+  "a task that failed (ended because %s, on a full disk: %s) has the remark %s",
+  async (why, full, remark) => {
+    vi.mocked(isFull).mockResolvedValue(full);
+    openWith(["mesos"], { whyEnded: () => why });
+    expect(await vi.mocked(commandWays).mock.lastCall?.[0].remark({} as AgentTask)).toBe(remark);
+  },
+);

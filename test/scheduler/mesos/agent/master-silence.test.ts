@@ -1,50 +1,92 @@
 /** The agent's link by a clock in the test's hand, to a master that says what the test gives it. */
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { HttpCallError } from "../../../../src/scheduler/http/http-client.ts";
+import { openRecordStream } from "../../../../src/scheduler/http/open-stream.ts";
+import { requestJson } from "../../../../src/scheduler/http/request-json.ts";
 import { MasterLink } from "../../../../src/scheduler/mesos/agent/master-link.ts";
 import { fixedMasterInfo } from "../../../../src/scheduler/mesos/daemon/addresses.ts";
-import { fixedLeader } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
+import {
+  type AgentMessage,
+  listHeader,
+  streamIdHeader,
+} from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import type { MasterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 
+vi.mock("../../../../src/scheduler/http/open-stream.ts", { spy: true });
+vi.mock("../../../../src/scheduler/http/request-json.ts");
+
 const info = fixedMasterInfo("127.0.0.1:5050");
+const registered = { type: "REGISTERED", agent_id: id("S0"), master_info: info, silence_limit_ms: 5_000 };
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 let say: (command: object) => void;
+let endStream: () => void;
+let lead: (leader: MasterInfo | undefined) => void;
+/** What happens between a hello and its answer. */
+let beforeAnswer: () => unknown;
 let hellos: number;
 let isAway: boolean;
+let inList: number;
 let lost: number;
+let course: string[];
 let link: MasterLink;
 
-vi.mock("../../../../src/scheduler/http/open-stream.ts", () => ({
-  StreamRefused: Error,
-  openRecordStream: async ({ onRecord }: { onRecord: (record: Buffer) => void }) => {
-    hellos += 1;
-    if (isAway) throw new Error("away");
-    say = (command) => onRecord(Buffer.from(JSON.stringify(command)));
-    return { headers: {}, done: new Promise(() => undefined), close: () => undefined };
-  },
-}));
+/** Its sessions are s1, s2 and so on, by the hellos. */
+const playedMaster: typeof openRecordStream = async ({ onRecord }) => {
+  const session = `s${++hellos}`;
+  say = (command) => onRecord(Buffer.from(JSON.stringify(command)));
+  await beforeAnswer();
+  if (isAway) throw new Error("away");
+  const { promise: done, resolve } = Promise.withResolvers<void>();
+  endStream = resolve;
+  const close = (): void => {
+    course.push(`closed ${session}`);
+    resolve();
+  };
+  const headers = { [streamIdHeader.toLowerCase()]: session, [listHeader.toLowerCase()]: String(inList) };
+  return { headers, done, close };
+};
 
 beforeEach(async () => {
   vi.useFakeTimers();
   // Each wait is as long as it may be.
   vi.spyOn(Math, "random").mockReturnValue(1);
-  [hellos, lost, isAway] = [0, 0, false];
-  const nothing = () => undefined;
+  vi.mocked(openRecordStream).mockReset().mockImplementation(playedMaster);
+  [hellos, lost, isAway, inList, course] = [0, 0, false, 1, []];
+  beforeAnswer = () => undefined;
   link = new MasterLink({
-    leaders: fixedLeader(info),
+    leaders: {
+      watch(onLeader) {
+        lead = onLeader;
+        return async () => void course.push("unwatched");
+      },
+    },
     hello: () => ({}) as never,
-    onLinked: nothing,
+    onLinked: (session) => course.push(`linked ${session}`),
     onUnlinked: () => void lost++,
-    onCommand: nothing,
-    log: nothing,
+    onCommand: (session, { type }) => course.push(`${type} ${session}`),
+    log: (line) => course.push(line),
     firstBackoffMs: 1_000,
   });
   link.start();
-  await vi.advanceTimersByTimeAsync(0);
-  say({ type: "REGISTERED", agent_id: id("S0"), master_info: info, silence_limit_ms: 5_000 });
+  lead(info);
+  await pass(0);
+  say(registered);
 });
 afterEach(async () => {
   await link.stop();
   vi.useRealTimers();
 });
+
+const nothingYet = (): void => {
+  course = [];
+};
+/** The answers to hellos wait for what this gives. */
+function holdAnswers(): () => void {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  beforeAnswer = () => promise;
+  return resolve;
+}
 
 test("pings keep the link; silence for longer than the master said ends it, and hello is said anew", async () => {
   for (let round = 0; round < 3; round++) {
@@ -68,4 +110,188 @@ test("a master that is away is tried ever more seldom, but every 15 s, and not a
   }
   await link.stop();
   expect(vi.getTimerCount()).toBe(0);
+});
+
+test("a pause is half as long at the least, so that agents do not all come at once", async () => {
+  vi.spyOn(Math, "random").mockReturnValue(0);
+  endStream();
+  await pass(499);
+  expect(hellos).toBe(1);
+  await pass(1);
+  expect(hellos).toBe(2);
+});
+
+test("commands are passed on with their session, also those that come with the head of the answer", async () => {
+  beforeAnswer = () => say({ type: "PING" });
+  link.relink();
+  await pass(60_000);
+  expect(course).toEqual([
+    "linked s1",
+    "the master at 127.0.0.1:5050 has this host as agent S0",
+    "REGISTERED s1",
+    "closed s1",
+    "linked s2",
+    "PING s2",
+  ]);
+});
+
+test("a command on a stream that was left is never passed on", async () => {
+  const sayOnOld = say;
+  link.relink();
+  await pass(0);
+  nothingYet();
+  sayOnOld({ type: "PING" });
+  expect(course).toEqual([]);
+});
+
+test("a stream that the master ends is opened again after the first pause, however long the pauses were before", async () => {
+  isAway = true;
+  link.relink();
+  await pass(3_000);
+  isAway = false;
+  await pass(4_000);
+  say(registered);
+  nothingYet();
+  endStream();
+  await pass(999);
+  expect(course).toEqual(["link to the master lost: the master ended the stream", "closed s5"]);
+  await pass(1);
+  expect(course.at(-1)).toBe("linked s6");
+});
+
+test("the same leader again changes nothing; another one is greeted at once, and none is not", async () => {
+  lead({ ...info });
+  expect([lost, hellos]).toEqual([0, 1]);
+  lead(fixedMasterInfo("m2:7"));
+  await pass(0);
+  expect(vi.mocked(openRecordStream).mock.lastCall?.[0].url).toBe("http://m2:7/api/v1/agent-link");
+  lead(undefined);
+  await pass(60_000);
+  expect([lost, hellos, link.leader]).toEqual([2, 2, undefined]);
+});
+
+test("news of the leader end the pause of an agent without a link, and the pauses begin anew", async () => {
+  isAway = true;
+  link.relink();
+  await pass(3_500);
+  const before = hellos;
+  lead(info);
+  await pass(1_000);
+  expect(hellos).toBe(before + 2);
+  isAway = false;
+  lead(info);
+  await pass(60_000);
+  expect(hellos).toBe(before + 3);
+});
+
+test.each([
+  [new HttpCallError({ url: "http://m", message: "refused", sent: false }), "http://m: refused"],
+  [new TypeError("odd"), "TypeError: odd"],
+])("a hello that fails by %s is logged", async (error, why) => {
+  beforeAnswer = () => Promise.reject(error);
+  link.relink();
+  await pass(0);
+  expect(course.at(-1)).toBe(`hello to the master not answered: ${why}`);
+});
+
+test.each([
+  [false, ["unwatched", "closed s2"]],
+  [true, ["unwatched"]],
+])("the answer to a hello of before the stop (a failure: %s) opens no link", async (fails, wanted) => {
+  const answer = holdAnswers();
+  isAway = fails;
+  link.relink();
+  nothingYet();
+  await link.stop();
+  answer();
+  link.relink();
+  await pass(60_000);
+  expect([course, hellos]).toEqual([wanted, 2]);
+});
+
+describe("messages", () => {
+  type Answer = Awaited<ReturnType<typeof requestJson>>;
+  /** Each request takes 10 ms. */
+  const answering = (status: number) =>
+    vi
+      .mocked(requestJson)
+      .mockReset()
+      .mockImplementation(() => new Promise((resolve) => setTimeout(resolve, 10, { status } as Answer)));
+  beforeEach(() => void answering(202));
+  const pong = { type: "PONG" } as const;
+  const update = (framework: string, task: string): AgentMessage => ({
+    type: "UPDATE",
+    framework_id: id(framework),
+    status: { task_id: id(task), state: "TASK_RUNNING" },
+    latest_state: "TASK_RUNNING",
+  });
+  const bodies = () => vi.mocked(requestJson).mock.calls.map(([{ json }]) => json);
+  const sendPongs = (count: number): void => {
+    for (let sent = 0; sent < count; sent++) link.send("s1", pong);
+  };
+
+  test("go in the session that they are for, and in no other", async () => {
+    link.send("s0", update("F", "old"));
+    for (const _ of [1, 2]) {
+      link.send("s1", pong);
+      await pass(100);
+    }
+    const request = {
+      url: "http://127.0.0.1:5050/api/v1/agent-link/messages",
+      json: pong,
+      headers: { [streamIdHeader]: "s1" },
+    };
+    expect(vi.mocked(requestJson).mock.calls).toMatchObject([[request], [request]]);
+    expect(lost).toBe(0);
+  });
+
+  test("go singly, sixteen at a time, to a master that takes no lists", async () => {
+    sendPongs(20);
+    await pass(5);
+    expect(bodies()).toHaveLength(16);
+    await pass(10);
+    expect(bodies()).toEqual(Array(20).fill(pong));
+  });
+
+  test("go in one list after another to a master that takes them, and frameworks take turns", async () => {
+    inList = 3;
+    link.relink();
+    await pass(0);
+    const [a1, a2, a3, a4, b] = [
+      update("A", "1"),
+      update("A", "2"),
+      update("A", "3"),
+      update("A", "4"),
+      update("B", "1"),
+    ];
+    for (const message of [a1, a2, a3, a4, b]) link.send("s2", message);
+    await pass(5);
+    expect(bodies()).toEqual([[a1, b, a2]]);
+    await pass(100);
+    expect(bodies().slice(1)).toEqual([[a3, a4]]);
+  });
+
+  test("that the master refuses end the link", async () => {
+    answering(410);
+    nothingYet();
+    sendPongs(1);
+    await pass(10);
+    expect(course).toEqual(["link to the master lost: the master answered 410", "closed s1"]);
+  });
+
+  test("that wait when their link ends are never sent", async () => {
+    sendPongs(20);
+    await pass(5);
+    link.relink();
+    await pass(100);
+    expect(bodies()).toHaveLength(16);
+  });
+
+  test("end the link once more than 10,000 wait", () => {
+    nothingYet();
+    sendPongs(10_000);
+    expect(course).toEqual([]);
+    sendPongs(1);
+    expect(course).toEqual(["link to the master lost: too many messages wait to be sent", "closed s1"]);
+  });
 });

@@ -3,6 +3,7 @@ import type { AgentDaemon } from "../../../../src/scheduler/mesos/agent/agent-da
 import { agentMetrics } from "../../../../src/scheduler/mesos/agent/agent-metrics.ts";
 import { agentStateModel, containersModel } from "../../../../src/scheduler/mesos/agent/agent-models.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
+import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 import { Desk } from "./desk.ts";
 
 test("every field of every answer, as tools read them", async () => {
@@ -39,4 +40,46 @@ test("every field of every answer, as tools read them", async () => {
   await expect(`${JSON.stringify(answers, undefined, 1)}\n`).toMatchFileSnapshot(
     "../../../golden/mesos/agent.json",
   );
+});
+
+test("a framework of several roles is shown with them after its last task, and that task with its own", () => {
+  const desk = new Desk();
+  desk.link();
+  const resources = parseResources("cpus:1");
+  desk.command({
+    type: "LAUNCH",
+    framework: {
+      id: id("F"),
+      name: "f",
+      user: "u",
+      roles: ["a", "b"],
+      capabilities: [{ type: "MULTI_ROLE" }],
+    },
+    task: {
+      name: "t",
+      task_id: id("t"),
+      agent_id: id("A"),
+      resources: resources.toWire({ allocationRole: "b" }),
+      command: { value: "x" },
+    },
+  });
+  desk.kill("t");
+  desk.acknowledgeAll("t");
+  const around = { hostname: "", pid: "", logDir: undefined, flags: {}, resources, attributes: [] };
+  expect(agentStateModel({ ...around, daemon: desk as unknown as AgentDaemon })).toMatchObject({
+    frameworks: [],
+    completed_frameworks: [{ name: "f", roles: ["a", "b"], completed_executors: [{ role: "b" }] }],
+  });
+});
+
+test.each([
+  ["123456789012345", "123456789012345"],
+  ["1234567890123456", "123456789012..."],
+])("the command %s is shown as %s", (command, shown) => {
+  const desk = new Desk();
+  desk.link();
+  desk.launch("t", command);
+  expect(containersModel(desk as unknown as AgentDaemon, undefined)).toMatchObject([
+    { executor_name: `Command Executor (Task: t) (Command: sh -c '${shown}')` },
+  ]);
 });

@@ -99,3 +99,41 @@ test.each([
   [`/elsewhere${old}`, undefined],
   ["/w/slaves/A", undefined],
 ])("the path %s leads to %s", (path, wanted) => expect(attached?.(path)).toBe(wanted));
+
+async function answerTo(path: string, request: object) {
+  return await routes.find((route) => route.path === path)?.handle(request as HttpRequest);
+}
+
+test.each([
+  ["GET", "application/json", 405],
+  ["POST", undefined, 400],
+  ["POST", "application/x-protobuf", 415],
+  ["POST", "Application/JSON; charset=utf-8", 200],
+])("a call by %s of the type %s is answered %d", async (method, type, status) => {
+  const request = { method, header: () => type, text: async () => '{"type": "GET_HEALTH"}' };
+  expect(await answerTo("/api/v1", request)).toMatchObject({ status });
+});
+
+test.each([
+  [[], 200],
+  [["level"], 501],
+  [["duration"], 501],
+])("the level of logging is told and never changed: with %j, %d", async (names, status) => {
+  const query = new Map(names.map((name) => [name, "1"]));
+  expect(await answerTo("/logging/toggle", { query })).toMatchObject({ status });
+});
+
+test("latest leads to the sandbox of the task that the agent knows", () => {
+  const desk = new Desk();
+  desk.link();
+  desk.launch("t");
+  const tasks = new Map(
+    [...desk.state.tasks].map(([key, task]) => [key, { ...task, directory: `/w${old}` }]),
+  );
+  agentRoutes({
+    daemon: () => ({ state: { ...desk.state, tasks } }),
+    workDir: "/w",
+  } as unknown as AgentRoutes);
+  const leadsTo = vi.mocked(filesRoutes).mock.lastCall?.[0];
+  expect(leadsTo?.(`/w${old.replace(/r$/, "latest")}`)).toBe(`/w${old}`);
+});

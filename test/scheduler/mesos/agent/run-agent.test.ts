@@ -1,6 +1,10 @@
 /** What an agent tells those who remove sandboxes, logs and containers: never what a living task needs. */
+
+import { existsSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { AgentDaemon } from "../../../../src/scheduler/mesos/agent/agent-daemon.ts";
+import type { AgentOptions } from "../../../../src/scheduler/mesos/agent/agent-options.ts";
 import { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
 import { openContainerizers } from "../../../../src/scheduler/mesos/agent/containerizers.ts";
 import { watchDisk } from "../../../../src/scheduler/mesos/agent/disk-watch.ts";
@@ -8,7 +12,10 @@ import { collectGarbage } from "../../../../src/scheduler/mesos/agent/garbage.ts
 import { runAgent } from "../../../../src/scheduler/mesos/agent/run-agent.ts";
 import { takeBackPorts } from "../../../../src/scheduler/mesos/agent/stolen-ports.ts";
 import { releaseLogs } from "../../../../src/scheduler/mesos/agent/task-logs.ts";
+import { parseAttributes, withoutDocker } from "../../../../src/scheduler/mesos/protocol/attributes.ts";
+import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { inNewFolders } from "../../../support/run-playbook.ts";
+import { freePorts } from "../../../support/zookeeper.ts";
 import { Desk } from "./desk.ts";
 
 vi.mock("../../../../src/scheduler/mesos/agent/agent-daemon.ts");
@@ -21,26 +28,29 @@ vi.mock("../../../../src/scheduler/mesos/agent/task-logs.ts");
 let workDir = "";
 inNewFolders((made) => {
   workDir = made;
+  vi.clearAllMocks();
 });
 
 /** With two instances of web, one that has ended, and one of db. */
-async function start() {
+async function start(more: Partial<AgentOptions> = {}) {
   const desk = new Desk();
   desk.link();
   for (const id of ["web.1", "web.2", "web.3", "db.1"]) desk.launch(id, "x", { name: id.slice(0, -2) });
   desk.ended("web.3", { exitCode: 0 });
   const removeOrphans = vi.fn<ReturnType<typeof openContainerizers>["removeOrphans"]>();
   vi.mocked(openContainerizers).mockReturnValue({ containerizers: {}, removeOrphans });
-  vi.mocked(watchDisk, { partial: true }).mockReturnValue({ stop: vi.fn() });
+  const watch = { stop: vi.fn() };
+  vi.mocked(watchDisk, { partial: true }).mockReturnValue(watch);
   Object.defineProperty(AgentDaemon.prototype, "state", { value: desk.state, configurable: true });
   const log = vi.fn();
   const [ip, leaders] = ["127.0.0.1", { watch: vi.fn() }];
-  const agent = await runAgent({ workDir, ip, bindIp: ip, hostname: "s1", port: 0, leaders, log });
+  const agent = await runAgent({ workDir, ip, bindIp: ip, hostname: "s1", port: 0, leaders, log, ...more });
   onTestFinished(() => agent.stop());
   const [task] = desk.state.tasks.values();
   const shared = vi.mocked(openContainerizers).mock.lastCall?.[1];
   if (task === undefined || shared === undefined) throw new Error("the agent did not start");
-  return { desk, task, shared, log, isKnown: removeOrphans.mock.lastCall?.[0] };
+  const [isKnown, stopping] = removeOrphans.mock.lastCall ?? [];
+  return { agent, desk, task, shared, log, watch, isKnown, stopping };
 }
 
 test("only the sandbox and the logs of a task that has ended may go", async () => {
@@ -72,5 +82,90 @@ test("why a task was ended for a port is logged, and told once with its end", as
   expect([shared.whyEnded(task.containerId), shared.whyEnded(task.containerId)]).toEqual([
     "it took 80",
     undefined,
+  ]);
+});
+
+const resources = "cpus:2;mem:64;disk:100;ports:[1-2]";
+
+test.each([
+  [["mesos"], [withoutDocker]],
+  [["docker"], []],
+] as const)(
+  "an agent with the containerizers %j tells masters its port, and %j",
+  async (containerizers, attributes) => {
+    const { agent, log } = await start({ containerizers, resources });
+    expect(vi.mocked(AgentDaemon).mock.lastCall?.[0].info).toMatchObject({ port: agent.port, attributes });
+    expect(AgentDaemon.prototype.start).toHaveBeenCalledExactlyOnceWith({ frameworks: [], tasks: [] });
+    expect(log.mock.calls).toEqual([
+      [`agent listening on 127.0.0.1:${agent.port}, offering ${parseResources(resources)}`],
+    ]);
+    expect(takeBackPorts).not.toHaveBeenCalled();
+  },
+);
+
+test("its own port is taken back from its tasks before it listens there", async () => {
+  const [port = 0] = await freePorts(1);
+  await start({ port });
+  expect(takeBackPorts).toHaveBeenCalledExactlyOnceWith([port], [], expect.any(Function));
+});
+
+test("it serves longer paths as libprocess does, its console by its id, and nothing after its stop", async () => {
+  const { agent, watch, stopping } = await start();
+  const statusOf = (path: string) =>
+    fetch(`${agent.url}${path}`).then(
+      ({ status }) => status,
+      () => "closed",
+    );
+  expect([await statusOf("/health/x"), await statusOf("/ui/mesos/agents/A/state")]).toEqual([200, 200]);
+  await agent.stop();
+  expect([await statusOf("/health"), stopping?.aborted]).toEqual(["closed", true]);
+  for (const stop of [watch.stop, AgentDaemon.prototype.stop]) expect(stop).toHaveBeenCalledOnce();
+});
+
+test("it makes its work_dir, and does not start where it may not write", async () => {
+  await start({ workDir: join(workDir, "new") });
+  expect(existsSync(join(workDir, "new"))).toBe(true);
+  const check = vi.spyOn(Checkpoint.prototype, "checkWritable").mockImplementation(() => {
+    throw new Error("read-only");
+  });
+  onTestFinished(() => check.mockRestore());
+  await expect(start()).rejects.toThrow("read-only");
+});
+
+test.each([
+  [resources.replace("2", "3"), ""],
+  [resources, "rack:a"],
+])(
+  "with %s and the attributes %j it keeps its id only where its policy allows, and notes the change",
+  async (now, attributes) => {
+    const checkpoint = new Checkpoint(workDir);
+    const before = { resources: parseResources(resources).toWire(), attributes: [] };
+    checkpoint.keepIdentity({ ...before, agentId: "A" });
+    const change = { resources: now, attributes };
+    await expect(start({ ...change, reconfigurationPolicy: "equal" })).rejects.toThrow(
+      new RegExp(`attributes none, now it has .* and ${attributes === "" ? "none" : "rack"}`),
+    );
+    await start(change);
+    expect(checkpoint.recover(before, expect.fail).identity).toEqual({
+      agentId: "A",
+      resources: parseResources(now).toWire(),
+      attributes: parseAttributes(attributes),
+    });
+  },
+);
+
+test("without a master its console says that none leads", async () => {
+  const { agent } = await start();
+  expect((await fetch(`${agent.url}/ui/mesos/state`)).status).toBe(503);
+});
+
+test("tasks are limited by cgroups only where that is asked for", async () => {
+  for (const controller of ["cpu", "memory"]) mkdirSync(join(workDir, controller));
+  const limited = await start({ cgroups: { hierarchy: workDir, root: "mesos", cfsQuota: false } });
+  const free = await start();
+  expect([limited.shared.cgroups !== undefined, free.shared.cgroups, free.log.mock.calls.length]).toEqual([
+    true,
+    undefined,
+    1,
   ]);
 });

@@ -81,3 +81,67 @@ test("an agent that was given up waits for no acknowledgement of what has ended"
     "relink",
   ]);
 });
+
+test("nothing more is done for a task that has ended", () => {
+  desk.ended("t", { exitCode: 0 });
+  expect([desk.started("t"), desk.ended("t", { exitCode: 1 }), evict(), desk.kill("t")]).toEqual([
+    [],
+    [],
+    [],
+    [],
+  ]);
+});
+
+test("a start that is told again changes nothing, be the task running or being killed", () => {
+  desk.started("t");
+  expect(desk.started("t")).toEqual([]);
+  desk.kill("t");
+  expect(desk.started("t")).toEqual([]);
+});
+
+test("a task that fails its check is told with the cause, and is still unhealthy when it is killed for that", () => {
+  desk.started("t");
+  const verdict = { is: "health", ...desk.container("t"), healthy: false } as const;
+  desk.happen({ ...verdict, killAsUnhealthy: false, cause: "answered 500" });
+  const statuses = desk.state.tasks.get(desk.container("t").key)?.statuses;
+  expect(statuses).toMatchObject([
+    { state: "TASK_STARTING" },
+    { state: "TASK_RUNNING", healthy: false, message: "answered 500" },
+  ]);
+  desk.happen({ ...verdict, killAsUnhealthy: true });
+  desk.ended("t", { signal: "Terminated" });
+  expect(lastUpdate()).toMatchObject({ state: "TASK_KILLED", healthy: false });
+});
+
+test.each([
+  [{ exitCode: 0 }, undefined, 0],
+  [{ exitCode: 1 }, "REASON_COMMAND_EXECUTOR_FAILED", 0],
+  [{ problem: "no", reason: "REASON_CONTAINER_LAUNCH_FAILED" }, "REASON_CONTAINER_LAUNCH_FAILED", 1],
+])("the end %j has the reason %s, and counts as %d failed launches", (ending, reason, failures) => {
+  desk.ended("t", ending);
+  expect([lastUpdate()?.reason, desk.state.tally.launchFailures]).toEqual([reason, failures]);
+});
+
+test("to a new master news are repeated after the first interval again", () => {
+  desk.started("t");
+  desk.link("s2");
+  desk.monotonic += 10_000;
+  expect(desk.happen({ is: "tick" })).toMatchObject([{ do: "send", session: "s2" }]);
+});
+
+test("an image of the Mesos containerizer is run by Docker", () => {
+  const container = { type: "MESOS", mesos: { image: { docker: { name: "img" } } } } as const;
+  expect(desk.lineUp("u", "x", { container })).toMatchObject([
+    {
+      do: "line-up",
+      task: { kind: "docker", info: { container: { type: "DOCKER", docker: { image: "img" } } } },
+    },
+  ]);
+});
+
+test("an agent that was given up takes tasks again once it has begun anew", () => {
+  desk.ended("t", { exitCode: 0 });
+  desk.command({ type: "SHUTDOWN", message: "gone" });
+  desk.link("s2");
+  expect(desk.lineUp("u").map((action) => action.do)).toEqual(["keep-framework", "line-up"]);
+});
