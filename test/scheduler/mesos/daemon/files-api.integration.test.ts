@@ -1,17 +1,21 @@
 import { execFileSync } from "node:child_process";
 import {
+  chmodSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readlinkSync,
   rmSync,
+  statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { createServer, type HttpServer } from "../../../../src/scheduler/http/http-server.ts";
+import { groupName, userName } from "../../../../src/scheduler/mesos/daemon/account-names.ts";
 import { filesRoutes } from "../../../../src/scheduler/mesos/daemon/files-api.ts";
 
 let base = "";
@@ -25,7 +29,9 @@ beforeEach(async () => {
   writeFileSync(join(base, "sandbox/app-1/logs/today"), "logged");
   writeFileSync(join(base, "host/secret"), "secret");
   server = createServer({
-    routes: filesRoutes((path) => (path === "/box" ? join(base, "sandbox") : undefined)),
+    routes: filesRoutes(
+      (path) => ({ "/box": join(base, "sandbox"), "/log": join(base, "sandbox/stdout") })[path],
+    ),
   });
   url = `http://127.0.0.1:${(await server.listen(0, "127.0.0.1")).port}/files`;
 });
@@ -118,4 +124,60 @@ test("a crowd that looks into a crowded folder is served one after another", asy
   expect(most).toBeGreaterThan(0);
   // Each holds the folder, and once more while it reads the names.
   expect(most).toBeLessThanOrEqual(4);
+});
+
+test.each([
+  ["", { offset: 4, data: "" }],
+  ["&offset=-1", { offset: 4, data: "" }],
+  ["&offset=1&length=2", { offset: 1, data: "ai" }],
+  ["&offset=1&length=0", { offset: 1, data: "" }],
+  ["&offset=1&length=-1", { offset: 1, data: "aid" }],
+  ["&offset=9", { offset: 9, data: "" }],
+])("a file that is attached by itself, read with %j, gives %j", async (query, wanted) => {
+  expect(await (await fetch(`${url}/read?path=/log${query}`)).json()).toEqual(wanted);
+});
+
+test("one read gives 64 KiB at most", async () => {
+  writeFileSync(join(base, "sandbox/stdout"), "x".repeat(70_000));
+  const answer = await fetch(`${url}/read?path=/log&offset=0&length=70000`);
+  expect(((await answer.json()) as { data: string }).data.length).toBe(65_536);
+});
+
+test.each([
+  ["read", 400, "Expecting 'path=value'"],
+  ["read?path=", 400, "Expecting 'path=value'"],
+  ["read?path=/box/a%00", 400, "Expecting 'path=value'"],
+  ["read?path=/box/app-1", 400, "Cannot read a directory"],
+  ["download?path=/box", 400, "Cannot download a directory"],
+  ["read?path=/box/none", 404, "Failed to find"],
+  ["read?path=/log/below", 404, "Failed to find"],
+  ["read?path=/box/app-1/../stdout", 404, "Failed to find"],
+  ["read?path=elsewhere", 404, "Failed to find"],
+])("%s is answered %d", async (question, status, words) => {
+  const answer = await fetch(`${url}/${question}`);
+  expect([answer.status, await answer.text()]).toEqual([status, expect.stringContaining(words)]);
+});
+
+test("an entry is told as ls tells it, with its time in whole seconds", async () => {
+  const file = join(base, "sandbox/app-1/logs/today");
+  chmodSync(file, 0o741);
+  utimesSync(file, 1_000.5, 1_000.5);
+  const { uid, gid } = statSync(file);
+  expect(await entriesOf("/box/app-1/logs")).toEqual([
+    {
+      path: "/box/app-1/logs/today",
+      nlink: 1,
+      size: 6,
+      mtime: 1_000,
+      mode: "-rwxr----x",
+      uid: userName(uid),
+      gid: groupName(gid),
+    },
+  ]);
+});
+
+test("an empty file is downloaded as well", async () => {
+  writeFileSync(join(base, "sandbox/stdout"), "");
+  const answer = await ask("download", "/log");
+  expect([answer.status, await answer.text()]).toEqual([200, ""]);
 });

@@ -1,11 +1,13 @@
 import { execFileSync } from "node:child_process";
 import {
+  chmodSync,
   existsSync,
   lchownSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
@@ -34,8 +36,8 @@ test("a large log is put aside, a small one is gone on with", () => {
 });
 
 test("a log that cannot be written is complained of once", () => {
-  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  mkdirSync(join(folder, "shut.INFO"));
+  const write = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
+  mkdirSync(join(folder, "shut.INFO"), { recursive: true });
   const { log } = openLog("shut", folder);
   for (const line of ["one", "two"]) log(line);
   expect(write.mock.calls.filter(([text]) => String(text).includes("cannot be written"))).toHaveLength(1);
@@ -74,4 +76,39 @@ test("a folder that is gone from a read-only /var/log keeps no daemon from start
   });
   expect(openLog("master", join(folder, "gone")).path).toBeUndefined();
   expect(write).toHaveBeenCalledWith(expect.stringContaining("there is no log file"));
+});
+
+const newFolder = (): string => mkdtempSync(join(folder, "log-"));
+
+test("a line goes to stderr too, and into a file that all may read unless somebody has closed it", () => {
+  const write = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
+  const path = join(newFolder(), "d.INFO");
+  writeFileSync(path, "");
+  const { log } = openLog("d", join(path, ".."));
+  const modes = ["first", "second"].map((line) => {
+    chmodSync(path, 0o600);
+    log(line);
+    return statSync(path).mode & 0o777;
+  });
+  expect(modes).toEqual([0o644, 0o600]);
+  expect(write.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringContaining("first"),
+    expect.stringContaining("second"),
+  ]);
+});
+
+test("a log is put aside once it has more than 64 MB", () => {
+  vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const { log, path = "" } = openLog("d", newFolder());
+  writeFileSync(path, "");
+  truncateSync(path, 64 * 1024 * 1024);
+  const isAside = ["last", "first"].map((line) => {
+    log(line);
+    return existsSync(`${path}.1`);
+  });
+  expect([isAside, statSync(path).size < 100]).toEqual([[false, true], true]);
+});
+
+test("any other folder that cannot be made keeps a daemon from starting", () => {
+  expect(() => openLog("d", "/dev/null/log")).toThrow();
 });

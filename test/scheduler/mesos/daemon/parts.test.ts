@@ -1,10 +1,16 @@
 /** What master and agent share, piece by piece. */
-import { hostname, userInfo } from "node:os";
+import { hostname, networkInterfaces, userInfo } from "node:os";
 import { describe, expect, test, vi } from "vitest";
 import { findAccount, groupName, userName } from "../../../../src/scheduler/mesos/daemon/account-names.ts";
 import { addressesOf, fixedMasterInfo } from "../../../../src/scheduler/mesos/daemon/addresses.ts";
 import { BufferedStream } from "../../../../src/scheduler/mesos/daemon/buffered-stream.ts";
+import { soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
 import { masterHostPort } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
+
+vi.mock("node:os", async (real) => {
+  const os = await real<typeof import("node:os")>();
+  return { ...os, networkInterfaces: vi.fn(os.networkInterfaces) };
+});
 
 describe("a stream that may not be open yet", () => {
   function opened(room = Number.POSITIVE_INFINITY) {
@@ -89,4 +95,27 @@ test("accounts are known as the system knows them, and strangers by their number
   const { username: name, uid, gid, homedir: home } = userInfo();
   expect([findAccount(name), findAccount("no such user")]).toEqual([{ name, uid, gid, home }, undefined]);
   expect([userName(0), groupName(0), userName(1_234_567)]).toEqual(["root", "root", "1234567"]);
+});
+
+const loopback = { family: "IPv4", internal: true, address: "127.0.0.1" };
+const six = { family: "IPv6", internal: false, address: "fd00::5" };
+test.each([
+  [[loopback, six, { family: "IPv4", internal: false, address: "10.0.0.5" }], "10.0.0.5"],
+  [[loopback, six], "127.0.0.1"],
+])("a daemon that listens on all of %j is dialled at %s", (all, ip) => {
+  vi.mocked(networkInterfaces).mockReturnValueOnce({ all } as never);
+  expect(addressesOf({} as Parameters<typeof addressesOf>[0]).ip).toBe(ip);
+});
+
+test("a master may have the highest port there is", () => {
+  expect(fixedMasterInfo("m:65535").port).toBe(65_535);
+  expect(() => fixedMasterInfo("m:65536")).toThrow("is no address of a master");
+});
+
+test("a master that stands alone is told that it is the leader, and then that it is elected", async () => {
+  const [own, told] = [fixedMasterInfo("m"), vi.fn()];
+  soleMaster.stand(own, { leaderChanged: told, elected: () => told("elected"), deposed: told });
+  expect(told).not.toHaveBeenCalled();
+  await Promise.resolve();
+  expect(told.mock.calls).toEqual([[own], ["elected"]]);
 });
