@@ -1,5 +1,6 @@
 /** What the kernel is told of a task's limits, in plain folders. With real ones: cgroups.integration.test.ts. */
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -10,8 +11,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { type Cgroups, openCgroups } from "../../../../src/scheduler/mesos/agent/cgroups.ts";
+
+vi.mock("node:fs", async (real) => {
+  const fs = await real<typeof import("node:fs")>();
+  return { ...fs, writeFileSync: vi.fn(fs.writeFileSync) };
+});
 
 let hierarchy = "";
 let said: string[] = [];
@@ -120,4 +126,71 @@ test.each(["cpu", "memory", "pids"])(
 test("without cgroups at all tasks run without limits, which is said", () => {
   expect(open()).toBeUndefined();
   expect(said).toEqual([expect.stringContaining("is not there")]);
+});
+
+test("cgroups v2 are told to hand their controllers down, and nothing stays of the trial", () => {
+  opened("v2");
+  const handedDown = vi
+    .mocked(writeFileSync)
+    .mock.calls.filter(
+      ([path]) => String(path).startsWith(hierarchy) && String(path).endsWith("subtree_control"),
+    );
+  expect(handedDown.map(([path, text]) => `${String(path).slice(hierarchy.length)} ${text}`)).toEqual([
+    "/cgroup.subtree_control +cpu +memory",
+    "/mesos/cgroup.subtree_control +cpu +memory",
+    "/cgroup.subtree_control +pids",
+    "/mesos/cgroup.subtree_control +pids",
+  ]);
+  expect(existsSync(join(hierarchy, "mesos/try"))).toBe(false);
+});
+
+test("where no cgroup of v2 can be made, tasks run without limits", () => {
+  writeFileSync(join(hierarchy, "cgroup.controllers"), "");
+  mkdirSync(join(hierarchy, "mesos"));
+  symlinkSync("/proc/self/none", join(hierarchy, "mesos/try"));
+  expect(open()).toBeUndefined();
+});
+
+test("shares are whole numbers, and never more than was asked for", () => {
+  opened("v1").enter("c1", 7, { cpus: 0.1, memMb: 64 });
+  expect(written("c1")["cpu/cpu.shares"]).toBe("102");
+});
+
+/** With two processes that escaped. A plain folder cannot be removed while it holds a file, as a cgroup while it has members. */
+function left() {
+  vi.useFakeTimers({ now: 0 });
+  const kill = vi.spyOn(process, "kill").mockReturnValue(true);
+  onTestFinished(() => {
+    kill.mockRestore();
+    vi.useRealTimers();
+  });
+  const cgroups = opened("v1");
+  const folder = join(hierarchy, "cpu/mesos/c1");
+  mkdirSync(folder);
+  writeFileSync(join(folder, "cgroup.procs"), "7\n8\n");
+  cgroups.leave("c1");
+  return { kill, folder };
+}
+
+test("who is still in the cgroup of an ended task is killed once, and it is removed when they are gone", () => {
+  const { kill, folder } = left();
+  vi.advanceTimersByTime(300);
+  rmSync(join(folder, "cgroup.procs"));
+  vi.advanceTimersByTime(100);
+  expect(kill.mock.calls).toEqual([
+    [7, "SIGKILL"],
+    [8, "SIGKILL"],
+  ]);
+  expect([existsSync(folder), vi.getTimerCount(), said]).toEqual([false, 0, []]);
+});
+
+test("one that never empties is given up after two seconds, which is said", () => {
+  const { folder } = left();
+  vi.advanceTimersByTime(1_999);
+  expect(said).toEqual([]);
+  vi.advanceTimersByTime(1);
+  expect([said, vi.getTimerCount()]).toEqual([
+    [expect.stringContaining(`${folder} could not be removed`)],
+    0,
+  ]);
 });

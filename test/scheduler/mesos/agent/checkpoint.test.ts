@@ -1,14 +1,40 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  accessSync,
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import { Checkpoint, type Recovered } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 import fc from "../../../support/property.ts";
 
+vi.mock("node:fs", async (real) => {
+  const fs = await real<typeof import("node:fs")>();
+  return {
+    ...fs,
+    accessSync: vi.fn(fs.accessSync),
+    closeSync: vi.fn(fs.closeSync),
+    fsyncSync: vi.fn(fs.fsyncSync),
+    openSync: vi.fn(fs.openSync),
+    rmSync: vi.fn(fs.rmSync),
+  };
+});
+
 let workDir = "";
 beforeEach(() => {
+  vi.resetAllMocks();
   workDir = mkdtempSync(join(tmpdir(), "checkpoint-"));
 });
 afterEach(() => rmSync(workDir, { recursive: true, force: true }));
@@ -132,4 +158,85 @@ test("what a later version has written is left alone; what an earlier one has is
     "written by a later version of provision (format 2, and this one reads up to 1)",
   );
   expect(readFileSync(file, "utf8")).toBe(later);
+});
+
+const failing = (code: string) => (): never => {
+  throw Object.assign(new Error(code), { code });
+};
+
+test.each([
+  ["EROFS", "its file system is read-only", "dmesg"],
+  ["EACCES", "the agent may not write there", "give the folder to the agent's user"],
+])("a work_dir that answers %s is refused: %s", (code, state, fix) => {
+  vi.mocked(accessSync).mockImplementationOnce(failing(code));
+  const check = () => new Checkpoint(workDir).checkWritable();
+  expect(check).toThrow(
+    expect.objectContaining({ message: expect.stringContaining(state), fix: expect.stringContaining(fix) }),
+  );
+  expect(check).not.toThrow();
+});
+
+test("on a full disk held room is given up until the write succeeds; no other failure takes from it", () => {
+  const checkpoint = new Checkpoint(workDir);
+  const keep = () => checkpoint.keepTask(taskOf("F", "one"));
+  vi.mocked(openSync).mockImplementationOnce(failing("ENOSPC"));
+  expect(keep).toThrow("ENOSPC");
+  rmSync(inMeta(), { recursive: true });
+  checkpoint.takeRoom();
+  vi.mocked(openSync).mockImplementationOnce(failing("EIO"));
+  expect(keep).toThrow("EIO");
+  vi.mocked(openSync).mockImplementationOnce(failing("ENOSPC")).mockImplementationOnce(failing("EDQUOT"));
+  keep();
+  expect([statSync(inMeta("room")).size, recover().tasks.length]).toEqual([1024 * 1024, 1]);
+});
+
+test("only the agent's id is waited for until it is on the disk itself, and no file stays open", () => {
+  const checkpoint = new Checkpoint(workDir);
+  checkpoint.keepTask(taskOf("F", "one"));
+  expect(fsyncSync).not.toHaveBeenCalled();
+  checkpoint.keepIdentity({ ...present, agentId: "A" });
+  expect(fsyncSync).toHaveBeenCalledOnce();
+  expect(closeSync).toHaveBeenCalledTimes(2);
+});
+
+test("a task's logs are forgotten with it, and to forget twice does no harm", () => {
+  const checkpoint = new Checkpoint(workDir);
+  const task = taskOf("F", "one");
+  checkpoint.keepTask(task);
+  place(join(checkpoint.runFolder("c"), "stdout"), "said");
+  for (const _ of [1, 2]) {
+    checkpoint.forgetTask(task);
+    checkpoint.forgetFramework("F");
+  }
+  expect(existsSync(checkpoint.runFolder("c"))).toBe(false);
+});
+
+test("a log that is locked for ever is left; any other failure to remove it is told", () => {
+  const forgetting = (code: string) => () => {
+    vi.mocked(rmSync).mockReturnValueOnce().mockImplementationOnce(failing(code));
+    new Checkpoint(workDir).forgetTask(taskOf("F", "one"));
+  };
+  expect(forgetting("EPERM")).not.toThrow();
+  expect(forgetting("EIO")).toThrow("EIO");
+});
+
+test("an id that only a task still knew outlives that task, and its framework is taken to wait for restarts", () => {
+  const checkpoint = new Checkpoint(workDir);
+  checkpoint.keepTask(taskOf("F", "one"));
+  expect(recover().frameworks).toMatchObject([{ checkpoint: true }]);
+  checkpoint.forgetFramework("F");
+  expect(recover().identity).toMatchObject({ agentId: "A" });
+});
+
+test("a damaged file takes the place of a folder that was put aside before", () => {
+  place(inMeta("agent.json.damaged", "file"), "");
+  place(inMeta("agent.json"), "{");
+  new Checkpoint(workDir).recover(present, () => undefined);
+  expect(readFileSync(inMeta("agent.json.damaged"), "utf8")).toBe("{");
+});
+
+test("a start writes nothing where all is as it should be", () => {
+  new Checkpoint(workDir).keepIdentity({ ...present, agentId: "A" });
+  recover();
+  expect(fsyncSync).toHaveBeenCalledOnce();
 });

@@ -1,6 +1,11 @@
 /** The course of a container and the questions to Docker, with the processes played: each turn that a race can take. */
+
+import { spawn } from "node:child_process";
+import { EventEmitter } from "node:events";
+import type { FileHandle } from "node:fs/promises";
 import { setImmediate as turn } from "node:timers/promises";
 import { beforeEach, describe, expect, test, vi } from "vitest";
+import { pause } from "../../../../src/base/timers.ts";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import { containerName } from "../../../../src/scheduler/mesos/agent/docker-command.ts";
 import {
@@ -13,6 +18,9 @@ import { pastShell } from "../../../../src/scheduler/mesos/agent/past-shell.ts";
 import { type ContainerWays, RunContainers } from "../../../../src/scheduler/mesos/agent/run-container.ts";
 import { askTool, runTool } from "../../../../src/scheduler/mesos/agent/run-tool.ts";
 import { exitOf, supervise, waitUntilGone } from "../../../../src/scheduler/mesos/agent/supervisor.ts";
+import { logsWritten, openTaskLogs } from "../../../../src/scheduler/mesos/agent/task-logs.ts";
+
+vi.mock("node:child_process", async (real) => ({ ...(await real<object>()), spawn: vi.fn() }));
 
 vi.mock("../../../../src/scheduler/mesos/agent/supervisor.ts");
 vi.mock("../../../../src/scheduler/mesos/agent/task-logs.ts");
@@ -23,7 +31,7 @@ vi.mock("../../../../src/scheduler/mesos/agent/run-tool.ts", async (real) => ({
 }));
 vi.mock("../../../../src/base/timers.ts", async (real) => ({
   ...(await real<object>()),
-  pause: async () => undefined,
+  pause: vi.fn(async () => undefined),
 }));
 beforeEach(() => vi.resetAllMocks());
 
@@ -117,6 +125,56 @@ describe("a container", () => {
     expect((await toEnd()).at(-1)).toBe("stop");
   });
 
+  test("that is stopped while its supervisor is made is never let go", async () => {
+    const { containers, start, toEnd } = course();
+    const made = vi.mocked(supervise).getMockImplementation();
+    vi.mocked(supervise).mockImplementation((command) => {
+      containers.stop(taskWith(), false, 0);
+      return made?.(command) ?? Promise.reject(new Error("no supervisor"));
+    });
+    start();
+    expect(await toEnd()).toMatchObject(["cancel", "tidy", { problem: "Killed before it was started" }]);
+  });
+
+  test("waits while four others start, and has no process if it is stopped meanwhile", async () => {
+    const running = Promise.withResolvers<object>();
+    const { containers, observer } = course({ awaitStart: () => running.promise });
+    for (const containerId of "abcdef")
+      containers.start(taskWith({ containerId }), { user: "u", name: "f" }, observer);
+    await turn();
+    expect(supervise).toHaveBeenCalledTimes(4);
+    containers.stop(taskWith({ containerId: "e" }), false, 0);
+    running.resolve({});
+    await turn();
+    expect(supervise).toHaveBeenCalledTimes(5);
+  });
+
+  test("is neither prepared nor watched any longer once the agent stops", async () => {
+    const signals: AbortSignal[] = [];
+    const { containers, start } = course({
+      prepare: async ({ signal }: { signal: AbortSignal }) => signals.push(signal),
+      awaitStart: async (_: unknown, signal: AbortSignal) => signals.push(signal),
+    });
+    start();
+    await turn();
+    containers.close();
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
+  });
+
+  test("has ended only when its logs are written, and is never said to start after that", async () => {
+    const written = Promise.withResolvers<void>();
+    vi.mocked(logsWritten).mockReturnValue(written.promise);
+    const running = Promise.withResolvers<object>();
+    const awaitStart = vi.fn((_: unknown, _signal: AbortSignal) => running.promise);
+    const { start, toEnd } = course({ awaitStart });
+    start();
+    expect((await toEnd({ exitCode: 0 })).at(-1)).toBe("tidy");
+    expect(awaitStart.mock.lastCall?.[1].aborted).toBe(true);
+    written.resolve();
+    running.resolve({});
+    expect(await toEnd()).toEqual(["spawned", "confine", "go", "tidy", { exitCode: 0 }]);
+  });
+
   test("is left to the next agent once this one has stopped", async () => {
     const explain = vi.fn();
     const { containers, start, toEnd } = course({ explain });
@@ -153,14 +211,15 @@ describe("the Docker engine", () => {
     ["ip=172.17.0.2", "172.17.0.2"],
     ["ip= ", "10.0.0.1"],
   ])("is asked until the container runs, which with %j is at %s", async (ips, ip_address) => {
-    const before = [refuses("down"), refuses("down"), refuses("No such container"), says("running=false")];
+    const before = [refuses("down"), refuses("still"), refuses("No such container"), says("running=false")];
     answering(askTool, ...before, says(`running=true pid=7 ${ips}`));
     expect(await awaitContainer(taskWith(), engine, signal)).toEqual({
       container_id: { value: "c" },
       network_infos: [{ ip_addresses: [{ protocol: "IPv4", ip_address }] }],
       executor_pid: 7,
     });
-    expect(log).toHaveBeenCalledTimes(1);
+    expect(log.mock.calls).toEqual([["the Docker engine does not answer, asking again: down"]]);
+    expect(vi.mocked(pause).mock.calls.map(([ms]) => ms)).toEqual([1_000, 1_000, 200, 200]);
   });
 
   test("tells what is left of a container that has ended, or that nothing is", async () => {
@@ -176,7 +235,67 @@ describe("the Docker engine", () => {
     const [, listing, removal, ...rest] = vi.mocked(runTool).mock.calls.map(([, words]) => words.join(" "));
     expect([removal, rest.length]).toEqual([`rm -f -v ${containerName("lost")}`, 1]);
     expect(listing).toMatch(/^ps -a .*--filter label=\S+=me /);
+    expect([vi.mocked(pause).mock.calls, log.mock.calls]).toEqual([
+      [[1_000, signal]],
+      [["removed containers of no known task: mesos-lost"]],
+    ]);
   });
+
+  /** All that is done for a container that runs at the first look, and has ended at the second. */
+  async function followed({ times = "", task = {}, logsCode = null as number | null, stopsAgent = false }) {
+    const done: string[] = [];
+    const stop = new AbortController();
+    const logs = Object.assign(new EventEmitter(), {
+      exitCode: logsCode,
+      kill: () => done.push("logs ended"),
+    });
+    const end = { [Symbol.asyncDispose]: async () => undefined } as FileHandle;
+    answering(askTool, says(`running=true ${times}`), says("running=false"));
+    vi.mocked(logsWritten).mockImplementation(async () => void done.push("written"));
+    vi.mocked(openTaskLogs).mockResolvedValue([end, end]);
+    vi.mocked(spawn).mockImplementation((_docker, words) => (done.push(words.join(" ")) && logs) as never);
+    vi.mocked(runTool).mockImplementation(async (_docker, words) => {
+      done.push(words.join(" "));
+      if (stopsAgent) stop.abort();
+      if (words[0] === "wait")
+        setImmediate(() => logs.listenerCount("exit") > 0 && done.push("last lines") && logs.emit("exit"));
+      return says("");
+    });
+    vi.mocked(pause).mockImplementation(async () => void done.push("pause"));
+    const around = { ...engine.around, runFolder: () => "/nowhere" };
+    await watchToEnd(taskWith(task), { ...engine, around }, stop.signal);
+    // A client that cannot be started must not end the agent.
+    logs.emit("error", new Error("no client"));
+    return done;
+  }
+  const watched = ["written", "logs -f --since 0 mesos-c", "wait mesos-c"];
+  const over = ["logs ended", "pause"];
+
+  test.each([
+    ["is followed to its last lines", {}, [...watched, "last lines", ...over]],
+    ["is left its grace", { task: { kill: { hard: false } } }, [...watched, "last lines", ...over]],
+    [
+      "is killed where that is due",
+      { task: { kill: { hard: true } } },
+      ["kill mesos-c", ...watched, "last lines", ...over],
+    ],
+    ["waits for no log that has ended", { logsCode: 0 }, [...watched, ...over]],
+    ["holds up no agent that stops", { stopsAgent: true }, [...watched, ...over]],
+  ])("a container that outlives its client %s", async (_what, scene, wanted) => {
+    expect(await followed(scene)).toEqual(wanted);
+  });
+
+  test.each([
+    ["1970-01-01T00:00:02Z", 3],
+    ["1970-01-01T00:00:04Z", 0],
+    ["0001-01-01T00:00:00Z", 0],
+  ])(
+    "the log of one that began at second 4 and last ended at %s goes on from second %d",
+    async (finished, since) => {
+      const times = `started=1970-01-01T00:00:04Z finished=${finished}`;
+      expect(await followed({ times })).toContain(`logs -f --since ${since} mesos-c`);
+    },
+  );
 });
 
 test("only variables that a shell would lose go past it, and never in the arguments", () => {

@@ -1,22 +1,28 @@
 /** What the agent makes of a disk that fills, by numbers in the test's hand. A real one is in full-disk.integration.test.ts. */
-import { statSync } from "node:fs";
+import { rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { HeldRoom } from "../../../../src/scheduler/held-room.ts";
+import { detectResources } from "../../../../src/scheduler/mesos/agent/agent-resources.ts";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import type { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
+import { chores } from "../../../../src/scheduler/mesos/agent/chores.ts";
 import {
   freeBytes,
   isFull,
   keepingReserve,
+  lookAtDisk,
   shortageOf,
 } from "../../../../src/scheduler/mesos/agent/disk-space.ts";
 import { watchDisk } from "../../../../src/scheduler/mesos/agent/disk-watch.ts";
 import { chooseEviction } from "../../../../src/scheduler/mesos/agent/eviction.ts";
+import { collectGarbage } from "../../../../src/scheduler/mesos/agent/garbage.ts";
+import { logsWritten } from "../../../../src/scheduler/mesos/agent/task-logs.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { inNewFolders } from "../../../support/run-playbook.ts";
 
-const { statfs } = vi.hoisted(() => ({ statfs: vi.fn() }));
+const { statfs, totalmem } = vi.hoisted(() => ({ statfs: vi.fn(), totalmem: vi.fn() }));
+vi.mock("node:os", async (original) => ({ ...(await original<object>()), totalmem }));
 vi.mock("node:fs/promises", async (original) => ({ ...(await original<object>()), statfs }));
 
 const mb = 1024 * 1024;
@@ -185,4 +191,130 @@ test.each<[string, number, Held[], number | undefined]>([
   }));
   const eviction = chooseEviction(holders, { of: "bytes", free: free * mb }, 64 * mb);
   expect(eviction && holders.findIndex(({ task }) => task === eviction.task)).toBe(chosen);
+});
+
+test("the blocks that only root may take are no part of a disk", async () => {
+  has(0, { blocks: 100, bfree: 30, bavail: 20, files: 10, ffree: 3 });
+  expect(await lookAtDisk("/")).toEqual({
+    size: { bytes: 180, files: 40_960 },
+    free: { bytes: 40, files: 12_288 },
+  });
+});
+
+test.each([
+  [{ bytes: 1, files: 2 }, "bytes"],
+  [{ bytes: 2, files: 1 }, "files"],
+])("a disk with %j free is short of %s first", (free, of) => {
+  expect(shortageOf({ size: free, free }, mb)).toEqual({ of, free: 1 });
+});
+
+test.each([
+  [8_192.5, 20_000.5, 7_168, 14_880],
+  [2_049, 10_241, 1_025, 5_121],
+  [2_047, 10_239, 1_023, 5_119],
+  [1_001, 3_001, 500, 1_500],
+])("a host with %d MB of memory and %d of disk offers %d and %d", async (memory, disk, ...offered) => {
+  totalmem.mockReturnValue(memory * mb);
+  has(0, { blocks: (disk * mb) / 2 });
+  const found = await detectResources("", "/");
+  expect([found.scalar("mem"), found.scalar("disk")]).toEqual(offered);
+});
+
+test.each([
+  [true, ["note", "sweep", "evict", "sweep"]],
+  [false, ["note", "sweep", "evict"]],
+])("on a full disk old sandboxes go before any task, and again where one went: %s", async (goes, wanted) => {
+  const course: string[] = [];
+  const log = vi.fn();
+  has(2.5 * mb);
+  const watch = watchDisk({
+    workDir: "/w",
+    reserveBytes: 3 * mb,
+    checkpoint: { takeRoom: vi.fn(), checkWritable: vi.fn() } as unknown as Checkpoint,
+    collect: async () => void course.push("sweep"),
+    evictor: { note: () => course.push("note"), evictOne: async () => course.push("evict") > 0 && goes },
+    log,
+  });
+  await pass(5_000);
+  expect(course).toEqual(wanted);
+  has(3.5 * mb);
+  await pass(5_000);
+  watch.stop();
+  expect(log.mock.calls.flat()).toEqual([
+    expect.stringContaining("2 MB are free"),
+    expect.stringContaining("again: 3 MB"),
+  ]);
+});
+
+const sweep = (log = expect.fail as (line: string) => void) =>
+  collectGarbage({
+    workDir: folder,
+    gcDelayMs: 1_000_000,
+    headroom: 0.1,
+    reserveBytes: 100,
+    inUse: () => new Set(),
+    log,
+  });
+
+test.each([
+  ["empty", { blocks: 100, bavail: 100 }, 900],
+  ["half full, and has just its reserve", { blocks: 100, bavail: 50, files: 100, ffree: 80 }, 400],
+  ["shorter of files than of blocks", { blocks: 100, bavail: 80, files: 100, ffree: 30 }, 200],
+  ["fuller than its headroom allows", { blocks: 1_000, bavail: 50 }, 0],
+  ["without its reserve", { blocks: 49, bavail: 49 }, 0],
+  ["of no known size", { bavail: 100 }, 900],
+])("of a gc_delay of 1000 s, on a disk that is %s (%j), sandboxes stay %d", async (_what, disk, seconds) => {
+  has(0, disk);
+  chores.sandboxSeconds = -1;
+  await sweep();
+  expect(chores.sandboxSeconds).toBeCloseTo(seconds);
+});
+
+test("a sweep that cannot see the disk says so, and does not throw", async () => {
+  statfs.mockRejectedValue(new Error("gone"));
+  const log = vi.fn();
+  await sweep(log);
+  expect(log.mock.calls).toEqual([["collecting old sandboxes: Error: gone"]]);
+});
+
+test.each<[string, number, Held[], string | undefined]>([
+  ["holds ten times what is left", 10, [[100, 0, 110]], "held 100 MB, .* room for 10 MB"],
+  ["holds a little less", 10, [[99.5, 0, 110]], undefined],
+  ["is told in whole megabytes", 0.5, [[100.5, 0, 101]], "held 100 MB, .* room for 0 MB"],
+  [
+    "took half together with one of a tenth of its size",
+    0,
+    [
+      [100, 0, 220],
+      [10, 0, 220],
+    ],
+    "held 100 MB",
+  ],
+  [
+    "came late, beside one that saw others take more",
+    0,
+    [
+      [100, 0, 100],
+      [50, 0, 1_000],
+    ],
+    undefined,
+  ],
+])("the eviction of a task that %s", (_what, free, all, why) => {
+  const task = { info: { resources: [] } } as unknown as AgentTask;
+  const holders = all.map(([held, , mostFree]) => ({ task, held: held * mb, mostFree: mostFree * mb }));
+  expect(chooseEviction(holders, { of: "bytes", free: free * mb }, 64 * mb)?.why).toEqual(
+    why && expect.stringMatching(why),
+  );
+});
+
+test.each([
+  [95, 100],
+  [5_000, 2_000],
+])("a log whose writer is done after %d ms is waited for %d", async (doneMs, waitedMs) => {
+  const pipe = join(folder, "stderr.pipe");
+  writeFileSync(pipe, "");
+  setTimeout(() => rmSync(pipe), doneMs);
+  const written = logsWritten(folder).then(Date.now);
+  await pass(5_000);
+  expect(await written).toBe(waitedMs);
 });

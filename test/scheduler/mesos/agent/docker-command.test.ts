@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import {
   type DockerRun,
   dockerRunArgv,
+  execWords,
   publishExposed,
   variablesAmong,
   variablesFile,
@@ -154,4 +155,47 @@ test("a network of the user's is joined by its name and publishes ports; a volum
 
 test("of a port that is exposed twice, TCP comes first", () => {
   expect(publishExposed([1, 2], ["53/udp", "53"]).map(({ protocol }) => protocol)).toEqual(["tcp", "udp"]);
+});
+
+test("a quota is the task's part of each period", () => {
+  expect(run({ cfsQuota: true })).toContain("--cpu-period 100000 --cpu-quota 50000");
+});
+
+test("a program without a shell keeps the image's entrypoint, and is executed as it is", () => {
+  const command = { shell: false, value: "prog", arguments: ["x"] };
+  expect(run({ command })).not.toContain("--entrypoint");
+  expect(run({ command: { ...command, shell: true } })).toContain("--entrypoint /bin/sh");
+  expect([execWords(command), execWords({ value: "prog" })]).toEqual([
+    ["prog", "x"],
+    ["/bin/sh", "-c", "prog"],
+  ]);
+});
+
+test.each([
+  ["HOST", false],
+  ["NONE", false],
+  ["BRIDGE", true],
+  ["USER", true],
+] as const)("on the network %s ports are published: %s", (network, are) => {
+  const container = { type: "DOCKER", docker: { image: "img", network } } as const;
+  expect(run({ container, extraPorts: [{ host_port: 1, container_port: 2 }] }).includes("-p 1:2")).toBe(are);
+});
+
+test("a network is chosen by a parameter among others, too", () => {
+  const parameters = [
+    { key: "dns", value: "x" },
+    { key: "net", value: "weave" },
+  ];
+  expect(run({ container: { type: "DOCKER", docker: { image: "img", parameters } } })).not.toContain(
+    "--net host",
+  );
+});
+
+test("a variable without a name is none, and one too long for a line goes into no file", () => {
+  const parameters = [{ key: "env", value: "=x" }];
+  expect(variablesAmong({ type: "DOCKER", docker: { image: "img", parameters } })).toEqual({});
+  expect([59_995, 59_996].map((length) => variablesFile({ PATH: "x".repeat(length) }) !== "")).toEqual([
+    true,
+    false,
+  ]);
 });

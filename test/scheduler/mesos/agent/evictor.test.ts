@@ -134,3 +134,19 @@ test("a du that tells nothing is never taken for empty sandboxes", async () => {
   duSays({});
   await expect(evictorAt(disk(1000)).evictOne()).rejects.toThrow("du: cannot read");
 });
+
+test("a task that begins before the first look is measured against the disk that the agent found", async () => {
+  const evictor = evictorAt(disk(410));
+  start("a");
+  duSays({ "/a": 200 * mb });
+  expect(await evictor.evictOne()).toBe(true);
+});
+
+test("files that others took while a task ran are not laid at its door", async () => {
+  const evictor = evictorAt(disk(1000));
+  start("a");
+  evictor.note(disk(1000, 1));
+  vi.mocked(lookAtDisk).mockResolvedValue(disk(1000, 1));
+  duSays({ "/a": 50_000 });
+  expect(await evictor.evictOne()).toBe(false);
+});

@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import {
   chmodSync,
   chownSync,
@@ -17,6 +18,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { chores } from "../../../../src/scheduler/mesos/agent/chores.ts";
+import { downloadAgent } from "../../../../src/scheduler/mesos/agent/download-proxy-and-trust.ts";
 import { type FetchOptions, fetchAll } from "../../../../src/scheduler/mesos/agent/fetcher.ts";
 import { because, whyNotRoot } from "../../../support/because.ts";
 
@@ -329,4 +331,27 @@ test("a relative path is one in the frameworks' home, and no scheme but three is
     frameworksHome: base,
   });
   expect(["a b", "c"].map((name) => readFileSync(join(sandbox, name), "utf8"))).toEqual(["home", "home"]);
+});
+
+test.each([
+  ["http://files.invalid/", { http_proxy: "http://proxy.invalid:1" }],
+  ["https://files.invalid/", { http_proxy: "http://proxy.invalid:1" }],
+  ["http://localhost/", {}],
+])("the way to %s knows the proxies %j, also on a host without authorities", async (url, proxies) => {
+  const env = { http_proxy: "http://proxy.invalid:1", SSL_CERT_FILE: join(base, "none") };
+  const agent = await downloadAgent(new URL(url), env);
+  const { proxyEnv } = (agent as unknown as { options: { proxyEnv: Record<string, string> } }).options;
+  expect({ http_proxy: proxyEnv["http_proxy"] }).toEqual(proxies);
+});
+
+test("an answer that is not the file is hung up on, however long it goes on", async () => {
+  const hungUp = Promise.withResolvers<unknown>();
+  await using server = createServer((_request, answer) => {
+    hungUp.resolve(once(answer, "close"));
+    answer.writeHead(500).write("and so on");
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const value = `http://127.0.0.1:${(server.address() as AddressInfo).port}/file`;
+  await expect(fetchInto([{ value }], { stallTimeoutMs: 3_600_000 })).rejects.toThrow("answered 500");
+  await hungUp.promise;
 });

@@ -6,6 +6,7 @@ import {
   readdirSync,
   readlinkSync,
   rmSync,
+  statSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
@@ -14,9 +15,10 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
+import { chores } from "../../../../src/scheduler/mesos/agent/chores.ts";
 import { collectGarbage } from "../../../../src/scheduler/mesos/agent/garbage.ts";
 import { latestLink, makeSandbox, sandboxPath } from "../../../../src/scheduler/mesos/agent/sandbox.ts";
-import { because } from "../../../support/because.ts";
+import { because, whyNotRoot } from "../../../support/because.ts";
 
 let workDir = "";
 const lines: string[] = [];
@@ -182,4 +184,45 @@ test.skipIf(because(whyNoLocks()))("an agent begins though a task has locked its
   } finally {
     execFileSync("chattr", ["-i", log]);
   }
+});
+
+test("a sweep counts the sandboxes of ended tasks that it keeps, and counts and names those that go", async () => {
+  const [one, other, used] = [sandbox("one"), sandbox("other"), sandbox("used")];
+  await collect(1e12, [used]);
+  const before = { ...chores };
+  await collect(atOnce, [other, used]);
+  expect([before.keptSandboxes, chores.removed - before.removed, lines]).toEqual([
+    2,
+    1,
+    [`removed the sandbox ${one}`],
+  ]);
+});
+
+test("one that cannot be removed is counted and named, too", async () => {
+  const path = sandbox("t");
+  const before = chores.notRemoved;
+  await collectWhile(() => {
+    rmSync(dirname(path), { recursive: true, force: true });
+    return [];
+  });
+  expect([chores.notRemoved - before, lines]).toEqual([
+    1,
+    [expect.stringContaining(`${path} could not be removed whole`)],
+  ]);
+});
+
+test("latest leads to the newest sandbox, whatever an agent that died in making one has left", () => {
+  symlinkSync("/nowhere", `${latestLink(sandbox("t", "first"))}.new`);
+  const second = sandbox("t", "second");
+  expect([readlinkSync(latestLink(second)), readdirSync(dirname(second)).sort()]).toEqual([
+    second,
+    ["first", "latest", "second"],
+  ]);
+});
+
+test.skipIf(because(whyNotRoot))("a sandbox belongs to its task's user, and is closed to others", () => {
+  const path = join(workDir, "runs/c");
+  makeSandbox(path, { uid: 33, gid: 44 });
+  const { uid, gid, mode } = statSync(path);
+  expect([uid, gid, mode & 0o007]).toEqual([33, 44, 0]);
 });

@@ -3,6 +3,7 @@ import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-stat
 import {
   type CheckCourse,
   checkHealth,
+  checkOf,
   isNews,
   judge,
   nextLookMs,
@@ -85,4 +86,23 @@ test.each([
   [[..."abcde"], true, 9_000, false, "ever new answers"],
 ])("after %j (counts: %s, at %i ms) a cause is told: %s, for %s", (told, counts, ageMs, expected) => {
   expect(isNews(told, "answered 404", counts, ageMs)).toBe(expected);
+});
+
+test("a cause is told from the fifth second on", () => {
+  expect([4_999, 5_000].map((ageMs) => isNews([], "refused", false, ageMs))).toEqual([false, true]);
+});
+
+const [own, later] = [{ tcp: { port: 1 } }, { tcp: { port: 2 }, grace_period_seconds: 7 }];
+test.each([
+  [undefined, undefined, own],
+  [{ isTrusted: true }, undefined, undefined],
+  [{ check: later, isTrusted: false }, undefined, { ...later, delay_seconds: 0 }],
+  [{ check: later, isTrusted: true }, true, { ...later, delay_seconds: 0 }],
+  [
+    { check: later, isTrusted: true },
+    undefined,
+    { ...later, delay_seconds: 0, grace_period_seconds: Number.POSITIVE_INFINITY },
+  ],
+])("after the change %j a task (healthy: %s) is checked by %j", (checkChange, healthy, check) => {
+  expect(checkOf({ info: { health_check: own }, checkChange, healthy } as AgentTask)).toEqual(check);
 });

@@ -227,3 +227,21 @@ describe("a check by command", () => {
     expect(await watch(command, { run })).toMatchObject({ faults, told });
   });
 });
+
+test("a path with its own slash gets no second one", async () => {
+  expect((await watch({ http: { port: 1, path: "/up" } }, {})).looks).toEqual(["HTTP 127.0.0.1 1/up"]);
+});
+
+test("a check that names nothing to look at passes", async () => {
+  expect((await watch({}, {})).told).toEqual([true]);
+});
+
+test("what a look finds after its task has ended is not told", async () => {
+  expect((await watch(tcp, { outside: [{ ...refused, takesMs: 1_000 }] })).verdicts).toEqual([]);
+});
+
+test("a command that gave its status late is not run again", async () => {
+  const run = vi.fn(() => new Promise<number>((resolve) => setTimeout(resolve, 2_000, 3)));
+  const { told } = await watch({ command: { value: "x" }, timeout_seconds: 1 }, { run, seconds: 2.5 });
+  expect([told, run.mock.calls.length]).toEqual([["exited with status 3"], 1]);
+});

@@ -38,3 +38,10 @@ test.each([
 ])("%s is refused", (_what, modules, name, state) => {
   expect(() => logLimitsOf(modules, name)).toThrow(state);
 });
+
+test("a log may be as small as 4KB, and no smaller", () => {
+  const bytesOf = (max_stdout_size: string) =>
+    logLimitsOf(modulesOf(logger, { max_stdout_size }), logger).stdout.maxBytes;
+  expect(bytesOf("4KB")).toBe(4_096);
+  expect(() => bytesOf("4095B")).toThrow("no size of 4KB or more");
+});

@@ -1,5 +1,10 @@
 /** How tasks are stopped, explained and measured. The host's processes and docker are played: no signal is sent. */
+
+import { spawn } from "node:child_process";
+import { EventEmitter } from "node:events";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import type { AgentDaemon } from "../../../../src/scheduler/mesos/agent/agent-daemon.ts";
+import { containersModel } from "../../../../src/scheduler/mesos/agent/agent-models.ts";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import type { Cgroups } from "../../../../src/scheduler/mesos/agent/cgroups.ts";
 import {
@@ -7,7 +12,11 @@ import {
   commandWays,
 } from "../../../../src/scheduler/mesos/agent/command-container.ts";
 import { dockerWays, stopContainer } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
+import { runCheck } from "../../../../src/scheduler/mesos/agent/run-check.ts";
 import { usageBySession, usageOfProcess } from "../../../../src/scheduler/mesos/agent/usage.ts";
+import { Desk } from "./desk.ts";
+
+vi.mock("node:child_process", async (real) => ({ ...(await real<object>()), spawn: vi.fn() }));
 
 const fresh = () => ({
   alive: new Set([7]),
@@ -34,6 +43,8 @@ vi.mock("../../../../src/scheduler/mesos/agent/process-table.ts", () => ({
   findOrphan: () => (host.alive.has(host.orphan?.pid ?? 0) ? host.orphan : undefined),
   signalGroup: (pid: number, signal: string) => host.done.push(`${signal} ${pid}`),
   killOrphans: ({ pid }: { pid: number }) => host.done.push(`orphans of ${pid}`),
+  killLeftBy: (pid: number) => host.done.push(`what ${pid} left`),
+  killMarked: (marks: Set<string>) => host.done.push([...marks].join()),
   readProc: (path: string) => host.files[path],
   allPids: () => Object.keys(host.stats),
   statFields: (pid: number) => host.stats[pid]?.split(" "),
@@ -162,6 +173,21 @@ describe("a Docker task", () => {
     expect(await ways.explain(taskWith(), { exitCode }, signal)).toEqual(ending);
   });
 
+  test.each([
+    [left("started=2026 code=9"), { exitCode: 9 }],
+    [gone, { problem: "The container is gone" }],
+  ])("whose client was not found again, of which the engine says %j", async (docker, ending) => {
+    host.docker = docker;
+    expect(await ways.salvage(taskWith(), signal)).toEqual(ending);
+  });
+
+  test("that could not be stopped is logged", async () => {
+    host.docker = gone;
+    ways.stop(taskWith(), false, 0);
+    await vi.runAllTimersAsync();
+    expect(host.done.at(-1)).toBe("docker stop of t: No such container");
+  });
+
   test("cannot steer the client that runs its checks", () => {
     vi.stubEnv("DOCKER_HOST", "unix:///ours");
     vi.stubEnv("DOCKER_CONFIG", undefined);
@@ -194,5 +220,90 @@ describe("what a task uses", () => {
     };
     expect(usageOfProcess(7, "/h")).toMatchObject({ mem_rss_bytes: 100, cpus_user_time_secs: 3 });
     expect(usageOfProcess(8, "/h")).toBeUndefined();
+  });
+});
+
+test("without cgroups the host is searched once for what the tasks left that ended together", () => {
+  const { tidy } = commandWays(around, undefined);
+  for (const together of [["a", "b"], ["c"]]) {
+    for (const containerId of together) tidy(taskWith({ containerId, process: undefined }));
+    vi.runAllTimers();
+  }
+  expect(host.done).toEqual([
+    "MESOS_CONTAINER_NAME=mesos-a,MESOS_CONTAINER_NAME=mesos-b",
+    "MESOS_CONTAINER_NAME=mesos-c",
+  ]);
+});
+
+test.each([
+  ["a command", undefined, false, 2048],
+  ["a command", undefined, true, 5],
+  ["a container", "DOCKER", false, 100],
+] as const)(
+  "%s (%s, with cgroups: %s) is shown to use %d bytes, as of now",
+  (_what, type, hasCgroups, mem_rss_bytes) => {
+    vi.setSystemTime(9_000);
+    const desk = new Desk();
+    desk.link();
+    desk.launch("t", "x", type && { container: { type, docker: { image: "i" } } });
+    desk.happen({ is: "process", ...desk.container("t"), process: { pid: 7, startTicks: "", bootId: "" } });
+    desk.happen({ is: "started", ...desk.container("t"), containerStatus: { executor_pid: 8 } });
+    host.stats = { 7: "S 1 7 7" };
+    host.files = {
+      "/proc/7/status": "RssAnon: 2 kB\n",
+      "/proc/8/cgroup": "4:cpu:/c\n3:memory:/c\n",
+      "/sys/fs/cgroup/memory/c/memory.stat": "rss 100\n",
+    };
+    const cgroups = hasCgroups ? ({ usage: () => ({ mem_rss_bytes: 5 }) } as unknown as Cgroups) : undefined;
+    expect(containersModel(desk as unknown as AgentDaemon, cgroups)).toMatchObject([
+      { statistics: { mem_rss_bytes, timestamp: 9 }, status: { executor_pid: 8 } },
+    ]);
+  },
+);
+
+describe("the command of a check", () => {
+  const noting = (word: string) => () => void host.done.push(word);
+  /** `course` is what becomes of its shell, before its second is over. */
+  async function checked(
+    course: (shell: EventEmitter) => unknown,
+    { hasPid = true, confine = noting("confined") } = {},
+  ) {
+    const stdin = Object.assign(new EventEmitter(), { end: noting("let go") });
+    const shell = Object.assign(new EventEmitter(), {
+      pid: hasPid ? 9 : undefined,
+      exitCode: null,
+      signalCode: null,
+      stdin,
+    });
+    vi.mocked(spawn)
+      .mockReset()
+      .mockReturnValue(shell as never);
+    const endRest = async () => noting("the rest")();
+    const command = { argv: ["x"], directory: "/", env: {}, account: undefined, confine, endRest };
+    const result = runCheck(command, { timeoutMs: 1_000, signal }).catch(String);
+    expect(spawn).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(999);
+    expect(vi.mocked(spawn).mock.lastCall?.[2]).toMatchObject({ detached: true });
+    course(shell);
+    await vi.advanceTimersByTimeAsync(1);
+    return [await result, ...host.done];
+  }
+  const ending = (exitCode: number | null, signalCode: string | null) => (shell: EventEmitter) =>
+    Object.assign(shell, { exitCode, signalCode }).emit("exit", exitCode, signalCode);
+
+  test.each([
+    ["ends by itself", ending(3, null), [3, "confined", "let go", "what 9 left"]],
+    ["is killed", ending(null, "SIGKILL"), [undefined, "confined", "let go", "what 9 left"]],
+    ["takes too long", () => undefined, [undefined, "confined", "let go", "SIGKILL 9", "the rest"]],
+  ])("that %s leaves nobody behind", async (_what, course, wanted) => {
+    expect(await checked(course)).toEqual(wanted);
+  });
+
+  test.each([
+    ["ENOENT", undefined],
+    ["EAGAIN", "Error: EAGAIN"],
+  ])("that cannot be started (%s) throws only where the host has nothing left", async (code, result) => {
+    const fail = (shell: EventEmitter) => shell.emit("error", Object.assign(new Error(code), { code }));
+    expect(await checked(fail, { hasPid: false })).toEqual([result]);
   });
 });

@@ -1,11 +1,23 @@
 /** What the agent asks of docker, tar and unzip, and makes of their answers: the tools are played. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
+import type { ContainerSurroundings } from "../../../../src/scheduler/mesos/agent/command-container.ts";
+import { dockerWays } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
 import {
   exposedPorts,
+  loginsIn,
   makeImageReady,
   workingDirectoryOf,
 } from "../../../../src/scheduler/mesos/agent/docker-image.ts";
@@ -15,6 +27,7 @@ import {
   type ToolOptions,
   type ToolResult,
 } from "../../../../src/scheduler/mesos/agent/run-tool.ts";
+import { usualLogLimits } from "../../../../src/scheduler/mesos/agent/task-logs.ts";
 import { unpack } from "../../../../src/scheduler/mesos/agent/unpack.ts";
 
 vi.mock("../../../../src/scheduler/mesos/agent/run-tool.ts", async (real) => ({
@@ -51,6 +64,18 @@ describe("unpacking", () => {
     const commands = answering({});
     await unpack(`a.${end}`, tool, true);
     expect(commands().join()).toBe(command);
+  });
+
+  test("an archive after the first is unpacked apart, and its files are brought over", async () => {
+    const commands = answering({});
+    await unpack("a.tar", tool, false);
+    expect(commands().map((line) => line.replace(/\.\/\.unpacking-[\w-]+/, "APART"))).toEqual([
+      "mkdir APART",
+      "tar -xf ./a.tar --no-overwrite-dir -C APART",
+      expect.stringMatching(/^find .* chmod u\+rwx /),
+      "cp -PRl --remove-destination APART/. .",
+      "rm -rf APART",
+    ]);
   });
 
   const trailing = "gzip: stdin: decompression OK, trailing garbage ignored\ntar: Child returned status 2\n";
@@ -162,4 +187,88 @@ test.each([
   const labels = value === undefined ? [] : [{ key: "provision.exposed-ports", value }];
   const ports = await exposedPorts({ labels: { labels } } as AgentTask["info"], { docker: "d", signal });
   expect(ports.map((port) => `${port.host_port}:${port.container_port}/${port.protocol}`)).toEqual(wanted);
+});
+
+test("logins are read from a config.json, and from the older .dockercfg", () => {
+  const logins = { registry: { auth: "secret" } };
+  expect([loginsIn({ auths: logins, credsStore: "x" }), loginsIn(logins)]).toEqual([logins, logins]);
+});
+
+describe("the preparation of a container", () => {
+  /** Each sandbox has a link named "link", as an archive may leave one. */
+  function engine() {
+    answering({}, { stdout: "json-file\n" });
+    vi.mocked(askTool).mockClear();
+    const base = mkdtempSync(join(root, "c"));
+    let directory = "";
+    const around = {
+      environment: () => ({ agentId: "A", endpoint: "h:1" }),
+      takeBackPorts: async () => symlinkSync("/etc", join(directory, "link")),
+      instancesBeside: () => 1,
+      runFolder: () => `${directory}.run`,
+      logLimits: usualLogLimits,
+    } as unknown as ContainerSurroundings;
+    const ways = dockerWays(around, {
+      docker: "d",
+      owner: "o",
+      cfsQuota: false,
+      pullTimeoutMs: 1,
+      removeDelayMs: 1,
+    });
+    const onPull = vi.fn();
+    let runs = 0;
+    const prepare = (container: object = {}, command: object = {}) => {
+      directory = join(base, String(++runs));
+      const info = {
+        task_id: { value: "t" },
+        resources: [],
+        command,
+        container: { docker: { image: "i" }, ...container },
+      };
+      const task = { kind: "docker", containerId: "c", directory, info } as unknown as AgentTask;
+      return ways.prepare({ task, framework: { name: "", user: "" }, signal, onPull });
+    };
+    return { prepare, onPull };
+  }
+
+  test("puts variables that would steer the client into a file that only the agent reads", async () => {
+    const { prepare } = engine();
+    const { runFolder, env } = await prepare(
+      {},
+      { environment: { variables: [{ name: "DOCKER_X", value: "secret" }] } },
+    );
+    const file = join(runFolder, "variables");
+    expect([readFileSync(file, "utf8"), statSync(file).mode & 0o777, env["DOCKER_X"]]).toEqual([
+      "DOCKER_X=secret\n",
+      0o600,
+      undefined,
+    ]);
+    expect(existsSync(join((await prepare()).runFolder, "variables"))).toBe(false);
+  });
+
+  test("asks once how the engine logs, and leaves the user to the image", async () => {
+    const { prepare } = engine();
+    await prepare();
+    const { argv } = await prepare();
+    expect([argv.includes("max-size=10485760"), argv.includes("--user")]).toEqual([true, false]);
+    expect(vi.mocked(askTool).mock.calls.filter(([, [word]]) => word === "info")).toHaveLength(1);
+  });
+
+  test("tells when a pull begins and when it is done", async () => {
+    const { prepare, onPull } = engine();
+    await prepare({ docker: { image: "i", force_pull_image: true } });
+    expect(onPull.mock.calls).toEqual([[true], [false]]);
+  });
+
+  test.each([
+    [undefined, "taken"],
+    ["/link", "taken"],
+    ["not-there", "taken"],
+    ["link", "the volume link is a link"],
+    ["link/ssl", "Error"],
+    ["link/not-there", "Error"],
+  ])("with the volume %s: %s", async (host_path, outcome) => {
+    const preparing = engine().prepare({ volumes: [{ host_path, container_path: "/d" }] });
+    expect(await preparing.then(() => "taken", String)).toContain(outcome);
+  });
 });

@@ -37,3 +37,8 @@ test("however many are asked for at once, the agent makes one process in each tu
   expect(turns).toHaveLength(10);
   expect(new Set(turns).size).toBe(10);
 });
+
+test("megabytes that a tool prints are kept, and one that takes too long is killed", async () => {
+  expect((await runTool("head", ["-c", "3000000", "/dev/zero"])).stdout.length).toBe(3_000_000);
+  expect(await runTool("sleep", ["1000"], { timeoutMs: 0.5 })).toMatchObject({ exitCode: undefined });
+});

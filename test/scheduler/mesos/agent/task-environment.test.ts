@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import { taskEnvironment } from "../../../../src/scheduler/mesos/agent/task-environment.ts";
 import type { FrameworkInfo } from "../../../../src/scheduler/mesos/protocol/framework.ts";
@@ -7,13 +7,14 @@ import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 
 interface Case {
   readonly kind?: "docker";
+  readonly network?: string;
   readonly given?: Record<string, string>;
   readonly framework?: Partial<FrameworkInfo>;
   readonly allocationRole?: string;
   readonly variables?: Record<string, string>;
 }
 
-function environment({ kind, given, framework, allocationRole, variables = {} }: Case) {
+function environment({ kind, network, given, framework, allocationRole, variables = {} }: Case) {
   const task = {
     frameworkId: "F",
     containerId: "c",
@@ -21,6 +22,7 @@ function environment({ kind, given, framework, allocationRole, variables = {} }:
     kind: kind ?? "command",
     info: {
       name: "t",
+      container: { docker: { network } },
       task_id: id("t"),
       agent_id: id("A"),
       resources: parseResources("cpus:1").toWire({ allocationRole }),
@@ -64,4 +66,18 @@ test.each<[string, Case, object]>([
 
 test("an image keeps its own PATH", () => {
   expect(environment({ kind: "docker", given: { A: "1" } })).not.toHaveProperty("PATH");
+});
+
+test("a container on a bridge is not told the host's address as its own", () => {
+  expect(environment({ kind: "docker", network: "BRIDGE" })).not.toHaveProperty("MESOS_CONTAINER_IP");
+  expect(environment({ kind: "docker", network: "HOST" })).toHaveProperty("MESOS_CONTAINER_IP", "10.0.0.7");
+});
+
+test("of the agent's own variables a task gets those of language and time, and no others", () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("LANG", "de_DE.UTF-8").stubEnv("LC_ALL", undefined).stubEnv("SECRET", "x");
+  const seen = Object.entries(environment({})).filter(([name]) =>
+    ["LANG", "LC_ALL", "SECRET"].includes(name),
+  );
+  expect(seen).toEqual([["LANG", "de_DE.UTF-8"]]);
 });

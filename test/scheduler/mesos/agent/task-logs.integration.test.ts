@@ -1,7 +1,8 @@
-import { execFileSync, spawn } from "node:child_process";
+import { ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import {
   chownSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -12,8 +13,15 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
-import { logsWritten, openTaskLogs } from "../../../../src/scheduler/mesos/agent/task-logs.ts";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { sessionOf } from "../../../../src/scheduler/mesos/agent/process-table.ts";
+import { exitOf, supervise } from "../../../../src/scheduler/mesos/agent/supervisor.ts";
+import {
+  logsWritten,
+  openTaskLogs,
+  releaseLogs,
+  usualLogLimits,
+} from "../../../../src/scheduler/mesos/agent/task-logs.ts";
 import { because, whyNotRoot } from "../../../support/because.ts";
 
 let base = "";
@@ -101,5 +109,99 @@ test.skipIf(because(!canMount() && "they need to mount"))(
     } finally {
       execFileSync("umount", [base]);
     }
+  },
+);
+
+test.each([
+  ["go", { exitCode: 3 }, ["out", "err"]],
+  ["cancel", undefined, ["", ""]],
+] as const)(
+  "a supervisor leads a session and waits; told to %s it leaves the exit %j",
+  async (word, exit, printed) => {
+    const folder = join(runFolder(), "new");
+    const argv = ["/bin/sh", "-c", "printf out; printf err >&2; exit 3"];
+    const supervised = await supervise({
+      argv,
+      directory: sandbox(),
+      runFolder: folder,
+      env: {},
+      account: undefined,
+      logLimits: usualLogLimits,
+    });
+    const session = sessionOf(supervised.process.pid);
+    supervised[word]();
+    await supervised.gone;
+    await expect
+      .poll(() => readdirSync(folder).sort(), { interval: 5 })
+      .toEqual(["status", "stderr", "stdout"]);
+    expect([session, await exitOf(folder), read("stdout"), read("stderr")]).toEqual([
+      supervised.process.pid,
+      exit,
+      ...printed,
+    ]);
+  },
+);
+
+const place = () => ({
+  runFolder: runFolder(),
+  sandbox: sandbox(),
+  account: undefined,
+  limits: usualLogLimits,
+});
+
+test("a folder that a task has fetched in the place of its log is named", async () => {
+  mkdirSync(join(sandbox(), "stderr"));
+  await expect(openTaskLogs(place())).rejects.toThrow('"stderr" in the sandbox is a folder');
+});
+
+test.skipIf(because(whyNotRoot))(
+  "a task's user may open its pipes anew, whatever an earlier writer has left",
+  async () => {
+    const pipes = ["stdout.pipe", "stderr.pipe"].map((name) => join(runFolder(), name));
+    for (const pipe of pipes) writeFileSync(pipe, "");
+    const ends = await openTaskLogs({ ...place(), account: { uid: 33, gid: 44 } });
+    const owners = pipes.map((pipe) => statSync(pipe).uid);
+    for (const end of ends) await end.close();
+    await expect.poll(() => pipes.some(existsSync), { interval: 5 }).toBe(false);
+    expect(owners).toEqual([33, 33]);
+  },
+);
+
+test("the logs of an ended task are left to its sandbox, and its status stays", async () => {
+  for (const name of ["stdout", "stdout.12", "stderr", "stderr.pipe", "status"])
+    writeFileSync(join(runFolder(), name), "");
+  await releaseLogs(runFolder());
+  await releaseLogs(join(base, "gone"));
+  expect(readdirSync(runFolder()).sort()).toEqual(["status", "stderr.pipe"]);
+});
+
+test("the supervisor and the writer of its logs outlive the agent, and never keep it from ending", async () => {
+  const unref = vi.spyOn(ChildProcess.prototype, "unref");
+  onTestFinished(() => unref.mockRestore());
+  const command = {
+    argv: ["true"],
+    directory: sandbox(),
+    runFolder: runFolder(),
+    env: {},
+    account: undefined,
+  };
+  const supervised = await supervise({ ...command, logLimits: usualLogLimits });
+  const pids = unref.mock.contexts.map((child) => (child as ChildProcess).pid ?? 0);
+  const sessions = pids.map(sessionOf);
+  supervised.cancel();
+  await supervised.gone;
+  await logsWritten(runFolder());
+  expect([pids.length, sessions]).toEqual([2, pids]);
+});
+
+const deviceOf = (path: string) => statSync(path, { throwIfNoEntry: false })?.dev;
+const hasOneDisk = [undefined, deviceOf(tmpdir())].includes(deviceOf("/dev/shm"));
+
+test.skipIf(because(hasOneDisk && "there is no second file system"))(
+  "a sandbox on another file system is told to be that",
+  async () => {
+    const apart = mkdtempSync("/dev/shm/provision-logs-");
+    onTestFinished(() => rmSync(apart, { recursive: true }));
+    await expect(openTaskLogs({ ...place(), sandbox: apart })).rejects.toThrow("must lie on one file system");
   },
 );
