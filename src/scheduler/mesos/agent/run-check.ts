@@ -31,7 +31,7 @@ const script = 'read -r _; "$@" </dev/null; exit $?';
 
 /**
  * The exit code. Undefined: it could not be started, was killed, or took too long. Throws the system's error where the host
- * has no more processes or files.
+ * has no more processes or files, or where the limits cannot be set.
  */
 export async function runCheck(command: CheckCommand, limits: CheckLimits): Promise<number | undefined> {
   await processTurn();
@@ -54,9 +54,11 @@ export async function runCheck(command: CheckCommand, limits: CheckLimits): Prom
   if (child.pid === undefined) return await exit;
   try {
     confine(child.pid);
-  } finally {
-    child.stdin.on("error", () => undefined).end("\n");
+  } catch (error) {
+    signalGroup(child.pid, "SIGKILL");
+    throw error;
   }
+  child.stdin.on("error", () => undefined).end("\n");
   const code = await inTime(exit, limits);
   if (isRunning(child)) {
     signalGroup(child.pid, "SIGKILL");

@@ -299,6 +299,13 @@ describe("the command of a check", () => {
     expect(await checked(course)).toEqual(wanted);
   });
 
+  test("whose limits cannot be set never begins: nothing would ever end it", async () => {
+    const confine = (): never => {
+      throw new Error("no cgroup");
+    };
+    expect(await checked(() => undefined, { confine })).toEqual(["Error: no cgroup", "SIGKILL 9"]);
+  });
+
   test.each([
     ["ENOENT", undefined],
     ["EAGAIN", "Error: EAGAIN"],
