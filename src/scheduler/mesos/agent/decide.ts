@@ -127,7 +127,6 @@ function changeCheck(turn: AgentTurn, command: Extract<AgentCommand, { type: "ME
 
 function end(turn: AgentTurn, task: AgentTask, ending: Ending): void {
   const wasKilled = task.kill !== undefined;
-  const unhealthyEnd = wasKilled && task.healthy === false ? { healthy: false } : {};
   const { exitCode, signal, problem, guess } = ending;
   const remark = ending.remark ?? (wasKilled ? undefined : guess);
   const subject = task.kind === "docker" ? "Container" : "Command";
@@ -149,7 +148,6 @@ function end(turn: AgentTurn, task: AgentTask, ending: Ending): void {
     message: remark === undefined ? told : `${told} (${remark})`,
     source: "SOURCE_EXECUTOR",
     reason,
-    ...unhealthyEnd,
   });
   if (turn.state.isShuttingDown) forget(turn, task);
 }
