@@ -259,7 +259,6 @@ export const newTally = () => ({
   dropped: 0,
   gone: 0,
   goneByOperator: 0,
-  offersMade: 0,
   newAgents: 0,
   returnedAgents: 0,
   lostAgents: 0,

@@ -47,7 +47,6 @@ function makeOffer({ state, monotonic }: Turn, { framework, agent, role, resourc
     madeAt: monotonic,
   };
   state.offers.set(offer.id, offer);
-  state.tally.offersMade++;
   framework.offers.add(offer);
   agent.offers.add(offer);
   agent.offered = agent.offered.plus(resources);
