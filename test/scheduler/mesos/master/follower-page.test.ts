@@ -74,6 +74,8 @@ test("the page of a framework that only an agent speaks of may load no answers a
   expect(answer.status).toBe(403);
 });
 
+/** Without it a caller waits 20 s for a leader: see leader-guard.test.ts. */
+const atOnce = { redirect: "manual", headers: { Prefer: "wait=0" } } as const;
 const nobody: Electorate = { stand: () => ({ mayLead: () => false, withdraw: () => Promise.resolve() }) };
 
 test.each([
@@ -84,7 +86,7 @@ test.each([
 ])(
   "a master that does not lead sends %s on to the leader, if there is one (%#)",
   async (path, electorate, status, to) => {
-    const answer = await fetch((await start("ours", electorate)).url + path, { redirect: "manual" });
+    const answer = await fetch((await start("ours", electorate)).url + path, atOnce);
     expect([answer.status, answer.headers.get("location")]).toEqual([status, to]);
   },
 );
@@ -92,7 +94,7 @@ test.each([
 test.each([behind(5050), nobody])(
   "a master that does not lead keeps no caller with it (%#)",
   async (electorate) => {
-    const answer = await fetch(`${(await start("ours", electorate)).url}/state`, { redirect: "manual" });
+    const answer = await fetch(`${(await start("ours", electorate)).url}/state`, atOnce);
     expect(answer.headers.get("connection")).toBe("close");
   },
 );
