@@ -3,7 +3,7 @@ import { Shares } from "../../../../src/scheduler/mesos/master/shares.ts";
 import { mostRunningTasks } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
-import { offersIn, Stage, statusesIn, taskOn } from "./stage.ts";
+import { eventsTo, offersIn, Stage, statusesIn, taskOn } from "./stage.ts";
 
 const decline = (stage: Stage, stream: string, frameworkId: string, refuse_seconds?: number) =>
   stage.call(stream, {
@@ -216,4 +216,184 @@ test("of holders with the same share the one served less often is first, and the
   shares.charge("a", one);
   shares.release("a", one);
   expect(shares.sorted(["a", "c", "b", "d"], String, () => 1)).toEqual(["b", "c", "d", "a"]);
+});
+
+/** Launches a task with what was last offered. */
+function launch(stage: Stage, stream: string, resources: string): void {
+  stage.tick();
+  const offers = offersIn(stage.take(), stream);
+  stage.accept(stream, offers, [taskOn(offers[0], "t", resources)]);
+}
+function served(stage: Stage, ms = 0): string[] {
+  stage.take();
+  stage.tick(ms);
+  return ["f1", "f2", "f3"].filter((stream) => offersIn(stage.tape, stream).length > 0);
+}
+
+describe.each([
+  ["frameworks of one role", "a"],
+  ["two roles", "b"],
+])("the shares of %s", (_whose, role) => {
+  /** Each fills an agent: f1 with most of the CPUs, f2 with most of the memory. */
+  function filled(): Stage {
+    const stage = new Stage();
+    stage.framework("f1", { role: "a" });
+    stage.agent("a1", { resources: "cpus:2;mem:32" });
+    launch(stage, "f1", "cpus:2;mem:32");
+    stage.framework("f2", { role });
+    stage.agent("a2", { resources: "cpus:0.1;mem:1024" });
+    launch(stage, "f2", "cpus:0.1;mem:1024");
+    return stage;
+  }
+
+  test("count what runs, until it ends", () => {
+    const stage = filled();
+    expect(served(stage)).toEqual([]);
+    stage.update("a2", "M-0001", { taskId: "t", state: "TASK_FINISHED" });
+    expect(served(stage)).toEqual(["f2"]);
+  });
+
+  test.each<[string, (stage: Stage) => unknown, string]>([
+    ["is there", (stage) => stage.happen({ is: "agent-closed", session: "big" }), "f1"],
+    [
+      "is gone",
+      (stage) => stage.happen({ is: "operator", request: { want: "mark-agent-gone", agentId: "M-S2" } }),
+      "f2",
+    ],
+    ["came back small", (stage) => stage.agent("big", { id: "M-S2", resources: "mem:1" }), "f2"],
+  ])("are parts of the cluster as it is now: an agent with many CPUs %s", (_what, change, next) => {
+    const stage = filled();
+    stage.agent("big", { resources: "cpus:100" });
+    change(stage);
+    stage.agent("a3", { resources: "cpus:1;mem:1024" });
+    expect(served(stage)).toEqual([next]);
+  });
+});
+
+test.each([
+  ["web/shop", ["f1"]],
+  ["webshop", []],
+])("what is reserved for web, and a framework of the role %s: offered to %j", (role, streams) => {
+  const stage = new Stage();
+  stage.agent("a1", { resources: "cpus(web):1" });
+  stage.framework("f1", { role });
+  expect(served(stage)).toEqual(streams);
+});
+
+test("each role is offered its reservation of an agent at once", () => {
+  const stage = new Stage();
+  stage.agent("a1", { resources: "cpus(a):1;cpus(b):1" });
+  stage.framework("f1", { role: "a" });
+  stage.framework("f2", { role: "b" });
+  expect(served(stage)).toEqual(["f1", "f2"]);
+});
+
+test("agents are offered in an order that chance decides", () => {
+  const stage = new Stage();
+  for (const name of ["a1", "a2", "a3", "a4"]) stage.agent(name);
+  stage.framework("f1");
+  stage.tick();
+  // The stage always draws the middle.
+  expect(offersIn(stage.tape, "f1").map(({ hostname }) => hostname)).toEqual(["a1", "a4", "a2", "a3"]);
+});
+
+test("an offer_timeout of less than 5 s holds, too", () => {
+  const stage = new Stage({ settings: { offerTimeoutMs: 1_000 } });
+  stage.agent("a1");
+  stage.framework("f1");
+  expect([0, 999, 1].map((ms) => served(stage, ms))).toEqual([["f1"], [], ["f1"]]);
+});
+
+describe("an offer that is left lying", () => {
+  test("is kept for 15 s by a framework that has launched something, and the next for 5 s", () => {
+    const stage = new Stage();
+    stage.framework("f1");
+    stage.agent("a1", { resources: "cpus:1" });
+    launch(stage, "f1", "cpus:1");
+    stage.agent("a2");
+    stage.tick();
+    stage.framework("f2");
+    expect([14_999, 1].map((ms) => served(stage, ms))).toEqual([[], ["f2"]]);
+    expect(stage.core.state.frameworks.get("M-0000")?.unanswered).toBe(1);
+  });
+
+  test("goes to one that waits in any of its roles, and not straight back when that one declines", () => {
+    const stage = new Stage();
+    stage.agent("a1");
+    stage.framework("f1");
+    stage.tick();
+    stage.framework("f2", { roles: ["a", "b"], capabilities: [{ type: "MULTI_ROLE" }] });
+    stage.call("f2", { type: "SUPPRESS", framework_id: id("M-0001"), suppress: { roles: ["a"] } });
+    expect(served(stage, 5_000)).toEqual(["f2"]);
+    decline(stage, "f2", "M-0001", 600);
+    expect([4_999, 1].map((ms) => served(stage, ms))).toEqual([[], ["f1"]]);
+  });
+
+  test("goes to who answers, though he is richer; after his answer shares count again", () => {
+    const stage = new Stage();
+    stage.framework("f1");
+    stage.agent("a1", { resources: "cpus:1" });
+    launch(stage, "f1", "cpus:1");
+    for (const stream of ["f2", "f3"]) stage.framework(stream);
+    stage.agent("a2");
+    expect([0, 5_000].map((ms) => served(stage, ms))).toEqual([["f2"], ["f1"]]);
+    decline(stage, "f1", "M-0000", 0);
+    expect(served(stage)).toEqual(["f3"]);
+  });
+
+  test("goes to the oldest of those that have answered nothing yet", () => {
+    const stage = new Stage();
+    stage.agent("a1");
+    stage.framework("f1");
+    stage.tick();
+    for (const [stream, name] of [
+      ["f2", "z"],
+      ["f3", "a"],
+    ] as const) {
+      stage.date += 1;
+      stage.framework(stream, { id: id(name) });
+    }
+    expect(served(stage, 5_000)).toEqual(["f2"]);
+  });
+});
+
+test("nothing is remembered of what a framework declined once it is gone, and all of those that stay", () => {
+  const stage = new Stage();
+  stage.agent("a1");
+  for (const stream of ["f1", "f2"]) stage.framework(stream);
+  for (const [index, stream] of ["f1", "f2"].entries()) {
+    stage.tick();
+    decline(stage, stream, `M-000${index}`, 600);
+  }
+  const { allocator } = stage.core;
+  const before = allocator.size;
+  stage.call("f1", { type: "TEARDOWN", framework_id: id("M-0000") });
+  // Its sums, its list of filters, and the one filter in that.
+  expect([before - allocator.size, allocator.size > 0]).toEqual([3, true]);
+  expect(served(stage, 1_000)).toEqual([]);
+});
+
+test.each([
+  [1_000, [1_000]],
+  [1_001, [1_000, 1]],
+])("the offers of %i agents come in events of %j", (count, sizes) => {
+  const stage = new Stage();
+  for (let index = 0; index < count; index += 1) stage.agent(`a${index}`, { resources: "cpus:1" });
+  stage.framework("f1");
+  stage.tick();
+  expect(
+    eventsTo(stage.tape, "f1").flatMap((event) =>
+      event.type === "OFFERS" ? [event.offers.offers.length] : [],
+    ),
+  ).toEqual(sizes);
+});
+
+test("a framework that takes on a role is offered what is reserved for it", () => {
+  const stage = new Stage();
+  stage.agent("a1", { resources: "cpus(web):1" });
+  stage.framework("f1");
+  expect(served(stage)).toEqual([]);
+  const update_framework = { framework_info: { user: "root", name: "f1", role: "web" } };
+  stage.call("f1", { type: "UPDATE_FRAMEWORK", framework_id: id("M-0000"), update_framework });
+  expect(served(stage)).toEqual(["f1"]);
 });

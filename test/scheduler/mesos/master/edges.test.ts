@@ -1,7 +1,9 @@
 /** The master at the edges of its rules: limits, the last millisecond, and what is said to whom. */
 import { describe, expect, test } from "vitest";
+import { apart } from "../../../../src/scheduler/mesos/master/apart.ts";
 import { Timings } from "../../../../src/scheduler/mesos/master/duration-metrics.ts";
 import { refuseMs } from "../../../../src/scheduler/mesos/master/offers.ts";
+import { Ring } from "../../../../src/scheduler/mesos/master/ring.ts";
 import { Shares } from "../../../../src/scheduler/mesos/master/shares.ts";
 import type { FrameworkInfo } from "../../../../src/scheduler/mesos/protocol/framework.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
@@ -298,4 +300,63 @@ test("others hear which options a container has, and neither their values nor th
   });
   expect(JSON.stringify(shown)).not.toContain("secret");
   expect(shown.container.docker).toMatchObject({ image: "db", parameters: [{ key: "env" }] });
+});
+
+test.each([
+  [0, []],
+  [2, [3, 4]],
+  [5, [1, 2, 3, 4]],
+])("a history of %i keeps %j of four", (capacity, kept) => {
+  const ring = new Ring<number>(capacity);
+  for (const item of [1, 2, 3, 4]) ring.push(item);
+  expect([...ring]).toEqual(kept);
+});
+
+test("a percentile of few timings is one that has at least that part at or below it", () => {
+  const timings = new Timings();
+  for (const ms of [1, 2, 3]) timings.writes.note(ms);
+  expect(timings.metrics()).toMatchObject({
+    "registrar/state_store_ms/p50": 2,
+    "registrar/state_store_ms/p90": 3,
+  });
+});
+
+test("of a thousand things that went wrong each is logged once; beyond that they are told anew", () => {
+  const { state } = new Stage().core;
+  let lines = 0;
+  const fail = (what: string) =>
+    apart({ state, act: () => void lines++ }, what, () => {
+      throw "broken";
+    });
+  for (let index = 0; index < 1_000; index += 1) fail(`agent ${index}`);
+  const counts = ["agent 0", "one more", "agent 0"].map((what) => fail(what) ?? lines);
+  expect(counts).toEqual([1_000, 1_001, 1_002]);
+});
+
+test("an agent whose admission goes wrong after it is written is made to say hello again", () => {
+  const stage = Object.assign(new Stage(), { holdWrites: true });
+  stage.agent("a1");
+  const [write] = stage.take();
+  if (write?.do !== "persist") throw new Error("nothing is written");
+  stage.core.allocator.agentAdded = () => {
+    throw new Error("a defect");
+  };
+  stage.happen({ is: "persisted", record: write.record, next: write.next });
+  expect(stage.take()).toMatchObject([{ do: "log" }, { do: "close-session", session: "a1" }]);
+});
+
+test("of a framework that is gone, an update that wants no acknowledgement gets none", () => {
+  const stage = launched();
+  stage.call("f1", { type: "TEARDOWN", framework_id });
+  stage.take();
+  stage.update("a1", "M-0000", { taskId: "t1", uuid: undefined });
+  expect(stage.take()).toEqual([]);
+});
+
+test("who is gone is not forgotten while he holds any one resource", () => {
+  const shares = new Shares();
+  shares.charge("a", parseResources("cpus:1;mem:1"));
+  shares.release("a", parseResources("cpus:1"));
+  shares.forgetEmpty(() => true);
+  expect(shares.size).toBe(1);
 });

@@ -1,9 +1,15 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { requestBytes } from "../../../../src/scheduler/http/http-client.ts";
+import { openCall, requestBytes } from "../../../../src/scheduler/http/http-client.ts";
+import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
 import { soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
-import { type RunningMaster, runMaster } from "../../../../src/scheduler/mesos/master/run-master.ts";
+import { libprocessRoutes } from "../../../../src/scheduler/mesos/master/libprocess-routes.ts";
+import {
+  type MasterOptions,
+  type RunningMaster,
+  runMaster,
+} from "../../../../src/scheduler/mesos/master/run-master.ts";
 import { maxInList } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
 
@@ -226,4 +232,105 @@ test("a framework subscribes, sends a list of calls, and is torn down by an oper
     statuses.push((await post("/teardown", form)).status);
   expect(statuses).toEqual([400, 200]);
   expect(await stream.text()).toContain('"SUBSCRIBED"');
+});
+
+test.each([
+  ["/machine/up", "[]", "Expecting a list of machines"],
+  ["/maintenance/schedule", "{", "Expecting a maintenance schedule"],
+  ["/api/v1", "{}", "Expecting 'Content-Type' to be present"],
+])("POST %s of the bare text %s is a bad request", async (path, body, text) => {
+  const { status, bytes } = await requestBytes({ url: master.url + path, body });
+  expect([status, bytes.toString()]).toEqual([400, text]);
+});
+
+test.each(["TEARDOWN", "MARK_AGENT_GONE", "DEACTIVATE_AGENT", "REACTIVATE_AGENT"])(
+  "the order %s is not carried out unless it names whom it is for",
+  async (type) => expect((await ask("POST", "/api/v1", { type }))[0]).toBe(501),
+);
+
+test("an agent or a framework that is not let in hears why, and gets no stream", async () => {
+  const resources = [{ name: "cpus", type: "SCALAR", scalar: { value: -1 } }];
+  const hello = {
+    boot: "b",
+    attempt: 1,
+    info: { hostname: "h", ip: "127.0.0.1", port: 1, version: "1", resources },
+  };
+  expect(await ask("POST", "/api/v1/agent-link", hello)).toEqual([
+    400,
+    "This agent is not let in: resource 'cpus' is negative",
+  ]);
+  expect(await ask("POST", "/api/v1/scheduler", subscribe({ role: "-" }))).toEqual([
+    400,
+    "'-' is no name of a role",
+  ]);
+});
+
+test("an agent's messages are taken one by one or as a list, on the stream that it has now", async () => {
+  await using cluster = await ownMaster();
+  const post = (path: string, body: object, session = "") =>
+    openCall({
+      url: `${cluster.url}/api/v1/${path}`,
+      headers: { ...json, "Mesos-Stream-Id": session },
+      body: JSON.stringify(body),
+    });
+  const info = { hostname: "h", ip: "127.0.0.1", port: 1, version: "1" };
+  const link = await post("agent-link", { boot: "b", attempt: 1, info });
+  expect(String(await once(link, "data"))).toContain('"REGISTERED"');
+  const session = String(link.headers["mesos-stream-id"]);
+  const pong = { type: "PONG" };
+  const statuses = [];
+  for (const [body, on] of [
+    [pong, session],
+    [[pong, pong], session],
+    [pong, "ended"],
+  ] as const)
+    statuses.push((await post("agent-link/messages", body, on)).resume().statusCode);
+  link.destroy();
+  expect(statuses).toEqual([202, 202, 410]);
+});
+
+test("a master says where it listens and shows its own log file; stopped, it neither leads nor listens", async () => {
+  const lines: string[] = [];
+  const own = await ownMaster({ logFile: import.meta.filename, log: (line) => void lines.push(line) });
+  const read = async (path: string) =>
+    (await requestBytes({ url: `${own.url}/files/read?offset=0&length=6&path=${path}` })).status;
+  const before = [await read("/master/log"), await read("/other"), own.isLeading];
+  await own.stop();
+  expect([before, own.isLeading]).toEqual([[200, 404, true], false]);
+  expect(lines).toContain(`master listening on 127.0.0.1:${own.port}`);
+  await expect(read("/master/log")).rejects.toThrow("ECONN");
+});
+
+async function ownMaster(more: Partial<MasterOptions> = {}) {
+  const ip = "127.0.0.1";
+  const own = await runMaster({
+    bindIp: ip,
+    ip,
+    port: 0,
+    hostname: ip,
+    store: new MemoryStore(),
+    electorate: soleMaster,
+    log: () => undefined,
+    ...more,
+  });
+  return Object.assign(own, { [Symbol.asyncDispose]: own.stop });
+}
+
+test("of callers that use libmesos a hundred are remembered, so that each is logged once", async () => {
+  const lines: string[] = [];
+  const [route] = libprocessRoutes((line) => lines.push(line));
+  const call = (index: number) => route?.handle({ remoteAddress: `10.0.0.${index}` } as HttpRequest);
+  for (let index = 0; index < 99; index += 1) await call(index);
+  const counts = [];
+  for (const index of [0, 99, 0]) {
+    await call(index);
+    counts.push(lines.length);
+  }
+  expect(counts).toEqual([99, 100, 101]);
+});
+
+test("a master that stands alone has no numbers of ZooKeeper", async () => {
+  await using own = await ownMaster();
+  const { status, bytes } = await requestBytes({ url: `${own.url}/metrics` });
+  expect([status, bytes.includes("mesos_zookeeper")]).toEqual([200, false]);
 });

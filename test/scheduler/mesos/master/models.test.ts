@@ -243,3 +243,71 @@ test("an agent that is drained counts as inactive, as one that is away does; wha
     "allocator/mesos/resources/cpus/offered_or_allocated": 4,
   });
 });
+
+test("/state tells when the master began, and of absent agents whether they are drained", () => {
+  const records = [true, undefined].map(
+    (deactivated, at): AgentRecord => ({
+      id: `S${at}`,
+      hostname: "h",
+      ip: "h",
+      port: 1,
+      standing: "admitted",
+      since: 0,
+      deactivated,
+    }),
+  );
+  expect(stateModel(new Stage({ records }).core, { ...around, startedAt: 2_000 })).toMatchObject({
+    start_time: 2,
+    recovered_slaves: [
+      { id: "S0", active: false, deactivated: true },
+      { id: "S1", active: false, deactivated: false },
+    ],
+  });
+});
+
+test.each([
+  ["TASK_STAGING", 1],
+  ["TASK_STARTING", 1],
+  ["TASK_KILLING", 1],
+  ["TASK_KILLED", 0],
+] as const)("a task in %s holds %i CPU, shown under the first of its framework's roles", (state, cpus) => {
+  const { stage, offer } = running({ roles: ["a", "b"], capabilities: [{ type: "MULTI_ROLE" }] });
+  stage.accept("f1", [offer], [taskOn(offer, "t1")]);
+  stage.update("a1", "M-0000", { taskId: "t1", state });
+  expect(rolesModel(stage.core).roles).toMatchObject([
+    { name: "a", allocated: { cpus } },
+    { name: "b", allocated: { cpus: 0 } },
+  ]);
+});
+
+test("/tasks with a limit of 0 lists none", () => {
+  expect(plain(tasksModel(cluster().core, asked("?limit=0")))).toEqual({ tasks: [] });
+});
+
+test("tasks that are unreachable are counted, and the use of the cluster is noted as time passes", () => {
+  const stage = cluster({ capabilities: [{ type: "PARTITION_AWARE" }] });
+  for (let ping = 0; ping < 6; ping += 1) stage.tick(15_000);
+  const daemon = { core: stage.core, options: { clock: systemClock }, startedAt: 0, timings: new Timings() };
+  expect(masterMetrics(daemon as unknown as MasterDaemon)["master/tasks_unreachable"]).toBe(2);
+  expect([...stage.core.state.usage.points]).not.toEqual([]);
+});
+
+test.each([
+  ["GET_QUOTA", "read", 200],
+  ["SET_QUOTA", "admin", 501],
+  ["TEARDOWN", "deploy", 403],
+])("the operator call %s of somebody who may %s is answered %i", async (type, rights, status) => {
+  const daemon = { options: { clock: systemClock }, core: new Stage().core, tookOver: async () => undefined };
+  const { handle } = operatorApiRoute(daemon as unknown as MasterDaemon, around);
+  const user = { name: "ann", rights, groups: ["/"] };
+  const request = {
+    method: "POST",
+    header: () => "application/json",
+    text: async () => JSON.stringify({ type }),
+    user,
+  };
+  const answer = await Promise.resolve(handle(request as unknown as HttpRequest)).catch(
+    (error: unknown) => error,
+  );
+  expect(answer).toMatchObject({ status });
+});

@@ -14,3 +14,10 @@ test("what was declined is hidden until its time, and nothing is left of it afte
   expect([...filters.expire(5_000)]).toEqual(["a"]);
   expect(filters.size).toBe(0);
 });
+
+test("the end of one framework's decline is none of another's, on another agent", () => {
+  const filters = new Filters();
+  filters.add({ audience: "f", agentId: "a", refused: few, until: 1_000 }, 0);
+  filters.add({ audience: "g", agentId: "b", refused: few, until: 2_000 }, 0);
+  expect([1_000, 2_000].map((now) => [...filters.expire(now)])).toEqual([["a"], ["b"]]);
+});

@@ -1,9 +1,10 @@
 /** What a master refuses, and in which words: frameworks written for Mesos read them. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 import {
   agentOf,
   commandsTo,
+  eventsTo,
   launched,
   offersIn,
   partitionAware,
@@ -113,4 +114,78 @@ test("the id of an unreachable task stays taken, of as many as a framework may r
     "Task reuses the ID of an unreachable task: t2",
     "Task reuses the ID of an unreachable task: t3",
   ]);
+});
+
+describe("a launch", () => {
+  const messages = (stage: Stage) => statusesIn(stage.take(), "f1").map(({ message }) => message);
+
+  test("has for each task only what those before it have left", () => {
+    const { stage, offer } = running();
+    stage.accept("f1", [offer], [taskOn(offer, "t1", "cpus:3"), taskOn(offer, "t2", "cpus:2")]);
+    expect(messages(stage)).toEqual([
+      expect.stringContaining("more resources cpus:2 than available cpus:1;"),
+    ]);
+  });
+
+  test("cannot take the id of a task that runs on another agent", () => {
+    const stage = launched();
+    stage.agent("a2");
+    stage.tick();
+    const offers = offersIn(stage.take(), "f1");
+    stage.accept("f1", offers, [taskOn(offers[0], "t1")]);
+    expect(messages(stage)).toEqual(["Task has duplicate ID: t1"]);
+  });
+
+  test("on two offers fails if one of them is no more", () => {
+    const { stage, offer } = running();
+    stage.accept("f1", [offer, { ...offer, id: { value: "old" } }], [taskOn(offer, "t")]);
+    expect(messages(stage)).toEqual(["Task launched with invalid offers: an offer is no longer valid"]);
+  });
+
+  test("cannot join what was offered to two roles", () => {
+    const stage = new Stage();
+    stage.agent("a1", { resources: "cpus(a):1;cpus(b):1" });
+    stage.framework("f1", { roles: ["a", "b"], capabilities: [{ type: "MULTI_ROLE" }] });
+    stage.tick();
+    const offers = offersIn(stage.take(), "f1");
+    stage.accept("f1", offers, [taskOn(offers[0], "t", "cpus(a):1")]);
+    expect(messages(stage)).toEqual([
+      "Task launched with invalid offers: aggregated offers have several roles",
+    ]);
+  });
+
+  test("is the only operation here: of a reservation the log tells", () => {
+    const { stage, offer } = running();
+    stage.take();
+    stage.call("f1", {
+      type: "ACCEPT",
+      framework_id: { value: "M-0000" },
+      accept: { offer_ids: [offer.id], operations: [{ type: "RESERVE", reserve: { resources: [] } }] },
+    });
+    expect(stage.take()).toEqual([{ do: "log", text: "RESERVE from M-0000 dropped: not supported" }]);
+  });
+});
+
+test("a framework that leaves out its stream's id is told which header is missing", () => {
+  const answer = running().stage.happen({
+    is: "call",
+    stream: undefined,
+    call: { type: "REVIVE", framework_id: { value: "M-0000" } },
+  });
+  expect(answer).toEqual({
+    status: 400,
+    message: expect.stringContaining("should include the 'Mesos-Stream-Id'"),
+  });
+});
+
+test("an agent that is drained or marked gone takes its offers along, and is offered when it is brought back", () => {
+  const { stage } = running();
+  stage.take();
+  const orders = ["deactivate-agent", "reactivate-agent", "mark-agent-gone"] as const;
+  const heard = orders.map((want) => {
+    stage.happen({ is: "operator", request: { want, agentId: "M-S0" } });
+    stage.tick();
+    return eventsTo(stage.take(), "f1").map(({ type }) => type);
+  });
+  expect(heard).toEqual([["RESCIND"], ["OFFERS"], ["RESCIND", "FAILURE"]]);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { AgentRecord } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
 import { Registrar } from "../../../../src/scheduler/mesos/master/registrar.ts";
+import { StoreConflict } from "../../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
 
 const record = (id: string, since: number): AgentRecord => ({
@@ -60,4 +61,32 @@ test("a record that cannot be read costs no other agent its place", async () => 
     "/agents/S4",
     "/agents/S5",
   ]);
+  expect(log.at(-1)).toContain("S5 cannot be read");
+});
+
+test("a record is not written over what another master wrote since it was read", async () => {
+  const store = new MemoryStore();
+  const first = new Registrar(store);
+  await first.write(record("S1", 1));
+  const second = new Registrar(store);
+  await second.load(expect.fail);
+  const get = store.get.bind(store);
+  store.get = async (key) => {
+    const found = await get(key);
+    await store.commit([{ op: "put", key, value: new Uint8Array() }]);
+    return found;
+  };
+  for (const registrar of [first, second])
+    await expect(registrar.write(record("S1", 2))).rejects.toThrow(StoreConflict);
+});
+
+test("a record that is removed while all are read is none, and one of no possible date is passed over", async () => {
+  const store = new MemoryStore();
+  const registrar = new Registrar(store);
+  for (const [index, since] of [0, -1, 8.64e15, 8.65e15].entries())
+    await registrar.write(record(`S${index}`, since));
+  store.list = async () => ["S0", "S1", "S2", "S3", "removed"];
+  const log: string[] = [];
+  expect(await registrar.load((line) => log.push(line))).toEqual([record("S0", 0), record("S2", 8.64e15)]);
+  expect(log).toHaveLength(2);
 });

@@ -326,6 +326,64 @@ describe("the daemon, around decisions that are played", () => {
     expect(told().slice(1)).toEqual(["stepping down: the registry cannot be read: closed", "withdraws"]);
   });
 
+  test("does not hear of a write that a leadership before it began", async () => {
+    const { election, elect, ask, told, store } = await leading();
+    const written = Promise.withResolvers<void>();
+    store.commit = () => written.promise;
+    ask(persist);
+    election.watchers[0]?.deposed("outvoted");
+    await pass(1_000);
+    await elect();
+    told();
+    written.resolve();
+    await pass();
+    expect(told()).toEqual([]);
+  });
+
+  test("times the reading and the writing of the registry", async () => {
+    const store = new SlowStore();
+    const { daemon, elect, ask } = standing(store);
+    await pass(100);
+    await elect();
+    await pass(30);
+    store.mayRead.resolve();
+    await pass();
+    ask(persist);
+    vi.advanceTimersByTime(7);
+    await pass();
+    expect(daemon.timings.metrics()).toMatchObject({
+      "registrar/state_fetch_ms": 30,
+      "registrar/state_store_ms": 7,
+    });
+  });
+
+  test("that is deposed with an allocation due allocates at once again when it leads anew", async () => {
+    const { daemon, election, elect, ask, told } = await leading();
+    const free = () => daemon.core?.state.dirty.add({} as Agent) && ask();
+    free();
+    election.watchers[0]?.deposed("outvoted");
+    await pass(1_000);
+    await elect();
+    told();
+    free();
+    await pass(10);
+    expect([told(), daemon.timings.allocationWaits.count]).toEqual([["stream-closed", "tick"], 1]);
+  });
+
+  test("that stands for the second time lets those who ask wait until it leads, and no longer", async () => {
+    const { daemon, election, elect } = await leading();
+    await pass(500);
+    election.watchers[0]?.deposed("outvoted");
+    await pass(1_000);
+    expect([daemon.startedAt, daemon.leaderChangedAt]).toEqual([0, 500]);
+    election.watchers[1]?.leaderChanged(daemon.own);
+    const answeredAt = daemon.tookOver().then(Date.now);
+    await pass(200);
+    await elect();
+    await pass(10_000);
+    expect(await answeredAt).toBe(1_700);
+  });
+
   test("tells agents who leads: at once, at each change, and every 3 s", async () => {
     const { daemon, election } = standing();
     const tell = vi.spyOn(daemon.leaderNews, "tell");

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseAttributes } from "../../../../src/scheduler/mesos/protocol/attributes.ts";
+import { parseAttributes, problemOfAttributes } from "../../../../src/scheduler/mesos/protocol/attributes.ts";
 
 test.each([":r1", "rack"])("%s is no attribute", (text) => {
   expect(() => parseAttributes(`zone:a;${text}`)).toThrow("is no attribute like rack:r1");
@@ -23,4 +23,13 @@ test.each(["[1-18446744073709551615]", "9".repeat(400)])(
 
 test("more than a master lets in are refused at the start", () => {
   expect(() => parseAttributes(`a:${"x".repeat(16 * 1024)}`)).toThrow("more than 16384");
+});
+
+test("an agent's attributes may take 16 Ki characters, and not one more", () => {
+  const problem = (length: number) => problemOfAttributes([{ name: "x".repeat(length), type: "SET" }]);
+  const room = 16 * 1024 - '[{"name":"","type":"SET"}]'.length;
+  expect([problem(room), problem(room + 1)]).toEqual([
+    undefined,
+    expect.stringContaining("16385 characters"),
+  ]);
 });

@@ -25,3 +25,13 @@ test.each<[string, ContainerInfo, RegExp | undefined]>([
   if (problem === undefined) expect(problemOfContainer(container)).toBeUndefined();
   else expect(problemOfContainer(container)).toMatch(problem);
 });
+
+test.each([
+  [undefined, false],
+  [true, false],
+  [false, true],
+])("an image of which cached is %s is pulled anew: %s", (cached, isPulled) => {
+  expect(forEngine(mesos({ mesos: { image: { ...image, cached } } })).docker?.force_pull_image).toBe(
+    isPulled,
+  );
+});

@@ -70,3 +70,9 @@ test.each([
 test("Mesos counts time in nanoseconds", () => {
   expect(nanosecondsToMs(3_000_000_000)).toBe(3000);
 });
+
+test.each([
+  ["[1-5]", "[2-3,7-8]"],
+  ["4", "[1-2]"],
+  ["{a}", "0"],
+])("%s does not include %s", (whole, part) => expect(includes(of(whole), of(part))).toBe(false));

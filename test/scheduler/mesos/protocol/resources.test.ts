@@ -136,3 +136,34 @@ test("a dynamic reservation is the same in its old form and in the refined one",
   expect(Resources.fromWire(refined).toWire()).toEqual(old);
   expect(Resources.fromWire(refined).contains(parseResources("cpus(web):1"))).toBe(false);
 });
+
+test.each([
+  ["static", [{ type: "STATIC", role: "web" }], true],
+  ["dynamic", [{ type: "DYNAMIC", role: "web" }], false],
+  [
+    "refined",
+    [
+      { type: "STATIC", role: "all" },
+      { type: "STATIC", role: "web" },
+    ],
+    false,
+  ],
+] as const)(
+  "a %s reservation on the wire is what a flag reserves only if it is plain",
+  (_kind, stack, isSame) => {
+    const cpus = Resources.fromWire([
+      { name: "cpus", type: "SCALAR", scalar: { value: 1 }, reservations: [...stack] },
+    ]);
+    expect(cpus.equals(parseResources("cpus(web):1"))).toBe(isSame);
+  },
+);
+
+test("two volumes of one role are not added up", () => {
+  const volume = (id: string) => ({
+    name: "disk",
+    type: "SCALAR" as const,
+    scalar: { value: 1 },
+    disk: { id },
+  });
+  expect(Resources.fromWire([volume("a"), volume("b")]).toWire()).toMatchObject([volume("a"), volume("b")]);
+});

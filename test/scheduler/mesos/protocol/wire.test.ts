@@ -1,5 +1,9 @@
 import { describe, expect, test } from "vitest";
+import { z } from "zod";
 import { agentCommandSchema, agentHelloSchema } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import { checkChangeSchema } from "../../../../src/scheduler/mesos/protocol/check-change.ts";
+import { frameworkInfoSchema } from "../../../../src/scheduler/mesos/protocol/framework.ts";
+import { checkHostFlag } from "../../../../src/scheduler/mesos/protocol/host-name.ts";
 import {
   decodeIp,
   decodeMasterInfo,
@@ -8,10 +12,18 @@ import {
   masterHostPort,
   masterInfo,
 } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
+import { attributeSchema, resourceSchema } from "../../../../src/scheduler/mesos/protocol/resource.ts";
 import { schedulerCallSchema } from "../../../../src/scheduler/mesos/protocol/scheduler-call.ts";
 import { schedulerEventSchema } from "../../../../src/scheduler/mesos/protocol/scheduler-event.ts";
-import { taskStatusSchema } from "../../../../src/scheduler/mesos/protocol/task.ts";
-import { parseWire, salvageWire, WireError } from "../../../../src/scheduler/mesos/protocol/wire.ts";
+import { shownOf, taskInfoSchema, taskStatusSchema } from "../../../../src/scheduler/mesos/protocol/task.ts";
+import {
+  chosenIdSchema,
+  idSchema,
+  integerSchema,
+  parseWire,
+  salvageWire,
+  WireError,
+} from "../../../../src/scheduler/mesos/protocol/wire.ts";
 import fc from "../../../support/property.ts";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -181,4 +193,106 @@ describe("ids that would lead elsewhere as names of folders or nodes", () => {
     );
     expect(parseWire(agentCommandSchema, launch).type).toBe("LAUNCH");
   });
+});
+
+const fits = (schema: z.ZodType, value: unknown): boolean => schema.safeParse(value).success;
+
+describe("limits", () => {
+  const x = (length: number): string => "x".repeat(length);
+  const hello = (info: object, more = {}) => ({
+    boot: "b",
+    attempt: 1,
+    info: { hostname: "h", ip: "h", port: 1, version: "1", ...info },
+    ...more,
+  });
+  const task = (more: object) => ({ name: "t", task_id: { value: "t" }, agent_id: { value: "a" }, ...more });
+  const docker = (image: string) => task({ container: { type: "DOCKER", docker: { image } } });
+  const mesos = (name: string) =>
+    task({ container: { type: "MESOS", mesos: { image: { docker: { name } } } } });
+  const status = (more: object) => ({ task_id: { value: "t" }, state: "TASK_RUNNING", ...more });
+  const framework = (more: object) => ({ user: "", name: "", ...more });
+
+  test.each<[string, z.ZodType, unknown, unknown]>([
+    ["the least whole number", integerSchema, -(2 ** 63), -(2 ** 63) - 2_048],
+    ["the greatest whole number", integerSchema, 2 ** 64 - 2_048, 2 ** 64],
+    ["the bytes of an id", idSchema, { value: x(255) }, { value: "é".repeat(128) }],
+    ["the shortest chosen id", chosenIdSchema, { value: "x" }, { value: "" }],
+    ["the longest chosen id", chosenIdSchema, { value: x(1_024) }, { value: x(1_025) }],
+    ["an agent's lowest port", agentHelloSchema, hello({ port: 0 }), hello({ port: -1 })],
+    ["an agent's highest port", agentHelloSchema, hello({ port: 65_535 }), hello({ port: 65_536 })],
+    ["a host's name", agentHelloSchema, hello({ hostname: x(253) }), hello({ hostname: x(254) })],
+    ["a resource's name", resourceSchema, { name: "x", type: "SET" }, { name: "", type: "SET" }],
+    ["an attribute's name", attributeSchema, { name: "x", type: "SET" }, { name: "", type: "SET" }],
+    ["a Docker container's image", taskInfoSchema, docker("x"), docker("")],
+    ["a Mesos container's image", taskInfoSchema, mesos("x"), mesos("")],
+    ["an update's reason", taskStatusSchema, status({ reason: x(255) }), status({ reason: x(256) })],
+    [
+      "a failover timeout",
+      frameworkInfoSchema,
+      framework({ failover_timeout: 0 }),
+      framework({ failover_timeout: -1 }),
+    ],
+    [
+      "what a framework says of itself",
+      frameworkInfoSchema,
+      framework({ name: x(16_363) }),
+      framework({ name: x(16_364) }),
+    ],
+    ["a check's mark", checkChangeSchema, { mark: x(64), isTrusted: true }, { mark: x(65), isTrusted: true }],
+  ])("%s", (_what, schema, last, beyond) =>
+    expect([fits(schema, last), fits(schema, beyond)]).toEqual([true, false]),
+  );
+
+  test("an agent may report twice the tasks that it may run", () => {
+    const report = { framework_id: { value: "f" }, info: task({}), state: "TASK_FAILED" };
+    const answers = [5_000, 5_001].map((count) =>
+      fits(agentHelloSchema, hello({}, { tasks: Array(count).fill(report) })),
+    );
+    expect(answers).toEqual([true, false]);
+  });
+
+  test("an update keeps the first 10,000 characters of its message, and 48 Ki of the rest or none", () => {
+    const read = (more: object) => parseWire(taskStatusSchema, status(more));
+    expect(read({ message: `a${x(10_000)}`, timestamp: 0 })).toEqual(
+      status({ message: `a${x(9_999)}`, timestamp: 0 }),
+    );
+    const room = 48 * 1_024 - '["",null,null]'.length;
+    expect([room, room + 1].map((length) => read({ data: x(length) }).data?.length)).toEqual([
+      room,
+      undefined,
+    ]);
+  });
+
+  test("others hear all of a task that takes 16 Ki characters", () => {
+    const room = 16 * 1_024 - '{"data":""}'.length;
+    expect([room, room + 1].map((length) => shownOf({ data: x(length) }).data?.length)).toEqual([
+      room,
+      undefined,
+    ]);
+  });
+});
+
+test.each([
+  [{ list: [{ a: 1 }, { a: null }] }, { list: [{ a: 1 }, {}] }],
+  [{ list: [null, { a: 1 }] }, { list: [{ a: 1 }] }],
+  [{ list: null }, {}],
+])("a null means that nothing is set, wherever it stands: %j", (message, read) => {
+  const schema = z.object({ list: z.array(z.object({ a: z.number().optional() })).optional() });
+  expect(parseWire(schema, message)).toEqual(read);
+});
+
+test("of a message with two faults in one item both are named, and the other items are kept", () => {
+  const schema = z.array(z.object({ inner: z.object({ a: z.number(), b: z.number(), c: z.number() }) }));
+  const fine = { inner: { a: 1, b: 2, c: 3 } };
+  expect(salvageWire(schema, [{ inner: { c: 3 } }, fine])).toEqual({
+    value: [fine],
+    leftOut: [expect.stringContaining("'0.inner.a'"), expect.stringContaining("'0.inner.b'")],
+  });
+});
+
+test.each([
+  ["hostname", "--hostname=host1.example.com"],
+  ["advertise_ip", "--advertise_ip=10.0.0.5"],
+] as const)("a --%s with a port is refused with an example of its kind", (flag, fix) => {
+  expect(() => checkHostFlag(flag, "m1:5050")).toThrow(expect.objectContaining({ fix }));
 });

@@ -1,0 +1,399 @@
+/** What agents and frameworks find when they come back, and what is left of them when they have gone. */
+import { describe, expect, test } from "vitest";
+import type { AgentRecord } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
+import type { AgentOrder } from "../../../../src/scheduler/mesos/master/turn.ts";
+import type { AgentHello, TaskReport } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import type { TaskState } from "../../../../src/scheduler/mesos/protocol/task.ts";
+import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
+import {
+  agentOf,
+  commandsTo,
+  eventsTo,
+  launched,
+  offersIn,
+  partitionAware,
+  running,
+  Stage,
+  statusesIn,
+  taskOn,
+} from "./stage.ts";
+
+const framework_id = id("M-0000");
+const framework = { id: framework_id, user: "root", name: "f1" };
+const record = (standing: AgentRecord["standing"], since = 0): AgentRecord => ({
+  ...{ id: "M-S0", hostname: "a1", ip: "a1", port: 5051 },
+  standing,
+  since,
+});
+const report = (taskId: string, state: TaskState = "TASK_RUNNING"): TaskReport => ({
+  framework_id,
+  info: taskOn(undefined, taskId),
+  state,
+  statuses: [{ task_id: id(taskId), state, uuid: `u-${state}`, healthy: true }],
+});
+const order = (stage: Stage, want: AgentOrder) =>
+  stage.happen({ is: "operator", request: { want, agentId: "M-S0" } });
+const logOf = (stage: Stage) => stage.tape.flatMap((action) => (action.do === "log" ? [action.text] : []));
+const told = (stage: Stage) =>
+  statusesIn(stage.take(), "f1").map(({ task_id, state }) => `${task_id.value} ${state}`);
+const kinds = (stage: Stage, stream = "f1") => eventsTo(stage.take(), stream).map(({ type }) => type);
+function loseAgents(stage: Stage): void {
+  for (let ping = 0; ping < 6; ping += 1) stage.tick(15_000);
+}
+function hello(stage: Stage, more: Partial<AgentHello>, version = "1") {
+  const info = { hostname: "a1", ip: "a1", port: 5051, resources: [], attributes: [], version };
+  const said = { boot: "b", attempt: 1, info, tasks: [], frameworks: [], ...more };
+  return stage.happen({ is: "agent-hello", session: "a1", from: "a1", hello: said });
+}
+
+describe("an agent's hello", () => {
+  test("may describe it in 256 Ki characters, and not one more", () => {
+    const bare = '{"hostname":"a1","ip":"a1","port":5051,"resources":[],"attributes":[],"version":""}'.length;
+    const answers = [262_144, 262_145].map(
+      (chars) => hello(new Stage(), {}, "v".repeat(chars - bare)).status,
+    );
+    expect(answers).toEqual([202, 400]);
+  });
+
+  test("is refused whole where one of its tasks holds what cannot be", () => {
+    const task = report("t");
+    task.info.resources = [{ name: "cpus", type: "SCALAR", scalar: { value: -1 } }];
+    expect(hello(new Stage(), { tasks: [task] })).toEqual({
+      status: 400,
+      message: "This agent is not let in: resource 'cpus' is negative",
+    });
+  });
+
+  test("is answered once, however often the network delivers it", () => {
+    const stage = new Stage();
+    expect([1, 1, 2].map((attempt) => hello(stage, { agent_id: id("A"), attempt }).status)).toEqual([
+      202, 409, 202,
+    ]);
+  });
+
+  test("has to come again while the last one is being written down", () => {
+    const stage = Object.assign(new Stage(), { holdWrites: true });
+    expect([1, 2].map((attempt) => hello(stage, { agent_id: id("A"), attempt }).status)).toEqual([202, 503]);
+  });
+
+  test.each([
+    [true, ["REGISTERED", "MESSAGE"]],
+    [false, ["REGISTERED"]],
+    [undefined, ["REGISTERED"]],
+  ])("that says %s of messages is sent %j", (takes_messages, commands) => {
+    const stage = new Stage();
+    stage.framework("f1");
+    hello(stage, { takes_messages, tasks: [report("t")] });
+    const message = { agent_id: id("M-S0"), executor_id: id("t"), data: "" };
+    stage.call("f1", { type: "MESSAGE", framework_id, message });
+    expect(commandsTo(stage.tape, "a1").map(({ type }) => type)).toEqual(commands);
+  });
+
+  test.each([
+    ["is there", false, [], 429, "agents"],
+    ["is away with a task", true, [report("t")], 429, "agents"],
+    ["is away without tasks", true, [], 202, "unreachable"],
+  ] as const)("from an address that is full with an agent that %s", (_what, isAway, tasks, status, list) => {
+    const stage = new Stage();
+    stage.agent("a1", { from: "host", tasks: [...tasks], frameworks: [framework] });
+    agentOf(stage).infoChars = 19_998_000;
+    if (isAway) stage.happen({ is: "agent-closed", session: "a1" });
+    expect(stage.agent("a2", { from: "host" }).status).toBe(status);
+    expect(stage.core.state[list].has("M-S0")).toBe(true);
+  });
+
+  test("costs no agent of its address its place while there is room", () => {
+    const stage = new Stage();
+    stage.agent("a1", { from: "host" });
+    stage.happen({ is: "agent-closed", session: "a1" });
+    stage.agent("a2", { from: "host" });
+    expect([...stage.core.state.agents.keys()]).toEqual(["M-S0", "M-S1"]);
+  });
+});
+
+describe.each<[string, readonly AgentRecord[], boolean]>([
+  ["the same leader", [], true],
+  ["the next leader", [record("admitted")], false],
+  ["a leader that had given it up", [record("unreachable")], false],
+])("an agent that comes back to %s", (_to, records, wasThere) => {
+  function back(): Stage {
+    const stage = new Stage({ records });
+    if (wasThere) stage.agent("before", { ip: "a1" });
+    stage.date += 1_000;
+    stage.agent("a1", { id: "M-S0" });
+    return stage;
+  }
+
+  test("is counted as one that returned, with the time", () => {
+    const stage = back();
+    expect([stage.core.state.tally.returnedAgents, agentOf(stage).reregisteredAt]).toEqual([1, stage.date]);
+  });
+
+  test.each([
+    ["a1", ["M-S0"]],
+    ["elsewhere", []],
+  ])("and leaves, when a new one at its address speaks from %s, these are gone: %j", (from, gone) => {
+    const stage = back();
+    stage.happen({ is: "agent-closed", session: "a1" });
+    stage.agent("new", { ip: "a1", from });
+    expect([...stage.core.state.gone.keys()]).toEqual(gone);
+  });
+
+  test("leaves nothing behind but its record once it is marked gone", () => {
+    const stage = back();
+    order(stage, "mark-agent-gone");
+    const { agents, bySession, byAddress, openSessions, dirty, unreachable, gone } = stage.core.state;
+    const left = [agents, bySession, byAddress, openSessions, dirty, unreachable].flatMap((all) => [
+      ...all.keys(),
+    ]);
+    expect([left, [...gone.keys()]]).toEqual([[], ["M-S0"]]);
+    expect(stage.tape).toContainEqual({ do: "close-session", session: "a1" });
+    expect(logOf(stage).at(-1)).toBe("agent M-S0 (a1) is gone");
+  });
+});
+
+describe("an agent that is back", () => {
+  test("is offered anew: what was offered of it is void, what was declined forgotten", () => {
+    const { stage } = running();
+    stage.take();
+    stage.agent("a1", { id: "M-S0" });
+    expect(kinds(stage)).toEqual(["RESCIND"]);
+    stage.tick();
+    const offer_ids = offersIn(stage.take(), "f1").map((offer) => offer.id);
+    stage.call("f1", { type: "DECLINE", framework_id, decline: { offer_ids } });
+    stage.agent("a1", { id: "M-S0" });
+    stage.tick();
+    expect(kinds(stage)).toEqual(["OFFERS"]);
+  });
+
+  test("says where its tasks are now; of those that the leader did not know frameworks hear nothing", () => {
+    const stage = launched();
+    stage.agent("a1", { id: "M-S0", tasks: [report("t1", "TASK_FAILED"), report("t2")] });
+    expect(told(stage)).toEqual([]);
+    stage.call("f1", { type: "RECONCILE", framework_id, reconcile: { tasks: [] } });
+    expect(told(stage)).toEqual(["t1 TASK_FAILED", "t2 TASK_RUNNING"]);
+  });
+
+  test("at another address no longer has the old one", () => {
+    const stage = new Stage();
+    stage.agent("a1");
+    stage.happen({ is: "agent-closed", session: "a1" });
+    stage.agent("moved", { id: "M-S0" });
+    const { byAddress, bySession } = stage.core.state;
+    expect([...byAddress.keys(), ...bySession.keys(), agentOf(stage).from]).toEqual([
+      "moved:5051",
+      "moved",
+      "moved",
+    ]);
+  });
+
+  test("without a task that was unreachable ends that one, and none of another agent", () => {
+    const stage = launched(partitionAware);
+    stage.agent("a2", { tasks: [report("t2")] });
+    loseAgents(stage);
+    stage.take();
+    stage.agent("a1", { id: "M-S0" });
+    expect(told(stage)).toEqual(["t1 TASK_GONE"]);
+    const [{ completedTasks = [] } = {}] = stage.core.state.frameworks.values();
+    expect([...completedTasks]).toMatchObject([{ id: "t1", state: "TASK_GONE" }]);
+  });
+
+  test("after it was given up hears of the kill that was asked for before", () => {
+    const stage = launched(partitionAware);
+    stage.call("f1", { type: "KILL", framework_id, kill: { task_id: id("t1") } });
+    loseAgents(stage);
+    stage.take();
+    stage.agent("a1", { id: "M-S0", tasks: [report("t1")] });
+    expect(commandsTo(stage.tape, "a1")).toMatchObject([{ type: "REGISTERED" }, { type: "KILL" }]);
+  });
+
+  test("with the end of a task is rid of it by the acknowledgement of that end, and by no other", () => {
+    const stage = new Stage();
+    stage.framework("f1");
+    stage.agent("a1", { tasks: [report("t1", "TASK_FAILED")] });
+    const leftAfter = (uuid: string): number => {
+      stage.acknowledge("f1", "M-0000", "M-S0", "t1", uuid);
+      return agentOf(stage).tasks.size;
+    };
+    expect(["u-TASK_RUNNING", "u-TASK_FAILED", "u-TASK_FAILED"].map(leftAfter)).toEqual([1, 0, 0]);
+    expect(logOf(stage).join()).not.toContain("went wrong");
+  });
+});
+
+describe("an agent that claims another's task", () => {
+  test("is named in the log, whether it says hello or sends news", () => {
+    const stage = launched();
+    stage.agent("a2", { tasks: [report("t1")] });
+    stage.update("a2", "M-0000", { taskId: "t1" });
+    expect(logOf(stage).filter((line) => line.includes("t1"))).toEqual([
+      "agent M-S1 reports task t1, which another agent runs",
+      "agent M-S1 reports on task t1, which another agent runs",
+    ]);
+  });
+
+  test("is believed once the framework names it, though the first claim is of a lost agent", () => {
+    const first = record("admitted");
+    const stage = new Stage({ records: [first, { ...first, id: "M-S1", hostname: "a2", ip: "a2" }] });
+    stage.framework("f1", { ...partitionAware, id: framework_id });
+    stage.agent("a1", { id: "M-S0", tasks: [report("t1")] });
+    loseAgents(stage);
+    stage.agent("a2", { id: "M-S1", tasks: [report("t1")] });
+    stage.take();
+    for (const tasks of [[{ task_id: id("t1"), agent_id: id("M-S1") }], []])
+      stage.call("f1", { type: "RECONCILE", framework_id, reconcile: { tasks } });
+    expect(told(stage)).toEqual(["t1 TASK_RUNNING", "t1 TASK_RUNNING"]);
+  });
+
+  test("has it killed, where that one's end was told", () => {
+    const stage = launched();
+    stage.update("a1", "M-0000", { taskId: "t1", state: "TASK_FAILED" });
+    stage.acknowledge("f1", "M-0000", "M-S0", "t1", "u-TASK_FAILED");
+    stage.agent("a2", { tasks: [report("t1")] });
+    expect(commandsTo(stage.tape, "a2")).toMatchObject([{ type: "REGISTERED" }, { type: "KILL" }]);
+  });
+
+  test.each([
+    [false, "M-S1", "TASK_RUNNING"],
+    [true, "M-S1", "TASK_GONE"],
+    [true, "M-S0", "TASK_RUNNING"],
+    [true, "stranger", "TASK_RUNNING"],
+    [true, undefined, "TASK_RUNNING"],
+  ])("(known by hearsay: %s) a framework that looks for it on %s hears %s", (isHearsay, agent, state) => {
+    const stage = isHearsay ? new Stage() : launched(partitionAware);
+    if (isHearsay) {
+      stage.framework("f1", partitionAware);
+      stage.agent("a1", { tasks: [report("t1")] });
+    }
+    stage.agent("a2");
+    const tasks = [{ task_id: id("t1"), agent_id: agent === undefined ? undefined : id(agent) }];
+    stage.call("f1", { type: "RECONCILE", framework_id, reconcile: { tasks } });
+    expect(told(stage)).toEqual([`t1 ${state}`]);
+  });
+});
+
+describe("an agent that is lost", () => {
+  test("was pinged before, and its tasks are history to a framework that knows no partitions", () => {
+    const stage = launched();
+    loseAgents(stage);
+    expect(commandsTo(stage.tape, "a1")).toEqual(Array(5).fill({ type: "PING" }));
+    const [{ tasks, completedTasks = [] } = {}] = stage.core.state.frameworks.values();
+    expect([tasks?.size, [...completedTasks]]).toMatchObject([0, [{ id: "t1", state: "TASK_LOST" }]]);
+  });
+
+  test("takes along the tasks of a framework that has gone", () => {
+    const stage = launched();
+    stage.call("f1", { type: "TEARDOWN", framework_id });
+    loseAgents(stage);
+    expect([...(stage.core.state.findFramework("M-0000")?.completedTasks ?? [])]).toMatchObject([
+      { id: "t1" },
+    ]);
+    expect([logOf(stage).at(-1), stage.core.state.agents.size]).toEqual([
+      "agent M-S0 (a1) is unreachable",
+      0,
+    ]);
+  });
+
+  test.each([
+    [-1_000, 14 * 86_400_000 - 1_000],
+    [5_000, 14 * 86_400_000],
+  ])("%i ms from the election is forgotten when more than %i ms have passed", (lostAt, ms) => {
+    const stage = new Stage({ records: [record("unreachable", new Stage().date + lostAt)] });
+    stage.tick(ms);
+    expect(stage.take()).toEqual([]);
+    stage.tick(1);
+    expect(stage.take()).toEqual([{ do: "forget", agentId: "M-S0" }]);
+  });
+
+  test("while it was awaited is named in the log, and what an operator says of it is written down", () => {
+    const stage = new Stage({ records: [record("admitted")] });
+    order(stage, "deactivate-agent");
+    expect(stage.take()).toMatchObject([
+      { do: "persist", record: { standing: "admitted", deactivated: true } },
+    ]);
+    stage.tick(600_000);
+    order(stage, "mark-agent-gone");
+    expect(logOf(stage)).toEqual(["agent M-S0 (a1) did not come back", "agent M-S0 (a1) is gone"]);
+    expect(stage.core.state.unreachable.size).toBe(0);
+  });
+});
+
+describe("a framework", () => {
+  test("that fails over is offered anew, in its new role, and outlives the end of its old stream", () => {
+    const { stage } = running();
+    stage.date += 1_000;
+    stage.framework("f2", { id: framework_id, role: "web" });
+    expect([...stage.core.state.byStream.keys()]).toEqual(["f2"]);
+    stage.happen({ is: "stream-closed", stream: "f1" });
+    stage.tick();
+    expect(kinds(stage, "f2")).toEqual(["SUBSCRIBED", "OFFERS"]);
+    expect(stage.core.state.frameworks.get("M-0000")).toMatchObject({
+      roles: ["web"],
+      reregisteredAt: stage.date,
+    });
+  });
+
+  test("that is away is offered nothing", () => {
+    const { stage } = running({ failover_timeout: 60 });
+    stage.happen({ is: "stream-closed", stream: "f1" });
+    stage.tick();
+    expect([stage.core.state.offers.size, stage.core.state.byStream.size]).toEqual([0, 0]);
+  });
+
+  test("that is torn down loses its stream and its offers, and so does the next under its id", () => {
+    const { stage } = running();
+    stage.take();
+    stage.call("f1", { type: "TEARDOWN", framework_id });
+    stage.framework("f2", { id: framework_id });
+    expect(stage.tape.flatMap((action) => (action.do === "close-stream" ? [action.stream] : []))).toEqual([
+      "f1",
+      "f2",
+    ]);
+    const { state, allocator } = stage.core;
+    expect([state.offers.size, state.byStream.size, allocator.size]).toEqual([0, 0, 0]);
+    expect(state.findFramework("M-0000")).toMatchObject({ stream: undefined, unregisteredAt: stage.date });
+  });
+
+  test("that is torn down has no unreachable tasks any more", () => {
+    const stage = launched(partitionAware);
+    loseAgents(stage);
+    stage.call("f1", { type: "TEARDOWN", framework_id });
+    const { unreachableTasks, completedTasks = [] } = stage.core.state.findFramework("M-0000") ?? {};
+    expect([unreachableTasks?.size, [...completedTasks].length]).toEqual([0, 1]);
+  });
+
+  test.each([
+    [[700, 900, 800], 900],
+    [[900, 700], 900],
+  ])("of which agents say the timeouts %j is awaited for %i s", (timeouts, seconds) => {
+    const stage = new Stage();
+    for (const failover_timeout of timeouts)
+      stage.agent(`a${failover_timeout}`, { frameworks: [{ ...framework, failover_timeout }] });
+    const isThereAfter = (ms: number): boolean => {
+      stage.tick(ms);
+      return stage.core.state.frameworks.has("M-0000");
+    };
+    expect([seconds * 1_000 - 1, 1].map(isThereAfter)).toEqual([true, false]);
+  });
+
+  test("that is connected is not given a deadline by what an agent says of it", () => {
+    const { stage } = running();
+    stage.agent("a2", { frameworks: [{ ...framework, failover_timeout: 1 }] });
+    expect(stage.core.state.frameworks.get("M-0000")).toMatchObject({
+      recovered: false,
+      deadline: undefined,
+    });
+  });
+});
+
+test("of 1,001 frameworks that are away and run nothing the oldest is removed, and none that has a task", () => {
+  const stage = launched(partitionAware);
+  loseAgents(stage);
+  stage.agent("a2", { tasks: [report("t2")] });
+  stage.happen({ is: "stream-closed", stream: "f1" });
+  for (let index = 0; index < 1_001; index += 1) {
+    stage.framework("idle", { failover_timeout: 60 });
+    stage.happen({ is: "stream-closed", stream: "idle" });
+  }
+  stage.tick();
+  expect([...stage.core.state.completedFrameworks].map((each) => each.id)).toEqual(["M-0001"]);
+});

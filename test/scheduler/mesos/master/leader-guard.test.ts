@@ -1,0 +1,143 @@
+/** What a master that does not lead does with a request, and tells agents. With sockets: take-over.test.ts. */
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { HttpError } from "../../../../src/scheduler/http/http-error.ts";
+import { NotDelivered, proxyRequest } from "../../../../src/scheduler/http/proxy-request.ts";
+import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
+import type { ResponseSink } from "../../../../src/scheduler/http/response.ts";
+import { onLeader, onNextLeader } from "../../../../src/scheduler/mesos/master/leader-guard.ts";
+import { LeaderNews } from "../../../../src/scheduler/mesos/master/leader-news.ts";
+import type { MasterDaemon } from "../../../../src/scheduler/mesos/master/master-daemon.ts";
+import { type MasterInfo, masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
+
+vi.mock("../../../../src/scheduler/http/proxy-request.ts", { spy: true });
+beforeEach(() => void vi.useFakeTimers({ now: 100_000 }));
+afterEach(() => {
+  vi.useRealTimers();
+  vi.mocked(proxyRequest).mockReset();
+});
+
+const own = masterInfo({ id: "own", hostname: "m1", ip: "10.0.0.1", port: 5050 });
+const other = masterInfo({ id: "other", hostname: "m2", ip: "10.0.0.2", port: 5050 });
+const tunnel = { host: "localhost:5050" };
+
+function asking(state: object, headers: Readonly<Record<string, string>> = {}, guard = onNextLeader) {
+  const options = { clock: { monotonic: Date.now } };
+  const daemon = { own, options, leaderChangedAt: Date.now(), tookOver: async () => undefined, ...state };
+  const socket = { destroyed: false, localAddress: "10.0.0.1" };
+  const request = {
+    path: "/state",
+    search: "",
+    socket,
+    header: (name: string) => headers[name],
+    bytes: async () => Buffer.alloc(0),
+  };
+  const began = Date.now();
+  const answer = guard(daemon as unknown as MasterDaemon, () => ({ status: 200 }))(
+    request as unknown as HttpRequest,
+  );
+  const ended = Promise.resolve(answer)
+    .then(
+      ({ status }) => String(status),
+      (error: HttpError) => `${error.status} ${error.message}`,
+    )
+    .then((words) => `${words} after ${Date.now() - began} ms`);
+  const outcome = async (): Promise<string> => {
+    await vi.runAllTimersAsync();
+    return await ended;
+  };
+  return { daemon, socket, outcome };
+}
+
+test.each<[string, object, Record<string, string>, string]>([
+  ["another leads", { leader: other }, {}, "307 after 0 ms"],
+  ["its own past leads", { leader: { ...own, id: "before" } }, {}, "503 No leader elected after 20000 ms"],
+  ["nobody has led for 15 s", { leaderChangedAt: 85_000 }, {}, "503 No leader elected after 5000 ms"],
+  ["nobody leads and he will not wait", {}, { prefer: "wait=0" }, "503 No leader elected after 0 ms"],
+  [
+    "it recovers and he will not wait",
+    { isRecovering: true, tookOver: expect.fail },
+    { prefer: "wait=0" },
+    "503 Master has not finished recovery after 0 ms",
+  ],
+])("a person who asks a master while %s", async (_while, state, headers, outcome) => {
+  expect(await asking(state, headers).outcome()).toBe(outcome);
+});
+
+test.each([onLeader, onNextLeader])(
+  "who asks a master that takes over is served when it has (%#)",
+  async (guard) => {
+    async function tookOver(this: object): Promise<void> {
+      await Promise.resolve();
+      Object.assign(this, { core: {} });
+    }
+    expect(await asking({ tookOver }, {}, guard).outcome()).toBe("200 after 0 ms");
+  },
+);
+
+test.each([
+  [false, /^200 /],
+  [true, /^503 /],
+])(
+  "an order that waits for a leader (its sender has hung up: %s) is answered %s",
+  async (destroyed, outcome) => {
+    const waiting = asking({});
+    await vi.advanceTimersByTimeAsync(100);
+    Object.assign(waiting.socket, { destroyed });
+    Object.assign(waiting.daemon, { core: {} });
+    expect(await waiting.outcome()).toMatch(outcome);
+  },
+);
+
+describe("through a tunnel", () => {
+  const lost = { status: 502, message: "lost" };
+
+  test.each<[string, () => Promise<{ status: number }>, string]>([
+    ["answers", async () => ({ status: 201 }), "201 after 0 ms"],
+    ["leads no more", async () => ({ status: 307 }), "200 after 250 ms"],
+    ["is not reached", () => Promise.reject(new NotDelivered(lost)), "200 after 250 ms"],
+    ["may have carried it out", () => Promise.reject(new HttpError(lost)), "502 lost after 0 ms"],
+  ])(
+    "a request is passed on, and again only where nothing came of it: the leader %s",
+    async (_what, first, outcome) => {
+      vi.mocked(proxyRequest).mockImplementationOnce(first).mockResolvedValue({ status: 200 });
+      expect(await asking({ leader: other, leaderChangedAt: 0 }, tunnel).outcome()).toBe(outcome);
+    },
+  );
+
+  test("a leader counts as replaced as soon as another is named", async () => {
+    vi.mocked(proxyRequest).mockResolvedValue({ status: 200 });
+    const { daemon, outcome } = asking({ leader: other }, tunnel);
+    await outcome();
+    const isReplaced = vi.mocked(proxyRequest).mock.lastCall?.[1].isReplaced;
+    expect([other, own].map((leader) => Object.assign(daemon, { leader }) && isReplaced?.())).toEqual([
+      false,
+      true,
+    ]);
+  });
+});
+
+test("news of the leader go to those who still read, until the master is cut off and sends them away", () => {
+  const master = { leader: undefined as MasterInfo | undefined, isCutOff: false };
+  const news = new LeaderNews(master);
+  const course: string[] = [];
+  function read(name: string, takes: number): AbortController {
+    const left = new AbortController();
+    const write = (record: unknown) =>
+      course.push(`${name} < ${String(record).includes("m2") ? "m2" : "nobody"}`) > 0 && takes-- > 0;
+    const { body } = news.subscribe();
+    const sink = { closed: left.signal, write, end: () => void course.push(`${name} ends`) };
+    if (body !== undefined && "stream" in body) void body.stream(sink as unknown as ResponseSink);
+    return left;
+  }
+  read("gone", 0);
+  read("left", 9).abort();
+  read("slow", 1);
+  read("good", 9);
+  expect(course.splice(0)).toEqual(["gone < nobody", "left < nobody", "slow < nobody", "good < nobody"]);
+  master.leader = other;
+  news.tell();
+  master.isCutOff = true;
+  news.tell();
+  expect(course).toEqual(["slow < m2", "slow ends", "good < m2", "good ends"]);
+  expect(() => news.subscribe()).toThrow("does not reach ZooKeeper");
+});
