@@ -91,3 +91,13 @@ test("a call that reads is not noted though it is posted, and a long name is cut
     audit.note(asked(), { status: 200, call });
   expect(log).toEqual([expect.stringMatching(/"call":"MARK_AGENT_GONEx{485}"/)]);
 });
+
+test.each([
+  [500, ""],
+  [501, "…"],
+])("of a path of %i characters the first 500 are noted", (length, mark) => {
+  const log: string[] = [];
+  const path = "/".padEnd(length, "x");
+  new AuditLog((line) => log.push(line)).note(Object.assign(asked(), { path }), { status: 200 });
+  expect(log.join()).toContain(`"path":"${path.slice(0, 500)}${mark}"`);
+});

@@ -2,19 +2,22 @@
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
-import { connect } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { mustBeMaster, secured } from "../../../src/cluster/operations/host-identity.ts";
 import { HostTls, type TlsFiles } from "../../../src/scheduler/host-tls.ts";
-import { idleMs } from "../../../src/scheduler/http/http-client.ts";
+import { idleMs, openCall } from "../../../src/scheduler/http/http-client.ts";
 import { createServer } from "../../../src/scheduler/http/http-server.ts";
 import { Passwords } from "../../../src/scheduler/http/passwords.ts";
+import { probe } from "../../../src/scheduler/http/probe.ts";
 import { proxyRequest } from "../../../src/scheduler/http/proxy-request.ts";
-import { nameInCertificate } from "../../../src/scheduler/http/refuse-caller.ts";
+import { nameInCertificate, refuseCaller } from "../../../src/scheduler/http/refuse-caller.ts";
+import { HttpRequest } from "../../../src/scheduler/http/request.ts";
 import { textResponse } from "../../../src/scheduler/http/response.ts";
+import { createTlsServer } from "../../../src/scheduler/http/tls-server.ts";
 import { type CertifiedHost, TestAuthority } from "../../support/certificates.ts";
 
 const [authority, stranger] = [new TestAuthority(), new TestAuthority()];
@@ -56,6 +59,42 @@ test("another slave may ask only for what slaves need", async () => {
   expect([await ask(slave, "/open"), await ask(slave, "/open", "HEAD")]).toEqual(["200 s2", "200 "]);
   expect(await ask(slave)).toMatch(/^403 .*A slave may not ask for this: GET \/closed/);
   expect(await ask(slave, "/open", "POST")).toMatch(/^403 /);
+});
+
+test("a slave that has a master's names is not that master itself", async () => {
+  const own = new HostTls(authority.certify({ role: "master", names: "DNS:s1,IP:127.0.0.1" }));
+  await using other = createTlsServer(own, {}).on("request", (incoming, response) => {
+    const refusal = Promise.resolve().then(() =>
+      refuseCaller(new HttpRequest(incoming, 0), { host: own, slavesMay: [] }),
+    );
+    void refusal.then(
+      () => response.end("let in"),
+      (error: Error) => response.end(error.message),
+    );
+  });
+  await once(other.listen(0, "127.0.0.1"), "listening");
+  const { port } = other.address() as AddressInfo;
+  const [answer] = await once(
+    request({ ...host.files, host: "127.0.0.1", port, agent: false }).end(),
+    "response",
+  );
+  expect(await text(answer)).toBe("A slave may not ask for this: GET /");
+});
+
+test("a probe by HTTPS asks whether an instance serves, not who it is", async () => {
+  const outcome = await probe({
+    protocol: "HTTPS",
+    host: "127.0.0.1",
+    port,
+    path: "/health",
+    timeoutMs: 30_000,
+  });
+  expect(outcome).toEqual({ status: 200 });
+});
+
+test("a call on a connection of its own shows the host's certificate, too", async () => {
+  const answer = await openCall({ url: `https://127.0.0.1:${port}/closed`, tls: host.hosts }, true);
+  expect(await text(answer)).toBe("s1");
 });
 
 test("a certificate that is old or a stranger's opens nothing, and its holder hears which it is", async () => {

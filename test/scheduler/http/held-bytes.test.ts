@@ -1,4 +1,4 @@
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { expect, test } from "vitest";
@@ -19,4 +19,25 @@ test("an answer is not held for a reader that left while it was made", async () 
   held.add(response, 10);
   expect(held.bytes).toBe(0);
   server.close();
+});
+
+test("beyond the limit the oldest are broken off, as many as needed, and never the one that is served just then", () => {
+  const held = new HeldBytes(100);
+  const cut: string[] = [];
+  const holder = (name: string) =>
+    Object.assign(new EventEmitter(), { destroy: () => cut.push(name) }) as unknown as ServerResponse;
+  const [done, a, b, c] = [holder("done"), holder("a"), holder("b"), holder("c")];
+  held.add(done, 90);
+  held.release(done);
+  done.emit("close");
+  const after = (response: ServerResponse, bytes: number) => {
+    held.add(response, bytes);
+    return [held.bytes, cut.join("")];
+  };
+  expect([after(a, 40), after(b, 60), after(c, 1), after(c, 200)]).toEqual([
+    [40, ""],
+    [100, ""],
+    [61, "a"],
+    [201, "ab"],
+  ]);
 });

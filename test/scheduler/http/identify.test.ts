@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { HostTls } from "../../../src/scheduler/host-tls.ts";
 import type { HttpError } from "../../../src/scheduler/http/http-error.ts";
-import { identify } from "../../../src/scheduler/http/identify.ts";
+import { forPersonHeader, identify } from "../../../src/scheduler/http/identify.ts";
 import { Passwords } from "../../../src/scheduler/http/passwords.ts";
 import type { HttpRequest } from "../../../src/scheduler/http/request.ts";
 
@@ -53,4 +53,9 @@ test("what is routine between daemons needs a password where it comes in plain t
   const over = { ...tls, host: { takesPlainText: false } as HostTls };
   await expect(identify(plain(), { tls: over, passwords, isRoutine: () => true })).rejects.toThrow("401");
   await expect(identify(plain(), { tls: over })).rejects.toThrow("Plain text is not taken");
+});
+
+test("what was passed on for a person is refused without his password, whoever brings it", async () => {
+  const header = (name: string) => (name === forPersonHeader ? "true" : undefined);
+  await expect(identify(Object.assign(plain(), { header }), { tls })).rejects.toMatchObject({ status: 401 });
 });

@@ -1,5 +1,11 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { gatherText, JsonList, JsonText, jsonPieces } from "../../../src/scheduler/http/json-text.ts";
+import {
+  gatherText,
+  inTurns,
+  JsonList,
+  JsonText,
+  jsonPieces,
+} from "../../../src/scheduler/http/json-text.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -80,4 +86,41 @@ test("an answer that nobody waits for any more is not made to its end", async ()
   const rest = (): Promise<void> => Promise.reject(new Error("gone"));
   await expect(gatherText(jsonPieces(list), { rest, onBytes: () => undefined })).rejects.toThrow("gone");
   expect(made).toBe(3);
+});
+
+test("the items of a list are made as they are written, three fields deep, and what is written already is not read again", () => {
+  const read = vi.spyOn(JsonText.prototype, "toJSON");
+  const whole = vi.spyOn(JsonList.prototype, "toJSON");
+  const list = new JsonList([1, 2], (id) => ({ id, tasks: new JsonList([id]) }));
+  const pieces = [...jsonPieces({ known: new JsonText([0]), a: { n: 1, b: { list } } })];
+  expect(pieces.join("")).toBe(
+    '{"known":[0],"a":{"n":1,"b":{"list":[{"id":1,"tasks":[1]},{"id":2,"tasks":[2]}]}}}',
+  );
+  expect([read.mock.calls, whole.mock.calls]).toEqual([[], []]);
+});
+
+test("a long text is kept in chunks of 64 Ki characters, each told as it is made", async () => {
+  const told: number[] = [];
+  const chunks = await gatherText(["x".repeat(65_535), "y", "z"], {
+    rest: async () => undefined,
+    onBytes: (bytes) => told.push(bytes),
+  });
+  expect([chunks.map(({ length }) => length), told]).toEqual([
+    [65_536, 1],
+    [65_536, 1],
+  ]);
+});
+
+test("who works through items rests whenever they have taken 10 ms", async () => {
+  let now = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => now);
+  let course = "";
+  const rest = async (): Promise<void> => {
+    course += " ";
+  };
+  for await (const item of inTurns("abcde", rest)) {
+    course += item;
+    now += 5;
+  }
+  expect(course).toBe("ab cd e");
 });

@@ -1,9 +1,11 @@
-import { once } from "node:events";
+import { X509Certificate } from "node:crypto";
+import { EventEmitter, once } from "node:events";
 import type { IncomingMessage } from "node:http";
-import { Agent, get } from "node:https";
+import { Agent, get, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { HostTls } from "../../../src/scheduler/host-tls.ts";
+import { endOutlivedConnections } from "../../../src/scheduler/http/outlived-connections.ts";
 import { createTlsServer } from "../../../src/scheduler/http/tls-server.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 
@@ -84,4 +86,41 @@ test("connections end when the certificate expires that they were begun with", a
   await streamEnded;
   expect((await ask(renewed)).headers.connection).toBe("keep-alive");
   expect(socket.destroyed).toBe(false);
+});
+
+describe("where the authorities change under an open connection", () => {
+  function newFiles() {
+    const authority = new TestAuthority();
+    const { files } = new HostTls(authority.certify({ role: "master" }));
+    authority.remove();
+    return files;
+  }
+  const [{ ca: ours, cert }, { ca: theirs }] = [newFiles(), newFiles()];
+
+  test.each([
+    ["to others", theirs, true, true],
+    ["to others and its own", theirs + ours, true, false],
+    ["to a damaged file", "-----BEGIN CERTIFICATE-----\nAA\n-----END CERTIFICATE-----", true, false],
+    ["to others, and it had proven nothing", theirs, false, false],
+  ])("%s", (_to, ca, authorized, isEnded) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const [server, tls] = [new EventEmitter(), { files: { ca: ours } }];
+    endOutlivedConnections(server as Server, tls as HostTls);
+    const getPeerX509Certificate = () => new X509Certificate(cert);
+    const socket = Object.assign(new EventEmitter(), {
+      authorized,
+      getPeerX509Certificate,
+      destroy: vi.fn(),
+    });
+    server.emit("secureConnection", socket);
+    tls.files = { ca };
+    vi.advanceTimersByTime(30_999);
+    const response = { shouldKeepAlive: true };
+    server.emit("request", { socket }, response);
+    expect([response.shouldKeepAlive, socket.destroy.mock.calls.length]).toEqual([!isEnded, 0]);
+    vi.advanceTimersByTime(1);
+    server.emit("close");
+    expect([socket.destroy.mock.calls.length, vi.getTimerCount()]).toEqual([Number(isEnded), 0]);
+  });
 });

@@ -1,9 +1,13 @@
 /** The pieces of the server and of the checks' client that need no socket, at their edges. */
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { Readable } from "node:stream";
-import { describe, expect, test, vi } from "vitest";
+import { Readable, Writable } from "node:stream";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { corsHeaders } from "../../../src/scheduler/http/cors-headers.ts";
+import { JsonList, JsonText } from "../../../src/scheduler/http/json-text.ts";
+import { asScript } from "../../../src/scheduler/http/jsonp.ts";
+import { isKnownHost, refuseForeignPage } from "../../../src/scheduler/http/page-policy.ts";
+import { prometheusText } from "../../../src/scheduler/http/prometheus-text.ts";
 import { readAnswer } from "../../../src/scheduler/http/read-answer.ts";
 import { RecordDecoder } from "../../../src/scheduler/http/record-io.ts";
 import { HttpRequest } from "../../../src/scheduler/http/request.ts";
@@ -176,4 +180,127 @@ test.each([
 ])("a page of %s hears that %s may read", (origin, allowed) => {
   const headers = corsHeaders(requestWith({ origin }), ["http://a", "http://b", "http://c"]);
   expect(headers["Access-Control-Allow-Origin"]).toBe(allowed);
+});
+
+test("a pattern with two wildcards is a defect", () => {
+  expect(() => compilePattern("/*a/x/*b")).toThrow("more than one wildcard");
+});
+
+test("a number that nobody has explained goes to Prometheus without help", () => {
+  expect(prometheusText("mesos", { "a/b": 1 }, [[/^c/, "gauge", "other"]])).toBe("mesos_a_b 1\n");
+});
+
+test("only JSON is wrapped in a script", () => {
+  for (const answer of [{ status: 202 }, { status: 400, body: { text: "no", type: "text/plain" } }])
+    expect(asScript(answer, "f")).toEqual(answer);
+});
+
+test("a chunk with line ends in it is taken by its length", () => {
+  const bytes = Buffer.from(
+    "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\na\n0\r\n1\r\nb\r\n0\r\n",
+  );
+  expect(readAnswer({ bytes, isAll: false, keepsBody: true })?.body).toBe("a\n0b");
+});
+
+test.each([
+  [undefined, 262_148, "ab"],
+  [undefined, 262_149, "The body comes in too small pieces"],
+  ["2", 262_149, "ab"],
+])("a body of two bytes (declared: %s) that took %i on the wire: %s", async (length, wire, outcome) => {
+  const request = requestWith({ "content-length": length }, "ab");
+  Object.assign(request.socket, { bytesRead: 1_000 });
+  const body = request.text().catch((error: Error) => error.message);
+  Object.assign(request.socket, { bytesRead: 1_000 + wire });
+  expect(await body).toBe(outcome);
+});
+
+test.each([
+  ["[::1]:8080", true],
+  ["a.cluster.example:80", true],
+  ["m1.example", true],
+  ["evil-m1.example", false],
+  ["cluster.example.evil.example", false],
+])("%s is a name of m1.example and all below cluster.example: %s", (host, isKnown) => {
+  expect(isKnownHost(host, ["m1.example", ".cluster.example"], false)).toBe(isKnown);
+});
+
+describe("a page", () => {
+  const visit = {
+    "sec-fetch-site": "cross-site",
+    "sec-fetch-mode": "navigate",
+    "sec-fetch-dest": "document",
+  };
+  test.each<[string, object, boolean]>([
+    ["GET", visit, true],
+    ["POST", visit, false],
+    ["GET", { ...visit, "sec-fetch-mode": "no-cors" }, false],
+    ["GET", { ...visit, "sec-fetch-dest": "iframe" }, false],
+    ["POST", { "sec-fetch-site": "same-origin" }, true],
+    ["GET", { referer: "http://evil/" }, true],
+    ["POST", { referer: "http://evil/" }, false],
+    ["GET", { origin: "http://reader" }, true],
+    ["POST", { origin: "http://reader" }, false],
+    ["POST", { origin: "http://own" }, true],
+    ["POST", { origin: "https://own", "sec-fetch-site": "cross-site" }, false],
+  ])("that sends a %s with %j is served: %s", (method, headers, isServed) => {
+    const judge = () =>
+      refuseForeignPage(requestWith({ host: "own", ...headers }, "", method), { readers: ["http://reader"] });
+    if (isServed) expect(judge).not.toThrow();
+    else expect(judge).toThrow("may not use this server");
+  });
+});
+
+test.each([
+  ["Content-Length: 2\r\n\r\nab", "ab"],
+  ["Transfer-Encoding: chunked\r\n\r\n1000\r\n".concat("a".repeat(4_096)), "a".repeat(4_096)],
+])("a body is there with its last byte, or with the last that is kept (%#)", (rest, body) => {
+  const bytes = Buffer.from(`HTTP/1.1 200 OK\r\n${rest}`);
+  expect(readAnswer({ bytes, isAll: false, keepsBody: true })?.body).toBe(body);
+});
+
+test.each([
+  [false, "sent", 3],
+  [true, "nobody waits for the answer any more", 1],
+])(
+  "a long answer rests between its items; its reader has left meanwhile: %s",
+  async (leaves, outcome, rests) => {
+    let now = 0;
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => now);
+    onTestFinished(() => clock.mockRestore());
+    const response = { destroyed: false, hasHeader: () => true, setHeader: vi.fn(), end: vi.fn() };
+    const rest = vi.fn(async () => Object.assign(response, { destroyed: leaves }));
+    const json = new JsonList([1, 2, 3], () => {
+      now += 50;
+    });
+    const outgoing = { response, held: { add: vi.fn() }, rest } as unknown as Outgoing;
+    const sent = sendResponse(requestWith({}), { status: 200, body: { json } }, outgoing);
+    expect([
+      await sent.then(
+        () => "sent",
+        (error: Error) => error.message,
+      ),
+      rest.mock.calls.length,
+    ]).toEqual([outcome, rests]);
+  },
+);
+
+test("an answer of more than 4 MiB is written in parts of that size, and all of it is held", async () => {
+  const writes: number[] = [];
+  const write = ({ length }: Buffer, _encoding: string, done: () => void): void => {
+    writes.push(length);
+    done();
+  };
+  const response = Object.assign(new Writable({ write }), { hasHeader: () => true, setHeader: vi.fn() });
+  const mebibyte = new JsonText("x".repeat(2 ** 20 - '[""'.length));
+  let held = 0;
+  const add = (_response: unknown, bytes: number): void => {
+    held += bytes;
+  };
+  const outgoing = { response, held: { add }, rest: async () => undefined } as unknown as Outgoing;
+  await sendResponse(
+    requestWith({}),
+    { status: 200, body: { json: new JsonList(Array(9).fill(mebibyte)) } },
+    outgoing,
+  );
+  expect([writes, held]).toEqual([[4 * 2 ** 20, 4 * 2 ** 20, 2 ** 20 + 1], 9 * 2 ** 20 + 1]);
 });

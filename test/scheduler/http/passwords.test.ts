@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { HttpError } from "../../../src/scheduler/http/http-error.ts";
 import { credentialsIn, networkOf, Passwords } from "../../../src/scheduler/http/passwords.ts";
 import type { HttpRequest } from "../../../src/scheduler/http/request.ts";
@@ -53,6 +53,7 @@ test.each([
   ["Basic YW5uOnM6Y3JldA==", { name: "ann", password: "s:cret" }],
   ["bearer ann.s.cret", { name: "ann", password: "s.cret" }],
   ["token=ann.secret", { name: "ann", password: "secret" }],
+  ["Basic OnB3", { name: "", password: "pw" }],
   ["Bearer ann", undefined],
   ["Negotiate abc", undefined],
   [undefined, undefined],
@@ -220,4 +221,126 @@ test("from the sixth wrong password on, the wait doubles from a second up to ten
 
 test("only an admin may do all", () => {
   expect(rights.filter((each) => mayAll({ name: "a", rights: each, groups: ["/"] }))).toEqual(["admin"]);
+});
+
+test("one group that is none spoils its line", () => {
+  expect(() => parseUsers("ann read /a,b scrypt:a:b\n")).toThrow("line 1 names no user");
+});
+
+test.each([
+  [undefined, undefined],
+  [file, expect.stringContaining("provision user add")],
+])("who is refused hears how to get a password only where there is a file of them (%#)", (path, details) => {
+  expect(new Passwords({ realm: "", file: path, log: expect.fail }).wanted().details).toEqual(details);
+});
+
+describe("with hashes that take no time", () => {
+  /** Everybody's password is "right". */
+  function played(users: UserFile = { ann }) {
+    write(users);
+    const time = { ms: 10_000 };
+    const now = vi.spyOn(performance, "now").mockImplementation(() => time.ms);
+    const hashed = vi
+      .mocked(isPassword)
+      .mockClear()
+      .mockImplementation(async (password) => password === "right");
+    onTestFinished(() => {
+      now.mockRestore();
+      hashed.mockReset();
+    });
+    const log: string[] = [];
+    const passwords = new Passwords({ realm: "", file, log: (line) => log.push(line) });
+    const ask = (text: string, address?: string) => statusOf(passwords, basic(text), address);
+    /** In a new file, as `provision user` leaves it. */
+    const change = (next: UserFile | string, ms = 1_000): void => {
+      writeFileSync(`${file}.new`, typeof next === "string" ? next : formatUsers(next));
+      renameSync(`${file}.new`, file);
+      time.ms += ms;
+    };
+    const guess = (count: number, word = "guess") =>
+      Promise.all(Array.from({ length: count }, (_, index) => ask(`ann:${word}${index}`)));
+    return { passwords, ask, guess, change, time, hashed, log };
+  }
+
+  test("a password is hashed once, be it right or wrong, asked at once or later, also after others were added", async () => {
+    const { ask, change, hashed } = played();
+    const both = () =>
+      Promise.all(["ann:right", "ann:right", "ann:wrong", "ann:wrong"].map((text) => ask(text)));
+    expect([await both(), await both(), hashed.mock.calls.length]).toEqual([
+      ...Array(2).fill(["ann", "ann", 401, 401]),
+      2,
+    ]);
+    change({ ann, bob: ann });
+    expect([await ask("ann:right"), hashed.mock.calls.length]).toEqual(["ann", 2]);
+  });
+
+  test("passwords are hashed one after another, and a hundred may wait for it", async () => {
+    const { ask, hashed } = played();
+    const goesOn = Promise.withResolvers<boolean>();
+    hashed.mockReturnValue(goesOn.promise);
+    const answers = Array.from({ length: 102 }, (_, index) => ask(`ann:${index}`, `10.0.0.${index}`));
+    expect([await answers.at(-1), hashed.mock.calls.length]).toEqual([429, 1]);
+    goesOn.resolve(false);
+    expect(await Promise.all(answers)).toEqual([...Array(101).fill(401), 429]);
+  });
+
+  test("the file is looked at once a second: who was added comes in, who was taken out does not", async () => {
+    const { passwords, ask, change, time } = played();
+    const user = await passwords.check(asked(basic("ann:right")));
+    change({ bob: ann }, 999);
+    expect([await ask("bob:right"), user?.isStill?.()]).toEqual([401, true]);
+    time.ms += 1;
+    expect([user?.isStill?.(), await ask("ann:right"), await ask("bob:right")]).toEqual([false, 401, "bob"]);
+  });
+
+  test("of a broken file the log tells once", async () => {
+    const { ask, change, time, log } = played();
+    await ask("ann:right");
+    change("broken");
+    await ask("ann:right");
+    time.ms += 1_000;
+    expect([await ask("ann:right"), log]).toEqual(["ann", [expect.stringContaining("line 1")]]);
+  });
+
+  test("a right password gives its address five free tries anew", async () => {
+    const { ask, guess } = played();
+    await guess(5);
+    expect([await ask("ann:right"), await guess(7, "more")]).toEqual(["ann", [...Array(6).fill(401), 429]]);
+  });
+
+  test("who is known is let in from an address that waits, until 64 more guesses came from it, and again when the wait is over", async () => {
+    const { ask, guess, time } = played();
+    await ask("ann:right");
+    await guess(6);
+    await guess(63, "more");
+    const answers = [
+      await ask("ann:right"),
+      await ask("ann:right"),
+      await ask("ann:last"),
+      await ask("ann:right"),
+    ];
+    time.ms += 1_000;
+    expect([...answers, await ask("ann:right")]).toEqual(["ann", "ann", 429, 429, "ann"]);
+  });
+
+  test("of more than 10,000 addresses and wrong passwords the earlier ones are forgotten", async () => {
+    const { ask, guess, hashed } = played();
+    await guess(6);
+    for (let index = 0; index < 9_998; index += 1) await ask(`ann:${index}`, `address ${index}`);
+    expect(await ask("ann:more")).toBe(429);
+    for (const last of ["the last", "one more"]) await ask(`ann:${last}`, last);
+    hashed.mockClear();
+    expect([await ask("ann:guess0"), hashed.mock.calls.length]).toEqual([401, 1]);
+  });
+
+  test("who is to wait hears for how many seconds, rounded up", async () => {
+    const { passwords, guess, time } = played();
+    await guess(6);
+    time.ms += 1_000;
+    await guess(1, "more");
+    time.ms += 500;
+    await expect(passwords.check(asked(basic("ann:x")))).rejects.toMatchObject({
+      headers: { "Retry-After": "2" },
+    });
+  });
 });

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { IncomingMessage, ServerResponse } from "node:http";
 import { Socket } from "node:net";
+import { Writable } from "node:stream";
 import { expect, test } from "vitest";
 import { responseSink } from "../../../src/scheduler/http/response-sink.ts";
 import { StreamBacklog } from "../../../src/scheduler/http/stream-backlog.ts";
@@ -45,4 +46,25 @@ test("of many readers that stand still those furthest behind are cut off, before
   const behind = others.filter(({ response }) => !response.destroyed).length;
   expect(behind).toBeGreaterThan(3);
   expect(behind).toBeLessThan(11);
+});
+
+test("what is written within one turn leaves in one go", async () => {
+  const writes: number[] = [];
+  const socket = new Writable({
+    writev(chunks, done) {
+      writes.push(chunks.length);
+      done();
+    },
+  });
+  const response = unread();
+  response.assignSocket(socket as Socket);
+  const sink = responseSink(response, 10_000, new StreamBacklog(1e9));
+  for (const _turn of [1, 2]) {
+    for (const record of ["a", "b"]) {
+      await new Promise(process.nextTick);
+      sink.write(record);
+    }
+    await new Promise(setImmediate);
+  }
+  expect(writes).toHaveLength(2);
 });

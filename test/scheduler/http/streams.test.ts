@@ -193,3 +193,27 @@ test("a record may be as long as the limit, and no byte longer", () => {
   expect(new RecordDecoder(3).push(encodeRecord("abc")).map(String)).toEqual(["abc"]);
   expect(() => new RecordDecoder(3).push(encodeRecord("abcd"))).toThrow("more than 3");
 });
+
+test("a stream of records may end only between two of them", () => {
+  const decoder = new RecordDecoder();
+  const mayEnd = ["2", "\n", "a", "b"].map(
+    (piece) => decoder.push(Buffer.from(piece)) && decoder.isBetweenRecords,
+  );
+  expect(mayEnd).toEqual([false, false, false, true]);
+});
+
+test("a record may have 64 MiB where nothing else is said", () => {
+  expect(new RecordDecoder().push(Buffer.from("67108864\n"))).toEqual([]);
+  expect(() => new RecordDecoder().push(Buffer.from("67108865\n"))).toThrow("more than 67108864");
+});
+
+test("each event may be as long as the limit, its lines together, and none takes the name of the one before", () => {
+  const decoder = new EventDecoder(4);
+  const events = ["event: a\ndata: 1234\n", "\ndata: 5678\n", "\n"].flatMap((piece) => decoder.push(piece));
+  expect(events).toEqual([
+    { event: "a", data: "1234" },
+    { event: "message", data: "5678" },
+  ]);
+  expect(() => decoder.push("data: 123\nda")).toThrow("more than 4 characters");
+  expect(new EventDecoder().push(`data: ${"x".repeat(100_000)}`)).toEqual([]);
+});

@@ -60,3 +60,16 @@ test("a connection that began while plain text was taken ends with that; one tha
   rmSync(join(folder, "plain-text"));
   expect(endedAfter(1_000)).toEqual([true, true]);
 });
+
+test.each(["end", "resetAndDestroy"] as const)(
+  "who leaves without a word, by %s, is let go",
+  async (leave) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const own = connect((server.address() as AddressInfo).port, "127.0.0.1").on("error", () => undefined);
+    const [[socket]] = await Promise.all([once(server, "connection"), once(own, "connect")]);
+    own[leave]();
+    await new Promise((resolve) => socket.once("close", resolve));
+    expect([socket.bytesWritten, vi.getTimerCount()]).toEqual([0, 0]);
+  },
+);

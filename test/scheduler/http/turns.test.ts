@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Turns } from "../../../src/scheduler/http/turns.ts";
 
 test("who asks for much waits for himself alone, and the event loop turns between two answers that take a while", async () => {
@@ -30,4 +30,17 @@ test("who asks for much waits for himself alone, and the event loop turns betwee
     "greedy/state",
   ]);
   expect(loops).toBeGreaterThanOrEqual(all.length - 1);
+});
+
+test.each([
+  [2, "a b turn"],
+  [0, "a turn b"],
+])("answers that take no time, with slices of %i ms: %s", async (sliceMs, wanted) => {
+  const now = vi.spyOn(performance, "now").mockReturnValue(1_000);
+  onTestFinished(() => now.mockRestore());
+  const turns = new Turns(sliceMs);
+  const course: string[] = [];
+  const served = ["a", "b"].map((address) => turns.take(address, "/").then(() => course.push(address)));
+  await Promise.all([...served, new Promise(setImmediate).then(() => course.push("turn"))]);
+  expect(course.join(" ")).toBe(wanted);
 });

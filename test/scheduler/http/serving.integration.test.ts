@@ -1,0 +1,254 @@
+/** How a server begins and ends, and what it does with connections and answers at their limits. */
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { text } from "node:stream/consumers";
+import { gunzipSync } from "node:zlib";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { hostAddresses } from "../../../src/scheduler/host-addresses.ts";
+import { eventStreamResponse } from "../../../src/scheduler/http/event-stream.ts";
+import { openCall, requestBytes } from "../../../src/scheduler/http/http-client.ts";
+import { createServer, type Handler, type ServerOptions } from "../../../src/scheduler/http/http-server.ts";
+import { JsonList } from "../../../src/scheduler/http/json-text.ts";
+import { reachableHosts } from "../../../src/scheduler/http/reachable-hosts.ts";
+import type { HttpRequest } from "../../../src/scheduler/http/request.ts";
+import { requestJson } from "../../../src/scheduler/http/request-json.ts";
+import {
+  type HttpResponse,
+  jsonResponse,
+  streamResponse,
+  textResponse,
+} from "../../../src/scheduler/http/response.ts";
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] }));
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+const request = (method = "GET", path = "/"): string =>
+  `${method} ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
+const fine = (): HttpResponse => textResponse(200, "fine");
+const never = (): Promise<HttpResponse> => new Promise(() => undefined);
+const outcomeOf = (socket: Socket): Promise<string> =>
+  new Promise((resolve) =>
+    socket.once("data", (bytes) => resolve(String(bytes))).once("close", () => resolve("cut off")),
+  );
+
+async function serve(handle: Handler, more: Partial<ServerOptions> = {}) {
+  const asked = Promise.withResolvers<Socket>();
+  const log: string[] = [];
+  const noting: Handler = (each) => {
+    asked.resolve(each.socket);
+    return handle(each);
+  };
+  const server = createServer({
+    routes: [{ method: "*", path: "/", handle: noting }],
+    log: (line) => log.push(line),
+    ...more,
+  });
+  const { port } = await server.listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  const dial = (said = request()): Socket => {
+    const socket = connect(port, "127.0.0.1").on("error", () => undefined);
+    onTestFinished(() => void socket.destroy());
+    socket.write(said);
+    return socket;
+  };
+  return { server, port, url: `http://127.0.0.1:${port}`, asked: asked.promise, log, dial };
+}
+
+describe("a server", () => {
+  test("has an address only while it listens, and none where the port is taken", async () => {
+    const { server, port } = await serve(fine);
+    const other = createServer({ routes: [] });
+    await expect(other.listen(port, "127.0.0.1")).rejects.toThrow("EADDRINUSE");
+    expect([server.address?.port, other.address]).toEqual([port, undefined]);
+  });
+
+  test("that closes finishes its answers, tells their readers not to ask on, and leaves no timer", async () => {
+    const answer = Promise.withResolvers<HttpResponse>();
+    const { server, asked, dial } = await serve(() => answer.promise);
+    const heard = text(dial());
+    await asked;
+    const closed = server.close();
+    answer.resolve(fine());
+    expect(await heard).toMatch(/Connection: close\r\n.*fine$/s);
+    await closed;
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  test.each([
+    [undefined, 2_000],
+    [false, 2_000],
+    [true, 6_000],
+  ])("that closes (an answer is due: %s) cuts what is left after %i ms", async (isDue, ms) => {
+    const { server, asked, dial } = await serve(never);
+    dial();
+    const socket = await asked;
+    const closed = server.close(isDue === undefined ? undefined : () => isDue);
+    expect([ms - 1, 1].map((step) => vi.advanceTimersByTime(step) && socket.destroyed)).toEqual([
+      false,
+      true,
+    ]);
+    await closed;
+  });
+
+  test.each(["maxConnections", "maxConnectionsPerAddress"])(
+    "keeps to its %s, and has room again when one has left",
+    async (limit) => {
+      const { asked, dial } = await serve(({ method }) => (method === "GET" ? fine() : never()), {
+        limits: { [limit]: 1 },
+      });
+      const first = dial(request("DELETE"));
+      const left = once(await asked, "close");
+      expect([await outcomeOf(dial()), await outcomeOf(dial())]).toEqual(["cut off", "cut off"]);
+      first.destroy();
+      await left;
+      expect(await outcomeOf(dial())).toContain("200 OK");
+    },
+  );
+
+  test.each([
+    [2, "200 OK"],
+    [3, "cut off"],
+  ])("that lets two requests wait on a connection, of %i at once: %s", async (count, outcome) => {
+    const { dial } = await serve(fine, { limits: { maxWaitingPerConnection: 2 } });
+    const socket = dial();
+    await outcomeOf(socket);
+    socket.write(request().repeat(count));
+    expect(await outcomeOf(socket)).toContain(outcome);
+  });
+
+  test("lets the oldest idle connection of an address give way, one for each that comes", async () => {
+    const { dial } = await serve(fine, { limits: { maxConnectionsPerAddress: 1 } });
+    let last = dial();
+    await outcomeOf(last);
+    for (const _round of [1, 2]) {
+      const next = dial();
+      expect(await Promise.all([last, next].map(outcomeOf))).toEqual([
+        "cut off",
+        expect.stringContaining("200 OK"),
+      ]);
+      last = next;
+    }
+  });
+
+  test("serves the paths that it knows in turn, and all unknown ones as one", async () => {
+    const served: string[] = [];
+    const before = ({ path }: HttpRequest) => void served.push(path);
+    const { dial } = await serve(fine, { before });
+    const last = request().replace("Host", "Connection: close\r\nHost");
+    await text(dial(["/a", "/b", "/c"].map((path) => request("GET", path)).join("") + last));
+    expect(served).toEqual(["/a", "/", "/b", "/c"]);
+  });
+
+  test("does nothing for who was cut off before his turn", async () => {
+    const handle = vi.fn(fine);
+    const { dial } = await serve(handle, { limits: { maxWaitingPerConnection: 1 } });
+    await outcomeOf(dial(request().repeat(2)));
+    await outcomeOf(dial());
+    expect(handle).toHaveBeenCalledTimes(1);
+  });
+
+  test("logs an answer that breaks off, and cuts it", async () => {
+    const { dial, log } = await serve(() =>
+      streamResponse(200, {}, () => Promise.reject(new Error("a defect"))),
+    );
+    await once(dial().resume(), "close");
+    expect(log).toEqual(["GET / broke off"]);
+  });
+
+  test("logs a defect that comes after the whole body was read", async () => {
+    const { url, log } = await serve(async (each) => expect.fail(await each.text()));
+    expect((await requestBytes({ url, body: "x" })).status).toBe(500);
+    expect(log[0]).toBe("POST / failed");
+  });
+
+  test.each([
+    [undefined, 404],
+    [false, 404],
+    [true, 200],
+  ])(
+    "(takes longer paths: %s) answers one with %i, and OPTIONS of an unknown one with 404",
+    async (takesLongerPaths, status) => {
+      const { url } = await serve(fine, {
+        routes: ["/", "/a"].map((path) => ({ method: "GET", path, handle: fine })),
+        takesLongerPaths,
+      });
+      const answers = [
+        await requestBytes({ url: `${url}/a/b` }),
+        await requestBytes({ url: `${url}/b`, method: "OPTIONS" }),
+      ];
+      expect(answers.map((answer) => answer.status)).toEqual([status, 404]);
+    },
+  );
+});
+
+describe("an answer", () => {
+  test("of many megabytes comes whole and in order", async () => {
+    const items = Array.from({ length: 9 }, (_, index) => String(index).repeat(1_000_000));
+    const { url } = await serve(() => jsonResponse(200, new JsonList(items)));
+    expect((await requestBytes({ url })).bytes.equals(Buffer.from(JSON.stringify(items)))).toBe(true);
+  });
+
+  test("is packed, unless one of gzip's parameters says no", async () => {
+    const { url } = await serve(() => textResponse(200, "x".repeat(3_000)));
+    const ask = async (taken: string) =>
+      (await requestBytes({ url, headers: { "Accept-Encoding": taken } })).bytes;
+    expect([gunzipSync(await ask("gzip")).length, (await ask("gzip;a=b;q=0")).length]).toEqual([
+      3_000, 3_000,
+    ]);
+  });
+
+  test.each([
+    ["whole", fine],
+    ["a stream", () => streamResponse(200, {}, () => undefined)],
+    ["empty", () => ({ status: 200 })],
+  ])("that is %s ends with its head for a HEAD, and the connection serves on", async (_what, handle) => {
+    const { dial } = await serve(handle);
+    const heard = await text(
+      dial(request("HEAD") + request("HEAD").replace("Host", "Connection: close\r\nHost")),
+    );
+    expect(heard.match(/200 OK|fine/g)).toEqual(["200 OK", "200 OK"]);
+  });
+
+  test("that is a stream shows its head at once, and stops its heartbeat when the reader has left", async () => {
+    const gone = Promise.withResolvers<unknown>();
+    const { url } = await serve(() =>
+      eventStreamResponse({ start: ({ closed }) => closed.addEventListener("abort", gone.resolve) }),
+    );
+    (await openCall({ url })).destroy();
+    await gone.promise;
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  test("that is a stream goes on while its reader has his rights, and ends within a second after", async () => {
+    let isThere = true;
+    const user = { name: "ann", rights: "read", groups: ["/"], isStill: () => isThere } as const;
+    const written: boolean[] = [];
+    const over = Promise.withResolvers<unknown>();
+    const stream = streamResponse(200, {}, (sink) => {
+      sink.closed.addEventListener("abort", over.resolve);
+      for (isThere of [true, false]) {
+        vi.advanceTimersByTime(1_000);
+        written.push(sink.write("x"));
+      }
+    });
+    const { url } = await serve(never, { before: (each) => Object.assign(each, { user }) && stream });
+    await Promise.all([requestBytes({ url }), over.promise]);
+    expect([written, vi.getTimerCount()]).toEqual([[true, false], 0]);
+  });
+});
+
+test.each([
+  ["127.0.0.1:5050", "10.0.0.5"],
+  ["localhost:5050", "s1.example.com"],
+])("who opened a page as %s is told to reach another host as %s", async (host, reached) => {
+  vi.spyOn(hostAddresses, "find").mockResolvedValue("10.0.0.5");
+  const { url } = await serve(never, { routes: [reachableHosts("/hosts")] });
+  const { json } = await requestJson({
+    url: `${url}/hosts?host=s1.example.com&host=no%20name`,
+    headers: { host },
+  });
+  expect(json).toEqual({ "s1.example.com": reached });
+});
