@@ -44,7 +44,7 @@ export async function flushHandlers(
   const hasMore = (): boolean => hosts.some((host) => host.isActive && host.notified.size > 0);
   // An interrupted run leaves them notified.
   while (isLast && hasMore() && !play.run.isInterrupted) {
-    // What has run is not run again: two handlers that notify each other would have no end.
+    // What has run calls for no further pass: two handlers that notify each other would have no end.
     for (const [host, handlers] of ran) for (const handler of handlers) host.notified.delete(handler);
     const more = await onePass(play, hosts, run);
     for (const [host, handlers] of more) ran.set(host, [...(ran.get(host) ?? []), ...handlers]);
