@@ -104,7 +104,8 @@ export function secured(
   const pem = Object.fromEntries(Object.entries(identity).map(([what, bytes]) => [what, Buffer.from(bytes)]));
   const secure = connect({ socket, ...pem, checkServerIdentity: (_, certificate) => checkPeer(certificate) });
   secure.once("secureConnect", () => resolve(secure)).once("error", reject);
-  socket.once("close", () => reject(new Error("the connection ended before TLS stood")));
+  // A channel of ssh is closed before TLS has told why it refuses who answers.
+  socket.once("close", () => reject(secure.errored ?? new Error("the connection ended before TLS stood")));
   const giveUp = (): void => {
     reject(new Error("it takes the connection, and does not answer"));
     secure.destroy();

@@ -1,10 +1,12 @@
 /** What doctor makes of hosts whose certificates are not right, and of daemons that never finish a handshake. */
 import { execFileSync } from "node:child_process";
-import { Duplex, PassThrough } from "node:stream";
+import { Duplex, duplexPair, PassThrough } from "node:stream";
+import { type PeerCertificate, TLSSocket } from "node:tls";
 import { expect, test } from "vitest";
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import {
   hostCertificate,
+  mustBeMaster,
   secured,
   zooKeeperCertificate,
 } from "../../../src/cluster/operations/host-identity.ts";
@@ -86,4 +88,35 @@ test("a host that was installed anew is one finding, and is provisioned with all
   );
   const found = diagnose({ ...rest, hosts: anew }, type).map(({ kind, fix }) => `${kind}: ${fix}`);
   expect(found).toEqual(["service-missing: run"]);
+});
+
+test("TLS stands with a master of our authority, and of anybody else it is told why not", async () => {
+  const met = (theirs: string) => {
+    const [near, far] = duplexPair();
+    new TLSSocket(far, { isServer: true, key: theirs, cert: theirs }).on("error", () => undefined);
+    const pem = Buffer.from(own);
+    return secured(near, { key: pem, cert: pem, ca: pem }, mustBeMaster).finally(() => far.destroy());
+  };
+  await expect(met(own)).resolves.toMatchObject({ authorized: true });
+  await expect(met(foreign)).rejects.toThrow("self-signed certificate");
+  expect(mustBeMaster({ subject: { CN: "slave" } } as PeerCertificate)?.message).toBe(
+    "a slave answers there, and no master",
+  );
+});
+
+test("no handshake is waited for whose time is over, or whose connection ends", async () => {
+  const pem = Buffer.from(own);
+  const identity = { key: pem, cert: pem, ca: pem };
+  await expect(secured(duplexPair()[0], identity, undefined, AbortSignal.abort())).rejects.toThrow(
+    "does not answer",
+  );
+  const [near] = duplexPair();
+  const cut = secured(near, identity);
+  near.destroy();
+  await expect(cut).rejects.toThrow("the connection ended before TLS stood");
+});
+
+test("the host's certificate and its authority's are told with their ends", () => {
+  const { certificates } = look({ identity: own + certificateOf(own) }).details;
+  expect(certificates.map(({ path }) => path)).toEqual([hostCertificate, "/etc/provision/tls/ca.pem"]);
 });
