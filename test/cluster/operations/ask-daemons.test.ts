@@ -1,7 +1,8 @@
 /** Whether the daemons of a host answer: asked over HTTP, from the host itself. */
 import { once } from "node:events";
 import { type AddressInfo, createServer as createPlainServer } from "node:net";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { duplexPair } from "node:stream";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { identityIn, identityOf } from "../../../src/cluster/operations/host-identity.ts";
 import { askDaemons } from "../../../src/cluster/operations/look/ask-daemons.ts";
 import { services } from "../../../src/cluster/services/services.ts";
@@ -143,4 +144,18 @@ test("a name that may be slow to look up is tried when all else is answered, and
   expect(new Set(events)).toEqual(new Set(["to 10.0.0.1", "from 10.0.0.1", "to m2", "from m2"]));
   expect(events.indexOf("to m2")).toBe(events.lastIndexOf("from 10.0.0.1") + 1);
   expect(shutPorts.map(({ host, port }) => `${host}:${port}`)).toEqual(["m1:2181", "m2:2181"]);
+});
+
+test("a ZooKeeper that takes the word and says nothing serves nobody, and is left", async () => {
+  const [near, far] = duplexPair();
+  const patience = new AbortController();
+  const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValue(patience.signal);
+  onTestFinished(() => timeout.mockRestore());
+  far.once("data", () => patience.abort());
+  const around = { services, masters: [], isMaster: true, now: () => now, answerMs: 3_000 };
+  const answers = await askDaemons({ dial: async () => near } as unknown as Session, look({}), {
+    ...around,
+    depth: "services",
+  });
+  expect([answers.zooKeeper, answers.trouble, near.destroyed]).toEqual(["none", undefined, true]);
 });

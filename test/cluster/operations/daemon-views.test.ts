@@ -215,3 +215,72 @@ describe("a Marathon", () => {
     },
   );
 });
+
+test("an agent is active at its address unless it is said otherwise, and a task has lived until the last of its ends", async () => {
+  const slave = {
+    hostname: "s1",
+    pid: "slave(1)@192.0.2.7:5051",
+    registered_time: 1,
+    resources: {},
+    used_resources: {},
+  };
+  const ended = (id: string, ...statuses: object[]) => ({ id, state: "TASK_LOST", statuses });
+  const tasks = [
+    { id: "back", state: "TASK_RUNNING" },
+    ended("back", { timestamp: 9 }),
+    ended("twice", { timestamp: 5 }, { timestamp: 9 }),
+    ended("untimed", {}),
+  ];
+  const answers = { "/master/slaves": said({ slaves: [slave] }), "/master/tasks": said({ tasks }) };
+  expect((await askMesos(answering(answers), toHere, { withAllTasks: true }))?.led).toMatchObject({
+    agents: [{ ip: "192.0.2.7", isActive: true, isDeactivated: false, total: { cpus: 0, memMb: 0 } }],
+    tasksLivedUntil: new Map([
+      ["back", Number.POSITIVE_INFINITY],
+      ["twice", 8_000],
+      ["untimed", -1_000],
+    ]),
+  });
+  const untold = answering({ "/master/slaves": answers["/master/slaves"] });
+  expect((await askMesos(answering(answers), toHere))?.led?.tasksLivedUntil).toBeUndefined();
+  expect((await askMesos(untold, toHere, { withAllTasks: true }))?.led?.tasksLivedUntil).toBeUndefined();
+});
+
+describe("an app of a leading Marathon", () => {
+  const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
+  async function viewOf(more: object, versions = [at(1), at(5)]) {
+    const www = {
+      id: "www",
+      instances: 1,
+      tasksRunning: 1,
+      versionInfo: { lastConfigChangeAt: at(5) },
+      ...more,
+    };
+    const answers = answering({
+      "/v2/info": said({ elected: true, leader: "m1:8080" }),
+      "/v2/apps": said({ apps: [www] }),
+      "/v2/apps/www/versions": said({ versions }),
+    });
+    return (await askMarathon(answers, { toHere, hostname: "m1" }))?.led?.apps[0];
+  }
+
+  test("is asked for an earlier configuration only where it is not well", async () => {
+    expect(await viewOf({})).toMatchObject({ unhealthy: 0, hasEarlier: undefined });
+    expect(await viewOf({ tasksUnhealthy: 1 })).toMatchObject({ hasEarlier: true });
+    expect(await viewOf({ tasksRunning: undefined }, [at(5)])).toMatchObject({
+      running: 0,
+      hasEarlier: false,
+    });
+  });
+
+  test.each([
+    [599, 1],
+    [600, 0],
+  ])(
+    "with an unchecked instance that came %i s after a kill has %i unhealthy",
+    async (seconds, unhealthy) => {
+      const lastTaskFailure = { timestamp: at(1_000), state: "TASK_KILLED", message: "killed" };
+      const tasks = [{ id: "www.1", stagedAt: at(1_000 + seconds) }];
+      expect(await viewOf({ healthChecks: [{}], lastTaskFailure, tasks })).toMatchObject({ unhealthy });
+    },
+  );
+});

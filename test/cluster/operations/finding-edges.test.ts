@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { FileSystem, HostDetails, HostReport } from "../../../src/cluster/operations/cluster-report.ts";
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
-import { listed } from "../../../src/cluster/operations/finding.ts";
+import { diagnosisText, type Finding, listed, sortByCause } from "../../../src/cluster/operations/finding.ts";
 import { isInLoop } from "../../../src/cluster/operations/findings/crash-loop.ts";
 import { hasLeft } from "../../../src/cluster/operations/findings/left.ts";
 import { ruleBetween } from "../../../src/cluster/operations/findings/rules.ts";
@@ -346,4 +346,39 @@ test.each([
   expect(
     diagnose({ ...report, hosts }, String).filter(({ kind }) => kind === "all-unreachable"),
   ).toHaveLength(times);
+});
+
+describe("findings", () => {
+  const one = (kind: string, more: Partial<Finding> = {}): Finding => ({
+    kind,
+    weight: "risk",
+    what: kind,
+    why: "",
+    fix: "",
+    ...more,
+  });
+  const following = (kind: string) => ({ after: [{ kind }] });
+
+  test("of several hosts are there since the first has it", () => {
+    expect(
+      sortByCause([one("a", { host: "s1", since: 9 }), one("a", { host: "s2", since: 5 })]),
+    ).toMatchObject([{ since: 5 }]);
+  });
+
+  test("that could each be the other's cause stand under the first", () => {
+    expect(sortByCause([one("a", following("b")), one("b", following("a"))])).toMatchObject([
+      { kind: "a", follows: [{ kind: "b" }] },
+    ]);
+  });
+
+  test.each([
+    [8, "  so: b7"],
+    [9, "  so: 1 more"],
+  ])("with %i consequences end in %j", (length, last) => {
+    const [cause] = sortByCause([
+      one("a"),
+      ...Array.from({ length }, (_, n) => one(`b${n}`, following("a"))),
+    ]);
+    expect(cause && diagnosisText(cause, now).trimEnd().split("\n").at(-1)).toBe(last);
+  });
 });

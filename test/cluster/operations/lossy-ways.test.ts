@@ -16,8 +16,28 @@ test.each([
 ])("where %s", async (_, times, open, count) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const session = { tcp: () => pause(times.shift() ?? 0).then(() => ({ open })) } as unknown as Session;
+  const left = [...times];
+  const session = { tcp: () => pause(left.shift() ?? 0).then(() => ({ open })) } as unknown as Session;
   const finding = findLossyWay(session, { host: "m1", port: 5050, address: "192.0.2.1" }, 3_000);
   await vi.runAllTimersAsync();
   expect(await finding).toHaveLength(count);
+});
+
+test("a gap of 800 ms is a loss, also where the late ones never open", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let tries = 0;
+  const tcp = () => {
+    const open = tries++ % 12 < 10;
+    return pause(open ? 20 : 820).then(() => ({ open }));
+  };
+  const finding = findLossyWay(
+    { tcp } as unknown as Session,
+    { host: "m1", port: 5050, address: "192.0.2.1" },
+    3_000,
+  );
+  await vi.runAllTimersAsync();
+  expect(await finding).toEqual([
+    { host: "m1", port: 5050, service: "mesos-master", isSilent: true, loses: "some" },
+  ]);
 });

@@ -1,7 +1,9 @@
 /** What is over, or only looks like a fault for a moment, beside the fault that it looks like. */
 import { expect, test } from "vitest";
-import { withRestartsMeanwhile } from "../../../src/cluster/operations/look/look-again.ts";
-import { ago, app, diagnosed } from "./support/cluster.ts";
+import type { ServiceReport } from "../../../src/cluster/operations/cluster-report.ts";
+import { loopBegan } from "../../../src/cluster/operations/findings/crash-loop.ts";
+import { withLoopsJudged, withRestartsMeanwhile } from "../../../src/cluster/operations/look/look-again.ts";
+import { ago, app, diagnosed, reportOf } from "./support/cluster.ts";
 import { look, unit } from "./support/printed-look.ts";
 
 test.each([
@@ -46,5 +48,85 @@ test.each([
       async () => later,
     );
     expect(report.services).toMatchObject([isRestarted ? then : { state }]);
+  },
+);
+
+test.each<[string, Partial<ServiceReport>, number, number[]]>([
+  ["has just ended is looked at again in six seconds", {}, 20, [6]],
+  ["has just ended is looked at again as late as there is time", {}, 2, [2]],
+  ["has just ended is not where no time is left", {}, 0, []],
+  ["ended six seconds ago is not", { startedAt: ago(6) }, 20, []],
+  ["was started by hand is not", { restarts: 0 }, 20, []],
+  ["has failed for good is not", { state: "failed" }, 20, []],
+])("a daemon that %s", async (_, more, seconds, looks) => {
+  const report = reportOf({
+    hosts: { m2: { services: { marathon: { restarts: 1, startedAt: ago(1), ...more } } } },
+  });
+  const times: number[] = [];
+  const look = async (_hosts: readonly string[], at: number) => {
+    times.push((at - report.at) / 1000);
+    return { ...report, hosts: [] };
+  };
+  expect([await withLoopsJudged(report, { until: ago(-seconds), look }), times]).toEqual([report, looks]);
+});
+
+test("daemons that came up after several ends share one look, when the last of them has stayed long enough", async () => {
+  const looping = (seconds: number) => ({ restarts: 3, startedAt: ago(seconds) });
+  const report = reportOf({
+    hosts: { m2: { services: { marathon: looping(55), "mesos-master": looping(50) } } },
+  });
+  const times: number[] = [];
+  const look = async (_hosts: readonly string[], at: number) => {
+    times.push(at);
+    return report;
+  };
+  const { hosts } = await withLoopsJudged(report, { until: ago(-20), look });
+  expect([times, hosts[1]?.services.filter(({ restarts }) => restarts > 0)]).toEqual([[ago(-10)], []]);
+});
+
+test.each([
+  [5_000, "unhealthy"],
+  [5_001, "active"],
+])(
+  "a daemon that hangs, and seems to have begun %i ms later at a second look, is %s; the others stay as they were",
+  async (ms, state) => {
+    const one = (service: string, state: string, startedAt = 0) => ({
+      service,
+      state,
+      startedAt,
+      enabled: true,
+      restarts: 0,
+    });
+    const services = [
+      one("marathon", "unhealthy"),
+      one("zookeeper", "failed"),
+      one("haproxy", "active"),
+      one("docker", "unhealthy"),
+    ];
+    const later = [
+      one("marathon", "active", ms),
+      one("zookeeper", "activating"),
+      one("haproxy", "activating"),
+    ];
+    const report = await withRestartsMeanwhile(
+      { host: "m1", zooKeeper: "none", services },
+      async () => later,
+    );
+    expect(report.services.map((each) => each.state)).toEqual([state, "failed", "active", "unhealthy"]);
+  },
+);
+
+test.each<[number | undefined, number[], number | undefined]>([
+  [60, [100, 110, 120], 60],
+  [59, [100, 110, 120], undefined],
+  [60, [60], 60],
+  [60, [], undefined],
+  [undefined, [100, 110, 120], undefined],
+])(
+  "three ends, the first at %s and the last at %j, are a loop since %s",
+  (firstRestartAt, restartedAt, began) => {
+    expect(
+      loopBegan({ service: "s", state: "active", enabled: true, restarts: 3, firstRestartAt, restartedAt }),
+    ).toBe(began);
   },
 );

@@ -5,8 +5,10 @@ import { describe, expect, test } from "vitest";
 import { errorText } from "../../../src/base/error-text.ts";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { settingsIn, urlOf } from "../../../src/cluster/operations/look/addresses.ts";
+import type { Depth } from "../../../src/cluster/operations/look/look-script.ts";
 import { lookScript } from "../../../src/cluster/operations/look/look-script.ts";
-import { lastWords } from "../../../src/cluster/operations/look/read-services.ts";
+import { lastWords, processesOf } from "../../../src/cluster/operations/look/read-services.ts";
+import { refusalIn } from "../../../src/cluster/operations/look/refusals.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 import { hostError } from "../../../src/scheduler/host-error.ts";
 import { ago } from "./support/cluster.ts";
@@ -445,3 +447,143 @@ test.each([
 ])("%s of a host that says %j listens at %s", (service, said, url) => {
   expect(urlOf(settingsIn(said), service, 8080)).toBe(url);
 });
+
+test.each<[string, Depth[]]>([
+  ["m rules", ["election", "doctor"]],
+  ["user zookeeper zookeeper", ["doctor"]],
+  ["user docker", []],
+  ['m "refusal docker"; xargs', ["services", "doctor"]],
+  ["/bin/marathon --version", ["services", "doctor"]],
+  ['m "refusal haproxy"', []],
+])("a host is asked for %s at the depths %j", (words, depths) => {
+  const all: readonly Depth[] = ["services", "status", "election", "doctor"];
+  expect(
+    all.filter((depth) => lookScript({ services, names: [], depth, busyMs: 1 }).includes(words)),
+  ).toEqual(depths);
+});
+
+const journal = (...lines: string[]): string => lines.map((line, n) => `${n + 1}.0 m1 ${line}`).join("\n");
+const starting = "systemd[1]: Starting provision-backup.service";
+
+test.each<[Record<string, string>, object]>([
+  [{ locked: "yes" }, { isLocked: true }],
+  [{ locked: "" }, { isLocked: false }],
+  [{ memory: "MemTotal: 8000 kB" }, { memory: undefined }],
+  [{ load: "0.5\n0" }, { load: undefined }],
+  [
+    { "slave-name s1": "10.0.1.1 STREAM", "slave-name s2": "slow" },
+    { slaveNames: [{ name: "s1", addresses: ["10.0.1.1"] }] },
+  ],
+  [
+    {
+      "backup-failed": journal(
+        starting,
+        "backup[7]: long ago",
+        starting,
+        "systemd[1]: no program",
+        "systemd[1]: failed",
+      ),
+    },
+    { failedBackup: { at: 4_000, said: "no program" } },
+  ],
+  [
+    {
+      "backup-failed": journal(starting, "backup[7]: it begins", "backup[7]: no room", "systemd[1]: failed"),
+    },
+    { failedBackup: { at: 3_000, said: "no room" } },
+  ],
+  [
+    { "zoo.cfg": "dataDir=/z", "words zookeeper.service": "it ends", java: "sh: java: not found\nmore" },
+    { ensemble: { badJava: "sh: java: not found" } },
+  ],
+])("a host that prints %j has %j", (sections, details) => {
+  expect(look(sections).details).toMatchObject(details);
+});
+
+test("since when a bridge has a problem is told by our clock", () => {
+  const routing = JSON.stringify({ problems: [{ what: "a", since: ago(100) + 60_000 }, { what: "b" }] });
+  expect(look({ routing }, 60_000).details.routing).toEqual([
+    { what: "a", since: ago(100) + 250 },
+    { what: "b" },
+  ]);
+});
+
+test.each([
+  ["Caused by: first\nCaused by: second\nlast", "second"],
+  ["an error\nanother error\nlast", "another error"],
+  [
+    "x.service: Main process exited, 1\nx.service: Main process exited, 2",
+    "x.service: Main process exited, 2",
+  ],
+])("of words of one kind the last count: %j", (text, words) => {
+  expect(lastWords(text)).toBe(words);
+});
+
+test("a process began so many hundredths of a second after the boot", () => {
+  const sections: Record<string, string> = { boot: "1000", processes: "pid=7\tnewest=250" };
+  expect(processesOf({ text: (name) => sections[name] ?? "" }).get("7")?.newestAt).toBe(1_002.5);
+});
+
+test.each([
+  ["its main process", [[8080, 7, "other"]], "active"],
+  [
+    "another process of its unit, beside a stranger",
+    [
+      [8080, 9, "nginx"],
+      [8080, 8, "marathon"],
+    ],
+    "active",
+  ],
+  [
+    "a stranger, while it has another one",
+    [
+      [8080, 9, "nginx"],
+      [9090, 7, "marathon"],
+    ],
+    "activating",
+  ],
+])("a Marathon whose port is listened on by %s", (_, all, state) => {
+  const listeners = all
+    .map(
+      ([port, pid, name]) =>
+        `port=${port}\tpid=${pid}\tusers=(("x"))\tgroup=0::/system.slice/${name}.service`,
+    )
+    .join("\n");
+  expect(
+    look({ units: unit("marathon"), address: "marathon-http_port=8080", listeners }).services[0]?.state,
+  ).toBe(state);
+});
+
+test("the roles' own additions to a unit are nobody's edit", () => {
+  const [own, theirs] = ["sandbox", "mine"].map(
+    (name) => `/etc/systemd/system/haproxy.service.d/${name}.conf`,
+  );
+  expect(look({ units: unit("haproxy", { DropInPaths: `${own} ${theirs}` }) }).services[0]?.dropIns).toEqual([
+    theirs,
+  ]);
+});
+
+test("a daemon of ours that refuses a file names it", () => {
+  expect(refusalIn("error[bad-flag]: Cannot read it\n  file: /etc/marathon/conf/zk")).toEqual({
+    said: "Cannot read it",
+    badFile: "/etc/marathon/conf/zk",
+  });
+});
+
+test.each([
+  [1, 100, false],
+  [2, 100, true],
+  [70, 100, false],
+])(
+  "an HAProxy whose file was written %i s after its start, %i s ago, runs an older one: %s",
+  (after, began, isStale) => {
+    const { haproxy } = look({
+      units: unit("haproxy"),
+      boot: seconds(ago(began)),
+      processes: "pid=7\tnewest=0",
+      "haproxy-check": "code=0",
+      files: `${seconds(ago(began - after))} regular file /etc/haproxy/haproxy.cfg`,
+    }).details;
+    expect(haproxy?.isStale).toBe(isStale);
+  },
+);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { aligned, statusText } from "../../../src/cluster/operations/status-text.ts";
+import { aligned, fittedTable, statusText } from "../../../src/cluster/operations/status-text.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 import { agent, ago, app, reportOf } from "./support/cluster.ts";
 
@@ -97,4 +97,78 @@ test("colours stand around words, and take no room", () => {
 test("a cell stays in its line, and a failure that is all blanks holds nobody up", () => {
   const blanks = " ".repeat(300_000);
   expect(aligned([["a", `no \r\n\n  such file${blanks}.`]])).toEqual([`a  no such file${blanks}.`]);
+});
+
+test("what is well is green, what comes yellow, what is wrong red, and what a host does not have grey", () => {
+  const waiting = { since: ago(300), delayedMs: 0, rejections: [], offers: 0 };
+  const report = reportOf({
+    hosts: { s1: { services: { docker: { state: "starting" }, haproxy: { state: "failed" } } } },
+    apps: [app("/whole", { waiting }), app("/short", { running: 1 })],
+  });
+  const colours: Readonly<Record<string, string>> = {
+    1: "bold",
+    31: "red",
+    32: "green",
+    33: "yellow",
+    90: "grey",
+  };
+  const rows = statusText(report, { ...view, colour: true, columns: 200 })
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: colours are control characters.
+    .replaceAll(/\x1b\[(\d+)m(.*?)\x1b\[\d+m/g, (_, code, words) => words && `${colours[code]}(${words})`)
+    .split("\n")
+    .map((row) => row.replaceAll(/ +/g, " ").trim());
+  expect([rows[0], rows[4], ...rows.slice(-3, -1)]).toEqual([
+    "bold(host zookeeper master marathon slave docker haproxy bridge wall up)",
+    "s1 grey(-) grey(-) grey(-) green(ok) yellow(starting) red(failed) green(ok) green(ok) 24h",
+    "/whole 2 of 2",
+    "/short red(1 of 2)",
+  ]);
+});
+
+/** Slaves alone, the first of them with a long name. */
+const slaves = () => {
+  const report = reportOf({});
+  const hosts = report.hosts
+    .slice(3)
+    .map((host, n) => (n === 0 ? { ...host, host: "a-rather-long-name" } : host));
+  return { ...report, hosts };
+};
+const tableOf = (more: object): readonly string[] =>
+  statusText(slaves(), { ...view, ...more })
+    .trimEnd()
+    .split("\n");
+
+test.each([
+  [80, 61, 3],
+  [55, 55, 3],
+  [51, 51, 3],
+  [50, 46, 7],
+])("in %i columns names give way first, to eight, and then the table is parted", (columns, widest, lines) => {
+  const table = tableOf({ columns });
+  expect([Math.max(...table.map(({ length }) => length)), table.length]).toEqual([widest, lines]);
+});
+
+test("only services that some host has get a column", () => {
+  expect(tableOf({})[0]).toMatch(/^host +slave {2}docker {2}haproxy {2}bridge {2}wall {2}up$/);
+});
+
+test.each([
+  [4, expect.stringMatching(/^s2 /)],
+  [3, "… 2 more lines"],
+  [1, "… 2 more lines"],
+])("a window of %i rows keeps one for the cursor, and the titles in any case", (rows, last) => {
+  expect(tableOf({ rows }).at(-1)).toEqual(last);
+});
+
+test("a busy host that has told of some services does not have the others", () => {
+  expect(statusText(reportOf({ hosts: { s1: { details: { isWhole: false } } } }), view)).toMatch(
+    /^s1 +- +- +- +ok /m,
+  );
+});
+
+test("a row that just fits keeps its alignment, and versions their line", () => {
+  expect([6, 5].map((columns) => fittedTable("a    b", columns))).toEqual(["a    b", "a  b"]);
+  const report = reportOf({ hosts: { m1: { details: { packages: { haproxy: "2.8", zookeeper: "3.9" } } } } });
+  const line = "haproxy 2.8, zookeeper 3.9";
+  expect(statusText(report, { ...view, columns: line.length })).toContain(`\n${line}\n`);
 });

@@ -1,0 +1,400 @@
+/** What a doctor takes for the cause on a host, and what for its consequence. */
+import { describe, expect, test } from "vitest";
+import type { HostDetails, ServiceReport } from "../../../src/cluster/operations/cluster-report.ts";
+import { makeRoom } from "../../../src/cluster/operations/findings/make-room.ts";
+import {
+  hostCertificate,
+  signingAuthority,
+  zooKeeperCertificate,
+} from "../../../src/cluster/operations/host-identity.ts";
+import { agent, ago, app, type Changes, now } from "./support/cluster.ts";
+import { type Case, causes, found } from "./support/judged.ts";
+
+const on = (host: string, details: Partial<HostDetails>, services: Changes["services"] = {}): Case => ({
+  hosts: { [host]: { details, services } },
+});
+const service = (host: string, name: string, report: Partial<ServiceReport>): Case =>
+  on(host, {}, { [name]: report });
+const ensemble = (myId: string, more: object = {}) => ({
+  ensemble: {
+    myId,
+    servers: new Map([[myId, `m${myId}`]]),
+    dataKb: 1,
+    dataFolder: "/var/lib/zookeeper",
+    ...more,
+  },
+});
+const hangs = { state: "unhealthy" };
+const young = { startedAt: ago(29) };
+
+describe("files that differ from the roles", () => {
+  test.each<[string, Partial<HostDetails>, string[], string]>([
+    [
+      "data-foreign",
+      ensemble("2", { foreignFile: "/var/lib/zookeeper/myid" }),
+      ["/var/lib/zookeeper/myid"],
+      "/etc/zookeeper/conf/zoo.cfg",
+    ],
+    [
+      "identity-lost",
+      { hasLostIdentity: true },
+      ["/etc/provision/tls/a", "/etc/provision/tls/b"],
+      "/etc/motd",
+    ],
+    [
+      "haproxy-invalid",
+      { haproxy: { isEdited: false, isStale: false, backends: [], lacksSocketFolder: true } },
+      ["/run/haproxy"],
+      "/etc/haproxy/notes",
+    ],
+    ["authority-lost", { canSign: false }, [signingAuthority], "/etc/motd"],
+  ])(
+    "follow from %s, unless one is among them that its command does not mend",
+    (kind, details, paths, other) => {
+      const told = (...paths: string[]) => causes({ ...on("m2", details), drifts: [{ host: "m2", paths }] });
+      expect(told(...paths)).toEqual([`${kind} > files-edited`]);
+      expect(told(...paths, other)).toEqual([kind, "files-edited"].sort());
+    },
+  );
+
+  test.each([
+    [["/etc/motd"], "/etc/motd on m2 is", "provision run -l m2"],
+    [["/etc/motd", signingAuthority], `/etc/motd, ${signingAuthority} on m2 are`, "provision run"],
+    [["/etc/acme/account.pem"], "/etc/acme/account.pem on m2 is", "provision run"],
+  ])("as %j are mended for all masters only where these share one", (paths, what, command) => {
+    expect(found("files-edited", { drifts: [{ host: "m2", paths }] })).toMatchObject([
+      {
+        what: `${what} not as the inventory and the roles say`,
+        fix: expect.stringContaining(`${command}  #`),
+      },
+    ]);
+  });
+
+  test.each([
+    [599, 0],
+    [600, 1],
+    [undefined, 1],
+  ])("while a run is at work, which wrote there %s s ago, are told %i times", (seconds, times) => {
+    const hosts = {
+      m1: { details: { isLocked: true } },
+      s1: { details: { owedSince: seconds && ago(seconds) } },
+    };
+    expect(found("files-edited", { hosts, drifts: [{ host: "s1", paths: ["/etc/motd"] }] })).toHaveLength(
+      times,
+    );
+  });
+
+  const ofS1 = { host: "s1", paths: ["/etc/docker/daemon.json", "/etc/motd"] };
+  const drifts = [ofS1, { host: "s2", paths: ["/etc/docker/daemon.json"] }];
+
+  test("are one edit of the inventory, unless somebody has written by hand on one of the hosts", () => {
+    const whatOf = (one: Case) => found("inventory-unrun", one).map(({ what }) => what.split(" not ")[0]);
+    expect([whatOf({ drifts }), whatOf({ drifts: [ofS1] })]).toEqual([["s1, s2 are"], ["s1 is"]]);
+    expect(whatOf({ drifts, ...service("s1", "docker", { isUnitStale: true }) })).toEqual([]);
+    expect(causes({ drifts: [{ host: "s1", paths: ["/etc/motd"] }], has: "s2 marathon" })).toEqual([
+      "inventory-unrun > files-edited > master-former",
+    ]);
+  });
+});
+
+const busy = { load: { waiting: 20, cpus: 2 } };
+const gone = (service: string, what: string) => ({ lostParts: [{ service, what, from: service }] });
+const dropIns = ["/etc/systemd/system/x.service.d/own.conf"];
+const rival = { port: 80, pid: 7, program: "nginx", unit: undefined };
+const off = { state: "inactive", enabled: false };
+const leaves = {
+  services: Object.fromEntries(
+    ["zookeeper", "mesos-master", "marathon", "mesos-slave", "docker", "haproxy", "haproxy-bridge"].map(
+      (name) => [name, off],
+    ),
+  ),
+};
+const idle: Changes = { zooKeeper: "none" };
+const withoutQuorum = (name: string): Case => ({
+  hosts: { m1: idle, m2: { ...idle, services: { [name]: hangs } }, m3: idle },
+});
+const afterFrozen = (name: string): Case => ({
+  hosts: { m2: { services: { [name]: { ...hangs, isHalted: true } } }, m3: { services: { [name]: hangs } } },
+});
+const version = (digit: string, owedSince?: number): Changes => ({
+  services: { "mesos-slave": { program: `/opt/provision/${digit.repeat(16)}/bin/node` } },
+  details: { owedSince },
+});
+
+test.each<[string, Case, string[]]>([
+  [
+    "a daemon is late under a load of ten for each CPU",
+    on("m2", busy, { marathon: hangs }),
+    ["host-busy > service-hung"],
+  ],
+  ["or under less", on("m2", { load: { waiting: 19, cpus: 2 } }, { marathon: hangs }), ["service-hung"]],
+  ["ZooKeeper is late under it", { hosts: { m2: { ...idle, details: busy } } }, ["host-busy > server-apart"]],
+  [
+    "a daemon was frozen under it",
+    on("m2", busy, { marathon: { ...hangs, isHalted: true } }),
+    ["service-hung"],
+  ],
+  [
+    "one is late under it, and one lacks what it needs",
+    on("s1", busy, { "mesos-slave": hangs, docker: { ...hangs, waitsFor: "containerd" } }),
+    ["host-busy > service-hung", "service-hung"],
+  ],
+  ["Marathon hangs without a quorum", withoutQuorum("marathon"), ["no-quorum > service-hung"]],
+  ["a master does", withoutQuorum("mesos-master"), ["no-quorum > service-hung"]],
+  ["HAProxy does", withoutQuorum("haproxy"), ["no-quorum", "service-hung"]],
+  ["a Marathon hangs beside one that is frozen", afterFrozen("marathon"), ["service-hung > service-hung"]],
+  ["an HAProxy does", afterFrozen("haproxy"), ["service-hung", "service-hung"]],
+  [
+    "Marathon fails without its certificate",
+    on("m2", { isIdentityShut: true }, { marathon: { state: "failed" } }),
+    ["identity-shut > service-down"],
+  ],
+  [
+    "the bridge fails without HAProxy's program",
+    on("s1", gone("haproxy", "program haproxy"), { "haproxy-bridge": { state: "failed" } }),
+    ["package-damaged > service-down"],
+  ],
+  ["a port was taken, and its service runs again", service("s1", "haproxy", { rival }), []],
+  ["Docker has settings of its own, and works", service("s1", "docker", { dropIns }), []],
+  ["or fails", service("s1", "docker", { dropIns, state: "failed" }), ["unit-overridden > service-down"]],
+  ["the agent has such settings", service("s1", "mesos-slave", { dropIns }), ["unit-overridden"]],
+  [
+    "the agent's program may not be executed",
+    service("s1", "mesos-slave", {
+      state: "failed",
+      said: "/opt/provision/current/bin/node: Permission denied",
+    }),
+    ["program-deleted > service-down"],
+  ],
+  ["a slave lacks what the other has", { lacks: "s1 docker" }, ["service-missing"]],
+  ["a slave has left, with all that ails it", { hosts: { s1: leaves } }, ["host-left"]],
+  ["a slave runs a ZooKeeper of somebody's", { has: "s1 zookeeper" }, []],
+  [
+    "or one that asks for a master's certificate",
+    { has: "s1 zookeeper", ...on("s1", { refusedCertificate: zooKeeperCertificate }) },
+    ["master-former"],
+  ],
+  [
+    "a master has no ZooKeeper",
+    { lacks: "m3 zookeeper", hosts: { m3: idle } },
+    ["service-missing > server-apart"],
+  ],
+  [
+    "a master's ZooKeeper is apart, and it has no Marathon",
+    { lacks: "m3 marathon", hosts: { m3: idle } },
+    ["server-apart", "service-missing"],
+  ],
+  [
+    "or another master has no ZooKeeper",
+    { lacks: "m2 zookeeper", hosts: { m3: idle } },
+    ["server-apart", "service-missing"],
+  ],
+  [
+    "a ZooKeeper was frozen",
+    { hosts: { m3: { ...idle, services: { zookeeper: hangs } } } },
+    ["service-hung"],
+  ],
+  [
+    "data is gone of a ZooKeeper that serves",
+    on("m2", ensemble("2", { isDataGone: true })),
+    ["data-removed"],
+  ],
+  [
+    "or of one that has nothing to save",
+    { hosts: { m2: { ...idle, details: ensemble("2", { isDataGone: true }) } } },
+    ["server-apart"],
+  ],
+  ["one agent of two has lost its folder", on("s1", { goneWorkDir: "/var/lib/mesos" }), ["data-removed"]],
+  [
+    "the slaves alone are asked, and have two versions",
+    { only: ["s1", "s2"], hosts: { s1: version("a"), s2: version("b") } },
+    ["version-apart"],
+  ],
+  [
+    "and one of them is just being provisioned",
+    { only: ["s1", "s2"], hosts: { s1: version("a"), s2: version("b", ago(5)) } },
+    [],
+  ],
+])("where %s", (_, one, told) => {
+  expect(causes(one)).toEqual(told);
+});
+
+const ends = (path: string) => ({ certificates: [{ path, startsAt: ago(90 * 86_400), endsAt: now }] });
+const cannotSign = { details: { canSign: false } };
+const refusing = (badFile?: string) => service("s1", "docker", { refusal: { said: "no", badFile } });
+const like = (words: string | RegExp) => expect.stringMatching(words);
+
+test.each<[string, Case, object]>([
+  [
+    "certificate-ends",
+    on("m2", ends(zooKeeperCertificate)),
+    { weight: "risk", why: like("^the cluster's other hosts will refuse") },
+  ],
+  ["authority-lost", on("m2", { canSign: false }), { why: like("one master less has it") }],
+  [
+    "authority-lost",
+    { hosts: { m1: cannotSign, m2: cannotSign, m3: cannotSign } },
+    { why: like("^no master can sign") },
+  ],
+  [
+    "identity-lost",
+    on("m2", { refusedCertificate: hostCertificate }),
+    { what: like("is not signed by"), why: like("^it and") },
+  ],
+  [
+    "identity-lost",
+    on("m2", { refusedCertificate: zooKeeperCertificate }),
+    { what: like("of another authority$"), why: like("^its ZooKeeper and") },
+  ],
+  ["host-unreachable", { hosts: { s1: "off" } }, { why: like("^Mesos still counts") }],
+  [
+    "host-unreachable",
+    { hosts: { s1: "off" }, mesos: { agents: [agent("s2")] } },
+    { why: like("^what ran there is started") },
+  ],
+  ["host-left", { hosts: { s1: leaves } }, { why: like("^the others still let it in") }],
+  [
+    "disk-read-only",
+    on("s1", { immutable: ["/a", "/a/b", "/ab"] }),
+    { what: like("^/a, /ab on s1"), fix: like("chattr -i /a /a/b /ab$") },
+  ],
+  [
+    "memory-kill",
+    on("s1", { kills: [50, 9].map((seconds) => ({ at: ago(seconds), what: "java" })) }),
+    { since: ago(9) },
+  ],
+  [
+    "service-down",
+    { hosts: { m1: { services: { marathon: off } }, m2: { services: { marathon: off } } } },
+    { why: "there is one Marathon less to take over" },
+  ],
+  [
+    "configuration-refused",
+    refusing("/etc/docker/daemon.json"),
+    { fix: like("# or mend the file by hand$") },
+  ],
+  ["configuration-refused", refusing(), { fix: like("# it fails until the file is mended by hand$") }],
+  [
+    "package-damaged",
+    on("s1", gone("docker", "program runc")),
+    { why: "docker needs it whenever it starts a container" },
+  ],
+  [
+    "service-hung",
+    { hosts: { ...refusing().hosts, s2: { services: { docker: hangs } } } },
+    { fix: "provision restart docker -l s2 --now" },
+  ],
+  [
+    "no-leader",
+    { hosts: Object.fromEntries(["m1", "m2", "m3"].map((host) => [host, { mesos: { leader: undefined } }])) },
+    { why: "no task is started anywhere" },
+  ],
+  [
+    "no-quorum",
+    {
+      hosts: {
+        m1: idle,
+        m2: { ...idle, services: { zookeeper: young } },
+        m3: { ...idle, services: { zookeeper: young } },
+        m4: idle,
+        m5: { ...idle, services: { zookeeper: young } },
+      },
+    },
+    { fix: like("started on m2, m3, m5$") },
+  ],
+])("%s is told in the words that fit: %#", (kind, one, words) => {
+  expect(found(kind, one)).toMatchObject([words]);
+});
+
+const leaderless = (name: string): Case => ({
+  hosts: {
+    m1: { mesos: { leader: undefined } },
+    m2: { mesos: { leader: undefined }, services: { [name]: young } },
+    m3: { mesos: { leader: undefined } },
+  },
+});
+const marathon = { name: "marathon", hostname: "m1", isConnected: true };
+const apart = { mesos: { frameworks: [{ ...marathon, isConnected: false }] } };
+const withoutS1 = { mesos: { agents: [agent("s2")] } };
+const alone = (details: Partial<HostDetails>): Case => ({
+  ensemble: ["m1"],
+  only: ["m1"],
+  hosts: { m1: { zooKeeper: "standalone", details } },
+});
+
+test.each<[string, string, Case, string[][]]>([
+  ["no-leader", "a master has just begun", leaderless("mesos-master"), []],
+  ["no-leader", "a ZooKeeper has", leaderless("zookeeper"), []],
+  ["no-leader", "only an HAProxy has", leaderless("haproxy"), [[]]],
+  ["agent-missing", "Mesos has no agent at all", { mesos: { agents: [] } }, [["s1", "s2"]]],
+  ["agent-missing", "it has just begun", { ...withoutS1, ...service("s1", "mesos-slave", young) }, []],
+  [
+    "agent-missing",
+    "it has failed",
+    { ...withoutS1, ...service("s1", "mesos-slave", { state: "failed" }) },
+    [],
+  ],
+  [
+    "agent-missing",
+    "a leader of unknown age awaits one",
+    { mesos: { agents: [], awaited: ["s1"], electedAt: undefined } },
+    [["s2"]],
+  ],
+  [
+    "agent-twice",
+    "the only agent has another port",
+    { mesos: { agents: [agent("s1", { port: 5052 }), agent("s2")] } },
+    [],
+  ],
+  ["framework-apart", "Marathon is away", apart, [[]]],
+  ["framework-apart", "a Marathon has just begun", { ...apart, ...service("m2", "marathon", young) }, []],
+  ["server-alone", "it is the only server", alone({}), []],
+  ["id-wrong", "it is the only server", alone(ensemble("1", { myId: "7" })), []],
+  [
+    "id-wrong",
+    "it is one of two",
+    { ensemble: ["m1", "m2"], ...on("m1", ensemble("1", { myId: "7" })) },
+    [["m1"]],
+  ],
+])("%s is told or not, where %s", (kind, _, one, hosts) => {
+  expect(found(kind, one).map((each) => each.hosts)).toEqual(hosts);
+});
+
+test.each<[string, number, Case, string[]]>([
+  ["Marathon has no apps", 1, {}, ["outage"]],
+  ["it has some again", 1, { apps: [app("/www")] }, ["failure"]],
+  ["one that serves is as old", 5, {}, []],
+])("a server that alone has the data of before is told, where %s", (_, epoch, more, weights) => {
+  const hosts = {
+    m1: { details: ensemble("1", { epoch: 1 }) },
+    m2: { details: ensemble("2", { epoch }) },
+    m3: { ...idle, details: ensemble("3", { epoch: 5 }) },
+  };
+  expect(found("data-stranded", { hosts, ...more }).map(({ weight }) => weight)).toEqual(weights);
+});
+
+const sandbox = "/var/lib/mesos/slaves/s/frameworks/f/executors/e/runs/r";
+
+test.each<[Record<string, number>, string, string?]>([
+  [{ "/var/cache": 9_000, "/var/cache/app": 9_000, "/var/cache/app/x": 8_001 }, "/var/cache/app/x"],
+  [{ "/var/cache/app": 18_000, "/var/cache/app/x": 9_000 }, "/var/cache/app"],
+  [{ [`${sandbox}/cache`]: 9_000 }, `${sandbox}/cache`],
+  [{ "/var/cache/app": 8_000 }, "/folder"],
+  [{ "/var/lib": 9_000 }, "/folder"],
+  [{ "/var/lib/docker/containers": 9_000 }, "/folder"],
+  [{ [sandbox]: 9_000 }, "/folder"],
+  [{ "/srv/big/disk": 9_000 }, "/folder", "/srv/big/disk"],
+])("beside a folder of 2,000 KB and the trees %j, room is made in %s", (trees, path, mount = "/") => {
+  const fullTrees = Object.entries(trees).map(([path, kb]) => ({ path, kb, files: 9 }));
+  const disk = {
+    mount,
+    usedPercent: 99,
+    freeKb: 1,
+    isReadOnly: false,
+    fullFolders: [{ path: "/folder", kb: 2_000, files: 9 }],
+    fullTrees,
+  };
+  expect(makeRoom(disk, false)).toContain(
+    path === "/folder" ? "find /folder -maxdepth 1 " : `-type f -delete' ${path}  #`,
+  );
+});

@@ -1,0 +1,38 @@
+/** What a doctor makes of a cluster, in few words. */
+import type { ClusterReport, HostReport } from "../../../../src/cluster/operations/cluster-report.ts";
+import { diagnose } from "../../../../src/cluster/operations/diagnose.ts";
+import type { Comparison } from "../../../../src/cluster/operations/findings/drift.ts";
+import { type Cluster, reportOf } from "./cluster.ts";
+
+export interface Case extends Cluster, Partial<Comparison> {
+  /** With -l: the hosts that were asked. */
+  readonly only?: readonly string[];
+  /** "s1 docker": a service that a host does not have; and one that it has beside the usual. */
+  readonly lacks?: string;
+  readonly has?: string;
+}
+
+export function seenOf({ only, lacks, has = "", ...cluster }: Case): ClusterReport {
+  const report = reportOf(cluster);
+  const [owner, service = ""] = has.split(" ");
+  const servicesOf = ({ host, services }: HostReport) => [
+    ...services.filter((each) => `${host} ${each.service}` !== lacks),
+    ...(host === owner ? [{ service, state: "active", enabled: true, restarts: 0 }] : []),
+  ];
+  const asked = report.hosts.filter(({ host }) => only?.includes(host) ?? true);
+  return { ...report, hosts: asked.map((host) => ({ ...host, services: servicesOf(host) })) };
+}
+
+const type = (command: string, after = ""): string => `provision ${command} ${after}`.trim();
+const judged = (one: Case) => diagnose(seenOf(one), type, { drifts: [], ...one });
+
+/** Each cause with what follows from it, by their kinds and in the alphabet's order: "no-quorum > no-leader". */
+export const causes = (one: Case): readonly string[] =>
+  judged(one)
+    .map((cause) => [cause, ...cause.follows].map(({ kind }) => kind).join(" > "))
+    .sort();
+
+export const found = (kind: string, one: Case) =>
+  judged(one)
+    .flatMap((cause) => [cause, ...cause.follows])
+    .filter((each) => each.kind === kind);
