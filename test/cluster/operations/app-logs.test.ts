@@ -202,3 +202,98 @@ test("no character is cut in two where a long log is read in parts, backwards an
   appendFileSync(stdout, euro.subarray(2));
   expect(await linesOf({ files })).toEqual(["s1 shop_www.utf8 stdout: €"]);
 });
+
+/** An agent with one instance of /shop/www, whose stdout is `bytes`; from its `goneAt`th reading on that is gone. */
+function agentWith(bytes: Buffer, goneAt = Number.POSITIVE_INFINITY) {
+  const readings: string[] = [];
+  const ask: AppLogRequest["ask"] = async (url) => {
+    const query = new URL(url, "http://s1").searchParams;
+    const answer = (status: number, json: object) => ({
+      status,
+      headers: {},
+      body: Buffer.from(JSON.stringify(json)),
+      url,
+      elapsedMs: 0,
+    });
+    if (url === "/state")
+      return answer(200, { frameworks: [{ executors: [{ id: "shop_www.1", directory: "" }] }] });
+    const [offset, length] = [Number(query.get("offset")), Number(query.get("length"))];
+    if (query.get("path") !== "/stdout") return answer(404, {});
+    if (offset === -1) return answer(200, { offset: bytes.length, data: "" });
+    if (readings.push(`${offset}+${length}`) >= goneAt) return answer(404, {});
+    return answer(200, { offset, data: bytes.toString("utf8", offset, offset + length) });
+  };
+  return { ask, readings };
+}
+const readOn = () => ({ files: new Map([["/stdout", { offset: 0, rest: "" }]]) });
+/** 128 KB, in lines of 8 KB. */
+const sixteenLines = Buffer.from(`${"x".repeat(8_191)}\n`.repeat(16));
+
+test.each<[string, Buffer, Partial<AppLogRequest>, string[]]>([
+  ["seven lines lie in the last part", sixteenLines, { lines: 7 }, ["65536+65536"]],
+  ["the eighth may begin before it", sixteenLines, { lines: 8 }, ["65536+65536", "0+65536"]],
+  [
+    "output without line ends is not read to its beginning",
+    Buffer.alloc(200_000, "x"),
+    { lines: 5 },
+    ["134464+65536", "118080+16384"],
+  ],
+  [
+    "a character that is cut is left to the part before",
+    Buffer.from(`€${"x".repeat(65_535)}`),
+    { lines: 5 },
+    ["2+65536", "3+65535", "0+3"],
+  ],
+  ["bytes that are no text at all are taken as they are", Buffer.alloc(9, 0xff), { lines: 1 }, ["0+9"]],
+])("no more is read than needed: %s", async (_, bytes, more, readings) => {
+  const agent = agentWith(bytes);
+  await linesOf({ ...more, ask: agent.ask });
+  expect(agent.readings).toEqual(readings);
+});
+
+test.each<[string, Buffer, string[]]>([
+  ["in parts", sixteenLines, ["0+65536", "65536+65536"]],
+  [
+    "up to a character whose end is still to come",
+    Buffer.from("a€").subarray(0, 3),
+    ["0+3", "0+2", "0+1", "1+2", "1+1"],
+  ],
+  ["also where it is no text", Buffer.alloc(4, 0xff), ["0+4", "0+3", "0+2", "0+1", "1+3", "1+2", "1+1"]],
+])("what is new is read %s", async (_, bytes, readings) => {
+  const agent = agentWith(bytes);
+  await linesOf({ ...readOn(), ask: agent.ask });
+  expect(agent.readings).toEqual(readings);
+});
+
+test("all that is new is told, however few lines were wanted of the past, and of any of the apps", async () => {
+  const { ask } = agentWith(Buffer.from("a\nb\n"));
+  expect(await textsOf({ ...readOn(), ask, lines: 1, apps: ["/db", "/shop"] })).toEqual(["a", "b"]);
+});
+
+test("a file that is removed while it is read leaves what was read of it", async () => {
+  expect(await textsOf({ ask: agentWith(sixteenLines, 2).ask, lines: 16 })).toHaveLength(8);
+  expect(await textsOf({ ask: agentWith(sixteenLines, 2).ask, ...readOn() })).toHaveLength(8);
+});
+
+test.each([
+  ["at the first look", ""],
+  ["at a later one", "more\n"],
+])("a long file that is put aside is known by what was read of it last, %s", async (_, more) => {
+  const { directory, id } = instance(`shop_www.${more.length}`, sixteenLines.toString());
+  const path = join(directory, "stdout");
+  state = { frameworks: [{ executors: [{ id, directory }] }] };
+  /** The lines that come after the file has become `older`, with a new one in its place. */
+  const after = async (older: (written: string) => string) => {
+    writeFileSync(path, sixteenLines);
+    rmSync(`${path}.1`, { force: true });
+    const files = new Map();
+    await textsOf({ files, lines: 16 });
+    appendFileSync(path, more);
+    await textsOf({ files });
+    writeFileSync(`${path}.1`, `${older(`${sixteenLines}${more}`)}last\n`);
+    writeFileSync(path, "new\n");
+    return await textsOf({ files });
+  };
+  expect(await after((written) => written)).toEqual(["last", "new"]);
+  expect(await after((written) => `${written.slice(0, -2)}?\n`)).toEqual(["new"]);
+});

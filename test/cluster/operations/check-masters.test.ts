@@ -54,3 +54,13 @@ test("255 is the last zoo_id, and the first free one is offered", () => {
   expect(statesOf({ a: { zoo_id: 255 } })).toEqual([]);
   expect(errorsOf({ a: {} })[0]?.fix).toMatch(/zoo_id\W+1\b/);
 });
+
+test("an even number is blamed on the last master, and an id is written in digits", () => {
+  const placeOf = (file: string) => ({ file, line: 1, column: 1, length: 1 });
+  const variable = (host: string, name: string) =>
+    name === "zoo_id" ? { value: host === "a" ? "1" : "0x2" } : undefined;
+  expect(checkMasters({ masters: ["a", "b"], variable, placeOf })).toMatchObject([
+    { state: 'host "b" has zoo_id "0x2"' },
+    { span: { file: "b" }, why: "a quorum is more than half: 2 masters survive no more failures than 1" },
+  ]);
+});

@@ -32,3 +32,9 @@ test("a head without an end is held back up to 64 KiB, and refused beyond", asyn
   expect(await through("x".repeat(65_536))).toBe("");
   await expect(through("x".repeat(65_536), "x")).rejects.toThrow("too long");
 });
+
+test("a head is waited for up to 64 KB, and no further", async () => {
+  const head = "GET / HTTP/1.1\r\nCookie: ".padEnd(64 * 1024, "x");
+  expect(await through(head, "\r\n\r\n")).toBe(`${head}\r\n\r\n`);
+  await expect(through(head, "x", "\r\n\r\n")).rejects.toThrow("too long");
+});

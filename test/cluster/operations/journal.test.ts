@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { type JournalRequest, journalOf } from "../../../src/cluster/operations/logs/journal.ts";
 import { services } from "../../../src/cluster/services/services.ts";
+import type { Session } from "../../../src/provisioning/transport/session.ts";
 import { type Said, ScriptedSession } from "./support/scripted-session.ts";
 
 const request: JournalRequest = {
@@ -53,4 +54,24 @@ describe("a journal", () => {
     await expect(read({}, { code: 2 })).rejects.toThrow("journalctl ended with 2");
     await expect(read({}, { code: null })).rejects.toMatchObject({ code: "connection-lost" });
   });
+});
+
+test("a character that the connection cuts in two stays whole, and an entry without a time is passed over", async () => {
+  const bytes = Buffer.from(`{"MESSAGE": "when?"}\n${entry("öne")}`);
+  const program = (ready: () => Promise<void>) => async () => ({
+    ready: ready(),
+    output: () => [...bytes].map((byte) => Buffer.of(byte)),
+    code: async () => 0,
+  });
+  const textsOf = async (ready: () => Promise<void>) => {
+    const session = { program: program(ready) } as unknown as Session;
+    const texts: string[] = [];
+    for await (const { text } of journalOf({ host: "m1", session, become: null, place: {} }, request))
+      texts.push(text);
+    return texts;
+  };
+  expect(await textsOf(async () => undefined)).toEqual(["öne"]);
+  await expect(textsOf(() => Promise.reject(new Error("sudo wants a password")))).rejects.toThrow(
+    "sudo wants",
+  );
 });

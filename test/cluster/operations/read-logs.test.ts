@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { pause } from "../../../src/base/timers.ts";
-import { marathonFramework } from "../../../src/cluster/operations/logs/marathon-framework.ts";
+import { marathonApps, marathonFramework } from "../../../src/cluster/operations/logs/marathon-framework.ts";
 import { type LogRequest, readLogs } from "../../../src/cluster/operations/logs/read-logs.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 import type { ReachableHost } from "../../../src/provisioning/engine/hosts-for-commands.ts";
@@ -152,4 +152,68 @@ describe("over time", () => {
   ])("%s", async (_, connections, follow, linesAndMisses) => {
     expect(await read(connections, follow)).toEqual(linesAndMisses);
   });
+});
+
+test("who follows hears of each outage once, tries again after two seconds, and leaves each connection", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const course: string[] = [];
+  const began = performance.now();
+  const note = (what: string): void => void course.push(`${(performance.now() - began) / 1000} ${what}`);
+  const cut = new ProvisionError({ code: "connection-failed", action: "read", state: "cut" });
+  const connections = [
+    [cut],
+    [cut],
+    ['{"MESSAGE": "m", "__REALTIME_TIMESTAMP": 1}\n', cut],
+    [new Error("fault")],
+  ];
+  const output = async function* () {
+    for (const next of connections.shift() ?? []) {
+      if (next instanceof Error) throw next;
+      yield Buffer.from(next);
+    }
+  };
+  const session = {
+    program: async () => ({ output }),
+    close: async () => note("left"),
+  } as unknown as Session;
+  const { done } = readLogs([{ ...silent, connect: async () => session }], {
+    ...request,
+    slaves: ["m1"],
+    follow: true,
+    onGone: () => note("gone"),
+    onLost: ({ why }) => note(why),
+  });
+  await vi.advanceTimersByTimeAsync(6_000);
+  await done;
+  expect(course).toEqual(["0 gone", "0 left", "2 left", "4 gone", "4 left", "6 fault", "6 left"]);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test("apps are named by the first Marathon that answers, and a master that comes later is left unasked", async () => {
+  const course: string[] = [];
+  const late = Promise.withResolvers<void>();
+  const master = (name: string, json: object, connected = Promise.resolve()): ReachableHost => {
+    const session = {
+      shell: async () => ({ exchange: async () => [{ code: 1, stdout: Buffer.from("") }] }),
+      http: async () =>
+        course.push(`${name} is asked`) && {
+          status: 200,
+          headers: {},
+          body: Buffer.from(JSON.stringify(json)),
+        },
+      close: async () => void course.push(`${name} is left`),
+    };
+    return { ...silent, name, connect: () => connected.then(() => session as unknown as Session) };
+  };
+  const apps = [{ id: "/www", instances: 1, version: "1" }];
+  expect(
+    await marathonApps(
+      [master("m1", {}), master("m2", { apps }), master("m3", {}, late.promise)],
+      request.signal,
+    ),
+  ).toEqual(["/www"]);
+  late.resolve();
+  await new Promise(setImmediate);
+  expect(course.toSorted()).toEqual(["m1 is asked", "m1 is left", "m2 is asked", "m2 is left", "m3 is left"]);
 });

@@ -8,6 +8,7 @@ import {
   refuseIfUnrouted,
 } from "../../../src/cluster/operations/restart-order.ts";
 import { services } from "../../../src/cluster/services/services.ts";
+import { reportOf as clusterOf } from "./support/cluster.ts";
 
 const type = (command: string): string => `provision ${command} -i hosts`;
 
@@ -220,4 +221,25 @@ describe("a drain", () => {
   ])("goes on where %s", (_, states, more) => {
     expect(drain(states, more)).not.toThrow();
   });
+});
+
+test.each<[string, string, Interruption["verb"], string, object, boolean]>([
+  ["between two that stay", "zookeeper", "stop", "m1", {}, true],
+  ["between two, for a restart", "zookeeper", "restart", "m1", {}, true],
+  ["to the one that is stopped", "zookeeper", "stop", "m3", {}, false],
+  ["from the one that is stopped", "zookeeper", "stop", "m2", {}, false],
+  ["between two, where all are stopped", "zookeeper", "stop", "m1 m2 m3", {}, false],
+  ["between two, where none is meant that serves", "zookeeper", "restart", "s1", {}, false],
+  ["by a refusal", "zookeeper", "stop", "m1", { isSilent: false }, false],
+  ["to another service", "zookeeper", "stop", "m1", { service: "marathon" }, false],
+  ["to itself", "zookeeper", "stop", "m1", { host: "m2" }, false],
+  ["while another service is meant", "marathon", "stop", "m1", {}, false],
+])("a way of ZooKeeper that is shut %s is in the way or not", (_, name, verb, chosen, more, isRefused) => {
+  const shutPorts = [{ host: "m3", port: 2888, service: "zookeeper", isSilent: true, ...more }];
+  const report = { hosts: clusterOf({ hosts: { m2: { details: { shutPorts } } } }).hosts.slice(0, 3) };
+  const [service] = services.filter((each) => each.name === name);
+  const planned = () =>
+    service && planInterruption({ verb, service, report, chosen: chosen.split(" "), type });
+  if (isRefused) expect(planned).toThrow("packets from m2 to port 2888 of m3 do not get through");
+  else expect(planned()).toBeDefined();
 });

@@ -262,3 +262,113 @@ test("a visitor who waits on a lost leader is let go, though no other visitor co
   await vi.advanceTimersByTimeAsync(60_000);
   expect(dialled.map(({ destroyed }) => destroyed)).toEqual([true, true]);
 });
+
+test("a door that is closed lets its visitors go, and takes no more", async () => {
+  const { tunnel, port, dialled } = await opened({ leaderHangsUp: false });
+  const visitor = connect(port, "127.0.0.1");
+  await once(visitor, "data");
+  await Promise.all([tunnel.close(), once(visitor, "close"), dialled[0] && once(dialled[0], "close")]);
+  await expect(once(connect(port, "127.0.0.1"), "connect")).rejects.toThrow("ECONNREFUSED");
+});
+
+test("patience counts from when the leader was lost", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const { world, visit, tunnel } = await opened({ patienceMs: 20_000 });
+  await visit();
+  Object.assign(world, { leader: "", ms: 50_000 });
+  const waiting = visit();
+  while (vi.getTimerCount() === 0) await new Promise(setImmediate);
+  world.leader = "m3";
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect((await waiting).at(-1)).toBe("here is m3");
+  await tunnel.close();
+});
+
+/** What a visitor hears of a door with these masters. */
+async function heardAt(masters: readonly WayIn[], credentialsFile?: string) {
+  const service = {
+    name: "marathon",
+    port: 8080,
+    leaderPath: "/v2/leader",
+    ...(credentialsFile && { credentialsFile }),
+  };
+  const tunnel = new LeaderTunnel({ service, masters, port: 0, patienceMs: 0, say: () => undefined });
+  onTestFinished(() => tunnel.close());
+  const heard = await text(connect(await tunnel.open(), "127.0.0.1"));
+  return [heard.split("\r\n").at(-1), tunnel.credentials];
+}
+const wayBy = (more: object): WayIn => {
+  const exchange = async ([frame]: readonly Frame[]) => [
+    { code: 1, stdout: Buffer.from(frame?.script.includes("/password") ? "ann:pw" : "") },
+  ];
+  const session = { shell: async () => ({ exchange }), close: async () => undefined, ...more };
+  return { name: "m1", become: () => null, connect: async () => session as unknown as Session };
+};
+
+test.each([
+  ["/password", "the leader", "ann:pw"],
+  [undefined, "No way leads to marathon. m1: it refuses (HTTP 401)\n", undefined],
+])(
+  "a service that asks for a password gets that of the master's file %s",
+  async (file, heard, credentials) => {
+    const http = async ({ headers, validateCerts }: HttpRequest) => ({
+      status: headers["Authorization"] === `Basic ${btoa("ann:pw")}` && !validateCerts ? 200 : 401,
+      headers: {},
+      body: Buffer.from('{"leader": "m1:8080"}'),
+    });
+    const dial = async () => {
+      const far = new Duplex({ read: () => undefined, write: () => undefined });
+      for (const chunk of ["the leader", null]) far.push(chunk);
+      return far;
+    };
+    expect(await heardAt([wayBy({ http, dial })], file)).toEqual([heard, credentials]);
+  },
+);
+
+test("a visitor hears that there is no master, or that the leader speaks no TLS", async () => {
+  const http = () => Promise.reject(Object.assign(new Error("wrong version number"), { code: "EPROTO" }));
+  expect([(await heardAt([]))[0], (await heardAt([wayBy({ http })]))[0]]).toEqual([
+    "No way leads to marathon. No master is among the hosts\n",
+    "No way leads to marathon. m1: the leader speaks plain text, and this master TLS\n",
+  ]);
+});
+
+test("the leader of a silent connection is looked for again and again, one look at a time, until the door is closed", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  const dials: (() => void)[] = [];
+  const far = () => new Duplex({ read: () => undefined, write: () => undefined });
+  const first = Promise.withResolvers<void>();
+  const dial = () =>
+    new Promise((resolve) => {
+      dials.push(() => resolve(far()));
+      first.resolve();
+    });
+  const way = wayBy({
+    http: async () => ({ status: 307, headers: { location: "//m1:5050" }, body: Buffer.of() }),
+    dial,
+  });
+  const master = { ...way, connect: vi.fn(way.connect) };
+  const service = { name: "mesos-master", port: 5050, leaderPath: "/redirect" };
+  const tunnel = new LeaderTunnel({
+    service,
+    masters: [master],
+    port: 0,
+    patienceMs: 0,
+    say: () => undefined,
+  });
+  onTestFinished(() => tunnel.close());
+  connect(await tunnel.open(), "127.0.0.1").on("error", () => undefined);
+  await first.promise;
+  const dialsAfter = async (ms: number): Promise<number> => {
+    dials.at(-1)?.();
+    await new Promise(setImmediate);
+    await vi.advanceTimersByTimeAsync(ms);
+    return dials.length;
+  };
+  expect([await dialsAfter(5_000), await dialsAfter(20_000)]).toEqual([2, 3]);
+  await tunnel.close();
+  expect([vi.getTimerCount(), master.connect.mock.calls.map(([{ aborted }]) => aborted)]).toEqual([
+    0,
+    [true],
+  ]);
+});

@@ -233,3 +233,44 @@ test("a group no longer depends on what its file no longer names, unless the fil
     },
   ]);
 });
+
+test("an app that names no number of instances gets the one that it has now, if it has one", () => {
+  const counts = new Map([
+    ["/www", 3],
+    ["/own", 3],
+  ]);
+  const said = read("[{id: /www}, {id: /own, instances: 1}, {id: /new}]");
+  expect(said.map((one) => withDefaults(one, counts))).toStrictEqual([
+    { id: "/www", instances: 3 },
+    { id: "/own", instances: 1 },
+    { id: "/new" },
+  ]);
+});
+
+test.each([
+  ["[]", "{id: /a/b/c}", true],
+  ["[{id: b}]", "{id: /a/b, apps: []}", false],
+  ["[{id: b, apps: []}]", "{id: /a/b, apps: []}", true],
+  ["[{id: b, groups: []}]", "{id: /a/b/c}", false],
+])("the groups %s of /a decide on %s: %s", (groups, inner, isSo) => {
+  expect(errorsOf(() => refuseOverlap(read(`[{id: /a, groups: ${groups}}, ${inner}]`)))).toHaveLength(
+    isSo ? 1 : 0,
+  );
+});
+
+test("a comment of JSON may end in a quote, and a document stays at its lines behind an empty one", () => {
+  expect(readAppFile('{"id": "/a"} // called "a"', "a.json", {}).map(({ id }) => id)).toEqual(["/a"]);
+  expect(errorsOf(() => read("\nid: /a\n---\nid: ${NAME}\n"))).toEqual(["4:5 the environment has no NAME"]);
+});
+
+test("a vault value is refused, and a part of an id only where all its variables are empty", () => {
+  expect(errorsOf(() => read("id: /a\ncmd: !vault secret"))).toEqual([
+    expect.stringContaining("a vault value stands here"),
+  ]);
+  expect(jsonOf("id: /a/${A}${B}", { A: "", B: "b" })).toEqual([{ id: "/a/b" }]);
+  expect(() => read("id: /a/${A}", { A: "" })).toThrow(expect.objectContaining({ fix: "give A a value" }));
+});
+
+test("a variable that is missing is pointed at within its text", () => {
+  expect(errorsOf(() => read("id: /a\ncmd: ${A} now"))).toEqual(["2:6 the environment has no A"]);
+});

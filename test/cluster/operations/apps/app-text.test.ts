@@ -88,3 +88,16 @@ test("an app without instances has no table, and its last failure is told", () =
     ["last failure: exit 1 (on s1)"],
   ]);
 });
+
+test("without apps the list says how to make one, and an app is shown with its own wait alone", () => {
+  expect(listText([], view)).toBe("There are no apps. provision app deploy FILE makes one.\n");
+  const queue = ["/db", "/www"].map((id) => ({
+    app: { id },
+    count: 1,
+    since: versions.now,
+    delay: { timeLeftSeconds: 0, overdue: true },
+    processedOffersSummary: { rejectSummaryLastOffers: [] },
+    waitsFor: [`room for ${id}`],
+  }));
+  expect(showText(appOf({}), { ...view, queue })).toContain("\nwaits: room for /www\n");
+});

@@ -17,11 +17,13 @@ interface Moment {
   readonly apps?: readonly App[];
   readonly failed?: readonly object[];
   readonly throws?: Error;
+  /** What Marathon says of how the deployment ended; the original refuses the question. */
+  readonly end?: object;
 }
 
 /** Each look meets the next moment; the last one stays. */
 function marathonOf(moments: readonly Moment[]) {
-  const seen = { looks: 0 };
+  const seen = { looks: 0, paths: [] as string[] };
   const ask = async (path: string) => {
     const isLook = /^\/v2\/deployments(\?|$)/.test(path);
     if (isLook) seen.looks++;
@@ -30,8 +32,11 @@ function marathonOf(moments: readonly Moment[]) {
       apps = [appOf({})],
       failed = [],
       throws,
+      end,
     } = moments[seen.looks - 1] ?? moments.at(-1) ?? {};
+    seen.paths.push(path);
     if (throws !== undefined) throw throws;
+    if (path.endsWith("/end")) return end ?? Promise.reject(refusal(404));
     return isLook ? deployments : path.endsWith("/failed") ? failed : { apps, queue: [] };
   };
   return { marathon: { ask } as unknown as Marathon, seen };
@@ -153,4 +158,101 @@ test("last lines that come a moment after the failure are waited for, and no oth
     stderr: "boom",
     apps: [{ id: "/www" }],
   });
+});
+
+const short = { tasksRunning: 1 };
+const oneOfTwo = { kind: "failed", why: "/www: 1 of 2 instances runs" };
+const succeeded = (app: App): Moment => ({ apps: [app], end: { hasSucceeded: true } });
+
+test.each<[string, Moment[], object]>([
+  [
+    "an instance that passed its check and ends later is not its doing",
+    [succeeded({ ...checked, ...short })],
+    { kind: "done" },
+  ],
+  [
+    "nor is one of an app that it was seen to change",
+    [waitsFor("x"), succeeded({ ...checked, ...short, version: versions.old })],
+    { kind: "done" },
+  ],
+  [
+    "an app that it left alone must run",
+    [succeeded({ ...checked, ...short, version: versions.old })],
+    oneOfTwo,
+  ],
+  ["and so must one without a check", [succeeded(appOf(short))], oneOfTwo],
+  [
+    "one that was called off has failed, though all runs",
+    [{ end: { hasSucceeded: false } }],
+    { kind: "failed", why: "the deployment was called off before its end" },
+  ],
+])("where Marathon tells how a deployment ended, %s", async (_, moments, outcome) => {
+  expect((await followed(moments)).outcome).toMatchObject(outcome);
+});
+
+test("a removal that succeeded is done, though somebody has deployed the app anew", async () => {
+  expect((await followed([succeeded(appOf(short))], { isRemoval: true })).outcome).toEqual({ kind: "done" });
+});
+
+test("a release that was scaled meanwhile is not taken for another's", async () => {
+  const scaled = {
+    deployments: waitsFor("x").deployments?.map((one) => ({ ...one, version: versions.later })) ?? [],
+  };
+  expect((await followed([scaled, { apps: [appOf({ version: versions.later })] }])).outcome).toEqual({
+    kind: "done",
+  });
+});
+
+test("one app without a check is enough for a second look, and those without instances are named", async () => {
+  const apps = [checked, appOf({ id: "/job", instances: 0, tasksRunning: 0 })];
+  const { outcome, looks } = await followed([{ apps }], { ids: ["/www", "/job"] });
+  expect([outcome, looks]).toEqual([{ kind: "done", idle: ["/job"] }, 2]);
+});
+
+test("apps are asked for with their tasks, their last failure and what they wait for", async () => {
+  expect((await followed([{}])).paths).toContain(
+    "/v2/apps?id=%2Fwww&embed=apps.tasks&embed=apps.lastTaskFailure&embed=apps.waitsFor",
+  );
+});
+
+test("when the time is over and no app lacks instances, the reason is what was heard last", async () => {
+  expect((await followed([{ throws: refusal(503) }], { timeoutMs: 1000 })).outcome).toEqual({
+    kind: "gaveUp",
+    why: "Marathon does not answer: HTTP 503",
+    apps: [],
+  });
+});
+
+test.each([
+  ["an instance whose last lines never come", { taskId: "www.1" }, 4],
+  ["one whose lines are there", { taskId: "www.1", stderr: "boom" }, 1],
+  ["no instance", {}, 1],
+])("a failure of %s is asked for no more than needed", async (_, more, times) => {
+  const { paths } = await followed([
+    { failed: [{ id: "d", appId: "/www", reason: "no", onFailure: "hold", ...more }] },
+  ]);
+  expect(paths.filter((path) => path.endsWith("/failed"))).toHaveLength(times);
+});
+
+test("who follows a deployment hears that it is done, or that he has ended the wait", async () => {
+  const what = { started: { deploymentId: "d", version: versions.now }, ids: ["/www"] };
+  const until = (signal: AbortSignal) =>
+    follow(marathonOf([{}]).marathon, what, { timeoutMs: 9000, signal, say: () => undefined });
+  const [outcomes] = await Promise.all([
+    Promise.all([signal, AbortSignal.abort()].map(until)),
+    vi.runAllTimersAsync(),
+  ]);
+  expect(outcomes).toEqual([{ kind: "done" }, { kind: "interrupted" }]);
+});
+
+test.each([
+  ["d", false, 5],
+  ["another", true, 1],
+])("while d goes on, %s is over in two seconds: %s", async (id, isOver, looks) => {
+  const { marathon, seen } = marathonOf([waitsFor("x")]);
+  const [found] = await Promise.all([
+    isOverInTime(marathon, id, { timeoutMs: 2000, signal }),
+    vi.runAllTimersAsync(),
+  ]);
+  expect([found, seen.looks]).toEqual([isOver, looks]);
 });

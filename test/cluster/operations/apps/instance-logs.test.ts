@@ -229,3 +229,22 @@ test("of an app without instances a new Marathon has Mesos name the agents; wher
   await known.done;
   expect(known.seen).toEqual(["A web.0 stdout: bye"]);
 });
+
+test("who follows through Marathon's knowledge gets half a line of the failed instance, and not of one that runs", async () => {
+  cluster.app = appWith([on("web.1", "A")], { lastTaskFailure: failed });
+  cluster.agents = { A: 403 };
+  cluster.files = Object.fromEntries(
+    ["web.0", "web.1"].map((task) => [`/frameworks/F/executors/${task}/runs/latest/stdout`, "half"]),
+  );
+  const { seen, stop, done } = read(true);
+  await vi.advanceTimersByTimeAsync(0);
+  stop.abort();
+  await done;
+  expect(seen).toEqual(["host-A web.0 stdout: half"]);
+});
+
+test("a failure of an earlier version has no last words", async () => {
+  cluster.files["/x/web.0/stderr"] = "boom\n";
+  const later = { lastTaskFailure: failed, versionInfo: { lastConfigChangeAt: "2027-01-01T00:00:00.000Z" } };
+  expect(await lastWords(marathon, appWith([], later), new AbortController().signal)).toEqual([]);
+});

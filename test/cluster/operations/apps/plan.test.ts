@@ -62,3 +62,12 @@ test("an argument is hidden for the flag before it, and a hidden variable's valu
     { field: "constraints", after: "(hidden)" },
   ]);
 });
+
+test("a value is cut behind 120 characters", () => {
+  const cmd = `run ${"a ".repeat(57)}ok`;
+  const values = [cmd, `${cmd}!`].map((after) => ({ field: "cmd", after }));
+  expect(planLines([{ app: "/a", effect: "new, 1 instance", values }]).slice(1)).toEqual([
+    `  cmd: ${cmd}`,
+    `  cmd: ${cmd}…`,
+  ]);
+});

@@ -84,3 +84,23 @@ test("each value that becomes another one is told", () => {
   const midway = { ...now, deployments: [{ id: "d" }] };
   expect(changedLines(midway, then)).toContain("  instances: 9 → 2");
 });
+
+test.each([
+  [[], true],
+  [[versions.old, versions.now], true],
+  [[versions.old], false],
+])("beside instances of %j another configuration of the day after is a way back: %s", (running, isSo) => {
+  const tasks = running.map((version) => ({
+    id: "t",
+    appId: "/www",
+    host: "s1",
+    slaveId: "S",
+    ports: [],
+    stagedAt: "",
+    state: "TASK_RUNNING",
+    version,
+  }));
+  expect(isWayBack(appOf({ cmd: "serve" }), appOf({ cmd: "other", version: versions.later, tasks }))).toBe(
+    isSo,
+  );
+});

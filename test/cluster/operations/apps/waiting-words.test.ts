@@ -217,3 +217,35 @@ test("Warning headers are read as they are written", () => {
   expect(warningsIn(header)).toEqual(['/a is odd; did you mean "b"?', "x, y"]);
   expect(warningsIn(undefined)).toEqual([]);
 });
+
+test("an app that is stopped beside one that starts is ending, and health is told once something runs", () => {
+  const currentActions = [
+    { app: "/old", action: "StopApplication" },
+    { app: "/www", action: "ScaleApplication" },
+  ];
+  const apps = [appOf({ id: "/old" }), appOf({ healthChecks: [{}] })];
+  expect(textsOf({ ...deploymentOf(), currentActions }, apps, [])).toEqual([
+    "/old: its instances are ending",
+    "/www: 0 of 2 instances run",
+  ]);
+});
+
+test("five apps get a line each, and nothing is said of more", () => {
+  expect(textsOf(deploymentOf("ScaleApplication", "/a", "/b", "/c", "/d", "/e"), [], [])).toHaveLength(5);
+});
+
+test("an instance is healthy only by all its checks, and the one that fails now is quoted", () => {
+  const healthCheckResults = [
+    { alive: true, lastFailure: null, lastFailureCause: "long ago" },
+    { alive: false, lastFailure: null, lastFailureCause: "HTTP 404" },
+  ];
+  const app = appOf({
+    healthChecks: [{}, {}],
+    tasks: [{ ...taskOf(versions.now), healthCheckResults }, taskOf(versions.old, true)],
+  });
+  const howFar = "/www: 1 of 2 new instances runs, 0 healthy (HTTP 404), 1 of before still there";
+  expect(textsOf(deploymentOf(), [app], [])).toEqual([howFar]);
+  expect(leftUndone(deploymentOf("RestartApplication"), [app])).toBe(
+    `the deployment was stopped before its end; ${howFar}`,
+  );
+});

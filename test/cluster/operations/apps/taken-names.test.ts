@@ -1,0 +1,71 @@
+import { expect, test } from "vitest";
+import { readAppFile } from "../../../../src/cluster/operations/apps/app-file.ts";
+import { asksForNames, takenNames } from "../../../../src/cluster/operations/apps/taken-names.ts";
+
+const named = (id: string, host = "shop.example.com", path = "/") => ({
+  id,
+  labels: { HAPROXY_0_VHOST: host, HAPROXY_0_PATH: path },
+});
+const fileOf = (...said: readonly object[]) => readAppFile(JSON.stringify(said), "apps.json", {});
+
+const [blue, green] = [named("/site/blue"), named("/site/green")];
+const kept = "shop.example.com will not lead to /site/green: /site/blue has that name, and keeps it";
+
+test.each<[string, object[], Parameters<typeof takenNames>[1], string[]]>([
+  ["nobody has", [green], [{ id: "/site/blue" }], []],
+  ["another app has by a label", [green], [blue], [kept]],
+  ["it has had itself", [green], [blue, green], []],
+  ["the other gives up in the same file", [green, { id: blue.id }], [blue], []],
+  ["the other has for another path", [named(green.id, "shop.example.com", "/api")], [blue], []],
+  [
+    "the other has for the same path",
+    [named("/b", "x.org", "/api")],
+    [named("/a", "x.org", "/api")],
+    ["x.org/api will not lead to /b: /a has that name, and keeps it"],
+  ],
+  [
+    "goes with an app that its group no longer has",
+    [{ id: "/site", apps: [green] }, { id: "/db" }],
+    [blue],
+    [],
+  ],
+  ["stays with an app outside the group", [green, { id: "/other", apps: [] }], [blue], [kept]],
+  ["is handed over", [green, { ...blue, instances: 0, dependencies: ["/db", green.id] }], [blue], []],
+  [
+    "is handed over within a group",
+    [{ id: "/site", apps: [green, { ...blue, instances: 0, dependencies: ["green"] }] }],
+    [blue],
+    [],
+  ],
+  [
+    "is not handed over by one that goes on",
+    [green, { ...blue, instances: 1, dependencies: [green.id] }],
+    [blue],
+    [kept],
+  ],
+  ["is not handed over by one that only rests", [green, { ...blue, instances: 0 }], [blue], [kept]],
+  ["is handed to a third", [green, { ...blue, instances: 0, dependencies: ["/db"] }], [blue], [kept]],
+  [
+    "another app has by its id",
+    [green],
+    [{ id: "/shop" }],
+    ["shop.example.com will lead to /site/green, and no more to /shop, which has it by its id"],
+  ],
+  ["its own id gives it", [named("/shop")], [{ id: "/shop" }], []],
+  [
+    "another's id gives, for one path only",
+    [named(green.id, "shop.example.com", "/api")],
+    [{ id: "/shop" }],
+    [],
+  ],
+  ["a label had taken from that id already", [green, { id: blue.id }], [{ id: "/shop" }, blue], []],
+])("an app asks for a name that %s", (_, said, now, sentences) => {
+  expect(takenNames(fileOf(...said), now)).toEqual(sentences);
+});
+
+test("a file asks for names if one of its apps does", () => {
+  expect([asksForNames(fileOf({ id: "/db" })), asksForNames(fileOf({ id: "/db" }, blue))]).toEqual([
+    false,
+    true,
+  ]);
+});

@@ -1,0 +1,86 @@
+/** The cluster's lock over time, on a master that is played. With flock: cli/cluster-lock.integration.test.ts. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
+import { lockCluster } from "../../../src/cluster/operations/cluster-lock.ts";
+import type { Session } from "../../../src/provisioning/transport/session.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** For each master what its connections meet: "off", "held", "no flock", or what a run that holds it has written. */
+function locked(masters: Readonly<Record<string, string[]>>) {
+  const course: string[] = [];
+  const scripts: string[] = [];
+  const began = performance.now();
+  let ends = Promise.withResolvers<number>();
+  const master = ([name, answers]: [string, string[]]) => {
+    const note = async (what: string): Promise<void> =>
+      void course.push(`${(performance.now() - began) / 1000} ${name} ${what}`);
+    const connect = async () => {
+      const said = answers.shift() ?? "off";
+      if (said === "off") throw new ProvisionError({ code: "connection-refused", action: "a", state: "off" });
+      const program = async ({ script }: { script: string }) => {
+        scripts.push(script);
+        await note("is asked");
+        ends = Promise.withResolvers<number>();
+        const { promise, resolve } = ends;
+        return {
+          output: () => [Buffer.from(`${said}\n`)],
+          code: async () => (said === "held" ? promise : said === "no flock" ? 1 : 3),
+          write: () => note("hears from us"),
+          close: () => resolve(-1),
+        };
+      };
+      return { program, close: () => note("is left") } as unknown as Session;
+    };
+    return { name, become: () => null, connect };
+  };
+  const { signal } = new AbortController();
+  const lock = lockCluster({
+    masters: Object.entries(masters).map(master),
+    who: "ann",
+    what: "stop",
+    steals: true,
+    signal,
+  });
+  return { lock, course, scripts, restart: () => ends.resolve(0) };
+}
+
+test("a master hears from us every ten seconds, and is locked again within a second of its return", async () => {
+  const { lock, course, scripts, restart } = locked({ m1: ["held", "off", "off", "held"] });
+  await vi.advanceTimersByTimeAsync(15_000);
+  restart();
+  await vi.advanceTimersByTimeAsync(15_000);
+  lock.release();
+  await vi.advanceTimersByTimeAsync(15_000);
+  expect(course).toEqual([
+    "0 m1 is asked",
+    "10 m1 hears from us",
+    "15 m1 is left",
+    "17 m1 is asked",
+    "27 m1 hears from us",
+    "30 m1 is left",
+  ]);
+  // Our own words in the file mean another name of the same machine at first, and later that nobody came.
+  expect(
+    scripts.map((script) => ["kill", "&& exit 0", "! -s"].filter((words) => script.includes(words))),
+  ).toEqual([["kill", "&& exit 0"], ["! -s"]]);
+});
+
+test.each(["off", "no flock"])(
+  "behind a first master with %s the second decides, and the third is not asked",
+  async (first) => {
+    const { lock, course } = locked({ m1: [first], m2: ["now 7200\nsince 3600\nwho bob"], m3: ["held"] });
+    await expect(lock.taken).rejects.toMatchObject({
+      state: expect.stringMatching(/^bob is at work on it since .* \(60 min ago\)$/),
+    });
+    expect(course.at(-1)).toBe("0 m2 is asked");
+  },
+);
+
+test("where no master can be locked the run goes on, and none is tried again", async () => {
+  const { lock, course } = locked({ m1: ["no flock", "held"], m2: ["off", "held"] });
+  await lock.taken;
+  await vi.advanceTimersByTimeAsync(15_000);
+  expect(course).toEqual(["0 m1 is asked"]);
+});

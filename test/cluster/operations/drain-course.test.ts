@@ -1,0 +1,219 @@
+/** What a drain does and says at which second. Mesos, Marathon and the clock are played. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Marathon } from "../../../src/cluster/operations/apps/marathon.ts";
+import { type Drain, drainAgents, offerDrained } from "../../../src/cluster/operations/drain-agents.ts";
+import { type CallOptions, HttpCallError } from "../../../src/scheduler/http/http-client.ts";
+
+const { requestBytes } = vi.hoisted(() => ({ requestBytes: vi.fn() }));
+vi.mock("../../../src/scheduler/http/http-client.ts", async (real) => ({
+  ...(await real<object>()),
+  requestBytes,
+}));
+beforeEach(() => void vi.useFakeTimers().advanceTimersByTime(60_000));
+afterEach(() => void vi.useRealTimers());
+
+interface World {
+  readonly slaves?: readonly object[];
+  readonly tasks?: (second: number) => readonly object[];
+  readonly queue?: readonly object[];
+  readonly apps?: readonly object[];
+  /** In the place of the usual answer: a status with its text, or what is thrown. */
+  readonly trouble?: (path: string, second: number) => readonly [number, string] | Error | undefined;
+  readonly interruptedAt?: number;
+}
+
+const slave = (name: string, more: object = {}) => ({ id: name, hostname: name, ...more });
+const task = (id: string, state = "TASK_RUNNING", appId = "/www") => ({
+  id,
+  appId,
+  state,
+  host: "s1",
+  slaveId: "s1",
+  version: "1",
+});
+const queue = [{ app: { id: "/www" }, delay: { overdue: true }, waitsFor: ["a slave"] }];
+const cut = new HttpCallError({ url: "http://m", message: "cut", sent: false });
+
+/** Of s1, with a patience of ten seconds. */
+async function played(work: (drain: Drain) => Promise<unknown>, world: World) {
+  const { slaves = [slave("s1"), slave("s2")], tasks = () => [], queue = [], apps = [], trouble } = world;
+  const began = performance.now();
+  const second = (): number => (performance.now() - began) / 1000;
+  const course: string[] = [];
+  const say = (what: string): void => void course.push(`${second()} ${what}`);
+  requestBytes.mockImplementation(async ({ url, body, headers }: CallOptions) => {
+    const { pathname } = new URL(url);
+    const instead = trouble?.(pathname, second());
+    if (instead instanceof Error) throw instead;
+    if (instead === undefined && body !== undefined && headers?.["Content-Type"] === "application/json") {
+      const { type, ids } = JSON.parse(String(body));
+      say(type ?? `${pathname} ${ids}`);
+    }
+    const [status, text] = instead ?? [200, JSON.stringify({ slaves, tasks: tasks(second()), queue, apps })];
+    return { status, headers: {}, bytes: Buffer.from(text) };
+  });
+  const user = new AbortController();
+  if (world.interruptedAt !== undefined)
+    setTimeout(() => user.abort(new Error("Ctrl-C")), world.interruptedAt * 1000);
+  const { signal } = user;
+  const marathon = new Marathon("http://m", signal);
+  const ending = work({
+    marathon,
+    mesosUrl: "http://m",
+    hosts: ["s1"],
+    patienceMs: 10_000,
+    say,
+    signal,
+  }).then(
+    () => say("done"),
+    (error: unknown) => {
+      say("failed");
+      return error;
+    },
+  );
+  const [error] = await Promise.all([ending, vi.runAllTimersAsync()]);
+  return { course, error };
+}
+
+test("a task that waits is told of once, advice comes after a tenth of the patience, and all is taken back at its end", async () => {
+  expect((await played(drainAgents, { tasks: () => [task("a")], queue })).course).toEqual([
+    "0 DEACTIVATE_AGENT",
+    "0 /v2/tasks/delete a",
+    "0 1 task of /www to go from s1; /www waits: a slave",
+    "1 it is called off after 10 s in which none moves, or by Ctrl-C; make room on other slaves, or --now to stop them all the same",
+    "10 /v2/tasks/keep a",
+    "10 REACTIVATE_AGENT",
+    "10 failed",
+  ]);
+});
+
+test("patience begins anew with each task that goes", async () => {
+  const { course, error } = await played(drainAgents, {
+    tasks: (second) => (second < 6 ? [task("a"), task("b")] : [task("b")]),
+  });
+  expect(course).toEqual([
+    "0 DEACTIVATE_AGENT",
+    "0 /v2/tasks/delete a,b",
+    "0 2 tasks of /www to go from s1",
+    "6 1 task of /www to go from s1",
+    "16 /v2/tasks/keep b",
+    "16 REACTIVATE_AGENT",
+    "16 failed",
+  ]);
+  expect(error).toMatchObject({ code: "still-needed", why: "what is to replace them is not healthy" });
+});
+
+const ending = [task("a", "TASK_KILLING"), task("b", "TASK_KILLING", "/db")];
+const graces = Object.entries({ "/www": 5, "/db": 20, "/elsewhere": 600 }).map(([id, seconds]) => ({
+  id,
+  taskKillGracePeriodSeconds: seconds,
+}));
+
+test.each<[string, World, string[]]>([
+  [
+    "all are ending, for the longest of their graces",
+    { tasks: () => ending },
+    ["20 they are replaced, and do not end: they are not waited for", "20 done"],
+  ],
+  [
+    "one still serves, no longer than the patience",
+    { tasks: () => [...ending, task("c")] },
+    ["10 REACTIVATE_AGENT", "10 failed"],
+  ],
+  [
+    "one has no successor, no longer than the patience",
+    { tasks: () => ending, queue },
+    ["10 REACTIVATE_AGENT", "10 failed"],
+  ],
+])("tasks are waited for, where %s", async (_, world, last) => {
+  expect((await played(drainAgents, { ...world, apps: graces })).course.slice(-2)).toEqual(last);
+});
+
+test.each<[string, World["trouble"], string]>([
+  ["hears of it", undefined, "2 /v2/tasks/keep a"],
+  [
+    "is gone",
+    (path) => (path.endsWith("/keep") ? cut : undefined),
+    "2 Marathon did not call off the move: tasks that were to go may still be replaced",
+  ],
+])("after Ctrl-C the agent is offered again, where Marathon %s", async (_, trouble, line) => {
+  const { course, error } = await played(drainAgents, {
+    tasks: () => [task("a")],
+    interruptedAt: 2,
+    ...(trouble && { trouble }),
+  });
+  expect(course.slice(-3)).toEqual([line, "2 REACTIVATE_AGENT", "2 failed"]);
+  expect(error).toEqual(new Error("Ctrl-C"));
+});
+
+const away = "0 the agent of s1 is away: its tasks are replaced, and it cannot be told to end them";
+
+test.each<[string, object[], string[]]>([
+  ["is unknown", [slave("s2")], ["0 Mesos has no slave s1: there is nothing to take elsewhere"]],
+  ["is away", [slave("s1", { active: false })], [away, "0 DEACTIVATE_AGENT"]],
+  ["was drained before", [slave("s1", { active: false, deactivated: true })], ["0 DEACTIVATE_AGENT"]],
+  ["is well, and another is away", [slave("s1"), slave("s2", { active: false })], ["0 DEACTIVATE_AGENT"]],
+])("of an agent that %s only what is news is said", async (_, slaves, lines) => {
+  expect((await played(drainAgents, { slaves })).course).toEqual([...lines, "0 done"]);
+});
+
+test("an app without a check is warned of, also where only one of its instances listens there", async () => {
+  const on = (slaveId: string, ...ports: number[]) => ({ slaveId, ports });
+  const apps = [
+    { id: "/spread", tasks: [on("s1", 31_000), on("s2", 31_000)] },
+    { id: "/worker", tasks: [on("s1"), on("s2", 31_000)] },
+  ];
+  expect((await played(drainAgents, { apps })).course[0]).toMatch(/^0 without a health check, .*: \/spread$/);
+});
+
+test("without a Marathon nothing is changed, and the way around it is named", async () => {
+  expect(
+    await played(drainAgents, { trouble: (path) => (path === "/v2/apps" ? cut : undefined) }),
+  ).toMatchObject({
+    course: ["0 failed"],
+    error: { code: "connection-failed", fix: "provision doctor says what is wrong; --now stops without it" },
+  });
+});
+
+test.each<[readonly [number, string] | Error, number, string]>([
+  [[503, "No leader elected\n"], 30, "No leader elected"],
+  [cut, 30, "http://m: cut"],
+  [[300, ""], 0, "HTTP 300"],
+  [[500, `a${"b".repeat(400)}`], 0, `a${"b".repeat(299)}`],
+])(
+  "Mesos is waited for only while nobody leads, and then told in its own words: %#",
+  async (said, second, words) => {
+    expect(await played(drainAgents, { trouble: () => said })).toMatchObject({
+      course: [`${second} failed`],
+      error: { code: "bad-answer", state: `Mesos says: ${words}` },
+    });
+  },
+);
+
+test.each(["/slaves", "/v2/apps"])("a defect of ours at %s is not blamed on the cluster", async (at) => {
+  const defect = new TypeError("no function");
+  expect((await played(drainAgents, { trouble: (path) => (path === at ? defect : undefined) })).error).toBe(
+    defect,
+  );
+});
+
+test.each<[string, World, string[]]>([
+  [
+    "was not drained is left alone",
+    { slaves: [slave("s1"), slave("s2", { deactivated: true })] },
+    ["0 done"],
+  ],
+  [
+    "is drained and empty is offered again",
+    { slaves: [slave("s1", { deactivated: true })] },
+    ["0 REACTIVATE_AGENT", "0 done"],
+  ],
+  [
+    "does not come is given up",
+    { slaves: [slave("s2")] },
+    ["10 Mesos does not have s1 yet: provision doctor says why", "10 done"],
+  ],
+  ["does not come is not waited for after Ctrl-C", { slaves: [], interruptedAt: 2 }, ["2 failed"]],
+])("a slave that has started and %s", async (_, world, course) => {
+  expect((await played(offerDrained, world)).course).toEqual(course);
+});
