@@ -2,7 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { afterAll, beforeEach, expect, test, vi } from "vitest";
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { runProgram } from "../../src/base/run-program.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
 import type { PlaybookResult, PlaybookRun } from "../../src/cluster/operations/run-playbook.ts";
 import type { Fault } from "../../src/cluster/rehearsal/fault.ts";
@@ -23,6 +24,7 @@ const fresh = () => ({
   restartCode: 0,
   postStatus: 201,
   requests: 0,
+  instances: 3,
 });
 let world = fresh();
 beforeEach(() => {
@@ -40,7 +42,7 @@ vi.mock("../../src/cluster/rehearsal/images.ts", () => ({
   ensureHelloImage: (base: string) => note(`hello on ${base}`),
 }));
 vi.mock("../../src/cluster/rehearsal/taken-names.ts", { spy: true });
-vi.mock("../../src/base/run-program.ts", () => ({ runProgram: async () => "", ProgramFailed: Error }));
+vi.mock("../../src/base/run-program.ts", () => ({ runProgram: vi.fn(async () => ""), ProgramFailed: Error }));
 vi.mock("../../src/cluster/rehearsal/hosts.ts", () => ({
   stateFolder: () => dir,
   removeRehearsal: (id: string) => note(`remove ${id}`),
@@ -64,7 +66,10 @@ vi.mock("../../src/cluster/rehearsal/fetch-text.ts", () => {
   const fetchText = async ({ url }: { url: string }) => {
     if (url === "http://marathon/v2/apps") return { status: world.postStatus, body: "no" };
     const slaves = [1, 2].map((cpus) => ({ hostname: `s${cpus}`, resources: { cpus, mem: 100 } }));
-    const body = url === "http://mesos/slaves" ? JSON.stringify({ slaves }) : `www ${world.requests++ % 3}`;
+    const body =
+      url === "http://mesos/slaves"
+        ? JSON.stringify({ slaves })
+        : `www ${world.requests++ % world.instances}`;
     return { status: 200, body };
   };
   const fetchUntil = async (request: { url: string }, isFine: (answer: unknown) => boolean) => {
@@ -222,4 +227,60 @@ test.each([
   const { code, out, errors } = await rehearse("--remove");
   expect([code, world.done, out + errors]).toEqual([exitCode, done, expect.stringContaining(said)]);
   expect(out.match(/(?<=--remove --name )\w+/g)).toEqual(exitCode === 0 ? ["u"] : null);
+});
+
+/** Each request takes two seconds. */
+function withSlowRequests(): void {
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => 1_000 + world.requests * 2_000);
+  onTestFinished(() => clock.mockRestore());
+}
+
+test("it tells what it does, and how hosts that stay are reached", async () => {
+  withSlowRequests();
+  world.instances = 2;
+  const { out } = await rehearse("--keep", "--fault", "pause:s1");
+  const lines = [
+    "starting 3 hosts as containers: m1, m2, s1",
+    "provisioning: bare hosts become a cluster",
+    "provisioning once more: nothing may change",
+    'posting the app "www" to Marathon, through ssh',
+    "www answered through HAProxy after 4.0 s: www 1",
+    "40 requests were answered by 2 instances",
+    "pause:s1: what do users of the apps see?",
+    "restarting ZooKeeper: one host after another",
+    'one more line under [mesos_slaves], "s2"',
+    ": 3 cpus and 200 MB on 2 slaves before",
+    "the hosts stay:",
+    "ubuntu@m1.net   (m1)",
+    "provision open -i ",
+    "curl -H 'Host: www.example.com' http://m1.net/",
+  ];
+  expect(out.split("\n").flatMap((line) => lines.filter((words) => line.includes(words)))).toEqual(lines);
+  expect(world.done.filter((line) => line.startsWith("ask"))).toHaveLength(2);
+});
+
+test("an app of which one instance alone answers for a minute fails it, and only then --keep is advised", async () => {
+  withSlowRequests();
+  expect((await rehearse()).out).toContain("taking the hosts down\n");
+  world.instances = 1;
+  const { out, errors } = await rehearse();
+  expect([out, errors]).toEqual([
+    expect.stringContaining("taking the hosts down (--keep leaves them"),
+    expect.stringContaining("reach several instances: saw www 0"),
+  ]);
+});
+
+test.each([
+  ["debian:trixie", ["engine", "hello on host:1"]],
+  ["a\nRUN b", []],
+])("--base %j is used only if it is the name of an image", async (base, done) => {
+  await rehearse("--prepare", "--base", base);
+  expect(world.done).toEqual(done);
+});
+
+test("the app's image is saved for the slaves, and once more for the one that is added", async () => {
+  vi.mocked(runProgram).mockClear();
+  await rehearse();
+  const save = ["docker", ["save", "--output", join(dir, "hello-image.tar"), "hello:latest"]];
+  expect(vi.mocked(runProgram).mock.calls).toEqual([save, save]);
 });

@@ -99,3 +99,18 @@ test("a report counts the steps that failed, and their seconds", async () => {
     'time="0.250"',
   ]);
 });
+
+test.each([
+  ["cut:m1", "--fault cut:m1,s1"],
+  ["pause", "--fault pause:m1"],
+  ["burn:m1", "--fault kill:m1"],
+])("who writes %s is shown %s", (text, fix) => {
+  expect(() => readFault(text, known)).toThrow(expect.objectContaining({ fix }));
+});
+
+test("a step has the lines that were said while it was at work, and no others", async () => {
+  const steps = new StepLog();
+  await steps.run("s", async () => steps.note("during"));
+  steps.note("after");
+  expect(steps.junit("r")).toContain("><system-out>during</system-out></testcase>");
+});

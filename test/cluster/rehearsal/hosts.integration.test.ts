@@ -6,7 +6,7 @@ import { afterAll, beforeEach, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { readFault } from "../../../src/cluster/rehearsal/fault.ts";
 import { type StartRequest, startHosts, stateFolder } from "../../../src/cluster/rehearsal/hosts.ts";
-import { findRehearsals } from "../../../src/cluster/rehearsal/taken-names.ts";
+import { findRehearsals, labelsOf } from "../../../src/cluster/rehearsal/taken-names.ts";
 import { DockerStandIn } from "../../support/docker-stand-in.ts";
 
 const docker = new DockerStandIn();
@@ -201,4 +201,38 @@ test("what a killed rehearsal left gives way to the next; a running one's and ke
   network(dead);
   await startHosts({ ...request, names: [] });
   expect(docker.told).toContain("network rm n1");
+});
+
+test.each([
+  [false, "an-image", ""],
+  [true, "an-image", "true"],
+  [false, "", "true"],
+])(
+  "the reaper is turned off for hosts that are kept (%s), and without a registry (%j)",
+  async (keep, image, isOff) => {
+    vi.stubEnv("TESTCONTAINERS_RYUK_DISABLED", "");
+    answer(`"image ls "*) echo ${image};;`);
+    await startHosts({ ...request, names: [], keep });
+    expect(process.env["TESTCONTAINERS_RYUK_DISABLED"]).toBe(isOff);
+  },
+);
+
+test("each host says when it is up, and where Docker has nothing left it is told to remove nothing", async () => {
+  const said: string[] = [];
+  const hosts = await startHosts({ ...request, names: ["m1"], say: (line) => said.push(line) });
+  expect(said).toEqual([expect.stringMatching(/^m1 is up at [\d.]+\.11 \(\d{1,2}\.\d s\)$/)]);
+  docker.forget();
+  await hosts.remove();
+  await hosts.remove();
+  expect(docker.told.filter((line) => line.includes("rm "))).toEqual([]);
+});
+
+test("what a killed rehearsal left is removed once: if it is there still, the name is taken", async () => {
+  const labels = { ...(await labelsOf("t", false)), "provision.rehearsal.process": "4194999 1" };
+  answer('"network create "*) echo "already exists" >&2; exit 1;;', ...inTheWay(labels));
+  const said: string[] = [];
+  await expect(startHosts({ ...request, say: (line) => said.push(line) })).rejects.toMatchObject({
+    code: "rehearsal-taken",
+  });
+  expect(said).toEqual(["removing the hosts that a killed rehearsal left"]);
 });

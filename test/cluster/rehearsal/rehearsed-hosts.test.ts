@@ -32,3 +32,13 @@ test.each(["ansible_host", "ansible_ssh_host"])(
     });
   },
 );
+
+test("so is one beside a playbook, far from the inventory", async () => {
+  mkdirSync(join(folder, "plays/host_vars"), { recursive: true });
+  writeFileSync(join(folder, "plays/host_vars/db1.yml"), "ansible_host: 203.0.113.7\n");
+  writeFileSync(join(folder, "hosts.ini"), "db1\n");
+  const inventory = await loadInventory([join(folder, "hosts.ini")], { cwd: folder });
+  expect(() => rehearsedHosts(inventory, [join(folder, "plays")])).toThrow(
+    "a file of host_vars says where it is",
+  );
+});

@@ -1,0 +1,60 @@
+/** Answers that come in pieces, break off or are late. The wire and the clock are played. */
+import { EventEmitter } from "node:events";
+import { PassThrough } from "node:stream";
+import { afterEach, expect, test, vi } from "vitest";
+import { fetchText, fetchUntil } from "../../../src/cluster/rehearsal/fetch-text.ts";
+
+const { request } = vi.hoisted(() => ({ request: vi.fn() }));
+vi.mock("node:http", () => ({ request }));
+afterEach(() => void vi.useRealTimers());
+
+/** An error, or a status and the pieces of its body. */
+type Answer = Error | readonly [number, ...(string | Buffer | Error)[]];
+
+/** Each request meets the next answer; the last one stays. */
+function answering(...answers: readonly Answer[]): void {
+  request.mockReset().mockImplementation(() => {
+    const next = answers[request.mock.calls.length - 1] ?? answers.at(-1) ?? [404];
+    const outgoing = new EventEmitter();
+    const end = (): unknown => {
+      if (next instanceof Error) return outgoing.emit("error", next);
+      const [statusCode, ...pieces] = next;
+      const answer = Object.assign(new PassThrough(), { statusCode });
+      outgoing.emit("response", answer);
+      for (const piece of pieces) piece instanceof Error ? answer.destroy(piece) : answer.write(piece);
+      return answer.end();
+    };
+    return Object.assign(outgoing, { end });
+  });
+}
+const url = "http://www/";
+
+test("a character that comes in two pieces stays whole, and an answer that breaks off is none", async () => {
+  answering([200, Buffer.of(0xc3), Buffer.of(0xa9)], [200, "half", new Error("aborted")]);
+  expect(await fetchText({ url })).toEqual({ status: 200, body: "é" });
+  await expect(fetchText({ url })).rejects.toThrow("aborted");
+});
+
+test.each<[Answer[], string, number]>([
+  [[new Error("refused"), [503], [200, "yes"]], "yes", 3],
+  [[[503, `a${"b".repeat(300)}`]], `not within 2 s; the last answer was HTTP 503: a${"b".repeat(199)}`, 20],
+  [[[503], new Error("refused")], "not within 2 s; the last answer was refused", 20],
+])(
+  "an app is asked for ten times a second, until it answers or the time is over: %#",
+  async (answers, said, times) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
+    answering(...answers);
+    const asking = fetchUntil(
+      { url, withinMs: 2_000, what: "it serves" },
+      ({ status }) => status === 200,
+    ).then(
+      ({ body }) => body,
+      ({ state }) => state,
+    );
+    for (let ms = 0; ms <= 2_000; ms += 100) {
+      await new Promise(setImmediate);
+      vi.advanceTimersByTime(100);
+    }
+    expect([await asking, request.mock.calls.length]).toEqual([said, times]);
+  },
+);

@@ -1,0 +1,27 @@
+/** What the entry of the hosts' bundle does around a daemon, which is played. As a process: daemon-main.integration.test.ts. */
+import { afterEach, expect, test, vi } from "vitest";
+
+const course: string[] = [];
+const note = async (what: string): Promise<void> => void course.push(what);
+const daemon = (name: string) => (argv: readonly string[]) => note(`run ${name} ${argv}`).then(() => 7);
+
+vi.mock("node:fs/promises", () => ({ writeFile: (path: string, text: string) => note(`${path}: ${text}`) }));
+vi.mock("../../../src/base/exit.ts", () => ({ exit: (code: number) => note(`exit ${code}`) }));
+vi.mock("../../../src/scheduler/watchdog.ts", () => ({ endIfHung: (name: string) => note(`watch ${name}`) }));
+vi.mock("../../../src/scheduler/marathon/main.ts", () => ({ marathonMain: daemon("marathon") }));
+vi.mock("../../../src/scheduler/marathon/backup/main.ts", () => ({ backupMain: daemon("backup") }));
+afterEach(() => vi.restoreAllMocks());
+
+test.each([
+  ["marathon", ["watch marathon", "run marathon --a,b"]],
+  ["cluster-backup", ["run backup --a,b"]],
+])(
+  "%s shows by its name, gets the other words, and gives the exit code; a backup may take long",
+  async (name, steps) => {
+    course.length = 0;
+    vi.spyOn(process, "argv", "get").mockReturnValue(["node", "daemons.mjs", name, "--a", "b"]);
+    vi.resetModules();
+    await import("../../../src/cluster/runtime/daemon-main.ts");
+    expect(course).toEqual([`/proc/self/comm: ${name}`, ...steps, "exit 7"]);
+  },
+);

@@ -1,0 +1,139 @@
+/** In which order a standalone cluster starts and stops its parts, which are played. With real ones: standalone.integration.test.ts. */
+import { EventEmitter } from "node:events";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { runStandalone, untilStopped } from "../../../src/cluster/standalone/standalone.ts";
+
+const fresh = () => ({
+  course: [] as string[],
+  given: {} as Record<string, object>,
+  docker: 0 as number | "missing" | "hangs",
+  haveTasksEnded: true,
+  marathonFails: undefined as unknown,
+});
+let world = fresh();
+let folder = "";
+beforeEach(() => {
+  world = fresh();
+  folder = mkdtempSync(join(tmpdir(), "standalone-"));
+});
+afterEach(() => {
+  vi.useRealTimers().restoreAllMocks();
+  rmSync(folder, { recursive: true });
+});
+
+const note = async (what: string): Promise<void> => void world.course.push(what);
+async function part(name: string, options: object) {
+  if (name === "marathon" && world.marathonFails !== undefined) throw world.marathonFails;
+  world.given[name] = options;
+  const endTasks = () => note("end tasks").then(() => world.haveTasksEnded);
+  return { port: 1, endTasks, stop: () => note(`stop ${name}`) };
+}
+
+vi.mock("../../../src/scheduler/mesos/master/run-master.ts", () => ({
+  runMaster: (options: object) => part("master", options),
+}));
+vi.mock("../../../src/scheduler/mesos/agent/run-agent.ts", () => ({
+  runAgent: (options: object) => part("agent", options),
+}));
+vi.mock("../../../src/scheduler/marathon/marathon.ts", () => ({
+  runMarathon: (options: object) => part("marathon", options),
+}));
+vi.mock("../../../src/scheduler/journal-store.ts", () => ({
+  JournalStore: {
+    open: async ({ folder }: { folder: string }) => ({ close: () => note(`close ${basename(folder)}`) }),
+  },
+}));
+vi.mock("node:child_process", async (real) => ({
+  ...(await real<object>()),
+  spawn: () => {
+    const docker = new EventEmitter();
+    if (world.docker === "missing") queueMicrotask(() => docker.emit("error", new Error("ENOENT")));
+    else if (world.docker !== "hangs") queueMicrotask(() => docker.emit("exit", world.docker));
+    return Object.assign(docker, { kill: () => docker.emit("exit", null) });
+  },
+}));
+
+const start = (resources?: string) =>
+  runStandalone({
+    workDir: join(folder, "work"),
+    ports: { master: 5050, agent: 5051, marathon: 8080 },
+    resources,
+    log: note,
+  });
+const belowMarathon = ["close marathon", "stop agent", "stop master", "close master"];
+
+test("its state is its user's alone, and its tasks run as that user and outlive it", async () => {
+  await start();
+  expect(world.course).toEqual([`state and sandboxes are in ${folder}/work`]);
+  expect(statSync(join(folder, "work")).mode & 0o777).toBe(0o700);
+  expect(world.given).toMatchObject({
+    agent: { switchUser: false },
+    marathon: { framework: { checkpoint: true } },
+  });
+});
+
+test.each([
+  [true, true, []],
+  [false, true, ["end tasks"]],
+  [false, false, ["end tasks", "some tasks did not end in time; the next start takes them up again"]],
+])(
+  "it stops backwards, each part before its store (tasks are kept: %s; they end: %s)",
+  async (keepTasks, haveTasksEnded, first) => {
+    const cluster = await start();
+    Object.assign(world, { course: [], haveTasksEnded });
+    await cluster.stop({ keepTasks });
+    expect(world.course).toEqual([...first, "stop marathon", ...belowMarathon]);
+  },
+);
+
+test.each([
+  [0, ["docker", "mesos"], 0],
+  [1, ["mesos"], 0],
+  ["missing", ["mesos"], 0],
+  ["hangs", ["mesos"], 3_000],
+] as const)("where docker version gives %s, the agent runs %j", async (docker, containerizers, ms) => {
+  vi.useFakeTimers();
+  world.docker = docker;
+  const [{ hasDocker }] = await Promise.all([start(), vi.advanceTimersByTimeAsync(ms)]);
+  expect([hasDocker, world.given["agent"], vi.getTimerCount()]).toMatchObject([
+    docker === 0,
+    { containerizers },
+    0,
+  ]);
+});
+
+const coded = (code: string) => Object.assign(new Error(code), { code });
+
+test("a port that is taken is named, and what had started is stopped", async () => {
+  world.marathonFails = coded("EADDRINUSE");
+  await expect(start()).rejects.toMatchObject({ code: "port-in-use", action: "start Marathon on port 8080" });
+  expect(world.course).toEqual(belowMarathon);
+});
+
+test.each([coded("EACCES"), new TypeError("no function"), "a text"])(
+  "%s is not blamed on a port",
+  async (error) => {
+    world.marathonFails = error;
+    await expect(start()).rejects.toBe(error);
+  },
+);
+
+test("resources that cannot be read start nothing", async () => {
+  await expect(start("cpus")).rejects.toMatchObject({ code: "bad-flag", action: "read --resources" });
+  expect(world.given).toEqual({});
+});
+
+test("it runs until it is told to stop, or until a part cannot go on", async () => {
+  const on = vi.spyOn(process, "on").mockReturnValue(process);
+  const user = new AbortController();
+  const failing = untilStopped(user.signal);
+  const defect = new Error("it cannot go on");
+  on.mock.calls.find(([event]) => event === "uncaughtException")?.[1](defect);
+  await expect(failing).rejects.toBe(defect);
+  const running = untilStopped(user.signal);
+  user.abort();
+  expect([await running, await untilStopped(user.signal)]).toEqual([undefined, undefined]);
+});
