@@ -280,3 +280,9 @@ test.each<[Partial<HostDetails>, string]>([
     `provision task m1 -b -m uri -a '${request}`,
   );
 });
+
+test("bridges that find no Marathon follow from the one that hangs, where none leads", () => {
+  const s1 = { details: { routing: [{ what: "no way", lacksMarathon: true }] } };
+  const m1 = { services: { marathon: { state: "unhealthy" } }, marathon: undefined };
+  expect(causes({ hosts: { m1, s1 } })).toEqual(["service-hung > not-routed"]);
+});

@@ -159,3 +159,11 @@ test("a ZooKeeper that takes the word and says nothing serves nobody, and is lef
   });
   expect([answers.zooKeeper, answers.trouble, near.destroyed]).toEqual(["none", undefined, true]);
 });
+
+test.each([
+  ["03:03:46", "starting"],
+  ["03:03:45", "unhealthy"],
+])("a daemon has twenty seconds until it must answer: one of %s is %s", async (time, state) => {
+  status = 503;
+  expect((await marathon({ ExecMainStartTimestamp: `Fri 2026-01-02 ${time} UTC` }))?.state).toBe(state);
+});

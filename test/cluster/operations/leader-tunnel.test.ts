@@ -42,3 +42,7 @@ test.each([
 ])("a master's own daemon is asked where it listens: %s", (said, address) => {
   expect(listeningAt(said)).toBe(address);
 });
+
+test("a leader may have the highest port", () => {
+  expect(leaderIn(leadingTo("//m1:65535"))).toEqual({ host: "m1", port: 65_535 });
+});

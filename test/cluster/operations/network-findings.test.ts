@@ -4,7 +4,7 @@ import type { HostDetails } from "../../../src/cluster/operations/cluster-report
 import { ruleAgainstAll, ruleBetween } from "../../../src/cluster/operations/findings/rules.ts";
 import { unseenIn } from "../../../src/cluster/operations/findings/unseen.ts";
 import { quorumOf } from "../../../src/cluster/operations/quorum.ts";
-import { agent, type Changes } from "./support/cluster.ts";
+import { agent, ago, type Changes } from "./support/cluster.ts";
 import { type Case, causes, found, seenOf } from "./support/judged.ts";
 
 const saying = (all: Readonly<Record<string, Partial<HostDetails>>>): Case => ({
@@ -284,4 +284,11 @@ test.each<[string, Case, string[]]>([
   ],
 ])("what was not seen is named, where %s", (_, one, sentences) => {
   expect(unseenIn(seenOf(one), one.gap)).toEqual(sentences);
+});
+
+test("where three servers of five are idle, the quorum is waited for as soon as just enough of them come", () => {
+  const idle = { zooKeeper: "none" } as const;
+  const coming = { ...idle, services: { zookeeper: { startedAt: ago(5) } } };
+  const cluster = { hosts: { m1: idle, m2: coming, m3: coming, m4: {}, m5: {} }, only: ["m1", "m2", "m3"] };
+  expect(found("no-quorum", cluster)[0]?.fix).toMatch(/^sleep 30 /);
 });

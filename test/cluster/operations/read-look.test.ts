@@ -587,3 +587,11 @@ test.each([
     expect(haproxy?.isStale).toBe(isStale);
   },
 );
+
+test("a Docker whose socket is among those that are gone does not serve", () => {
+  const [docker] = look({
+    units: unit("docker"),
+    "lost-sockets": "/run/other.sock\n/run/docker.sock",
+  }).services;
+  expect(docker).toMatchObject({ state: "unhealthy", said: "/run/docker.sock is gone" });
+});

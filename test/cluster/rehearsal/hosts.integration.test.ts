@@ -151,7 +151,10 @@ test("a host that does not start takes the others with it, unless they are to be
     vi.mocked(GenericContainer.prototype.start).mockRejectedValueOnce(new Error("no such image"));
   };
   fails();
-  await expect(startHosts(request)).rejects.toThrow("no such image");
+  await expect(startHosts(request)).rejects.toMatchObject({
+    message: expect.stringContaining("no such image"),
+    why: expect.stringMatching(/ within 90 s$/),
+  });
   expect(docker.told).toContain("ps --all --quiet --filter label=provision.rehearsal=t");
   docker.forget();
   fails();

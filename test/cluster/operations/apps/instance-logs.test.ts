@@ -248,3 +248,13 @@ test("a failure of an earlier version has no last words", async () => {
   const later = { lastTaskFailure: failed, versionInfo: { lastConfigChangeAt: "2027-01-01T00:00:00.000Z" } };
   expect(await lastWords(marathon, appWith([], later), new AbortController().signal)).toEqual([]);
 });
+
+test("a refusal that is not of the password does not end the following", async () => {
+  const { stop, done } = read(true);
+  await vi.advanceTimersByTimeAsync(0);
+  const ask = vi.spyOn(marathon, "ask").mockRejectedValue(new MarathonRefused("ask", 503, ""));
+  await vi.advanceTimersByTimeAsync(2_000);
+  ask.mockRestore();
+  stop.abort();
+  await expect(done).resolves.toBeUndefined();
+});
