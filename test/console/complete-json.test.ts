@@ -67,3 +67,25 @@ test("Marathon knows each word that is offered", () => {
     for (const example of examplesOf(word)) parseAppUpdate({ [name]: example }, warnings);
   expect(warnings).toEqual([]);
 });
+
+test.each([
+  ["a word at the very beginning of a line", '{"id": "/a",\n"inst|"}', ['{"id": "/a",\n"instances": |}']],
+  ["the caret within a word", '{"ins|tancez": 1}', ['{"instances"|: 1}']],
+  ["a word without quotes before one with", '{cm|"id": "/a"}', ['{"cmd": "|""id": "/a"}']],
+  ["a quote that is not closed yet", '{"cm|}', ['{"cmd": "|"}']],
+  ["a whole word that begins a longer one", '{"healthChecks": [{"protocol": "HTTP|"}]}', []],
+  ["a name within what is a number", '{"cpus": {"to|"}}', []],
+  ["a name within what is a text", '{"cmd": {"|"}}', []],
+  ["a name within what is a list", '{"args": {"|"}}', []],
+  ["a name below one that is not known", '{"mine": {"own": {"cm|"}}}', []],
+  ["a value that is any text", '{"cmd": "ex|"}', []],
+  ["a value that is a number", '{"cpus": 1|}', []],
+  [
+    "a name that the app has, and its check not yet",
+    '{"path": 1, "healthChecks": [{"pat|"}]}',
+    ['{"path": 1, "healthChecks": [{"path": "|"}]}'],
+  ],
+  ["a name that its check has", '{"healthChecks": [{"path": "/", "pat|"}]}', []],
+])("is completed as far as it can be: %s", (_what, text, expected) => {
+  expect(completed(text)).toEqual(expected);
+});

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { consoleRoutes } from "../../src/console/console-routes.ts";
 import { requestBytes } from "../../src/scheduler/http/http-client.ts";
@@ -51,4 +52,12 @@ test.each([
   ["slave1.example.com", "10.0.0.5", "slave1.example.com"],
 ])("from afar, %s at %s is reached as %s", async (host, address, reached) => {
   expect(await reachableAs(host, false, { find: async () => address })).toBe(reached);
+});
+
+test("the script is one that needs no other, without the sources' layout, and the style is a style", async () => {
+  const textOf = async (path: string) => (await requestBytes({ url: `${url}${path}` })).bytes.toString();
+  const script = await textOf("/ui/console.js");
+  expect([script.includes("No apps yet."), script.includes("function AppsPage(")]).toEqual([true, false]);
+  expect(await textOf("/ui/console.css")).toContain("--row:");
+  expect(existsSync(new URL("../../src/console/ui/main.js", import.meta.url))).toBe(false);
 });

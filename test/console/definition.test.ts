@@ -1,6 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { inNewerWords, valueAt, withValue } from "../../src/console/ui/definition.ts";
+import {
+  asText,
+  inNewerWords,
+  type Json,
+  type JsonObject,
+  valueAt,
+  withValue,
+} from "../../src/console/ui/definition.ts";
 import { findPlace, parseDefinition } from "../../src/console/ui/json-place.ts";
+import { mergeDraft } from "../../src/console/ui/merge-draft.ts";
 
 describe("a field of a definition", () => {
   const app = {
@@ -75,5 +83,49 @@ describe("what the form shows of older words", () => {
     const docker = { network: "NONE", portMappings };
     const twice = { container: { docker, portMappings: [] }, ports: [1], portDefinitions: [] };
     expect(inNewerWords(twice)).toEqual(twice);
+  });
+});
+
+test.each(["null", "5", '"web"', "[]"])("%s is JSON, but no app", (text) => {
+  expect(parseDefinition(text)).toEqual({ at: { offset: 0, line: 1 }, why: "an app is an object: { … }" });
+});
+
+test("a comment is a mistake, as it is for Marathon", () => {
+  expect(parseDefinition("\n{} // mine")).toEqual({
+    at: { offset: 4, line: 2 },
+    why: "invalid comment token",
+  });
+});
+
+test.each(["", '\n{"id": "/a"}'])("a field that %j does not have is looked for at its beginning", (text) => {
+  expect(findPlace(text, "/cpus")).toEqual({ offset: 0, line: 1 });
+});
+
+test("a definition is written with two spaces for each level, and ends its last line", () => {
+  expect(asText({ env: { A: "1" } })).toBe('{\n  "env": {\n    "A": "1"\n  }\n}\n');
+});
+
+describe("a draft on top of what its app has become", () => {
+  type Side = Json | undefined;
+  const of = (env: Side): JsonObject => (env === undefined ? {} : { env });
+
+  test.each<[string, Side, Side, Side, Side, string[]]>([
+    ["what only others changed stays", 1, 1, 2, 2, []],
+    ["what only others removed stays away", 1, 1, undefined, undefined, []],
+    ["what only the draft changed holds", 1, 2, 1, 2, []],
+    ["what both changed alike undoes nothing", 1, 2, 2, 2, []],
+    ["what both changed is the draft's, and is named", 1, 2, 3, 2, ["env"]],
+    ["maps are merged by their names", { A: 1, B: 1 }, { A: 2, B: 1 }, { A: 1, B: 3 }, { A: 2, B: 3 }, []],
+    ["a name within a map is named by its path", { A: 1 }, { A: 2 }, { A: 3 }, { A: 2 }, ["env.A"]],
+    ["a map that both began has the names of both", undefined, { A: 1 }, { B: 1 }, { A: 1, B: 1 }, []],
+    ["a map that was null has the names of both", null, { A: 1 }, { B: 1 }, { A: 1, B: 1 }, []],
+    ["a list is one value", [1], [1, 2], [3], [1, 2], ["env"]],
+    ["a map that others removed comes back whole", { A: 1 }, { A: 2 }, undefined, { A: 2 }, ["env"]],
+    ["null takes the place of a map", { A: 1 }, null, { A: 2 }, null, ["env"]],
+  ])("%s", (_what, begun, draft, now, merged, undone) => {
+    expect(mergeDraft({ begun: of(begun), draft: of(draft), now: of(now) })).toStrictEqual({
+      definition: of(merged),
+      undone,
+    });
   });
 });

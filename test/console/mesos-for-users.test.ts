@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { mesosForUsers } from "../../src/console/mesos-for-users.ts";
+import { mesosForUsers, requireAdmin } from "../../src/console/mesos-for-users.ts";
 import type { Route } from "../../src/scheduler/http/http-server.ts";
 import type { HttpRequest } from "../../src/scheduler/http/request.ts";
 import { emptyResponse } from "../../src/scheduler/http/response.ts";
@@ -33,4 +33,9 @@ test.each([
     if (allowed.split(", ").includes(name)) expect(ask(), name).toMatchObject({ status: 200 });
     else expect(ask, name).toThrow(expect.objectContaining({ status: 403 }));
   }
+});
+
+test("what takes the right of an admin is done for admins, and for hosts, which are no persons", () => {
+  for (const name of ["a host", "admin"]) expect(() => requireAdmin(users[name])).not.toThrow();
+  expect(() => requireAdmin(users["deployer"])).toThrow('d may not do this: it takes the right "admin"');
 });

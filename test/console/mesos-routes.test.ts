@@ -29,6 +29,7 @@ test.each([
   ["deactivate", "DEACTIVATE_AGENT", 200, "", 204, ""],
   ["gone", "MARK_AGENT_GONE", 299, "", 204, ""],
   ["reactivate", "REACTIVATE_AGENT", 400, "Unknown agent", 400, "Unknown agent"],
+  ["gone", "MARK_AGENT_GONE", 300, "", 503, "The Mesos master refuses it"],
   ["gone", "MARK_AGENT_GONE", 307, "", 503, "The Mesos master refuses it"],
 ])(
   "the order %s is Mesos's %s, whose %i %j the console hears as %i",
@@ -54,7 +55,7 @@ describe("through the daemon that serves the console", () => {
     const slaves = () => [
       { id: "odd", pid: "none" },
       { id: "dead", pid: "slave(1)@127.0.0.1:1", hostname: "slave3" },
-      { id: "S1", pid: `slave(1)@127.0.0.1:${port}` },
+      { id: "S1", pid: `slave(1)@127.0.0.1:${port}`, hostname: "slave1" },
     ];
     const handle: Route["handle"] = ({ path, search, query, ...request }) =>
       path === "/slaves" && query.get("slave_id") !== undefined
@@ -82,6 +83,7 @@ describe("through the daemon that serves the console", () => {
     ["agents/odd/state", 404, /odd is not there/],
     ["agents/dead/state", 502, /Could not reach 127.0.0.1:1 \(slave3\)/],
     ["state?status=300", 503, /Another master leads/],
+    ["agents/S1/state?status=300", 503, /Another master leads now"/],
     ["state?status=400", 400, /^\/state/],
   ])(
     "%s is answered with %i, without the caller's credentials and without scripts",

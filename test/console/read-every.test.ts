@@ -70,3 +70,20 @@ test("a question that was given up is followed by the next at the usual pace: an
   await pass(16_000);
   expect(asked()).toBe(2);
 });
+
+test("who asks in between moves the next question, and after the end none is asked", async () => {
+  const { reader, asked } = reading();
+  await pass(600);
+  reader.read();
+  await pass(999);
+  expect(asked()).toBe(2);
+  reader.stop();
+  await pass(60_000);
+  expect(asked()).toBe(2);
+});
+
+test("an answer that came in time is never said to be late", async () => {
+  const { heard } = reading({ isHidden: true });
+  await pass(9_000);
+  expect(heard.map(({ error }) => error)).toEqual([undefined]);
+});

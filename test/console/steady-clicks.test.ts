@@ -31,3 +31,66 @@ test("a button that has just come under the mouse is pressed by keys, and by the
   click(1);
   expect(pressed).toEqual(["mine", "other", "other"]);
 });
+
+/** A row of two buttons on a page of its own, with the mouse over whichever is the first. */
+function twoButtons(pointerType = "mouse") {
+  vi.useFakeTimers({ toFake: ["Date"] });
+  onTestFinished(() => void vi.useRealTimers());
+  document.body.replaceWith(document.createElement("body"));
+  document.body.innerHTML = "<p><button>mine</button><button>other</button><i>9 s</i></p>";
+  const [mine, other] = [...document.querySelectorAll("button")] as [HTMLElement, HTMLElement];
+  const under = { button: mine };
+  document.elementFromPoint = () => under.button;
+  ignoreClicksOnWhatJustCame();
+  document.dispatchEvent(new PointerEvent("pointermove", { pointerType }));
+  const tick = async (): Promise<void> => {
+    (document.querySelector("i")?.firstChild as Text).data += "!";
+    await new Promise((resolve) => setImmediate(resolve));
+  };
+  /** Whether the button hears the click, and whether the browser does what it stands for. */
+  const click = (button: HTMLElement): readonly boolean[] => {
+    const heard = vi.fn();
+    button.onclick = heard;
+    const goesOn = button.dispatchEvent(
+      new MouseEvent("click", { bubbles: true, cancelable: true, detail: 1 }),
+    );
+    return [heard.mock.calls.length > 0, goesOn];
+  };
+  return { mine, other, under, tick, click };
+}
+
+test("a text that grows and pushes a button under the mouse holds back that one alone, and only once", async () => {
+  const { mine, other, under, tick, click } = twoButtons();
+  under.button = other;
+  await tick();
+  expect([click(other), click(mine)]).toEqual([
+    [false, false],
+    [true, true],
+  ]);
+  vi.advanceTimersByTime(500);
+  await tick();
+  expect(click(other)).toEqual([true, true]);
+});
+
+test("a row that comes and pushes a button under the mouse holds it back", async () => {
+  const { other, under, click } = twoButtons();
+  under.button = other;
+  other.before(document.createElement("hr"));
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(click(other)).toEqual([false, false]);
+});
+
+test("who scrolls a box to a button has aimed at it", async () => {
+  const { other, under, tick, click } = twoButtons();
+  under.button = other;
+  other.parentElement?.dispatchEvent(new Event("scroll"));
+  await tick();
+  expect(click(other)).toEqual([true, true]);
+});
+
+test("a finger rests nowhere, so nothing comes under it", async () => {
+  const { other, under, tick, click } = twoButtons("touch");
+  under.button = other;
+  await tick();
+  expect(click(other)).toEqual([true, true]);
+});

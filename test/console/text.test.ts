@@ -90,3 +90,14 @@ test("every code that Marathon refuses a field with has its words", () => {
   expect(codes).toContain("error.constraint.size");
   expect(codes.filter((code) => inPlainWords(code) === code)).toEqual([]);
 });
+
+test("a unit is counted once it is full", () => {
+  expect([999, 119_999, 172_799_999].map(duration)).toEqual(["0 s", "1 min", "47 h"]);
+});
+
+test.each([
+  [true, { mood: "good", word: "active" }],
+  [false, { mood: "bad", word: "away" }],
+])("an agent that is active: %s is %j", (active, offer) => {
+  expect(offerOf({ id: "S1", hostname: "s1", active })).toEqual(offer);
+});

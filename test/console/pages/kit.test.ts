@@ -49,3 +49,43 @@ test("without the clipboard an id is copied the old way, which leaves nothing be
   await pass(1);
   expect([copied, document.querySelector("textarea")]).toEqual([["www.1"], null]);
 });
+
+test("the old way of copying selects the id, and gives the focus back", async () => {
+  vi.spyOn(navigator.clipboard, "writeText").mockRejectedValue(new Error("not by HTTP"));
+  const copied: (string | undefined)[] = [];
+  document.execCommand = () => {
+    const area = document.querySelector("textarea");
+    // A browser gives the focus to what is selected.
+    area?.focus();
+    return copied.push(area?.value) > 0;
+  };
+  const select = vi.spyOn(HTMLTextAreaElement.prototype, "select");
+  await show(h(Id, { text: "www.1" }));
+  const button = document.querySelector("button");
+  button?.focus();
+  button?.click();
+  await pass(1);
+  expect([copied, select.mock.calls.length, document.activeElement === button]).toEqual([["www.1"], 1, true]);
+});
+
+test.each([
+  ["0123456789abcdef", true, "0123456789abcdef"],
+  ["0123456789abcdefg", true, "…56789abcdefg"],
+  ["0123456789abcdefg", undefined, "0123456789abcdefg"],
+])("the id %s, short: %s, is shown as %s", async (text, short, shown) => {
+  await show(h(Id, { text, short }));
+  expect(pageText()).toBe(shown);
+});
+
+test("times stand still while nobody sees them, and go on in the next page", async () => {
+  await show(h(Ago, { at: now }));
+  await show(null);
+  await pass(0);
+  await show(h(Ago, { at: now }));
+  const hidden = vi.spyOn(document, "hidden", "get").mockReturnValue(true);
+  await pass(1_000);
+  expect(pageText()).toBe("0 s");
+  hidden.mockReturnValue(false);
+  await pass(1_000);
+  expect(pageText()).toBe("2 s");
+});

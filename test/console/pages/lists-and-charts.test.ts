@@ -109,3 +109,19 @@ describe("a chart", () => {
     expect(attribute("svg", "aria-label")).toBe("CPUs in the last 20 min: from 1 to 2, at most 3");
   });
 });
+
+test("a long list has as many rows as its window has room for, from the beginning and when that grows", async () => {
+  vi.stubGlobal("innerHeight", 401);
+  await show(list(1000));
+  expect(all(".row").map((row) => row.getAttribute("aria-rowindex"))).toEqual(
+    Array.from({ length: 43 }, (_, index) => `${index + 2}`),
+  );
+  vi.stubGlobal("innerHeight", 800);
+  await act(() => void dispatchEvent(new Event("resize")));
+  expect(all(".row")).toHaveLength(52);
+});
+
+test("the slash that opens the search is not typed into it", async () => {
+  await show([h(Keys, null), h("input", { id: "search" })]);
+  expect(press("/")).toBe(false);
+});

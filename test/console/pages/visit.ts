@@ -7,7 +7,7 @@ import { act } from "preact/test-utils";
 import { expect, onTestFinished, vi } from "vitest";
 
 /** What a path answers, with or without its query; a function is asked each time. */
-type Answers = Readonly<Record<string, unknown>>;
+export type Answers = Readonly<Record<string, unknown>>;
 
 export class Refusal {
   readonly status: number;
@@ -35,7 +35,8 @@ export interface Visitor {
   readonly reads: readonly string[];
 }
 
-export async function visit({ server = "marathon", at = "", answers }: Visit): Promise<Visitor> {
+/** Puts these answers in the place of the daemon. */
+export function answerWith(answers: Answers): Visitor {
   const visitor = { changes: [] as string[], reads: [] as string[] };
   const answer = async (url: string, { method = "GET", body }: RequestInit = {}): Promise<Response> => {
     const path = url.slice(location.origin.length);
@@ -51,6 +52,11 @@ export async function visit({ server = "marathon", at = "", answers }: Visit): P
     return new Response(JSON.stringify({ message: `nothing at ${path}` }), { status: 404 });
   };
   vi.stubGlobal("fetch", answer);
+  return visitor;
+}
+
+export async function visit({ server = "marathon", at = "", answers }: Visit): Promise<Visitor> {
+  const visitor = answerWith(answers);
   vi.useFakeTimers({ toFake: ["Date"], now });
   onTestFinished(async () => {
     // Its timers end with it: the DOM is gone soon.

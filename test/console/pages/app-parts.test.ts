@@ -1,0 +1,414 @@
+// @vitest-environment happy-dom
+/** The parts of an app's page, each in the states that it can have. */
+import { h } from "preact";
+import { describe, expect, test, vi } from "vitest";
+import { AppPage } from "../../../src/console/ui/app-page.tsx";
+import { AppsPage } from "../../../src/console/ui/apps-page.tsx";
+import { Deployments, LastFailed } from "../../../src/console/ui/deployments.tsx";
+import { History } from "../../../src/console/ui/history.tsx";
+import { Instances } from "../../../src/console/ui/instances.tsx";
+import type { App, FailedDeployment, QueueEntry, Task } from "../../../src/console/ui/marathon.ts";
+import { placeOf } from "../../../src/console/ui/route.ts";
+import { Versions } from "../../../src/console/ui/versions.tsx";
+import { LastWords, Why } from "../../../src/console/ui/why.tsx";
+import { app, deployment, instance, task } from "./answers.ts";
+import {
+  all,
+  clickOn,
+  columnsOf,
+  doing,
+  draw,
+  logsOf,
+  never,
+  pass,
+  show,
+  states,
+  texts,
+  write,
+} from "./show.ts";
+import { ago, finds, now, pageText, Refusal, rowsOf } from "./visit.ts";
+
+const failure = {
+  ...{ appId: "/web", taskId: "web.0", host: "slave3", slaveId: "S3" },
+  ...{ message: "exit 3.", state: "TASK_FAILED", timestamp: ago(60), version: ago(60) },
+};
+const failed = (fields: Partial<FailedDeployment>): FailedDeployment => ({
+  ...{ id: "d", appId: "/web", timestamp: ago(30), reason: "too late", onFailure: "rollback" },
+  ...fields,
+});
+
+describe("an instance", () => {
+  const view = (fields: Partial<App>, framework: string | undefined = "F1") =>
+    h(Instances, { app: app("/web", fields), path: "/v2/apps/web", framework });
+  const good = { alive: true, lastSuccess: ago(2), lastFailure: null, lastFailureCause: null };
+  const fresh = { ...good, lastSuccess: null };
+  const ill = { ...good, alive: false, lastFailure: ago(1), lastFailureCause: "timeout" };
+  const [http, command] = [{ protocol: "HTTP", path: "/up" }, { protocol: "COMMAND" }];
+  const old = { version: ago(9_000) };
+
+  test.each<[string, App["healthChecks"], Task["healthCheckResults"], Partial<Task>, string, string[]]>([
+    ["has no check", [], [], {}, "good: running", []],
+    ["passes", [http], [good], {}, "good: healthy", ["/up passed 2 s ago"]],
+    ["passes its agent's check", [command], [good], {}, "good: healthy", ["COMMAND has passed for 2 s"]],
+    ["fails its agent's check", [command], [ill], {}, "bad: unhealthy", ["COMMAND failed 1 s ago: timeout"]],
+    [
+      "fails for no known cause",
+      [http],
+      [{ ...ill, lastFailureCause: null }],
+      {},
+      "bad: unhealthy",
+      ["/up failed 1 s ago"],
+    ],
+    [
+      "passes in the moment of a failure",
+      [http],
+      [{ ...ill, alive: true, lastFailure: ago(2) }],
+      {},
+      "good: healthy",
+      ["/up passed 2 s ago"],
+    ],
+    [
+      "has passed one check of two",
+      [http, command],
+      [good, fresh],
+      {},
+      "wait: not healthy yet",
+      ["/up passed 2 s ago"],
+    ],
+    [
+      "has a result for one check of two",
+      [http, command],
+      [good],
+      {},
+      "wait: not healthy yet",
+      ["a check passed 2 s ago"],
+    ],
+    ["is from before its app had a check", [http], [], old, "good: running", []],
+    ["passes a check of before", [http], [good], old, "good: healthy", ["a check passed 2 s ago"]],
+    ["is being killed", [http], [good], { state: "TASK_KILLING" }, "wait: killing", ["/up passed 2 s ago"]],
+  ])("that %s is told so", async (_what, healthChecks, healthCheckResults, more, state, answers) => {
+    await show(view({ healthChecks, tasks: [instance("web.1", { healthCheckResults, ...more })] }));
+    expect([states(), texts("td div.quiet")]).toEqual([[state], answers]);
+  });
+
+  test("is killed only after a yes, and the keys then go on at the list, which does not scroll", async () => {
+    const { changes } = await show(view({ tasks: [instance("web.1")] }));
+    const focus = vi.spyOn(HTMLElement.prototype, "focus");
+    await clickOn("Kill web.1");
+    await clickOn("Cancel");
+    expect(changes).toEqual([]);
+    await clickOn("Kill web.1");
+    await clickOn("Kill it");
+    expect([changes, focus.mock.lastCall]).toEqual([
+      ["DELETE /v2/apps/web/tasks/web.1"],
+      [{ preventScroll: true }],
+    ]);
+  });
+
+  const ended = (id: string, seconds: number, name = "web") =>
+    task(id, {
+      name,
+      state: "TASK_FAILED",
+      statuses: [600, seconds].map((back) => ({ state: "", timestamp: now / 1000 - back })),
+    });
+  const agentWith = (...completed_tasks: unknown[]) => ({
+    frameworks: [],
+    completed_frameworks: [{ completed_executors: [{ completed_tasks }] }],
+  });
+  const open = () =>
+    doing(() => {
+      const [details] = all<HTMLDetailsElement>("details");
+      if (details !== undefined) details.open = true;
+    });
+
+  test("that ended is looked for on demand, also where the last failure was, and the newest is first", async () => {
+    const { reads } = await show(view({ tasks: [instance("web.1")], lastTaskFailure: failure }), {
+      "/ui/mesos/tasks": { tasks: [ended("b", 20), ended("theirs", 1, "db"), task("web.1")] },
+      "/ui/mesos/agents/S1/state": agentWith(ended("b", 20), ended("a", 10)),
+      "/ui/mesos/agents/S3/state": agentWith(ended("c", 30)),
+    });
+    expect(reads.filter((path) => /state|tasks/.test(path))).toEqual([]);
+    await open();
+    expect(rowsOf("Ended instances")).toEqual([
+      ["a", "failed", "10 s", "Logs"],
+      ["b", "failed", "20 s", "Logs"],
+      ["c", "failed", "30 s", "Logs"],
+    ]);
+    expect(columnsOf("Ended instances")).toEqual(["Instance", "State", "Ended.extra", "Actions"]);
+  });
+
+  test.each([
+    ["F2", never, []],
+    ["F3", { tasks: [] }, [expect.stringContaining("None that Mesos still knows.")]],
+  ])(
+    "of the framework %s that ended is said to be missing only once the master has answered",
+    async (framework, answer, said) => {
+      await show(view({}, framework), { "/ui/mesos/tasks": answer });
+      await open();
+      expect(texts("details .empty, details table")).toEqual(said);
+    },
+  );
+
+  test("that ended is not hidden by an agent which answers when it is asked no more", async () => {
+    const late = Promise.withResolvers();
+    await show(view({ tasks: [instance("web.1")] }, "F4"), {
+      "/ui/mesos/tasks": never,
+      "/ui/mesos/agents/S1/state": () => late.promise,
+      "/ui/mesos/agents/S2/state": agentWith(ended("a", 10)),
+    });
+    await open();
+    await draw(view({ tasks: [instance("web.2", { slaveId: "S2" })] }, "F4"));
+    await doing(() => late.resolve(agentWith()));
+    expect(rowsOf("Ended instances")).toEqual([["a", "failed", "10 s", "Logs"]]);
+  });
+});
+
+describe("why an app lacks instances", () => {
+  const entry = (overdue: boolean): QueueEntry => ({
+    ...{ app: { id: "/web" }, count: 1, since: ago(5), delay: { timeLeftSeconds: 40, overdue } },
+    processedOffersSummary: { rejectSummaryLastOffers: [] },
+  });
+  const why = (fields: Partial<App>, entry?: QueueEntry, framework?: string) =>
+    h(Why, { app: app("/web", fields), entry, framework, marathon: "" });
+  const [waitsFor, lastTaskFailure] = [["1 CPU short"], failure];
+  const told = "The last failure, 1 min ago on slave3: exit 3. ";
+
+  test.each<[string, Partial<App>, QueueEntry | undefined, string[]]>([
+    ["nothing", {}, undefined, []],
+    ["what it waits for", { waitsFor }, undefined, ["It waits: 1 CPU short."]],
+    ["its failure", { lastTaskFailure }, undefined, [told]],
+    [
+      "its place in the queue",
+      {},
+      entry(true),
+      ["1 instance to start since 5 s: waits for an offer of an agent. "],
+    ],
+    [
+      "what it waits for in the queue",
+      { waitsFor },
+      entry(false),
+      ["1 instance to start since 5 s: 1 CPU short. Try now"],
+    ],
+    [
+      "both, once the next try is due",
+      { waitsFor, lastTaskFailure },
+      entry(true),
+      ["1 instance to start since 5 s: 1 CPU short. ", told],
+    ],
+    [
+      "its failure once, while the next try is put off",
+      { waitsFor, lastTaskFailure },
+      entry(false),
+      ["1 instance to start since 5 s: next try in 40 s, as it failed before. Try now", told],
+    ],
+  ])("tells %s", async (_what, fields, entry, said) => {
+    const { reads } = await show(why(fields, entry));
+    expect([texts("p"), all("section").length, reads]).toEqual([said, Math.min(1, said.length), []]);
+  });
+
+  test("shows what the newest failure wrote, even if the one before is read later", async () => {
+    const late = Promise.withResolvers();
+    const read = logsOf({ "web.0": () => late.promise, "web.1": "new\n" });
+    await show(why({ lastTaskFailure }, undefined, "F1"), { "/ui/mesos/agents/S3/files/read": read });
+    await draw(why({ lastTaskFailure: { ...failure, taskId: "web.1" } }, undefined, "F1"));
+    await doing(() => late.resolve("old\n"));
+    expect(texts("pre")).toEqual(["new"]);
+  });
+
+  test.each([
+    ["1\n2\n3\n4\n", ["1\n2\n3\n4"]],
+    ["0\n1\n2\n3\n4\n", ["1 line before", "0", "1\n2\n3\n4"]],
+  ])("folds all but four lines of %j", async (text, shown) => {
+    await show(h(LastWords, { text }));
+    expect(texts("summary, pre")).toEqual(shown);
+  });
+});
+
+describe("deployments", () => {
+  test.each([
+    ["hold", 30, true],
+    ["hold", 29.999, false],
+    ["rollback", 29, true],
+    ["suspend", 28.999, false],
+  ] as const)(
+    "one that failed 30 s ago, to %s, is shown with a version of %d s ago: %s",
+    async (onFailure, back, isShown) => {
+      await show(h(LastFailed, { id: "/web", version: ago(back), all: [failed({ onFailure })] }));
+      expect(pageText().includes("The last deployment failed")).toBe(isShown);
+    },
+  );
+
+  test("twenty of three apps each are named in full, and none is stopped without a yes", async () => {
+    const twenty = Array.from({ length: 20 }, (_, index) =>
+      deployment(`d${index}`, { affectedApps: ["/a", "/b", "/c"] }),
+    );
+    const { changes } = await show(h(Deployments, { all: twenty, marathon: "" }));
+    await clickOn("Stop here");
+    expect([all("li").length, texts("#question"), pageText().match(/and .{0,2}more/)]).toEqual([
+      20,
+      ["Stop the deployment of /a, /b, /c?"],
+      null,
+    ]);
+    await clickOn("Cancel");
+    expect(changes).toEqual([]);
+  });
+});
+
+describe("the history of an app", () => {
+  test("says when nothing has happened, and keeps its rows when a new one comes on top", async () => {
+    const history: object[] = [];
+    await show(h(History, { id: "/web", marathon: "" }), { "/v2/history/web": { history } });
+    expect(pageText()).toBe("Nothing has happened since this Marathon leads.");
+    const rows = [];
+    for (const text of ["started", "killed"]) {
+      history.unshift({ timestamp: ago(1), text });
+      await pass(2_000);
+      rows.push(all("tbody tr").at(-1));
+    }
+    expect(rows[0]).toBe(rows[1]);
+  });
+});
+
+describe("the versions of an app", () => {
+  const [day, days, week] = [ago(90_000), ago(200_000), ago(700_000)];
+  const web = app("/web", { instances: 2 });
+  const pathOf = (version: string) => `/web/versions/${encodeURIComponent(version)}`;
+  const view = (more = {}) => h(Versions, { app: web, path: "/web", failed: [], ...more });
+
+  test.each<[string, FailedDeployment[], string[], string]>([
+    ["the newest", [], [], "25 h ago"],
+    ["the newest, whatever failed of other apps", [failed({ appId: "/db", version: day })], [], "25 h ago"],
+    ["none that failed", [failed({ version: day })], [], "2 days ago"],
+    ["none that was given up", [], [day, days], "8 days ago"],
+    ["the newest where all were given up", [], [day, days, week], "25 h ago"],
+  ])("offer first %s", async (_what, failed, givenUp, first) => {
+    await show(view({ failed }), { "/web/versions": { versions: [web.version, day, days, week], givenUp } });
+    expect(texts("[aria-pressed=true]")).toEqual([first]);
+  });
+
+  test("that are as long ago are told apart by the time of day", async () => {
+    await show(view(), { "/web/versions": { versions: [day, ago(90_001), days] } });
+    const timed = expect.stringMatching(/^25 h ago, \d\d:\d\d:\d\d$/);
+    expect(texts("li button")).toEqual([timed, timed, "2 days ago"]);
+  });
+
+  test.each([
+    ["/waits", never, ""],
+    ["/new", { versions: [web.version] }, "There is no other version."],
+    ["/away", new Refusal(503, { message: "No leader" }), "No leader"],
+  ])("of %s, where there are none to show, say why", async (path, answer, said) => {
+    await show(view({ path }), { [`${path}/versions`]: answer });
+    expect(pageText()).toBe(said);
+  });
+
+  test("stay at the one that is gone back to while others come, and leave it once it is the app's own", async () => {
+    const known = { versions: [days] };
+    await show(view(), { "/web/versions": known, [pathOf(days)]: web });
+    known.versions = [day, days];
+    await clickOn("Go back to this version");
+    expect(texts("[aria-pressed=true]")).toEqual(["2 days ago"]);
+    await draw(view({ app: { ...web, version: days } }));
+    expect(texts("[aria-pressed=true]")).toEqual(["25 h ago"]);
+  });
+
+  test.each([
+    [2, 0, "Cancel", 0],
+    [2, 0, "Go back and suspend it", 1],
+    [0, 0, undefined, 1],
+    [2, 1, undefined, 1],
+  ])(
+    "from %i instances to %i are gone back to after the answer %s: %i times",
+    async (instances, before, answer, count) => {
+      const answers = { "/web/versions": { versions: [day] }, [pathOf(day)]: { ...web, instances: before } };
+      const { changes } = await show(view({ app: { ...web, instances } }), answers);
+      await clickOn("Go back to this version");
+      if (answer !== undefined) await clickOn(answer);
+      expect(changes).toEqual(Array(count).fill(`PUT /web?force=false {"version":"${day}"}`));
+    },
+  );
+
+  test("are compared in the order of the alphabet, with three lines around each change", async () => {
+    const of = (a: number, z: null | number) => ({
+      version: web.version,
+      z,
+      i: 0,
+      h: 0,
+      g: 0,
+      f: 0,
+      e: 0,
+      d: [0],
+      a,
+    });
+    await show(view({ app: of(1, null) }), { "/web/versions": { versions: [day] }, [pathOf(day)]: of(2, 3) });
+    expect(
+      all(".diff span").map(({ className, textContent }) => `${className}|${textContent.trimEnd()}`),
+    ).toEqual([
+      ...["same| {", 'removed|-  "a": 1,', 'added|+  "a": 2,', 'same|   "d": [', "same|     0", "same|   ],"],
+      "same|…",
+      ...[
+        'same|   "g": 0,',
+        'same|   "h": 0,',
+        'same|   "i": 0,',
+        'removed|-  "z": null',
+        'added|+  "z": 3',
+        "same| }",
+      ],
+    ]);
+  });
+});
+
+describe("the page of an app", () => {
+  const page = (at: string) => h(AppPage, { place: placeOf(`#/app${at}`), marathon: "" });
+
+  test("leads to each group above it, and to the list only where its id is a group's", async () => {
+    await show(page("/a/b/c"), { "/v2/groups/a/b/c": never });
+    expect([all(".crumbs a").map((link) => link.getAttribute("href")), texts("h1"), location.hash]).toEqual([
+      ["#/apps", "#/apps?search=%2Fa%2F", "#/apps?search=%2Fa%2Fb%2F"],
+      ["There is no app /a/b/c."],
+      "#/here",
+    ]);
+  });
+
+  test("shows nothing more of an app that is destroyed while it is open", async () => {
+    const answers: Record<string, unknown> = { "/v2/apps/brief": { app: app("/brief") } };
+    await show(page("/brief"), answers);
+    delete answers["/v2/apps/brief"];
+    await pass(2_000);
+    expect(texts("h1")).toEqual(["There is no app /brief."]);
+  });
+
+  test("scales by what was typed, which stays until it is taken; then the app's own number is shown", async () => {
+    const answers: Record<string, unknown> = {
+      "PATCH /v2/apps/web": new Refusal(503, { message: "Not now" }),
+      "/v2/apps/web": { app: app("/web") },
+    };
+    const { changes } = await show(page("/web?tab=configuration"), answers);
+    const field = (await finds("Instances")) as HTMLInputElement;
+    const submit = () =>
+      doing(() => expect(field.form?.dispatchEvent(new Event("submit", { cancelable: true }))).toBe(false));
+    await submit();
+    await write("Instances", "5");
+    await submit();
+    expect([changes, field.value]).toEqual([['PATCH /v2/apps/web {"instances":5}'], "5"]);
+    answers["PATCH /v2/apps/web"] = {};
+    await submit();
+    expect(field.value).toBe("1");
+  });
+
+  test("neither suspends without a yes nor leaves an app that could not be destroyed", async () => {
+    const refused = { "DELETE /v2/apps/web": new Refusal(403, { message: "No" }) };
+    const { changes } = await show(page("/web?tab=configuration"), {
+      ...refused,
+      "/v2/apps/web": { app: app("/web") },
+    });
+    for (const name of ["Suspend", "Cancel", "Destroy", "Destroy it"]) await clickOn(name);
+    expect([changes, location.hash]).toEqual([["DELETE /v2/apps/web"], "#/here"]);
+  });
+});
+
+test("groups of the list are opened each by itself", async () => {
+  const apps = ["/a/1", "/a/2", "/b/1", "/b/2"].map((id) => app(id));
+  await show(h(AppsPage, { place: placeOf("#/apps"), marathon: "" }), { "/v2/apps": { apps } });
+  for (const name of ["a", "b", "a"]) await clickOn(name);
+  expect(rowsOf("Apps").map(([name]) => name)).toEqual(["a 2 apps", "1", "2", "b 2 apps"]);
+});

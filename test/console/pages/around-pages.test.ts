@@ -1,0 +1,298 @@
+// @vitest-environment happy-dom
+/** What all pages rely on: reading again and again, questions and refusals, scrolling and the focus. */
+import { Fragment, h } from "preact";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { useActualUsage } from "../../../src/console/ui/actual-usage.ts";
+import { call, RequestRefused } from "../../../src/console/ui/call.ts";
+import { useHostLinks } from "../../../src/console/ui/hosts.ts";
+import { readAgain, useLive } from "../../../src/console/ui/live.ts";
+import { type Shell, useShell } from "../../../src/console/ui/shell.tsx";
+import { useFocusOnArrival, useScrolling } from "../../../src/console/ui/use-place.ts";
+import { all, clickOn, doing, draw, never, pass, show, texts } from "./show.ts";
+import { answerWith, pageText, Refusal } from "./visit.ts";
+
+const Read = ({ path }: { path?: string }) => useLive<string>(path).value ?? "unknown";
+
+describe("what a page shows", () => {
+  test("is read at once after a change and when the page is seen again, but not once it is left", async () => {
+    const { reads } = await show([h(Read, { path: "/a" }), h(Read, {})], { "/a": "A" });
+    const hidden = vi.spyOn(document, "hidden", "get");
+    const counts = [];
+    for (const isHidden of [true, false]) {
+      hidden.mockReturnValue(isHidden);
+      await doing(() => document.dispatchEvent(new Event("visibilitychange")));
+      counts.push(reads.length);
+    }
+    await doing(readAgain);
+    await draw(null);
+    await doing(readAgain);
+    await pass(10_000);
+    expect([counts, reads]).toEqual([
+      [1, 2],
+      ["/a", "/a", "/a"],
+    ]);
+  });
+
+  test("is there at once for who comes back to one of the twenty that were read last", async () => {
+    const paths = Array.from({ length: 21 }, (_, index) => `/kept/${index}`);
+    const reading = (some: readonly string[]) => some.map((path) => h(Read, { key: path, path }));
+    await show(reading(paths.slice(0, 20)), Object.fromEntries(paths.map((path) => [path, "+"])));
+    await draw(null);
+    await draw(reading(["/kept/0", "/kept/20"]));
+    await draw(null);
+    answerWith(Object.fromEntries(paths.map((path) => [path, never])));
+    await draw(reading(paths));
+    expect(pageText()).toBe(`+unknown${"+".repeat(19)}`);
+  });
+
+  test("is never what another path said", async () => {
+    await show(h(Read, { path: "/one" }), { "/one": "one", "/other": never });
+    await draw(h(Read, { path: "/other" }));
+    expect(pageText()).toBe("unknown");
+  });
+});
+
+describe("a question to the daemon", () => {
+  /** Nobody answers; what was asked fails once it is given up. */
+  const silence = () =>
+    vi.stubGlobal(
+      "fetch",
+      (_url: string, { signal }: RequestInit) =>
+        new Promise((_, reject) => signal?.addEventListener("abort", reject)),
+    );
+
+  test.each([
+    ["GET", "/v2/apps", 14_999, []],
+    ["GET", "/v2/apps", 15_000, ["The leader does not answer"]],
+    ["PUT", "/v2/apps", 60_000, []],
+    ["GET", "/ui/mesos/agents/S1/state", 9_999, []],
+    ["GET", "/ui/mesos/agents/S1/state", 10_000, ["The agent does not answer"]],
+  ])("%s %s without an answer for %i ms has come to %j", async (method, path, ms, expected) => {
+    await show(null);
+    silence();
+    vi.spyOn(AbortSignal, "timeout").mockImplementation((after) => {
+      const late = new AbortController();
+      setTimeout(() => late.abort(), after);
+      return late.signal;
+    });
+    const said: string[] = [];
+    call(path, method).catch(({ message }: Error) => said.push(message));
+    await pass(ms);
+    expect(said).toEqual(expected);
+  });
+
+  test.each([
+    ["GET", 502, "no leader", "no leader"],
+    ["PUT", 503, "no leader", "no leader"],
+    ["PUT", 502, "no leader", "no leader. Another leader may be taking over: try again in some seconds"],
+    ["GET", 504, "<html>late</html>", "The daemon answered 504"],
+    ["GET", 400, '{"message": "No", "details": "at line 1"}', "No. at line 1"],
+    ["GET", 500, "null", "null"],
+    [
+      "GET",
+      200,
+      "<!doctype html>",
+      "A web page answered in place of the daemon, perhaps a proxy's login: reload this page",
+    ],
+  ])("%s that is answered with %i %j fails with %j", async (method, status, text, message) => {
+    answerWith({ "/a": () => new Response(text, { status }) });
+    await expect(call("/a", method)).rejects.toMatchObject({ message });
+  });
+
+  test.each([
+    [409, { deployments: [] }, true],
+    [409, {}, false],
+    [422, { deployments: [] }, false],
+  ])("that is refused with %i %j may be forced: %s", (status, body, isLocked) => {
+    expect(new RequestRefused(status, JSON.stringify(body)).isLocked).toBe(isLocked);
+  });
+
+  test.each([
+    [{ a: 1 }, { Accept: "application/json", "Content-Type": "application/json" }],
+    [undefined, { Accept: "application/json" }],
+  ])("with the body %j has the headers %j, and warns of nothing unasked", async (body, headers) => {
+    const [asked, warn] = [vi.fn(async () => new Response("")), vi.fn()];
+    vi.stubGlobal("fetch", asked);
+    expect(await call("/a", "PUT", body, warn)).toBeUndefined();
+    expect([asked.mock.calls, warn.mock.calls]).toEqual([
+      [[expect.any(String), expect.objectContaining({ headers })]],
+      [],
+    ]);
+  });
+});
+
+test("the addresses of hosts are asked for once, and one that the daemon does not know keeps its name", async () => {
+  const Links = ({ hosts }: { hosts: string[] }) => {
+    const urlOf = useHostLinks(hosts);
+    return hosts.map((host) => urlOf(host, 80)).join(" ");
+  };
+  const { reads } = await show(h(Links, { hosts: ["a", "b", "a"] }), { "/ui/hosts": { a: "10.0.0.1" } });
+  expect(pageText()).toBe("http://10.0.0.1:80 http://b:80 http://10.0.0.1:80");
+  await draw(h(Links, { hosts: ["b"] }));
+  expect(reads).toEqual(["/ui/hosts?host=a&host=b"]);
+});
+
+test("the CPUs that a task takes are known from the second look on, and nobody is asked once it is not shown", async () => {
+  const Taken = ({ agents }: { agents: string[] }) => JSON.stringify([...useActualUsage(agents)]);
+  const path = "/ui/mesos/agents/S1/monitor/statistics";
+  const measure = () => {
+    const timestamp = Date.now() / 1000;
+    return [
+      {
+        executor_id: "a",
+        statistics: { timestamp, cpus_user_time_secs: timestamp / 2, mem_rss_bytes: 2 ** 20 },
+      },
+    ];
+  };
+  const { reads } = await show(h(Taken, { agents: ["S1", "S1"] }), { [path]: measure });
+  await pass(5_000);
+  expect(JSON.parse(pageText())).toEqual([["a", { cpus: 0.5, mem: 1 }]]);
+  await draw(h(Taken, { agents: [] }));
+  await pass(20_000);
+  expect(reads).toEqual([path, path]);
+});
+
+describe("the shell", () => {
+  async function shellWith(answers = {}) {
+    const got: Shell[] = [];
+    const Page = () => {
+      got.push(useShell());
+      return h(
+        "main",
+        null,
+        h("button", { id: "button" }),
+        h("input", { id: "field" }),
+        h(Read, { path: "/shell" }),
+      );
+    };
+    const visitor = await show(h(Page, null), { "/shell": "", ...answers });
+    return { ...visitor, shell: got[0] as Shell };
+  }
+  const goTo = (place: string) =>
+    doing(() => {
+      history.replaceState(null, "", place);
+      dispatchEvent(new Event("hashchange"));
+    });
+  const question = { title: "Really?", text: "It ends.", yes: "Do it" };
+  const dialog = () => all<HTMLDialogElement>("dialog")[0];
+
+  test("says that something was done, reads the page again, and has no more to say later", async () => {
+    const { shell, reads } = await shellWith();
+    await doing(async () => expect(await shell.act(() => call("/a", "PUT"))).toBe(true));
+    expect(reads).toEqual(["/shell", "/shell"]);
+    await pass(3_000);
+    expect(texts("#problem")).toEqual([]);
+  });
+
+  test.each([
+    ["button", "problem"],
+    ["field", "field"],
+  ])("takes the focus from a %s to the %s when something is refused", async (from, to) => {
+    const { shell } = await shellWith({ "PUT /a": new Refusal(403, { message: "No" }) });
+    document.getElementById(from)?.focus();
+    await doing(async () => expect(await shell.act(() => call("/a", "PUT"))).toBe(false));
+    expect([document.activeElement?.id, texts("#problem p"), all("#problem")[0]?.tabIndex]).toEqual([
+      to,
+      ["No"],
+      -1,
+    ]);
+  });
+
+  test("gives the focus back after two refusals in a row, and leaves it with who has gone on", async () => {
+    const { shell } = await shellWith();
+    const refuse = () => doing(() => shell.act(() => Promise.reject(new Error("No"))));
+    document.getElementById("button")?.focus();
+    await refuse();
+    await refuse();
+    await clickOn("Dismiss");
+    expect(document.activeElement?.id).toBe("button");
+    await refuse();
+    document.getElementById("field")?.focus();
+    await clickOn("Dismiss");
+    expect(document.activeElement?.id).toBe("field");
+  });
+
+  test("tells what belongs to no page without taking the focus", async () => {
+    const { shell } = await shellWith();
+    document.getElementById("button")?.focus();
+    await doing(() => shell.tell("Saved", ["but"]));
+    expect([document.activeElement?.id, texts("#problem > *")]).toEqual([
+      "button",
+      ["Saved", "but", "Dismiss"],
+    ]);
+  });
+
+  test.each<[string, () => Promise<void>, boolean]>([
+    ["its button", () => clickOn("Do it"), true],
+    ["Cancel", () => clickOn("Cancel"), false],
+    ["Escape", () => doing(() => dialog()?.close()), false],
+    ["going to another page", () => goTo("#/elsewhere"), false],
+  ])("ends a question by %s, with its dialog closed", async (_how, end, expected) => {
+    const { shell } = await shellWith();
+    const answers: boolean[] = [];
+    await doing(() => void shell.ask(question).then((yes) => answers.push(yes)));
+    await goTo("#/here?search=a");
+    const asking = dialog();
+    expect([asking?.open, answers]).toEqual([true, []]);
+    await end();
+    expect([answers, asking?.open, dialog()]).toEqual([[expected], false, undefined]);
+  });
+});
+
+describe("who comes to a page", () => {
+  function Page({ page }: { page: string }) {
+    useScrolling(page);
+    useFocusOnArrival(page);
+    const link = (id: string, href: string) => h("a", { id, href });
+    const main = h(
+      "main",
+      { key: page, id: "main" },
+      link("crumb", "#/x"),
+      link("row", "#/x"),
+      link("last", "#/y"),
+      h("button", { id: "button" }),
+    );
+    return h(Fragment, null, link("menu", "#/y"), main);
+  }
+  const open = (page: string) => draw(h(Page, { page }));
+  const focused = () => document.activeElement?.id;
+
+  test("is at its top, or where he left it", async () => {
+    const scrolled = vi.fn();
+    vi.stubGlobal("scrollTo", scrolled);
+    onTestFinished(() => void Object.assign(history, { scrollRestoration: "auto" }));
+    await show(h(Page, { page: "long" }));
+    vi.stubGlobal("scrollY", 300);
+    dispatchEvent(new Event("scroll"));
+    await open("short");
+    await open("long");
+    expect([history.scrollRestoration, scrolled.mock.calls]).toEqual([
+      "manual",
+      [
+        [0, 0],
+        [0, 0],
+        [0, 300],
+      ],
+    ]);
+  });
+
+  test("has the keys at its beginning, or at the link by which he left it, and nothing scrolls for that", async () => {
+    await show(h(Page, { page: "list" }));
+    expect(document.activeElement).toBe(document.body);
+    for (const id of ["row", "menu", "button"]) document.getElementById(id)?.focus();
+    const focus = vi.spyOn(HTMLElement.prototype, "focus");
+    await open("one");
+    expect([focused(), all("main")[0]?.getAttribute("tabindex")]).toEqual(["main", "-1"]);
+    await open("list");
+    expect(focused()).toBe("row");
+    expect(focus.mock.calls.flat()).toEqual(Array(3).fill({ preventScroll: true }));
+  });
+
+  test("by the menu keeps the keys there", async () => {
+    await show(h(Page, { page: "first" }));
+    for (const id of ["row", "menu"]) document.getElementById(id)?.focus();
+    await open("second");
+    await open("first");
+    expect(focused()).toBe("menu");
+  });
+});

@@ -1,0 +1,355 @@
+// @vitest-environment happy-dom
+/** The form's fields, the JSON's text, and saving, each in the states that it can have. */
+import { h } from "preact";
+import { useState } from "preact/hooks";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { AppForm } from "../../../src/console/ui/app-form.tsx";
+import type { Violation } from "../../../src/console/ui/call.ts";
+import type { JsonObject } from "../../../src/console/ui/definition.ts";
+import { keepDraft, keptDraft } from "../../../src/console/ui/drafts.ts";
+import { EditAppPage, NewAppPage } from "../../../src/console/ui/editor.tsx";
+import { placeOf } from "../../../src/console/ui/route.ts";
+import { all, clickOn, doing, draw, never, pass, show, texts, write } from "./show.ts";
+import { ago, finds, pageText, press, Refusal } from "./visit.ts";
+
+const field = async (name: string) => (await finds(name)) as HTMLTextAreaElement;
+
+describe("the form", () => {
+  async function form(begun: JsonObject, violations: readonly Violation[] = []) {
+    const held = { definition: begun, change: (_next: JsonObject): void => undefined };
+    const Form = () => {
+      [held.definition, held.change] = useState(begun);
+      return h(AppForm, { isNew: true, draft: { ...held, violations } });
+    };
+    await show(h(Form, null));
+    return held;
+  }
+  const bridge = [{ mode: "container/bridge" }];
+
+  test.each<[string, JsonObject, string, string, JsonObject]>([
+    [
+      "an image keeps a command of one's own",
+      { cmd: "x" },
+      "Docker image",
+      "a",
+      { cmd: "x", container: { docker: { image: "a" }, type: "DOCKER" } },
+    ],
+    [
+      "an image keeps its kind of container",
+      { container: { type: "MESOS" } },
+      "Docker image",
+      "a",
+      { container: { type: "MESOS", docker: { image: "a" } } },
+    ],
+    [
+      "no ports make no mappings",
+      { portDefinitions: [] },
+      "Network",
+      "container/bridge",
+      { networks: bridge },
+    ],
+    [
+      "a network that is named keeps its name",
+      { networks: [{ name: "a" }] },
+      "Network",
+      "container",
+      { networks: [{ name: "a", mode: "container" }] },
+    ],
+    [
+      "a bridge has no name",
+      { networks: [{ mode: "container", name: "a" }] },
+      "Network",
+      "container/bridge",
+      { networks: bridge },
+    ],
+    ["blanks are no number", { mem: 1 }, "Memory of each, MB", " ", {}],
+    ["one value of two changes", { env: { A: "1", B: "2" } }, "Value of B", "3", { env: { A: "1", B: "3" } }],
+  ])("%s", async (_what, before, name, value, after) => {
+    const held = await form(before);
+    await write(name, value);
+    expect(held.definition).toStrictEqual(after);
+  });
+
+  test.each<[string, string, JsonObject]>([
+    ["Name", "a", { containerPort: 80, servicePort: 1, name: "a" }],
+    ["Name", "b", { containerPort: 0, hostPort: 0, servicePort: 1, name: "b" }],
+    ["Service port", "2", { containerPort: 0, hostPort: 0, servicePort: 2, name: "a" }],
+  ])(
+    "gives a port its ends back only where it is the same: with %s %s it is %j",
+    async (name, value, port) => {
+      const held = await form({
+        networks: bridge,
+        container: { portMappings: [{ containerPort: 80, servicePort: 1, name: "a" }] },
+      });
+      await write("Network", "host");
+      await write(name, value);
+      await write("Network", "container/bridge");
+      expect(held.definition).toStrictEqual({ networks: bridge, container: { portMappings: [port] } });
+    },
+  );
+
+  test("shows the first choice where the app says none, and args only where there are some", async () => {
+    await form({ args: [] });
+    expect([(await field("Network")).value, (await field("And then")).value]).toEqual(["host", "rollback"]);
+    expect(texts(".wide span")).toEqual(["run by /bin/sh"]);
+  });
+
+  test("leaves a number as it is typed until its field is left, and takes one that stands in quotes", async () => {
+    await form({ cpus: 1, mem: "64" });
+    await write("CPUs of each", "0.");
+    const cpus = await field("CPUs of each");
+    expect([cpus.value, (await field("Memory of each, MB")).value, all("[aria-invalid=true]")]).toEqual([
+      "0.",
+      "64",
+      [],
+    ]);
+    await doing(() => cpus.dispatchEvent(new Event("blur")));
+    expect(cpus.value).toBe("0");
+  });
+
+  test("asks for a check's port by its place, unless the check names a number", async () => {
+    const held = await form({ healthChecks: [{ protocol: "TCP" }] });
+    const labels = [];
+    for (const port of [{}, { port: 1 }, {}, { portIndex: 0 }, {}] as JsonObject[]) {
+      await doing(() => held.change({ healthChecks: [{ protocol: "TCP", ...port }] }));
+      labels.push(...texts("label").filter((text) => text.startsWith("Port, ")));
+    }
+    expect(labels).toEqual(["place", "number", "number", "place", "place"].map((by) => `Port, by its ${by}`));
+  });
+
+  test("leaves values that are no text to the JSON, and has no names for what is no map", async () => {
+    const held = await form({ env: { A: { secret: "a" }, B: "b" }, labels: null });
+    const values = () =>
+      all<HTMLTextAreaElement>(".pair textarea").map(({ value, disabled }) => [value, disabled]);
+    expect(values()).toEqual([
+      ['{"secret":"a"}', true],
+      ["b", false],
+    ]);
+    await doing(() => held.change({ env: "ab", labels: ["a"] }));
+    expect(values()).toEqual([]);
+  });
+
+  test("does not take two names that are not written yet for the same", async () => {
+    const held = await form({ env: { A: "1" } });
+    for (const _ of [1, 2]) await clickOn("Add to Environment");
+    expect([all(".pair").length, texts(".wrong").join(""), held.definition]).toEqual([
+      3,
+      "",
+      { env: { A: "1" } },
+    ]);
+    expect(document.activeElement).toBe(document.body);
+  });
+
+  test("removes the one that is meant, and the keys stay at its list's button", async () => {
+    const held = await form({ env: { A: "1" }, healthChecks: [{ path: "/1" }, { path: "/2" }] });
+    const add = await finds("Add to Environment");
+    add.focus();
+    for (const name of ["Add to Environment", "Add to Environment", "Remove A"]) await clickOn(name);
+    expect([all(".pair").length, document.activeElement === add]).toEqual([2, true]);
+    await clickOn("Remove 1 of Health checks");
+    expect(held.definition).toEqual({ healthChecks: [{ path: "/2" }] });
+  });
+
+  test("says what was refused at its field, in the place of the hint", async () => {
+    const violations = [
+      { path: "/id", errors: ["too long", "taken"] },
+      { path: "/healthChecks(1)/timeoutSeconds", errors: ["too short"] },
+    ];
+    await form({ healthChecks: [{}, {}] }, violations);
+    expect([texts(".field .wrong"), texts(".item:nth-of-type(2) .wrong")]).toEqual([
+      ["too long; taken", "too short"],
+      ["too short"],
+    ]);
+  });
+});
+
+describe("the JSON", () => {
+  async function json(text: string, answers = {}) {
+    const visitor = await show(h(NewAppPage, { marathon: "" }), answers);
+    await clickOn("JSON");
+    const area = await field("The app as JSON");
+    const opened = [document.activeElement === area, area.selectionStart, area.selectionEnd];
+    await write("The app as JSON", text);
+    document.execCommand = (_name, _shown, inserted = "") => {
+      area.setRangeText(inserted, area.selectionStart, area.selectionEnd, "end");
+      return area.dispatchEvent(new Event("input"));
+    };
+    return { ...visitor, area, opened };
+  }
+  const hint = () => all(".hints").map(({ className, textContent }) => `${className}: ${textContent}`);
+
+  test.each([
+    [0, "{}", "16", "hints quiet: Ctrl-Enter saves"],
+    [20, "{", "21", "hints wrong: Line 21: close brace expected"],
+    [50, '{"cm', "40", "hints quiet: Tab completes cmd"],
+  ])("of %i empty lines and %s is %s lines high, with the %s", async (empty, text, rows, said) => {
+    const { area, opened } = await json(`${"\n".repeat(empty)}${text}`);
+    expect([opened, area.getAttribute("rows"), hint()]).toEqual([
+      [true, 0, 0],
+      rows,
+      [said],
+    ]);
+  });
+
+  test.each<[string, KeyboardEventInit, boolean, string, number]>([
+    ["Tab", {}, false, '{"cmd": ""', 0],
+    ["Tab", { shiftKey: true }, true, '{"cm', 1],
+    ["d", {}, true, '{"cm', 1],
+    ["ArrowLeft", {}, true, '{"cm', 0],
+  ])("takes the key %s with %j behind half a word", async (key, more, goesOn, text, offered) => {
+    const { area } = await json('{"cm');
+    await doing(() => expect(press(key, more)).toBe(goesOn));
+    expect([area.value, all(".hints button").length]).toEqual([text, offered]);
+  });
+
+  test("is completed by a click too, and one writes on between the quotes; else Tab leaves it", async () => {
+    const { area } = await json('{"cm');
+    expect(all(".hints button")[0]?.getAttribute("tabindex")).toBe("-1");
+    area.blur();
+    await clickOn("cmd");
+    expect([area.value, area.selectionStart, area.selectionEnd, document.activeElement === area]).toEqual([
+      '{"cmd": ""',
+      9,
+      9,
+      true,
+    ]);
+    expect(press("Tab")).toBe(true);
+  });
+
+  test.each([
+    ["x", "x", 0],
+    ["{\nx\n}", "x", 0],
+    ['{"a":\n}', "}", 0],
+    [`{${"\n".repeat(9)}  x`, "  x", 50],
+  ])("%j is not saved: its line %j is selected, with four above it in view", async (text, line, top) => {
+    const { area, changes } = await json(text);
+    Object.defineProperty(area, "scrollHeight", { value: 10 * text.split("\n").length });
+    area.blur();
+    await clickOn("Create");
+    expect([
+      area.value.slice(area.selectionStart, area.selectionEnd),
+      area.scrollTop,
+      document.activeElement === area,
+      changes,
+    ]).toEqual([line, top, true, []]);
+  });
+
+  test("is given to no spelling checker, as it may hold secrets", async () => {
+    // As in a browser: this DOM knows no such property.
+    Object.assign(HTMLTextAreaElement.prototype, { spellcheck: true });
+    onTestFinished(() => void Reflect.deleteProperty(HTMLTextAreaElement.prototype, "spellcheck"));
+    expect((await json("{}")).area.spellcheck).toBe(false);
+  });
+
+  test("is told to be invalid only where it is what one sees", async () => {
+    await json("{}", { "POST /v2/apps": new Refusal(400, { message: "Invalid JSON" }) });
+    await clickOn("Create");
+    expect(texts("#refusal")).toEqual(["Invalid JSON"]);
+    await clickOn("Form");
+    expect(texts("#refusal")).toEqual(["A field does not take what it was given"]);
+    await clickOn("Discard it");
+    expect([texts("#refusal"), keptDraft("new"), (await field("Id")).value]).toEqual([
+      [],
+      undefined,
+      "/hello",
+    ]);
+  });
+});
+
+describe("saving", () => {
+  const web = { id: "/web", mem: 1, instances: 2, version: ago(100) };
+  const editor = (id = "web") => h(EditAppPage, { place: placeOf(`#/edit/${id}`), marathon: "" });
+  async function edit(more = {}) {
+    const answers: Record<string, unknown> = { "/v2/apps/web": { app: web }, ...more };
+    const visitor = await show(null, answers);
+    // Later than whatever an earlier test has read.
+    vi.setSystemTime(Date.now() + 3_600_000);
+    await draw(editor());
+    return { ...visitor, answers };
+  }
+  const put = (body: object) => `PUT /v2/apps/web?partialUpdate=false&force=false ${JSON.stringify(body)}`;
+
+  test("begins with the app as it is now, not as it was read before", async () => {
+    const { answers } = await edit();
+    await draw(null);
+    await pass(1);
+    answers["/v2/apps/web"] = { app: { ...web, mem: 9 } };
+    await draw(editor());
+    expect((await field("Memory of each, MB")).value).toBe("9");
+  });
+
+  test.each<[string, KeyboardEventInit, number, string]>([
+    ["Enter", { metaKey: true }, 1, "#/app/web"],
+    ["Enter", {}, 0, "#/here"],
+    ["s", { ctrlKey: true }, 0, "#/here"],
+    ["Escape", {}, 0, "#/app/web"],
+  ])("by the key %s with %j happens %i times, and leads to %s", async (key, more, count, place) => {
+    const { changes } = await edit();
+    await write("Memory of each, MB", "5");
+    (await finds("Command")).focus();
+    await doing(() => press(key, more));
+    expect([changes, location.hash, keptDraft("/web") === undefined]).toEqual([
+      Array(count).fill(put({ id: "/web", mem: 5, instances: 2 })),
+      place,
+      count === 1,
+    ]);
+  });
+
+  test("reads the app before and after", async () => {
+    const { reads } = await edit();
+    await clickOn("Save");
+    expect(reads).toEqual(Array(3).fill("/v2/apps/web"));
+  });
+
+  test("cannot be begun again while it is under way, and loads no other page", async () => {
+    await edit({ "PUT /v2/apps/web": never });
+    await doing(() =>
+      expect(all("form")[0]?.dispatchEvent(new Event("submit", { cancelable: true }))).toBe(false),
+    );
+    expect(texts("button:disabled")).toEqual(["Save"]);
+  });
+
+  test.each([
+    ["web/", 1, []],
+    ["/copy", 0, ["This is the editor of /web, and the JSON says /copy. For a copy, paste it into New app."]],
+  ])("with the id %s in the JSON happens %i times", async (id, count, said) => {
+    const { changes } = await edit();
+    await clickOn("JSON");
+    await write("The app as JSON", JSON.stringify({ id }));
+    await clickOn("Save");
+    expect([changes, texts("#refusal")]).toEqual([Array(count).fill(put({ id, instances: 2 })), said]);
+  });
+
+  test("does not take an app that cannot be read just now for destroyed", async () => {
+    const { answers, changes } = await edit();
+    answers["GET /v2/apps/web"] = new Refusal(503, { message: "No leader" });
+    await clickOn("Save");
+    expect(changes).toHaveLength(1);
+  });
+
+  test("undoes only those changes of others that it has warned of", async () => {
+    const { answers, changes } = await edit();
+    await write("Memory of each, MB", "5");
+    await write("Instances", "5");
+    for (const [age, change, warning] of [
+      [2, { mem: 9 }, "mem."],
+      [1, { mem: 9, instances: 9 }, "mem, instances."],
+    ] as const) {
+      answers["/v2/apps/web"] = { app: { ...web, ...change, version: ago(age) } };
+      await clickOn("Save");
+      expect([changes, pageText()]).toEqual([[], expect.stringContaining(`undo that change of ${warning}`)]);
+    }
+    await clickOn("Save");
+    expect(changes).toEqual([put({ id: "/web", mem: 5, instances: 5 })]);
+  });
+
+  test("takes a draft that names no version as it is", async () => {
+    const { changes } = await edit();
+    await draw(null);
+    keepDraft("/web", { text: '{"mem": 5}' });
+    await draw(editor());
+    expect(texts("[role=alert]")).toEqual([]);
+    await clickOn("Save");
+    expect(changes).toEqual([put({ mem: 5, instances: 2 })]);
+  });
+});

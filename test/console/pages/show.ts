@@ -1,0 +1,77 @@
+/** One part of a page by itself, with the clock in the test's hand. What `useLive` has read stays known within a file. */
+import { type ComponentChild, h, render } from "preact";
+import { act } from "preact/test-utils";
+import { onTestFinished, vi } from "vitest";
+import { ShellAround } from "../../../src/console/ui/shell.tsx";
+import { type Answers, answerWith, click, fill, now, type Visitor } from "./visit.ts";
+
+/** So much time goes by, and all is drawn that follows from it: an answer may lead to two more questions. */
+export async function pass(ms = 0): Promise<void> {
+  for (const step of [ms, 0, 0]) await act(async () => void (await vi.advanceTimersByTimeAsync(step)));
+}
+
+/** In the place of what was shown. */
+export async function draw(what: ComponentChild): Promise<void> {
+  await act(() => render(h(ShellAround, { children: what }), document.body));
+  await pass();
+}
+
+export async function show(what: ComponentChild, answers: Answers = {}): Promise<Visitor> {
+  vi.useFakeTimers({
+    now,
+    toFake: ["Date", "setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"],
+  });
+  onTestFinished(async () => {
+    await act(() => render(null, document.body));
+    vi.useRealTimers();
+    vi.restoreAllMocks();
+    vi.unstubAllGlobals();
+  });
+  sessionStorage.clear();
+  history.replaceState(null, "", "#/here");
+  const visitor = answerWith(answers);
+  await draw(what);
+  return visitor;
+}
+
+/** Does it, and lets all come of it that takes no time. */
+export async function doing(something: () => unknown): Promise<void> {
+  await act(async () => void (await something()));
+  await pass();
+}
+
+export const clickOn = (name: string): Promise<void> => doing(() => click(name));
+export const write = (name: string, value: string): Promise<void> => doing(() => fill(name, value));
+
+export const all = <T extends HTMLElement = HTMLElement>(selector: string): T[] => [
+  ...document.querySelectorAll<T>(selector),
+];
+export const texts = (selector: string): string[] => all(selector).map(({ textContent }) => textContent);
+
+/** Each state as its look and its word: `bad: away`. */
+export const states = (): string[] =>
+  all(".state").map(({ classList, textContent }) => `${classList[1]}: ${textContent}`);
+
+/** The columns of a table, each with its look: `Size.number`. */
+export const columnsOf = (label: string): string[] =>
+  all(`table[aria-label="${label}"] th`).map(({ classList, textContent }) =>
+    [textContent, ...classList].join("."),
+  );
+
+export const never = (): Promise<never> => new Promise(() => undefined);
+
+/** An agent's `files/read`, by the task whose log is asked for. A function is asked each time. */
+export const logsOf =
+  (logs: Readonly<Record<string, string | Uint8Array | (() => unknown) | undefined>>) =>
+  async (query: URLSearchParams): Promise<unknown> => {
+    const found = logs[/executors\/([^/]+)/.exec(query.get("path") ?? "")?.[1] ?? ""];
+    const log = typeof found === "function" ? await found() : found;
+    if (log === undefined) return new Response('{"message": "no such file"}', { status: 404 });
+    const bytes = typeof log === "string" ? new TextEncoder().encode(log) : (log as Uint8Array);
+    const [offset, length] = [Number(query.get("offset")), Number(query.get("length"))];
+    if (offset < 0) return { offset: bytes.length, data: "" };
+    return {
+      offset,
+      data: new TextDecoder().decode(bytes.subarray(offset, offset + Math.min(length, 65_536))),
+    };
+  };
