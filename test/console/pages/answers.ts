@@ -1,5 +1,5 @@
 /** What daemons say in the tests of pages, with what most of them do not care about. */
-import type { App, Deployment, Task } from "../../../src/console/ui/marathon.ts";
+import type { App, Deployment, FailedDeployment, Task } from "../../../src/console/ui/marathon.ts";
 import type { Agent, Framework, MesosTask } from "../../../src/console/ui/mesos.ts";
 import { ago } from "./visit.ts";
 
@@ -40,6 +40,15 @@ export const deployment = (id: string, fields: Partial<Deployment> = {}): Deploy
   currentActions: [{ action: "ScaleApplication", app: "/web" }],
   currentStep: 1,
   totalSteps: 2,
+  ...fields,
+});
+
+export const failed = (fields: Partial<FailedDeployment> = {}): FailedDeployment => ({
+  id: "d",
+  appId: "/web",
+  timestamp: ago(30),
+  reason: "too late",
+  onFailure: "rollback",
   ...fields,
 });
 

@@ -7,11 +7,10 @@ import { AppsPage } from "../../../src/console/ui/apps-page.tsx";
 import { Deployments, LastFailed } from "../../../src/console/ui/deployments.tsx";
 import { History } from "../../../src/console/ui/history.tsx";
 import { Instances } from "../../../src/console/ui/instances.tsx";
-import type { App, FailedDeployment, QueueEntry, Task } from "../../../src/console/ui/marathon.ts";
+import type { App, QueueEntry, Task } from "../../../src/console/ui/marathon.ts";
 import { placeOf } from "../../../src/console/ui/route.ts";
-import { Versions } from "../../../src/console/ui/versions.tsx";
 import { LastWords, Why } from "../../../src/console/ui/why.tsx";
-import { app, deployment, instance, task } from "./answers.ts";
+import { app, deployment, failed, instance, task } from "./answers.ts";
 import {
   all,
   clickOn,
@@ -32,10 +31,6 @@ const failure = {
   ...{ appId: "/web", taskId: "web.0", host: "slave3", slaveId: "S3" },
   ...{ message: "exit 3.", state: "TASK_FAILED", timestamp: ago(60), version: ago(60) },
 };
-const failed = (fields: Partial<FailedDeployment>): FailedDeployment => ({
-  ...{ id: "d", appId: "/web", timestamp: ago(30), reason: "too late", onFailure: "rollback" },
-  ...fields,
-});
 
 describe("an instance", () => {
   const view = (fields: Partial<App>, framework: string | undefined = "F1") =>
@@ -89,6 +84,19 @@ describe("an instance", () => {
   ])("that %s is told so", async (_what, healthChecks, healthCheckResults, more, state, answers) => {
     await show(view({ healthChecks, tasks: [instance("web.1", { healthCheckResults, ...more })] }));
     expect([states(), texts("td div.quiet")]).toEqual([[state], answers]);
+  });
+
+  test("is reached at each of its ports, or else named by its host, and its logs say whose they are", async () => {
+    const statistics = [{ executor_id: "a", statistics: { timestamp: 1, mem_rss_bytes: 1 } }];
+    await show(view({ tasks: [instance("a", { ports: [1, 2] }), instance("b")] }), {
+      "/ui/mesos/agents/S1/monitor/statistics": statistics,
+    });
+    expect(texts("td[data-name=Address]")).toEqual(["slave1:1slave1:2", "slave1"]);
+    expect(all("td a.button").map((link) => link.getAttribute("aria-label"))).toEqual([
+      "Logs of a",
+      "Logs of b",
+    ]);
+    expect(columnsOf("Instances").join(" ")).toBe("Instance State Address Takes.extra Age.extra Actions");
   });
 
   test("is killed only after a yes, and the keys then go on at the list, which does not scroll", async () => {
@@ -269,94 +277,6 @@ describe("the history of an app", () => {
   });
 });
 
-describe("the versions of an app", () => {
-  const [day, days, week] = [ago(90_000), ago(200_000), ago(700_000)];
-  const web = app("/web", { instances: 2 });
-  const pathOf = (version: string) => `/web/versions/${encodeURIComponent(version)}`;
-  const view = (more = {}) => h(Versions, { app: web, path: "/web", failed: [], ...more });
-
-  test.each<[string, FailedDeployment[], string[], string]>([
-    ["the newest", [], [], "25 h ago"],
-    ["the newest, whatever failed of other apps", [failed({ appId: "/db", version: day })], [], "25 h ago"],
-    ["none that failed", [failed({ version: day })], [], "2 days ago"],
-    ["none that was given up", [], [day, days], "8 days ago"],
-    ["the newest where all were given up", [], [day, days, week], "25 h ago"],
-  ])("offer first %s", async (_what, failed, givenUp, first) => {
-    await show(view({ failed }), { "/web/versions": { versions: [web.version, day, days, week], givenUp } });
-    expect(texts("[aria-pressed=true]")).toEqual([first]);
-  });
-
-  test("that are as long ago are told apart by the time of day", async () => {
-    await show(view(), { "/web/versions": { versions: [day, ago(90_001), days] } });
-    const timed = expect.stringMatching(/^25 h ago, \d\d:\d\d:\d\d$/);
-    expect(texts("li button")).toEqual([timed, timed, "2 days ago"]);
-  });
-
-  test.each([
-    ["/waits", never, ""],
-    ["/new", { versions: [web.version] }, "There is no other version."],
-    ["/away", new Refusal(503, { message: "No leader" }), "No leader"],
-  ])("of %s, where there are none to show, say why", async (path, answer, said) => {
-    await show(view({ path }), { [`${path}/versions`]: answer });
-    expect(pageText()).toBe(said);
-  });
-
-  test("stay at the one that is gone back to while others come, and leave it once it is the app's own", async () => {
-    const known = { versions: [days] };
-    await show(view(), { "/web/versions": known, [pathOf(days)]: web });
-    known.versions = [day, days];
-    await clickOn("Go back to this version");
-    expect(texts("[aria-pressed=true]")).toEqual(["2 days ago"]);
-    await draw(view({ app: { ...web, version: days } }));
-    expect(texts("[aria-pressed=true]")).toEqual(["25 h ago"]);
-  });
-
-  test.each([
-    [2, 0, "Cancel", 0],
-    [2, 0, "Go back and suspend it", 1],
-    [0, 0, undefined, 1],
-    [2, 1, undefined, 1],
-  ])(
-    "from %i instances to %i are gone back to after the answer %s: %i times",
-    async (instances, before, answer, count) => {
-      const answers = { "/web/versions": { versions: [day] }, [pathOf(day)]: { ...web, instances: before } };
-      const { changes } = await show(view({ app: { ...web, instances } }), answers);
-      await clickOn("Go back to this version");
-      if (answer !== undefined) await clickOn(answer);
-      expect(changes).toEqual(Array(count).fill(`PUT /web?force=false {"version":"${day}"}`));
-    },
-  );
-
-  test("are compared in the order of the alphabet, with three lines around each change", async () => {
-    const of = (a: number, z: null | number) => ({
-      version: web.version,
-      z,
-      i: 0,
-      h: 0,
-      g: 0,
-      f: 0,
-      e: 0,
-      d: [0],
-      a,
-    });
-    await show(view({ app: of(1, null) }), { "/web/versions": { versions: [day] }, [pathOf(day)]: of(2, 3) });
-    expect(
-      all(".diff span").map(({ className, textContent }) => `${className}|${textContent.trimEnd()}`),
-    ).toEqual([
-      ...["same| {", 'removed|-  "a": 1,', 'added|+  "a": 2,', 'same|   "d": [', "same|     0", "same|   ],"],
-      "same|…",
-      ...[
-        'same|   "g": 0,',
-        'same|   "h": 0,',
-        'same|   "i": 0,',
-        'removed|-  "z": null',
-        'added|+  "z": 3',
-        "same| }",
-      ],
-    ]);
-  });
-});
-
 describe("the page of an app", () => {
   const page = (at: string) => h(AppPage, { place: placeOf(`#/app${at}`), marathon: "" });
 
@@ -411,4 +331,17 @@ test("groups of the list are opened each by itself", async () => {
   await show(h(AppsPage, { place: placeOf("#/apps"), marathon: "" }), { "/v2/apps": { apps } });
   for (const name of ["a", "b", "a"]) await clickOn(name);
   expect(rowsOf("Apps").map(([name]) => name)).toEqual(["a 2 apps", "1", "2", "b 2 apps"]);
+});
+
+test("the list counts a state in its colour, sets each level further in, and is quiet about no deployments", async () => {
+  const apps = [app("/a/b/1"), app("/a/b/2", { instances: 0 })];
+  await show(h(AppsPage, { place: placeOf("#/apps"), marathon: "" }), { "/v2/apps": { apps } });
+  expect(states().slice(0, 2)).toEqual(["good: 1 running", "off: 1 suspended"]);
+  expect(all("td.app").map(({ style }) => style.paddingLeft)).toEqual([
+    "0.75rem",
+    "2rem",
+    "3.25rem",
+    "3.25rem",
+  ]);
+  expect(texts("summary.quiet")).toEqual(["No deployment under way"]);
 });

@@ -1,6 +1,6 @@
 // @vitest-environment happy-dom
 /** All apps, as a visitor finds his way through them. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { app, deployment, instance } from "./answers.ts";
 import {
   ago,
@@ -182,5 +182,43 @@ describe("a deployment under way", () => {
     await visit({ answers: { ...answers, "/v2/deployments": all } });
     await sees("23 deployments under way");
     await sees("and 3 more");
+  });
+});
+
+describe("every page", () => {
+  test("opens at its top and under its own title, also by a link that names an app below the list", async () => {
+    await visit({ at: "#/apps", answers });
+    const scrolled = vi.spyOn(globalThis, "scrollTo");
+    onTestFinished(() => scrolled.mockRestore());
+    document.title = "";
+    location.hash = "#/apps/shop/web";
+    await sees("There is no app /shop/web.");
+    expect([document.title, scrolled.mock.calls]).toEqual(["shop/web · apps · Provision", [[0, 0]]]);
+  });
+
+  test("holds back a click on a button that has just come under the mouse", async () => {
+    await visit({ at: "#/apps", answers });
+    const button = await finds("shop");
+    const under = vi.spyOn(document, "elementFromPoint").mockReturnValue(null);
+    onTestFinished(() => under.mockRestore());
+    document.dispatchEvent(new PointerEvent("pointermove", { pointerType: "mouse" }));
+    under.mockReturnValue(button);
+    document.querySelector("h1")?.append("!");
+    await once(() => expect(under.mock.results.at(-1)?.value).toBe(button));
+    expect(
+      button.dispatchEvent(new MouseEvent("click", { bubbles: true, cancelable: true, detail: 1 })),
+    ).toBe(false);
+  });
+
+  test("keeps what is selected in a text that is set anew", async () => {
+    // The consoles of earlier visits still watch the body that they had.
+    document.body.replaceWith(document.createElement("body"));
+    await visit({ at: "#/apps", answers });
+    const text = (await finds("New app")).firstChild as Text;
+    onTestFinished(() => getSelection()?.removeAllRanges());
+    getSelection()?.setBaseAndExtent(text, 4, text, 7);
+    document.dispatchEvent(new Event("selectionchange"));
+    text.data = "Another app";
+    await once(() => expect(getSelection()?.toString()).toBe("app"));
   });
 });

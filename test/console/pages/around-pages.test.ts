@@ -45,6 +45,12 @@ describe("what a page shows", () => {
     expect(pageText()).toBe(`+unknown${"+".repeat(19)}`);
   });
 
+  test("is nothing, and no failure, while there is nothing to read", async () => {
+    const Nothing = () => JSON.stringify(useLive(undefined));
+    await show(h(Nothing, null));
+    expect(pageText()).toBe("{}");
+  });
+
   test("is never what another path said", async () => {
     await show(h(Read, { path: "/one" }), { "/one": "one", "/other": never });
     await draw(h(Read, { path: "/other" }));
@@ -210,6 +216,23 @@ describe("the shell", () => {
     document.getElementById("field")?.focus();
     await clickOn("Dismiss");
     expect(document.activeElement?.id).toBe("field");
+  });
+
+  test("offers force where a deployment is in the way, on the page where that was", async () => {
+    const locked = new Refusal(409, { deployments: [] });
+    const { shell, changes } = await shellWith({ "PUT /v2/apps/a?force=false": locked });
+    await doing(() => shell.act((force) => call(`/v2/apps/a?force=${force}`, "PUT")));
+    history.replaceState(null, "", "#/elsewhere");
+    await draw(null);
+    expect(texts("#problem > *")).toEqual([
+      "A deployment that is under way keeps /a.",
+      "This was at here.",
+      "Dismiss",
+    ]);
+    history.replaceState(null, "", "#/here");
+    await draw(null);
+    await clickOn("End that deployment and do it");
+    expect(changes).toEqual(["PUT /v2/apps/a?force=false", "PUT /v2/apps/a?force=true"]);
   });
 
   test("tells what belongs to no page without taking the focus", async () => {

@@ -94,6 +94,11 @@ describe("the form", () => {
     expect(texts(".wide span")).toEqual(["run by /bin/sh"]);
   });
 
+  test("shows the choice that the app names, and takes two variables for two", async () => {
+    await form({ networks: bridge, env: { A: "1", B: "1" } });
+    expect([(await field("Network")).value, texts(".wrong").join("")]).toEqual(["container/bridge", ""]);
+  });
+
   test("leaves a number as it is typed until its field is left, and takes one that stands in quotes", async () => {
     await form({ cpus: 1, mem: "64" });
     await write("CPUs of each", "0.");
@@ -184,11 +189,7 @@ describe("the JSON", () => {
     [50, '{"cm', "40", "hints quiet: Tab completes cmd"],
   ])("of %i empty lines and %s is %s lines high, with the %s", async (empty, text, rows, said) => {
     const { area, opened } = await json(`${"\n".repeat(empty)}${text}`);
-    expect([opened, area.getAttribute("rows"), hint()]).toEqual([
-      [true, 0, 0],
-      rows,
-      [said],
-    ]);
+    expect([opened, area.getAttribute("rows"), hint()]).toEqual([[true, 0, 0], rows, [said]]);
   });
 
   test.each<[string, KeyboardEventInit, boolean, string, number]>([
@@ -218,6 +219,7 @@ describe("the JSON", () => {
 
   test.each([
     ["x", "x", 0],
+    ["\nx", "x", 0],
     ["{\nx\n}", "x", 0],
     ['{"a":\n}', "}", 0],
     [`{${"\n".repeat(9)}  x`, "  x", 50],
@@ -232,13 +234,6 @@ describe("the JSON", () => {
       document.activeElement === area,
       changes,
     ]).toEqual([line, top, true, []]);
-  });
-
-  test("is given to no spelling checker, as it may hold secrets", async () => {
-    // As in a browser: this DOM knows no such property.
-    Object.assign(HTMLTextAreaElement.prototype, { spellcheck: true });
-    onTestFinished(() => void Reflect.deleteProperty(HTMLTextAreaElement.prototype, "spellcheck"));
-    expect((await json("{}")).area.spellcheck).toBe(false);
   });
 
   test("is told to be invalid only where it is what one sees", async () => {
@@ -352,4 +347,20 @@ describe("saving", () => {
     await clickOn("Save");
     expect(changes).toEqual([put({ mem: 5, instances: 2 })]);
   });
+});
+
+test("nothing of a new app is fixed, nor given to a spelling checker, as it may hold secrets", async () => {
+  // As in a browser: this DOM knows no such property.
+  Object.assign(HTMLElement.prototype, { spellcheck: true });
+  onTestFinished(() => void Reflect.deleteProperty(HTMLElement.prototype, "spellcheck"));
+  await show(h(NewAppPage, { marathon: "" }));
+  await clickOn("Add to Environment");
+  for (const tab of ["Form", "JSON"]) {
+    await clickOn(tab);
+    const fields = all<HTMLInputElement>("input:not([inputmode]), textarea");
+    expect(new Set(fields.map(({ spellcheck, readOnly }) => spellcheck || readOnly))).toEqual(
+      new Set([false]),
+    );
+    expect(texts("[aria-selected=true]")).toEqual([tab]);
+  }
 });

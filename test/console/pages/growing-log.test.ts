@@ -87,3 +87,8 @@ test("a log that is left is read no more", async () => {
   await pass(5_000);
   expect(written.later).toEqual(["b"]);
 });
+
+test("a log opens at its end", async () => {
+  const { box } = await show(["abc"]);
+  expect(box.scrollTop).toBe(300);
+});

@@ -125,3 +125,11 @@ test("the slash that opens the search is not typed into it", async () => {
   await show([h(Keys, null), h("input", { id: "search" })]);
   expect(press("/")).toBe(false);
 });
+
+test("a list that is gone does not look at scrolling any more", async () => {
+  await show(list(1));
+  await show(null);
+  const looked = vi.spyOn(globalThis, "innerHeight", "get");
+  for (const type of ["scroll", "resize"]) dispatchEvent(new Event(type));
+  expect(looked).not.toHaveBeenCalled();
+});

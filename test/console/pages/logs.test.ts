@@ -125,6 +125,14 @@ describe("a merged log", () => {
     expect(reads.length - before).toBe(1);
   });
 
+  test("tells of an instance that cannot be read though the next one can", async () => {
+    answerWith(agentWith({ b: "1\n" }));
+    expect(await new MergedLog("stdout").read([of("a"), of("b")])).toEqual({
+      text: "b  1\n",
+      error: new Error("a: no such file"),
+    });
+  });
+
   test("does not ask an agent again that has not answered", async () => {
     const { reads } = answerWith(agentWith({ a: never }));
     const merged = new MergedLog("stdout");
@@ -152,6 +160,14 @@ describe("a merged log", () => {
       expect(merged.hasEarlier).toBe(false);
     },
   );
+
+  test("joins the halves of a line that lies in two pieces", async () => {
+    const many = [...lines, ...lines];
+    answerWith(agentWith({ a: many.join("") }));
+    const merged = new MergedLog("stdout");
+    const came = [await merged.read([of("a")]), await merged.readEarlier(), await merged.readEarlier()];
+    expect(came.reduce((later, { text }) => text + later, "")).toBe(named(many));
+  });
 
   test("says when what is earlier cannot be read, and has nothing earlier of a file that was begun anew", async () => {
     const logs: Logs = { a: lines.join("") };
@@ -212,6 +228,11 @@ describe("the log of an app", () => {
     await show(view(tasks, more), agentWith(logs));
     await pass(1_000);
     expect(shown()).toBe(said);
+  });
+
+  test("is loading from the first moment", async () => {
+    await show(view([instance("a")]), agentWith({ a: never }));
+    expect(shown()).toBe("Loading…");
   });
 
   test("shows nothing of stdout once stderr is asked for, even if that is answered late", async () => {
