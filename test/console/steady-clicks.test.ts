@@ -38,7 +38,7 @@ function twoButtons(pointerType = "mouse") {
   onTestFinished(() => void vi.useRealTimers());
   document.body.replaceWith(document.createElement("body"));
   document.body.innerHTML = "<p><button>mine</button><button>other</button><i>9 s</i></p>";
-  const [mine, other] = [...document.querySelectorAll("button")] as [HTMLElement, HTMLElement];
+  const [mine, other] = [...document.querySelectorAll("button")] as [HTMLButtonElement, HTMLButtonElement];
   const under = { button: mine };
   document.elementFromPoint = () => under.button;
   ignoreClicksOnWhatJustCame();

@@ -11,11 +11,11 @@ import { useFocusOnArrival, useScrolling } from "../../../src/console/ui/use-pla
 import { all, clickOn, doing, draw, never, pass, show, texts } from "./show.ts";
 import { answerWith, pageText, Refusal } from "./visit.ts";
 
-const Read = ({ path }: { path?: string }) => useLive<string>(path).value ?? "unknown";
+const Read = ({ path }: { path: string | undefined }) => useLive<string>(path).value ?? "unknown";
 
 describe("what a page shows", () => {
   test("is read at once after a change and when the page is seen again, but not once it is left", async () => {
-    const { reads } = await show([h(Read, { path: "/a" }), h(Read, {})], { "/a": "A" });
+    const { reads } = await show([h(Read, { path: "/a" }), h(Read, { path: undefined })], { "/a": "A" });
     const hidden = vi.spyOn(document, "hidden", "get");
     const counts = [];
     for (const isHidden of [true, false]) {

@@ -254,11 +254,13 @@ describe("the JSON", () => {
 describe("saving", () => {
   const web = { id: "/web", mem: 1, instances: 2, version: ago(100) };
   const editor = (id = "web") => h(EditAppPage, { place: placeOf(`#/edit/${id}`), marathon: "" });
+  let hours = 0;
   async function edit(more = {}) {
     const answers: Record<string, unknown> = { "/v2/apps/web": { app: web }, ...more };
     const visitor = await show(null, answers);
     // Later than whatever an earlier test has read.
-    vi.setSystemTime(Date.now() + 3_600_000);
+    hours += 1;
+    vi.setSystemTime(Date.now() + hours * 3_600_000);
     await draw(editor());
     return { ...visitor, answers };
   }
