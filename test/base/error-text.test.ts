@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { errorText, lastErrorIn } from "../../src/base/error-text.ts";
-import { type Obstacle, ProvisionError } from "../../src/base/errors.ts";
+import { ErrorCollector, type Obstacle, ProvisionError } from "../../src/base/errors.ts";
 
 test("a daemon's log has the place, the sentence and what to do; a stack for a defect alone", () => {
   const flag = { code: "bad-flag", action: "read --zk", state: "it names no server" } as const;
@@ -23,4 +23,10 @@ test("the last error of a log is read back with its fix and with what stood in t
   expect(lastErrorIn(log({ file: "/a" }, { file: "/b" }, { port: 5050 }))).toEqual({ ...read, port: 5050 });
   expect(lastErrorIn(log({ port: 5050 }, { file: "/a" }))).toEqual({ ...read, file: "/a" });
   expect(lastErrorIn("all is well\n")).toBeUndefined();
+});
+
+test("a defect of ours is never gathered among a user's mistakes", () => {
+  const errors = new ErrorCollector();
+  expect(() => errors.attempt(() => JSON.parse("{"))).toThrow(SyntaxError);
+  expect(errors.errors).toEqual([]);
 });

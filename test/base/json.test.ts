@@ -1,5 +1,14 @@
 import { expect, test } from "vitest";
-import { Float, isJsonObject, parseData, pythonJson } from "../../src/base/json.ts";
+import {
+  asWhole,
+  Float,
+  isJsonObject,
+  keptPairs,
+  objectOfPairs,
+  type Pair,
+  parseData,
+  pythonJson,
+} from "../../src/base/json.ts";
 
 test.each([
   ["8", 8],
@@ -18,4 +27,44 @@ test("JSON is written as Python writes it", () => {
 
 test("a list, a whole float and nothing are no objects", () => {
   expect([{}, [], null, new Float(1), "x"].map(isJsonObject)).toEqual([true, false, false, false, false]);
+});
+
+test("keys of digits keep their places, and their names", () => {
+  const text = '{"b": 1, "2": {"a1": 1, "0": 0}, "1": 3}';
+  expect([pythonJson(parseData(text)), parseData(text)]).toEqual([text, JSON.parse(text)]);
+});
+
+test("a mistake behind such a key is told at its place in the text", () => {
+  expect(() => parseData('{"1": 1 x}')).toThrow("at position 8");
+});
+
+test.each<[Pair[], boolean]>([
+  [
+    [
+      ["b", 1],
+      ["-", 2],
+      ["1a", 3],
+    ],
+    false,
+  ],
+  [
+    [
+      ["b", 1],
+      ["1", 2],
+    ],
+    true,
+  ],
+  [
+    [
+      ["b", 1],
+      [true, 2],
+    ],
+    true,
+  ],
+])("the pairs %j are kept beside their object, which would lose something: %s", (pairs, isKept) => {
+  expect(keptPairs(objectOfPairs(pairs))).toEqual(isKept ? pairs : undefined);
+});
+
+test("a whole number is a bigint only where a number would lose digits", () => {
+  expect([2n ** 53n - 1n, 2n ** 53n].map(asWhole)).toEqual([2 ** 53 - 1, 2n ** 53n]);
 });

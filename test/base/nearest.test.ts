@@ -74,3 +74,11 @@ test("a quoted word is one word to sh, whatever it holds", () => {
     "'a\nb'",
   ]);
 });
+
+test("only neighbours that have changed places are one edit", () => {
+  expect(["bacd", "xacd", "bxcd"].map((given) => nearest(given, ["abcd"], 1))).toEqual([
+    "abcd",
+    undefined,
+    undefined,
+  ]);
+});

@@ -44,3 +44,19 @@ test("the limits count what is open, and nothing in strings", () => {
   expect(parseJson(`{${'"":0,'.repeat(99_999)}"":1}`)).toEqual({ "": 1 });
   expect(() => parseJson(`{${'"":0,'.repeat(100_000)}"":1}`)).toThrow("fields in one object");
 });
+
+test.each(["[]", "{}", '""', '"["', '"\\\\"', '"\\"["', '{"a":[]}'])(
+  "behind %s a hundred levels are taken, and no more",
+  (text) => {
+    const objects = (depth: number) => `${'{"a":'.repeat(depth)}0${"}".repeat(depth)}`;
+    for (const inner of [nested, objects]) {
+      expect(parseJson(`[${text},${inner(99)}]`)).toHaveLength(2);
+      expect(() => parseJson(`[${text},${inner(100)}]`)).toThrow("inside each other");
+    }
+  },
+);
+
+test("a million arrays are not too many", () => {
+  // It is no JSON from its first character on, so that nothing has to be built.
+  expect(() => parseJson(`x${"[]".repeat(1_000_000)}`)).toThrow("Unexpected token");
+});

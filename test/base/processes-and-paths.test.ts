@@ -1,5 +1,24 @@
-import { readFileSync } from "node:fs";
-import { afterEach, expect, test, vi } from "vitest";
+import {
+  constants,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join, resolve } from "node:path";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { exit } from "../../src/base/exit.ts";
+import { fileFix } from "../../src/base/file-fix.ts";
+import { holdFile, holdFolder, isOurs, realPlace, writeNamedFile } from "../../src/base/named-place.ts";
 import { isAlive, markOf } from "../../src/base/process-mark.ts";
 import { statPath } from "../../src/base/stat-path.ts";
 import { withinTime } from "../../src/base/within-time.ts";
@@ -39,4 +58,107 @@ test.each([
   });
   expect(withinTime(10, work)).toEqual({ tookTooLong: true });
   expect(process.cpuUsage).toHaveBeenCalledTimes(2 * times);
+});
+
+test("a process that is gone is not alive, whatever started under its number", async () => {
+  const mark = await markOf(process.pid);
+  vi.spyOn(process, "kill").mockImplementation(() => {
+    throw Object.assign(new Error("gone"), { code: "ESRCH" });
+  });
+  expect(await isAlive(mark)).toBe(false);
+});
+
+test("limited work may limit some of its own", () => {
+  const inner = () => withinTime(60_000, () => 1);
+  expect(withinTime(60_000, inner)).toMatchObject({ made: { made: 1 } });
+});
+
+test("a process ends only when both of its streams have taken what was written", async () => {
+  const taken: (() => void)[] = [];
+  const write = (_: unknown, done: unknown) => taken.push(done as () => void) > 0;
+  for (const stream of [process.stdout, process.stderr]) vi.spyOn(stream, "write").mockImplementation(write);
+  const ended = vi.spyOn(process, "exit").mockReturnValue(undefined as never);
+  const ending = exit(3);
+  for (const index of [0, 1]) {
+    await new Promise(setImmediate);
+    expect(ended).not.toHaveBeenCalled();
+    taken[index]?.();
+  }
+  await ending;
+  expect(ended.mock.calls).toEqual([[3]]);
+});
+
+describe("in a folder", () => {
+  let dir = "";
+  beforeEach(() => {
+    dir = realpathSync(mkdtempSync(join(tmpdir(), "provision-paths-")));
+    mkdirSync(join(dir, "files"));
+    for (const name of ["files/nginx.conf", "files/motd"]) writeFileSync(join(dir, name), "old text");
+    return () => rmSync(dir, { recursive: true });
+  });
+  const openHere = () =>
+    readdirSync("/proc/self/fd").filter((fd) => {
+      const path = `/proc/self/fd/${fd}`;
+      return existsSync(path) && readlinkSync(path).startsWith(dir);
+    });
+
+  test.each([
+    ["etc/ngnix.conf", ["none", "files"], 'write "etc/nginx.conf" instead of "etc/ngnix.conf"'],
+    ["motd.conf", ["files"], 'write "motd" instead of "motd.conf"'],
+    ["other", ["files", "none"], "put it at files/other, or write its whole path"],
+    ["motd", ["files"], "put it at files/motd, or write its whole path"],
+    ["other", ["/nowhere"], "put it at /nowhere/other, or write its whole path"],
+    ["other", [], "write its whole path"],
+  ])("for %s, which was looked for in %j, the fix is: %s", (given, folders, fix) => {
+    vi.spyOn(process, "cwd").mockReturnValue(dir);
+    expect(
+      fileFix(
+        given,
+        folders.map((folder) => resolve(dir, folder, basename(given))),
+      ),
+    ).toBe(fix);
+  });
+
+  test("our own links are followed, whole or relative, also to what is not there yet", () => {
+    symlinkSync("files", join(dir, "near"));
+    symlinkSync(join(dir, "near/new"), join(dir, "far"));
+    expect(realPlace(join(dir, "far/below"))).toBe(join(dir, "files/new/below"));
+  });
+
+  test("forty links are followed, as the system does, and no more", () => {
+    for (let link = 1; link <= 41; link++) symlinkSync(String(link - 1), join(dir, String(link)));
+    expect(realPlace(join(dir, "40"))).toBe(join(dir, "0"));
+    expect(() => realPlace(join(dir, "41"))).toThrow("in a circle");
+  });
+
+  test("folders are made only for who names their mode, and an error names the real one", () => {
+    const path = join(dir, "a/b");
+    expect(() => holdFolder(path)).toThrow(`'${dir}/a'`);
+    holdFolder(path, 0o700)[Symbol.dispose]();
+    expect([statSync(path).mode & 0o777, openHere()]).toEqual([0o700, []]);
+  });
+
+  test("a folder that is held stays the same when it is renamed", () => {
+    using held = holdFolder(join(dir, "files"));
+    renameSync(join(dir, "files"), join(dir, "aside"));
+    expect(readdirSync(held.path)).toEqual(["motd", "nginx.conf"]);
+  });
+
+  test("a named file is written anew, what is no file is not held, and nothing stays open", () => {
+    writeNamedFile(join(dir, "files/motd"), "new");
+    expect(() => holdFile(join(dir, "files"), constants.O_RDONLY)).toThrow("no regular file");
+    expect([readFileSync(join(dir, "files/motd"), "utf8"), openHere()]).toEqual(["new", []]);
+  });
+
+  test("a stream of this process is written to, though it has no name", () => {
+    using held = holdFile(join(dir, "files/motd"), constants.O_RDWR);
+    rmSync(join(dir, "files/motd"));
+    writeNamedFile(`/dev/fd/${held.fd}`, "new");
+    expect(readFileSync(held.fd, "utf8")).toBe("new");
+  });
+});
+
+test("ours is what is root's, or this user's", () => {
+  vi.spyOn(process as { geteuid(): number }, "geteuid").mockReturnValue(1000);
+  expect([0, 1000, 1001].map(isOurs)).toEqual([true, true, false]);
 });

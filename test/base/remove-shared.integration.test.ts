@@ -1,4 +1,13 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -29,4 +38,26 @@ test("a folder that cannot be entered does not keep the others, and its error is
   vi.spyOn(folder, "folder").mockImplementationOnce(enter).mockRejectedValueOnce(new Error("a bad disk"));
   await expect(removeShared(folder, "doomed")).rejects.toThrow("a bad disk");
   expect(readdirSync(top).toSorted()).toEqual([expect.stringMatching(/^\.removed-/), "kept"]);
+});
+
+test("of several things that cannot be removed the first is told", async () => {
+  await using folder = await SharedFolder.open(top);
+  const enter = folder.folder.bind(folder);
+  vi.spyOn(folder, "folder")
+    .mockImplementationOnce(enter)
+    .mockRejectedValueOnce(new Error("first"))
+    .mockRejectedValueOnce(new Error("second"));
+  await expect(removeShared(folder, "doomed")).rejects.toThrow("first");
+  await expect(removeShared(folder, "x".repeat(300))).rejects.toThrow("ENAMETOOLONG");
+});
+
+test("who is not root first lets himself into a folder that is read-only", async () => {
+  using _uid = vi.spyOn(process as { getuid(): number }, "getuid").mockReturnValue(1000);
+  await using folder = await SharedFolder.open(top);
+  chmodSync(join(top, "doomed"), 0o500);
+  // Root could empty it as it is: what is left of it shows what was done.
+  vi.spyOn(folder, "folder").mockRejectedValueOnce(new Error("a bad disk"));
+  await expect(removeShared(folder, "doomed")).rejects.toThrow("a bad disk");
+  const [remains = ""] = readdirSync(top).toSorted();
+  expect(statSync(join(top, remains)).mode & 0o777).toBe(0o700);
 });

@@ -37,6 +37,13 @@ afterEach(async () => {
   rmSync(join(root, ".."), { recursive: true, force: true, maxRetries: 5 });
 });
 
+test("an entry has one name of any bytes, and the folder itself has none", async () => {
+  await using folder = await SharedFolder.open(tmpdir());
+  for (const name of ["", "a/b", "a\0"]) expect(() => folder.at(name), name).toThrow("is no name of a file");
+  expect(String(folder.at("\u0001"))).toBe(`${folder.path}/\u0001`);
+  expect((await folder.stat("")).isDirectory()).toBe(true);
+});
+
 test("a folder that is left is closed, and so is a file", async () => {
   const held = (): number => readdirSync("/proc/self/fd").length;
   const before = held();

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { hasCode, reasonOf, systemProblem, whileWriting } from "../../src/base/system-error.ts";
+import { hasCode, isNoTls, reasonOf, systemProblem, whileWriting } from "../../src/base/system-error.ts";
 
 function thrownBy(work: () => unknown): unknown {
   try {
@@ -49,4 +49,13 @@ test("an error is known by any of its codes", () => {
     hasCode({ code: "ENOENT" }, "ENOENT"),
   ]).toEqual([true, false, false]);
   expect(reasonOf("text")).toBe("text");
+});
+
+test.each([
+  ["EPROTO", "SSL routines:wrong version number", true],
+  ["ERR_SSL_PACKET_LENGTH_TOO_LONG", "packet length too long", true],
+  ["EPROTO", "SSL routines:alert handshake failure", false],
+  ["EINVAL", "wrong version number", false],
+])("%s with %j says that the other side speaks no TLS: %s", (code, message, isPlain) => {
+  expect(isNoTls(Object.assign(new Error(message), { code }))).toBe(isPlain);
 });

@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { atMost, every, isLateHere, later, pause } from "../../src/base/timers.ts";
 
@@ -69,6 +70,7 @@ test.each([
   [4000, 5000, false],
   [4000, 5001, true],
   [-1000, 250, false],
+  [-1000, 251, true],
 ])(
   "what was due after %i ms and comes after %i is late by this process's fault: %s",
   (ms, passed, isLate) => {
@@ -88,4 +90,24 @@ test("a timer holds the process until it is told not to, in each part of a long 
   expect(holds()).toBe(false);
   vi.advanceTimersByTime(30 * dayMs);
   expect(holds()).toBe(false);
+});
+
+test("an interval holds the process until it is told not to", () => {
+  const asked = vi.spyOn(globalThis, "setInterval");
+  every(dayMs, () => undefined).unref();
+  expect(asked.mock.results.at(-1)?.value.hasRef()).toBe(false);
+});
+
+test("Node is never asked for more time than it can count", () => {
+  const asked = vi.spyOn(globalThis, "setTimeout");
+  later(2 ** 31, () => undefined);
+  expect(asked).toHaveBeenLastCalledWith(expect.any(Function), 2 ** 31 - 1);
+});
+
+test("a pause that is over leaves no listener on a signal that lives on", async () => {
+  const { signal } = new AbortController();
+  const paused = pause(1, signal);
+  vi.advanceTimersByTime(1);
+  await paused;
+  expect(getEventListeners(signal, "abort")).toEqual([]);
 });

@@ -274,3 +274,47 @@ describe("ansible.cfg", () => {
     expect(io.errors()).toContain("defaults.log_path, defaults.role_path (is defaults.roles_path meant?)");
   });
 });
+
+test("where nothing is said, it is as with Ansible", () => {
+  expect(read({ cfg: "" }).config).toMatchObject({
+    allowsUndefined: false,
+    jinja2Native: false,
+    anyErrorsFatal: false,
+    allowsMissingHandlers: false,
+    hidesRoleVars: false,
+    factCache: undefined,
+  });
+});
+
+test.each([
+  ["[tags]\nrun = a,\n  b\nskip = c\n", { tags: ["a", "b"], skipTags: ["c"] }],
+  ["[tags]\n  run = a\n  skip = c\n", { tags: ["a"], skipTags: ["c"] }],
+  ["[tags]\nrun = a\n[defaults]\n  forks = 1\n", { tags: ["a"], forks: 1 }],
+  ["[ssh_connection]\nssh_args = -o\n  A=b\n", { sshArguments: { ssh_args: "-o A=b" } }],
+])("a line goes on with the one before only if it begins further right: %j", (cfg, understood) => {
+  expect(read({ cfg }).config).toMatchObject(understood);
+});
+
+test.each([
+  ["fact_caching = jsonfile", undefined, ""],
+  ["fact_caching_connection = kept", undefined, ""],
+  [
+    "fact_caching = redis\nfact_caching_connection = kept",
+    undefined,
+    "fact_caching = redis is not used here: jsonfile is\n",
+  ],
+  [
+    "fact_caching = jsonfile\nfact_caching_connection = kept\nfact_caching_timeout = 0",
+    Number.POSITIVE_INFINITY,
+    "",
+  ],
+])("with %j facts are kept for %s ms", (lines, keptMs, errors) => {
+  const { config, io } = read({ cfg: `[defaults]\n${lines}\n` });
+  expect([config.factCache?.keptMs, io.errors()]).toEqual([keptMs, errors]);
+});
+
+test("a value that cannot be read is told by its key, with one that can", () => {
+  expect(() => read({ cfg: "[defaults]\nforks = 0\n" })).toThrow(
+    expect.objectContaining({ state: 'forks is "0"', fix: "forks = 10, or take the line out" }),
+  );
+});

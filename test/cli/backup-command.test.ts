@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../src/base/errors.ts";
 import { backupCommand } from "../../src/cli/backup.ts";
-import { encodeBackup } from "../../src/scheduler/marathon/backup/backup-file.ts";
+import { encodeBackup, maxBackupBytes } from "../../src/scheduler/marathon/backup/backup-file.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { inNewFolders } from "../support/run-playbook.ts";
 
@@ -44,6 +44,8 @@ const away = {
   connect: () =>
     Promise.reject(new ProvisionError({ code: "connection-failed", action: "go", state: "off" })),
 };
+/** Only says that it is long. */
+const endless = { subarray: () => ({ length: maxBackupBytes }) } as unknown as typeof bytes;
 const failing = master("m1", { code: 1, stderr: "no quorum\n", folder: "/srv/a b" });
 
 test("it is taken from the first master that can give it, for its owner alone, under the time as its name", async () => {
@@ -62,6 +64,9 @@ test.each([
   [["f"], [away, failing], "m0: off; m1: no quorum"],
   [["f"], [], "the inventory has no masters"],
   [["f"], [master("m1", { sends: bytes.subarray(0, 20) })], "it is damaged"],
+  [["-"], [master("m1")], '"-" names no file'],
+  [["f"], [{ ...away, connect: () => Promise.reject(new TypeError("a defect")) }, master("m1")], "a defect"],
+  [["f"], [master("m1", { sends: endless })], "it sends more than a backup can be"],
   [["f", "g"], [master("m1")], '"g" stands after the file'],
 ])("no file is written where it fails: %#", async (argv, masters, message) => {
   mastersAsRoot.mockReturnValue(masters);
@@ -74,4 +79,12 @@ test("a file that is there stays as it is", async () => {
   writeFileSync(join(cwd, "inventory.ini"), "m1\n");
   await expect(backupCommand(["inventory.ini"], capturedIo({ cwd }))).rejects.toThrow("is there already");
   expect(readFileSync(join(cwd, "inventory.ini"), "utf8")).toBe("m1\n");
+});
+
+test("after Ctrl-C no other master is asked", async () => {
+  mastersAsRoot.mockReturnValue([away, master("m1")]);
+  await expect(backupCommand([], capturedIo({ cwd, signal: AbortSignal.abort() }))).rejects.toThrow(
+    "aborted",
+  );
+  expect(course).toEqual([]);
 });

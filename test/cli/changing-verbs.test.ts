@@ -36,6 +36,11 @@ const fresh = () => ({
   started: {} as { startedAt?: number; restarts?: number },
   /** Who has the port of a host's services. */
   rivals: {} as Record<string, Rival>,
+  /** What else is seen of hosts, when they are looked at. */
+  seen: (_host: string): object => ({}),
+  /** What slaves that can be reached call themselves. */
+  ownNames: {} as Record<string, string>,
+  mesosFailure: undefined as Error | undefined,
 });
 let world = fresh();
 beforeEach(() => {
@@ -77,7 +82,10 @@ vi.mock("../../src/cluster/runtime/prepare-runtime.ts", async (real) => ({
   }),
 }));
 vi.mock("../../src/cli/open.ts", () => ({
-  openFrom: async () => ({ marathon: "http://marathon", mesos: "http://mesos", close: () => note("close") }),
+  openFrom: async () => {
+    if (world.mesosFailure !== undefined) throw world.mesosFailure;
+    return { marathon: "http://marathon", mesos: "http://mesos", close: () => note("close") };
+  },
 }));
 vi.mock("../../src/cluster/operations/drain-agents.ts", () => ({
   drainAgents: async ({ hosts, mesosUrl }: { hosts: string[]; mesosUrl: string }) => {
@@ -90,19 +98,21 @@ vi.mock("../../src/cluster/operations/drain-agents.ts", () => ({
 vi.mock("../../src/cluster/operations/look/look-at-hosts.ts", () => ({
   lookAtHosts: async ({ hosts, services }: { hosts: { name: string }[]; services: { name: string }[] }) => {
     const ended = services.map(({ name }) => ({ service: name, state: "inactive", enabled: false }));
+    const isAsked = (service: string) => services.some(({ name }) => name === service);
     return hosts.map(({ name }) =>
       world.left.includes(name)
         ? { host: name, services: ended }
         : {
             host: name,
             zooKeeper: world.zooKeepers[name],
-            services: (world.running[name] ?? []).map((service) => ({
+            services: (world.running[name] ?? []).filter(isAsked).map((service) => ({
               service,
               state: name in world.rivals || world.crashing === service ? "activating" : "active",
               rival: world.rivals[name],
               ...world.started,
               enabled: true,
             })),
+            ...world.seen(name),
           },
     );
   },
@@ -118,12 +128,23 @@ vi.mock("../../src/cluster/operations/user-file.ts", () => ({
   },
 }));
 vi.mock("../../src/provisioning/transport/open-session.ts", () => ({
-  openSession: () =>
-    Promise.reject(new ProvisionError({ code: "connection-refused", action: "connect", state: "off" })),
+  openSession: async ({ name }: { name: string }) => {
+    const own = world.ownNames[name];
+    if (own === undefined)
+      throw new ProvisionError({ code: "connection-refused", action: "connect", state: "off" });
+    const shell = async () => ({ exchange: async () => [{ stdout: Buffer.from(own) }] });
+    return { shell, close: () => note(`leave ${name}`) };
+  },
+}));
+vi.mock("../../src/base/timers.ts", async (real) => ({
+  ...(await real<object>()),
+  pause: (ms: number) => note(`wait ${ms} ms`),
 }));
 
 const dir = mkdtempSync(join(tmpdir(), "provision-changing-"));
 writeFileSync(join(dir, "hosts.ini"), "[mesos_masters]\nm1\nm2\nm3\n[mesos_slaves]\ns1\ns2\n");
+writeFileSync(join(dir, "four.ini"), "[mesos_masters]\nm[1:4]\n");
+writeFileSync(join(dir, "slaves.ini"), "[mesos_slaves]\ns1\n");
 writeFileSync(join(dir, "small.ini"), "[mesos_masters]\nm1\n");
 writeFileSync(
   join(dir, "empty.backup"),
@@ -335,7 +356,7 @@ describe("the lock", () => {
     expect((await provision("restore empty.backup")).errors).toContain("provision start mesos-master");
   });
 
-  test.each(["renew", "restart zookeeper", "decommission s2", "user remove ann"])(
+  test.each(["renew", "restart zookeeper", "decommission s2", "user remove ann", "restore empty.backup"])(
     "of somebody else keeps %s from doing anything",
     async (words) => {
       world.isLocked = true;
@@ -353,7 +374,7 @@ describe("the lock", () => {
     world.duringRun = () => world.lock.abort(lockedError());
     expect(await provision("renew")).toMatchObject({
       code: 130,
-      errors: expect.stringContaining("bob is at work"),
+      errors: expect.stringMatching(/^This run was broken off.*bob is at work/s),
     });
     expect(world.done).toContain("break off renew.yml");
   });
@@ -459,4 +480,212 @@ describe("the daemons' archives", () => {
       scheduler_runtimes: { [own]: archiveOf(own), [foreign]: archiveOf(foreign) },
     });
   });
+});
+
+describe("before a drain", () => {
+  const lacksMarathon = { followsNothing: { lacksMarathon: true, said: "no leader" } };
+
+  test("a bridge has a moment to find the new leader", async () => {
+    world.seen = (host) => (host === "m2" && !world.done.includes("wait 2000 ms") ? lacksMarathon : {});
+    await provision("stop mesos-slave -l s2");
+    expect(world.done.slice(1, 3)).toEqual(["wait 2000 ms", "drain s2 at http://mesos"]);
+  });
+
+  test("but no more than 15 seconds", async () => {
+    const waits = () => world.done.filter((line) => line.startsWith("wait")).length;
+    using _clock = vi.spyOn(performance, "now").mockImplementation(() => waits() * 5_000);
+    world.seen = () => lacksMarathon;
+    await provision("stop mesos-slave -l s2");
+    expect(waits()).toBe(3);
+  });
+
+  test("the wait for it ends with the lock", async () => {
+    world.seen = () => {
+      world.lock.abort(lockedError());
+      return lacksMarathon;
+    };
+    expect([(await provision("stop mesos-slave -l s2")).code, world.done.slice(1)]).toEqual([
+      130,
+      ["wait 2000 ms", "release"],
+    ]);
+  });
+
+  test.each([
+    [["haproxy"], "", true],
+    [["haproxy"], "haproxy", false],
+    [["haproxy", "haproxy-bridge"], "", false],
+    [["haproxy-bridge"], "", false],
+  ])("a host with %j, of which %j is down, is warned of: %s", async (services, crashing, isWarned) => {
+    Object.assign(world, { running: { m2: services }, crashing });
+    expect(await provision("stop mesos-slave -l s2")).toMatchObject({
+      code: 0,
+      errors: isWarned ? expect.stringMatching(/^HAProxy on m2 has no bridge/) : "",
+    });
+  });
+
+  test.each([
+    ["s2.example.com\n", "s2.example.com"],
+    ["", "s2"],
+  ])("a slave whose own file says %j is named %s to Mesos", async (own, name) => {
+    world.ownNames = { s2: own };
+    await provision("stop mesos-slave -l s2");
+    expect(world.done.slice(1, 3)).toEqual(["leave s2", `drain ${name} at http://mesos`]);
+  });
+});
+
+test.each([
+  ["stop mesos-slave", /served no more. provision start mesos-slave takes them up again/],
+  ["decommission s1 s2", /served no more. They end with their host\n/],
+  ["stop docker", /^no slave is left to take over: containers end with Docker/],
+  ["decommission s2", /^Now take s2 out of the inventory, and run provision for all/],
+  ["decommission m3", /^Now put another host with its zoo_id in the place of m3 in the inventory, and run/],
+  ["decommission m3 -i four.ini", /in the place of m3 in the inventory \(or take it out\), and run/],
+  ["decommission s1 -i slaves.ini", /\nNow take s1 out of the inventory/],
+  ["restore empty.backup", /^empty.backup: [^\n]*as of [^\n]*\n$/],
+])("%s ends well, and says what follows", async (words, told) => {
+  if (words.includes("four")) world.zooKeepers["m4"] = "follower";
+  expect(await provision(words)).toMatchObject({ code: 0, errors: expect.stringMatching(told) });
+});
+
+test.each([
+  ["s2", 4, /^A host that is gone for good .* out of the inventory, and run provision for all.\n$/],
+  ["m3 s2", 4, /^A host that is gone .*zoo_id.*provision renew replaces the cluster's authority.\n$/],
+  ["s2", 2, /^$/],
+])(
+  "decommission %s, whose run ends with %i, tells no next step but for a host that is gone",
+  async (hosts, code, told) => {
+    world.runCode = code;
+    expect((await provision(`decommission ${hosts}`)).errors).toMatch(told);
+  },
+);
+
+test("decommission never advises to take all hosts", async () => {
+  expect((await provision("decommission nobody")).errors).toMatch(/fix: add \[nobody\] to the inventory\n/);
+});
+
+test.each([
+  ["m3", ["docker", "mesos-slave"], "", true],
+  ["m3", ["docker", "mesos-slave"], "mesos-slave", false],
+  ["m3", ["docker", "marathon"], "", false],
+])(
+  "a master %s that leaves with %j, of which %j is down, is drained: %s",
+  async (host, services, crashing, drains) => {
+    Object.assign(world, { running: { [host]: services }, crashing });
+    await provision(`decommission ${host}`);
+    expect(world.done.includes(`drain ${host} at http://mesos`)).toBe(drains);
+  },
+);
+
+test.each([
+  [["zookeeper", "docker"], []],
+  [["marathon", "docker"], ["marathon"]],
+  [
+    ["zookeeper", "mesos-master"],
+    ["zookeeper", "mesos-master"],
+  ],
+])(
+  "a slave that leaves with %j ends %j of them: a ZooKeeper alone may be somebody's own",
+  async (services, ended) => {
+    world.running = { s2: services };
+    await provision("decommission s2");
+    expect(world.told["leaving_units"]).toEqual({
+      s2: [...ended, "mesos-slave", "haproxy", "haproxy-bridge"],
+    });
+  },
+);
+
+test.each([
+  ["decommission m3 --now", "decommission"],
+  ["decommission all --all-masters --now", "decommission"],
+  ["start haproxy -l s2", "start"],
+  ["restart mesos-slave", "restart"],
+  ["stop docker -l m1", "stop"],
+])("%s has nothing to tell Mesos", async (words, playbook) => {
+  await provision(words);
+  expect(world.done.slice(1)).toEqual([`run ${playbook}.yml`, "release"]);
+});
+
+test.each([
+  ["start mesos-slave -l s2", /^whether s2 was drained is not known: bob is at work\n$/],
+  ["decommission s2 --now", /^Mesos was not told that s2 left, and finds it out by itself: bob is at work\n/],
+])("%s is done, though Mesos cannot be told; a defect is not passed over", async (words, told) => {
+  world.mesosFailure = lockedError();
+  expect(await provision(words)).toMatchObject({ code: 0, errors: expect.stringMatching(told) });
+  world.mesosFailure = new TypeError("oops");
+  expect((await provision(words)).code).toBe(1);
+});
+
+test.each([
+  ["restart haproxy", 1],
+  ["restart docker", 1],
+  ["start haproxy", 0],
+  ["stop haproxy", 0],
+])("%s, where the service would not start again, ends with %i", async (words, code) => {
+  const service = words.split(" ")[1];
+  world.seen = () => ({ services: [{ service, state: "active", refusal: { said: "a bad line" } }] });
+  const ended = await provision(words);
+  expect([ended.code, ended.errors.includes("would not start again: a bad line")]).toEqual([
+    code,
+    code === 1,
+  ]);
+});
+
+test.each(["start docker -l s2", "restart docker -l s2", "stop mesos-slave -l s2"])(
+  "%s is done also on a host that has left",
+  async (words) => {
+    world.left = ["s2"];
+    expect([(await provision(words)).code, world.told["limit"]]).toEqual([0, ["s2"]]);
+  },
+);
+
+test.each<[string, number, object, number]>([
+  ["start", 0, { rival: { port: 8080, pid: 13, program: "node", unit: "marathon" } }, 0],
+  ["start", 0, { state: "active" }, 0],
+  ["start", 0, { rival: undefined }, 0],
+  ["start", 0, {}, 2],
+  ["start", 4, {}, 4],
+  ["stop", 0, {}, 0],
+])(
+  "%s of Marathon, whose run ends with %i, with a rival for its port but %j, ends with %i",
+  async (...row) => {
+    const [verb, runCode, other, code] = row;
+    const rival = { port: 8080, pid: 13, program: "nginx", unit: "nginx" };
+    world.runCode = runCode;
+    world.seen = () => ({ services: [{ service: "marathon", state: "activating", rival, ...other }] });
+    expect((await provision(`${verb} marathon`)).code).toBe(code);
+  },
+);
+
+test.each([
+  ["start zookeeper", "mesos_masters"],
+  ["stop zookeeper -l m2", "m2"],
+  ["restart mesos-slave", "mesos_slaves"],
+])("%s goes through %s", async (words, hosts) => {
+  await provision(words);
+  expect(world.told).toMatchObject({ service_hosts: hosts, service_batches: [1] });
+});
+
+test("only a ZooKeeper that has just been started is waited for by a restore", async () => {
+  world.zooKeepers = { m1: "none", m2: "none", m3: "none" };
+  world.started = { startedAt: Date.now(), restarts: 0 };
+  world.running = { m1: ["zookeeper", "marathon"], m2: ["zookeeper", "marathon"] };
+  world.crashing = "zookeeper";
+  expect((await provision("restore empty.backup")).errors).toContain("ZooKeeper has no quorum");
+});
+
+test("where there are no users, the list says how to get one", async () => {
+  expect((await provision("user list")).out).toMatch(/^Nobody comes by password/);
+});
+
+test.each([
+  ["renew m1", '"m1" stands there'],
+  ["restore", "no backup is named"],
+  ["restore empty.backup m1", '"m1" stands after the file'],
+  ["user", "it is not said what to do"],
+  ["user list ann", '"list ann" is no command for users'],
+  ["user add", "nobody is named"],
+  ["restart", "no service is named\n"],
+  ["restart", "fix: provision restart zookeeper\n"],
+])("%s takes no lock, and says %j", async (words, said) => {
+  expect([(await provision(words)).errors, world.done]).toEqual([expect.stringContaining(said), []]);
 });

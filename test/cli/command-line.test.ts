@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { CliIo } from "../../src/cli/io.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
@@ -289,4 +289,198 @@ describe("what is said", () => {
       rmSync(join(dir, "ansible.cfg"));
     }
   });
+});
+
+describe("help", () => {
+  test.each([
+    ["run", "INVENTORY [PLAYBOOK…]\n\nRuns"],
+    ["plan", "plan INVENTORY [PLAYBOOK…]\n\nShows"],
+    ...[
+      "init",
+      "inventory",
+      "exec",
+      "task",
+      "forget",
+      "docs",
+      "galaxy",
+      "rehearse",
+      "decommission",
+      "backup",
+      "restore",
+      "open",
+      "user",
+      "renew",
+    ].map((verb) => [verb, `${verb} `]),
+  ])("of %s begins with how it is typed", async (verb, begin) => {
+    const { code, out, err } = await provision(verb, "--help");
+    expect([code, out.slice(0, `provision ${begin}`.length), err]).toEqual([0, `provision ${begin}`, ""]);
+  });
+
+  test.each(["backup", "restore", "renew", "user"])(
+    "%s is for a whole cluster: it takes -i, and no -l",
+    async (verb) => {
+      expect((await provision(verb, "--help")).out.match(/--inventory|--limit/g)).toEqual(["--inventory"]);
+    },
+  );
+
+  test("does not name what is only taken for Ansible's sake, or for tests", async () => {
+    expect((await provision("run", "--help")).out).not.toMatch(
+      /ssh-extra-args|flush-cache|module-path|no-ask-ahead/,
+    );
+    expect((await provision("vault", "--help")).out).not.toContain("--verbose");
+  });
+
+  test("is an error where nothing at all is typed", async () => {
+    expect(await provision()).toEqual({ code: 1, out: "", err: (await provision("--help")).out });
+  });
+
+  test("--version is the package's", async () => {
+    expect(await provision("--version")).toEqual({
+      code: 0,
+      out: expect.stringMatching(/^provision \d+\.\d+\.\d+\S*\n$/),
+      err: "",
+    });
+  });
+});
+
+test("what goes wrong after Ctrl-C is not told", async () => {
+  expect(await provisionWith({ signal: AbortSignal.abort() }, "nonsense")).toEqual({
+    code: 130,
+    out: "",
+    err: "",
+  });
+});
+
+describe("in a folder of its own", () => {
+  const site = "- {name: p, hosts: all, tasks: [{name: t, ping: , tags: [b, a]}]}\n";
+  async function among(files: Readonly<Record<string, string>>, words: string): Promise<Ended> {
+    const cwd = mkdtempSync(join(dir, "own-"));
+    for (const [name, text] of Object.entries({ hosts: "h1\nh2\n", "site.yml": site, ...files })) {
+      mkdirSync(dirname(join(cwd, name)), { recursive: true });
+      writeFileSync(join(cwd, name), text);
+    }
+    const io = capturedIo({ cwd, packageRoot: dir, env: { HOME: cwd } });
+    const code = await runCommandLine(words.split(" "), io);
+    return { code, out: io.output(), err: io.errors() };
+  }
+  const head = "\nplaybook: site.yml\n\n  play #1 (all): p\tTAGS: []\n";
+  const hosts = "    pattern: all\n    hosts (2):\n      h1\n      h2\n";
+
+  test.each([
+    ["hosts --list-hosts", head + hosts],
+    ["-i hosts --list-hosts --", head + hosts],
+    ["hosts --list-tasks", `${head}    tasks:\n      t\tTAGS: [a, b]\n`],
+    ["hosts --list-tags", `${head}      TASK TAGS: [a, b]\n`],
+    ["hosts --syntax-check", "\nplaybook: site.yml\n"],
+    ["hosts --syntax-check --list-hosts", head + hosts],
+    ["hosts site.yml --list-hosts", head + hosts],
+  ])("%s prints just that", async (words, out) => {
+    expect(await among({}, words)).toEqual({ code: 0, out, err: "" });
+  });
+
+  test("a playbook that lies elsewhere is listed by its whole path", async () => {
+    expect((await among({}, "hosts ../good.yml --syntax-check")).out).toBe(`\nplaybook: ${dir}/good.yml\n`);
+  });
+
+  test("--syntax-check tells a mistake in the variables of all hosts once", async () => {
+    const files = { "group_vars/all.yml": "a: [" };
+    const { code, err } = await among(files, "hosts --syntax-check");
+    expect([code, err.match(/error\[/g)?.length]).toEqual([1, 1]);
+  });
+
+  test("--syntax-check passes over variables whose password is not given", async () => {
+    const files = {
+      "host_vars/h1.yml": `$ANSIBLE_VAULT;1.1;AES256\n${Buffer.from("00\n00\n00").toString("hex")}\n`,
+    };
+    expect(await among(files, "hosts --syntax-check")).toMatchObject({ code: 0, err: "" });
+  });
+
+  test.each([
+    ["task nobody -i hosts -m ping", 'no host and no group "nobody"'],
+    ["task all -i hosts -m pnig", "error[unknown-module]"],
+    ["-i none.ini site.yml", "none.ini"],
+    ["-i empty site.yml", 'the inventory "empty" lists no host'],
+    ["site.yml", "none is given"],
+    ["second.yml", "none is given"],
+    ["hosts site.yml -e @none.yml", "-e @FILE reads a YAML or JSON file"],
+    ["hosts site.yml -e vars.yml", "fix: -e @vars.yml"],
+    ["hosts site.yml -e a:1", "fix: -e 'a=1'"],
+    ["hosts site.yml -e [1]", "holds no mapping"],
+    ["hosts site.yml -syntax-chekc", "write --syntax-check"],
+    ["hosts site.yml --list-tsk", "write --list-tasks"],
+  ])("%s is refused: %s", async (words, said) => {
+    const second = "- {hosts: all}\n- {hosts: localhost}\n";
+    expect(await among({ empty: "", "second.yml": second }, words)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining(said),
+    });
+  });
+
+  test("a playbook that begins on this machine needs no inventory, and no word is lost on that", async () => {
+    const files = { "site.yml": "- {hosts: localhost, gather_facts: false}\n- {hosts: made}\n" };
+    expect(await among(files, "site.yml --syntax-check")).toMatchObject({ code: 0, err: "" });
+  });
+
+  test("what is typed for task is a template; what is typed for exec is not", async () => {
+    const here = "localhost -i hosts --check";
+    expect((await among({}, `task ${here} -m debug -a msg={{6*7}}`)).out).toContain("42");
+    for (const command of ["{{nothing}}", "echo {{nothing}}"])
+      expect(await among({}, `exec ${here} -- ${command}`)).toMatchObject({ code: 0 });
+  });
+
+  const task = (tags: string, what = "ping: ") => `{${what}, tags: [${tags}]}`;
+  const play = (tasks: readonly string[], more = "") => `- {hosts: all, tasks: [${tasks}], ${more}}\n`;
+  const [one, two, includes] = [task("one"), task("two, always"), task("more", "include_tasks: more.yml")];
+  const asks = play([], "vars_prompt: [{name: x, default: y}]");
+  const forty = Array.from({ length: 40 }, (_, index) => `t${index + 10}`);
+
+  test.each([
+    ["-t one", play([one, task("two")]), ""],
+    ["-t all --skip-tags never", play([one]), ""],
+    ["-t onr", play([one]), '--tags: no task has the tag "onr" (--tags one?)\n'],
+    ["-t x", play([two, one]), '--tags: no task has the tag "x" (the tags are one, two)\n'],
+    ["-t x", play([task("")]), '--tags: no task has the tag "x" (no task has any tag)\n'],
+    [
+      "-t x",
+      play([task(`${forty}`)]),
+      `--tags: no task has the tag "x" (the tags are ${forty.join(", ")})\n`,
+    ],
+    [
+      "-t x",
+      play([task(`${forty},u,v`)]),
+      `--tags: no task has the tag "x" (the tags are ${forty.join(", ")} and 2 more)\n`,
+    ],
+    ["--skip-tags x", play([one]), '--skip-tags: no task has the tag "x" (the tags are one)\n'],
+    ["--skip-tags one", play([one]), "--skip-tags one leaves no task to run (the tags are one)\n"],
+    ["-t untagged", play([one]), "--tags untagged leaves no task to run (the tags are one)\n"],
+    ["-t all", play([]), ""],
+    ["-t more,x --skip-tags y", play([one, includes]), ""],
+    ["-t one,x", play([one, includes]), '--tags: no task has the tag "x" (the tags are more, one)\n'],
+    ["-t x --skip-tags y", play([one]) + asks, ""],
+  ])("of %s it is told only what is sure: %#", async (words, text, err) => {
+    expect(await among({ "site.yml": text, "more.yml": "[]" }, `hosts --list-hosts ${words}`)).toMatchObject({
+      code: 0,
+      err,
+    });
+  });
+
+  test.each([
+    ["site.yml --list-hosts", true, /^\nplaybook: site.yml/],
+    ["--list-hosts", true, /^\nplaybook: site.yml/],
+    ["-h", true, /^provision inventory/],
+    ["site.yml -h", true, /^provision inventory/],
+    ["site.yml -i hosts", true, /nothing to print was chosen/],
+    ["site.yml hosts", true, /fix: provision inventory site.yml --list\n/],
+    ["-l h1", true, /fix: provision inventory inventory --list; provision .\/inventory runs/],
+    ["--graph", true, /^@all:/],
+    ["site.yml", false, /nothing to print was chosen/],
+    ["--explain x", false, /fix: provision inventory INVENTORY --host HOST --explain x\n/],
+  ])(
+    "inventory %s, with a folder of that name (%s), is a run only where nothing else can be meant",
+    async (...row) => {
+      const [words, hasFolder, said] = row;
+      const { out, err } = await among(hasFolder ? { "inventory/hosts": "h1\n" } : {}, `inventory ${words}`);
+      expect(out + err).toMatch(said);
+    },
+  );
 });

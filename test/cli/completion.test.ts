@@ -12,7 +12,10 @@ let dir = "";
 beforeAll(() => {
   dir = mkdtempSync(join(tmpdir(), "provision-completion-"));
   mkdirSync(join(dir, "more"));
+  mkdirSync(join(dir, ".hidden"));
   const files = {
+    "more/hosts": "",
+    "more/own.yml": "- {hosts: all, tags: mine}",
     "inventory.ini": "[web]\nweb1\nweb2\n[db]\ndb1\nsolo\n'$(reboot)'\n",
     "broken.ini": "[web\n",
     "cloud.ini": `#!/bin/sh\ntouch ${dir}/was-run\n`,
@@ -53,6 +56,32 @@ describe("the words that may come", () => {
     ["a module", ["task", "all", "-m", "apt_r"], ["apt_repository"]],
     ["a word behind a command", ["vault", "enc"], ["encrypt", "encrypt-string"]],
     ["nothing that merely stands in its help", ["completion", ""], ["bash", "zsh", "fish"]],
+    ["no option behind --", ["exec", "db", "--", "--fo"], []],
+    ["no host for a value that only its user knows", ["exec", "--private-key", "w"], []],
+    ["an inventory behind -i", ["exec", "all", "-i", "inv"], ["inventory.ini"]],
+    ["an inventory in a folder", ["plan", "more/"], ["more/hosts"]],
+    ["no folder that is hidden", ["plan", "."], []],
+    ["a host of an inventory behind =", ["exec", "--inventory=x1,", "x"], ["x1"]],
+    ["a host behind another name of the option", ["exec", "--inventory-file", "x1,", "x"], ["x1"]],
+    ["no host of a playbook", ["plan", "x1,", "x2,", "-l", "x"], ["x1"]],
+    ["no list of services", ["restart", "docker,mesos-s"], []],
+    ["a tag of the playbook that is named", ["inventory.ini", "more/own.yml", "-t", ""], ["mine"]],
+    ["a module to read of", ["docs", "apt_r"], ["apt_repository"]],
+    ["a second service", ["logs", "docker", "mesos-s"], ["mesos-slave"]],
+    ["an option of docs", ["docs", "--m"], ["--markdown"]],
+    [
+      "no option that is hidden or refused",
+      ["plan", "--s"],
+      [
+        "--skip-tags",
+        "--start-at-task",
+        "--step",
+        "--syntax-check",
+        "--steal-lock",
+        "--ssh-config",
+        "--ssh-common-args",
+      ],
+    ],
     ["nothing for a value that only its user knows", ["inventory.ini", "--private-key", ""], []],
     ["nothing of a broken inventory", ["exec", "-i", "broken.ini", ""], []],
     ["nothing of an inventory that is not there", ["exec", "-i", "gone.ini", ""], []],
@@ -119,3 +148,22 @@ test.each([
     expect.stringContaining(said),
   ]);
 });
+
+test("apps of a Marathon that is named by its address are offered to app alone", async () => {
+  rememberApps(capturedIo({ env: { HOME: dir } }), { url: "http://m", inventory: undefined }, [
+    { id: "/far" },
+  ]);
+  expect(await completed("bash", "app", "show", "--url", "http://m", "/f")).toEqual(["/far"]);
+  expect(await completed("bash", "logs", "--url", "http://m", "/f")).toEqual([]);
+});
+
+test.each(["bash", "zsh", "fish"])(
+  "the script for %s asks the program in that shell's name",
+  async (shell) => {
+    const io = capturedIo();
+    expect([await runCommandLine(["completion", shell], io), io.output()]).toEqual([
+      0,
+      expect.stringContaining(` completion ${shell} -- `),
+    ]);
+  },
+);

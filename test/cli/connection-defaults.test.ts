@@ -98,3 +98,11 @@ test.each([
   const { confirmHostKey, shown } = await read("", {}, [answer]);
   expect([await confirmHostKey?.("Trust it?"), shown]).toEqual([isTaken, ["Trust it? (yes/no) "]]);
 });
+
+test("options of ssh that are typed win over those of ansible.cfg, and one second may be waited", async () => {
+  const env = { ANSIBLE_SSH_COMMON_ARGS: "-4", ANSIBLE_SSH_EXTRA_ARGS: "-C" };
+  expect(await read("--ssh-common-args=-6 --ssh-common-args=-A -T 1", env)).toMatchObject({
+    sshArguments: { ssh_common_args: "-6 -A", ssh_extra_args: "-C" },
+    timeoutMs: 1_000,
+  });
+});

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { docsCommand } from "../../src/cli/docs.ts";
 import type { CliIo } from "../../src/cli/io.ts";
-import { modulesMarkdown } from "../../src/cli/module-docs.ts";
+import { allModuleDocs, modulesMarkdown } from "../../src/cli/module-docs.ts";
 
 const page = join(import.meta.dirname, "../../docs/modules.md");
 
@@ -74,4 +74,25 @@ test("a module's page fills the window and no more, and says where it takes any 
   expect(Math.max(...described.split("\n").map(({ length }) => length))).toBe(49);
   expect(described).not.toMatch(/_raw_params|Any name goes|None\./);
   expect(setFact.text()).toContain("Any name goes.");
+});
+
+test("the list has two blanks behind its longest name", async () => {
+  const { io, text } = reader(400);
+  await docsCommand([], io);
+  expect(Math.min(...[...text().matchAll(/^\S+( +)/gm)].map(([, blanks = ""]) => blanks.length))).toBe(2);
+});
+
+test("--markdown prints docs/modules.md", async () => {
+  const { io, text } = reader();
+  await docsCommand(["--markdown"], io);
+  expect(text()).toBe(readFileSync(page, "utf8"));
+});
+
+test("a module's page has its notes before its arguments, and says where there are none", async () => {
+  const all = await allModuleDocs();
+  const [noted, bare] = [all.find(({ notes }) => notes.length > 0), all.find(({ args }) => args?.size === 0)];
+  const { io, text } = reader(10_000);
+  await docsCommand([noted?.name ?? "", bare?.name ?? ""], io);
+  expect(text()).toContain(`    ${noted?.notes.at(-1)?.replaceAll("`", "")}\n\nARGUMENTS\n`);
+  expect(text()).toContain("ARGUMENTS\n    None.\n");
 });

@@ -1,14 +1,19 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { findDrifts, noteChanges } from "../../src/cli/find-drifts.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { prepareRun } from "../../src/cli/prepare-run.ts";
 import type { EngineEvent } from "../../src/provisioning/engine/api/events.ts";
+import type { RunSummary } from "../../src/provisioning/engine/api/run-request.ts";
+import { runPlaybooks } from "../../src/provisioning/engine/run-playbooks.ts";
+import type { OpenSession } from "../../src/provisioning/transport/session.ts";
 import { reportOf } from "../cluster/operations/support/cluster.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
 import { inNewFolders } from "../support/run-playbook.ts";
+
+vi.mock("../../src/provisioning/engine/run-playbooks.ts", { spy: true });
 
 test("a run in check mode tells which files would change, and why not all are known", () => {
   const changes = new Map<string, string[]>();
@@ -50,14 +55,16 @@ inNewFolders((made) => {
 interface Asked {
   readonly leftMs?: number;
   readonly host?: object;
+  readonly openSession?: OpenSession;
 }
 
-async function driftsOf(task: string, { leftMs = 60_000, host }: Asked = {}) {
+async function driftsOf(task: string, { leftMs = 60_000, host, openSession }: Asked = {}) {
   const inventory = join(folder, "hosts.ini");
   writeFileSync(inventory, "m1 ansible_connection=local\n");
   writeFileSync(join(folder, "site.yml"), `[{hosts: all, gather_facts: false, tasks: [{${task}}]}]`);
   const io = capturedIo({ cwd: folder, packageRoot, env: { HOME: folder, PATH: process.env["PATH"] } });
   const prepared = await prepareRun({ options: parseOptions([], []), io, inventory, playbooks: () => [] });
+  if (openSession !== undefined) Object.assign(prepared.request.environment, { openSession });
   const report = reportOf({});
   const asked = { ...report, hosts: report.hosts.slice(0, 1).map((one) => ({ ...one, ...host })) };
   return await findDrifts(prepared, asked, { doneMs: performance.now() + leftMs, io });
@@ -130,4 +137,61 @@ test("comparing changes nothing, and names a file once", async () => {
   const path = join(folder, "absent");
   const { drifts } = await driftsOf(`copy: {dest: ${path}, content: a}}, {copy: {dest: ${path}, content: b}`);
   expect([drifts, existsSync(path)]).toEqual([[{ host: "m1", paths: [path] }], false]);
+});
+
+describe("by a clock that stands", () => {
+  beforeEach(() => {
+    vi.useFakeTimers({ toFake: ["performance", "setTimeout", "clearTimeout"] }).advanceTimersByTime(1_000);
+    return () => void vi.useRealTimers();
+  });
+  const ended = (...failedHosts: string[]) => ({ failedHosts }) as unknown as RunSummary;
+  const playing = (engine: typeof runPlaybooks) => vi.mocked(runPlaybooks).mockImplementationOnce(engine);
+
+  test("two seconds are enough; hosts that were not asked get a quarter of them to answer", async () => {
+    const openSession = vi.fn();
+    playing(async ({ environment, check, diff, limit }, _, signal) => {
+      expect([check, diff, limit]).toEqual([true, false, ["m1"]]);
+      for (const [name, connectTimeoutMs] of [
+        ["m1", 9_000],
+        ["m2", 9_000],
+        ["m3", 100],
+      ])
+        await environment.openSession({ name, connectTimeoutMs } as never, signal);
+      return ended();
+    });
+    expect(await driftsOf("ping: ", { leftMs: 2_000, openSession })).toEqual({ drifts: [] });
+    expect(openSession.mock.calls.map(([plan]) => plan)).toEqual([
+      { name: "m1", connectTimeoutMs: 9_000 },
+      { name: "m2", connectTimeoutMs: 500, isTimeoutGiven: true },
+      { name: "m3", connectTimeoutMs: 100, isTimeoutGiven: true },
+    ]);
+  });
+
+  test("what takes too long is ended, and what it found until then is told", async () => {
+    const facts = { hidden_file_changed: "/a", certificates_overdue: true, certificates_users_stale: false };
+    playing(async (_, emit) => {
+      emit({
+        type: "task-host",
+        host: "m1",
+        status: "ok",
+        result: { ansible_facts: facts },
+      } as unknown as EngineEvent);
+      await Promise.resolve();
+      vi.advanceTimersByTime(2_000);
+      return await new Promise(() => undefined);
+    });
+    expect(await driftsOf("ping: ", { leftMs: 2_000 })).toEqual({
+      drifts: [{ host: "m1", paths: ["/a"] }],
+      gap: "slow",
+      unlocked: ["m1"],
+    });
+    expect(vi.mocked(runPlaybooks).mock.lastCall?.[2].aborted).toBe(true);
+  });
+
+  test("a host that fails is the gap; a defect of ours is none", async () => {
+    playing(async () => ended("m1"));
+    expect((await driftsOf("ping: ")).gap).toEqual({ failure: "m1: it failed" });
+    playing(() => Promise.reject(new TypeError("a defect")));
+    await expect(driftsOf("ping: ")).rejects.toThrow("a defect");
+  });
 });

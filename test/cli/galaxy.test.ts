@@ -93,6 +93,9 @@ test.each([
   ["remove web", '"galaxy remove" is no command'],
   ["install", "there is no requirements.yml"],
   ["install -r gone.yml", "gone.yml"],
+  ["install -r gone.yml ./web", "gone.yml"],
+  ["install a.b -s ftp://hub", "it has no address that begins with https://"],
+  ["install a.b -s http://", "it has no address that begins with https://"],
 ])("galaxy %s is told what to type", async (words, said) => {
   expect(await galaxy(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
 });
@@ -150,4 +153,13 @@ test("the servers of server_list are asked in their order, each with what lets o
     ["/api/", "Basic dTpw"],
     ["/api/v3/collections/a/b/versions/?limit=100", "Basic dTpw"],
   ]);
+});
+
+test("what a role depends on comes with it", async () => {
+  write({
+    "src/web/meta/main.yml": `dependencies: [{src: ${dir}/src/base}]`,
+    "src/base/tasks/main.yml": "[]",
+  });
+  expect((await galaxy("install ./src/web")).code).toBe(0);
+  expect(existsSync(join(dir, ".ansible/roles/base/tasks/main.yml"))).toBe(true);
 });

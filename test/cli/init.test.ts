@@ -10,11 +10,16 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { splitHosts } from "../../src/cli/init-files.ts";
 import type { CliIo } from "../../src/cli/io.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
 import { capturedIo } from "../support/captured-io.ts";
+
+vi.mock("node:fs", async (real) => {
+  const fs = await real<typeof import("node:fs")>();
+  return { ...fs, writeFileSync: vi.fn(fs.writeFileSync) };
+});
 
 const packageRoot = join(import.meta.dirname, "../..");
 let dir = "";
@@ -95,7 +100,8 @@ describe("what is written", () => {
 
   test("never through a link that leads nowhere yet", async () => {
     symlinkSync(join(dir, "elsewhere"), join(dir, "site.yml"));
-    expect((await provision("init", "--hosts", "a")).code).toBe(1);
+    const { code, err } = await provision("init", "--hosts", "a");
+    expect([code, err]).toEqual([1, expect.stringContaining("site.yml is there already")]);
     expect(existsSync(join(dir, "elsewhere"))).toBe(false);
   });
 });
@@ -127,6 +133,7 @@ describe("what is asked", () => {
     ["a:22", "ansible_port=2222"],
     ["{{ x }}", "is no name of a host"],
     ["localhost,a", "by which the others reach it"],
+    ["127.0.0.1,a", "by which the others reach it"],
     [",", "no host is named"],
   ])("--hosts %s is refused", async (hosts, said) => {
     const { code, err } = await provision("init", "--hosts", hosts);
@@ -151,4 +158,31 @@ describe("a folder of one's own", () => {
     expect(await playbookOf(inventory)).toBe("prod/site.yml");
     expect(await playbookOf("-i", inventory, "site.yml")).toBe("site.yml");
   });
+});
+
+test("what was written is told, and what to type next", async () => {
+  expect((await provision("init", "new", "--hosts", "a,b,c")).out).toBe(
+    `new/inventory.ini        1 master, 2 slaves
+new/group_vars/all.yml   how they are reached, and what people change first
+new/site.yml             what runs on them
+
+See what would change:   provision plan new/inventory.ini
+Change it:               provision new/inventory.ini
+`,
+  );
+});
+
+test("hosts behind the folder are told to be an option", async () => {
+  expect((await provision("init", "new", "a,b")).err).toContain("fix: --hosts a,b");
+});
+
+test("a full disk leaves nothing that would stand in the way of the next try", async () => {
+  const { writeFileSync: write } = await vi.importActual<typeof import("node:fs")>("node:fs");
+  vi.mocked(writeFileSync)
+    .mockImplementationOnce(write)
+    .mockImplementationOnce(() => {
+      throw Object.assign(new Error("ENOSPC: no space left on device, open"), { code: "ENOSPC" });
+    });
+  expect((await provision("init", "--hosts", "a")).err).toMatch(/all.yml": no space left/);
+  expect((await provision("init", "--hosts", "a")).code).toBe(0);
 });

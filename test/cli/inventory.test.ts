@@ -141,3 +141,89 @@ describe("provision inventory", () => {
     expect(await printed("vault", ["--graph", "--vars"])).toContain("{s = a vault value}");
   });
 });
+
+describe("of an inventory with a group below two others", () => {
+  const vault = "!vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3030\n";
+  async function shown(words: string, more: Readonly<Record<string, string>> = {}): Promise<string> {
+    const cwd = mkdtempSync(join(tmpdir(), "provision-inventory-"));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    const files = {
+      hosts:
+        "[low]\na level=1 omit=x\nb\n[left:children]\nlow\n[right:children]\nlow\n[left:vars]\nansible_group_priority=5\n",
+      "site.yml": "- {hosts: all}",
+      ...more,
+    };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+    const io = capturedIo({ cwd });
+    await inventoryCommand(["hosts", ...words.split(" ")], io);
+    return io.output();
+  }
+  const explained = async (more: Readonly<Record<string, string>>) =>
+    (await shown("--host a --explain level", more)).split("\n").slice(0, -2);
+
+  test("TOML has that group once, with its hosts' variables, and the priority of a group", async () => {
+    expect((await shown("--list --toml --export")).match(/^\w.*|^\[.*/gm)).toEqual([
+      "[left]",
+      'children = [ "low",]',
+      "[right]",
+      'children = [ "low",]',
+      "[left.vars]",
+      "ansible_group_priority = 5",
+      "[low.hosts.a]",
+      "level = 1",
+      "[low.hosts.b]",
+    ]);
+  });
+
+  test("the tree has variables in the order of their names, and the priority", async () => {
+    expect(await shown("--graph left --vars -l a -e z=1 -e b=1")).toBe(
+      [
+        "@left:",
+        "  |--@low:",
+        "  |  |--a",
+        ...["b", "level", "z"].map((name) => `  |  |  |--{${name} = 1}`),
+        "  |--{ansible_group_priority = 5}\n",
+      ].join("\n"),
+    );
+  });
+
+  test("--host takes a pattern that means one host", async () => {
+    expect(JSON.parse(await shown("--host low[0]"))).toEqual({ level: 1 });
+  });
+
+  test.each([
+    ["--host low", { state: '"low" names several hosts' }],
+    ["--host a:&b", { state: expect.stringContaining("no host") }],
+    ["--graph lwo", { fix: 'write "low" instead of "lwo"' }],
+    ["--graph nowhere", { fix: undefined }],
+    ["--list low", { state: '"low" is one argument too many' }],
+    ["--graph low left", { state: '"left" is one argument too many' }],
+    ["--list --explain level", { state: "--explain stands without --host" }],
+    ["--host a --explain levle", { why: "set are level, omit", fix: "--explain level" }],
+    ["--host b --explain level", { why: "the host has no variables", fix: undefined }],
+    ["--list --output .", { state: "the file cannot be written (EISDIR)" }],
+  ])("%s is refused: %j", async (words, error) => {
+    await expect(shown(words)).rejects.toMatchObject(error);
+  });
+
+  test.each([
+    [20, "v28, v29"],
+    [21, "v28, v29, …"],
+  ])("of %i variables that are not the one to explain twenty are named", async (count, end) => {
+    const given = Array.from({ length: count }, (_, index) => `-e v${index + 10}=1`).join(" ");
+    await expect(shown(`--host b --explain level ${given}`)).rejects.toMatchObject({
+      why: expect.stringMatching(new RegExp(`^set are v10, .*${end}$`)),
+    });
+  });
+
+  test("--explain shows no vault value, and goes by the plays that are sure to have the host", async () => {
+    const site = `- {name: own, hosts: [b, a], vars_files: [none.yml, [none.yml, secret.yml]]}
+- {hosts: [a, "{{ more }}"], vars: {level: 2}}
+- {hosts: nobody, vars: {level: 3}}`;
+    expect(await explained({ "site.yml": site, "secret.yml": `level: ${vault}` })).toEqual([
+      "level of a is a vault value",
+      expect.stringMatching(/^ {2}set by +vars_files of play "own" \(secret.yml:1:\d+\)$/),
+      expect.stringMatching(/^ {2}overrides 1, .* \(hosts:2:\d+\)$/),
+    ]);
+  });
+});

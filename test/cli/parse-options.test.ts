@@ -164,3 +164,11 @@ describe("a table of options", () => {
     expect(describeOptions(specs.slice(0, 1), 37)).toMatch(/ccccccccc\n {6}d$/);
   });
 });
+
+test("an option is known by the beginning of another of its names", () => {
+  expect(parse("--key-f", "id").value("private-key")).toBe("id");
+});
+
+test("an empty -e says nothing", () => {
+  expect(readExtraVars(["", " "], "/").size).toBe(0);
+});

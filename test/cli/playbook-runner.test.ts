@@ -7,7 +7,9 @@ import type { Prepared } from "../../src/cli/prepare-run.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { inNewFolders } from "../support/run-playbook.ts";
 
-const done: string[] = [];
+let done: string[] = [];
+let asked: Prepared["request"] | undefined;
+let events: readonly object[] = [];
 vi.mock("../../src/cluster/operations/cluster-lock.ts", () => ({
   isLockedSh: "false",
   lockCluster: ({ what }: { what: string }) => ({
@@ -17,15 +19,18 @@ vi.mock("../../src/cluster/operations/cluster-lock.ts", () => ({
   }),
 }));
 vi.mock("../../src/cli/report-run.ts", () => ({
-  runReported: async ({ prepared }: { prepared: Prepared }) => {
+  runReported: async ({ prepared, watch }: { prepared: Prepared; watch(event: object): void }) => {
+    asked = prepared.request;
+    for (const event of events) watch(event);
     done.push(String(await prepared.request.admission), "ran");
     return { exitCode: 2 };
   },
 }));
+vi.mock("../../src/cli/runtime-vars.ts", () => ({ runtimeVars: async () => ({ scheduler_runtimes: {} }) }));
 
 let dir = "";
 inNewFolders((folder) => {
-  dir = folder;
+  [dir, done, events] = [folder, [], []];
 });
 
 test("a rehearsal's run waits for the cluster's lock, and gives it back", async () => {
@@ -38,4 +43,28 @@ test("a rehearsal's run waits for the cluster's lock, and gives it back", async 
     changes: [],
   });
   expect(done).toEqual(["locked: rehearse", "ran", "released"]);
+});
+
+test("it has its limit, its variables and the daemons' archives, and tells which task changed which host", async () => {
+  const playbook = join(dir, "site.yml");
+  writeFileSync(playbook, "- {hosts: all, roles: [scheduler-runtime]}\n");
+  events = [
+    { type: "task-start", id: 1, task: "a file", role: "base" },
+    { type: "task-host", id: 1, host: "a", status: "ok" },
+    { type: "task-item", id: 1, host: "b", status: "changed" },
+    { type: "task-host", id: 1, host: "b", status: "changed" },
+  ];
+  const run = playbookRunner([], capturedIo({ cwd: dir, env: { HOME: dir } }));
+  const { changes } = await run({
+    inventories: ["a,b,"],
+    playbooks: [playbook],
+    limit: ["b"],
+    extraVars: { x: 1 },
+  });
+  expect(changes).toEqual([{ host: "b", task: "a file", role: "base" }]);
+  expect([asked?.limit, asked?.extraVars.has("x"), asked?.extraMagic]).toEqual([
+    ["b"],
+    true,
+    { scheduler_runtimes: {} },
+  ]);
 });

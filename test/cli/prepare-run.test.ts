@@ -140,3 +140,31 @@ describe("a run", () => {
     expect((await run(`hosts.ini a.yml${words}`, { colour })).out.includes("\u001b[")).toBe(has);
   });
 });
+
+test("a password file of the environment opens vaults where no other is named", async () => {
+  writeFileSync(join(dir, "pass"), "sesame");
+  const io = ioWith({ env: { ANSIBLE_VAULT_PASSWORD_FILE: "pass" } });
+  const { vaults } = await prepareRun({ options: optionsOf("-i hosts.ini"), io, playbooks: () => [] });
+  expect(vaults.passwords).toMatchObject([{ id: "default" }]);
+});
+
+test.each([
+  ["-i missing.ini", []],
+  ["-i a,", ["a,"]],
+  ["-i hosts.ini -i missing.ini", "refused"],
+])(
+  "a playbook for localhost with %s does without only what is missing altogether",
+  async (words, sources) => {
+    const prepared = prepareRun({
+      options: optionsOf(words),
+      io: ioWith(),
+      playbooks: (load) => [load(join(dir, "here.yml"))],
+    });
+    expect(
+      await prepared.then(
+        (made) => made.sources,
+        () => "refused",
+      ),
+    ).toEqual(sources);
+  },
+);

@@ -1,9 +1,20 @@
 /** What the command line makes of its process. Questions on a real terminal are in terminal.integration.test.ts. */
 import { EventEmitter } from "node:events";
-import { afterEach, expect, test, vi } from "vitest";
+import { closeSync, fstatSync, openSync } from "node:fs";
+import { PassThrough } from "node:stream";
+import { ReadStream } from "node:tty";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { lostOutput, processIo } from "../../src/cli/process-io.ts";
 
-afterEach(() => vi.unstubAllGlobals());
+vi.mock("node:fs", async (real) => ({
+  ...(await real<object>()),
+  closeSync: vi.fn(),
+  fstatSync: vi.fn(),
+  openSync: vi.fn(),
+}));
+vi.mock("node:tty", () => ({ ReadStream: vi.fn() }));
+
+afterEach(() => vi.unstubAllGlobals().restoreAllMocks().resetAllMocks());
 
 function inProcess(env: object, terminal: object = {}) {
   const stream = (more: object) => Object.assign(new EventEmitter(), { write: vi.fn() }, more);
@@ -72,4 +83,83 @@ test("a reader that left early loses nothing; a full disk does, and the first lo
   fail("ENOSPC", "no space left on device");
   fail("EIO", "i/o error");
   expect(lostOutput()).toBe("no space left on device");
+});
+
+test("a terminal that does not know its height has none", () => {
+  expect([0, 40].map((rows) => inProcess({}, { rows }).io.rows)).toEqual([undefined, 40]);
+});
+
+test.each([
+  [true, "SIGPIPE", true],
+  [true, "SIGTERM", false],
+  [false, "SIGPIPE", false],
+])(
+  "behind a pipe (%s) a tail that ends by %s says that the reader has gone: %s",
+  (isPipe, signal, hasGone) => {
+    const { io, own, within } = inProcess({});
+    const tail = Object.assign(new EventEmitter(), { unref: vi.fn() });
+    Object.assign(own, { getBuiltinModule: () => ({ spawn: () => tail }) });
+    vi.mocked(fstatSync).mockReturnValue({ isFIFO: () => isPipe } as never);
+    within(() => io.endWithReader?.());
+    tail.emit("exit", null, signal);
+    expect([io.signal.aborted, tail.unref.mock.calls.length]).toEqual([hasGone, Number(isPipe)]);
+    own.stdout.emit("error", Object.assign(new Error("broken pipe"), { code: "EPIPE" }));
+    expect(io.signal.aborted).toBe(true);
+  },
+);
+
+describe("a question", () => {
+  /** Somebody types `keys` as soon as the question stands there. */
+  function sitting(keys: string, at: "stdin" | "/dev/tty" | "nowhere" = "stdin") {
+    const { io } = inProcess({});
+    const setRawMode = vi.fn();
+    const keyboard = Object.assign(new PassThrough(), { isTTY: true, setRawMode });
+    const screen: string[] = [];
+    vi.spyOn(process, "stdin", "get").mockReturnValue((at === "stdin" ? keyboard : {}) as never);
+    vi.mocked(openSync).mockImplementation(() => (at === "/dev/tty" ? 99 : expect.fail("no such device")));
+    vi.mocked(ReadStream).mockImplementation(function opened() {
+      return keyboard;
+    } as never);
+    vi.spyOn(process.stderr, "write").mockImplementation((text) => {
+      if (text === "Who? ") setImmediate(() => keyboard.write(keys));
+      return screen.push(String(text)) > 0;
+    });
+    const emit = vi.spyOn(process, "emit").mockReturnValue(true as never);
+    return { io, keyboard, emit, shown: () => screen.join(""), rawModes: () => setRawMode.mock.calls.flat() };
+  }
+
+  test.each([
+    [{}, "Who? ann\r\n"],
+    [{ hidden: true }, "Who? \n"],
+  ])("with %j shows %j, and leaves the terminal as it was", async (options, screen) => {
+    const { io, shown, rawModes } = sitting("ann\r");
+    expect([io.canAsk, await io.prompt("Who? ", options), shown(), rawModes()]).toEqual([
+      true,
+      "ann",
+      screen,
+      [true, false],
+    ]);
+  });
+
+  test("behind a pipe is put on the terminal, which is closed again", async () => {
+    const { io, keyboard } = sitting("ann\r", "/dev/tty");
+    expect([io.canAsk, vi.mocked(closeSync).mock.calls]).toEqual([true, [[99]]]);
+    expect([await io.prompt("Who? "), keyboard.destroyed]).toEqual(["ann", true]);
+  });
+
+  test.each(["\u0003", "\u0004"])("that is answered with %j interrupts the command", async (keys) => {
+    const { io, emit, shown } = sitting(keys);
+    await expect(io.prompt("Who? ")).rejects.toThrow("closed at a prompt");
+    expect(emit).toHaveBeenCalledWith("SIGINT", "SIGINT");
+    expect(shown()).toBe("Who? \n");
+  });
+
+  test("where nobody sits says what to type instead", async () => {
+    const { io } = sitting("", "nowhere");
+    expect(io.canAsk).toBe(false);
+    await expect(io.prompt("Who? ", { otherwise: "--user" })).rejects.toMatchObject({
+      code: "no-terminal",
+      fix: "--user",
+    });
+  });
 });

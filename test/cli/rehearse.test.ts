@@ -1,5 +1,5 @@
 /** What a rehearsal does in which order, and that it fails where something does not hold. Hosts and runs are stand-ins. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeEach, expect, test, vi } from "vitest";
@@ -8,6 +8,7 @@ import type { PlaybookResult, PlaybookRun } from "../../src/cluster/operations/r
 import type { Fault } from "../../src/cluster/rehearsal/fault.ts";
 import { findRehearsals } from "../../src/cluster/rehearsal/taken-names.ts";
 import type { Watched } from "../../src/cluster/rehearsal/watch-apps.ts";
+import { because, whyNotRoot } from "../support/because.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
 
@@ -23,6 +24,9 @@ const fresh = () => ({
   restartCode: 0,
   postStatus: 201,
   requests: 0,
+  access: "usable",
+  passed: [] as string[],
+  playbooks: [] as string[],
 });
 let world = fresh();
 beforeEach(() => {
@@ -31,7 +35,7 @@ beforeEach(() => {
 const note = async (what: string): Promise<void> => void world.done.push(what);
 
 vi.mock("../../src/cluster/rehearsal/docker-engine.ts", () => ({
-  engineAccess: async () => "usable",
+  engineAccess: async () => world.access,
   ensureDockerEngine: () => note("engine"),
 }));
 vi.mock("../../src/cluster/rehearsal/images.ts", () => ({
@@ -83,8 +87,10 @@ vi.mock("../../src/cluster/rehearsal/watch-apps.ts", () => ({
 }));
 vi.mock("../../src/cli/playbook-runner.ts", () => ({
   playbookRunner:
-    () =>
+    (passed: string[]) =>
     async ({ playbooks, inventories }: PlaybookRun) => {
+      world.passed = passed;
+      world.playbooks.push(...playbooks);
       await note(`run ${[...playbooks, ...inventories].map((file) => basename(file)).join(" ")}`);
       return { exitCode: 0, changes: [], ...world.results[++world.runs] };
     },
@@ -93,6 +99,12 @@ vi.mock("../../src/cli/cluster.ts", () => ({
   clusterCommand: async (argv: string[]) => {
     await note(argv.slice(0, 2).join(" "));
     return world.restartCode;
+  },
+}));
+vi.mock("../../src/cli/through-sudo.ts", () => ({
+  throughSudo: async (argv: string[]) => {
+    await note(`sudo ${argv[0]}`);
+    return 0;
   },
 }));
 vi.mock("../../src/cli/open.ts", () => ({
@@ -204,7 +216,8 @@ test("--prepare starts no host", async () => {
 test.each([
   ["--check https://shop/", "an address that HAProxy serves"],
   ["--fault kill:s1 --fault disk-full:s1", "has small disks"],
-  ["more.ini", "stands after the inventory"],
+  ["more.ini", '"more.ini" stands after the inventory'],
+  ["--name Mine", "it is made of a-z, 0-9 and -"],
 ])("%s is refused before anything is started", async (words, said) => {
   expect([(await rehearse(...words.split(" "))).errors, world.done]).toEqual([
     expect.stringContaining(said),
@@ -222,4 +235,65 @@ test.each([
   const { code, out, errors } = await rehearse("--remove");
   expect([code, world.done, out + errors]).toEqual([exitCode, done, expect.stringContaining(said)]);
   expect(out.match(/(?<=--remove --name )\w+/g)).toEqual(exitCode === 0 ? ["u"] : null);
+});
+
+test.each([
+  [0, "denied", "engine"],
+  [1000, "usable", "engine"],
+  [1000, "denied", "sudo rehearse"],
+])(
+  "the user %i, to whom the engine is %s, begins with %j; the report's folder is his own",
+  async (uid, access, first) => {
+    using _uid = vi.spyOn(process as { getuid(): number }, "getuid").mockReturnValue(uid);
+    world.access = access;
+    const folder = join(mkdtempSync(join(dir, "ci-")), "out");
+    await rehearse("--prepare", "--junit", join(folder, "r.xml"));
+    expect([world.done[0], existsSync(folder)]).toEqual([first, true]);
+  },
+);
+
+test.each([
+  [[], []],
+  [
+    ["-vv", "--plain"],
+    ["-v", "-v", "--plain"],
+  ],
+])("with %j its runs get %j", async (words, passed) => {
+  await rehearse(...words);
+  expect(world.passed).toEqual(passed);
+});
+
+test("each line says how long it has taken so far", async () => {
+  using _clock = vi.spyOn(performance, "now").mockImplementation(() => (world.runs === 0 ? 1_000 : 13_340));
+  expect((await rehearse()).out).toMatch(/\n\[ {2}12\.3 s\] the rehearsal held\n$/);
+});
+
+test.skipIf(because(whyNotRoot))(
+  "what another user left in a folder that is open to all starts nothing",
+  async () => {
+    const cwd = mkdtempSync(join(dir, "open-"));
+    chmodSync(cwd, 0o1777);
+    writeFileSync(join(cwd, "site.yml"), "");
+    chownSync(join(cwd, "site.yml"), 4321, 4321);
+    const io = capturedIo({ cwd, packageRoot, env: { HOME: dir } });
+    await runCommandLine(["rehearse", "--name", "t"], io);
+    expect([io.errors(), world.done]).toEqual([expect.stringContaining("belongs to the user 4321"), []]);
+  },
+);
+
+test("an inventory is rehearsed with its own site.yml, and the usual one with the package's", async () => {
+  const cwd = mkdtempSync(join(dir, "own-"));
+  writeFileSync(join(cwd, "hosts.ini"), "[mesos_masters]\nm1\n[mesos_slaves]\ns1\n");
+  writeFileSync(join(cwd, "site.yml"), "");
+  for (const [words, folder] of [
+    [["hosts.ini"], cwd],
+    [[], packageRoot],
+  ] as const) {
+    world = fresh();
+    await runCommandLine(
+      ["rehearse", "--name", "t", ...words],
+      capturedIo({ cwd, packageRoot, env: { HOME: dir } }),
+    );
+    expect(world.playbooks[0]).toBe(join(folder, "site.yml"));
+  }
 });

@@ -1,19 +1,39 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test, vi } from "vitest";
+import { afterAll, beforeEach, describe, expect, test, vi } from "vitest";
+import { ownState } from "../../src/base/own-state.ts";
+import { resolveFailed } from "../../src/cli/failed-hosts.ts";
+import type { CliIo } from "../../src/cli/io.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
+import { parseOptions } from "../../src/cli/parse-options.ts";
+import { prepareRun } from "../../src/cli/prepare-run.ts";
+import { runReported } from "../../src/cli/report-run.ts";
+import type { EngineEvent } from "../../src/provisioning/engine/api/events.ts";
+import type { RunRequest, RunSummary } from "../../src/provisioning/engine/api/run-request.ts";
+import { runPlaybooks } from "../../src/provisioning/engine/run-playbooks.ts";
+import { createReporter } from "../../src/provisioning/reporting/create-reporter.ts";
 import type { ReporterOptions } from "../../src/provisioning/reporting/reporter.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
 
 /** As on a terminal, what it was told is not on the screen before it is closed. */
 vi.mock("../../src/provisioning/reporting/create-reporter.ts", () => ({
-  createReporter: async ({ kind, write }: ReporterOptions) => ({
-    report: () => undefined,
+  createReporter: vi.fn(async ({ kind, write }: ReporterOptions) => ({
+    report: (event: EngineEvent) => void reported.push(event),
+    hold: async () => {
+      write("held ");
+      return () => write("released ");
+    },
     close: async () => write(kind),
-  }),
+  })),
 }));
+vi.mock("../../src/provisioning/engine/run-playbooks.ts", { spy: true });
+
+let reported: EngineEvent[] = [];
+beforeEach(() => {
+  reported = [];
+});
 
 const dir = mkdtempSync(join(tmpdir(), "provision-report-"));
 writeFileSync(join(dir, "site.yml"), "- {hosts: a, gather_facts: false, tasks: []}\n");
@@ -30,4 +50,138 @@ test.each([
   const io = capturedIo({ cwd: dir, packageRoot, isTTY, env: { HOME: dir, TERM } });
   await runCommandLine(["run", "site.yml", "-i", "a,b,", "-c", "local", ...words], io);
   expect(io.output(), io.errors()).toBe(kind);
+});
+
+/** The engine is played by `course`. */
+async function played(
+  words: string,
+  course: (request: RunRequest, emit: (event: object) => void) => unknown = () => undefined,
+  more: Partial<CliIo> = {},
+) {
+  vi.mocked(runPlaybooks).mockImplementationOnce(async (request, emit) => {
+    const ended = await course(request, (event) => emit(event as EngineEvent));
+    return { exitCode: 0, recap: [], failedHosts: [], ...(ended as object) } as RunSummary;
+  });
+  const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir }, ...more });
+  const code = await runCommandLine([...words.split(" "), "-i", "a,b,"], io);
+  return { code, out: io.output(), errors: io.errors() };
+}
+const lastRequest = () => vi.mocked(runPlaybooks).mock.lastCall?.[0];
+const lastReporter = () => vi.mocked(createReporter).mock.lastCall?.[0];
+
+test.each([
+  ["site.yml", "terminal", true],
+  ["site.yml --step", "plain", true],
+  ["site.yml --no-color", "terminal", false],
+  ["task a -m ping", "outputs", true],
+  ["task a -m ping --json", "json", true],
+])("%s on a terminal is shown as %s, with colour: %s", async (words, kind, colour) => {
+  await played(words, undefined, { isTTY: true, colour: true });
+  expect(lastReporter()).toMatchObject({ kind, colour });
+});
+
+test.each([
+  ["plan site.yml", { check: true, diff: true }],
+  ["task a -m ping --task-timeout 1", { playbooks: [{ plays: [{ tasks: [{ timeout: { value: "1" } }] }] }] }],
+])("%s asks for %j", async (words, wanted) => {
+  await played(words);
+  expect(lastRequest()).toMatchObject(wanted);
+});
+
+test("passwords are masked from the start, and secrets from when they are known", async () => {
+  const shown: unknown[] = [];
+  const show = () =>
+    shown.push(["login-word", "task-word"].filter((word) => lastReporter()?.mask?.(word) === word));
+  const course = ({ secrets }: RunRequest) => {
+    show();
+    (secrets as Set<string>).add("task-word");
+    show();
+  };
+  await played("site.yml -k", course, { prompt: async () => "login-word" });
+  expect(shown).toEqual([["task-word"], []]);
+});
+
+test("the screen waits while a question stands on it", async () => {
+  const course = async ({ prompt }: RunRequest) => void (await prompt?.("?", false));
+  expect((await played("site.yml", course, { canAsk: true, prompt: async () => "" })).out).toBe(
+    "held released plain",
+  );
+});
+
+test.each([false, true])(
+  "a connection that fails is news, unless we gave it up ourselves (%s)",
+  async (isOurs) => {
+    const events = [
+      { type: "connect", state: "connected" },
+      { type: "other", state: "failed" },
+      { type: "connect", state: "failed" },
+    ];
+    await played(
+      "site.yml",
+      (_, emit) => events.forEach(emit),
+      isOurs ? { signal: AbortSignal.abort() } : {},
+    );
+    expect(reported).toEqual(isOurs ? events.slice(0, 2) : events);
+  },
+);
+
+test.each([
+  ["site.yml -l b", [], 0, true],
+  ["site.yml -l b", ["b"], 0, false],
+  ["site.yml -l b", [], 2, false],
+  ["site.yml", [], 0, false],
+])(
+  "%s, whose play has %j and which ends with %i, is told that the limit left nothing: %s",
+  async (...row) => {
+    const [words, hosts, exitCode, isTold] = row;
+    const { errors } = await played(words, (_, emit) => {
+      emit({ type: "run-start", hosts: ["a"] });
+      emit({ type: "play-start", hosts });
+      return { exitCode };
+    });
+    expect(errors).toEqual(isTold ? expect.stringMatching(/^--limit b: no play is for any/) : "");
+  },
+);
+
+describe("hosts that failed", () => {
+  const failing =
+    (...failedHosts: string[]) =>
+    () => ({ failedHosts, recap: [{ host: "a" }, { host: "b" }] });
+  const withHome = (): Partial<CliIo> => ({ env: { HOME: mkdtempSync(join(dir, "home-")) } });
+
+  test("are those of --limit @failed, and leave no file when they have recovered", async () => {
+    const more = withHome();
+    expect((await played("site.yml", failing(), more)).errors).toBe("");
+    await played("site.yml", failing("b"), more);
+    await played("site.yml -l @failed", failing(), more);
+    expect(lastRequest()?.limit).toEqual(["b"]);
+    expect(readdirSync(join(ownState(more.env ?? {}), "failed"))).toEqual([]);
+  });
+
+  test("and cannot be read are not said to be none", () => {
+    const io = capturedIo({ cwd: dir, env: { XDG_STATE_HOME: join(dir, "site.yml") } });
+    expect(() => resolveFailed(io, ["site.yml"], ["a,"])).toThrow("ENOTDIR");
+  });
+
+  test("and cannot be noted fail no run", async () => {
+    expect(
+      await played("site.yml", failing("b"), { env: { HOME: dir, XDG_STATE_HOME: join(dir, "site.yml") } }),
+    ).toMatchObject({
+      code: 0,
+      errors: expect.stringMatching(/^--limit @failed will not know this run: .*not a directory/),
+    });
+  });
+});
+
+test("who watches a run sees each of its events", async () => {
+  const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir } });
+  const [options, watch] = [parseOptions([], []), vi.fn()];
+  const prepared = await prepareRun({
+    options,
+    io,
+    inventory: "a,",
+    playbooks: (load) => [load(join(dir, "site.yml"))],
+  });
+  await runReported({ prepared, options, io, watch });
+  expect([watch.mock.calls.flat(), reported[0]?.type]).toEqual([reported, "run-start"]);
 });

@@ -1,7 +1,9 @@
 /** Commands that are typed in a folder like /tmp, where another user was first. */
 import { execFileSync } from "node:child_process";
+import { chmodSync, chownSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { refusePlanted } from "../../src/cli/refuse-planted.ts";
 import { because, whyNoAnsible, whyNotRoot } from "../support/because.ts";
 import { packageRoot } from "../support/provision.ts";
 import { runHere } from "../support/run-here.ts";
@@ -30,6 +32,26 @@ describe.skipIf(because(whyNotRoot))("in a folder that is open to all", () => {
     sh(`touch ${name}; chown 4321 ${name}`);
     const errors = expect.stringContaining(`${name} belongs to the user 4321`);
     expect(await run(words, join(dir, cwd))).toMatchObject({ code: 1, errors });
+  });
+
+  test.each([
+    ["another user's", 0o1777, 4321, true],
+    ["another user's, where only a group may write,", 0o775, 4321, false],
+    ["our own", 0o1777, 0, false],
+    ["the owner's", 0o1777, 4322, false],
+  ])("%s site.yml here, or beside an inventory (mode %i, user %i) is refused: %s", (...row) => {
+    const [, mode, uid, isRefused] = row;
+    writeFileSync(join(dir, "site.yml"), "");
+    chownSync(join(dir, "site.yml"), uid, uid);
+    chownSync(dir, 4322, 4322);
+    chmodSync(dir, mode);
+    for (const look of [
+      () => refusePlanted(dir),
+      () => refusePlanted(join(dir, "mine"), ["none/hosts", "../hosts"]),
+    ]) {
+      if (isRefused) expect(look).toThrow("belongs to the user 4321");
+      else expect(look).not.toThrow();
+    }
   });
 
   test("what belongs to the folder's owner counts, as on a mount without modes", async () => {

@@ -1,9 +1,13 @@
 /** `provision open` and `provision standalone`, with tunnels and daemons played: what is opened, said, and closed again. */
+
+import { EventEmitter } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test, vi } from "vitest";
-import { openCommand } from "../../src/cli/open.ts";
+import type { CliIo } from "../../src/cli/io.ts";
+import { openCluster, openCommand, openMarathon } from "../../src/cli/open.ts";
+import { parseOptions } from "../../src/cli/parse-options.ts";
 import { standaloneCommand } from "../../src/cli/standalone.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
@@ -27,10 +31,18 @@ vi.mock("../../src/cluster/operations/leader-tunnel.ts", () => ({
   LeaderTunnel: class {
     open: () => Promise<number>;
     close: () => void;
-    constructor({ service, port }: { service: { port: number }; port: number }) {
-      this.open = async () => listen(port);
+    credentials: string;
+    constructor({ service, port, names }: { service: { port: number }; port: number; names: string[] }) {
+      this.credentials = `for ${[service.port, ...names]}`;
+      this.open = async () => listen(port === 0 && service.port === 81 ? 10 : port);
       this.close = () => done.push(`${port} to ${service.port}`);
     }
+  },
+}));
+vi.mock("../../src/cli/user.ts", () => ({
+  showAdminPassword: async (_: unknown, io: CliIo) => {
+    io.stdout("the password");
+    return 0;
   },
 }));
 vi.mock("../../src/scheduler/mesos/master/run-master.ts", () => ({ runMaster: daemon("master") }));
@@ -58,6 +70,50 @@ describe("open", () => {
       "marathon   http://127.0.0.1:8080/ui/\nmesos      http://127.0.0.1:9/\nCtrl-C closes.\n",
     );
     expect(done).toEqual(["8080 to 81", "0 to 5050"]);
+  });
+
+  test("stays open until Ctrl-C", async () => {
+    const [ctrlC, opened] = [new AbortController(), Promise.withResolvers<string>()];
+    const io = capturedIo({
+      cwd: dir,
+      packageRoot,
+      env: { HOME: dir },
+      signal: ctrlC.signal,
+      stdout: opened.resolve,
+    });
+    const running = openCommand(["marathon", "-i", "c.ini", "--port", "1"], io);
+    await opened.promise;
+    await new Promise(setImmediate);
+    expect(done).toEqual([]);
+    ctrlC.abort();
+    expect([await running, done]).toEqual([0, ["1 to 81"]]);
+  });
+
+  test("with --password opens nothing", async () => {
+    expect([(await ran(openCommand, "-i c.ini --password")).output(), done]).toEqual(["the password", []]);
+  });
+
+  test("for a command of ours takes free ports, and knows how to get in to Marathon", async () => {
+    const cluster = await openCluster(["c.ini"], capturedIo({ cwd: dir, packageRoot, env: { HOME: dir } }));
+    await cluster.close();
+    expect([cluster.marathon, cluster.mesos, cluster.credentials?.(), done]).toEqual([
+      "http://127.0.0.1:10",
+      "http://127.0.0.1:9",
+      "for 81",
+      ["0 to 81", "0 to 5050"],
+    ]);
+  });
+
+  test.each([
+    ["mesos.example.com", "for 8080,mesos.example.com"],
+    ["{{ansible_fqdn}}", "for 8080"],
+  ])("Marathon alone is opened with the further name %s, unless that takes facts", async (name, through) => {
+    writeFileSync(join(dir, "inventory.ini"), `[mesos_masters]\nm1 mesos_allowed_hosts=${name}\n`);
+    const tunnel = await openMarathon(
+      parseOptions([], []),
+      capturedIo({ cwd: dir, packageRoot, env: { HOME: dir } }),
+    );
+    expect([tunnel.url, tunnel.credentials()]).toEqual(["http://127.0.0.1:9", through]);
   });
 
   test("takes no other port than the one that is named, and leaves nothing half open", async () => {
@@ -97,6 +153,29 @@ describe("standalone", () => {
     expect([done, io.output().match(/tasks run on/g)?.length]).toEqual([["marathon", "agent", "master"], 2]);
     expect(io.errors()).toMatch(/^master: up\nagent: up\nmarathon: up\n/);
   });
+
+  test.each(["Ctrl-C", "SIGHUP"])(
+    "runs until %s, whatever other signals come, and leaves no listener",
+    async (end) => {
+      const [signals, ctrlC] = [new EventEmitter(), new AbortController()];
+      vi.mocked(process.on).mockImplementation(signals.on.bind(signals) as never);
+      using _off = vi.spyOn(process, "off").mockImplementation(signals.off.bind(signals) as never);
+      const greeted = Promise.withResolvers<string>();
+      const io = capturedIo({ env: { HOME: dir }, signal: ctrlC.signal, stdout: greeted.resolve });
+      const running = standaloneCommand([], io);
+      expect(await greeted.promise).toContain(`${dir}/.local/state/provision/standalone\n`);
+      expect(["SIGUSR1", "SIGUSR2"].map((name) => signals.emit(name))).toEqual([true, true]);
+      await new Promise(setImmediate);
+      expect(done).toEqual([]);
+      if (end === "SIGHUP") signals.emit(end);
+      else ctrlC.abort();
+      expect([
+        await running,
+        done.length,
+        ["SIGHUP", "SIGUSR1", "SIGUSR2"].some((name) => signals.emit(name)),
+      ]).toEqual([0, 4, false]);
+    },
+  );
 
   test("that cannot start stops what it has started, and says why", async () => {
     taken.add(8080);

@@ -1,8 +1,18 @@
 /** `provision vault` by itself; vault.integration.test.ts holds it against ansible-vault. */
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, beforeEach, describe, expect, test } from "vitest";
+import { basename, dirname, join } from "node:path";
+import { afterAll, beforeEach, describe, expect, test, vi } from "vitest";
 import type { CliIo } from "../../src/cli/io.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
 import { capturedIo } from "../support/captured-io.ts";
@@ -190,4 +200,103 @@ describe("a mistake is told, with what to type", () => {
     await vault("encrypt clear.yml --vault-id a@pass --vault-id b@other --encrypt-vault-id b");
     expect(read("clear.yml")).toContain(";b\n");
   });
+});
+
+describe("how often a password is asked for", () => {
+  const env = { HOME: folder, EDITOR: "true" };
+
+  test.each([
+    ["encrypt clear.yml", 2, "Encryption successful\n"],
+    ["encrypt clear.yml --output -", 2, ""],
+    ["create out", 2, ""],
+    ["encrypt-string x", 2, ""],
+    ["decrypt sealed", 1, "Decryption successful\n"],
+    ["decrypt sealed --output -", 1, ""],
+    ["edit sealed", 1, ""],
+    ["rekey sealed", 3, "Rekey successful\n"],
+  ])("vault %s: %i times", async (words, times, said) => {
+    await vault(`encrypt clear.yml --output sealed ${first}`);
+    const prompt = vi.fn(async () => "first");
+    expect(await vault(words, { env, prompt })).toMatchObject({ code: 0, said });
+    expect(prompt).toHaveBeenCalledTimes(times);
+  });
+});
+
+test("success is told where any input goes into a file", async () => {
+  const piping = (bytes: Uint8Array) => ({ readStdin: async () => bytes });
+  const sealed = await vault(`encrypt - clear.yml ${first}`, piping(Buffer.from("piped")));
+  expect(sealed.said).toBe("Encryption successful\n");
+  expect(await vault(`decrypt - clear.yml ${first}`, piping(Buffer.from(sealed.out)))).toEqual({
+    code: 0,
+    out: "piped",
+    said: "Decryption successful\n",
+  });
+});
+
+test.each([
+  ["one -", 2],
+  ["one --stdin-name key", 2],
+  ["", 1],
+])("encrypt-string %s reads standard input too", async (words, values) => {
+  expect((await vault(`encrypt-string ${words} ${first}`)).out.match(/!vault/g)).toHaveLength(values);
+});
+
+describe("an editor", () => {
+  const editing = (words: string, EDITOR: string, more = {}) =>
+    vault(words, { env: { HOME: folder, EDITOR, ...more } });
+  const tellsPlace = `sh -c 'printf %s "$0" >>"$0"'`;
+
+  test("works in memory, on a file of the same name that is gone afterwards", async () => {
+    const memory = mkdtempSync(join(folder, "run-"));
+    await editing(`create out ${first}`, tellsPlace, { XDG_RUNTIME_DIR: memory });
+    const place = (await vault(`view out ${first}`)).out;
+    expect([dirname(dirname(place)), basename(place), readdirSync(memory)]).toEqual([memory, "out", []]);
+  });
+
+  test("works elsewhere where the folder of the session is gone", async () => {
+    expect(
+      (await editing(`create out ${first}`, "true", { XDG_RUNTIME_DIR: join(folder, "gone") })).code,
+    ).toBe(0);
+  });
+
+  test.each([
+    ["", "b"],
+    ["--encrypt-vault-id a", "a"],
+  ])("with %j leaves what it changed under the id %s", async (words, id) => {
+    await vault("encrypt clear.yml --vault-id b@other");
+    await editing(`edit clear.yml --vault-id a@pass --vault-id b@other ${words}`, `sh -c 'echo new >"$0"'`);
+    expect(read("clear.yml")).toContain(`;${id}\n`);
+    expect((await vault("view clear.yml --vault-id a@pass --vault-id b@other")).out).toBe("new\n");
+  });
+
+  test.each([
+    ["vi '", "its quotes do not end"],
+    ["/nowhere/vi", "it cannot be started"],
+    ["false", "it ended with 1"],
+  ])("%s makes no file: %s", async (editor, said) => {
+    const ended = await editing(`create out ${first}`, editor);
+    expect([ended.said, existsSync(join(folder, "out"))]).toEqual([expect.stringContaining(said), false]);
+  });
+});
+
+test("a file keeps its mode and its owner", async () => {
+  write("out", text);
+  chmodSync(join(folder, "out"), 0o640);
+  // Only root can give a file away.
+  if (process.getuid?.() === 0) chownSync(join(folder, "out"), 4321, 4322);
+  const { mode, uid, gid } = statSync(join(folder, "out"));
+  expect((await vault(`encrypt out ${first}`)).code).toBe(0);
+  expect(statSync(join(folder, "out"))).toMatchObject({ mode, uid, gid });
+});
+
+test.each([
+  ["view claer.yml", /why: looked for .*claer.yml\n +fix: write "clear.yml" instead of "claer.yml"\n$/],
+  ["view .", /it is a folder/],
+  ["view pass/x", /it cannot be read \(ENOTDIR\)\n(?!.*(why|fix):)/],
+  ["encrypt clear.yml --output none/out", /error\[missing-file\].*it cannot be written \(ENOENT\)/s],
+  ["encrypt clear.yml --output .", /is no plain file/],
+  ["encrypt clear.yml --vault-id a@other", /fix: --encrypt-vault-id a\n/],
+  ["create clear.yml", /it exists already/],
+])("vault %s says what is in the way", async (words, told) => {
+  expect(await vault(`${words} ${first}`)).toMatchObject({ code: 1, said: expect.stringMatching(told) });
 });

@@ -3,6 +3,8 @@ import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { makeFolder } from "../../src/base/make-folder.ts";
+import { warnOn } from "../../src/cli/io.ts";
+import { capturedIo } from "../support/captured-io.ts";
 import { runHere } from "../support/run-here.ts";
 import { inNewFolders } from "../support/run-playbook.ts";
 
@@ -48,4 +50,11 @@ test.each<[string, Files, Files]>([
 ])("%s", async (warning, without, deserving) => {
   expect(await told(without)).not.toContain(warning);
   expect(await told(deserving)).toContain(warning);
+});
+
+test("a warning is told once", () => {
+  const io = capturedIo();
+  const warn = warnOn(io);
+  for (const text of ["one", "two", "one"]) warn(text, undefined);
+  expect(io.errors()).toBe("warning: one\nwarning: two\n");
 });
