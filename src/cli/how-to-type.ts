@@ -10,7 +10,7 @@ const leftOut: ReadonlySet<string> = new Set(["limit", "timeout"]);
 /** With the inventories and the way to the hosts that this command was given. */
 export function howToType(options: ParsedOptions): HowToType {
   const given = [...inventoryOptions, ...variableOptions, ...connectionOptions]
-    .filter(({ long, hidden }) => options.has(long) && !leftOut.has(long) && hidden !== true)
+    .filter(({ long }) => options.has(long) && !leftOut.has(long))
     .flatMap(({ long, short, takes }) => {
       const name = short === undefined ? `--${long}` : `-${short}`;
       return takes === undefined ? [name] : options.all(long).flatMap((value) => [name, shellQuote(value)]);

@@ -11,3 +11,8 @@ test("commands that doctor prints have its inventories and its way to the hosts,
   expect(type("run", "-l m2")).toBe("provision run -i 'my hosts.ini' -i more.ini -u ann -K -l m2");
   expect(type("doctor")).toBe("provision doctor -i 'my hosts.ini' -i more.ini -u ann -K");
 });
+
+test("they have the options of ssh too, by whichever name those were given", () => {
+  const type = howToType(parseOptions(specs, ["--ssh-extra-args", "-J gate"]));
+  expect(type("doctor")).toBe("provision doctor --ssh-extra-args '-J gate'");
+});
