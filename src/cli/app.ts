@@ -150,7 +150,7 @@ function withoutVerb(argv: readonly string[], word: string | undefined, io: CliI
     return exitCodes.fine;
   }
   const names = Object.keys(verbs);
-  const near = word === undefined ? undefined : (otherVerbs[word] ?? nearest(word, names));
+  const near = word === undefined ? undefined : (ownEntry(otherVerbs, word) ?? nearest(word, names));
   throw badUsage(
     word === undefined ? "nothing is said to do with apps" : `"${word}" is nothing to do with apps`,
     `it is one of ${names.join(", ")}`,

@@ -3,6 +3,7 @@ import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { foldLines } from "../base/fold-lines.ts";
 import { nearest } from "../base/nearest.ts";
+import { ownEntry } from "../base/own-entry.ts";
 import type { CliIo, Command } from "./io.ts";
 import { processIo } from "./process-io.ts";
 
@@ -198,7 +199,7 @@ async function refuseMisspeltVerb(first: string, argv: readonly string[], io: Cl
   if (existsSync(resolve(io.cwd, first))) return;
   const near = argv.some((word) => /^-[ma]/.test(word))
     ? `task ${first}`
-    : (otherVerbs[first.replace(/^ansible-/, "")] ?? nearest(first, Object.keys(verbs)));
+    : (ownEntry(otherVerbs, first.replace(/^ansible-/, "")) ?? nearest(first, Object.keys(verbs)));
   throw new ProvisionError({
     code: "bad-usage",
     action: "read the command line",

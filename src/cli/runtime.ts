@@ -2,6 +2,7 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { exitCodes } from "../base/exit-codes.ts";
+import { ownEntry } from "../base/own-entry.ts";
 import { type Cpu, prepareRuntime } from "../cluster/runtime/prepare-runtime.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, parseOptions } from "./parse-options.ts";
@@ -10,7 +11,9 @@ import { showHelp } from "./show-help.ts";
 
 const cpuNamed = (name: string | undefined): Cpu => {
   const cpu =
-    name === undefined ? undefined : (cpuOf[name] ?? Object.values(cpuOf).find((known) => known === name));
+    name === undefined
+      ? undefined
+      : (ownEntry(cpuOf, name) ?? Object.values(cpuOf).find((known) => known === name));
   if (cpu === undefined) {
     throw badUsage(
       name === undefined ? "no CPU is named" : `"${name}" is no CPU`,

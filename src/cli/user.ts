@@ -133,8 +133,10 @@ function keptPassword({ admin }: UserFile): string | undefined {
 }
 
 async function remove(name: string, options: ParsedOptions, io: CliIo): Promise<number> {
-  return await change({ what: `user remove ${name}`, options, io }, ({ [name]: known, ...others }) => {
-    if (known === undefined) throw badUsage(`nobody is called "${name}"`, undefined, "provision user list");
+  return await change({ what: `user remove ${name}`, options, io }, (users) => {
+    if (!Object.hasOwn(users, name))
+      throw badUsage(`nobody is called "${name}"`, undefined, "provision user list");
+    const { [name]: _removed, ...others } = users;
     return others;
   });
 }

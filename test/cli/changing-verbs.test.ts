@@ -689,3 +689,11 @@ test.each([
 ])("%s takes no lock, and says %j", async (words, said) => {
   expect([(await provision(words)).errors, world.done]).toEqual([expect.stringContaining(said), []]);
 });
+
+test.each([
+  ["constructor", 'write "constructor," to mean a host'],
+  ["app constructor", "fix: provision app --help"],
+  ["user remove constructor", 'nobody is called "constructor"'],
+])("%s is a word like any other", async (words, said) => {
+  expect(await provision(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
+});

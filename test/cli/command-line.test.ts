@@ -270,6 +270,7 @@ describe("what is said", () => {
     [["open", "-i", "hosts.ini"], "fix: add [mesos_masters] to the inventory\n"],
     [["logs"], "provision logs zookeeper"],
     [["runtime"], "no CPU is named"],
+    [["runtime", "constructor"], '"constructor" is no CPU'],
     [["user"], "users are added, removed and listed"],
     [["user", "add", "a:b"], "a name has letters"],
     [["user", "add", "ann", "--rights", "root"], "there are read, deploy, admin"],
