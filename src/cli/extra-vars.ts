@@ -78,6 +78,5 @@ const missing = (file: string): ProvisionError =>
 
 function membersOf(node: SourceNode, shown: string): [string, SourceNode][] {
   if (node.kind === "map") return node.entries.map(({ key, value }) => [String(key.value), value]);
-  if (node.kind === "scalar" && node.value === null) return [];
   throw badUsage(`-e "${shown}" holds no mapping`, "-e takes name: value pairs");
 }

@@ -42,9 +42,9 @@ export const connectionOptions: readonly OptionSpec[] = [
   })),
 ];
 
-/** Ansible's, of every verb that runs tasks: without meaning here, or refused with a way out. */
+/** Ansible's, of every verb that runs tasks: seldom of use here, or refused with a way out. */
 const foreignOptions: readonly OptionSpec[] = [
-  // Nothing is kept between runs: there is nothing to flush.
+  // Of use only with fact_caching in ansible.cfg.
   { long: "flush-cache", hidden: true, help: "" },
   {
     long: "module-path",
