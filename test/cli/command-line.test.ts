@@ -448,7 +448,7 @@ describe("in a folder of its own", () => {
     ],
     [
       "-t x",
-      play([task(`${forty},u,v`)]),
+      play([task(`${forty},u1,u2`)]),
       `--tags: no task has the tag "x" (the tags are ${forty.join(", ")} and 2 more)\n`,
     ],
     ["--skip-tags x", play([one]), '--skip-tags: no task has the tag "x" (the tags are one)\n'],

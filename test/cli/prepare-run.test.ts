@@ -59,7 +59,8 @@ test.each([
   [["c"], "continue"],
   [["continue"], "continue"],
 ])("--step takes the answers %j for %s", async (answers, meant) => {
-  const prompt = async () => answers.shift() ?? expect.fail("asked once more");
+  const left = [...answers];
+  const prompt = async () => left.shift() ?? expect.fail("asked once more");
   expect(await (await requestOf("--step", { prompt })).confirmTask?.("t")).toBe(meant);
 });
 
