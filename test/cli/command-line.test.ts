@@ -403,6 +403,7 @@ describe("in a folder of its own", () => {
     ["-i empty site.yml", 'the inventory "empty" lists no host'],
     ["site.yml", "none is given"],
     ["second.yml", "none is given"],
+    ["hosts none.yml", "error[missing-file]"],
     ["hosts site.yml -e @none.yml", "-e @FILE reads a YAML or JSON file"],
     ["hosts site.yml -e vars.yml", "fix: -e @vars.yml"],
     ["hosts site.yml -e a:1", "fix: -e 'a=1'"],

@@ -51,7 +51,7 @@ test("it has its limit, its variables and the daemons' archives, and tells which
   events = [
     { type: "task-start", id: 1, task: "a file", role: "base" },
     { type: "task-host", id: 1, host: "a", status: "ok" },
-    { type: "task-item", id: 1, host: "b", status: "changed" },
+    { type: "task-item", id: 1, host: "a", status: "changed" },
     { type: "task-host", id: 1, host: "b", status: "changed" },
   ];
   const run = playbookRunner([], capturedIo({ cwd: dir, env: { HOME: dir } }));

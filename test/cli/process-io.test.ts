@@ -124,7 +124,11 @@ describe("a question", () => {
       if (text === "Who? ") setImmediate(() => keyboard.write(keys));
       return screen.push(String(text)) > 0;
     });
-    const emit = vi.spyOn(process, "emit").mockReturnValue(true as never);
+    // All else goes through: the runner talks to its worker by events of the process.
+    const others = EventEmitter.prototype.emit.bind(process);
+    const emit = vi
+      .spyOn(process as EventEmitter, "emit")
+      .mockImplementation((name, ...args) => name === "SIGINT" || others(name, ...args));
     return { io, keyboard, emit, shown: () => screen.join(""), rawModes: () => setRawMode.mock.calls.flat() };
   }
 
