@@ -70,7 +70,8 @@ const properties = [
  * R prints the names that a runlevel starts: what "enabled" means for an init script; F those with a unit file or an
  * init script, of which systemd makes one, and `own NAME` where the host has a unit file of its own, in /etc.
  * `systemctl show` stops at a name that it does not take: then US asks for each unit by itself, and UT whether that one,
- * which may be a template (`getty@.service`), is enabled.
+ * which may be a template (`getty@.service`), is enabled. UT needs no running systemd, so it also finds the units of an
+ * image that is being made.
  */
 const functions = `
 R() { m rc; for u do for f in /etc/rc[2345S].d/S[0-9][0-9]"\${u%.service}" /etc/runlevels/default/"\${u%.service}"; do
@@ -86,7 +87,8 @@ UT() { printf 'Id=%s\\n' "$1"; shown=$(systemctl is-enabled -- "$1" 2>/dev/null)
 case $shown in ''|not-found) ;; *) printf 'LoadState=loaded\\nUnitFileState=%s\\n' "$shown";; esac; }
 U() { if [ -d /run/systemd/system ]; then m systemd; US "$@"; F "$@"
 else m sysv; for u do i=/etc/init.d/"\${u%.service}"; [ -x "$i" ] || continue
-"$i" status </dev/null >/dev/null 2>&1; printf '%s %s\\n' "$?" "$u"; done; fi; R "$@"; }
+"$i" status </dev/null >/dev/null 2>&1; printf '%s %s\\n' "$?" "$u"; done
+m unbooted; for u do [ -x /etc/init.d/"\${u%.service}" ] || { UT "$u"; echo; }; done; fi; R "$@"; }
 `.trim();
 
 export function unitScript(questions: readonly UnitQuestion[]): string {
@@ -119,7 +121,11 @@ export function readUnits(
     const match = /^(\d+) (.+)$/.exec(line);
     if (match) codes.set(match[2] ?? "", Number(match[1]));
   }
-  return ({ name }) => initScript(codes.get(name), started.has(name));
+  const unbooted = blocksOf(decodeHostText(sections.get("unbooted") ?? Buffer.alloc(0)));
+  return ({ name }) => {
+    const unit = unbooted.find(({ Id, LoadState }) => Id === name && LoadState !== undefined);
+    return unit ? systemdUnit(unit, false) : initScript(codes.get(name), started.has(name));
+  };
 }
 
 type Block = Readonly<Record<string, string>>;

@@ -119,7 +119,9 @@ case $h in *.*) ;; *) m fqdn; hostname -f 2>/dev/null;; esac; }
 pk() { for p in apt:apt-get dnf:dnf yum:yum zypper:zypper apk:apk pacman:pacman; do command -v "\${p#*:}" >/dev/null 2>&1 && { printf '%s\\n' "\${p%%:*}"; return; }; done; echo unknown; }
 sv() { p=; { read -r p </proc/1/comm; } 2>/dev/null; case $p in procd) echo openwrt_init; return;; runit-init) echo runit; return;; svscan) echo svc; return;; openrc-init) echo openrc; return;; ''|init|*sh) ;; *) printf '%s\\n' "$p"; return;; esac
 if [ -d /run/systemd/system ] || [ -d /dev/.run/systemd ]; then echo systemd; elif [ -e /run/openrc ] || [ -x /sbin/openrc-run ]; then echo openrc
-elif command -v initctl >/dev/null 2>&1 && [ -d /etc/init ]; then echo upstart; elif [ -d /etc/init.d ]; then echo sysvinit; else echo service; fi; }
+elif command -v initctl >/dev/null 2>&1 && [ -d /etc/init ]; then echo upstart
+elif command -v systemctl >/dev/null 2>&1 && case $(readlink /sbin/init) in */systemd) ;; *) false;; esac; then echo systemd
+elif [ -d /etc/init.d ]; then echo sysvinit; else echo service; fi; }
 `.trim();
 
 const statMounts = `mt() { l=; while read -r d p t o x; do case $t in nfs*|cifs|smb*|fuse*|autofs|9p|ceph|gluster*|afs) continue;; esac

@@ -26,8 +26,7 @@ function setup(more: readonly string[]): JsonObject | undefined {
 
 /**
  * Not fqdn and domain: Python looks the host's address up backwards, in /etc/hosts and by the name servers of whatever
- * network this machine is in. Nor service_mgr: where a shell is the first process, Ansible says "systemd" although it does
- * not run. facts.test.ts has them.
+ * network this machine is in. facts.test.ts has them.
  */
 const same = [
   "all_ipv4_addresses",
@@ -68,6 +67,7 @@ const same = [
   "processor_vcpus",
   "product_name",
   "product_version",
+  "service_mgr",
   "swaptotal_mb",
   "system",
   "system_vendor",

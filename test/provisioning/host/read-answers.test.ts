@@ -95,6 +95,17 @@ test("init scripts: the status code says whether a service runs, the runlevels w
   ]);
 });
 
+test("where systemd does not run, a unit without an init script is found all the same", () => {
+  const units = values(
+    { sysv: "", unbooted: "Id=a\nLoadState=loaded\nUnitFileState=disabled\n\nId=b\n\n" },
+    ["a", "b"].map((name) => ({ of: "unit" as const, name })),
+  );
+  expect(units).toMatchObject([
+    { manager: "systemd", exists: true, active: "inactive", enabled: "disabled" },
+    { manager: "sysvinit", exists: false },
+  ]);
+});
+
 describe("packages", () => {
   const ask = (name: string) => ({ of: "package", name, wantCandidate: true }) as const;
 
