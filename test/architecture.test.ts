@@ -182,21 +182,45 @@ const rawJson = /JSON\.parse\((?!JSON\.stringify)/;
 /** What sentences are called here. One that goes by another name is not found. */
 const sentence = String.raw`\b(?:message|what|why|reason|summary|fix|failure|refusal|advice|step)\b`;
 const readsSentence = new RegExp(
-  String.raw`${sentence}\)?\??\.(?:includes|startsWith|endsWith|match|matchAll|search)\(|\.(?:test|exec)\((?:[\w?]+\.)*${sentence}(?![.?])`,
+  [
+    String.raw`${sentence}\)?\??\.(?:includes|startsWith|endsWith|match|matchAll|search|replace|replaceAll)\(`,
+    String.raw`\.(?:test|exec)\((?:[\w?]+\.)*${sentence}(?![.?])`,
+    // One word in quotes is a kind, not a sentence.
+    String.raw`${sentence} [!=]== ["\x60][^"\x60\n]* `,
+    String.raw`\b(?:message|what|why|summary|fix|advice) [!=]== (?!undefined|null)[a-z]`,
+  ].join("|"),
 );
 /** Who reads sentences that are not ours, and whose they are. */
 const readersOfOthers: Readonly<Record<string, string>> = {
+  "base/named-place.ts": "Node",
   "base/system-error.ts": "Node",
+  "cluster/operations/findings/hosts.ts": "the kernel",
   "cluster/operations/look/ask-daemons.ts": "why sshd could not connect: strerror of the host",
   "provisioning/inventory/expand-range.ts": "a user: the step of a range",
   "provisioning/source/parse-yaml.ts": "the package yaml",
   "provisioning/transport/ssh-auth.ts": "the package ssh2",
+  "provisioning/transport/ssh-forward.ts": "the package ssh2",
   "provisioning/vars/expressions/locate-faults.ts": "V8",
   "scheduler/marathon/model/like-pattern.ts": "V8",
   "scheduler/mesos/protocol/exit-words.ts": "Mesos, whose protocol has no field for an exit code",
   "scheduler/mesos/protocol/refusal-words.ts": "Mesos, whose protocol has no codes",
   "scheduler/zookeeper/frame-connection.ts": "OpenSSL",
 };
+/** Who handles sentences of ours so that rewording does no harm, or reads one that docs/decisions.md calls a format. */
+const readersOfOurs: Readonly<Record<string, string>> = {
+  "cluster/operations/apps/marathon.ts": "the format noSuchRoute",
+  "cluster/operations/finding.ts": "fills in the hosts, and compares two fixes whole",
+  "console/ui/files-page.tsx": "the format noSuchPath",
+  "console/ui/why.tsx": "takes a full stop away",
+  "scheduler/marathon/core/for-app.ts": "compares two failures whole",
+  "scheduler/marathon/core/handle-status.ts": "the format pullMessages",
+};
+
+/** A field that is spread in only if its own value is defined: write the field, or `...compact({ x })`. */
+const spreadIfDefined =
+  /\.\.\.\(([\w.]+) (?:=== undefined\s+\? \{\}\s+:|!== undefined\s+(?:&&|\?)) \{[^}]*(?<![\w.])\1\b/;
+/** A literal that is spread into a literal, unless it is a table that is looked into. */
+const spreadLiteral = /\.\.\.\{(?!.*\}\[)/;
 
 describe("the architecture", () => {
   test("a folder explains itself in its README.md", () => {
@@ -265,10 +289,29 @@ describe("the architecture", () => {
 
   test("nothing is decided by the words of our own sentences: who knows a fact gives it a field", () => {
     const readers = files.filter((file) => readsSentence.test(readFileSync(join(src, file), "utf8")));
-    expect(readers.toSorted()).toEqual(Object.keys(readersOfOthers));
+    expect(readers.toSorted()).toEqual(Object.keys({ ...readersOfOthers, ...readersOfOurs }).toSorted());
     expect("problem.what.startsWith(noMarathon)").toMatch(readsSentence);
     expect("/^write (.+)$/.exec(step)").toMatch(readsSentence);
     expect("/no key/.test(error.message)").toMatch(readsSentence);
+    expect("why.replace(/^pull/, deed)").toMatch(readsSentence);
+    expect('error?.message === "No such path"').toMatch(readsSentence);
+    expect("step.why === readsCommit").toMatch(readsSentence);
+    expect('stop.why === "failed"').not.toMatch(readsSentence);
+  });
+
+  test("fields are written plainly, in the tests too", () => {
+    const tests = readdirSync(import.meta.dirname, { recursive: true, encoding: "utf8" })
+      .filter((name) => /\.tsx?$/.test(name) && name !== "architecture.test.ts")
+      .map((name) => join("../test", name));
+    const roundabout = [...files, ...tests].flatMap((file) => {
+      const text = readFileSync(join(src, file), "utf8");
+      const found = spreadIfDefined.exec(text) ?? spreadLiteral.exec(text);
+      return found === null ? [] : [`${file}: ${found[0]}`];
+    });
+    expect(roundabout).toEqual([]);
+    expect("...(x === undefined ? {} : { x })").toMatch(spreadIfDefined);
+    expect("...(a.x !== undefined && { y: time(a.x) })").toMatch(spreadIfDefined);
+    expect("{ ...{ a: 1 }, b: 2 }").toMatch(spreadLiteral);
   });
 
   test("folders import each other without a cycle", () => {

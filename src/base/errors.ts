@@ -37,6 +37,8 @@ export interface ErrorFields {
   /** Something to type. Left out rather than guessed. */
   readonly fix?: string | undefined;
   readonly obstacle?: Obstacle | undefined;
+  /** A value was missing that a run may still get: a check without a run does not hold it against a playbook. */
+  readonly isTooEarly?: boolean | undefined;
   readonly cause?: unknown;
 }
 
@@ -48,6 +50,7 @@ export class ProvisionError extends Error {
   readonly why: string | undefined;
   readonly fix: string | undefined;
   readonly obstacle: Obstacle | undefined;
+  readonly isTooEarly: boolean | undefined;
   /** Further errors found by the same check, in order of appearance. */
   readonly also: readonly ProvisionError[];
 
@@ -61,6 +64,7 @@ export class ProvisionError extends Error {
     this.why = fields.why;
     this.fix = fields.fix;
     this.obstacle = fields.obstacle;
+    this.isTooEarly = fields.isTooEarly;
     this.also = also;
   }
 }
@@ -110,6 +114,7 @@ export class ErrorCollector {
         why: first.why,
         fix: first.fix,
         obstacle: first.obstacle,
+        isTooEarly: first.isTooEarly,
         cause: first.cause,
       },
       rest,

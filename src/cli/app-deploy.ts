@@ -1,7 +1,9 @@
 /** `provision app deploy FILE…`: apps of all files in one deployment, then each group in its own. */
+
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { z } from "zod";
+import { compact } from "../base/compact.ts";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { fileFix } from "../base/file-fix.ts";
@@ -179,7 +181,7 @@ interface Change {
 function appsChange(apps: readonly Said[], now: readonly App[]): Change {
   const body = apps.map(({ id, json }) => {
     const instances = json["instances"] ?? now.find((app) => app.id === id)?.instances;
-    return { ...json, id, ...(instances !== undefined && { instances }) };
+    return { ...json, id, ...compact({ instances }) };
   });
   const items = apps.map(({ node }) => node);
   const [first] = items;

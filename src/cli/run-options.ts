@@ -1,4 +1,5 @@
 /** The options of everything that runs tasks, and what they mean to the engine. */
+import { becomeMethodWords } from "../provisioning/transport/become-methods.ts";
 import type { OptionSpec } from "./parse-options.ts";
 
 export const connectionOptions: readonly OptionSpec[] = [
@@ -20,13 +21,13 @@ export const connectionOptions: readonly OptionSpec[] = [
   },
   { long: "become", short: "b", help: "act as another user (root, unless --become-user says otherwise)" },
   { long: "become-user", takes: "NAME", help: "act as NAME" },
-  { long: "become-method", takes: "METHOD", help: "sudo or su" },
-  { long: "ask-become-pass", short: "K", help: "ask for the password of sudo or su" },
+  { long: "become-method", takes: "METHOD", help: becomeMethodWords },
+  { long: "ask-become-pass", short: "K", help: `ask for the password of ${becomeMethodWords}` },
   {
     long: "become-password-file",
     aliases: ["become-pass-file"],
     takes: "FILE",
-    help: "file or program that gives the password of sudo or su",
+    help: `file or program that gives the password of ${becomeMethodWords}`,
   },
   {
     long: "ssh-common-args",

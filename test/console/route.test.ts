@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { idInPath, linkTo, linkToApp, placeOf } from "../../src/console/ui/route.ts";
+import { idInPath, linkTo, linkToApp, routeOf } from "../../src/console/ui/route.ts";
 
 test.each([
   ["", [], {}],
@@ -13,14 +13,14 @@ test.each([
   // Somebody's own percent sign.
   ["#/app/100%", ["app", "100%"], {}],
 ])("%j is the place %j %j", (hash, parts, query) => {
-  const place = placeOf(hash);
+  const place = routeOf(hash);
   expect([place.parts, Object.fromEntries(place.query)]).toEqual([parts, query]);
 });
 
 test("links lead to places, without what is not set", () => {
   expect(linkTo(["apps"], { search: "", state: "" })).toBe("#/apps");
   expect(linkTo(["app", "a/b"], { search: "", tab: "x y" })).toBe("#/app/a%2Fb?tab=x+y");
-  expect(placeOf(linkToApp("/shop/web")).parts).toEqual(["app", "shop", "web"]);
+  expect(routeOf(linkToApp("/shop/web")).parts).toEqual(["app", "shop", "web"]);
 });
 
 test("an id from the address stays in the path of a request", () => {

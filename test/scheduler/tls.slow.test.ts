@@ -86,7 +86,8 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster whose links speak TLS", () =
     const { status, json: said } = await requestJson({
       url: `https://127.0.0.1:${port}${path}`,
       tls,
-      ...(json === undefined ? {} : { json, method: "POST" }),
+      json,
+      method: json === undefined ? "GET" : "POST",
     });
     return [status, JSON.stringify(said ?? "")];
   };

@@ -102,7 +102,7 @@ export interface World extends Pick<PlaybookText, "inventory" | "files" | "reque
   readonly limits?: Partial<Record<keyof typeof limits, number>>;
 }
 
-export interface Gathering {
+interface Gathering {
   readonly host: string;
   readonly user: string;
   readonly withFirstMessage: boolean;
@@ -159,7 +159,7 @@ class Hosts {
     const { host, user, frame } = asked;
     this.scripts.push(`${user}: ${frame.script}`);
     if (frame.script === baseFactsScript().script)
-      return `id=1000\nme\nhome=/home/me\nmachine_id=${host}\nend=\n`;
+      return `id=1000\nuser=me\nhome=/home/me\nmachine_id=${host}\nend=\n`;
     if (frame.script === owedListScript) return this.notes;
     const [, nonce, kinds] = /N=(\w+);.*\nm kinds; printf \S+ '(.*)'/.exec(frame.script) ?? [];
     if (kinds === undefined) return "";

@@ -146,7 +146,13 @@ export interface HostDetails {
   /** The first thing that is not there of what our daemons are started by; also where the host never had them. */
   readonly goneRuntime?: string | undefined;
   /** What a service needs and the host has no more ("program runc", "user haproxy"), and the package that it is from. */
-  readonly lostParts?: readonly { readonly service: string; readonly what: string; readonly from: string }[];
+  readonly lostParts?: readonly {
+    readonly service: string;
+    readonly kind: "program" | "user";
+    readonly name: string;
+    /** The package. */
+    readonly from: string;
+  }[];
   /** How many processes wanted a CPU or a disk, on the average of the last minute. */
   readonly load?: { readonly waiting: number; readonly cpus: number } | undefined;
   readonly isJournaldFrozen?: boolean;

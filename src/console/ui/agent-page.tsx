@@ -7,21 +7,21 @@ import { Empty, Id, Lost, Meter } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import { sumOfUsages } from "./measured.ts";
 import { type AgentState, kinds, sumOf } from "./mesos.ts";
-import { linkTo, type Place } from "./route.ts";
+import { linkTo, type Route } from "./route.ts";
 import { TaskRows, type TaskView } from "./task-rows.tsx";
-import { replacePlace } from "./use-place.ts";
+import { replaceRoute } from "./use-route.ts";
 
 interface AgentPageProps {
-  readonly place: Place;
+  readonly route: Route;
   /** `self`: the agent that served this page. */
   readonly id: string;
   /** Undefined: an agent served this page, and has no say. */
   readonly marathon?: string | undefined;
 }
 
-export function AgentPage({ place, id, marathon }: AgentPageProps) {
+export function AgentPage({ route, id, marathon }: AgentPageProps) {
   const live = useLive<AgentState>(`/ui/mesos/agents/${encodeURIComponent(id)}/state`, 3_000);
-  const search = place.query.get("search") ?? "";
+  const search = route.query.get("search") ?? "";
   // The master does not have it any more: what it said last would show tasks that run nowhere.
   const isGone = live.error instanceof RequestRefused && live.error.status === 404;
   const value = isGone ? undefined : live.value;
@@ -79,7 +79,7 @@ export function AgentPage({ place, id, marathon }: AgentPageProps) {
           placeholder="Search"
           aria-label="Search tasks"
           value={search}
-          onInput={(event) => replacePlace(linkTo(place.parts, { search: event.currentTarget.value }))}
+          onInput={(event) => replaceRoute(linkTo(route.parts, { search: event.currentTarget.value }))}
         />
       </div>
       <TaskRows label="Tasks" views={living} search={search.toLowerCase()} />

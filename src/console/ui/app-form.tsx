@@ -164,7 +164,8 @@ function asMapped({ port = 0, ...rest }: JsonObject, at: number, before: Json | 
   const was: JsonObject | undefined = Array.isArray(before) ? before[at] : undefined;
   const isSame = was !== undefined && (was.servicePort ?? 0) === port && was.name === rest.name;
   const { containerPort = 0, hostPort } = isSame ? was : { hostPort: 0 };
-  return { containerPort, ...(hostPort !== undefined && { hostPort }), servicePort: port, ...rest };
+  const ends: JsonObject = hostPort === undefined ? { containerPort } : { containerPort, hostPort };
+  return { ...ends, servicePort: port, ...rest };
 }
 
 /** The host's network has definitions of ports, others map them: the one excludes the other. Only one kind has a name. */

@@ -10,17 +10,17 @@ import { Instances } from "./instances.tsx";
 import { Id, Lost, State } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { App, Deployment, FailedDeployment, Info, Queue } from "./marathon.ts";
-import { idInPath, linkTo, linkToApp, type Place } from "./route.ts";
+import { idInPath, linkTo, linkToApp, type Route } from "./route.ts";
 import { useShell } from "./shell.tsx";
 import { megabytes, plural } from "./text.ts";
-import { replacePlace } from "./use-place.ts";
+import { replaceRoute } from "./use-route.ts";
 import { Versions } from "./versions.tsx";
 import { Why } from "./why.tsx";
 
 const tabs = ["instances", "logs", "history", "configuration", "versions"] as const;
 
-export function AppPage({ place, marathon }: { place: Place; marathon: string }) {
-  const id = `/${place.parts.slice(1).join("/").replace(/^\/+/, "")}`;
+export function AppPage({ route, marathon }: { route: Route; marathon: string }) {
+  const id = `/${route.parts.slice(1).join("/").replace(/^\/+/, "")}`;
   const path = `${marathon}/v2/apps${idInPath(id)}`;
   const live = useLive<{ readonly app: App }>(`${path}?embed=app.waitsFor`);
   const queue = useLive<Queue>(`${marathon}/v2/queue?embed=lastUnusedOffers`);
@@ -34,7 +34,7 @@ export function AppPage({ place, marathon }: { place: Place; marathon: string })
   );
   const isGroup = isGone && group.value?.id === id;
   useEffect(() => {
-    if (isGroup) replacePlace(linkTo(["apps"], { search: `${id}/` }));
+    if (isGroup) replaceRoute(linkTo(["apps"], { search: `${id}/` }));
   }, [isGroup, id]);
   const app = live.value?.app;
   if (isGone || app === undefined)
@@ -47,7 +47,7 @@ export function AppPage({ place, marathon }: { place: Place; marathon: string })
     );
   const entry = queue.value?.queue.find((one) => one.app.id === id);
   const state = stateOf(app, entry);
-  const tab = tabs.find((name) => name === place.query.get("tab")) ?? "instances";
+  const tab = tabs.find((name) => name === route.query.get("tab")) ?? "instances";
   const ofApp = (deployments.value ?? []).filter(({ affectedApps }) => affectedApps.includes(id));
   const framework = info.value?.frameworkId ?? undefined;
   return (
@@ -87,7 +87,7 @@ export function AppPage({ place, marathon }: { place: Place; marathon: string })
         <AppLogs
           app={app}
           framework={framework}
-          file={place.query.get("file") === "stderr" ? "stderr" : "stdout"}
+          file={route.query.get("file") === "stderr" ? "stderr" : "stdout"}
         />
       ) : null}
       {tab === "history" ? <History id={id} marathon={marathon} /> : null}

@@ -6,9 +6,9 @@ import { FoldedDeployments } from "./deployments.tsx";
 import { Empty, Id, Lost, Meter, State } from "./kit.tsx";
 import { useLive } from "./live.ts";
 import type { AppList, Deployment, Info, Queue, Task } from "./marathon.ts";
-import { linkTo, linkToApp, type Place } from "./route.ts";
+import { linkTo, linkToApp, type Route } from "./route.ts";
 import { megabytes, number, plural } from "./text.ts";
-import { replacePlace } from "./use-place.ts";
+import { replaceRoute } from "./use-route.ts";
 import { VirtualRows } from "./virtual-rows.tsx";
 
 const orders: readonly (readonly [Order, string])[] = [
@@ -19,15 +19,15 @@ const orders: readonly (readonly [Order, string])[] = [
   ["mem", "most memory"],
 ];
 
-export function AppsPage({ place, marathon }: { place: Place; marathon: string }) {
+export function AppsPage({ route, marathon }: { route: Route; marathon: string }) {
   const list = useLive<AppList>(`${marathon}/v2/apps?embed=apps.lastTaskFailure&embed=apps.waitsFor`);
   const queue = useLive<Queue>(`${marathon}/v2/queue?embed=waitsFor`);
   const deployments = useLive<readonly Deployment[]>(`${marathon}/v2/deployments?embed=reverts`);
   const info = useLive<Info>(`${marathon}/v2/info`, 10_000);
   const [closed, setClosed] = useState<ReadonlySet<string>>(new Set());
-  const search = place.query.get("search") ?? "";
-  const state = place.query.get("state") ?? "";
-  const order = orders.find(([name]) => name === place.query.get("order"))?.[0] ?? "name";
+  const search = route.query.get("search") ?? "";
+  const state = route.query.get("state") ?? "";
+  const order = orders.find(([name]) => name === route.query.get("order"))?.[0] ?? "name";
   const hosts = useHosts(search.includes("host:") ? `${marathon}/v2/tasks` : undefined);
   const views = useMemo(() => viewsOf(list.value?.apps ?? [], queue.value?.queue ?? []), [list, queue]);
   const rows = useMemo(
@@ -35,7 +35,7 @@ export function AppsPage({ place, marathon }: { place: Place; marathon: string }
     [views, search, state, order, closed, hosts],
   );
   const look = (change: Readonly<Record<string, string>>): void =>
-    replacePlace(linkTo(["apps"], { search, state, order: order === "name" ? "" : order, ...change }));
+    replaceRoute(linkTo(["apps"], { search, state, order: order === "name" ? "" : order, ...change }));
   const toggle = (id: string): void =>
     setClosed((before) =>
       before.has(id) ? new Set([...before].filter((one) => one !== id)) : new Set([...before, id]),
@@ -76,7 +76,7 @@ export function AppsPage({ place, marathon }: { place: Place; marathon: string }
             choose={(word) => look({ state: word === state ? "" : word })}
           />
           <FoldedDeployments
-            isOpen={place.query.has("deployments")}
+            isOpen={route.query.has("deployments")}
             all={deployments.value ?? []}
             marathon={marathon}
           />

@@ -18,19 +18,19 @@ import {
   type UsageHistory,
 } from "./mesos.ts";
 import { RoleRows } from "./roles.tsx";
-import { linkTo, type Place } from "./route.ts";
+import { linkTo, type Route } from "./route.ts";
 import { TaskRows, type TaskView } from "./task-rows.tsx";
 import { compareNames, megabytes, number, plural } from "./text.ts";
-import { replacePlace } from "./use-place.ts";
+import { replaceRoute } from "./use-route.ts";
 import { VirtualRows } from "./virtual-rows.tsx";
 
 const mostAbsentNamed = 10;
 const tabs = ["agents", "tasks", "ended", "frameworks", "roles", "masters"] as const;
 
-export function ClusterPage({ place, marathon }: { place: Place; marathon: string }) {
+export function ClusterPage({ route, marathon }: { route: Route; marathon: string }) {
   const live = useLive<MasterState>("/ui/mesos/state", 3_000);
-  const tab = tabs.find((name) => name === place.parts[1]) ?? "agents";
-  const search = place.query.get("search") ?? "";
+  const tab = tabs.find((name) => name === route.parts[1]) ?? "agents";
+  const search = route.query.get("search") ?? "";
   const { value } = live;
   if (value === undefined)
     return (
@@ -68,7 +68,7 @@ export function ClusterPage({ place, marathon }: { place: Place; marathon: strin
           placeholder="Search"
           aria-label={`Search ${tab}`}
           value={search}
-          onInput={(event) => replacePlace(linkTo(["cluster", tab], { search: event.currentTarget.value }))}
+          onInput={(event) => replaceRoute(linkTo(["cluster", tab], { search: event.currentTarget.value }))}
         />
       </div>
       {tab === "masters" ? (

@@ -10,7 +10,7 @@ import { Ago, Lost } from "./kit.tsx";
 import { readAgain, useLive } from "./live.ts";
 import type { App } from "./marathon.ts";
 import { type Merged, mergeDraft } from "./merge-draft.ts";
-import { idInPath, linkTo, linkToApp, type Place } from "./route.ts";
+import { idInPath, linkTo, linkToApp, type Route } from "./route.ts";
 import { useShell } from "./shell.tsx";
 
 export function NewAppPage({ marathon }: { marathon: string }) {
@@ -22,8 +22,8 @@ export function NewAppPage({ marathon }: { marathon: string }) {
   );
 }
 
-export function EditAppPage({ place, marathon }: { place: Place; marathon: string }) {
-  const id = `/${place.parts.slice(1).join("/")}`;
+export function EditAppPage({ route, marathon }: { route: Route; marathon: string }) {
+  const id = `/${route.parts.slice(1).join("/")}`;
   const live = useLive<{ readonly app: App }>(`${marathon}/v2/apps${idInPath(id)}`, 5_000);
   const first = useRef<App | undefined>(undefined);
   // What was read before this page was opened may be old.
@@ -249,13 +249,13 @@ interface RefusedProps {
   readonly show: (spot: Spot) => void;
 }
 
+/** Marathon calls this invalid JSON, which says nothing to somebody who has filled in a form. */
+const isOfWrongType = (error: Error): boolean =>
+  error instanceof RequestRefused && error.status === 400 && error.violations.length > 0;
+
 const Refused = ({ error, violations, text, show, isJson }: RefusedProps) => (
   <div role="alert" class="alert" id="refusal">
-    <p>
-      {isJson
-        ? error.message
-        : error.message.replace(/^Invalid JSON$/, "A field does not take what it was given")}
-    </p>
+    <p>{!isJson && isOfWrongType(error) ? "A field does not take what it was given" : error.message}</p>
     {violations.map(({ path, errors }) => {
       const spot = findPlace(text, path);
       return (

@@ -3,22 +3,25 @@ import { Ago, Empty, Id, Table } from "./kit.tsx";
 import { type Live, useLive } from "./live.ts";
 import { type Entry, fileUrl, type Sandbox } from "./log.ts";
 import { LogView } from "./log-view.tsx";
-import { linkTo, linkToApp, type Place } from "./route.ts";
+import { linkTo, linkToApp, type Route } from "./route.ts";
 import { bytes } from "./text.ts";
 import { useLog } from "./use-log.ts";
 
-export function FilesPage({ place }: { place: Place }) {
-  const [, agent = "", framework = "", task = ""] = place.parts;
+/** The agent's `noSuchPath`, which a browser cannot import: a test keeps the two alike. Other 404s are to be shown. */
+const noSuchPath = "Failed to find the path";
+
+export function FilesPage({ route }: { route: Route }) {
+  const [, agent = "", framework = "", task = ""] = route.parts;
   const sandbox = { agent, framework, task };
-  const file = place.query.get("file") ?? "";
-  const folder = place.query.get("folder") ?? "";
-  const app = place.query.get("app") ?? "";
+  const file = route.query.get("file") ?? "";
+  const folder = route.query.get("folder") ?? "";
+  const app = route.query.get("app") ?? "";
   const top = useLive<readonly Entry[]>(fileUrl(sandbox, "browse", ""), 5_000);
   const below = useLive<readonly Entry[]>(
     folder === "" ? undefined : fileUrl(sandbox, "browse", folder),
     5_000,
   );
-  const isMissing = top.value === undefined && top.error?.message === "Failed to find the path";
+  const isMissing = top.value === undefined && top.error?.message === noSuchPath;
   const to = (change: Readonly<Record<string, string>>): string =>
     linkTo(["files", agent, framework, task], { app, folder, file, ...change });
   return (

@@ -9,10 +9,10 @@ import { EditAppPage, NewAppPage } from "./editor.tsx";
 import { FilesPage } from "./files-page.tsx";
 import { keepSelection } from "./keep-selection.ts";
 import { Keys } from "./keys.tsx";
-import { linkTo, type Place } from "./route.ts";
+import { linkTo, type Route } from "./route.ts";
 import { ShellAround } from "./shell.tsx";
 import { ignoreClicksOnWhatJustCame } from "./steady-clicks.ts";
-import { useFocusOnArrival, usePlace, useScrolling } from "./use-place.ts";
+import { useFocusOnArrival, useRoute, useScrolling } from "./use-route.ts";
 
 const { server = "marathon" } = document.body.dataset;
 /** Where Marathon's interface is, on the daemon that served this page. */
@@ -36,10 +36,10 @@ const parts: Readonly<Record<string, readonly Part[]>> = {
 };
 
 function Console() {
-  const place = usePlace();
+  const route = useRoute();
   const known = parts[server] ?? [apps];
-  const page = place.parts[0] ?? known[0]?.page ?? "";
-  const where = place.parts.slice(1).join("/");
+  const page = route.parts[0] ?? known[0]?.page ?? "";
+  const where = route.parts.slice(1).join("/");
   useScrolling(`${page}/${where}`);
   useFocusOnArrival(`${page}/${where}`);
   useLayoutEffect(() => {
@@ -61,41 +61,41 @@ function Console() {
         </nav>
       </header>
       <ShellAround>
-        <Page page={page} place={place} />
+        <Page page={page} route={route} />
       </ShellAround>
       <Keys />
     </>
   );
 }
 
-function Page({ page, place }: { page: string; place: Place }) {
-  const where = place.parts.join("/");
+function Page({ page, route }: { page: string; route: Route }) {
+  const where = route.parts.join("/");
   switch (page) {
     case "apps":
       // Links to the original's interface may name an app by #/apps/id.
-      if (place.parts.length > 1) return <AppPage key={where} place={place} marathon={marathon} />;
-      return <AppsPage place={place} marathon={marathon} />;
+      if (route.parts.length > 1) return <AppPage key={where} route={route} marathon={marathon} />;
+      return <AppsPage route={route} marathon={marathon} />;
     case "app":
-      return <AppPage key={where} place={place} marathon={marathon} />;
+      return <AppPage key={where} route={route} marathon={marathon} />;
     case "new":
       return <NewAppPage marathon={marathon} />;
     case "edit":
-      return <EditAppPage key={where} place={place} marathon={marathon} />;
+      return <EditAppPage key={where} route={route} marathon={marathon} />;
     case "files":
-      return <FilesPage key={where} place={place} />;
+      return <FilesPage key={where} route={route} />;
     case "agent":
       return (
         <AgentPage
           key={where}
-          place={place}
-          id={place.parts[1] ?? ""}
+          route={route}
+          id={route.parts[1] ?? ""}
           marathon={server === "agent" ? undefined : marathon}
         />
       );
     case "self":
-      return <AgentPage place={place} id="self" />;
+      return <AgentPage route={route} id="self" />;
     default:
-      return <ClusterPage place={place} marathon={marathon} />;
+      return <ClusterPage route={route} marathon={marathon} />;
   }
 }
 

@@ -1,12 +1,12 @@
 /** Where the visitor is: `#/apps?search=web`. Links, the back button and a reload work by it. */
 
-export interface Place {
+export interface Route {
   /** Decoded, without empty ones. */
   readonly parts: readonly string[];
   readonly query: URLSearchParams;
 }
 
-export function placeOf(hash: string): Place {
+export function routeOf(hash: string): Route {
   const [path = "", query = ""] = hash.replace(/^#/, "").split("?", 2);
   const parts = path
     .split("/")
@@ -16,10 +16,10 @@ export function placeOf(hash: string): Place {
 }
 
 /** Where links to the original's interface lead. They have an id in one part: `#/apps/%2Fshop%2Fweb/configuration`. */
-function ofOriginal([page, id = "", tab = ""]: readonly string[]): Place | undefined {
-  if (page === "deployments") return placeOf(linkTo(["apps"], { deployments: "open" }));
-  if (page === "group") return placeOf(linkTo(["apps"], { search: id.replace(/\/?$/, "/") }));
-  return page === "apps" && id.startsWith("/") ? placeOf(linkToApp(id, { tab })) : undefined;
+function ofOriginal([page, id = "", tab = ""]: readonly string[]): Route | undefined {
+  if (page === "deployments") return routeOf(linkTo(["apps"], { deployments: "open" }));
+  if (page === "group") return routeOf(linkTo(["apps"], { search: id.replace(/\/?$/, "/") }));
+  return page === "apps" && id.startsWith("/") ? routeOf(linkToApp(id, { tab })) : undefined;
 }
 
 const decoded = (part: string): string => {

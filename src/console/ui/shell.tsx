@@ -3,7 +3,7 @@ import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { RequestRefused } from "./call.ts";
 import { readAgain } from "./live.ts";
-import { placeOf } from "./route.ts";
+import { routeOf } from "./route.ts";
 
 interface Question {
   readonly title: string;
@@ -133,7 +133,7 @@ function ProblemNote({ problem, close }: { problem: Problem; close: () => void }
       ))}
       {isElsewhere ? (
         <p>
-          This was at <a href={page}>{placeOf(page).parts.join("/") || "the first page"}</a>.
+          This was at <a href={page}>{routeOf(page).parts.join("/") || "the first page"}</a>.
         </p>
       ) : null}
       {again === undefined || isElsewhere ? null : (

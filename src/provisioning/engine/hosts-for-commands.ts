@@ -14,7 +14,7 @@ import { variablesOf } from "./scope/variable-layers.ts";
 import { startPlayState } from "./state/play-state.ts";
 import { aroundPlay } from "./state/statement-context.ts";
 
-export { lacksValue } from "./scope/facts-needed-error.ts";
+export { lacksValue } from "./scope/missing-facts.ts";
 
 export interface ReachableHost {
   readonly name: string;

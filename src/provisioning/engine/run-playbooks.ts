@@ -6,7 +6,7 @@ import { nearest } from "../../base/nearest.ts";
 import type { EmitEvent } from "./api/events.ts";
 import { limits } from "./api/run-limits.ts";
 import type { RunRequest, RunSummary } from "./api/run-request.ts";
-import { keepFacts } from "./facts/save-facts-to-cache.ts";
+import { saveFactsToCache } from "./facts/save-facts-to-cache.ts";
 import { reportOwed } from "./handlers/owed-handlers.ts";
 import { createRunState } from "./play/create-run-state.ts";
 import { refuseSureMistakes } from "./play/refuse-sure-mistakes.ts";
@@ -42,7 +42,7 @@ export async function runPlaybooks(
   } finally {
     signal.removeEventListener("abort", closeOnAbort);
     const { factCache } = request;
-    if (factCache !== undefined) for (const host of run.hosts()) keepFacts(factCache, host);
+    if (factCache !== undefined) for (const host of run.hosts()) saveFactsToCache(factCache, host);
     await run.machines.close();
   }
 }

@@ -7,7 +7,7 @@ import { z } from "zod";
 import { type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { newNonce } from "../host/compile-questions.ts";
-import type { Step } from "../host/step.ts";
+import type { RunStep, Step } from "../host/step.ts";
 import { bytesOf, outcomeOutput } from "../module-kit/answers.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { digestOf } from "../module-kit/digest.ts";
@@ -112,7 +112,7 @@ function commandOf(
   host: HostPlaces,
   told: JsonObject,
   context: ModuleContext,
-): Pick<Extract<Step, { do: "run" }>, "argv" | "inShell" | "stdin"> {
+): Pick<RunStep, "argv" | "inShell" | "stdin"> {
   const call = callOf(context);
   const { python = "", folder } = host;
   if (style.kind === "python") {

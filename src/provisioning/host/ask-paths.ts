@@ -222,7 +222,7 @@ export function readPaths(
       ...(tooLarge ? { contentTooLarge: true as const } : {}),
       linkTarget,
       ...(denied ? { denied: true as const } : {}),
-      ...(doubt === undefined ? {} : { distrust: decodeHostText(doubt) }),
+      distrust: doubt === undefined ? undefined : decodeHostText(doubt),
     };
   };
 }

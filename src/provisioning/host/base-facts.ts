@@ -4,45 +4,14 @@ import type { HostScript } from "./compile-questions.ts";
 import type { HostFacts } from "./host-facts.ts";
 import { badAnswer } from "./sections.ts";
 
-/** Programs that make a difference to how something is done; found by the shell itself, without a process. */
-const optionalTools = [
-  "apk",
-  "apt-get",
-  "crontab",
-  "curl",
-  "debconf-set-selections",
-  "dnf",
-  "docker",
-  "getent",
-  "git",
-  "gpg",
-  "hostnamectl",
-  "ip",
-  "openssl",
-  "python3",
-  "rpm",
-  "setfacl",
-  "sudo",
-  "systemctl",
-  "tar",
-  "timedatectl",
-  "ufw",
-  "unzip",
-  "useradd",
-  "wget",
-  "xz",
-  "zstd",
-] as const;
-
 const script = `
 PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
-printf 'machine=%s\\n' "$(uname -m)"; printf 'id=%s\\n' "$(id -u; id -un)"; printf 'home=%s\\n' ~; printf 'root_home=%s\\n' ~root
+printf 'id=%s\\n' "$(id -u)"; printf 'user=%s\\n' "$(id -un)"; printf 'home=%s\\n' ~; printf 'root_home=%s\\n' ~root
 i=; [ -r /etc/machine-id ] && read -r i </etc/machine-id; printf 'machine_id=%s\\n' "$i"
 if [ -d /run/systemd/system ]; then s=systemd; elif [ -e /etc/init/rc-sysinit.conf ] && command -v initctl >/dev/null 2>&1; then s=upstart
 elif [ -d /etc/init.d ]; then s=sysvinit; else s=none; fi; printf 'service_manager=%s\\n' "$s"
 if command -v apt-get >/dev/null 2>&1; then k=apt; elif command -v dnf >/dev/null 2>&1; then k=dnf; elif command -v apk >/dev/null 2>&1; then k=apk; else k=none; fi
 printf 'package_manager=%s\\n' "$k"
-for x in ${optionalTools.join(" ")}; do command -v "$x" >/dev/null 2>&1 && printf 'tool=%s\\n' "$x"; done
 printf 'end=\\n'; exit 0`;
 
 export const baseFactsScript = (): HostScript => ({ script });
@@ -53,18 +22,16 @@ const packageManagers = ["apt", "dnf", "apk", "none"] as const;
 export function readBaseFacts(stdout: Uint8Array): HostFacts["base"] {
   const text = decodeHostText(stdout);
   const value = (key: string): string => new RegExp(`^${key}=(.*)$`, "m").exec(text)?.[1] ?? "";
-  const id = /^id=(\d+)\n(.*)$/m.exec(text);
-  if (!id || !text.includes("\nend=\n")) throw badAnswer("the host's base facts were cut off");
+  const id = value("id");
+  if (!/^\d+$/.test(id) || !text.includes("\nend=\n")) throw badAnswer("the host's base facts were cut off");
   const machineId = value("machine_id");
   return {
     serviceManager: serviceManagers.find((each) => each === value("service_manager")) ?? "none",
     packageManager: packageManagers.find((each) => each === value("package_manager")) ?? "none",
-    uid: Number(id[1]),
-    user: id[2] ?? "",
+    uid: Number(id),
+    user: value("user"),
     home: value("home"),
     rootHome: value("root_home"),
-    machine: value("machine"),
     ...(machineId === "" ? {} : { machineId }),
-    tools: [...text.matchAll(/^tool=(.+)$/gm)].map(([, tool]) => tool ?? ""),
   };
 }

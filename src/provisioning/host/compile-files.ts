@@ -9,9 +9,7 @@ import { keepAclSh } from "./keep-acl.ts";
 import { printfFormat } from "./printf-format.ts";
 import type { PathStat } from "./question.ts";
 import { safePathsSh, sameOwnerSh } from "./safe-paths.ts";
-import type { Step } from "./step.ts";
-
-type WriteStep = Extract<Step, { do: "write" }>;
+import type { Step, WriteStep } from "./step.ts";
 
 export interface NewContent {
   readonly step: WriteStep;

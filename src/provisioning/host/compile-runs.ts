@@ -8,9 +8,7 @@ import { isPlainName } from "../../base/is-plain-name.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { limits } from "./limits.ts";
 import { safePathsSh } from "./safe-paths.ts";
-import type { Step } from "./step.ts";
-
-type RunStep = Extract<Step, { do: "run" }>;
+import type { RunStep, Step } from "./step.ts";
 
 /** They act on each operand alone, print nothing, and leave nobody behind. */
 const ownPrograms: ReadonlySet<string> = new Set([

@@ -11,10 +11,7 @@ import { changesPaths, compileChange, isOwnProgram } from "./compile-runs.ts";
 import { keepAclSh } from "./keep-acl.ts";
 import { limits } from "./limits.ts";
 import { obstacleCodes, safePathsSh, sameOwnerSh, takeSh } from "./safe-paths.ts";
-import type { Env, Step, StepResult } from "./step.ts";
-
-type RunStep = Extract<Step, { do: "run" }>;
-type WriteStep = Extract<Step, { do: "write" }>;
+import type { Env, RunStep, StepResult, WriteStep } from "./step.ts";
 
 export interface CompiledStep extends HostScript {
   readonly okCodes: readonly number[];

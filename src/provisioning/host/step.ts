@@ -14,6 +14,8 @@ export type Step =
       readonly do: "run";
       /** What this is for, as shown to the user: `install haproxy`. */
       readonly why: string;
+      /** What the module's result knows it by, since `why` may be reworded. The engine does not read it. */
+      readonly deed?: string;
       readonly argv: readonly string[];
       /**
        * argv is `sh -c SCRIPT sh ARGUMENT…`, which the living shell runs itself: whom it leaves behind holds no output.
@@ -90,6 +92,9 @@ export type Step =
       /** By this exit code the test says that waiting is in vain, and on stderr why. */
       readonly hopelessCode?: number;
     };
+
+export type RunStep = Extract<Step, { do: "run" }>;
+export type WriteStep = Extract<Step, { do: "write" }>;
 
 export interface StepResult {
   readonly ok: boolean;

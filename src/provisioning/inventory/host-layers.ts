@@ -22,7 +22,7 @@ export interface HostLayersOptions {
   readonly warn?: Warn | undefined;
 }
 
-interface Place {
+interface VarsHome {
   readonly dir: string;
   readonly folder: VarsFolder;
   readonly where: string;
@@ -31,8 +31,8 @@ interface Place {
 /** Reads each file once, however many hosts there are. */
 export class HostLayers {
   readonly #inventory: Inventory;
-  readonly #inventoryPlaces: readonly Place[];
-  readonly #playbookPlaces: readonly Place[];
+  readonly #inventoryHomes: readonly VarsHome[];
+  readonly #playbookHomes: readonly VarsHome[];
   readonly #files = new Map<VarsFile, Variables>();
   readonly #plugins: Plugins | undefined;
   readonly #playbookDirs: readonly string[];
@@ -45,13 +45,13 @@ export class HostLayers {
     const own = varsFoldersOf(inventory);
     // What stands beside the inventory alone need not be read again as the playbook's.
     const beside = [...new Set(playbookDirs)].filter((dir) => dir !== own.at(-1));
-    const place = (where: string) => (dir: string) => ({
+    const home = (where: string) => (dir: string) => ({
       dir,
       folder: new VarsFolder(dir, decrypt, warn),
       where,
     });
-    this.#inventoryPlaces = own.map(place("beside the inventory"));
-    this.#playbookPlaces = beside.map(place("beside the playbook"));
+    this.#inventoryHomes = own.map(home("beside the inventory"));
+    this.#playbookHomes = beside.map(home("beside the playbook"));
   }
 
   /** All that a host gets, weakest first. A later layer replaces a variable whole. */
@@ -61,13 +61,13 @@ export class HostLayers {
     const others = groups.filter((group) => group.name !== "all");
     return [
       ...groups.map(({ vars }) => vars),
-      ...this.#groupFiles(all, this.#inventoryPlaces),
-      ...this.#groupFiles(all, this.#playbookPlaces),
-      ...this.#groupFiles(others, this.#inventoryPlaces),
-      ...this.#groupFiles(others, this.#playbookPlaces),
+      ...this.#groupFiles(all, this.#inventoryHomes),
+      ...this.#groupFiles(all, this.#playbookHomes),
+      ...this.#groupFiles(others, this.#inventoryHomes),
+      ...this.#groupFiles(others, this.#playbookHomes),
       host.vars,
-      ...this.#hostFiles(host, this.#inventoryPlaces),
-      ...this.#hostFiles(host, this.#playbookPlaces),
+      ...this.#hostFiles(host, this.#inventoryHomes),
+      ...this.#hostFiles(host, this.#playbookHomes),
     ].filter(({ size }) => size > 0);
   }
 
@@ -84,29 +84,29 @@ export class HostLayers {
 
   /** What a group alone brings: its own vars and the group_vars files, the playbooks' only where they are asked for. */
   ofGroup(group: InventoryGroup, withPlaybooks: boolean): readonly Variables[] {
-    return [group.vars, ...this.#groupFiles([group], this.#places(withPlaybooks))];
+    return [group.vars, ...this.#groupFiles([group], this.#homes(withPlaybooks))];
   }
 
   /** What a host alone brings. */
   ofHostAlone(host: InventoryHost, withPlaybooks: boolean): readonly Variables[] {
-    return [host.vars, ...this.#hostFiles(host, this.#places(withPlaybooks))];
+    return [host.vars, ...this.#hostFiles(host, this.#homes(withPlaybooks))];
   }
 
-  #places(withPlaybooks: boolean): readonly Place[] {
-    return withPlaybooks ? [...this.#inventoryPlaces, ...this.#playbookPlaces] : this.#inventoryPlaces;
+  #homes(withPlaybooks: boolean): readonly VarsHome[] {
+    return withPlaybooks ? [...this.#inventoryHomes, ...this.#playbookHomes] : this.#inventoryHomes;
   }
 
-  #groupFiles(groups: readonly InventoryGroup[], places: readonly Place[]): Variables[] {
+  #groupFiles(groups: readonly InventoryGroup[], homes: readonly VarsHome[]): Variables[] {
     return groups.flatMap(({ name }) =>
-      places.flatMap(({ dir, folder, where }) => [
+      homes.flatMap(({ dir, folder, where }) => [
         ...this.#found("group", name, dir),
         ...this.#layers(folder.read("group_vars", name), `group_vars of group ${name}, ${where}`),
       ]),
     );
   }
 
-  #hostFiles({ name }: InventoryHost, places: readonly Place[]): Variables[] {
-    return places.flatMap(({ dir, folder, where }) => [
+  #hostFiles({ name }: InventoryHost, homes: readonly VarsHome[]): Variables[] {
+    return homes.flatMap(({ dir, folder, where }) => [
       ...this.#found("host", name, dir),
       ...this.#layers(folder.read("host_vars", name), `host_vars of host ${name}, ${where}`),
     ]);

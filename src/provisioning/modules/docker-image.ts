@@ -159,6 +159,13 @@ function read(
 
 const idOf = (image: JsonObject | undefined): JsonValue | undefined => image?.["Id"];
 
+/** Playbooks look for the deed in `actions`. */
+const imageStep = (
+  given: ImageArgs,
+  { why, deed }: { readonly why: string; readonly deed: string },
+  ...words: readonly string[]
+): Step => ({ ...dockerStep(given, why, ...words), deed });
+
 /** First it comes, then it gets its names and is sent: what came is known only then. */
 function plan(given: ImageArgs, state: ImageState, context: ModuleContext): Plan {
   const { image, first = state, before } = state;
@@ -169,9 +176,9 @@ function plan(given: ImageArgs, state: ImageState, context: ModuleContext): Plan
       ? nothing
       : {
           steps: [
-            dockerStep(
+            imageStep(
               given,
-              `remove the image ${reference}`,
+              { why: `remove the image ${reference}`, deed: `Removed image ${reference}` },
               "image",
               "rm",
               ...(given.force_absent ? ["--force"] : []),
@@ -198,7 +205,10 @@ function plan(given: ImageArgs, state: ImageState, context: ModuleContext): Plan
     return { ...nothing, ...(hasChanged ? { hasChanged } : {}) };
   }
   const steps = [...archiveSteps(given, state, context), ...nameSteps(given, state)];
-  const push = given.push ? [dockerStep(given, `push ${namedOf(given)}`, "push", "--", namedOf(given))] : [];
+  const name = namedOf(given);
+  const push = given.push
+    ? [imageStep(given, { why: `push ${name}`, deed: `Pushed image ${name}` }, "push", "--", name)]
+    : [];
   return {
     steps: [...steps, ...push],
     diffs: [],
@@ -227,17 +237,17 @@ const option = (name: string, value: string | number | undefined): readonly stri
 
 function sourceStep(given: ImageArgs, reference: string, context: ModuleContext): Step {
   if (given.source === "load")
-    return dockerStep(
+    return imageStep(
       given,
-      `load ${reference}`,
+      { why: `load ${reference}`, deed: `Loaded image ${reference}` },
       "load",
       "--input",
       hostPath(given.load_path ?? "", context),
     );
   if (given.build === undefined || given.source === "pull")
-    return dockerStep(
+    return imageStep(
       given,
-      `pull ${reference}`,
+      { why: `pull ${reference}`, deed: `Pulled image ${reference}` },
       "pull",
       "--quiet",
       ...option("--platform", given.pull?.platform),
@@ -281,6 +291,7 @@ function buildStep(given: ImageArgs, reference: string, from: NonNullable<ImageA
   return {
     do: "run",
     why: `build ${reference}`,
+    deed: `Built image ${reference}`,
     isTold: true,
     argv: dockerWords(given, ...words, "--", from.path),
     env: {
@@ -305,32 +316,20 @@ function archiveSteps(
   const isThere = archive.includes(id) && (isImageId(reference) || archive.includes(`"${reference}"`));
   const target = hostPath(given.archive_path, context);
   const argv = ["sh", "-c", saveSh, "sh", target, "cat", ...dockerWords(given, "save", "--", reference)];
-  return isThere ? [] : [{ do: "run", why: `write ${reference} to ${target}`, argv }];
+  const deed = `Archived image ${reference} to ${target}`;
+  return isThere ? [] : [{ do: "run", why: `write ${reference} to ${target}`, deed, argv }];
 }
 
 function nameSteps(given: ImageArgs, { image, named }: ImageState): readonly Step[] {
   if (given.repository === undefined) return [];
   const isRight = named !== undefined && (!given.force_tag || idOf(named) === idOf(image));
   const [reference, name] = [referenceOf(given), namedOf(given)];
-  return isRight ? [] : [dockerStep(given, `name ${reference} ${name}`, "tag", reference, name)];
+  const told = { why: `name ${reference} ${name}`, deed: `Tagged image ${reference} ${name}` };
+  return isRight ? [] : [imageStep(given, told, "tag", reference, name)];
 }
 
 const after = (given: ImageArgs) =>
   given.state === "absent" ? undefined : askDocker(given, "image", "inspect", "--", referenceOf(given));
-
-/** By the first word of a step: playbooks look for these in `actions`. */
-const deeds: Readonly<Record<string, string>> = {
-  pull: "Pulled",
-  build: "Built",
-  load: "Loaded",
-  remove: "Removed",
-  write: "Archived",
-  name: "Tagged",
-  push: "Pushed",
-};
-
-const actionOf = ({ why }: Step): string =>
-  why.replace(/^(\w+) (?:the image )?/, (_, verb: string) => `${deeds[verb] ?? verb} image `);
 
 export default defineModule({
   kind: "host",
@@ -345,7 +344,9 @@ export default defineModule({
   plan,
   after,
   result(state, outcome, given) {
-    const actions = outcome.steps.flatMap(({ step, result }) => (result.ok ? actionOf(step) : []));
+    const actions = outcome.steps.flatMap(({ step, result }) =>
+      result.ok && step.do === "run" ? (step.deed ?? []) : [],
+    );
     if (given.state === "absent") return { actions, image: outcome.changed ? { state: "Deleted" } : {} };
     const image = outcome.after ? readInspected(outcome.after).found[0] : state.image;
     const builds = outcome.steps.filter(({ step }) => step.do === "run" && step.isTold === true);

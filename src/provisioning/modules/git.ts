@@ -3,7 +3,7 @@ import { basicHeader } from "../../base/basic-header.ts";
 import { percentDecoded } from "../../base/percent-decoded.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { safeTreesSh } from "../host/safe-trees.ts";
-import type { Env, Step } from "../host/step.ts";
+import type { Env, RunStep, Step } from "../host/step.ts";
 import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, path, refused, text, whole } from "../module-kit/arguments.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
@@ -186,7 +186,7 @@ function runner(given: GitArgs, context: ModuleContext) {
     ...(ssh === "" ? {} : { GIT_SSH_COMMAND: ssh }),
     ...(config === "" ? {} : { GIT_CONFIG_PARAMETERS: config }),
   };
-  return (why: string, ...words: readonly string[]): Extract<Step, { do: "run" }> => ({
+  return (why: string, ...words: readonly string[]): RunStep => ({
     do: "run",
     why,
     argv: [given.executable, ...words],
@@ -305,8 +305,8 @@ function updateSteps(
   ];
 }
 
-const updatesSubmodules = "update submodules";
-const readsCommit = "read the whole name of the commit";
+/** The steps whose output the result reads. */
+const deeds = { submodules: "submodules", commit: "commit" } as const;
 
 function afterSteps(
   given: GitArgs,
@@ -319,12 +319,21 @@ function afterSteps(
   const dest = destOf(given, context);
   const verify = annotatedTag === undefined ? ["verify-commit", "HEAD"] : ["verify-tag", annotatedTag];
   const flags = [...(given.track_submodules ? ["--remote"] : []), ...(isForced ? ["--force"] : [])];
+  const update = run(
+    "update submodules",
+    "-C",
+    dest,
+    "submodule",
+    "update",
+    "--init",
+    "--recursive",
+    ...flags,
+  );
+  const readCommit = run("read the whole name of the commit", "-C", dest, "rev-parse", "HEAD");
   return [
-    ...(given.recursive
-      ? [run(updatesSubmodules, "-C", dest, "submodule", "update", "--init", "--recursive", ...flags)]
-      : []),
+    ...(given.recursive ? [{ ...update, deed: deeds.submodules }] : []),
     ...(given.verify_commit ? [run("check the signature", "-C", dest, ...verify)] : []),
-    ...(commit.length < 40 ? [run(readsCommit, "-C", dest, "rev-parse", "HEAD")] : []),
+    ...(commit.length < 40 ? [{ ...readCommit, deed: deeds.commit }] : []),
   ];
 }
 
@@ -360,12 +369,12 @@ export default defineModule({
     // To Ansible a checkout that is missing is a change, also where it is not to be made.
     if (!failed && !state.isThere && !given.clone)
       return { changed: true, before: null, after: target?.commit ?? given.version };
+    const printedBy = (deed: string) =>
+      steps.find(({ step }) => step.do === "run" && step.deed === deed)?.result.stdout;
     // git prints a line for each submodule that it moves.
-    const hasMoved = steps.some(
-      ({ step, result }) => step.why === updatesSubmodules && result.stdout.length > 0,
-    );
+    const hasMoved = (printedBy(deeds.submodules)?.length ?? 0) > 0;
     // A version may be the beginning of a commit's name.
-    const printed = steps.find(({ step }) => step.why === readsCommit)?.result.stdout;
+    const printed = printedBy(deeds.commit);
     const head = printed === undefined ? state.head : textOf(printed).trim();
     const commit = target && head.startsWith(target.commit) ? head : target?.commit;
     return {

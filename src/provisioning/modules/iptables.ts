@@ -1,6 +1,6 @@
 import type { z } from "zod";
 import type { Step } from "../host/step.ts";
-import { linesSaid } from "../module-kit/answers.ts";
+import { namedLines } from "../module-kit/answers.ts";
 import { Refused, requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, field, flag, list, readList, readMap, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -242,13 +242,13 @@ export default defineModule({
     })),
   read: (answers, given): readonly ChainState[] =>
     answers.map((answer, index) => {
-      const lines = linesSaid(answer);
-      const policy = lines.find((line) => line.startsWith("policy "))?.slice(7);
+      const lines = namedLines(answer);
+      const [policy] = lines.all("policy");
       return {
         given: eachVersion(given)[index] ?? given,
         hasTool: answer.code !== 7,
-        hasChain: policy !== undefined || lines.includes("chain"),
-        hasRule: lines.includes("rule"),
+        hasChain: policy !== undefined || lines.has("chain"),
+        hasRule: lines.has("rule"),
         policy,
       };
     }),

@@ -121,9 +121,9 @@ export default defineModule({
     "- name: the shop's role\n  postgresql_user: {name: shop, password: '{{ shop_password }}', role_attr_flags: NOSUPERUSER}\n  become: true\n  become_user: postgres\n",
   reads: "host",
   ask: (given) => askPostgresql(roleQuestions(given), given, databaseOf(given)),
-  read(answer, given): State {
+  read(answer): State {
     const rows = readPostgresql(answer);
-    return "refused" in rows ? rows : readRole(rows, given);
+    return "refused" in rows ? rows : readRole(rows);
   },
   plan,
   result(state, { steps }, given) {

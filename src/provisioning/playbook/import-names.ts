@@ -12,10 +12,8 @@ import { shortRoleName } from "./find-role.ts";
 import type { KnownNames, LoadContext } from "./load-context.ts";
 import { readText } from "./read-values.ts";
 
-const whyNotKnown =
-  "an import is read before any host is asked: it sees -e, and the variables of the play and its roles";
 export const isNameNotKnownYet = (error: unknown): boolean =>
-  error instanceof ProvisionError && error.why === whyNotKnown;
+  error instanceof ProvisionError && error.isTooEarly === true;
 
 type Kind = Exclude<keyof KnownNames["parts"], "extraVars">;
 
@@ -76,7 +74,8 @@ export function importedName(keyword: string, node: SourceNode, outer: LoadConte
       action: `read "${keyword}"`,
       state: `"${text}" holds a variable that is not known yet: ${error.state}`,
       span: node.span,
-      why: whyNotKnown,
+      why: "an import is read before any host is asked: it sees -e, and the variables of the play and its roles",
+      isTooEarly: true,
       fix:
         keyword.startsWith("import_") && keyword !== "import_playbook"
           ? `write "${keyword.replace("import", "include")}" instead of "${keyword}"`

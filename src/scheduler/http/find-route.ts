@@ -7,6 +7,9 @@ export interface CompiledRoute<Route extends { readonly method: string } = { rea
   readonly pattern: RoutePattern;
 }
 
+/** The original's words. On the wire nothing else tells this 404 from that of an unknown app, so clients read them. */
+export const noSuchRoute = "URI not found";
+
 export function findRoute<Route extends { readonly method: string }>(
   routes: readonly CompiledRoute<Route>[],
   method: string,
@@ -18,7 +21,7 @@ export function findRoute<Route extends { readonly method: string }>(
     if (params !== undefined && (route.method === wanted || route.method === "*")) return { route, params };
   }
   const allowed = methodsOf(routes, segments);
-  if (allowed.length === 0) throw new HttpError({ status: 404, message: "URI not found" });
+  if (allowed.length === 0) throw new HttpError({ status: 404, message: noSuchRoute });
   const headers = { Allow: allowed.join(", ") };
   throw new HttpError({ status: 405, message: `Method ${method} is not allowed here`, headers });
 }

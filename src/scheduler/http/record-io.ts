@@ -39,11 +39,6 @@ export class RecordDecoder {
     }
   }
 
-  /** Whether the stream may end here: no record has begun. */
-  get isBetweenRecords(): boolean {
-    return this.#buffered === 0 && this.#wanted === undefined;
-  }
-
   #readLength(): number | undefined {
     const held = this.#join();
     const end = held.subarray(0, maxLengthDigits + 1).indexOf(newline);

@@ -1,6 +1,7 @@
 /** One time in office: the engine with all that works for it, from being elected until the end. */
 
 import type { Clock, Random } from "../../base/clock.ts";
+import { compact } from "../../base/compact.ts";
 import { every, type Timer } from "../../base/timers.ts";
 import type { HostTls } from "../host-tls.ts";
 import { type FrameworkInfo, ownUrlLabel } from "../mesos/protocol/framework.ts";
@@ -106,8 +107,9 @@ export class LeaderTerm {
         ...framework,
         hostname,
         webui_url: framework.webui_url ?? webui,
-        ...(framework.webui_url !== undefined && {
-          labels: { labels: [{ key: ownUrlLabel, value: webui }] },
+        ...compact({
+          labels:
+            framework.webui_url === undefined ? undefined : { labels: [{ key: ownUrlLabel, value: webui }] },
         }),
       },
       frameworkId: () => engine.state.frameworkId,

@@ -172,7 +172,10 @@ describe("the doctor", () => {
     const session = { http: async (request: object) => request } as unknown as Session;
     const tls = { cert: Buffer.of(1) } as Parameters<typeof askAt>[2];
     expect(await askAt(session, "http://h", tls)("/p", "{}")).toMatchObject({
-      ...{ url: "https://h/p", tls, method: "POST", body: new TextEncoder().encode("{}") },
+      url: "https://h/p",
+      tls,
+      method: "POST",
+      body: new TextEncoder().encode("{}"),
       headers: { "Content-Type": "application/json" },
     });
     expect(await askAt(session, "http://h", undefined)("/p")).toMatchObject({

@@ -41,7 +41,11 @@ test.each([
 
 test("what a package brought and is gone is told before the next start, and is the cause after it", () => {
   const { lostParts = [] } = look({
-    unpackaged: "docker program runc runc\ndocker program docker \nhaproxy user haproxy haproxy",
+    unpackaged: [
+      "service=docker\tkind=program\tname=runc\tfrom=runc",
+      "service=docker\tkind=program\tname=docker\tfrom=",
+      "service=haproxy\tkind=user\tname=haproxy\tfrom=haproxy",
+    ].join("\n"),
   }).details;
   const services = { haproxy: { state: "failed" } };
   expect(diagnosed({ hosts: { s1: { details: { lostParts }, services } } })).toMatchObject([
@@ -138,9 +142,9 @@ test("a journald that is frozen is told", () => {
 });
 
 test.each([
-  ["77.07\n2", "none", [{ kind: "host-busy", follows: [{ kind: "server-apart" }] }]],
-  ["7.07\n2", "none", [{ kind: "server-apart" }]],
-  ["77.07\n2", "follower", []],
+  ["waiting=77.07\ncpus=2", "none", [{ kind: "host-busy", follows: [{ kind: "server-apart" }] }]],
+  ["waiting=7.07\ncpus=2", "none", [{ kind: "server-apart" }]],
+  ["waiting=77.07\ncpus=2", "follower", []],
 ] as const)("under the load %j a ZooKeeper whose mode is %s", (said, zooKeeper, found) => {
   const { load } = look({ load: said }).details;
   expect(diagnosed({ hosts: { m2: { zooKeeper, details: { load } } } })).toMatchObject(found);

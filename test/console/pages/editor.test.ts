@@ -208,7 +208,8 @@ describe("a new app", () => {
 describe("texts of several lines", () => {
   const [cmd, value] = ["set -e\nserve", "-----BEGIN\nabc"];
   const check = { protocol: "COMMAND", command: { value: cmd } };
-  const web = app("/web", { ...{ cmd, env: { KEY: value } }, healthChecks: [check] });
+  const unknownToApp = { cmd, env: { KEY: value } };
+  const web = app("/web", { ...unknownToApp, healthChecks: [check] });
 
   test("stay so in the form", async () => {
     await visit({ at: "#/edit/web", answers: { ...answers, "/v2/apps/web": { app: web } } });

@@ -1,6 +1,8 @@
 // @vitest-environment happy-dom
 /** What pages show while somebody does not answer, or has nothing. */
+
 import { expect, test } from "vitest";
+import { noSuchPath } from "../../../src/scheduler/mesos/daemon/no-such-path.ts";
 import { app, instance } from "./answers.ts";
 import { misses, once, pageText, Refusal, sees, visit } from "./visit.ts";
 
@@ -39,11 +41,11 @@ test("the list does not count apps that it has not heard of yet", async () => {
 });
 
 test("an instance without a folder is told once, in words", async () => {
-  const none = new Refusal(404, { message: "Failed to find the path" });
+  const none = new Refusal(404, { message: noSuchPath });
   const answers = { "/ui/mesos/agents/S1/files/browse": none, "/ui/mesos/agents/S1/files/read": none };
   await visit({ at: "#/files/S1/F1/web.1?file=stdout", answers });
   await sees("Its agent has no folder of this instance");
-  await misses("Failed to find");
+  await misses(noSuchPath);
 });
 
 test("an agent that a new master still waits for is named, and leads to its page", async () => {

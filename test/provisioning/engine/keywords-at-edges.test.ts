@@ -169,7 +169,10 @@ describe("a result", () => {
       unreachable: true,
     };
     expect(of(first, second)).toMatchObject({
-      ...{ networkMs: 3, hostMs: 30, steps: ["a", "b"], failure: { message: "first" } },
+      networkMs: 3,
+      hostMs: 30,
+      steps: ["a", "b"],
+      failure: { message: "first" },
       result: { unreachable: true },
     });
   });

@@ -55,18 +55,14 @@ test("is told its arguments as it takes them, with what Ansible tells every modu
   ]);
   const json = (values: JsonObject) => JSON.parse(planned("#!/bin/sh\n# WANT_JSON", ready, values).told);
   expect(json({})).toMatchObject({
-    ...{
-      b: [true],
-      _ansible_diff: true,
-      _ansible_no_log: false,
-      _ansible_debug: false,
-      _ansible_module_name: "m",
-    },
-    ...{
-      _ansible_syslog_facility: "LOG_USER",
-      _ansible_shell_executable: "/bin/sh",
-      _ansible_remote_tmp: "/f",
-    },
+    b: [true],
+    _ansible_diff: true,
+    _ansible_no_log: false,
+    _ansible_debug: false,
+    _ansible_module_name: "m",
+    _ansible_syslog_facility: "LOG_USER",
+    _ansible_shell_executable: "/bin/sh",
+    _ansible_remote_tmp: "/f",
     _ansible_keep_remote_files: false,
   });
   const own = json({ ansible_syslog_facility: "a", ansible_shell_executable: "b", ansible_remote_tmp: "c" });

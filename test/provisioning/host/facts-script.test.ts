@@ -89,11 +89,10 @@ describe("gathered facts", () => {
 
 describe("the base facts", () => {
   const said =
-    "machine=aarch64\nid=1000\nann\nhome=/home/ann\nroot_home=/root\nmachine_id=abc\nservice_manager=upstart\npackage_manager=dnf\ntool=curl\ntool=git\nend=\n";
+    "id=1000\nuser=ann\nhome=/home/ann\nroot_home=/root\nmachine_id=abc\nservice_manager=upstart\npackage_manager=dnf\nend=\n";
 
   test("are what the host says", () => {
     expect(readBaseFacts(Buffer.from(said))).toEqual({
-      machine: "aarch64",
       uid: 1000,
       user: "ann",
       home: "/home/ann",
@@ -101,7 +100,6 @@ describe("the base facts", () => {
       machineId: "abc",
       serviceManager: "upstart",
       packageManager: "dnf",
-      tools: ["curl", "git"],
     });
     expect(readBaseFacts(Buffer.from(said.replace("=abc", "=")))).not.toHaveProperty("machineId");
   });

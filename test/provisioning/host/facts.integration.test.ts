@@ -186,8 +186,6 @@ describe("facts", () => {
       user: "root",
       home: "/root",
       packageManager: "apt",
-      machine: ours.machine,
     });
-    expect(base.tools).toContain("tar");
   });
 });

@@ -115,8 +115,14 @@ describe("a request", () => {
       download("http://h/", { digests: ["md5"], validate_certs: false }),
     ];
     expect(small.request).toMatchObject({
-      ...{ method: "GET", validateCerts: true, useProxy: true, decompress: true, timeoutMs: 30_000 },
-      ...{ followRedirects: "all", spool: undefined, maxBodyBytes: 2 ** 28 },
+      method: "GET",
+      validateCerts: true,
+      useProxy: true,
+      decompress: true,
+      timeoutMs: 30_000,
+      followRedirects: "all",
+      spool: undefined,
+      maxBodyBytes: 2 ** 28,
     });
     expect(file.request).toMatchObject({
       validateCerts: false,
@@ -142,7 +148,11 @@ describe("a request", () => {
 
 describe("an answer", () => {
   const answer = (headers: HttpAnswer["headers"], more: Partial<HttpAnswer> = {}): HttpAnswer => ({
-    ...{ status: 200, url: "http://h/d/", elapsedMs: 0, body: Uint8Array.of(0xe9), headers },
+    status: 200,
+    url: "http://h/d/",
+    elapsedMs: 0,
+    body: Uint8Array.of(0xe9),
+    headers,
     ...more,
   });
 

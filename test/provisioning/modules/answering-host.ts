@@ -61,7 +61,6 @@ export function contextOf(one: Case): ModuleContext {
     uid: 0,
     user: "root",
     home: "/root",
-    machine: "x86_64",
   } as const;
   return {
     host: "web1",

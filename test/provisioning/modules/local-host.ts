@@ -137,6 +137,5 @@ export const localFacts = (home: string): HostFacts => ({
     uid: process.getuid?.() ?? 0,
     user: process.env.USER ?? "root",
     home,
-    machine: "x86_64",
   },
 });

@@ -138,10 +138,18 @@ describe("stat", () => {
       "blocks size=4096\tcount=8\tmajor=8\tminor=101",
     ];
     expect(await statOf({}, ...said)).toMatchObject({
-      ...{ readable: true, writeable: false, executable: true, mimetype: "text/plain", charset: "utf-8" },
-      ...{ attributes: ["immutable", "extents"], attr_flags: "ie", version: "12" },
+      readable: true,
+      writeable: false,
+      executable: true,
+      mimetype: "text/plain",
+      charset: "utf-8",
+      attributes: ["immutable", "extents"],
+      attr_flags: "ie",
+      version: "12",
       // makedev(8, 257)
-      ...{ block_size: 4096, blocks: 8, device_type: 1_050_625 },
+      block_size: 4096,
+      blocks: 8,
+      device_type: 1_050_625,
     });
   });
 
@@ -328,17 +336,32 @@ test("docker_network: every argument reaches the Engine under its name", async (
   const { plan } = await planned(
     "docker_network",
     {
-      ...{ name: "n", driver_options: { o: "1" }, ipam_driver: "d", ipam_driver_options: { i: "2" } },
-      ...{ ipam_config: [pool], ingress: true, config_only: false, config_from: "c", scope: "swarm" },
-      ...{ attachable: true, internal: false },
+      name: "n",
+      driver_options: { o: "1" },
+      ipam_driver: "d",
+      ipam_driver_options: { i: "2" },
+      ipam_config: [pool],
+      ingress: true,
+      config_only: false,
+      config_from: "c",
+      scope: "swarm",
+      attachable: true,
+      internal: false,
     },
     says("[]"),
   );
   const [step] = plan.steps;
   const body = step?.do === "run" ? new TextDecoder().decode(step.stdin) : "";
   expect(JSON.parse(body.slice(body.indexOf("{")))).toEqual({
-    ...{ Name: "n", Driver: "bridge", Options: { o: "1" }, Ingress: true, ConfigOnly: false, Scope: "swarm" },
-    ...{ ConfigFrom: { Network: "c" }, Attachable: true, Internal: false },
+    Name: "n",
+    Driver: "bridge",
+    Options: { o: "1" },
+    Ingress: true,
+    ConfigOnly: false,
+    Scope: "swarm",
+    ConfigFrom: { Network: "c" },
+    Attachable: true,
+    Internal: false,
     IPAM: {
       Driver: "d",
       Options: { i: "2" },

@@ -6,7 +6,7 @@ import { answer, type Case, contextOf, hostOutcome } from "./answering-host.ts";
 export type Answers = NonNullable<Case["answers"]>;
 export type More = Omit<Case, "claim" | "args" | "answers">;
 
-export interface Tried {
+interface Tried {
   readonly steps: readonly string[];
   readonly fail?: string;
   readonly diffs?: readonly { readonly path: string; readonly before: string; readonly after: string }[];

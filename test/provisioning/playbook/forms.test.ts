@@ -88,8 +88,15 @@ describe("a task", () => {
       'ping: , with_items: x, loop_control: {loop_var: "{{ v }}", index_var: i, label: l, pause: 2, extended: "{{ e }}", extended_allitems: false, break_when: b}',
       {
         loop: {
-          ...{ form: "items", over: "x", loopVar: "{{ v }}", indexVar: "i", label: "l", pause: 2 },
-          ...{ extended: true, extendedAllItems: false, breakWhen: ["b"] },
+          form: "items",
+          over: "x",
+          loopVar: "{{ v }}",
+          indexVar: "i",
+          label: "l",
+          pause: 2,
+          extended: true,
+          extendedAllItems: false,
+          breakWhen: ["b"],
         },
       },
     ],
@@ -111,8 +118,14 @@ describe("a task", () => {
     [
       "include_role: {role: r, tasks_from: t, vars_from: v, defaults_from: d, handlers_from: h, public: true, allow_duplicates: false}",
       {
-        ...{ kind: "include-role", roleName: "r", tasksFrom: "t", varsFrom: "v", defaultsFrom: "d" },
-        ...{ handlersFrom: "h", public: true, allowDuplicates: false },
+        kind: "include-role",
+        roleName: "r",
+        tasksFrom: "t",
+        varsFrom: "v",
+        defaultsFrom: "d",
+        handlersFrom: "h",
+        public: true,
+        allowDuplicates: false,
       },
     ],
   ])("%s", (text, wanted) => {
@@ -162,7 +175,10 @@ test("a prompt is private and asked once, unless it says otherwise", () => {
     { prompt: "input for a", private: true, confirm: false, encrypt: undefined },
     { encrypt: { scheme: "sha512_crypt", saltSize: undefined } },
     {
-      ...{ prompt: "p", private: false, confirm: true, default: "d" },
+      prompt: "p",
+      private: false,
+      confirm: true,
+      default: "d",
       encrypt: { scheme: "sha256_crypt", salt: "s", saltSize: 7 },
     },
   ]);

@@ -79,7 +79,7 @@ describe("a mistake in a value of YAML", () => {
   /** The value begins in the second line of the file, behind `a: `. */
   const placed = (written: string, value: string, sourceLine?: string): string => {
     writeFileSync(file, `---\na: ${written}\nb: 1\n`);
-    const at = { file, line: 2, column: 4, ...(sourceLine === undefined ? {} : { sourceLine }) };
+    const at = { file, line: 2, column: 4, sourceLine };
     const { span } = refusalOf(() => renderText(value, at, contextOf({})));
     return `${span?.line}:${span?.column}`;
   };

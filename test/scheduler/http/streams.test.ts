@@ -36,7 +36,8 @@ describe("RecordIO", () => {
         const wire = Buffer.concat(records.map(encodeRecord));
         const found = inPieces(wire, sizes).flatMap((piece) => decoder.push(piece));
         expect(found.map((record) => [...record])).toEqual(records.map((record) => [...record]));
-        expect(decoder.isBetweenRecords).toBe(true);
+        // Nothing is left over that would spoil the next one.
+        expect(decoder.push(encodeRecord(Uint8Array.of(7))).map((record) => [...record])).toEqual([[7]]);
       }),
     );
   });

@@ -1,10 +1,17 @@
 import { describe, expect, test } from "vitest";
-import { attributeTexts, type Place, Placement } from "../../../src/scheduler/marathon/core/constraints.ts";
+import {
+  type AgentTraits,
+  attributeTexts,
+  Placement,
+} from "../../../src/scheduler/marathon/core/constraints.ts";
 import { rollingMove } from "../../../src/scheduler/marathon/core/rolling-counts.ts";
 import type { Constraint } from "../../../src/scheduler/marathon/model/app.ts";
 import { World } from "./support/world.ts";
 
-const at = (host: string, rack?: string): Place => ({ host, attributes: rack === undefined ? {} : { rack } });
+const at = (host: string, rack?: string): AgentTraits => ({
+  host,
+  attributes: rack === undefined ? {} : { rack },
+});
 const on = (...racks: string[]) => racks.map((rack, index) => at(`h${index}`, rack));
 
 type Case = readonly [

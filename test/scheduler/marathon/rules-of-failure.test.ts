@@ -128,7 +128,12 @@ describe("a deployment that is overdue", () => {
     const all = [instanceOf(web, "old", is.ill), ...instancesLike(web2, is.starting, is.serving, is.ill)];
     const { draft, told } = overdue([web, web2], all, restart());
     expect(told).toEqual({
-      ...{ id: "d", version: v(2), at: moment.date, app: "/web", remedy: "rollback", worked: v(1) },
+      id: "d",
+      version: v(2),
+      at: moment.date,
+      app: "/web",
+      remedy: "rollback",
+      worked: v(1),
       reason: expect.stringMatching(/^\/web is not done after 3 s; /),
       instance: { id: "web.2", agentId: "a1", host: "a1" },
     });

@@ -2,7 +2,11 @@
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { noteIllness } from "../../../src/scheduler/marathon/core/backoff.ts";
-import { needsDocker, type Place, Placement } from "../../../src/scheduler/marathon/core/constraints.ts";
+import {
+  type AgentTraits,
+  needsDocker,
+  Placement,
+} from "../../../src/scheduler/marathon/core/constraints.ts";
 import type { Decision } from "../../../src/scheduler/marathon/core/decide.ts";
 import { adjustDemand } from "../../../src/scheduler/marathon/core/demand.ts";
 import type { Draft } from "../../../src/scheduler/marathon/core/draft.ts";
@@ -44,16 +48,16 @@ const queueOf = (app: AppDefinition, more: Partial<QueueEntry> = {}) =>
 const callsIn = ({ calls }: Pick<Decision, "calls">) => calls.map(({ type }) => type);
 
 describe("constraints", () => {
-  const on = (rack: string | undefined, host = "a1"): Place => ({
+  const on = (rack: string | undefined, host = "a1"): AgentTraits => ({
     host,
     attributes: rack === undefined ? {} : { rack },
   });
-  const placement = (json: JsonObject, placed: Place[], agents = [on("r1"), on("r2")]) =>
+  const placement = (json: JsonObject, placed: AgentTraits[], agents = [on("r1"), on("r2")]) =>
     new Placement({ ...appOf(json), placed, agents });
   const even = ["rack", "GROUP_BY"];
-  const noDocker: Place = { host: "a1", attributes: { [needsDocker.field]: "true" } };
+  const noDocker: AgentTraits = { host: "a1", attributes: { [needsDocker.field]: "true" } };
 
-  test.each<[string, JsonObject, Place[], Place, string | undefined]>([
+  test.each<[string, JsonObject, AgentTraits[], AgentTraits, string | undefined]>([
     ["a command needs no Docker", {}, [], noDocker, undefined],
     [
       "an image does, above all else",

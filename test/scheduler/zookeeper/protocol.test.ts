@@ -73,8 +73,16 @@ test("each part of a multi has an answer of its kind", () => {
     {
       op: "set",
       stat: {
-        ...{ createdZxid: 0n, modifiedZxid: 1n, createdAt: 2, modifiedAt: 3, version: 4, childrenVersion: 5 },
-        ...{ aclVersion: 6, ephemeralOwner: 7n, dataLength: 8, childrenCount: 9 },
+        createdZxid: 0n,
+        modifiedZxid: 1n,
+        createdAt: 2,
+        modifiedAt: 3,
+        version: 4,
+        childrenVersion: 5,
+        aclVersion: 6,
+        ephemeralOwner: 7n,
+        dataLength: 8,
+        childrenCount: 9,
       },
     },
     { op: "create", path: "/a" },

@@ -73,35 +73,35 @@ export async function follow(marathon: Marathon, what: Followed, how: Following)
     }
   };
   for (;;) {
-    const look = await lookAt(marathon, what).catch((error: unknown) => troubleIn(error, how.signal));
+    const snapshot = await snapshotOf(marathon, what).catch((error: unknown) => troubleIn(error, how.signal));
     if (how.signal.aborted) return { kind: "interrupted" };
-    last = look.deployment ?? last;
+    last = snapshot.deployment ?? last;
     const { size } = seenRunning;
-    for (const id of uncheckedOf(look.apps, what.started)) seenRunning.add(id);
+    for (const id of uncheckedOf(snapshot.apps, what.started)) seenRunning.add(id);
     if (seenRunning.size > size) lastBeganAt = performance.now();
-    if (look.lines !== undefined) tell(look.lines);
-    if (look.lines === undefined) {
-      const { failed, remedy } = look;
+    if (snapshot.lines !== undefined) tell(snapshot.lines);
+    if (snapshot.lines === undefined) {
+      const { failed, remedy } = snapshot;
       if (failed !== undefined)
         return {
           kind: "failed",
           why: failureText(failed),
-          apps: look.apps.filter(({ id }) => id === failed.appId),
+          apps: snapshot.apps.filter(({ id }) => id === failed.appId),
           stderr: await stderrOf(marathon, failed, how.signal),
           remedy,
         };
-      const why = whyNotDone(what, last, look);
-      if (why !== undefined) return { kind: "failed", why, apps: look.apps };
-      // Without health checks an instance counts as soon as it runs. A second look sees one that fails at once, and further
-      // ones one that misses its database. Only those of the first look are waited for, or there might be no end.
+      const why = whyNotDone(what, last, snapshot);
+      if (why !== undefined) return { kind: "failed", why, apps: snapshot.apps };
+      // Without health checks an instance counts as soon as it runs. A second snapshot sees one that fails at once, and further
+      // ones one that misses its database. Only those of the first snapshot are waited for, or there might be no end.
       provenAt ??= lastBeganAt + provenMs;
-      const isChecked = look.apps.every(({ healthChecks }) => healthChecks.length > 0);
-      if (isChecked || (isSettled && performance.now() >= provenAt)) return done(look);
+      const isChecked = snapshot.apps.every(({ healthChecks }) => healthChecks.length > 0);
+      if (isChecked || (isSettled && performance.now() >= provenAt)) return done(snapshot);
       isSettled = true;
     } else if (performance.now() >= until) {
-      const lacking = look.apps.find(({ tasksRunning, instances }) => tasksRunning < instances);
-      const why = (lacking && look.lines.find(({ app }) => app === lacking.id)?.text) ?? said;
-      return { kind: "gaveUp", why, apps: look.apps };
+      const lacking = snapshot.apps.find(({ tasksRunning, instances }) => tasksRunning < instances);
+      const why = (lacking && snapshot.lines.find(({ app }) => app === lacking.id)?.text) ?? said;
+      return { kind: "gaveUp", why, apps: snapshot.apps };
     }
     await pause(pollMs, how.signal);
   }
@@ -118,7 +118,7 @@ const uncheckedOf = (apps: readonly App[], { version }: Started): readonly strin
 function whyNotDone(
   { started, ids, isRemoval = false }: Followed,
   last: Deployment | undefined,
-  { apps, hasSucceeded }: Look,
+  { apps, hasSucceeded }: Snapshot,
 ): string | undefined {
   // A release that was scaled meanwhile has gone on under a later version.
   const version = last !== undefined && last.version > started.version ? last.version : started.version;
@@ -155,12 +155,12 @@ async function stderrOf(
   return found;
 }
 
-function done({ apps, proxiesBehind }: Look): Done {
+function done({ apps, proxiesBehind }: Snapshot): Done {
   const idle = apps.filter(({ instances }) => instances === 0).map(({ id }) => id);
   return { kind: "done", proxiesBehind, ...(idle.length > 0 && { idle }) };
 }
 
-interface Look {
+interface Snapshot {
   readonly apps: readonly App[];
   /** Undefined: the deployment is over. */
   readonly lines: readonly WaitingLine[] | undefined;
@@ -172,7 +172,7 @@ interface Look {
   readonly proxiesBehind?: readonly string[] | undefined;
 }
 
-async function lookAt(marathon: Marathon, { started, ids }: Followed): Promise<Look> {
+async function snapshotOf(marathon: Marathon, { started, ids }: Followed): Promise<Snapshot> {
   const action = "follow the deployment";
   const listed = "/v2/deployments?embed=waitsFor&embed=gist&embed=reverts&embed=outdated";
   const deployments = await marathon.ask(listed, schemas.deployments, { action });
@@ -243,7 +243,7 @@ const failureText = ({ reason, onFailure }: FailedDeployment): string =>
  * A leader that changes is back in a moment, and its deployment goes on. A proxy in front may say 404 or 429 meanwhile:
  * that is no refusal of the change, which is made.
  */
-function troubleIn(error: unknown, signal: AbortSignal): Look {
+function troubleIn(error: unknown, signal: AbortSignal): Snapshot {
   const isPassing =
     signal.aborted || error instanceof MarathonRefused || isErrorOf(error, "connection-failed");
   if (!isPassing) throw error;

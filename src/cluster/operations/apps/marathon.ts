@@ -1,4 +1,5 @@
 /** Marathon's REST interface, as `provision app` speaks to it. What it answers is checked here. */
+
 import { z } from "zod";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
@@ -7,6 +8,7 @@ import { hasCode, isNoTls, isUnsigned } from "../../../base/system-error.ts";
 import { later, pause } from "../../../base/timers.ts";
 import type { App, QueueEntry } from "../../../console/ui/marathon.ts";
 import { warningsIn } from "../../../console/ui/warnings.ts";
+import { noSuchRoute } from "../../../scheduler/http/find-route.ts";
 import { type Answer, HttpCallError, requestBytes } from "../../../scheduler/http/http-client.ts";
 import { leaderWait } from "../../../scheduler/leader-wait.ts";
 import type { Violation } from "./refusal.ts";
@@ -181,8 +183,7 @@ export class MarathonRefused extends ProvisionError {
 function fixOf(status: number, message: string | undefined): string | undefined {
   if (status === 401)
     return "put user and password into PROVISION_MARATHON_URL, before the host: …//USER:PASSWORD@HOST:8080";
-  if (message === "URI not found")
-    return "see that the URL is Marathon's (port 8080), not that of Mesos (5050)";
+  if (message === noSuchRoute) return "see that the URL is Marathon's (port 8080), not that of Mesos (5050)";
   return undefined;
 }
 

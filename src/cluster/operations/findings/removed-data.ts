@@ -86,7 +86,7 @@ function ofDocker({ host, details }: DetailedHost, { type }: Around): readonly F
 
 /** apt counts a package as installed whatever became of its files, so no run brings them back. */
 const ofPackages = ({ host, details, services }: DetailedHost, { type }: Around): readonly Finding[] =>
-  (details.lostParts ?? []).map(({ service, what, from }) => {
+  (details.lostParts ?? []).map(({ service, kind, name, from }) => {
     const install = `apt-get install -y --reinstall -o Dpkg::Options::=--force-confold ${from}`;
     const runs = services.some((each) => each.service === service && each.state === "active");
     return {
@@ -94,12 +94,14 @@ const ofPackages = ({ host, details, services }: DetailedHost, { type }: Around)
       weight: "risk",
       host,
       subject: service,
-      what: `the ${what} is gone from ${there}`,
+      what: `the ${kind} ${name} is gone from ${there}`,
       why: `${service} needs it whenever it starts${service === "docker" ? " a container" : ""}`,
       fix: [
         type(`exec ${there}`, `-b -- env DEBIAN_FRONTEND=noninteractive ${install}`),
         // Its links are not the package's files.
-        ...(what === "program java" ? [type(`exec ${there}`, "-b -- update-alternatives --auto java")] : []),
+        ...(kind === "program" && name === "java"
+          ? [type(`exec ${there}`, "-b -- update-alternatives --auto java")]
+          : []),
         ...(runs ? [] : [type(`start ${service} -l ${there}`)]),
       ].join(" && "),
     };

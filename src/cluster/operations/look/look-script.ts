@@ -180,7 +180,7 @@ done`;
 
 const hostScript = `
 m machine; uname -m
-m load; read -r s t </proc/loadavg; echo "$s"; s=0; while read -r a b; do case $a in cpu[0-9]*) s=$((s + 1)) ;; esac; done </proc/stat; echo $s
+m load; read -r s t </proc/loadavg; echo "waiting=$s"; s=0; while read -r a b; do case $a in cpu[0-9]*) s=$((s + 1)) ;; esac; done </proc/stat; echo cpus=$s
 m began; read -r s </proc/1/stat; set -- \${s##*) }; printf '%s\\n' "\${20}"
 m locked; { ${isLockedSh}; } 2>/dev/null && echo yes`;
 
@@ -223,8 +223,8 @@ done`;
 const packagedScript = (services: readonly Service[]): string =>
   [
     `m unpackaged
-program() { command -v $2 >/dev/null || echo "$1 program $2 $(timeout 2 dpkg-query -S "*bin/$2" 2>/dev/null | sed -n '/^diversion /d; s/[:,].*//p;q')"; }
-user() { timeout 2 getent passwd $2 >/dev/null; [ $? != 2 ] || echo "$1 user $2 $2"; }`,
+program() { command -v $2 >/dev/null || printf 'service=%s\\tkind=program\\tname=%s\\tfrom=%s\\n' $1 $2 "$(timeout 2 dpkg-query -S "*bin/$2" 2>/dev/null | sed -n '/^diversion /d; s/[:,].*//p;q')"; }
+user() { timeout 2 getent passwd $2 >/dev/null; [ $? != 2 ] || printf 'service=%s\\tkind=user\\tname=%s\\tfrom=%s\\n' $1 $2 $2; }`,
     ...services.flatMap(({ name, unit, packaged }) => {
       if (packaged === undefined) return [];
       const looks = packaged.programs.map((program) => `program ${name} ${program}`);

@@ -2,6 +2,7 @@
 
 import { X509Certificate } from "node:crypto";
 import { lastErrorIn } from "../../../base/error-text.ts";
+import { namedFields } from "../../../base/named-fields.ts";
 import { owedFolder, parseNote } from "../../../provisioning/engine/api/owed-notes-folder.ts";
 import { nonceOf, splitSections } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";
@@ -96,7 +97,7 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
       goneRuntime: text("runtime-gone") || undefined,
       lostParts: lostPartsIn(text("unpackaged")),
       isJournaldFrozen: sections.get("journald-frozen") !== undefined,
-      load: loadIn(text("load")),
+      load: loadIn(settingsIn(text("load"))),
       hasNoJournald: text("journald") === "0",
       owedSince: owedAt === 0 ? undefined : toHere(owedAt),
       owedTo: linesOf(text("owed")).flatMap((line) => parseNote(line)?.playbook ?? []),
@@ -137,10 +138,13 @@ export function readLook(stdout: Uint8Array, services: readonly Service[], trave
 
 const linesOf = (text: string): readonly string[] => text.split("\n").filter((line) => line !== "");
 
+/** The names go into a command that is to be typed: a row with an odd one, or without a package, is left out. */
 const lostPartsIn = (text: string): NonNullable<HostDetails["lostParts"]> =>
-  [...text.matchAll(/^([\w-]+) (\w+ [\w-]+) (\w[\w.+-]+)$/gm)].map(
-    ([, service = "", what = "", from = ""]) => ({ service, what, from }),
-  );
+  linesOf(text).flatMap((row) => {
+    const { service = "", kind, name = "", from = "" } = namedFields(row);
+    const isPlain = /^[\w-]+$/.test(service) && /^[\w-]+$/.test(name) && /^\w[\w.+-]+$/.test(from);
+    return isPlain && (kind === "program" || kind === "user") ? [{ service, kind, name, from }] : [];
+  });
 
 /** lsattr: `----i---------e------- PATH`. */
 const immutableIn = (attributes: string): readonly string[] =>
@@ -165,8 +169,8 @@ function memoryIn(text: string): HostDetails["memory"] {
   return totalKb && availableKb ? { totalKb, availableKb } : undefined;
 }
 
-function loadIn(text: string): HostDetails["load"] {
-  const [waiting, cpus] = text.split("\n").map(Number);
+function loadIn(said: ReadonlyMap<string, string>): HostDetails["load"] {
+  const [waiting, cpus] = ["waiting", "cpus"].map((key) => Number(said.get(key)));
   return waiting && cpus ? { waiting, cpus } : undefined;
 }
 

@@ -9,7 +9,7 @@ import { type ActingUser, actingAsLogin, actingUserOf } from "../machine/acting-
 import { becomeOf } from "../scope/become.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import { environmentBeforeFacts } from "../scope/environment.ts";
-import { MissingFacts } from "../scope/facts-needed-error.ts";
+import { MissingFacts } from "../scope/missing-facts.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState, PlayFacts } from "../state/host-state.ts";

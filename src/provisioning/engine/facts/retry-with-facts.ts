@@ -1,5 +1,5 @@
 /** Work that begins again after it touched a fact which was not gathered yet. */
-import { MissingFacts } from "../scope/facts-needed-error.ts";
+import { MissingFacts } from "../scope/missing-facts.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { gatherOnDemand } from "./gather-facts.ts";
 

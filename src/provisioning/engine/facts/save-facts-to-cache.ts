@@ -6,7 +6,7 @@ import type { HostState } from "../state/host-state.ts";
 
 const prefix = "ansible_";
 
-export function keepFacts(cache: FactCache, host: HostState): void {
+export function saveFactsToCache(cache: FactCache, host: HostState): void {
   const gathered = Object.entries({ ...host.facts, ...host.moduleFacts }).map(([name, value]) => [
     host.ownFactNames.has(name) ? name : prefix + name,
     value,

@@ -4,8 +4,8 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isNoFact } from "../scope/facts-needed-error.ts";
 import { flagOf } from "../scope/keyword-values.ts";
+import { isNoFact } from "../scope/missing-facts.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { readGatherKeywords } from "./gather-keywords.ts";
 

@@ -3,7 +3,7 @@
  * question).
  */
 import type { Env } from "../../host/step.ts";
-import type { Become } from "../../transport/become-methods.ts";
+import { type Become, usualBecomeMethod } from "../../transport/become-methods.ts";
 
 export interface ActingUser {
   readonly become: Become | null;
@@ -17,8 +17,8 @@ export const actingUserOf = (become: Become | null, env: Env): ActingUser => ({
   key: JSON.stringify([become?.user ?? null, become?.method, become?.flags, become?.exe, env]),
 });
 
-/** Acts as root, by the task's become method or else by plain sudo. It is used to remove what only root may remove. */
+/** Acts as root, by the task's become method or else by the usual one. It is used to remove what only root may remove. */
 export const rootBy = (become: Become | null): ActingUser =>
-  actingUserOf(become?.user === "root" ? become : { user: "root", method: "sudo" }, {});
+  actingUserOf(become?.user === "root" ? become : { user: "root", method: usualBecomeMethod }, {});
 
 export const actingAsLogin = actingUserOf(null, {});

@@ -3,16 +3,15 @@
  * what another one does (task/bulk-items.ts). An item whose steps failed or did not run is not told of here: it has
  * its turn later. Items that run the same program share one call of it.
  */
+
 import { shellWords } from "../../../base/shell-quote.ts";
 import { compileFiles, type NewContent, readDone } from "../../host/compile-files.ts";
 import { compileRuns } from "../../host/compile-runs.ts";
 import { compileStep, readStepResult } from "../../host/compile-step.ts";
 import type { Answers, Question } from "../../host/question.ts";
-import type { Step, StepResult } from "../../host/step.ts";
+import type { RunStep, Step, StepResult } from "../../host/step.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";
-
-type FramedStep = Extract<Step, { do: "run" | "write" }>;
-type RunStep = Extract<Step, { do: "run" }>;
+import type { FramedStep } from "./steps-to-scripts.ts";
 
 /** How the steps of an item travel. */
 export type Delivery =

@@ -6,7 +6,7 @@ import type { Session } from "../../transport/session.ts";
 import type { ActingUser } from "./acting-user.ts";
 
 /** Runs a script that changes nothing. Gives what it prints. */
-type Look = (script: string, actingUser: ActingUser) => Promise<Uint8Array>;
+type AskHost = (script: string, actingUser: ActingUser) => Promise<Uint8Array>;
 
 /** Prints the host's bundle of certificate authorities: the one that the task names, else Debian's, else Red Hat's. */
 const authoritiesScript = ({ SSL_CERT_FILE = "" }: Env): string =>
@@ -26,12 +26,12 @@ const isLoopback = (url: string): boolean =>
   /^(localhost|127\..*|\[::1\])$/.test(URL.parse(url)?.hostname ?? "");
 
 export class HostRequests {
-  readonly #look: Look;
+  readonly #ask: AskHost;
   /** The proxy variables of each acting user. */
   readonly #proxies = new Map<string, Env>();
 
-  constructor(look: Look) {
-    this.#look = look;
+  constructor(ask: AskHost) {
+    this.#ask = ask;
   }
 
   async send(session: Session, request: HttpRequest, actingUser: ActingUser): Promise<HttpAnswer> {
@@ -39,7 +39,7 @@ export class HostRequests {
     const env = { ...(goesOut ? await this.#proxiesOf(actingUser) : {}), ...actingUser.env };
     const answer = await session.http(request, env);
     if (answer.failedBy !== "trust" || request.tls?.ca !== undefined) return answer;
-    const ca = await this.#look(authoritiesScript(env), actingUser);
+    const ca = await this.#ask(authoritiesScript(env), actingUser);
     return ca.length === 0 ? answer : session.http({ ...request, tls: { ...request.tls, ca } }, env);
   }
 
@@ -49,7 +49,7 @@ export class HostRequests {
    */
   async #proxiesOf(actingUser: ActingUser): Promise<Env> {
     const known =
-      this.#proxies.get(actingUser.key) ?? variablesIn(await this.#look(proxiesScript, actingUser));
+      this.#proxies.get(actingUser.key) ?? variablesIn(await this.#ask(proxiesScript, actingUser));
     this.#proxies.set(actingUser.key, known);
     return known;
   }

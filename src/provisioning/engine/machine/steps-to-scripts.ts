@@ -7,12 +7,11 @@ import { compileFiles, fileKind, readDone } from "../../host/compile-files.ts";
 import { type CompiledStep, compileStep, readStepResult } from "../../host/compile-step.ts";
 import { limits as hostLimits } from "../../host/limits.ts";
 import type { PathStat } from "../../host/question.ts";
-import type { Step, StepResult } from "../../host/step.ts";
+import type { RunStep, Step, StepResult, WriteStep } from "../../host/step.ts";
 import type { FrameResult } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
 
-export type FramedStep = Extract<Step, { do: "run" | "write" }>;
-type WriteStep = Extract<Step, { do: "write" }>;
+export type FramedStep = RunStep | WriteStep;
 
 /** What was found at a path. Undefined if it was not asked. */
 export type Found = (path: string) => PathStat | "nothing" | undefined;

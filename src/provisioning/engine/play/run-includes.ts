@@ -207,16 +207,16 @@ async function inclusionsOf<Request>(
   const perHost = await Promise.all(
     (isOnce ? [first] : point.hosts).map(async (host) => {
       try {
-        const turns = await withFacts(play, () =>
-          turnsOf(include, { play, host, around: point.around, task: include }, request),
+        const itemRequests = await withFacts(play, () =>
+          itemRequestsOf(include, { play, host, around: point.around, task: include }, request),
         );
-        const wanted = (turns ?? []).flatMap(({ vars, request }) =>
+        const wanted = (itemRequests ?? []).flatMap(({ vars, request }) =>
           request === undefined ? [] : [{ vars, request }],
         );
         const isSkipped = wanted.length === 0;
         if (isSkipped && !play.run.startAtAndStep.waitsForStart) host.count("skipped");
         if (include.register !== undefined)
-          host.setVars.set(include.register, setVariable(resultOf(include, turns)));
+          host.setVars.set(include.register, setVariable(resultOf(include, itemRequests)));
         return { host, wanted };
       } catch (error) {
         // Tasks before --start-at-task were not run, so what depends on their results is no failure.
@@ -249,17 +249,20 @@ async function inclusionsOf<Request>(
 const withoutSpans = (key: string, value: unknown): unknown => (key === "span" ? undefined : value);
 
 /** The include, or one item of its loop. Without a request it is skipped. */
-type Turn<Request> = { readonly request: Request | undefined; readonly vars: ReadonlyMap<string, Variable> };
+type ItemRequest<Request> = {
+  readonly request: Request | undefined;
+  readonly vars: ReadonlyMap<string, Variable>;
+};
 
-function resultOf(include: Include, turns: readonly Turn<unknown>[] | undefined): JsonObject {
+function resultOf(include: Include, itemRequests: readonly ItemRequest<unknown>[] | undefined): JsonObject {
   const status = (isSkipped: boolean) => ({
     changed: false,
     ...(isSkipped ? { skipped: true } : { failed: false }),
   });
-  if (turns === undefined) return { ...status(true), skip_reason: unmetCondition };
-  const whole = status(turns.every(({ request }) => request === undefined));
+  if (itemRequests === undefined) return { ...status(true), skip_reason: unmetCondition };
+  const whole = status(itemRequests.every(({ request }) => request === undefined));
   if (include.loop === undefined) return whole;
-  const results = turns.map(({ request, vars }) => ({
+  const results = itemRequests.map(({ request, vars }) => ({
     ...status(request === undefined),
     ...(typeof request === "string" && { include: request }),
     ...Object.fromEntries(
@@ -270,11 +273,11 @@ function resultOf(include: Include, turns: readonly Turn<unknown>[] | undefined)
 }
 
 /** Undefined: a condition skips it as a whole. */
-async function turnsOf<Request>(
+async function itemRequestsOf<Request>(
   include: Include,
   point: HostPoint,
   request: (variables: TaskVariables) => Request,
-): Promise<readonly Turn<Request>[] | undefined> {
+): Promise<readonly ItemRequest<Request>[] | undefined> {
   const conditions = conditionsOf(point.around, include);
   const outer = variablesOf(point);
   if (include.loop === undefined) {

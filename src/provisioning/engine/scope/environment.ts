@@ -8,7 +8,7 @@ import { str } from "../../vars/expressions/text.ts";
 import { dropOmitted } from "../../vars/render.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import { environmentsOf } from "../state/statement-context.ts";
-import { lacksValue } from "./facts-needed-error.ts";
+import { lacksValue } from "./missing-facts.ts";
 import type { TaskVariables } from "./task-variables.ts";
 
 /** As in Ansible, `PATH: "{{ ansible_env.PATH }}:/opt/bin"` is left out where no facts have been gathered. */
@@ -38,19 +38,19 @@ export function environmentBeforeFacts({ around, task }: HostPoint, variables: T
   );
 }
 
-type Pardon = (error: unknown) => boolean;
+type ErrorTest = (error: unknown) => boolean;
 
-const without = (node: SourceNode, variables: TaskVariables, isPardoned: Pardon): SourceNode =>
+const without = (node: SourceNode, variables: TaskVariables, isLeftOut: ErrorTest): SourceNode =>
   node.kind === "map"
-    ? { ...node, entries: node.entries.filter(({ value }) => renders(value, variables, isPardoned)) }
+    ? { ...node, entries: node.entries.filter(({ value }) => renders(value, variables, isLeftOut)) }
     : node;
 
-function renders(node: SourceNode, variables: TaskVariables, isPardoned: Pardon): boolean {
+function renders(node: SourceNode, variables: TaskVariables, isLeftOut: ErrorTest): boolean {
   try {
     variables.data(node);
     return true;
   } catch (error) {
-    if (isPardoned(error)) return false;
+    if (isLeftOut(error)) return false;
     throw error;
   }
 }

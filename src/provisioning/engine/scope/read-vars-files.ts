@@ -13,7 +13,7 @@ import type { Variable } from "../../vars/variable.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
-import { lacksValue } from "./facts-needed-error.ts";
+import { lacksValue } from "./missing-facts.ts";
 import { hostVariables } from "./variable-layers.ts";
 
 export function findVarsFile(given: string, folders: readonly string[], span: Span): string {

@@ -2,7 +2,7 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import { keyText, toPlain } from "../../source/to-plain.ts";
-import { MissingFacts } from "../scope/facts-needed-error.ts";
+import { MissingFacts } from "../scope/missing-facts.ts";
 import { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";

@@ -1,6 +1,6 @@
 /** The lists of package sources: one line a source in .list files, and where a key for them lies. */
 import { shellWords } from "../../../base/shell-quote.ts";
-import type { Step } from "../../host/step.ts";
+import type { RunStep } from "../../host/step.ts";
 import { bytesOf } from "../../module-kit/answers.ts";
 import { printNamedFileSh, readNamedFiles } from "../../module-kit/named-files.ts";
 
@@ -8,8 +8,6 @@ export interface SourceFile {
   readonly path: string;
   readonly text: string;
 }
-
-type RunStep = Extract<Step, { do: "run" }>;
 
 /** The command. Files and their old texts come on stdin, as words of sh: addresses may hold passwords, and everybody sees an argv. */
 const orElseBackSh = `old=$(cat) || exit; "$@" && exit; code=$?; eval "set -- $old"

@@ -12,10 +12,10 @@ export type Kind = "value" | "list" | "set" | "map" | "set of maps";
 export interface Setting {
   /** The argument that it comes from. */
   readonly name: string;
-  readonly place: Place;
+  readonly place: EngineField;
   readonly value: JsonValue;
 }
-export interface Place {
+export interface EngineField {
   /** Config.Env, HostConfig.RestartPolicy.Name. */
   readonly path: readonly string[];
   readonly kind: Kind;
@@ -23,12 +23,12 @@ export interface Place {
   readonly updates?: true;
 }
 
-const config = (key: string, kind: Kind = "value"): Place => ({ path: ["Config", key], kind });
-const host = (key: string, kind: Kind = "value"): Place => ({
+const config = (key: string, kind: Kind = "value"): EngineField => ({ path: ["Config", key], kind });
+const host = (key: string, kind: Kind = "value"): EngineField => ({
   path: ["HostConfig", ...key.split(".")],
   kind,
 });
-const live = (key: string): Place => ({ ...host(key), updates: true });
+const live = (key: string): EngineField => ({ ...host(key), updates: true });
 
 export const places = {
   auto_remove: host("AutoRemove"),
@@ -104,7 +104,7 @@ export const places = {
   volumes: config("Volumes", "map"),
   volumes_from: host("VolumesFrom", "set"),
   working_dir: config("WorkingDir"),
-} satisfies Record<string, Place>;
+} satisfies Record<string, EngineField>;
 type Name = keyof typeof places;
 
 /** What the arguments alone do not say. */

@@ -5,7 +5,7 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../../host/question.ts";
-import type { Step } from "../../host/step.ts";
+import type { RunStep, Step } from "../../host/step.ts";
 import { bytesOf, textOf } from "../../module-kit/answers.ts";
 import { flag, path, refused, text, whole } from "../../module-kit/arguments.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
@@ -106,7 +106,7 @@ function fixOf(said: string): string | undefined {
     : undefined;
 }
 
-export const dockerStep = (given: EngineArgs, why: string, ...words: readonly string[]): Step => ({
+export const dockerStep = (given: EngineArgs, why: string, ...words: readonly string[]): RunStep => ({
   do: "run",
   why,
   argv: dockerWords(given, ...words),

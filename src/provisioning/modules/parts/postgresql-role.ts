@@ -77,14 +77,12 @@ export function roleQuestions(wanted: WantedRole): string {
   return `${about}${rights.join("")}${hash}`;
 }
 
-export function readRole(rows: readonly JsonObject[], wanted: WantedRole): RoleState {
-  const [about = {}, ...others] = rows;
-  const count = privilegesOf(wanted).length;
-  const hash = others[count]?.hash;
+export function readRole(rows: readonly JsonObject[]): RoleState {
+  const { hash, ...about }: JsonObject = Object.assign({}, ...rows.filter((row) => !("rights" in row)));
   return {
     about,
     role: isJsonObject(about.role) ? about.role : undefined,
-    rights: others.slice(0, count).map((row) => items(row.rights)),
+    rights: rows.filter((row) => "rights" in row).map((row) => items(row.rights)),
     hash: typeof hash === "string" || hash === null ? hash : undefined,
   };
 }

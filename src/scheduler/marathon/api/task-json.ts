@@ -1,4 +1,5 @@
 /** Instances as clients read them: JSON tasks, and the lines that HAProxy scripts read. */
+import { compact } from "../../../base/compact.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { JsonText } from "../../http/json-text.ts";
 import { checksOf, healthOf, rulesFor } from "../core/readiness.ts";
@@ -24,7 +25,7 @@ export function taskJson(state: MarathonState, instance: Instance): JsonObject {
     localVolumes: [],
     state: isToLive(instance) ? taskStateOf(instance) : "TASK_KILLING",
     stagedAt: time(instance.stagedAt),
-    ...(instance.startedAt !== undefined && { startedAt: time(instance.startedAt) }),
+    ...compact({ startedAt: instance.startedAt === undefined ? undefined : time(instance.startedAt) }),
     version: instance.version,
     role: instance.role,
     ...((app?.healthChecks.length ?? 0) === 0

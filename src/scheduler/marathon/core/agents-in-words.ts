@@ -1,7 +1,7 @@
 /** Why each agent takes no instance of an app, the most hopeful agent first. */
 import { type AppDefinition, type Constraint, portsOf } from "../model/app.ts";
 import { launchableAt } from "./backoff.ts";
-import { fieldOf, needsDocker, type Place, Placement } from "./constraints.ts";
+import { type AgentTraits, fieldOf, needsDocker, Placement } from "./constraints.ts";
 import type { Lack } from "./free-resources.ts";
 import { rolesOf, stayingOf } from "./match-offers.ts";
 import { atMost, summedUp, type Telling } from "./short-reasons.ts";
@@ -110,7 +110,7 @@ function unofferedText(definition: AppDefinition): string {
 const constraintText = ({ field, operator, value = "" }: Constraint): string =>
   `${field} ${operator} ${value}`.trimEnd();
 
-function exclusionText(constraint: Constraint, place: Place): string {
+function exclusionText(constraint: Constraint, place: AgentTraits): string {
   const { field, operator } = constraint;
   const [text, value] = [constraintText(constraint), fieldOf(place, field)];
   if (value === undefined) return `${text} (it has no attribute ${field})`;

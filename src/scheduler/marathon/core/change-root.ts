@@ -1,4 +1,5 @@
 /** The one way in which apps and groups change: definitions, their versions, and the deployment that carries it out. */
+import { compact } from "../../../base/compact.ts";
 import { invalidObject, Locked, tooManyDeployments } from "../model/api-error.ts";
 import {
   type AppDefinition,
@@ -215,7 +216,7 @@ function newDeployment(
       app: id,
       from: from?.version,
       to: to?.version,
-      ...(worked !== undefined && { worked }),
+      worked,
       ...waiting.get(id),
     };
   });
@@ -260,7 +261,7 @@ function stillWaiting(state: MarathonState, { apps, reverts }: RootChange): Wait
     const { scaledTo } = change;
     found.set(id, {
       runsAs: { version: versionBeforeTurn(change) },
-      ...(scaledTo !== undefined && { scaledTo }),
+      ...compact({ scaledTo }),
     });
   }
   return found;

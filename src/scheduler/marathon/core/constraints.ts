@@ -4,7 +4,7 @@ import type { Attribute } from "../../mesos/protocol/resource.ts";
 import type { AppSpec, Constraint } from "../model/app.ts";
 import { likePattern } from "../model/like-pattern.ts";
 
-export interface Place {
+export interface AgentTraits {
   readonly host: string;
   readonly attributes: Readonly<Record<string, string>>;
 }
@@ -12,9 +12,9 @@ export interface Place {
 export interface PlacementOptions extends Partial<Pick<AppSpec, "container">> {
   readonly constraints: readonly Constraint[];
   /** Those of the app's instances that stay. */
-  readonly placed: readonly Place[];
+  readonly placed: readonly AgentTraits[];
   /** Every agent that is known: GROUP_BY without a count divides among them. */
-  readonly agents: readonly Place[];
+  readonly agents: readonly AgentTraits[];
   /** How many instances the app wants. */
   readonly instances: number;
 }
@@ -38,7 +38,7 @@ export class Placement {
     for (const place of placed) this.add(place);
   }
 
-  refusal(candidate: Place): ConstraintRefusal | undefined {
+  refusal(candidate: AgentTraits): ConstraintRefusal | undefined {
     const broken = this.#rules.filter((rule) => !rule.allows(candidate));
     if (broken.length === 0) return undefined;
     if (broken.some(({ constraint }) => constraint === needsDocker)) return "NoDocker";
@@ -46,7 +46,7 @@ export class Placement {
   }
 
   /** The constraints that keep an instance from going there. */
-  against(candidate: Place): readonly Constraint[] {
+  against(candidate: AgentTraits): readonly Constraint[] {
     const broken = this.#rules.filter((rule) => !rule.yields(candidate) && !rule.allows(candidate));
     return broken.map(({ constraint }) => constraint);
   }
@@ -57,11 +57,11 @@ export class Placement {
   }
 
   /** How full the candidate's groups are: the emptiest are next. */
-  crowd(candidate: Place): number {
+  crowd(candidate: AgentTraits): number {
     return this.#rules.reduce((sum, rule) => sum + rule.crowd(candidate), 0);
   }
 
-  add(place: Place): void {
+  add(place: AgentTraits): void {
     for (const rule of this.#rules) rule.add(place);
   }
 }
@@ -76,7 +76,7 @@ class Rule {
   readonly #remainder: number;
   #fuller = 0;
 
-  constructor(constraint: Constraint, agents: readonly Place[], instances: number) {
+  constructor(constraint: Constraint, agents: readonly AgentTraits[], instances: number) {
     const { field, operator, value } = constraint;
     this.constraint = constraint;
     const known =
@@ -91,11 +91,11 @@ class Rule {
   }
 
   /** Evenness gives way, but not to an agent that belongs to no group: a slip in the field would spread nothing, unsaid. */
-  yields(candidate: Place): boolean {
+  yields(candidate: AgentTraits): boolean {
     return this.isWish && fieldOf(candidate, this.constraint.field) !== undefined;
   }
 
-  allows(candidate: Place): boolean {
+  allows(candidate: AgentTraits): boolean {
     const { field, operator, value: wanted = "" } = this.constraint;
     const value = fieldOf(candidate, field);
     if (value === undefined) return operator === "UNLIKE";
@@ -119,12 +119,12 @@ class Rule {
     }
   }
 
-  crowd(candidate: Place): number {
+  crowd(candidate: AgentTraits): number {
     if (this.constraint.operator !== "GROUP_BY") return 0;
     return this.#counts.get(fieldOf(candidate, this.constraint.field) ?? "") ?? 0;
   }
 
-  add(place: Place): void {
+  add(place: AgentTraits): void {
     this.#placed += 1;
     const value = fieldOf(place, this.constraint.field);
     if (value === undefined) return;
@@ -134,7 +134,7 @@ class Rule {
   }
 }
 
-function countsBy(placed: readonly Place[], field: string): ReadonlyMap<string, number> {
+function countsBy(placed: readonly AgentTraits[], field: string): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const place of placed) {
     const value = fieldOf(place, field);
@@ -143,7 +143,7 @@ function countsBy(placed: readonly Place[], field: string): ReadonlyMap<string, 
   return counts;
 }
 
-export const fieldOf = (place: Place, field: string): string | undefined =>
+export const fieldOf = (place: AgentTraits, field: string): string | undefined =>
   field === "hostname" || field === "@hostname"
     ? place.host
     : Object.hasOwn(place.attributes, field)

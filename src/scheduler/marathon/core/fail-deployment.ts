@@ -2,6 +2,7 @@
  * The end of deployments that do not succeed: one worked on an app for too long, or too many of the app's new instances
  * failed. What is done then the app itself says.
  */
+import { compact } from "../../../base/compact.ts";
 import { ApiError } from "../model/api-error.ts";
 import { type AppDefinition, type AppId, isSame, isUnchanged, type Remedy, stamps } from "../model/app.ts";
 import {
@@ -189,7 +190,7 @@ export function failIfDue(draft: Draft, id: string): void {
     version: deployment.version,
     at: draft.date,
     ...(unstarted.length > 0 && { unstarted }),
-    ...(worked !== undefined && { worked }),
+    ...compact({ worked }),
   });
 }
 

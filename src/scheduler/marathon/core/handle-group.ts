@@ -119,9 +119,9 @@ function change(draft: Draft, { id, update, path }: Said, wanted: Wanted): void 
   if (update.groups !== undefined) changeGroups(draft, { id, path }, update.groups, wanted);
 }
 
-type Place = Pick<Said, "id" | "path">;
+type NamedGroup = Pick<Said, "id" | "path">;
 
-function changeApps(draft: Draft, group: Place, apps: readonly AppUpdate[], wanted: Wanted): void {
+function changeApps(draft: Draft, group: NamedGroup, apps: readonly AppUpdate[], wanted: Wanted): void {
   for (const id of draft.state.apps.keys()) if (parentOf(id) === group.id) wanted.apps.set(id, undefined);
   const named = new Set<AppId>();
   apps.forEach(({ version: _ignored, ...update }, index) => {
@@ -135,7 +135,7 @@ function changeApps(draft: Draft, group: Place, apps: readonly AppUpdate[], want
   });
 }
 
-function changeGroups(draft: Draft, group: Place, groups: readonly GroupUpdate[], wanted: Wanted): void {
+function changeGroups(draft: Draft, group: NamedGroup, groups: readonly GroupUpdate[], wanted: Wanted): void {
   const named = new Set<AppId>();
   const said = groups.map((update, index): Said => {
     const path = `${group.path}/groups(${index})`;

@@ -1,4 +1,5 @@
 /** What Mesos says of a task → what becomes of its instance. Every update is acknowledged once its effect is stored. */
+import { compact } from "../../../base/compact.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { markIn } from "../../mesos/protocol/check-change.ts";
 import type { TaskStatus } from "../../mesos/protocol/task.ts";
@@ -88,7 +89,7 @@ function handleLiving(draft: Draft, before: Instance, condition: Condition, stat
       ? { startedAt: timeOf(draft, status) }
       : {}),
     ...(ips.length === 0 ? {} : { ipAddresses: ips }),
-    ...(checkMark === undefined ? {} : { checkMark }),
+    ...compact({ checkMark }),
   };
   if (after.condition !== before.condition || JSON.stringify(after) !== JSON.stringify(before)) {
     draft.putInstance(after);

@@ -10,7 +10,7 @@ import type { AppDefinition, AppId } from "../model/app.ts";
 import { type Instance, instanceIdOf } from "../model/instance.ts";
 import { failuresOn, launchableAt } from "./backoff.ts";
 import { BestFirst, compareRanks, type Rank } from "./best-first.ts";
-import { type Place, Placement } from "./constraints.ts";
+import { type AgentTraits, Placement } from "./constraints.ts";
 import { deafAgents } from "./deaf-agents.ts";
 import type { Draft } from "./draft.ts";
 import { forApp } from "./for-app.ts";
@@ -87,7 +87,7 @@ function poolsOf(offers: readonly Offer[]): readonly AgentPool[] {
   return [...pools.values()];
 }
 
-function wantsOf(draft: Draft, agents: readonly Place[]): readonly Want[] {
+function wantsOf(draft: Draft, agents: readonly AgentTraits[]): readonly Want[] {
   const { state } = draft;
   if (state.link.draining) return [];
   return [...state.queue].flatMap(
@@ -98,7 +98,7 @@ function wantsOf(draft: Draft, agents: readonly Place[]): readonly Want[] {
 function wantOf(
   draft: Draft,
   entry: QueueEntry,
-  { appId, agents }: { readonly appId: AppId; readonly agents: readonly Place[] },
+  { appId, agents }: { readonly appId: AppId; readonly agents: readonly AgentTraits[] },
 ): Want | undefined {
   const { state } = draft;
   const definition = definitionOf(state, appId, entry.version);

@@ -1,14 +1,14 @@
 /** What is left of one agent's offers while instances are being placed on it. Lives only as long as one decision. */
 import type { Offer } from "../../mesos/protocol/offer.ts";
 import type { TaskInfo } from "../../mesos/protocol/task.ts";
-import { attributeTexts, type Place } from "./constraints.ts";
+import { type AgentTraits, attributeTexts } from "./constraints.ts";
 import { FreeResources } from "./free-resources.ts";
 
 const maxTasksPerCall = 1_000;
 const maxPortsPerCall = 5_000;
 const maxTaskBytesPerCall = 8 * 1024 * 1024;
 
-export class AgentPool implements Place {
+export class AgentPool implements AgentTraits {
   readonly agentId: string;
   readonly host: string;
   readonly attributes: Readonly<Record<string, string>>;

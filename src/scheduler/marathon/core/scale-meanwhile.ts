@@ -2,6 +2,7 @@
  * A forced scale does not take the place of a release that has an end: the release goes on with the new number, its clock and its
  * count of failures. Else an autoscaler would leave a definition that never worked, and nothing that would ever say so.
  */
+import { compact } from "../../../base/compact.ts";
 import { type AppDefinition, type AppId, isSame, stamps, type Version } from "../model/app.ts";
 import { courseOf, type Deployment, type DeploymentAction } from "../model/deployment.ts";
 import { limitsOf } from "./readiness.ts";
@@ -69,7 +70,7 @@ export function scaledRelease(
   const changes = deployment.changes.map((change) => {
     const scaledTo = numbers.get(change.app);
     if (change.to === undefined) return change;
-    return { ...change, to: version, ...(scaledTo !== undefined && { scaledTo }) };
+    return { ...change, to: version, ...compact({ scaledTo }) };
   });
   // Apps whose step is over are scaled at once too, and are waited for in the end.
   const again = [...numbers.keys()]

@@ -11,7 +11,7 @@ import {
   versionBeforeTurn,
 } from "../model/deployment.ts";
 import type { Instance, InstanceId } from "../model/instance.ts";
-import type { Place } from "./constraints.ts";
+import type { AgentTraits } from "./constraints.ts";
 import type { FreeResources } from "./free-resources.ts";
 
 export interface GroupRecord {
@@ -121,7 +121,7 @@ export interface TaskFailure {
   readonly slaveId: string;
 }
 
-export interface KnownAgent extends Place {
+export interface KnownAgent extends AgentTraits {
   /** What was left of its newest offers. */
   readonly free: FreeResources;
   readonly seenAt: number;

@@ -36,7 +36,7 @@ const shortestIntervalMs = 100;
 /** Many that are awaited share what may be looked at: 400 a second. */
 const awaitedIntervalMsEach = 2.5;
 
-interface Look {
+interface TimedCheck {
   readonly key: string;
   readonly instance: Instance;
   /** After the instance began to run. */
@@ -49,7 +49,7 @@ interface Look {
 export class Prober {
   readonly #options: ProberOptions;
   readonly #probe: Probe;
-  /** When each look is due next. */
+  /** When each check is due next. */
   #due = new Map<string, number>();
   #awaited = 0;
   readonly #running = new Set<string>();
@@ -74,9 +74,9 @@ export class Prober {
     if (state === undefined) return;
     const due = new Map<string, number>();
     let awaited = 0;
-    const visit = (look: Look, work: () => Promise<void>): void => {
-      if (look.isAwaited) awaited += 1;
-      due.set(look.key, this.#startIfDue(look, work));
+    const visit = (timed: TimedCheck, work: () => Promise<void>): void => {
+      if (timed.isAwaited) awaited += 1;
+      due.set(timed.key, this.#startIfDue(timed, work));
     };
     for (const [appId, instances] of state.instances) {
       try {
@@ -94,7 +94,7 @@ export class Prober {
   #visit(
     state: MarathonState,
     instance: Instance,
-    visit: (look: Look, work: () => Promise<void>) => void,
+    visit: (timed: TimedCheck, work: () => Promise<void>) => void,
   ): void {
     const app = rulesFor(state, instance);
     if (app === undefined) return;
@@ -102,7 +102,7 @@ export class Prober {
     const ageMs = this.#options.clock.monotonic() - instance.since;
     for (const [index, check] of app.healthChecks.entries()) {
       if (isRunByAgent(check)) continue;
-      const look: Look = {
+      const timed: TimedCheck = {
         key: `${instance.id} ${index}`,
         instance,
         firstMs: Math.min(check.delaySeconds, 1) * 1000,
@@ -110,18 +110,18 @@ export class Prober {
         isAwaited:
           results?.health[index]?.firstSuccess === undefined && ageMs < check.gracePeriodSeconds * 1000,
       };
-      visit(look, () => this.#health(app, instance, index));
+      visit(timed, () => this.#health(app, instance, index));
     }
     const [readiness] = app.readinessChecks;
     if (readiness === undefined || results?.readiness?.ready === true) return;
     const intervalMs = readiness.intervalSeconds * 1000;
-    const look = { key: `${instance.id} readiness`, instance, firstMs: 0, intervalMs, isAwaited: true };
-    visit(look, () => this.#readiness(app, instance));
+    const timed = { key: `${instance.id} readiness`, instance, firstMs: 0, intervalMs, isAwaited: true };
+    visit(timed, () => this.#readiness(app, instance));
   }
 
   /** When it is due after this turn. */
-  #startIfDue(look: Look, work: () => Promise<void>): number {
-    const { key, instance, firstMs } = look;
+  #startIfDue(timed: TimedCheck, work: () => Promise<void>): number {
+    const { key, instance, firstMs } = timed;
     const now = this.#options.clock.monotonic();
     const due = this.#due.get(key) ?? instance.since + firstMs;
     const ofApp = this.#runningOfApp.get(instance.appId) ?? 0;
@@ -133,7 +133,7 @@ export class Prober {
     void work()
       .catch((error: unknown) => this.#options.onFault(instance.appId, error))
       .finally(() => this.#ended(key, instance.appId));
-    return now + this.#waitMs(look, now - instance.since);
+    return now + this.#waitMs(timed, now - instance.since);
   }
 
   #ended(key: string, appId: AppId): void {
@@ -143,7 +143,7 @@ export class Prober {
     else this.#runningOfApp.set(appId, left);
   }
 
-  #waitMs({ intervalMs, isAwaited }: Look, ageMs: number): number {
+  #waitMs({ intervalMs, isAwaited }: TimedCheck, ageMs: number): number {
     const usual = Math.max(shortestIntervalMs, intervalMs);
     if (!isAwaited) return usual;
     return Math.min(usual, Math.max(soonMs(ageMs), this.#awaited * awaitedIntervalMsEach));

@@ -9,7 +9,16 @@ export type AppId = string;
 /** ISO 8601 with milliseconds, UTC. Unique and rising for one app. */
 export type Version = string;
 
-export type ConstraintOperator = "UNIQUE" | "CLUSTER" | "GROUP_BY" | "LIKE" | "UNLIKE" | "MAX_PER" | "IS";
+export const constraintOperators = [
+  "UNIQUE",
+  "CLUSTER",
+  "GROUP_BY",
+  "LIKE",
+  "UNLIKE",
+  "MAX_PER",
+  "IS",
+] as const;
+export type ConstraintOperator = (typeof constraintOperators)[number];
 export interface Constraint {
   readonly field: string;
   readonly operator: ConstraintOperator;

@@ -2,7 +2,7 @@
 import { compact } from "../../../base/compact.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import { isJsonObject } from "../../../base/json.ts";
-import type { Constraint, ConstraintOperator, HealthCheck, ReadinessCheck } from "./app.ts";
+import { type Constraint, constraintOperators, type HealthCheck, type ReadinessCheck } from "./app.ts";
 import type { JsonReader } from "./json-reader.ts";
 
 const needsPort: ReadonlySet<string> = new Set(["HTTP", "HTTPS", "TCP"]);
@@ -74,16 +74,6 @@ export const readReadinessCheck =
       preserveLastResponse: reader.optional(object, "preserveLastResponse", path, reader.boolean) ?? false,
     };
   };
-
-const constraintOperators: readonly ConstraintOperator[] = [
-  "UNIQUE",
-  "CLUSTER",
-  "GROUP_BY",
-  "LIKE",
-  "UNLIKE",
-  "MAX_PER",
-  "IS",
-];
 
 /** `[["hostname","UNIQUE"]]`; old clients send one flat constraint, or `["hostname:UNIQUE"]`. */
 export const readConstraints =

@@ -5,7 +5,7 @@
  */
 import { z } from "zod";
 import { isJsonObject } from "../../../base/json.ts";
-import { type AppDefinition, remedies } from "../model/app.ts";
+import { type AppDefinition, constraintOperators, remedies } from "../model/app.ts";
 import { applyUpdate } from "../model/app-update.ts";
 
 const text = z.string();
@@ -92,7 +92,7 @@ const wholeShape = z.looseObject({
   constraints: z.array(
     z.looseObject({
       field: text,
-      operator: z.enum(["UNIQUE", "CLUSTER", "GROUP_BY", "LIKE", "UNLIKE", "MAX_PER", "IS"]),
+      operator: z.enum(constraintOperators),
       value: text.optional(),
     }),
   ),

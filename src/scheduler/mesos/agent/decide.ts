@@ -102,7 +102,7 @@ const reportHealth = (turn: AgentTurn, task: AgentTask, cause?: string): void =>
   report(turn, task, {
     state: "TASK_RUNNING",
     reason: "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED",
-    ...(cause !== undefined && { message: cause }),
+    message: cause,
     container_status: task.statuses.at(-1)?.container_status,
     source: "SOURCE_EXECUTOR",
   });

@@ -1,4 +1,5 @@
 /** /files/browse, /files/read and /files/download: a sandbox's files and logs, and nothing outside of what is attached. */
+
 import type { Stats } from "node:fs";
 import { type FileHandle, realpath, stat } from "node:fs/promises";
 import { basename, dirname, join, relative, sep } from "node:path";
@@ -11,6 +12,7 @@ import { JsonList } from "../../http/json-text.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { type HttpResponse, jsonResponse, streamResponse } from "../../http/response.ts";
 import { groupName, userName } from "./account-names.ts";
+import { noSuchPath } from "./no-such-path.ts";
 
 /** Maps a virtual path (`/slave/log`, an executor's directory) to where it is; undefined when nothing is there. */
 export type AttachedPaths = (path: string) => string | undefined;
@@ -47,7 +49,7 @@ export function filesRoutes(attached: AttachedPaths): Route[] {
 }
 
 const badRequest = (message: string): HttpError => new HttpError({ status: 400, message });
-const notFound = (): HttpError => new HttpError({ status: 404, message: "Failed to find the path" });
+const notFound = (): HttpError => new HttpError({ status: 404, message: noSuchPath });
 
 /** What cannot be reached is not there, for whoever asks. */
 function answerTo(error: unknown): unknown {

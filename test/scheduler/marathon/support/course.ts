@@ -1,4 +1,5 @@
 /** What a team may do to its apps, and what may happen to its cluster. A course is data, so that one that fails can be cut down by hand. */
+import { compact } from "../../../../src/base/compact.ts";
 import type { JsonObject } from "../../../../src/base/json.ts";
 import { seeded } from "../../../support/seeded.ts";
 import { agents, type Trouble } from "./busy-world.ts";
@@ -126,27 +127,29 @@ export function jsonOf(said: Partial<Wish>, whole: Wish): JsonObject {
   const { cmd, check, instances, label, ready, constraint, patience, killSelection } = said;
   const [protocol = "", path = ""] = check?.split(" ") ?? [];
   const asked: JsonObject = protocol === "COMMAND" ? { command: { value: path } } : { path: `/${path}` };
-  return {
-    ...(cmd !== undefined && {
-      cmd,
-      cpus: cmd.startsWith("huge") ? 99 : 1,
-      portDefinitions: [{ port: 0, name: "http" }],
-    }),
-    ...(ready !== undefined && {
-      readinessChecks: ready === "" ? [] : [{ path: `/${ready}`, portName: "http" }],
-    }),
-    ...(constraint !== undefined && { constraints: constraint === "" ? [] : [constraint.split(" ")] }),
-    ...(patience !== undefined && {
-      unreachableStrategy: { inactiveAfterSeconds: patience, expungeAfterSeconds: patience * 2 },
-    }),
-    ...(killSelection !== undefined && { killSelection }),
-    ...(check !== undefined && {
-      healthChecks: check === "" ? [] : [{ protocol, gracePeriodSeconds: 6, ...asked }],
-    }),
-    ...(instances !== undefined && { instances }),
-    ...(label !== undefined && { labels: { label } }),
-    ...((said.onFailure ?? said.pace) !== undefined && {
-      upgradeStrategy: { deadlineSeconds: 40, onFailure: whole.onFailure, ...paces[whole.pace] },
-    }),
-  };
+  return compact<JsonObject>({
+    cmd,
+    cpus: ifSaid(cmd, (line) => (line.startsWith("huge") ? 99 : 1)),
+    portDefinitions: ifSaid(cmd, () => [{ port: 0, name: "http" }]),
+    readinessChecks: ifSaid(ready, (at) => (at === "" ? [] : [{ path: `/${at}`, portName: "http" }])),
+    constraints: ifSaid(constraint, (words) => (words === "" ? [] : [words.split(" ")])),
+    unreachableStrategy: ifSaid(patience, (seconds) => ({
+      inactiveAfterSeconds: seconds,
+      expungeAfterSeconds: seconds * 2,
+    })),
+    killSelection,
+    healthChecks: ifSaid(check, (words) =>
+      words === "" ? [] : [{ protocol, gracePeriodSeconds: 6, ...asked }],
+    ),
+    instances,
+    labels: ifSaid(label, (text) => ({ label: text })),
+    upgradeStrategy: ifSaid(said.onFailure ?? said.pace, () => ({
+      deadlineSeconds: 40,
+      onFailure: whole.onFailure,
+      ...paces[whole.pace],
+    })),
+  });
 }
+
+const ifSaid = <Said, Made>(said: Said | undefined, make: (said: Said) => Made): Made | undefined =>
+  said === undefined ? undefined : make(said);

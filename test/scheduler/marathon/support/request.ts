@@ -13,18 +13,20 @@ export const fresh = v(1_000);
 
 type Update = Extract<Command, { kind: "updateApps" }>;
 export const put = (apps: Record<string, JsonObject>, more: Partial<Update> = {}): Command => ({
-  ...{ kind: "updateApps", partial: true, create: true, force: true, ...more },
+  kind: "updateApps",
+  partial: true,
+  create: true,
+  force: true,
+  ...more,
   updates: Object.entries(apps).map(([id, json]) => ({ id, update: parseAppUpdate(json, []) })),
 });
 export const putGroup = (id: string, json: JsonObject, more = {}): Command => ({
-  ...{
-    kind: "changeGroup",
-    id,
-    update: parseGroupUpdate(json, []),
-    create: false,
-    force: true,
-    dryRun: false,
-  },
+  kind: "changeGroup",
+  id,
+  update: parseGroupUpdate(json, []),
+  create: false,
+  force: true,
+  dryRun: false,
   ...more,
 });
 

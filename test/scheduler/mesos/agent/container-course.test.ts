@@ -49,17 +49,16 @@ describe("a container", () => {
     vi.mocked(supervise).mockResolvedValue(supervised as unknown as Awaited<ReturnType<typeof supervise>>);
     vi.mocked(waitUntilGone).mockReturnValue(gone.promise);
     const containers = new RunContainers({
-      ...{ prepare: async () => ({}), awaitStart: async () => ({}), runFolder: String, log: saying("log") },
-      ...{
-        confine: saying("confine"),
-        stop: saying("stop"),
-        tidy: saying("tidy"),
-        remark: async () => "remark",
-      },
-      ...{
-        salvage: async () => ({ problem: "salvaged" }),
-        explain: async (_: unknown, exit: object) => exit,
-      },
+      prepare: async () => ({}),
+      awaitStart: async () => ({}),
+      runFolder: String,
+      log: saying("log"),
+      confine: saying("confine"),
+      stop: saying("stop"),
+      tidy: saying("tidy"),
+      remark: async () => "remark",
+      salvage: async () => ({ problem: "salvaged" }),
+      explain: async (_: unknown, exit: object) => exit,
       ...more,
     } as unknown as ContainerWays);
     const observer = {

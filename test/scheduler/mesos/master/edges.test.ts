@@ -271,8 +271,14 @@ test("timings tell the last one, and percentiles of the last thousand", () => {
   const run = "allocator/mesos/allocation_run_ms";
   expect(timings.metrics()).toMatchObject({
     "allocator/mesos/allocation_runs": 1_200,
-    ...{ [run]: 1, [`${run}/count`]: 1_000, [`${run}/min`]: 1, [`${run}/max`]: 1_000 },
-    ...{ [`${run}/p50`]: 500, [`${run}/p90`]: 900, [`${run}/p95`]: 950, [`${run}/p999`]: 999 },
+    [run]: 1,
+    [`${run}/count`]: 1_000,
+    [`${run}/min`]: 1,
+    [`${run}/max`]: 1_000,
+    [`${run}/p50`]: 500,
+    [`${run}/p90`]: 900,
+    [`${run}/p95`]: 950,
+    [`${run}/p999`]: 999,
     "registrar/state_store_ms/max": 0,
   });
 });

@@ -48,8 +48,12 @@ test("/slaves names the newest of those that are lost, and each that is asked fo
   const records = Array.from(
     { length: 101 },
     (_, at): AgentRecord => ({
-      ...{ id: `M-S${at}`, hostname: `a${at}`, ip: `a${at}`, port: 5051 },
-      ...{ standing: "unreachable", since: at },
+      id: `M-S${at}`,
+      hostname: `a${at}`,
+      ip: `a${at}`,
+      port: 5051,
+      standing: "unreachable",
+      since: at,
     }),
   );
   const { core } = new Stage({ records });

@@ -32,7 +32,10 @@ test("whoever asks a master that is taking over is answered as soon as it leads,
   const store = new SlowStore();
   const ip = "127.0.0.1";
   const master = await runMaster({
-    ...{ bindIp: ip, ip, port: 0, hostname: ip },
+    bindIp: ip,
+    ip,
+    port: 0,
+    hostname: ip,
     store,
     electorate: soleMaster,
     log: () => undefined,
@@ -53,7 +56,10 @@ describe("between two leaders", () => {
     const time = { ms: 0 };
     const stood = Promise.withResolvers<{ own: MasterInfo; watcher: Watcher }>();
     const master = await runMaster({
-      ...{ bindIp: ip, ip, port: 0, hostname: ip },
+      bindIp: ip,
+      ip,
+      port: 0,
+      hostname: ip,
       store: new MemoryStore(),
       electorate: {
         stand(own, watcher) {
@@ -141,7 +147,11 @@ describe("the daemon, around decisions that are played", () => {
       },
     };
     const daemon = new MasterDaemon({
-      ...{ hostname: "h", ip: "127.0.0.1", store, electorate, random: () => 0 },
+      hostname: "h",
+      ip: "127.0.0.1",
+      store,
+      electorate,
+      random: () => 0,
       settings: defaultMasterSettings,
       clock: { now: Date.now, monotonic: Date.now },
       log: (line) => void (line.startsWith("elected") || course.push(line)),

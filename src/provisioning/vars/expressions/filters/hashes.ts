@@ -78,7 +78,7 @@ const passwordHash: Filter = (input, call) => {
   return checkedHash(name, kind, {
     password: asText(input),
     salt: chosen,
-    ...(rounds === undefined || rounds === null ? {} : { rounds: wholeOf(rounds, 0) }),
+    rounds: rounds === undefined || rounds === null ? undefined : wholeOf(rounds, 0),
     ident: textOf(ident, "2b"),
   });
 };

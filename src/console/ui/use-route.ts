@@ -1,19 +1,19 @@
-/** The place in the browser: followed, changed without a step of its history, and scrolled to where it was left. */
+/** The route in the browser: followed, changed without a step of its history, and scrolled to where it was left. */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Place, placeOf } from "./route.ts";
+import { type Route, routeOf } from "./route.ts";
 
-export function usePlace(): Place {
+export function useRoute(): Route {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
     const look = (): void => setHash(location.hash);
     addEventListener("hashchange", look);
     return () => removeEventListener("hashchange", look);
   }, []);
-  return placeOf(hash);
+  return routeOf(hash);
 }
 
 /** For what changes with each key that is pressed: no entry in the history. */
-export function replacePlace(link: string): void {
+export function replaceRoute(link: string): void {
   history.replaceState(null, "", link);
   dispatchEvent(new HashChangeEvent("hashchange"));
 }
