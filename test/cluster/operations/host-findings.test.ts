@@ -98,7 +98,9 @@ describe("files that differ from the roles", () => {
 });
 
 const busy = { load: { waiting: 20, cpus: 2 } };
-const gone = (service: string, what: string) => ({ lostParts: [{ service, what, from: service }] });
+const gone = (service: string, kind: "program" | "user", name: string) => ({
+  lostParts: [{ service, kind, name, from: service }],
+});
 const dropIns = ["/etc/systemd/system/x.service.d/own.conf"];
 const rival = { port: 80, pid: 7, program: "nginx", unit: undefined };
 const off = { state: "inactive", enabled: false };
@@ -151,7 +153,7 @@ test.each<[string, Case, string[]]>([
   ],
   [
     "the bridge fails without HAProxy's program",
-    on("s1", gone("haproxy", "program haproxy"), { "haproxy-bridge": { state: "failed" } }),
+    on("s1", gone("haproxy", "program", "haproxy"), { "haproxy-bridge": { state: "failed" } }),
     ["package-damaged > service-down"],
   ],
   ["a port was taken, and its service runs again", service("s1", "haproxy", { rival }), []],
@@ -276,7 +278,7 @@ test.each<[string, Case, object]>([
   ["configuration-refused", refusing(), { fix: like("# it fails until the file is mended by hand$") }],
   [
     "package-damaged",
-    on("s1", gone("docker", "program runc")),
+    on("s1", gone("docker", "program", "runc")),
     { why: "docker needs it whenever it starts a container" },
   ],
   [

@@ -469,7 +469,7 @@ test.each<[Record<string, string>, object]>([
   [{ locked: "yes" }, { isLocked: true }],
   [{ locked: "" }, { isLocked: false }],
   [{ memory: "MemTotal: 8000 kB" }, { memory: undefined }],
-  [{ load: "0.5\n0" }, { load: undefined }],
+  [{ load: "waiting=0.5\ncpus=0" }, { load: undefined }],
   [
     { "slave-name s1": "10.0.1.1 STREAM", "slave-name s2": "slow" },
     { slaveNames: [{ name: "s1", addresses: ["10.0.1.1"] }] },

@@ -28,8 +28,14 @@ import {
 import { ago, finds, now, pageText, Refusal, rowsOf } from "./visit.ts";
 
 const failure = {
-  ...{ appId: "/web", taskId: "web.0", host: "slave3", slaveId: "S3" },
-  ...{ message: "exit 3.", state: "TASK_FAILED", timestamp: ago(60), version: ago(60) },
+  appId: "/web",
+  taskId: "web.0",
+  host: "slave3",
+  slaveId: "S3",
+  message: "exit 3.",
+  state: "TASK_FAILED",
+  timestamp: ago(60),
+  version: ago(60),
 };
 
 describe("an instance", () => {
@@ -173,7 +179,10 @@ describe("an instance", () => {
 
 describe("why an app lacks instances", () => {
   const entry = (overdue: boolean): QueueEntry => ({
-    ...{ app: { id: "/web" }, count: 1, since: ago(5), delay: { timeLeftSeconds: 40, overdue } },
+    app: { id: "/web" },
+    count: 1,
+    since: ago(5),
+    delay: { timeLeftSeconds: 40, overdue },
     processedOffersSummary: { rejectSummaryLastOffers: [] },
   });
   const why = (fields: Partial<App>, entry?: QueueEntry, framework?: string) =>

@@ -79,7 +79,7 @@ export class MadeUpHosts {
   }
 
   #do(host: string, user: string, script: string): [what: string, stdout?: string] {
-    if (script === baseFactsScript().script) return ["base", `id=1000\nann\nmachine_id=${host}\nend=\n`];
+    if (script === baseFactsScript().script) return ["base", `id=1000\nuser=ann\nmachine_id=${host}\nend=\n`];
     if (script.startsWith("printf 'name ")) return ["world", `name ${host}\n`];
     if (script === owedListScript) {
       const own = [...this.#notes].filter(([key]) => key.startsWith(`${host} `));

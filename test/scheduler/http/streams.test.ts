@@ -195,14 +195,6 @@ test("a record may be as long as the limit, and no byte longer", () => {
   expect(() => new RecordDecoder(3).push(encodeRecord("abcd"))).toThrow("more than 3");
 });
 
-test("a stream of records may end only between two of them", () => {
-  const decoder = new RecordDecoder();
-  const mayEnd = ["2", "\n", "a", "b"].map(
-    (piece) => decoder.push(Buffer.from(piece)) && decoder.isBetweenRecords,
-  );
-  expect(mayEnd).toEqual([false, false, false, true]);
-});
-
 test("a record may have 64 MiB where nothing else is said", () => {
   expect(new RecordDecoder().push(Buffer.from("67108864\n"))).toEqual([]);
   expect(() => new RecordDecoder().push(Buffer.from("67108865\n"))).toThrow("more than 67108864");

@@ -263,5 +263,5 @@ test("force is taken from a change of several apps where one of them is in a dep
 });
 
 test("a copy of what he sees has his apps", () => {
-  expect([...{ ...viewOf(shared().state, ann) }.apps.keys()]).toEqual(["/team-a/www"]);
+  expect([...viewOf(shared().state, ann).apps.keys()]).toEqual(["/team-a/www"]);
 });

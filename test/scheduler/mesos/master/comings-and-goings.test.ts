@@ -21,7 +21,10 @@ import {
 const framework_id = id("M-0000");
 const framework = { id: framework_id, user: "root", name: "f1" };
 const record = (standing: AgentRecord["standing"], since = 0): AgentRecord => ({
-  ...{ id: "M-S0", hostname: "a1", ip: "a1", port: 5051 },
+  id: "M-S0",
+  hostname: "a1",
+  ip: "a1",
+  port: 5051,
   standing,
   since,
 });
