@@ -8,7 +8,7 @@ import { Deployments, LastFailed } from "../../../src/console/ui/deployments.tsx
 import { History } from "../../../src/console/ui/history.tsx";
 import { Instances } from "../../../src/console/ui/instances.tsx";
 import type { App, QueueEntry, Task } from "../../../src/console/ui/marathon.ts";
-import { placeOf } from "../../../src/console/ui/route.ts";
+import { routeOf } from "../../../src/console/ui/route.ts";
 import { LastWords, Why } from "../../../src/console/ui/why.tsx";
 import { app, deployment, failed, instance, task } from "./answers.ts";
 import {
@@ -287,7 +287,7 @@ describe("the history of an app", () => {
 });
 
 describe("the page of an app", () => {
-  const page = (at: string) => h(AppPage, { place: placeOf(`#/app${at}`), marathon: "" });
+  const page = (at: string) => h(AppPage, { route: routeOf(`#/app${at}`), marathon: "" });
 
   test("leads to each group above it, and to the list only where its id is a group's", async () => {
     await show(page("/a/b/c"), { "/v2/groups/a/b/c": never });
@@ -337,14 +337,14 @@ describe("the page of an app", () => {
 
 test("groups of the list are opened each by itself", async () => {
   const apps = ["/a/1", "/a/2", "/b/1", "/b/2"].map((id) => app(id));
-  await show(h(AppsPage, { place: placeOf("#/apps"), marathon: "" }), { "/v2/apps": { apps } });
+  await show(h(AppsPage, { route: routeOf("#/apps"), marathon: "" }), { "/v2/apps": { apps } });
   for (const name of ["a", "b", "a"]) await clickOn(name);
   expect(rowsOf("Apps").map(([name]) => name)).toEqual(["a 2 apps", "1", "2", "b 2 apps"]);
 });
 
 test("the list counts a state in its colour, sets each level further in, and is quiet about no deployments", async () => {
   const apps = [app("/a/b/1"), app("/a/b/2", { instances: 0 })];
-  await show(h(AppsPage, { place: placeOf("#/apps"), marathon: "" }), { "/v2/apps": { apps } });
+  await show(h(AppsPage, { route: routeOf("#/apps"), marathon: "" }), { "/v2/apps": { apps } });
   expect(states().slice(0, 2)).toEqual(["good: 1 running", "off: 1 suspended"]);
   expect(all("td.app").map(({ style }) => style.paddingLeft)).toEqual([
     "0.75rem",

@@ -7,7 +7,7 @@ import { call, RequestRefused } from "../../../src/console/ui/call.ts";
 import { useHostLinks } from "../../../src/console/ui/hosts.ts";
 import { readAgain, useLive } from "../../../src/console/ui/live.ts";
 import { type Shell, useShell } from "../../../src/console/ui/shell.tsx";
-import { useFocusOnArrival, useScrolling } from "../../../src/console/ui/use-place.ts";
+import { useFocusOnArrival, useScrolling } from "../../../src/console/ui/use-route.ts";
 import { all, clickOn, doing, draw, never, pass, show, texts } from "./show.ts";
 import { answerWith, pageText, Refusal } from "./visit.ts";
 

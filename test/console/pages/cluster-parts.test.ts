@@ -7,7 +7,7 @@ import { AgentOrders } from "../../../src/console/ui/agent-orders.tsx";
 import { AgentPage } from "../../../src/console/ui/agent-page.tsx";
 import { ClusterPage } from "../../../src/console/ui/cluster-page.tsx";
 import { MastersTab } from "../../../src/console/ui/masters.tsx";
-import { placeOf } from "../../../src/console/ui/route.ts";
+import { routeOf } from "../../../src/console/ui/route.ts";
 import { TaskRows } from "../../../src/console/ui/task-rows.tsx";
 import { agent, framework, task } from "./answers.ts";
 import { all, clickOn, columnsOf, never, show, states, texts } from "./show.ts";
@@ -15,7 +15,7 @@ import { now, pageText, Refusal, rowsOf } from "./visit.ts";
 
 const empty = { hostname: "m1", elected_time: 1, unreachable_slaves: 0, slaves: [], frameworks: [] };
 const showCluster = (tab: string, state: object, more = {}) =>
-  show(h(ClusterPage, { place: placeOf(`#/cluster/${tab}`), marathon: "" }), {
+  show(h(ClusterPage, { route: routeOf(`#/cluster/${tab}`), marathon: "" }), {
     "/ui/mesos/state": { ...empty, ...state },
     ...more,
   });
@@ -161,7 +161,7 @@ describe("an agent", () => {
     ];
     const frameworks = [{ name: "F", executors, completed_executors: [] }];
     const statistics = { timestamp: 1, mem_rss_bytes: 1 };
-    await show(h(AgentPage, { place: placeOf("#/self"), id: "self" }), {
+    await show(h(AgentPage, { route: routeOf("#/self"), id: "self" }), {
       "/ui/mesos/agents/self/state": { ...agent("S1"), frameworks, completed_frameworks: [] },
       "/ui/mesos/agents/self/monitor/statistics": measured.map((executor_id) => ({
         executor_id,

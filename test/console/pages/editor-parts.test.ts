@@ -8,7 +8,7 @@ import type { Violation } from "../../../src/console/ui/call.ts";
 import type { JsonObject } from "../../../src/console/ui/definition.ts";
 import { keepDraft, keptDraft } from "../../../src/console/ui/drafts.ts";
 import { EditAppPage, NewAppPage } from "../../../src/console/ui/editor.tsx";
-import { placeOf } from "../../../src/console/ui/route.ts";
+import { routeOf } from "../../../src/console/ui/route.ts";
 import { all, clickOn, doing, draw, never, pass, show, texts, write } from "./show.ts";
 import { ago, finds, pageText, press, Refusal } from "./visit.ts";
 
@@ -253,7 +253,7 @@ describe("the JSON", () => {
 
 describe("saving", () => {
   const web = { id: "/web", mem: 1, instances: 2, version: ago(100) };
-  const editor = (id = "web") => h(EditAppPage, { place: placeOf(`#/edit/${id}`), marathon: "" });
+  const editor = (id = "web") => h(EditAppPage, { route: routeOf(`#/edit/${id}`), marathon: "" });
   let hours = 0;
   async function edit(more = {}) {
     const answers: Record<string, unknown> = { "/v2/apps/web": { app: web }, ...more };

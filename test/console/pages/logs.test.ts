@@ -7,7 +7,7 @@ import { FilesPage } from "../../../src/console/ui/files-page.tsx";
 import { lastLines, mostAtOnce, readNews, readPiece } from "../../../src/console/ui/log.ts";
 import type { App } from "../../../src/console/ui/marathon.ts";
 import { MergedLog } from "../../../src/console/ui/merged-log.ts";
-import { placeOf } from "../../../src/console/ui/route.ts";
+import { routeOf } from "../../../src/console/ui/route.ts";
 import { app, instance } from "./answers.ts";
 import { all, clickOn, doing, draw, logsOf, never, pass, show, texts } from "./show.ts";
 import { answerWith, linkOf, pageText, Refusal } from "./visit.ts";
@@ -250,7 +250,7 @@ describe("the log of an app", () => {
 });
 
 describe("the log of one instance", () => {
-  const page = h(FilesPage, { place: placeOf("#/files/S1/F1/a?file=stdout") });
+  const page = h(FilesPage, { route: routeOf("#/files/S1/F1/a?file=stdout") });
   const earlier = () => all<HTMLButtonElement>(".log button")[0];
 
   test("is loading until its agent answers, then grows, and a failure passes", async () => {
@@ -307,8 +307,8 @@ describe("the log of one instance", () => {
     ],
     ["b", new Refusal(502, { message: "Could not reach it" }), "FilesCould not reach it"],
   ])("%s, whose files are refused with %j, says: %s", async (task, refusal, said) => {
-    const place = placeOf(`#/files/S2/F1/${task}`);
-    const { reads } = await show(h(FilesPage, { place }), { "/ui/mesos/agents/S2/files/browse": refusal });
+    const route = routeOf(`#/files/S2/F1/${task}`);
+    const { reads } = await show(h(FilesPage, { route }), { "/ui/mesos/agents/S2/files/browse": refusal });
     expect([pageText(), reads.length]).toEqual([expect.stringContaining(said), 1]);
   });
 });

@@ -263,5 +263,6 @@ test("force is taken from a change of several apps where one of them is in a dep
 });
 
 test("a copy of what he sees has his apps", () => {
-  expect([...viewOf(shared().state, ann).apps.keys()]).toEqual(["/team-a/www"]);
+  const copy = { ...viewOf(shared().state, ann) };
+  expect([...copy.apps.keys()]).toEqual(["/team-a/www"]);
 });
