@@ -237,11 +237,16 @@ describe("the JSON", () => {
   });
 
   test("is told to be invalid only where it is what one sees", async () => {
-    await json("{}", { "POST /v2/apps": new Refusal(400, { message: "Invalid JSON" }) });
+    await json("{}", {
+      "POST /v2/apps": new Refusal(400, {
+        message: "Invalid JSON",
+        details: [{ path: "/mem", errors: ["no number"] }],
+      }),
+    });
     await clickOn("Create");
-    expect(texts("#refusal")).toEqual(["Invalid JSON"]);
+    expect(texts("#refusal p:first-child")).toEqual(["Invalid JSON"]);
     await clickOn("Form");
-    expect(texts("#refusal")).toEqual(["A field does not take what it was given"]);
+    expect(texts("#refusal p:first-child")).toEqual(["A field does not take what it was given"]);
     await clickOn("Discard it");
     expect([texts("#refusal"), keptDraft("new"), (await field("Id")).value]).toEqual([
       [],
