@@ -59,7 +59,8 @@ test.each([
   [["c"], "continue"],
   [["continue"], "continue"],
 ])("--step takes the answers %j for %s", async (answers, meant) => {
-  const prompt = async () => answers.shift() ?? expect.fail("asked once more");
+  const left = [...answers];
+  const prompt = async () => left.shift() ?? expect.fail("asked once more");
   expect(await (await requestOf("--step", { prompt })).confirmTask?.("t")).toBe(meant);
 });
 
@@ -140,3 +141,31 @@ describe("a run", () => {
     expect((await run(`hosts.ini a.yml${words}`, { colour })).out.includes("\u001b[")).toBe(has);
   });
 });
+
+test("a password file of the environment opens vaults where no other is named", async () => {
+  writeFileSync(join(dir, "pass"), "sesame");
+  const io = ioWith({ env: { ANSIBLE_VAULT_PASSWORD_FILE: "pass" } });
+  const { vaults } = await prepareRun({ options: optionsOf("-i hosts.ini"), io, playbooks: () => [] });
+  expect(vaults.passwords).toMatchObject([{ id: "default" }]);
+});
+
+test.each([
+  ["-i missing.ini", []],
+  ["-i a,", ["a,"]],
+  ["-i hosts.ini -i missing.ini", "refused"],
+])(
+  "a playbook for localhost with %s does without only what is missing altogether",
+  async (words, sources) => {
+    const prepared = prepareRun({
+      options: optionsOf(words),
+      io: ioWith(),
+      playbooks: (load) => [load(join(dir, "here.yml"))],
+    });
+    expect(
+      await prepared.then(
+        (made) => made.sources,
+        () => "refused",
+      ),
+    ).toEqual(sources);
+  },
+);
