@@ -8,7 +8,7 @@ import type { Violation } from "../../../src/console/ui/call.ts";
 import type { JsonObject } from "../../../src/console/ui/definition.ts";
 import { keepDraft, keptDraft } from "../../../src/console/ui/drafts.ts";
 import { EditAppPage, NewAppPage } from "../../../src/console/ui/editor.tsx";
-import { placeOf } from "../../../src/console/ui/route.ts";
+import { routeOf } from "../../../src/console/ui/route.ts";
 import { all, clickOn, doing, draw, never, pass, show, texts, write } from "./show.ts";
 import { ago, finds, pageText, press, Refusal } from "./visit.ts";
 
@@ -237,11 +237,16 @@ describe("the JSON", () => {
   });
 
   test("is told to be invalid only where it is what one sees", async () => {
-    await json("{}", { "POST /v2/apps": new Refusal(400, { message: "Invalid JSON" }) });
+    await json("{}", {
+      "POST /v2/apps": new Refusal(400, {
+        message: "Invalid JSON",
+        details: [{ path: "/mem", errors: ["no number"] }],
+      }),
+    });
     await clickOn("Create");
-    expect(texts("#refusal")).toEqual(["Invalid JSON"]);
+    expect(texts("#refusal p:first-child")).toEqual(["Invalid JSON"]);
     await clickOn("Form");
-    expect(texts("#refusal")).toEqual(["A field does not take what it was given"]);
+    expect(texts("#refusal p:first-child")).toEqual(["A field does not take what it was given"]);
     await clickOn("Discard it");
     expect([texts("#refusal"), keptDraft("new"), (await field("Id")).value]).toEqual([
       [],
@@ -253,7 +258,7 @@ describe("the JSON", () => {
 
 describe("saving", () => {
   const web = { id: "/web", mem: 1, instances: 2, version: ago(100) };
-  const editor = (id = "web") => h(EditAppPage, { place: placeOf(`#/edit/${id}`), marathon: "" });
+  const editor = (id = "web") => h(EditAppPage, { route: routeOf(`#/edit/${id}`), marathon: "" });
   let hours = 0;
   async function edit(more = {}) {
     const answers: Record<string, unknown> = { "/v2/apps/web": { app: web }, ...more };
