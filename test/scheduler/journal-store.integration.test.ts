@@ -71,7 +71,7 @@ test("room that was given up is taken back with the next commit", async () => {
   rmSync(join(folder, "journal.room"));
   await store.commit([{ op: "put", key: "/a", value: Buffer.of() }]);
   await store.close();
-  expect(readdirSync(folder)).toEqual(["journal", "journal.room"]);
+  expect(readdirSync(folder).sort()).toEqual(["journal", "journal.room"]);
 });
 
 test("unless told otherwise, a journal is written anew from 4 MiB on", async () => {

@@ -1,4 +1,4 @@
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Bridge, type SyncOutcome } from "../../../src/scheduler/discovery/bridge.ts";
@@ -7,6 +7,7 @@ import { nextRoundMs, restMs } from "../../../src/scheduler/discovery/daemon.ts"
 import { bridgeMain } from "../../../src/scheduler/discovery/main.ts";
 import { NoMarathon } from "../../../src/scheduler/discovery/marathon-source.ts";
 import { requireMeans } from "../../../src/scheduler/discovery/require-means.ts";
+import { because } from "../../support/because.ts";
 import { testFolder } from "../disk-watch.ts";
 
 vi.mock("../../../src/scheduler/discovery/bridge.ts");
@@ -83,10 +84,16 @@ describe("haproxy-bridge", () => {
     await expect(run("--config=x", "--print")).rejects.toThrow("defect");
   });
 
-  test("--check refuses an address that this host does not have", async () => {
-    configured({ haproxy: { serviceAddress: "192.0.2.7" } });
-    await expect(run("--config=x", "--check")).rejects.toThrow("192.0.2.7 is no address of this node");
-  });
+  const nonlocal = "/proc/sys/net/ipv4/ip_nonlocal_bind";
+  const bindsAnywhere = existsSync(nonlocal) && readFileSync(nonlocal, "utf8").trim() === "1";
+
+  test.skipIf(because(bindsAnywhere && "this machine lets programs listen at any address"))(
+    "--check refuses an address that this host does not have",
+    async () => {
+      configured({ haproxy: { serviceAddress: "192.0.2.7" } });
+      await expect(run("--config=x", "--check")).rejects.toThrow("192.0.2.7 is no address of this node");
+    },
+  );
 
   test("--check refuses a template that HAProxy does, and removes what it has tried it with", async () => {
     configured({ template: "odd" });

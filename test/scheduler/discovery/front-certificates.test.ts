@@ -126,6 +126,7 @@ describe("of certificates whose dates are played", () => {
       nowMs = ms;
       await certificates.look();
       return readdirSync(certificates.front.certificates ?? "")
+        .sort()
         .join(" ")
         .replaceAll("0-", "");
     };

@@ -78,7 +78,7 @@ function played({ runs = old, loadsAt = 1, fails, adjusts = false, lost = [], ta
     loadTimeoutMs: 15_000,
     takenPorts: async () => taken,
   };
-  const left = () => ({ reloads, text: readFileSync(config, "utf8"), files: readdirSync(folder) });
+  const left = () => ({ reloads, text: readFileSync(config, "utf8"), files: readdirSync(folder).sort() });
   return { options, left };
 }
 

@@ -77,7 +77,8 @@ describe("a callback", () => {
       .mocked(requestBytes)
       .mockClear()
       .mockImplementation(answer as typeof requestBytes);
-    onTestFinished(() => void posts.mockReset());
+    // What still waits to be posted must not meet the real client.
+    onTestFinished(() => settle().then(() => void posts.mockReset()));
     const log: string[] = [];
     const hub = new EventHub({
       callbackUrls: () => ["http://ann:pw@ui/hook?token=t"],

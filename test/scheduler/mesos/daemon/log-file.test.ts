@@ -14,14 +14,16 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test, vi } from "vitest";
+import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { makeFolder } from "../../../../src/base/make-folder.ts";
 import { openLog } from "../../../../src/scheduler/mesos/daemon/log-file.ts";
+import { testFolder } from "../../disk-watch.ts";
 
 vi.mock("../../../../src/base/make-folder.ts", { spy: true });
 
 const folder = mkdtempSync(join(tmpdir(), "provision-log-"));
 afterAll(() => rmSync(folder, { recursive: true }));
+afterEach(() => vi.restoreAllMocks());
 
 test("a large log is put aside, a small one is gone on with", () => {
   vi.spyOn(process.stderr, "write").mockReturnValue(true);
@@ -36,7 +38,7 @@ test("a large log is put aside, a small one is gone on with", () => {
 });
 
 test("a log that cannot be written is complained of once", () => {
-  const write = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   mkdirSync(join(folder, "shut.INFO"), { recursive: true });
   const { log } = openLog("shut", folder);
   for (const line of ["one", "two"]) log(line);
@@ -44,7 +46,7 @@ test("a log that cannot be written is complained of once", () => {
 });
 
 test("a log is begun where there is none, and a failure after it was well again is news", () => {
-  const write = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   const { log, path = "" } = openLog("new", join(folder, "made"));
   for (let turn = 0; turn < 2; turn++) {
     log("one");
@@ -70,7 +72,7 @@ test("a FIFO in the place of the log is not waited for, and another user's link 
 });
 
 test("a folder that is gone from a read-only /var/log keeps no daemon from starting", () => {
-  const write = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   vi.mocked(makeFolder).mockImplementationOnce(() => {
     throw Object.assign(new Error("read-only file system"), { code: "EROFS" });
   });
@@ -78,11 +80,9 @@ test("a folder that is gone from a read-only /var/log keeps no daemon from start
   expect(write).toHaveBeenCalledWith(expect.stringContaining("there is no log file"));
 });
 
-const newFolder = (): string => mkdtempSync(join(folder, "log-"));
-
 test("a line goes to stderr too, and into a file that all may read unless somebody has closed it", () => {
-  const write = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
-  const path = join(newFolder(), "d.INFO");
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const path = join(testFolder(), "d.INFO");
   writeFileSync(path, "");
   const { log } = openLog("d", join(path, ".."));
   const modes = ["first", "second"].map((line) => {
@@ -99,7 +99,7 @@ test("a line goes to stderr too, and into a file that all may read unless somebo
 
 test("a log is put aside once it has more than 64 MB", () => {
   vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  const { log, path = "" } = openLog("d", newFolder());
+  const { log, path = "" } = openLog("d", testFolder());
   writeFileSync(path, "");
   truncateSync(path, 64 * 1024 * 1024);
   const isAside = ["last", "first"].map((line) => {

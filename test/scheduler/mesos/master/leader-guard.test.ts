@@ -10,11 +10,12 @@ import type { MasterDaemon } from "../../../../src/scheduler/mesos/master/master
 import { type MasterInfo, masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
 
 vi.mock("../../../../src/scheduler/http/proxy-request.ts", { spy: true });
-beforeEach(() => void vi.useFakeTimers({ now: 100_000 }));
-afterEach(() => {
-  vi.useRealTimers();
-  vi.mocked(proxyRequest).mockReset();
+beforeEach(() => {
+  vi.useFakeTimers({ now: 100_000 });
+  // The addresses here are made up: a request that is passed on by mistake must dial nobody.
+  vi.mocked(proxyRequest).mockReset().mockRejectedValue(new Error("it was passed on"));
 });
+afterEach(() => vi.useRealTimers());
 
 const own = masterInfo({ id: "own", hostname: "m1", ip: "10.0.0.1", port: 5050 });
 const other = masterInfo({ id: "other", hostname: "m2", ip: "10.0.0.2", port: 5050 });
