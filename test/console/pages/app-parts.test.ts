@@ -273,6 +273,7 @@ describe("the history of an app", () => {
       await pass(2_000);
       rows.push(all("tbody tr").at(-1));
     }
+    expect(rows[0]?.textContent).toContain("started");
     expect(rows[0]).toBe(rows[1]);
   });
 });

@@ -65,9 +65,9 @@ describe("a request is refused", () => {
         dry,
       ),
     ],
-    ["none", put({ "/web": { role: "*" } })],
-    ["none", putGroup("/", {}, { create: true })],
-    ["none", putGroup("/", { apps: [needing("shop")], groups: [] }, dry)],
+    ["no refusal", put({ "/web": { role: "*" } })],
+    ["no refusal", putGroup("/", {}, { create: true })],
+    ["no refusal", putGroup("/", { apps: [needing("shop")], groups: [] }, dry)],
   ])("with %s (%#)", (words, command) => {
     expect(refusalOf(command, [{ ...web, version: v(0), cmd: "" }, web, db, inShop])).toContain(words);
   });
@@ -121,7 +121,7 @@ describe("a request is refused", () => {
       [site("/other"), site("/blue"), green],
       instancesLike(green, ...looks),
     );
-    expect(refusal).toContain(isRefused ? "would leave its host name to /green" : "none");
+    expect(refusal).toContain(isRefused ? "would leave its host name to /green" : "no refusal");
   });
 });
 
@@ -334,18 +334,18 @@ describe("a group", () => {
 
   const late = { ...appOf({}, "/shop/late"), version: v(5) };
   test.each<[string, AppDefinition[], Scene]>([
-    ["none", [late], {}],
+    ["no refusal", [late], {}],
     ["no longer kept", [late], { forgotten: new Map([[late.id, v(0)]]) }],
     ["no longer kept", [late], { settings: { maxVersions: 1 } }],
     [
-      "none",
+      "no refusal",
       [
         { ...late, version: v(0) },
         { ...late, absentSince: v(1) },
       ],
       { settings: { maxVersions: 1 } },
     ],
-    ["none", [late], { settings: { maxVersions: 1 }, apps: new Map([[app.id, app]]) }],
+    ["no refusal", [late], { settings: { maxVersions: 1 }, apps: new Map([[app.id, app]]) }],
   ])("goes back without a later app only where it knows that it is one: %s (%#)", (words, others, scene) => {
     expect(refusalOf(putGroup("/shop", { version: v(1) }), [app, ...others], [], scene)).toContain(words);
   });

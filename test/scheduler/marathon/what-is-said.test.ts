@@ -381,6 +381,7 @@ describe("the rules of an app", () => {
 
   test("its id has 218 characters at most, and no part of it is passed over", () => {
     expect(idErrors(`/${"a".repeat(217)}`)).toEqual([]);
+    expect(idErrors(`/${"a".repeat(218)}`)).toEqual(["must not be longer than 218 characters"]);
     expect(idErrors("/a/B")).toEqual([notAnId]);
   });
 

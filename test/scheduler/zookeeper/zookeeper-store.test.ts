@@ -39,9 +39,9 @@ test("no key is neither read nor listed, and a name with a dot is a name", async
 });
 
 test("a commit that changes nothing writes nothing", async () => {
-  const { tree, store } = played();
+  const { tree, store, another } = played();
   await store.commit([remove("/a/b")]);
-  await played(() => undefined).store.commit([]);
+  await another(() => undefined).commit([]);
   expect([tree.multis, tree.childrenOf("/")]).toEqual([[], ["term1", "term2"]]);
 });
 

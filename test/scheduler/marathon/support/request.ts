@@ -39,11 +39,11 @@ export function outcomeOf(command: Command, ...scene: Parameters<typeof draftOf>
   return { result, state, warnings, writes, events, made, steps };
 }
 
-/** The status and the body of a refusal. */
+/** The status and the body of a refusal; else words that stand in none. */
 export function refusalOf(...request: Parameters<typeof outcomeOf>): string {
   try {
     outcomeOf(...request);
-    return "none";
+    return "no refusal";
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return `${error.status} ${JSON.stringify(error.body)}`;

@@ -305,7 +305,7 @@ test("an offer_timeout of less than 5 s holds, too", () => {
 });
 
 describe("an offer that is left lying", () => {
-  test("is kept for 15 s by a framework that has launched something, and the next for 5 s", () => {
+  test("is kept for 15 s by a framework that has launched something, and then counts as unanswered", () => {
     const stage = new Stage();
     stage.framework("f1");
     stage.agent("a1", { resources: "cpus:1" });
