@@ -11,6 +11,7 @@ import { KeyIndex } from "../../src/scheduler/key-index.ts";
 import { lastAtMost } from "../../src/scheduler/last-at-most.ts";
 import { lockFolder } from "../../src/scheduler/lock-folder.ts";
 import { makeOwnFolder } from "../../src/scheduler/own-folder.ts";
+import { errno } from "../support/errno.ts";
 import { testStoreContract } from "../support/store-contract.ts";
 import { openIn, syncsIn } from "./disk-watch.ts";
 
@@ -287,7 +288,7 @@ describe("a journal that must outlive a loss of power", () => {
     const store = await JournalStore.open({ folder, compactFromBytes: 1 });
     const synced = await syncsIn(folder);
     await Promise.all([store.commit([put("/a", "1")]), store.close()]);
-    expect([synced, openIn(folder), await readdir(folder)]).toEqual([
+    expect([synced, openIn(folder), (await readdir(folder)).sort()]).toEqual([
       ["journal", "journal.new", "."],
       [],
       ["journal", "journal.room"],
@@ -300,7 +301,7 @@ describe("a journal that must outlive a loss of power", () => {
     await syncsIn(folder, (name) => name === "journal.new" && Promise.reject(new Error("no disk")));
     await store.commit([put("/a", "1")]);
     await store.close();
-    expect([openIn(folder), await readdir(folder)]).toEqual([[], ["journal", "journal.room"]]);
+    expect([openIn(folder), (await readdir(folder)).sort()]).toEqual([[], ["journal", "journal.room"]]);
     expect(await (await open({ folder })).list("/")).toEqual(["a"]);
   });
 
@@ -308,7 +309,7 @@ describe("a journal that must outlive a loss of power", () => {
     const folder = await newFolder();
     await writeFile(join(folder, "journal.new"), "half");
     await open({ folder });
-    expect(await readdir(folder)).toEqual(["journal", "journal.room", "lock"]);
+    expect((await readdir(folder)).sort()).toEqual(["journal", "journal.room", "lock"]);
   });
 
   test("is neither taken for empty where it cannot be read, nor cut where it is somebody else's; its folder is let go", async () => {
@@ -368,7 +369,7 @@ test.each([
     holdRoom(file);
     const sizes: number[] = [];
     const ended = await withRoom(file, async () => {
-      if (sizes.push(await held()) <= times) throw Object.assign(new Error(code), { code });
+      if (sizes.push(await held()) <= times) throw errno(code);
       return "written";
     }).catch(({ message }: Error) => message);
     expect([sizes, ended, await held()]).toEqual([wanted, end, heldAfter]);

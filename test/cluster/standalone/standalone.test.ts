@@ -1,10 +1,11 @@
 /** In which order a standalone cluster starts and stops its parts, which are played. With real ones: standalone.integration.test.ts. */
 import { EventEmitter } from "node:events";
-import { mkdtempSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { runStandalone, untilStopped } from "../../../src/cluster/standalone/standalone.ts";
+import { testFolder } from "../../scheduler/disk-watch.ts";
+import { errno } from "../../support/errno.ts";
 
 const fresh = () => ({
   course: [] as string[],
@@ -17,12 +18,9 @@ let world = fresh();
 let folder = "";
 beforeEach(() => {
   world = fresh();
-  folder = mkdtempSync(join(tmpdir(), "standalone-"));
+  folder = testFolder();
 });
-afterEach(() => {
-  vi.useRealTimers().restoreAllMocks();
-  rmSync(folder, { recursive: true });
-});
+afterEach(() => void vi.useRealTimers().restoreAllMocks());
 
 const note = async (what: string): Promise<void> => void world.course.push(what);
 async function part(name: string, options: object) {
@@ -105,15 +103,13 @@ test.each([
   ]);
 });
 
-const coded = (code: string) => Object.assign(new Error(code), { code });
-
 test("a port that is taken is named, and what had started is stopped", async () => {
-  world.marathonFails = coded("EADDRINUSE");
+  world.marathonFails = errno("EADDRINUSE");
   await expect(start()).rejects.toMatchObject({ code: "port-in-use", action: "start Marathon on port 8080" });
   expect(world.course).toEqual(belowMarathon);
 });
 
-test.each([coded("EACCES"), new TypeError("no function"), "a text"])(
+test.each([errno("EACCES"), new TypeError("no function"), "a text"])(
   "%s is not blamed on a port",
   async (error) => {
     world.marathonFails = error;

@@ -19,8 +19,10 @@ import {
   draftOf,
   inPlace,
   instancesLike,
+  inTurn,
   is,
   released,
+  restart,
   type Scene,
   stateOf,
   toldIn,
@@ -30,11 +32,6 @@ import {
 const web = appOf({ healthChecks: [{}], ports: [7] });
 const db = appOf({ healthChecks: [{}], ports: [8] }, "/db");
 const [web2, db2] = [released(web, 2), released(db, 2)];
-const restart = (more: Partial<Deployment> = {}) =>
-  deploymentOf([changeOf(web, web2)], ["Restart /web"], more);
-/** /web waits for /db. */
-const inTurn = (from: AppDefinition | undefined, to: AppDefinition, more: Partial<Deployment> = {}) =>
-  deploymentOf([changeOf(db, db2), changeOf(from, to)], ["Restart /db", "Scale /web"], more);
 
 describe("a deployment", () => {
   const advanced = (...scene: Parameters<typeof draftOf>) => {

@@ -9,7 +9,6 @@ import {
   noteIllness,
 } from "../../../src/scheduler/marathon/core/backoff.ts";
 import { isPastItsEnd } from "../../../src/scheduler/marathon/core/deaf-agents.ts";
-import type { Decision } from "../../../src/scheduler/marathon/core/decide.ts";
 import type { Draft } from "../../../src/scheduler/marathon/core/draft.ts";
 import { faultOf } from "../../../src/scheduler/marathon/core/for-app.ts";
 import { expungeIfDue, handleStatus } from "../../../src/scheduler/marathon/core/handle-status.ts";
@@ -29,6 +28,7 @@ import { decodeCheckChange } from "../../../src/scheduler/mesos/protocol/check-c
 import { pullMessages, type TaskStatus } from "../../../src/scheduler/mesos/protocol/task.ts";
 import {
   appOf,
+  callsIn,
   changeOf,
   checksIn,
   complaint,
@@ -51,7 +51,6 @@ const web = appOf({ healthChecks: [{}] });
 const agentWeb = appOf({ healthChecks: [{ protocol: "MESOS_HTTP" }] });
 const killOf = (since: number, more = {}) =>
   new Map([["web.0", { since, attempts: 1, nextAt: now + 1, ...more }]]);
-const callsIn = ({ calls }: Pick<Decision, "calls">) => calls.map(({ type }) => type);
 
 describe("an update from Mesos", () => {
   const hear = (looks: Looks, state: TaskStatus["state"], more: Partial<TaskStatus> = {}, app = agentWeb) => {

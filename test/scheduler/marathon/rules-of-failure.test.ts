@@ -30,11 +30,13 @@ import {
   inPlace,
   instanceOf,
   instancesLike,
+  inTurn,
   is,
   type Looks,
   moment,
   now,
   released,
+  restart,
   type Scene,
   stateOf,
   toldIn,
@@ -44,14 +46,6 @@ import {
 const web = appOf({ healthChecks: [{}] });
 const db = appOf({ healthChecks: [{}] }, "/db");
 const [web2, db2] = [released(web, 2), released(db, 2)];
-const restart = (more: Partial<Deployment> = {}, to = web2) =>
-  deploymentOf([changeOf(web, to)], ["Restart /web"], more);
-/** /web waits for /db. */
-const inTurn = (
-  from: AppDefinition | undefined,
-  to: AppDefinition | undefined,
-  more: Partial<Deployment> = {},
-) => deploymentOf([changeOf(db, db2), changeOf(from, to)], ["Restart /db", "Scale /web"], more);
 const keptOff = failureOf({ app: "/db", unstarted: ["/web"] });
 
 describe("failures of instances", () => {

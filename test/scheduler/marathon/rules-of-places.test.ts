@@ -3,7 +3,6 @@ import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { noteIllness } from "../../../src/scheduler/marathon/core/backoff.ts";
 import { needsDocker, type Place, Placement } from "../../../src/scheduler/marathon/core/constraints.ts";
-import type { Decision } from "../../../src/scheduler/marathon/core/decide.ts";
 import { adjustDemand } from "../../../src/scheduler/marathon/core/demand.ts";
 import type { Draft } from "../../../src/scheduler/marathon/core/draft.ts";
 import { FreeResources } from "../../../src/scheduler/marathon/core/free-resources.ts";
@@ -22,6 +21,7 @@ import type { Instance } from "../../../src/scheduler/marathon/model/instance.ts
 import type { Offer } from "../../../src/scheduler/mesos/protocol/offer.ts";
 import {
   appOf,
+  callsIn,
   changeOf,
   deploymentOf,
   draftOf,
@@ -41,7 +41,6 @@ import {
 const web = appOf({ healthChecks: [{}] });
 const queueOf = (app: AppDefinition, more: Partial<QueueEntry> = {}) =>
   new Map([[app.id, queued(app, more)]]);
-const callsIn = ({ calls }: Pick<Decision, "calls">) => calls.map(({ type }) => type);
 
 describe("constraints", () => {
   const on = (rack: string | undefined, host = "a1"): Place => ({

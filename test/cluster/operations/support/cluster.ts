@@ -138,7 +138,7 @@ export function reportOf(
   };
 }
 
-const type = (command: string, after = ""): string => `provision ${command} ${after}`.trim();
+export const type = (command: string, after = ""): string => `provision ${command} ${after}`.trim();
 
 export const diagnosed = (cluster: Cluster, drifts: readonly Drift[] = []): readonly Diagnosis[] =>
   diagnose(reportOf(cluster), type, { drifts });

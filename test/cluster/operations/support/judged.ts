@@ -2,7 +2,7 @@
 import type { ClusterReport, HostReport } from "../../../../src/cluster/operations/cluster-report.ts";
 import { diagnose } from "../../../../src/cluster/operations/diagnose.ts";
 import type { Comparison } from "../../../../src/cluster/operations/findings/drift.ts";
-import { type Cluster, reportOf } from "./cluster.ts";
+import { type Cluster, reportOf, type } from "./cluster.ts";
 
 export interface Case extends Cluster, Partial<Comparison> {
   /** With -l: the hosts that were asked. */
@@ -23,7 +23,6 @@ export function seenOf({ only, lacks, has = "", ...cluster }: Case): ClusterRepo
   return { ...report, hosts: asked.map((host) => ({ ...host, services: servicesOf(host) })) };
 }
 
-const type = (command: string, after = ""): string => `provision ${command} ${after}`.trim();
 const judged = (one: Case) => diagnose(seenOf(one), type, { drifts: [], ...one });
 
 /** Each cause with what follows from it, by their kinds and in the alphabet's order: "no-quorum > no-leader". */

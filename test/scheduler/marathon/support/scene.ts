@@ -121,6 +121,22 @@ export const changeOf = (
   to: to?.version,
 });
 
+/** The second release of /web replaces the first. */
+export const restart = (more: Partial<Deployment> = {}, to = released(appOf(), 2)): Deployment =>
+  deploymentOf([changeOf(appOf(), to)], ["Restart /web"], more);
+
+/** /web waits for the second release of /db. */
+export const inTurn = (
+  from: AppDefinition | undefined,
+  to: AppDefinition | undefined,
+  more: Partial<Deployment> = {},
+): Deployment =>
+  deploymentOf(
+    [{ app: "/db", from: v(1), to: v(2) }, changeOf(from, to)],
+    ["Restart /db", "Scale /web"],
+    more,
+  );
+
 export const failureOf = (more: Partial<FailedDeployment> = {}): FailedDeployment => ({
   id: "f",
   version: v(2),
@@ -204,6 +220,9 @@ export const instancesIn = ({ state }: Pick<Draft, "state">, appId = "/web"): In
 
 export const checksIn = ({ state }: Pick<Draft, "state">, id = "web.0"): InstanceChecks | undefined =>
   state.checks.get("/web")?.get(id);
+
+export const callsIn = ({ calls }: { readonly calls: readonly { type: string }[] }): string[] =>
+  calls.map(({ type }) => type);
 
 export const toldIn = ({ events }: { readonly events: readonly { eventType: string }[] }): string[] =>
   events.map(({ eventType }) => eventType);

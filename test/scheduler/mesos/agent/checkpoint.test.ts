@@ -18,6 +18,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import { Checkpoint, type Recovered } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
+import { errno } from "../../../support/errno.ts";
 import fc from "../../../support/property.ts";
 
 vi.mock("node:fs", async (real) => {
@@ -161,7 +162,7 @@ test("what a later version has written is left alone; what an earlier one has is
 });
 
 const failing = (code: string) => (): never => {
-  throw Object.assign(new Error(code), { code });
+  throw errno(code);
 };
 
 test.each([

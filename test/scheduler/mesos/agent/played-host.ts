@@ -1,5 +1,6 @@
 /** A host in memory: its processes as /proc shows them, and the signals that they got. */
 import { EventEmitter } from "node:events";
+import { errno } from "../../../support/errno.ts";
 
 interface PlayedProcess {
   /** As ps shows it. One in "D" outlives every signal. */
@@ -14,7 +15,6 @@ interface PlayedProcess {
   readonly sockets?: readonly number[];
 }
 
-const failure = (code: string): Error => Object.assign(new Error(code), { code });
 const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
 
 class PlayedHost {
@@ -73,7 +73,7 @@ class PlayedHost {
 
   kill(target: number, signal: string | number | undefined): true {
     const hit = [...this.#processes].filter(([pid, { group = pid }]) => pid === target || group === -target);
-    if (hit.length === 0) throw failure("ESRCH");
+    if (hit.length === 0) throw errno("ESRCH");
     if (signal !== 0) this.signals.push(`${signal} ${target}`);
     for (const [pid, { state }] of hit) if (signal === "SIGKILL" && state !== "D") this.end(pid);
     return true;
@@ -83,7 +83,7 @@ class PlayedHost {
 export const host = new PlayedHost();
 
 function found<T>(value: T | Error | undefined): T {
-  if (value === undefined) throw failure("ENOENT");
+  if (value === undefined) throw errno("ENOENT");
   if (value instanceof Error) throw value;
   return value;
 }
@@ -96,7 +96,7 @@ export const playedFs = {
     throwIfNoEntry || host.stats.has(path) ? found(host.stats.get(path)) : undefined,
   readdirSync(folder: string) {
     const below = [...host.files.keys()].filter((path) => path.startsWith(`${folder}/`));
-    if (below.length === 0) throw failure("ENOENT");
+    if (below.length === 0) throw errno("ENOENT");
     return [...new Set(below.map((path) => path.slice(folder.length + 1).split("/")[0]))];
   },
 };
@@ -105,7 +105,7 @@ export function playedServer() {
   const server = new EventEmitter();
   return Object.assign(server, {
     listen: (port: number, then: () => void) =>
-      host.listening.has(port) ? server.emit("error", failure("EADDRINUSE")) : then(),
+      host.listening.has(port) ? server.emit("error", errno("EADDRINUSE")) : then(),
     close: (then: () => void) => then(),
   });
 }

@@ -26,6 +26,7 @@ import { takeBackPorts } from "../../../../src/scheduler/mesos/agent/stolen-port
 import { waitUntilGone } from "../../../../src/scheduler/mesos/agent/supervisor.ts";
 import { usageOfProcess } from "../../../../src/scheduler/mesos/agent/usage.ts";
 import { findAccount, groupName } from "../../../../src/scheduler/mesos/daemon/account-names.ts";
+import { errno } from "../../../support/errno.ts";
 import { host } from "./played-host.ts";
 
 vi.mock("node:fs", async (real) => ({
@@ -51,7 +52,6 @@ afterEach(() => {
 });
 
 const known = (pid: number) => ({ pid, startTicks: "500", bootId: "this-boot" });
-const failure = (code: string) => Object.assign(new Error(code), { code });
 
 describe("a process", () => {
   test("is read whatever its name holds, and nothing is known of one that is gone", () => {
@@ -74,7 +74,7 @@ describe("a process", () => {
   });
 
   test("is never taken for gone by an agent that has no file left to look with", () => {
-    host.files.set("/proc/7/stat", failure("EMFILE"));
+    host.files.set("/proc/7/stat", errno("EMFILE"));
     expect([isAlive(known(7)), isGone(known(7))]).toEqual([false, false]);
   });
 
@@ -110,7 +110,7 @@ describe("signals", () => {
       ["SIGTERM -7"],
     ]);
     vi.mocked(process.kill).mockImplementation(() => {
-      throw failure("EPERM");
+      throw errno("EPERM");
     });
     expect(() => signalGroup(7, "SIGTERM")).toThrow("EPERM");
   });
@@ -146,9 +146,9 @@ describe("signals", () => {
     ["another shell on that folder", false, ["sh", "-c", "script", "provision-else /runs/stray"], own, 0],
     ["one below another root", false, stray, { dev: 1, ino: 3 }, 0],
     ["one on another disk", false, stray, { dev: 2, ino: 2 }, 0],
-    ["one that root may not look at", true, stray, failure("EACCES"), 0],
-    ["one that a user may not look at", false, stray, failure("EACCES"), 1000],
-    ["one that ends just now", false, stray, failure("ENOENT"), 0],
+    ["one that root may not look at", true, stray, errno("EACCES"), 0],
+    ["one that a user may not look at", false, stray, errno("EACCES"), 1000],
+    ["one that ends just now", false, stray, errno("ENOENT"), 0],
   ])("of an agent that starts go to %s: %s", (_who, goes, words, root, uid) => {
     vi.spyOn(process as { getuid: () => number }, "getuid").mockReturnValue(uid);
     host.run(7, { words });

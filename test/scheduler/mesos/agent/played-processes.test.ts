@@ -14,6 +14,7 @@ import {
 import { dockerWays, stopContainer } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
 import { runCheck } from "../../../../src/scheduler/mesos/agent/run-check.ts";
 import { usageBySession, usageOfProcess } from "../../../../src/scheduler/mesos/agent/usage.ts";
+import { errno } from "../../../support/errno.ts";
 import { Desk } from "./desk.ts";
 
 vi.mock("node:child_process", async (real) => ({ ...(await real<object>()), spawn: vi.fn() }));
@@ -310,7 +311,7 @@ describe("the command of a check", () => {
     ["ENOENT", undefined],
     ["EAGAIN", "Error: EAGAIN"],
   ])("that cannot be started (%s) throws only where the host has nothing left", async (code, result) => {
-    const fail = (shell: EventEmitter) => shell.emit("error", Object.assign(new Error(code), { code }));
+    const fail = (shell: EventEmitter) => shell.emit("error", errno(code));
     expect(await checked(fail, { hasPid: false })).toEqual([result]);
   });
 });
