@@ -8,6 +8,8 @@ beforeEach(() => {
   vi.useFakeTimers();
 });
 afterEach(() => {
+  // The spies lie on the fake timers, so they go first.
+  vi.restoreAllMocks();
   vi.useRealTimers();
 });
 
