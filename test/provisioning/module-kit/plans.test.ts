@@ -17,7 +17,7 @@ import {
 } from "../../../src/provisioning/module-kit/service-plan.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
 import { contextOf } from "../modules/answering-host.ts";
-import { played, scriptsIn } from "../modules/played.ts";
+import { planned, scriptsIn } from "../modules/tried.ts";
 
 type Goal = Partial<ServiceGoal>;
 type Unit = Partial<UnitAnswer>;
@@ -210,13 +210,13 @@ describe("modes in letters", () => {
     ["X opens a folder", { mode: "a+X" }, { type: "directory", mode: "644" }, ["chmod 00755 -- /x"]],
     ["X leaves a plain file", { mode: "a+X" }, { mode: "644" }, []],
   ])("%s", async (_claim, args, stat, commands) => {
-    expect((await played("file", { path: "/x", ...args }, { "path /x": stat })).commands).toEqual(commands);
+    expect((await planned("file", { path: "/x", ...args }, { "path /x": stat })).commands).toEqual(commands);
   });
 });
 
 describe("a file that is written", () => {
   const copy = (args: JsonObject, there?: JsonObject) =>
-    played("copy", { content: "new", dest: "/x", ...args }, there && { "path /x": there });
+    planned("copy", { content: "new", dest: "/x", ...args }, there && { "path /x": there });
 
   test.each([
     ["visudo -cf %s", "visudo -cf %s"],
@@ -245,7 +245,7 @@ describe("a file that is written", () => {
   });
 
   test("never takes the place of a folder", async () => {
-    const { plan } = await played(
+    const { plan } = await planned(
       "assemble",
       { src: "/parts", dest: "/x" },
       { "path /x": { type: "directory" } },
@@ -262,7 +262,7 @@ describe("a file that is written", () => {
 
   test("gets no flags when the task fails, or has another round to go", async () => {
     const failed = await copy({ attributes: "+i" }, { type: "directory" });
-    const early = await played("get_url", { url: "https://files.test/x", dest: "/x", attributes: "+i" });
+    const early = await planned("get_url", { url: "https://files.test/x", dest: "/x", attributes: "+i" });
     expect([failed.whys, early.whys]).toEqual([[], []]);
   });
 });
@@ -272,7 +272,7 @@ describe("a program that is run", () => {
     [0, []],
     [1, ["run make"]],
   ])("is guarded by a pattern, of which the host says %i", async (code, whys) => {
-    const ran = await played(
+    const ran = await planned(
       "command",
       { cmd: "make all", creates: "*.o", chdir: "/src" },
       { "script 0": { code } },
@@ -285,7 +285,7 @@ describe("a program that is run", () => {
     [false, "Did"],
     [true, "Would"],
   ])("says why it was needless, in check mode: %s", async (check, verb) => {
-    const { result } = await played("command", { cmd: "make", creates: "/x" }, { "path /x": {} }, { check });
+    const { result } = await planned("command", { cmd: "make", creates: "/x" }, { "path /x": {} }, { check });
     expect(result()).toMatchObject({
       rc: 0,
       stdout: "skipped, since /x exists",
@@ -298,7 +298,7 @@ describe("a program that is run", () => {
     [true, "yes\n"],
     [false, "yes"],
   ])("reads stdin, with stdin_add_newline %s", async (stdin_add_newline, read) => {
-    const { plan } = await played("command", { cmd: "cat", stdin: "yes", stdin_add_newline });
+    const { plan } = await planned("command", { cmd: "cat", stdin: "yes", stdin_add_newline });
     expect(plan.steps).toMatchObject([{ stdin: bytesOf(read) }]);
   });
 
@@ -307,11 +307,11 @@ describe("a program that is run", () => {
     [{ cmd: "", argv: ["ls"] }, "ls"],
     [{ cmd: "ls", argv: [] }, "ls"],
   ])("is named by %j", async (args, command) => {
-    expect((await played("command", args)).commands).toEqual([command]);
+    expect((await planned("command", args)).commands).toEqual([command]);
   });
 
   test("registers its exit code, and its times by the host's clock or else by ours", async () => {
-    const { result } = await played("command", { cmd: "make" });
+    const { result } = await planned("command", { cmd: "make" });
     expect(result({ ends: { code: 2, elapsedMs: 1250 } })).toMatchObject({ rc: 2, delta: "0:00:01.250000" });
     const clock = { start: "2026-01-02 03:04:05.000000", end: "2026-01-02 03:04:07.000000" };
     expect(result({ ends: { clock } })).toMatchObject({ ...clock, delta: "0:00:02.000000" });

@@ -10,8 +10,7 @@ import { readGit } from "../../../src/provisioning/modules/parts/git-state.ts";
 import { targetOf } from "../../../src/provisioning/modules/parts/git-version.ts";
 import { conflictIn } from "../../../src/provisioning/modules/parts/pip-requirements.ts";
 import { fileSource } from "./local-host.ts";
-import { oneRound } from "./one-round.ts";
-import { type Answers, isTaken, says, tried } from "./tried.ts";
+import { type Answers, isTaken, planned, says, tried } from "./tried.ts";
 
 const parsed = async (name: string, args: JsonObject) => (await loadModule(name)).args.safeParse(args);
 
@@ -145,7 +144,7 @@ describe("the version of a checkout", () => {
 
 describe("wait_for", () => {
   const isOver = async (args: JsonObject, answers: Answers, earlier?: Answers) =>
-    (await oneRound("wait_for", args, answers, { earlier })).plan.again !== true;
+    (await planned("wait_for", args, answers, { earlier })).plan.again !== true;
   const search = { path: "/log", search_regex: "up" };
 
   test("searches the last 8 MiB of a log that is too long, and only of such a one", async () => {
@@ -153,7 +152,7 @@ describe("wait_for", () => {
     expect(await isOver(search, long)).toBe(false);
     expect(await isOver(search, { ...long, ...says("up") }, long)).toBe(true);
     const scriptsAfter = async (earlier: Answers) =>
-      (await oneRound("wait_for", search, {}, { earlier })).scripts;
+      (await planned("wait_for", search, {}, { earlier })).scripts;
     expect(await scriptsAfter(long)).toMatchObject([{ sh: expect.stringContaining("tail -c 8388608 ") }]);
     expect(await scriptsAfter({ "path /log": { content: "" } })).toEqual([]);
   });
@@ -183,14 +182,14 @@ describe("wait_for", () => {
 
   test("says in Ansible's words that a port was not drained", async () => {
     const args = { port: 80, state: "drained" };
-    const { plan } = await oneRound("wait_for", args, connected("0100000A"), { elapsedMs: 300_000 });
+    const { plan } = await planned("wait_for", args, connected("0100000A"), { elapsedMs: 300_000 });
     expect(plan.registers?.msg).toBe("Timeout when waiting for 127.0.0.1:80 to drain");
   });
 });
 
 describe("file", () => {
   const steps = async (args: JsonObject, answers: Answers = {}) =>
-    (await oneRound("file", { path: "/d/f", ...args }, answers)).runs.map(({ argv }) => argv.join(" "));
+    (await planned("file", { path: "/d/f", ...args }, answers)).runs.map(({ argv }) => argv.join(" "));
   const there = { "path /d/f": { mtime: 5.5 } };
 
   test.each([
@@ -226,7 +225,7 @@ describe("file", () => {
   });
 
   test("sets no time of a file that is missing", async () => {
-    const { plan } = await oneRound("file", { path: "/f", access_time: "now" });
+    const { plan } = await planned("file", { path: "/f", access_time: "now" });
     expect([plan.fail, plan.steps]).toEqual(['"/f" does not exist (state "touch" would make it)', []]);
   });
 
@@ -234,7 +233,7 @@ describe("file", () => {
     "touch makes a file with %j at once",
     async (whose) => {
       const args = { path: "/f", state: "touch", modification_time: "202601020304.05", ...whose };
-      expect((await oneRound("file", args)).plan.steps).toMatchObject([
+      expect((await planned("file", args)).plan.steps).toMatchObject([
         { do: "write", path: "/f", ...whose },
         { argv: ["touch", "-m", "-t", "202601020304.05", "--", "/f"] },
       ]);
@@ -244,7 +243,7 @@ describe("file", () => {
 
 describe("replace", () => {
   const edited = (args: JsonObject) =>
-    oneRound("replace", { path: "/f", ...args }, { "path /f": { content: "a" } });
+    planned("replace", { path: "/f", ...args }, { "path /f": { content: "a" } });
 
   test("tells of no replacement where it puts back what was there", async () => {
     expect((await edited({ regexp: "a", replace: "a" })).result()?.msg).toBe("");
@@ -272,7 +271,7 @@ describe("script", () => {
 
   test("is a file, and no folder", async () => {
     const failure = async (src: ReturnType<typeof fileSource>) =>
-      (await oneRound("script", { cmd: "s x" }, {}, { context: { sources: { src } } })).plan.fail;
+      (await planned("script", { cmd: "s x" }, {}, { context: { sources: { src } } })).plan.fail;
     expect([
       await failure(fileSource(Buffer.from(":"))),
       await failure({ kind: "tree", entries: [] }),

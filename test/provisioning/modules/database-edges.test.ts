@@ -4,15 +4,13 @@ import type { JsonObject } from "../../../src/base/json.ts";
 import { identification, readAccounts } from "../../../src/provisioning/modules/parts/mysql-account.ts";
 import { changesOf, readPriv } from "../../../src/provisioning/modules/parts/mysql-grants.ts";
 import { readPrivileges } from "../../../src/provisioning/modules/parts/postgresql-privileges.ts";
-import { distrusted, ended, oneRound, vettedIn } from "./one-round.ts";
-import { type Answers, isTaken, says } from "./tried.ts";
+import { type Answers, distrusted, isTaken, planned, says, vettedIn } from "./tried.ts";
 
-const stdinOf = ({ runs }: Awaited<ReturnType<typeof oneRound>>) =>
+const stdinOf = ({ runs }: Awaited<ReturnType<typeof planned>>) =>
   runs.map(({ stdin }) => new TextDecoder().decode(stdin)).join("");
 
 describe("the login to MySQL", () => {
-  const question = async (args: JsonObject) =>
-    (await oneRound("mysql_db", { name: "d", ...args })).scripts[0];
+  const question = async (args: JsonObject) => (await planned("mysql_db", { name: "d", ...args })).scripts[0];
 
   test.each<[JsonObject, true | undefined]>([
     [{}, undefined],
@@ -43,7 +41,7 @@ describe("the login to MySQL", () => {
     [`${nobody}\n${denied}\n`, denied],
     [`${nobody}\n${nobody}\n`, nobody],
   ])("that fails with %j tells what matters: %s", async (stderr, told) => {
-    const { plan } = await oneRound("mysql_db", { name: "d" }, { "script 0": { code: 8, stderr } });
+    const { plan } = await planned("mysql_db", { name: "d" }, { "script 0": { code: 8, stderr } });
     expect(plan.fail).toBe(`cannot log in to the database server: ${told}`);
   });
 });
@@ -51,7 +49,7 @@ describe("the login to MySQL", () => {
 test.each(["mysql_db", "mysql_user", "postgresql_db", "postgresql_user"])(
   "%s tells why a certificate's path is refused",
   async (module) => {
-    const { plan } = await oneRound(module, { name: "n", ca_cert: "/ca" }, { "script 0": distrusted });
+    const { plan } = await planned(module, { name: "n", ca_cert: "/ca" }, { "script 0": distrusted });
     expect([plan.fail, plan.steps]).toEqual(["a link of eve", []]);
   },
 );
@@ -59,14 +57,14 @@ test.each(["mysql_db", "mysql_user", "postgresql_db", "postgresql_user"])(
 test.each(["mysql_user", "postgresql_user"])(
   "%s registers only the name where it was not let in",
   async (module) => {
-    const { result } = await oneRound(module, { name: "n" }, { "script 0": { code: 7 } });
+    const { result } = await planned(module, { name: "n" }, { "script 0": { code: 7 } });
     expect(result({ failed: true })).toEqual({ user: "n" });
   },
 );
 
 describe("mysql_db", () => {
   test("with an empty list of names needs no server", async () => {
-    const { plan } = await oneRound("mysql_db", { name: [] }, { "script 0": { code: 8 } });
+    const { plan } = await planned("mysql_db", { name: [] }, { "script 0": { code: 8 } });
     expect(plan).toEqual({ steps: [], diffs: [] });
   });
 
@@ -74,7 +72,7 @@ describe("mysql_db", () => {
     "reads no other option files with restrict_config_file: %s",
     async (isRestricted) => {
       const args = { name: "all", state: "dump", target: "/d.sql", restrict_config_file: isRestricted };
-      const { runs } = await oneRound("mysql_db", args, says("login 0"));
+      const { runs } = await planned("mysql_db", args, says("login 0"));
       expect(runs.map(({ argv }) => argv[2]?.includes("\ndefaults=--defaults-file\n"))).toEqual([
         isRestricted,
       ]);
@@ -86,7 +84,7 @@ test.each([
   ["mysql_db", "import"],
   ["postgresql_db", "restore"],
 ])("%s does not take a link that leads nowhere for a dump to %s", async (module, state) => {
-  const { questions } = await oneRound(module, { name: "d", state, target: "/d.sql" });
+  const { questions } = await planned(module, { name: "d", state, target: "/d.sql" });
   expect(questions.at(-1)).toEqual({ of: "path", path: "/d.sql", want: ["stat"], follow: true });
 });
 
@@ -98,7 +96,7 @@ describe("mysql_user", () => {
     [{}, false],
     [{ locked: false }, true],
   ])("with %j asks how the account was made, which old servers cannot tell: %s", async (args, asks) => {
-    const [question] = (await oneRound("mysql_user", { name: "u", ...args })).scripts;
+    const [question] = (await planned("mysql_user", { name: "u", ...args })).scripts;
     const more = question?.args?.[3] ?? "";
     expect([more.includes("SHOW GRANTS FOR"), more.includes("SHOW CREATE USER")]).toEqual([true, asks]);
   });
@@ -108,7 +106,7 @@ describe("mysql_user", () => {
     ["ann", true],
   ])("takes from %s what priv does not name: %s", async (name, revokes) => {
     const there = account(name, `GRANT SELECT ON \`old\`.* TO \`${name}\`@\`localhost\``);
-    const sql = stdinOf(await oneRound("mysql_user", { name, priv: "new.*:SELECT" }, there));
+    const sql = stdinOf(await planned("mysql_user", { name, priv: "new.*:SELECT" }, there));
     expect([sql.includes("REVOKE SELECT ON `old`.*"), sql.includes("GRANT SELECT ON `new`.*")]).toEqual([
       revokes,
       true,
@@ -186,14 +184,14 @@ describe("PostgreSQL", () => {
   const rows = (...all: JsonObject[]): Answers => says(...all.map((row) => JSON.stringify(row)));
 
   test("is asked after a look at the way to its certificates", async () => {
-    const { scripts } = await oneRound("postgresql_db", { name: "d", ca_cert: "/ca", ssl_key: "/k" });
+    const { scripts } = await planned("postgresql_db", { name: "d", ca_cert: "/ca", ssl_key: "/k" });
     expect(vettedIn(scripts[0]?.sh)).toEqual(["file /ca", "file /k"]);
   });
 
   test("a database goes without its connections being ended, unless that is forced", async () => {
     const there = rows({ current: {}, version: 160_000 });
     const sql = async (force: boolean) =>
-      stdinOf(await oneRound("postgresql_db", { name: "d", state: "absent", force }, there)).trim();
+      stdinOf(await planned("postgresql_db", { name: "d", state: "absent", force }, there)).trim();
     expect([await sql(false), await sql(true)]).toEqual([
       'DROP DATABASE IF EXISTS "d";',
       'DROP DATABASE IF EXISTS "d" WITH (FORCE);',
@@ -210,17 +208,13 @@ describe("PostgreSQL", () => {
     ["dump", "/d.dir", '}\nclient "$@"', ["use /d.dir"]],
     ["restore", "/d.dir", 'client "$@" <&- "$target"', ["read /d.dir"]],
   ])("%s with %s goes in that direction", async (state, target, words, vetted) => {
-    const { runs } = await oneRound(
-      "postgresql_db",
-      { name: "d", state, target },
-      { [`path ${target}`]: {} },
-    );
+    const { runs } = await planned("postgresql_db", { name: "d", state, target }, { [`path ${target}`]: {} });
     expect(runs[0]?.argv[2]).toContain(words);
     expect(vettedIn(runs[0]?.argv[2])).toEqual(vetted);
   });
 
   test("a dump that failed is not among the executed commands", async () => {
-    const { result } = await oneRound("postgresql_db", { name: "d", state: "dump", target: "/d.sql" });
+    const { result } = await planned("postgresql_db", { name: "d", state: "dump", target: "/d.sql" });
     expect(result({ failed: true })).toEqual({ cmd: "pg_dump -w -d d > /d.sql" });
   });
 
@@ -239,7 +233,7 @@ describe("PostgreSQL", () => {
       ['REVOKE CONNECT, CREATE ON DATABASE "d" FROM "u"', 'DROP USER IF EXISTS "u"'],
     ],
   ])("a role %s", async (_, args, said, queries) => {
-    const { result } = await oneRound("postgresql_user", { name: "u", ...args }, rows(...said));
+    const { result } = await planned("postgresql_user", { name: "u", ...args }, rows(...said));
     expect(result()?.queries).toEqual(queries);
   });
 
@@ -248,8 +242,8 @@ describe("PostgreSQL", () => {
     [3, false],
   ])("a role whose removal ends with %i is removed: %s", async (code, isRemoved) => {
     const args = { name: "u", state: "absent", fail_on_user: false };
-    const { plan, result } = await oneRound("postgresql_user", args, rows({ role }));
-    expect(result({ steps: ended(plan.steps, "", code) })?.user_removed).toBe(isRemoved);
+    const { result } = await planned("postgresql_user", args, rows({ role }));
+    expect(result({ ends: { code } })?.user_removed).toBe(isRemoved);
   });
 
   test("a place without privileges gets no statement", () => {

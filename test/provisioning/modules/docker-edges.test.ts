@@ -3,8 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { readInspected } from "../../../src/provisioning/modules/parts/docker-engine.ts";
 import { tagOf } from "../../../src/provisioning/modules/parts/docker-image-name.ts";
-import { ended, oneRound } from "./one-round.ts";
-import { type Answers, isTaken } from "./tried.ts";
+import { type Answers, isTaken, planned } from "./tried.ts";
 
 const image = { Id: "sha256:1", Os: "linux", Architecture: "amd64", Config: { Cmd: ["serve"] } };
 const running = { Image: "sha256:1", State: { Running: true }, Config: { Image: "web", Cmd: ["serve"] } };
@@ -12,7 +11,7 @@ const running = { Image: "sha256:1", State: { Running: true }, Config: { Image: 
 const inspected = (...all: readonly (JsonObject | undefined)[]): Answers =>
   Object.fromEntries(all.map((one, at) => [`script ${at}`, { stdout: JSON.stringify(one ? [one] : []) }]));
 const round = (args: JsonObject, answers: Answers, earlier?: Answers) =>
-  oneRound("docker_container", { name: "c", image: "web", ...args }, answers, { earlier });
+  planned("docker_container", { name: "c", image: "web", ...args }, answers, { earlier });
 const anew = ["stop c", "remove the container c", "make the container c", "start c"];
 
 async function requestOf(args: JsonObject, answers = inspected(undefined, image)): Promise<JsonObject> {
@@ -197,8 +196,8 @@ describe("a new container", () => {
   });
 
   test("that is left running registers no output", async () => {
-    const { plan, result } = await round({}, inspected(undefined, image));
-    expect(result({ steps: ended(plan.steps, "c\n") })).not.toHaveProperty("status");
+    const { result } = await round({}, inspected(undefined, image));
+    expect(result({ printed: "c\n" })).not.toHaveProperty("status");
   });
 
   const mount = (more: JsonObject) => ({ mounts: [{ target: "/t", ...more }] });

@@ -2,8 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { answerText, download } from "../../../src/provisioning/module-kit/http-request.ts";
-import { pathsIn, played, requestsIn, scriptsIn } from "./played.ts";
-import { type Answers, says } from "./tried.ts";
+import { type Answers, pathsIn, planned, requestsIn, says, scriptsIn } from "./tried.ts";
 
 describe("get_url", () => {
   const [url, list] = ["https://files.test/tool", "https://files.test/sums"];
@@ -11,7 +10,7 @@ describe("get_url", () => {
   const there = { "path /x": { mtime: 86_400 }, ...says(`dest ${right}`) };
   const folder = { "path /x": { type: "directory" }, "path /x/tool": {} };
   const get = (args: JsonObject, ...rounds: Answers[]) =>
-    played("get_url", { url, dest: "/x", ...args }, rounds);
+    planned("get_url", { url, dest: "/x", ...args }, rounds);
   const asked = async (...given: Parameters<typeof get>) =>
     requestsIn((await get(...given)).questions).map((request) => request.url);
   const listed = { checksum: `sha256:${list}` };
@@ -94,7 +93,7 @@ describe("git", () => {
     `local refs/heads/main ${commit}`,
   ];
   const git = (args: JsonObject, own: string[], ...more: string[]) =>
-    played("git", { repo, dest: "/x", ...args }, says(...own, ...offered, ...more));
+    planned("git", { repo, dest: "/x", ...args }, says(...own, ...offered, ...more));
   const nothing = { steps: [], diffs: [] };
 
   test("a checkout is at a commit whose name the version begins", async () => {
@@ -187,14 +186,14 @@ describe("Docker", () => {
     [{}, 2],
     [{ image: "web", state: "absent" }, 1],
   ])("a container's own image is asked for only where it counts: %j", async (args, count) => {
-    expect((await played("docker_container", { name: "c", ...args })).questions).toHaveLength(count);
+    expect((await planned("docker_container", { name: "c", ...args })).questions).toHaveLength(count);
   });
 
   test("a container keeps what its own image gave it", async () => {
     const Config = { Env: ["A=1"] };
     const container = { Id: "c1", Image: "i1", Config, State: { Status: "running", Running: true } };
     const args = { name: "c", env: {}, comparisons: { env: "strict" } };
-    const { plan } = await played("docker_container", args, {
+    const { plan } = await planned("docker_container", args, {
       "script 0": found(container),
       "script 1": found({ Id: "i1", Config }),
     });
@@ -205,21 +204,21 @@ describe("Docker", () => {
     [["./a:/a", "/b:/b"], true],
     [["/b:/b"], false],
   ])("the login's folder is asked for only for a volume that is relative: %j", async (volumes, isAsked) => {
-    const { questions } = await played("docker_container", { name: "c", image: "web", volumes });
+    const { questions } = await planned("docker_container", { name: "c", image: "web", volumes });
     expect(scriptsIn(questions).some(({ sh }) => sh === "pwd")).toBe(isAsked);
   });
 
   test("a pull that brings another image is a change of the container's task", async () => {
     const round = (Id: string) => ({ "script 1": found({ Id }) });
     const args = { name: "c", image: "web", pull: "always" };
-    expect((await played("docker_container", args, [round("i1"), round("i2")])).plan.hasChanged).toBe(true);
+    expect((await planned("docker_container", args, [round("i1"), round("i2")])).plan.hasChanged).toBe(true);
     expect(
-      (await played("docker_container", args, [round("i1"), round("i1")])).plan.hasChanged,
+      (await planned("docker_container", args, [round("i1"), round("i1")])).plan.hasChanged,
     ).toBeUndefined();
   });
 
   test("a container that shall be gone registers nothing", async () => {
-    const { result } = await played(
+    const { result } = await planned(
       "docker_container",
       { name: "c", state: "absent" },
       { "script 0": found({ Id: "c1" }) },
@@ -230,20 +229,20 @@ describe("Docker", () => {
 
   test("an image gets its other name with the task's tag", async () => {
     const args = { name: "web", tag: "2", source: "local", repository: "team/web" };
-    expect((await played("docker_image", args, { "script 0": found({ Id: "i1" }) })).commands).toEqual([
+    expect((await planned("docker_image", args, { "script 0": found({ Id: "i1" }) })).commands).toEqual([
       "docker tag web:2 team/web:2",
     ]);
   });
 
   test("an image is not taken for gone where there is no docker", async () => {
     const args = { name: "web", state: "absent", archive_path: "/a" };
-    const { questions, plan } = await played("docker_image", args, { "script 0": { code: 127 } });
+    const { questions, plan } = await planned("docker_image", args, { "script 0": { code: 127 } });
     expect([questions.length, plan.fail]).toEqual([1, "there is no docker on the host"]);
   });
 
   test("an image is built with the cache, from the base images that are there, and only from a path", async () => {
     const build = (build: JsonObject) =>
-      played("docker_image", { name: "web", source: "build", build }, { "path /s": { type: "directory" } });
+      planned("docker_image", { name: "web", source: "build", build }, { "path /s": { type: "directory" } });
     expect((await build({ path: "/s" })).commands).toEqual([
       "docker build --tag web:latest --force-rm -- /s",
     ]);
@@ -252,7 +251,7 @@ describe("Docker", () => {
 
   test("an image is built from a link to a folder, and registers what the build said", async () => {
     const args = { name: "web", source: "build", build: { path: "/s" } };
-    const { questions, result } = await played("docker_image", args, { "path /s": { type: "directory" } });
+    const { questions, result } = await planned("docker_image", args, { "path /s": { type: "directory" } });
     expect(pathsIn(questions)).toMatchObject([{ path: "/s", follow: true }]);
     expect(result({ printed: { "build web:latest": "Step 1\n" } })).toEqual({
       actions: ["Built image web:latest"],
@@ -269,7 +268,7 @@ describe("Docker", () => {
     [{ ingress: true }, true],
   ])("a network is made anew only if it lacks something of %j", async (args, isMade) => {
     const network = { Name: "n", Driver: "bridge", IPAM: { Config: [{ Subnet: "a" }, { Subnet: "b" }] } };
-    const { whys } = await played("docker_network", { name: "n", ...args }, { "script 0": found(network) });
+    const { whys } = await planned("docker_network", { name: "n", ...args }, { "script 0": found(network) });
     expect(whys).toEqual(isMade ? ["remove the network n", "make the network n"] : []);
   });
 });

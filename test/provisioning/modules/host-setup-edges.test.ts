@@ -1,8 +1,7 @@
 /** What the modules for packages, services and users ask a host, and what they make of unusual answers. */
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
-import { distrusted, ended, oneRound, vettedIn } from "./one-round.ts";
-import { type Answers, isTaken, says, tried } from "./tried.ts";
+import { type Answers, distrusted, isTaken, planned, says, tried, vettedIn } from "./tried.ts";
 
 const json = (value: JsonObject) => ({ stdout: JSON.stringify(value) });
 
@@ -10,7 +9,7 @@ describe("apt", () => {
   const lists = says("lists 40", "fetched 1");
   /** The words behind apt-get's options, of each command that is only thought through. */
   const simulated = async (args: JsonObject) =>
-    (await oneRound("apt", args, lists)).scripts
+    (await planned("apt", args, lists)).scripts
       .filter(({ args }) => args?.includes("-s"))
       .map(({ args = [] }) => args.join(" ").replace(/env .*(Timeout=\d+|Only=true) /, ""));
 
@@ -35,12 +34,12 @@ describe("apt", () => {
     [{ name: "a", state: "absent", purge: true }, false, true],
     [{ update_cache: true }, false, false],
   ])("with %j asks what came as a dependency (%s), and what left its files (%s)", async (args, ...asks) => {
-    const all = (await oneRound("apt", args, lists)).scripts.map(({ sh }) => sh).join("\n");
+    const all = (await planned("apt", args, lists)).scripts.map(({ sh }) => sh).join("\n");
     expect([all.includes("extended_states"), all.includes("config-files")]).toEqual(asks);
   });
 
   test.each([0, 1])("tries once to fetch the lists with update_cache_retries: %i", async (retries) => {
-    const { runs } = await oneRound("apt", { update_cache: true, update_cache_retries: retries }, lists);
+    const { runs } = await planned("apt", { update_cache: true, update_cache_retries: retries }, lists);
     expect(runs[0]?.argv[4]).toBe("1");
   });
 
@@ -48,8 +47,8 @@ describe("apt", () => {
     [{ update_cache: true }, true],
     [{ name: "a" }, false],
   ])("with %j registers that the lists were fetched: %s", async (args, isUpdated) => {
-    const { plan, result } = await oneRound("apt", args, lists);
-    expect(result({ steps: ended(plan.steps) })?.cache_updated).toBe(isUpdated);
+    const { result } = await planned("apt", args, lists);
+    expect(result()?.cache_updated).toBe(isUpdated);
   });
 
   test.each<[string, boolean, string, string[]]>([
@@ -58,13 +57,13 @@ describe("apt", () => {
     ["https://h/a.deb", false, "needless", []],
     ["https://h/a.deb", true, "always", []],
   ])("removes the file of %s (check mode: %s): %s", async (deb, check, when, vetted) => {
-    const { scripts } = await oneRound("apt", { deb }, lists, { check, round: 2 });
+    const { scripts } = await planned("apt", { deb }, lists, { check, round: 2 });
     const question = scripts.find(({ sh }) => sh.includes("dpkg-deb"));
     expect([question?.args?.[1], vettedIn(question?.sh)]).toEqual([when, vetted]);
   });
 
   test("installs no package file whose path is refused", async () => {
-    const { plan } = await oneRound("apt", { deb: "/a.deb" }, { ...lists, "script 2": distrusted });
+    const { plan } = await planned("apt", { deb: "/a.deb" }, { ...lists, "script 2": distrusted });
     expect(plan.fail).toBe("a link of eve");
   });
 
@@ -75,7 +74,7 @@ describe("apt", () => {
     "with install_recommends: %s a file that recommends others is installed by %s",
     async (wanted, program) => {
       const answers = { ...lists, "script 2": { stdout: "name a\nversion 1\nrecommends\n" } };
-      const { runs } = await oneRound("apt", { deb: "/a.deb", install_recommends: wanted }, answers);
+      const { runs } = await planned("apt", { deb: "/a.deb", install_recommends: wanted }, answers);
       expect(runs.map(({ argv }) => argv[0])).toEqual([program]);
     },
   );
@@ -86,7 +85,7 @@ describe("package", () => {
     [{ enablerepo: "r" }, "enablerepo is not known to it", "enablerepo"],
     [{ purge: "perhaps" }, "purge wants", "purge"],
   ])("with %j tells what this host's apt has against it", async (args, problem, name) => {
-    const { plan } = await oneRound("package", { name: "a", ...args });
+    const { plan } = await planned("package", { name: "a", ...args });
     expect(plan).toMatchObject({
       fail: expect.stringContaining(`this host's apt refuses it: ${problem}`),
       fix: `leave out ${name}, or keep the task from hosts like this one: when:`,
@@ -116,7 +115,7 @@ describe("npm", () => {
     [{ state: "latest" }, [list, ["/app", "npm", "outdated", "--json"]], false],
     [{ state: "latest", name: "@s/a@1" }, [list, ["/app", "npm", "outdated", "--json", "@s/a"]], false],
   ])("with %j asks %j", async (args, words, setsRegistry) => {
-    const { scripts } = await oneRound("npm", { path: "/app", ...args });
+    const { scripts } = await planned("npm", { path: "/app", ...args });
     expect(scripts.map(({ args }) => args)).toEqual(words);
     expect(scripts[0]?.sh.includes("export npm_config_registry=$1")).toBe(setsRegistry);
     expect(vettedIn(scripts[0]?.sh)).toEqual(["use /app/node_modules"]);
@@ -137,7 +136,7 @@ describe("npm", () => {
       ["update what package.json names"],
     ],
   ])("%s", async (_, args, answers, whys) => {
-    expect((await oneRound("npm", { path: "/app", ...args }, answers)).whys).toEqual(whys);
+    expect((await planned("npm", { path: "/app", ...args }, answers)).whys).toEqual(whys);
   });
 
   test.each<[string, boolean, JsonObject]>([
@@ -148,7 +147,7 @@ describe("npm", () => {
     "that has made version %s of 1 (failed: %s) is done, and registers %j",
     async (version, failed, told) => {
       const args = { path: "/app", name: "a", version: "latest" };
-      const { plan, result } = await oneRound("npm", args, has({ a: { version } }), { earlier: has({ a }) });
+      const { plan, result } = await planned("npm", args, has({ a: { version } }), { earlier: has({ a }) });
       expect([plan.steps, result({ failed })]).toEqual([[], told]);
     },
   );
@@ -162,7 +161,7 @@ describe("pip", () => {
     [{ requirements: "/r.txt", virtualenv: "/v", chdir: "/app" }, ["file /r.txt", "read /app", "use /v"]],
     [{ requirements: "r.txt", chdir: "~/app" }, ["file /root/app/r.txt", "read /root/app"]],
   ])("with %j looks at the way to %j", async (args, paths) => {
-    expect(vettedIn((await oneRound("pip", args, has())).scripts[0]?.sh)).toEqual(paths);
+    expect(vettedIn((await planned("pip", args, has())).scripts[0]?.sh)).toEqual(paths);
   });
 
   test.each<[JsonObject, string]>([
@@ -170,19 +169,19 @@ describe("pip", () => {
     [{ requirements: "/r.txt" }, "install /r.txt"],
     [{ requirements: "/r.txt", state: "absent" }, "remove /r.txt"],
   ])("with %j only pip can tell whether anything changes", async (args, why) => {
-    const { whys, plan } = await oneRound("pip", args, has("a==1", "b==1"));
+    const { whys, plan } = await planned("pip", args, has("a==1", "b==1"));
     expect([whys, plan.unchanged, plan.again]).toEqual([[why], true, true]);
   });
 
   test("a file is not taken for a package that is there", async () => {
-    expect((await oneRound("pip", { name: "a.whl" }, has("a.whl==1"))).whys).toEqual(["install a.whl"]);
+    expect((await planned("pip", { name: "a.whl" }, has("a.whl==1"))).whys).toEqual(["install a.whl"]);
   });
 
   test("a checkout that is installed anew beside another package is no change", async () => {
     const args = { name: ["a", "git+https://h/b"] };
-    const { result } = await oneRound("pip", args, has("a==1", "b==1"), { earlier: has("a==1", "b==1") });
-    const steps = ended([{ do: "run", why: "install", argv: ["pip"] }], "Successfully installed b-1\n");
-    expect(result({ steps })).not.toHaveProperty("changed");
+    const { result } = await planned("pip", args, has("a==1", "b==1"), { earlier: has("a==1", "b==1") });
+    const steps = [{ do: "run", why: "install", argv: ["pip"] }] as const;
+    expect(result({ steps, printed: "Successfully installed b-1\n" })).not.toHaveProperty("changed");
   });
 });
 
@@ -197,7 +196,7 @@ test.each<[string, JsonObject, Answers]>([
   ["slurp", { src: "/f" }, { "path /f": { distrust: "a link of eve" } }],
   ["uri", { url: "http://h/", src: "/f", remote_src: true }, { "path /f": { distrust: "a link of eve" } }],
 ])("%s with %j does nothing by a path that is refused", async (module, args, answers) => {
-  const { plan } = await oneRound(module, args, answers);
+  const { plan } = await planned(module, args, answers);
   expect([plan.fail, plan.steps]).toEqual(["a link of eve", []]);
 });
 
@@ -214,7 +213,7 @@ describe("user", () => {
     [{ state: "absent", remove: true }, ["old home"]],
     [{ state: "absent", home: "/h", move_home: true, generate_ssh_key: true }, []],
   ])("with %j looks at the way to %j", async (args, wanted) => {
-    const [question] = (await oneRound("user", { name: "u", ...args })).scripts;
+    const [question] = (await planned("user", { name: "u", ...args })).scripts;
     const found = Object.entries(looks).filter(([, words]) => question?.sh.includes(words));
     expect(found.map(([what]) => what)).toEqual(wanted);
   });
@@ -223,7 +222,7 @@ describe("user", () => {
     ["present", ["use /s"]],
     ["absent", []],
   ])("that is to be %s has its skeleton looked at: %j", async (state, paths) => {
-    const { scripts } = await oneRound("user", { name: "u", state, skeleton: "/s" });
+    const { scripts } = await planned("user", { name: "u", state, skeleton: "/s" });
     expect(scripts.flatMap(({ sh }) => vettedIn(sh))).toEqual(paths);
   });
 
@@ -246,9 +245,9 @@ describe("user", () => {
   });
 
   test("registers what the host has chosen for a new one", async () => {
-    const { plan, result } = await oneRound("user", { name: "u" });
-    const steps = ended(plan.steps, "u:x:1001:1002::/home/u:/bin/sh\n");
-    expect(result({ steps })).toMatchObject({ uid: 1001, group: 1002, home: "/home/u", shell: "/bin/sh" });
+    const { result } = await planned("user", { name: "u" });
+    const printed = "u:x:1001:1002::/home/u:/bin/sh\n";
+    expect(result({ printed })).toMatchObject({ uid: 1001, group: 1002, home: "/home/u", shell: "/bin/sh" });
   });
 });
 
@@ -261,11 +260,7 @@ describe("services", () => {
     "under %s, where ps shows %j for the pattern, a start takes %i steps",
     async (manager, stdout, count) => {
       const answers = { "unit s": { manager }, "script 0": { stdout } };
-      const { plan } = await oneRound(
-        "service",
-        { name: "s", state: "started", pattern: "legacyd" },
-        answers,
-      );
+      const { plan } = await planned("service", { name: "s", state: "started", pattern: "legacyd" }, answers);
       expect([plan.fail, plan.steps.length]).toEqual([undefined, count]);
     },
   );
@@ -280,13 +275,11 @@ describe("services", () => {
     [{ daemon_reexec: true }, ["start systemd anew"]],
   ])("systemd with %j reads a changed unit once", async (args, steps) => {
     const answers = { "unit s": { isUnread: true, active: "active" } };
-    expect((await oneRound("systemd", { name: "s", state: "started", ...args }, answers)).whys).toEqual(
-      steps,
-    );
+    expect((await planned("systemd", { name: "s", state: "started", ...args }, answers)).whys).toEqual(steps);
   });
 
   test("systemd that runs the host is not asked whether it is offline", async () => {
-    expect((await oneRound("systemd", { name: "s", state: "started" })).scripts).toEqual([]);
+    expect((await planned("systemd", { name: "s", state: "started" })).scripts).toEqual([]);
   });
 });
 
@@ -303,7 +296,7 @@ describe("ufw", () => {
     ["is to go", { delete: true }, [`v4 ${tuple}`], [v4], ["remove a rule"]],
   ])("a rule that %s", async (_, args, status, dryRun, whys) => {
     const answers = { ...says(...status), "script 1": { stdout: dryRun.join("\n") } };
-    expect((await oneRound("ufw", { rule: "allow", port: "22", ...args }, answers)).whys).toEqual(whys);
+    expect((await planned("ufw", { rule: "allow", port: "22", ...args }, answers)).whys).toEqual(whys);
   });
 
   test.each([
@@ -311,14 +304,14 @@ describe("ufw", () => {
     ["", 1],
     ["LOGLEVEL=high", 0],
   ])("logging: on takes, where the host says %j, %i steps", async (line, count) => {
-    expect((await oneRound("ufw", { logging: "on" }, says(line))).whys).toHaveLength(count);
+    expect((await planned("ufw", { logging: "on" }, says(line))).whys).toHaveLength(count);
   });
 
   test.each([
     [true, false],
     [false, true],
   ])("registers no status in check mode (%s), nor when it has failed (%s)", async (check, failed) => {
-    const { result } = await oneRound("ufw", { state: "enabled" }, says("Status: active"), { check });
+    const { result } = await planned("ufw", { state: "enabled" }, says("Status: active"), { check });
     expect(result({ failed })).toEqual({ commands: [] });
   });
 });
@@ -331,7 +324,7 @@ describe("mount", () => {
     [{ ...mounted, opts: "ro,bind" }, ["/m", "/s"]],
     [{ state: "absent_from_fstab" }, []],
   ])("with %j looks at the way to %j", async (args, paths) => {
-    expect((await oneRound("mount", { path: "/m", ...args })).scripts[0]?.args).toEqual(paths);
+    expect((await planned("mount", { path: "/m", ...args })).scripts[0]?.args).toEqual(paths);
   });
 
   test("finds what is mounted by the name that the kernel has for the place", async () => {
@@ -360,7 +353,7 @@ describe("mount", () => {
 
 test("modprobe writes its options anew where one of them differs", async () => {
   const there = says("loaded", "load /l", "options /o a=1", "options /o b=1");
-  const { whys } = await oneRound("modprobe", { name: "m", params: "a=1 b=2", persistent: "present" }, there);
+  const { whys } = await planned("modprobe", { name: "m", params: "a=1 b=2", persistent: "present" }, there);
   expect(whys).toEqual(["switch off lines of /o", "write /etc/modprobe.d/m.conf"]);
 });
 
@@ -371,11 +364,11 @@ test.each<[JsonObject, boolean, boolean]>([
 ])(
   "reboot of the controller itself with %j (check mode: %s) is refused: %s",
   async (args, check, isRefused) => {
-    const { plan } = await oneRound("reboot", args, {}, { check, values: { ansible_connection: "local" } });
+    const { plan } = await planned("reboot", args, {}, { check, values: { ansible_connection: "local" } });
     expect(plan.fail !== undefined).toBe(isRefused);
   },
 );
 
 test("a shutdown that failed says so", async () => {
-  expect((await oneRound("shutdown", {})).result({ failed: true })).toEqual({ shutdown: false });
+  expect((await planned("shutdown", {})).result({ failed: true })).toEqual({ shutdown: false });
 });

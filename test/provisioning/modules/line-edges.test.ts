@@ -3,13 +3,12 @@ import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { vetFirstSh } from "../../../src/provisioning/module-kit/vet-paths.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
-import { played, scriptsIn } from "./played.ts";
-import { type Answers, isTaken, says } from "./tried.ts";
+import { type Answers, isTaken, planned, says, scriptsIn } from "./tried.ts";
 
 /** The text of /d/x afterwards. */
 async function edited(name: string, args: JsonObject, content: string) {
   const answers = { "path /d/x": { content }, "path /d": { type: "directory" } };
-  const { plan } = await played(name, { path: "/d/x", ...args }, answers);
+  const { plan } = await planned(name, { path: "/d/x", ...args }, answers);
   return plan.fail ?? plan.diffs[0]?.after ?? content;
 }
 
@@ -27,7 +26,7 @@ describe("a path that somebody else could lead astray", () => {
       { files: ["/k"], read: ["/r"], used: ["/d/.git"] },
     ],
   ])("is looked at before %s hands it to a program", async (name, args, paths) => {
-    const { questions, plan } = await played(name, args, vetted);
+    const { questions, plan } = await planned(name, args, vetted);
     expect(scriptsIn(questions)[0]?.sh.startsWith(vetFirstSh(paths))).toBe(true);
     expect(plan).toEqual({ steps: [], diffs: [], fail: distrust });
   });
@@ -38,7 +37,7 @@ describe("a path that somebody else could lead astray", () => {
     ["fetch", { src: "/d/x", dest: "got" }, { "path /d/x": { content: "a" }, ...vetted }],
     ["get_url", { url: "https://files.test/a", dest: "/a", ca_path: "/d/x" }, { "path /d/x": { distrust } }],
   ])("is not used by %s", async (name, args, answers) => {
-    expect((await played(name, args, answers)).plan).toEqual({ steps: [], diffs: [], fail: distrust });
+    expect((await planned(name, args, answers)).plan).toEqual({ steps: [], diffs: [], fail: distrust });
   });
 });
 
@@ -76,7 +75,7 @@ describe("lineinfile", () => {
   });
 
   test("says nothing of a line that is right", async () => {
-    const { result } = await played(
+    const { result } = await planned(
       "lineinfile",
       { path: "/x", regexp: "^a", line: "a" },
       { "path /x": { content: "a\n" } },
@@ -86,14 +85,14 @@ describe("lineinfile", () => {
 
   test("reads through a link, and writes through it", async () => {
     const answers = { "path /x": { type: "link" }, "path /x followed": { linkTarget: "/t", content: "a\n" } };
-    const { plan, askedAfter } = await played("lineinfile", { path: "/x", line: "b" }, answers);
+    const { plan, askedAfter } = await planned("lineinfile", { path: "/x", line: "b" }, answers);
     expect(plan.steps).toMatchObject([{ do: "write", follow: undefined }]);
     expect(askedAfter()).toEqual([{ of: "path", path: "/x", want: ["stat"], follow: true }]);
   });
 
   test("says what it meant to do when writing failed, and nothing when it was refused", async () => {
     const run = (args: JsonObject) =>
-      played("lineinfile", { path: "/x", line: "b", ...args }, { "path /x": { content: "a\n" } });
+      planned("lineinfile", { path: "/x", line: "b", ...args }, { "path /x": { content: "a\n" } });
     expect((await run({})).result({ failed: true })).toEqual({ backup: "", msg: "line added" });
     expect((await run({ validate: "true" })).result()).toEqual({ backup: "" });
   });
@@ -130,7 +129,7 @@ describe("a file that is missing, of which something shall be absent", () => {
   ])(
     "gets its folder as with Ansible's %s, which is no change: %j, %j, check %s",
     async (name, args, answers, check, whys) => {
-      const ran = await played(name, { path: "/d/x", state: "absent", ...args }, answers, { check });
+      const ran = await planned(name, { path: "/d/x", state: "absent", ...args }, answers, { check });
       expect([ran.whys, ran.plan.unchanged]).toEqual([whys, whys.length > 0 || undefined]);
     },
   );
@@ -153,7 +152,7 @@ describe("ini_file", () => {
     [true, ["stat", "content"], undefined],
   ])("writes through a link only with follow: %s", async (follow, want, written) => {
     const answers = { "path /x": { linkTarget: "/t", content: "" }, "path /": { type: "directory" } };
-    const { questions, plan, result } = await played("ini_file", { ...option, path: "/x", follow }, answers);
+    const { questions, plan, result } = await planned("ini_file", { ...option, path: "/x", follow }, answers);
     expect(questions[0]).toMatchObject({ want });
     expect(plan.steps).toMatchObject([{ follow: written }]);
     expect(result()).toMatchObject({ path: "/x", owner: "root", mode: "0644" });
@@ -197,7 +196,7 @@ describe("known_hosts", () => {
   test("the file takes the place of a link", async () => {
     const answers = { "path /x": { linkTarget: "/t", content: "" }, "path /": { type: "directory" } };
     expect(
-      (await played("known_hosts", { name: "a", key: rsa, path: "/x" }, answers)).plan.steps,
+      (await planned("known_hosts", { name: "a", key: rsa, path: "/x" }, answers)).plan.steps,
     ).toMatchObject([{ follow: false }]);
   });
 });
@@ -208,7 +207,7 @@ describe("authorized_key", () => {
 
   test("exclusive keeps all keys of the task, with their options", async () => {
     const key = "no-pty ssh-rsa A a\nssh-rsa B b\n";
-    const { plan } = await played(
+    const { plan } = await planned(
       "authorized_key",
       { user: "ann", key, exclusive: true },
       { ...user, ...keys("ssh-rsa C c") },
@@ -223,7 +222,7 @@ describe("authorized_key", () => {
   ])(
     "a user who is not there yet passes only in check mode (%s) and with a path (%j)",
     async (check, args, fails) => {
-      const { plan } = await played("authorized_key", { user: "ann", key: "ssh-rsa A", ...args }, keys(), {
+      const { plan } = await planned("authorized_key", { user: "ann", key: "ssh-rsa A", ...args }, keys(), {
         check,
       });
       expect(plan.fail).toBe(fails ? 'there is no user "ann" on the host' : undefined);
@@ -235,11 +234,11 @@ describe("cron", () => {
   const job = { name: "a", job: "b" };
 
   test("a file with a whole path lies there, and not in /etc/cron.d", async () => {
-    expect((await played("cron", { ...job, cron_file: "/etc/mine/x" })).whys).toEqual(["write /etc/mine/x"]);
+    expect((await planned("cron", { ...job, cron_file: "/etc/mine/x" })).whys).toEqual(["write /etc/mine/x"]);
   });
 
   test("registers where the old table was kept", async () => {
-    const { result } = await played("cron", { ...job, backup: true }, says("# old"));
+    const { result } = await planned("cron", { ...job, backup: true }, says("# old"));
     expect(result({ printed: { "keep the old table": "backup: /tmp/crontab.1\n" } })).toEqual({
       jobs: ["a"],
       envs: [],
@@ -269,7 +268,7 @@ describe("cron", () => {
 });
 
 test("a new group registers the number that it got", async () => {
-  const { result } = await played("group", { name: "ops" });
+  const { result } = await planned("group", { name: "ops" });
   expect(result({ printed: { "look up the group ops": "ops:x:1004:\n" } })).toEqual({
     name: "ops",
     state: "present",
@@ -280,11 +279,11 @@ test("a new group registers the number that it got", async () => {
 
 test("getent leaves no facts when it fails", async () => {
   expect(
-    (await played("getent", { database: "passwd", key: "ann" }, { "script 0": { code: 2 } })).result(),
+    (await planned("getent", { database: "passwd", key: "ann" }, { "script 0": { code: 2 } })).result(),
   ).toEqual({});
 });
 
 test("iptables takes an empty map of tcp_flags for none", async () => {
-  const { commands } = await played("iptables", { chain: "INPUT", jump: "DROP", tcp_flags: {} });
+  const { commands } = await planned("iptables", { chain: "INPUT", jump: "DROP", tcp_flags: {} });
   expect(commands).toEqual(["iptables -w 5 -t filter -A INPUT -j DROP"]);
 });

@@ -4,8 +4,7 @@ import { decodeHostText } from "../../../src/base/host-text.ts";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { digestOf } from "../../../src/provisioning/module-kit/digest.ts";
 import { keyFingerprint } from "../../../src/provisioning/modules/parts/openpgp-key.ts";
-import { pathsIn, played, requestsIn, scriptsIn } from "./played.ts";
-import { type Answers, isTaken, says } from "./tried.ts";
+import { type Answers, isTaken, pathsIn, planned, requestsIn, says, scriptsIn } from "./tried.ts";
 
 describe("apt", () => {
   const lists = says("lists 3", "fetched 100");
@@ -13,12 +12,12 @@ describe("apt", () => {
 
   test("a package with a version is changed beside a pattern, though another version is there", async () => {
     const answers = { ...simulated("Inst a [1] (2 Debian)"), "package a": { version: "1" } };
-    const { plan } = await played("apt", { name: ["a=2", "b*"] }, answers);
+    const { plan } = await planned("apt", { name: ["a=2", "b*"] }, answers);
     expect(plan.steps).toMatchObject([{ why: "install a", argv: expect.arrayContaining(["a=2", "b*"]) }]);
   });
 
   test("a pattern is removed by the names that it stands for", async () => {
-    const { plan } = await played(
+    const { plan } = await planned(
       "apt",
       { name: ["a*", "unknown"], state: "absent" },
       simulated("Remv a1 [1]", "Remv a2 [1]"),
@@ -34,13 +33,13 @@ describe("apt", () => {
         ...simulated("Inst a (1 Debian)", "Inst b1 (1 Debian)"),
         "script 2": { stdout: "Inst a (3 Debian)" },
       };
-      const { plan } = await played("apt", { name: [`${name}>=2`, "b*"] }, answers);
+      const { plan } = await planned("apt", { name: [`${name}>=2`, "b*"] }, answers);
       expect(plan.steps).toMatchObject([{ argv: expect.arrayContaining([`${name}=3`, "b*"]) }]);
     },
   );
 
   test("a host without lists fetches them as soon as one package is missing", async () => {
-    const { whys, result } = await played(
+    const { whys, result } = await planned(
       "apt",
       { name: ["a", "b"] },
       { ...says("lists 0"), "package a": {} },
@@ -56,7 +55,7 @@ describe("apt", () => {
       "waited 60 s for the lock of the package manager, which process 7 (dpkg) holds: lock_timeout says how long",
     ],
   ])("waits for the lock for a minute: after %i ms", async (elapsedMs, fail) => {
-    const { plan } = await played("apt", { name: "a" }, says("lists 3", "held 7 dpkg"), { elapsedMs });
+    const { plan } = await planned("apt", { name: "a" }, says("lists 3", "held 7 dpkg"), { elapsedMs });
     expect([plan.steps, plan.fail, plan.again]).toEqual([[], fail, fail === undefined || undefined]);
   });
 
@@ -65,7 +64,7 @@ describe("apt", () => {
     ["a", true, "No package matching 'a' is available"],
   ])("an unknown %s fails in Ansible's words, in check mode: %s", async (name, check, fail) => {
     const answers = simulated(`E: Unable to locate package ${name}`);
-    expect((await played("apt", { name, only_upgrade: true }, answers, { check })).plan.fail).toBe(fail);
+    expect((await planned("apt", { name, only_upgrade: true }, answers, { check })).plan.fail).toBe(fail);
   });
 });
 
@@ -112,7 +111,7 @@ describe("apt_key", () => {
       ["take the expired key out of /k.gpg"],
     ],
   ])("%s", async (_claim, args, answers, whys) => {
-    const ran = await played("apt_key", args, answers);
+    const ran = await planned("apt_key", args, answers);
     expect([ran.plan.fail, ran.whys]).toEqual([undefined, whys]);
   });
 
@@ -126,7 +125,7 @@ describe("apt_key", () => {
       '"/k.gpg" is too long, or may not be read by this user',
     ],
   ])("nothing is changed with %j", async (args, answers, fail) => {
-    expect((await played("apt_key", args, answers)).plan).toEqual({ steps: [], diffs: [], fail });
+    expect((await planned("apt_key", args, answers)).plan).toEqual({ steps: [], diffs: [], fail });
   });
 
   test.each<[JsonObject, string]>([
@@ -134,7 +133,7 @@ describe("apt_key", () => {
     [{ state: "absent", id: "0123abcd" }, "0123ABCD"],
     [{ state: "present" }, ""],
   ])("is sought by its fingerprint only to remove it without an id: %j", async (args, sought) => {
-    const { questions } = await played("apt_key", { data, ...args });
+    const { questions } = await planned("apt_key", { data, ...args });
     expect(scriptsIn(questions).map((each) => each.args)).toEqual([[sought, ""]]);
     expect(pathsIn(questions).map(({ follow }) => follow)).toEqual([false, false]);
   });
@@ -145,13 +144,13 @@ describe("apt_repository", () => {
 
   test("a filename that is a whole path is taken as such", async () => {
     expect(
-      (await played("apt_repository", { repo, filename: "/srv/mine", update_cache: false })).whys,
+      (await planned("apt_repository", { repo, filename: "/srv/mine", update_cache: false })).whys,
     ).toEqual(["write /srv/mine.list"]);
   });
 
   test.each(["# old", "# old\n"])("a source gets the next line of a file that holds %j", async (old) => {
     const answers = { "script 0": { stdout: `/etc/apt/sources.list.d/mine.list\0${old.length}\n${old}` } };
-    const { plan } = await played("apt_repository", { repo, filename: "mine" }, answers);
+    const { plan } = await planned("apt_repository", { repo, filename: "mine" }, answers);
     expect(plan.diffs.map(({ after }) => after)).toEqual([`# old\n${repo}\n`]);
   });
 });
@@ -165,7 +164,7 @@ describe("deb822_repository", () => {
   };
 
   test("asks no server to remove a source, and reads no key for a diff", async () => {
-    const { questions } = await played("deb822_repository", { ...source, state: "absent" });
+    const { questions } = await planned("deb822_repository", { ...source, state: "absent" });
     expect(requestsIn(questions)).toEqual([]);
     expect(pathsIn(questions).filter(({ want }) => want.includes("content"))).toMatchObject([
       { path: "/etc/apt/sources.list.d/mine.sources" },
@@ -173,7 +172,7 @@ describe("deb822_repository", () => {
   });
 
   test("writes no key where the source cannot be written", async () => {
-    const { plan } = await played("deb822_repository", source, {
+    const { plan } = await planned("deb822_repository", source, {
       "path /etc/apt/sources.list.d/mine.sources": { denied: true },
     });
     expect(plan).toMatchObject({ steps: [], fail: expect.stringContaining("may not be read") });
@@ -186,7 +185,7 @@ test.each<[string, string, string[]]>([
   ["string", "b, a", ["answer q"]],
 ])("debconf heeds the order of all answers but a multiselect's: %s %s", async (vtype, value, whys) => {
   expect(
-    (await played("debconf", { name: "p", question: "q", vtype, value }, says("value a, b"))).whys,
+    (await planned("debconf", { name: "p", question: "q", vtype, value }, says("value a, b"))).whys,
   ).toEqual(whys);
 });
 
@@ -196,14 +195,14 @@ describe("dnf", () => {
     [{ name: "a", autoremove: true, state: "present" }, "no", ["install a"]],
     [{ name: "a", list: "installed" }, "no", []],
   ])("%j, where the package is there: %s", async (args, there, whys) => {
-    expect((await played("dnf", args, says(there))).whys).toEqual(whys);
+    expect((await planned("dnf", args, says(there))).whys).toEqual(whys);
   });
 
   test.each([
     ["a", ["check-update", "a"], "upgrade a"],
     ["*", ["check-update"], "upgrade packages"],
   ])("the latest of %s is asked for and installed", async (name, words, why) => {
-    const { questions, whys } = await played(
+    const { questions, whys } = await planned(
       "dnf",
       { name, state: "latest" },
       { ...says("yes"), "script 1": { code: 100 } },
@@ -219,15 +218,15 @@ describe("alternatives", () => {
     ["auto", []],
   ])("of the RedHat family are made automatic where they are %s", async (status, commands) => {
     const shown = says(`ed - status is ${status}.`, " link currently points to /p", "/p - priority 50");
-    expect((await played("alternatives", { name: "ed", path: "/p", state: "auto" }, shown)).commands).toEqual(
-      commands,
-    );
+    expect(
+      (await planned("alternatives", { name: "ed", path: "/p", state: "auto" }, shown)).commands,
+    ).toEqual(commands);
   });
 
   test("with several followers are left as they are", async () => {
     const head = ["Link: /bin/ed", "Slaves:", " a /l/a", " b /l/b", "Status: auto", "Value: /p"];
     const shown = says(...head, "", "Alternative: /p", "Priority: 50", "Slaves:", " a /p/a", " b /p/b");
-    expect((await played("alternatives", { name: "ed", path: "/p" }, shown)).plan).toEqual({
+    expect((await planned("alternatives", { name: "ed", path: "/p" }, shown)).plan).toEqual({
       steps: [],
       diffs: [],
     });

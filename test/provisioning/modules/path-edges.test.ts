@@ -3,8 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import type { SourceAnswer } from "../../../src/provisioning/module-kit/module.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
-import { pathsIn, played, scriptsIn } from "./played.ts";
-import { type Answers, says } from "./tried.ts";
+import { type Answers, pathsIn, planned, says, scriptsIn } from "./tried.ts";
 
 const folder = { type: "directory", mode: "755" };
 const link = { type: "link", mode: "777", linkTarget: "/target" };
@@ -12,7 +11,7 @@ const linkToFolder = { "path /x": link, "path /x followed": folder };
 const linkToFile = { "path /x": link, "path /x followed": {} };
 
 describe("file", () => {
-  const file = (args: JsonObject, answers?: Answers) => played("file", { path: "/x", ...args }, answers);
+  const file = (args: JsonObject, answers?: Answers) => planned("file", { path: "/x", ...args }, answers);
 
   test.each<[string, JsonObject, Answers, string]>([
     [
@@ -145,7 +144,7 @@ describe("copy", () => {
     ],
   };
   const copy = (src: SourceAnswer, args: JsonObject, answers?: Answers) =>
-    played("copy", { src: "a", dest: "/x", ...args }, answers, { sources: { src } });
+    planned("copy", { src: "a", dest: "/x", ...args }, answers, { context: { sources: { src } } });
 
   test("a large file is sent from where it lies, and registered with its size and checksum", async () => {
     const { plan, result, askedAfter } = await copy(large, { mode: "preserve", checksum: "s1" });
@@ -165,9 +164,9 @@ describe("copy", () => {
   });
 
   test("what is at dest is hashed if it is as long as the source, or short", async () => {
-    const longest = async (ran: ReturnType<typeof played>) => pathsIn((await ran).questions)[0]?.longest;
+    const longest = async (ran: ReturnType<typeof planned>) => pathsIn((await ran).questions)[0]?.longest;
     expect(await longest(copy(large, {}))).toBe(sizeBytes);
-    expect(await longest(played("copy", { content: "a", dest: "/x" }))).toBe(64 * 1024 * 1024);
+    expect(await longest(planned("copy", { content: "a", dest: "/x" }))).toBe(64 * 1024 * 1024);
   });
 
   test("a source that is missing fails the task", async () => {
@@ -191,7 +190,7 @@ describe("copy", () => {
     expect((await copy(tree, { attributes: "+i" })).plan.fail).toBe(
       "attributes are set of a file: src is a folder",
     );
-    const remote = await played(
+    const remote = await planned(
       "copy",
       { src: "/s", dest: "/x", remote_src: true, attributes: "+i" },
       { "path /s": { content: "a" } },
@@ -209,7 +208,7 @@ describe("copy", () => {
     ["/x/", {}],
     ["/x", { "path /x": folder }],
   ])("content has no name to get in the folder %s", async (dest, answers) => {
-    const { plan } = await played("copy", { content: "a", dest, force: false }, answers);
+    const { plan } = await planned("copy", { content: "a", dest, force: false }, answers);
     expect(plan.registers).toEqual({ msg: "can not use content with a dir as dest" });
   });
 
@@ -228,7 +227,7 @@ describe("fetch", () => {
   const args = { src: "/x", dest: "got", fail_on_missing: false };
 
   test("reads through a link, and never asks for the contents themselves", async () => {
-    const { questions } = await played("fetch", args);
+    const { questions } = await planned("fetch", args);
     expect(pathsIn(questions)).toEqual([
       { of: "path", path: "/x", want: ["stat", "hash", "link"], follow: true },
     ]);
@@ -238,16 +237,16 @@ describe("fetch", () => {
     [{ denied: true }, "file is not readable: /x, not transferring, ignored"],
     [folder, "remote file is a directory, fetch cannot work on directories, not transferring, ignored"],
   ])("registers why it passed over %j", async (there, msg) => {
-    expect((await played("fetch", args, { "path /x": there })).result()).toEqual({ msg, file: "/x" });
+    expect((await planned("fetch", args, { "path /x": there })).result()).toEqual({ msg, file: "/x" });
   });
 
   test("does not put a file in the place of a folder", async () => {
     const sources = { dest: { kind: "tree", entries: [] } } as const;
-    const { plan } = await played(
+    const { plan } = await planned(
       "fetch",
       { ...args, flat: true },
       { "path /x": { content: "a" } },
-      { sources },
+      { context: { sources } },
     );
     expect(plan.fail).toBe('"got" is a folder: with a slash at its end, the file goes into it');
   });
@@ -265,7 +264,7 @@ describe("fetch", () => {
 describe("assemble", () => {
   const parts = { "script 0": { stdout: "b\x002\nb\na\x002\na\n" } };
   const assemble = (args: JsonObject, answers: Answers = {}) =>
-    played("assemble", { src: "/parts", dest: "/x", ...args }, { ...parts, ...answers });
+    planned("assemble", { src: "/parts", dest: "/x", ...args }, { ...parts, ...answers });
 
   test("compares with what a link leads to, and takes the link's place where that differs", async () => {
     const behind = (content: string) => ({
@@ -301,7 +300,7 @@ describe("find", () => {
   const now = Date.UTC(2026, 0, 2) / 1000;
   const entry = (name: string, mtime = now) => `81a4 0 0 0 ${mtime} 0 0 5 6 1/root/root//x/${name}`;
   const find = (args: JsonObject, ...lines: string[]) =>
-    played("find", { paths: "/x", ...args }, says(...lines));
+    planned("find", { paths: "/x", ...args }, says(...lines));
 
   test("tells of folders that it could not look into", async () => {
     expect((await find({}, "missing /y", "shut /x/z")).result()).toEqual({

@@ -5,8 +5,7 @@ import type { SourceAnswer } from "../../../src/provisioning/module-kit/module.t
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
 import { contextOf } from "./answering-host.ts";
 import { fileSource } from "./local-host.ts";
-import { type Circumstances, ended, oneRound } from "./one-round.ts";
-import { type Answers, registered, says, tried } from "./tried.ts";
+import { type Answers, type Circumstances, planned, registered, says, tried } from "./tried.ts";
 
 const folder = { type: "directory" };
 const from = (src: SourceAnswer): Circumstances => ({ context: { sources: { src } } });
@@ -22,7 +21,7 @@ describe("unarchive", () => {
   /** The header of one empty file. */
   const tar = fileSource(Buffer.from(`${"f".padEnd(257, "\0")}ustar`.padEnd(512, "\0")));
   const round = (args: JsonObject, answers: Answers, more: Circumstances = {}) =>
-    oneRound("unarchive", { src: "/a", dest: "/opt", ...args }, { "path /opt": folder, ...answers }, more);
+    planned("unarchive", { src: "/a", dest: "/opt", ...args }, { "path /opt": folder, ...answers }, more);
   const remote = { remote_src: true };
 
   test.each<[JsonObject, string | undefined]>([
@@ -115,9 +114,9 @@ describe("unarchive", () => {
     ["zip", ["unzip", "-o", "/a", "-d", "/opt"]],
   ])("registers what unpacked a %s, unless it failed", async (kind, cmd) => {
     const { plan, result } = await round(remote, says(`kind ${kind}`, "verdict differs"));
-    const steps = ended([{ do: "run", why: "", argv: ["true"] }, ...plan.steps], "out");
-    expect(result({ steps })?.extract_results).toEqual({ cmd, rc: 0, out: "out", err: "" });
-    expect(result({ steps, failed: true })).not.toHaveProperty("extract_results");
+    const ran = { steps: [{ do: "run", why: "", argv: ["true"] }, ...plan.steps], printed: "out" } as const;
+    expect(result(ran)?.extract_results).toEqual({ cmd, rc: 0, out: "out", err: "" });
+    expect(result({ ...ran, failed: true })).not.toHaveProperty("extract_results");
   });
 
   test.each<[JsonObject, object | undefined]>([
@@ -135,7 +134,7 @@ describe("unarchive", () => {
 describe("uri", () => {
   const url = "http://h/f.txt";
   const requestOf = async (args: JsonObject, earlier?: Answers) => {
-    const { questions } = await oneRound("uri", { url, ...args }, {}, { earlier });
+    const { questions } = await planned("uri", { url, ...args }, {}, { earlier });
     return questions.find((question) => question.of === "http")?.request;
   };
   const page = (body: string, type = "text/plain") => ({
@@ -153,7 +152,7 @@ describe("uri", () => {
     [{ src: "/s", remote_src: true }, ["/s"]],
     [{ src: "/s", creates: "/c" }, ["/c"]],
   ])("with %j looks at %j before anything is sent", async (args, paths) => {
-    const { questions } = await oneRound("uri", { url, ...args });
+    const { questions } = await planned("uri", { url, ...args });
     const asked = questions.flatMap((each) =>
       each.of === "path" ? [each.path] : each.of === "script" ? each.args : [each.of],
     );
@@ -169,7 +168,7 @@ describe("uri", () => {
 
   test("sends a file of the host", async () => {
     const [args, there] = [{ src: "/s", remote_src: true }, { "path /s": { content: "x" } }];
-    expect((await oneRound("uri", { url, ...args }, there)).plan).toEqual({
+    expect((await planned("uri", { url, ...args }, there)).plan).toEqual({
       steps: [],
       diffs: [],
       again: true,
@@ -192,14 +191,14 @@ describe("uri", () => {
     ["/d", { "path /d": folder }, "/d/f.txt", ["/d/f.txt"]],
     ["/d", { "path /d": folder, "path /d/f.txt": { content: "x" } }, "/d/f.txt", []],
   ])("dest %s, where there is %j, is the file %s", async (dest, there, path, written) => {
-    const round = await oneRound("uri", { url, dest, force: true }, { ...page("x"), ...there });
+    const round = await planned("uri", { url, dest, force: true }, { ...page("x"), ...there });
     expect(round.plan.fail).toBeUndefined();
     expect(round.plan.steps).toMatchObject(written.map((path) => ({ do: "write", path })));
-    expect([round.after(), round.result()]).toMatchObject([[{ path }], { path }]);
+    expect([round.askedAfter(), round.result()]).toMatchObject([[{ path }], { path }]);
   });
 
   test("gives dest its attributes", async () => {
-    const { runs } = await oneRound("uri", { url, dest: "/d/", attributes: "+i" }, page("x"));
+    const { runs } = await planned("uri", { url, dest: "/d/", attributes: "+i" }, page("x"));
     expect(runs.map(({ argv }) => argv)).toEqual([["chattr", "+i", "--", "/d/f.txt"]]);
   });
 
@@ -213,7 +212,7 @@ describe("uri", () => {
     ["silence", "no luck"],
   ])("tells of a %s in the words that conditions look for", async (failedBy, words) => {
     const answers = { [`http ${url}`]: { status: -1, failure: "no luck", failedBy } };
-    const { plan } = await oneRound("uri", { url }, answers);
+    const { plan } = await planned("uri", { url }, answers);
     expect(plan.registers?.msg).toBe(`Status code was -1 and not [200]: Request failed: ${words}`);
   });
 });
@@ -234,7 +233,7 @@ describe("synchronize", () => {
     ["push", { path: "/home/me/b", sends: false }],
     ["pull", { path: "/a/x", sends: true }],
   ])("%s has the host's end at %j", async (mode, far) => {
-    const { plan } = await oneRound("synchronize", { ...paths, mode });
+    const { plan } = await planned("synchronize", { ...paths, mode });
     expect(plan.steps).toMatchObject([{ do: "rsync", far }]);
   });
 
@@ -248,19 +247,19 @@ describe("synchronize", () => {
   });
 
   test("within one host, it looks at the way to the folder of src, and to dest itself", async () => {
-    const { runs } = await oneRound("synchronize", { src: "/a/x", dest: "/b/y" }, {}, { startsOn: "host" });
+    const { runs } = await planned("synchronize", { src: "/a/x", dest: "/b/y" }, {}, { startsOn: "host" });
     expect(runs[0]?.argv[2]?.match(/^vet .* \|\| exit$/gm)).toEqual(["vet /a/ || exit", "vet /b/y || exit"]);
   });
 
   test("that failed registers its command, and no change", async () => {
-    const { result } = await oneRound("synchronize", paths);
+    const { result } = await planned("synchronize", paths);
     expect(result({ failed: true })).toEqual({ cmd: expect.stringMatching(/^rsync /) });
   });
 });
 
 describe("copy with remote_src", () => {
   const copy = (args: JsonObject, answers: Answers, more: Circumstances = {}) =>
-    oneRound("copy", { src: "/s", dest: "/d", remote_src: true, ...args }, answers, more);
+    planned("copy", { src: "/s", dest: "/d", remote_src: true, ...args }, answers, more);
   const folders = { "path /s/": folder, "path /d": folder };
 
   test("asks for the sum of what src leads to, and not for its content", async () => {
@@ -319,14 +318,14 @@ describe("copy with remote_src", () => {
 test("of a folder's large file, the host hashes its own if that is as large", async () => {
   const entry = { type: "file", file: "/files/f", sha256: "s", sizeBytes: 2 ** 30 } as const;
   const tree = from({ kind: "tree", entries: [{ path: "f", mode: 0o644, entry }] });
-  const { questions } = await oneRound("copy", { src: "s/", dest: "/d" }, {}, tree);
+  const { questions } = await planned("copy", { src: "s/", dest: "/d" }, {}, tree);
   expect(questions.at(-1)).toMatchObject({ path: "/d/f", longest: 2 ** 30 });
 });
 
 describe("template", () => {
   const written = async (args: JsonObject, mode?: number) =>
     (
-      await oneRound(
+      await planned(
         "template",
         { src: "t", dest: "/d", ...args },
         {},
@@ -356,15 +355,15 @@ describe("slurp", () => {
     [{ "path /f": folder }, "source is a directory and must be a file: /f"],
     [{ "path /f": {} }, "file is not readable: /f"],
   ])("of %j registers: %s", async (answers, msg) => {
-    const { plan, result } = await oneRound("slurp", { src: "/f" }, answers);
+    const { plan, result } = await planned("slurp", { src: "/f" }, answers);
     expect([plan.registers?.msg, result({ failed: true })]).toEqual([msg, {}]);
   });
 
   test("reads a long file by a step whose output is never shown, nor registered when it fails", async () => {
-    const { plan, result } = await oneRound("slurp", { src: "/f" }, { "path /f": { contentTooLarge: true } });
-    const steps = ended(plan.steps, "long");
+    const { plan, result } = await planned("slurp", { src: "/f" }, { "path /f": { contentTooLarge: true } });
+    const printed = "long";
     expect(plan.steps).toMatchObject([{ do: "run", secret: true }]);
-    expect([result({ steps }), result({ steps, failed: true })]).toEqual([
+    expect([result({ printed }), result({ printed, failed: true })]).toEqual([
       { content: "bG9uZw==", encoding: "base64", source: "/f" },
       {},
     ]);

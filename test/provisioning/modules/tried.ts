@@ -1,5 +1,8 @@
 /** One module on an answering host, for tables whose rows say only what they are about. */
 import type { JsonObject } from "../../../src/base/json.ts";
+import type { Question } from "../../../src/provisioning/host/question.ts";
+import type { Step, StepResult } from "../../../src/provisioning/host/step.ts";
+import type { ModuleContext } from "../../../src/provisioning/module-kit/module.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
 import { answer, type Case, contextOf, hostOutcome } from "./answering-host.ts";
 
@@ -27,15 +30,90 @@ export async function tried(name: string, args: JsonObject, answers: Answers = {
   return outcome as unknown as Tried;
 }
 
-/** The questions and the plan as they are, where `tried` shortens what matters. */
-export async function planned(name: string, args: JsonObject, answers: Answers = {}, more: More = {}) {
-  const module = await hostModule(name);
-  const one = { claim: "", args, answers, ...more };
-  const [given, context] = [module.args.parse(args), contextOf(one)];
-  const questions = module.ask(given, context);
-  const plan = module.plan(given, module.read(answer(questions, one), given, context), context);
-  return { questions, plan };
+/** Where a link and what it leads to are both asked for, "path /x followed" tells the second. */
+function answersTo(questions: readonly Question[], answers: Answers) {
+  const named = questions.map((each) =>
+    each.of === "path" && each.follow === true && `path ${each.path} followed` in answers
+      ? { ...each, path: `${each.path} followed` }
+      : each,
+  );
+  return answer(named, { claim: "", args: {}, answers });
 }
+
+interface Ending {
+  readonly failed?: boolean;
+  /** What every step prints, or what some do, by their `why`. */
+  readonly printed?: string | Readonly<Record<string, string>>;
+  /** Of each step. */
+  readonly ends?: Partial<StepResult>;
+  /** Those that have run, where they are not the plan's. */
+  readonly steps?: readonly Step[];
+  /** What the host answers when it is asked again behind them. */
+  readonly afterwards?: Answers;
+}
+
+function ended(step: Step, { printed, ends }: Ending) {
+  const stdout = Buffer.from(typeof printed === "string" ? printed : (printed?.[step.why] ?? ""));
+  return { step, result: { ok: true, code: 0, stdout, stderr: Buffer.alloc(0), elapsedMs: 1, ...ends } };
+}
+
+export interface Circumstances extends More {
+  /** What a case cannot say. */
+  readonly context?: Partial<ModuleContext>;
+}
+
+/** With a round for each of the answers: the questions and the plan of the last as they are, where `tried` shortens them. */
+export async function planned(
+  name: string,
+  args: JsonObject,
+  rounds: Answers | readonly Answers[] = {},
+  more: Circumstances = {},
+) {
+  const module = await hostModule(name);
+  const given: unknown = module.args.parse(args);
+  const first: ModuleContext = { ...contextOf({ claim: "", args, ...more }), ...more.context };
+  let [context, questions, state]: [ModuleContext, readonly Question[], unknown] = [first, [], undefined];
+  for (const [round, answers] of [more.earlier ?? [], rounds].flat().entries()) {
+    context = { ...first, round: first.round + round, known: state };
+    questions = module.ask(given, context);
+    state = module.read(answersTo(questions, answers), given, context);
+  }
+  const plan = module.plan(given, state, context);
+  const runs = plan.steps.filter((step) => step.do === "run");
+  const askedAfter = () => module.after?.(given, state, context);
+  return {
+    questions,
+    scripts: scriptsIn(questions),
+    plan,
+    whys: plan.steps.map(({ why }) => why),
+    runs,
+    commands: runs.map(({ argv }) => argv.join(" ")),
+    askedAfter,
+    result(ending: Ending = {}) {
+      const steps = (ending.steps ?? plan.steps).map((step) => ended(step, ending));
+      const failed = ending.failed ?? plan.fail !== undefined;
+      const asked = askedAfter() ?? [];
+      const after = ending.afterwards && asked.length > 0 ? answersTo(asked, ending.afterwards) : undefined;
+      return module.result?.(state, { changed: steps.length > 0, failed, steps, after }, given, context);
+    },
+  };
+}
+
+export const scriptsIn = (questions: readonly Question[]) =>
+  questions.flatMap((each) => (each.of === "script" ? [each] : []));
+export const pathsIn = (questions: readonly Question[]) =>
+  questions.flatMap((each) => (each.of === "path" ? [each] : []));
+export const requestsIn = (questions: readonly Question[]) =>
+  questions.flatMap((each) => (each.of === "http" ? [each.request] : []));
+
+/** The paths whose way a script looks at before it hands them to a program, and what for. */
+export const vettedIn = (sh = ""): readonly string[] =>
+  [...sh.matchAll(/\(take (\/[^\s)]*)\)|\bvet (\/\S*) (read|use)\b/g)].map(([, file, path, how]) =>
+    file === undefined ? `${how} ${path}` : `file ${file}`,
+  );
+
+/** How a question ends whose path was refused. */
+export const distrusted = { code: 93, stderr: "a link of eve\n" };
 
 export const isTaken = async (name: string, args: JsonObject): Promise<boolean> =>
   (await loadModule(name)).args.safeParse(args).success;
@@ -56,22 +134,14 @@ interface Course extends More {
 export async function registered(
   name: string,
   args: JsonObject,
-  { before, step, afterwards, ...more }: Course = {},
+  { before, step, afterwards = {}, ...more }: Course = {},
 ) {
-  const module = await hostModule(name);
-  const one = { claim: "", args, answers: before, ...more };
-  const [given, context] = [module.args.parse(args), contextOf(one)];
-  const state = module.read(answer(module.ask(given, context), one), given, context);
   const { stdout = "", stderr = "", code = 0 } = step ?? {};
-  const result = {
-    ok: true,
-    code,
-    stdout: Buffer.from(stdout),
-    stderr: Buffer.from(stderr),
-    elapsedMs: 1_300,
-  };
-  const steps = module.plan(given, state, context).steps.map((each) => ({ step: each, result }));
-  const questions = module.after?.(given, state, context) ?? [];
-  const after = questions.length === 0 ? undefined : answer(questions, { ...one, answers: afterwards });
-  return module.result?.(state, { changed: steps.length > 0, failed: false, steps, after }, given, context);
+  const ends = { code, stderr: Buffer.from(stderr), elapsedMs: 1_300 };
+  return (await planned(name, args, before, more)).result({
+    failed: false,
+    printed: stdout,
+    ends,
+    afterwards,
+  });
 }
