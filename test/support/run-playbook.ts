@@ -72,7 +72,7 @@ export const runWithoutHosts = (text: PlaybookText): Promise<PlaybookRun> =>
     ...text,
   });
 
-const noConfig = {
+export const noConfig = {
   collectionsPath: [],
   library: [],
   moduleUtils: [],
@@ -146,3 +146,9 @@ export const failures = ({ events }: PlaybookRun): string[] =>
   events.flatMap((event) =>
     event.type === "task-host" && event.failure !== undefined ? [event.failure.message] : [],
   );
+
+export const eventsOf = <T extends EngineEvent["type"]>({ events }: PlaybookRun, type: T) =>
+  events.filter((event): event is Extract<EngineEvent, { type: T }> => event.type === type);
+
+export const warnings = (ran: PlaybookRun): string[] =>
+  eventsOf(ran, "warning").map(({ message }) => message);

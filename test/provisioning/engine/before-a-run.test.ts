@@ -19,14 +19,15 @@ import { loadInventory } from "../../../src/provisioning/inventory/load-inventor
 import { catalogue, loadModule } from "../../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
 import type { Plugins } from "../../../src/provisioning/vars/plugins.ts";
-import { inNewFolders } from "../../support/run-playbook.ts";
-import { MadeUpHosts, play } from "./made-up-hosts.ts";
+import { inNewFolders, noConfig } from "../../support/run-playbook.ts";
+import { LoggingHosts } from "./logging-hosts.ts";
+import { play } from "./short-plays.ts";
 
 let folder = "";
-let hosts = new MadeUpHosts();
+let hosts = new LoggingHosts();
 inNewFolders((made) => {
   folder = made;
-  hosts = new MadeUpHosts();
+  hosts = new LoggingHosts();
 });
 
 async function requestOf(
@@ -38,10 +39,7 @@ async function requestOf(
     makeFolder(dirname(join(folder, name)));
     writeFileSync(join(folder, name), text);
   }
-  const none = { collectionsPath: [], library: [], moduleUtils: [], varsPlugins: [], enabledVarsPlugins: [] };
-  const foreign = new ForeignModules(
-    foreignPlaces({ ...none, plugins: { filter: [], test: [], lookup: [] } }, {}),
-  );
+  const foreign = new ForeignModules(foreignPlaces(noConfig, {}));
   const { openSession } = hosts;
   return {
     playbooks: [

@@ -1,23 +1,23 @@
 /** When facts are gathered, by whom, and who gets them; and variables that tasks read from files. */
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { failures, shown } from "../../support/run-playbook.ts";
 import {
   endings,
   gatheringPlay,
-  type MadeUpRun,
   madeUp,
-  onMadeUpHosts,
-  play,
+  onTableHosts,
+  playWithoutFacts,
   runTasks,
+  type TableRun,
   type World,
-} from "../../support/made-up-hosts.ts";
-import { failures, shown } from "../../support/run-playbook.ts";
+} from "../../support/table-hosts.ts";
 
 const say = (expression: string): string => `debug: {msg: "{{ ${expression} }}"}`;
 const arch = say("ansible_architecture");
 /** No text of the play names the fact. */
 const hidden = say("lookup('vars', 'ansible' + '_architecture')");
-const when = ({ gatherings }: MadeUpRun): string =>
+const when = ({ gatherings }: TableRun): string =>
   gatherings.map(({ withFirstMessage }) => (withFirstMessage ? "at once" : "later")).join(", ");
 
 describe("facts are gathered", () => {
@@ -64,7 +64,7 @@ describe("facts are gathered", () => {
     ],
     ["not for a role that names none", "", [], roles, role({ "templates/a": "x" })],
   ])("%s", async (_what, expected, tasks, keywords, world = {}) => {
-    expect(when(await onMadeUpHosts(gatheringPlay(tasks, keywords), world))).toBe(expected);
+    expect(when(await onTableHosts(gatheringPlay(tasks, keywords), world))).toBe(expected);
   });
 
   test.each<[string, string, string[], string?, string?]>([
@@ -83,13 +83,13 @@ describe("facts are gathered", () => {
       "remote_user: me, become: true, become_user: me",
     ],
   ])("%s", async (_what, expected, tasks, one = "", other = "") => {
-    const ran = await onMadeUpHosts(gatheringPlay([arch, ...tasks], one) + gatheringPlay([arch], other));
+    const ran = await onTableHosts(gatheringPlay([arch, ...tasks], one) + gatheringPlay([arch], other));
     expect([when(ran), ...shown(ran)]).toEqual([expected, "a: of-a", "a: of-a"]);
   });
 
   test("by the user whom the play becomes, with its environment", async () => {
     const who = [say("ansible_user_id ~ ansible_env.X | default('')")];
-    const ran = await onMadeUpHosts(
+    const ran = await onTableHosts(
       gatheringPlay(who, "become: true, become_user: ann, environment: {X: '!'}") + gatheringPlay(who),
     );
     expect(shown(ran)).toEqual(["a: ann!", "a: me"]);
@@ -101,17 +101,17 @@ describe("facts are gathered", () => {
   ])("by root, and then by a play with %j that names none: %s", async (keywords, known) => {
     const fact = (name: string): string => `lookup('vars', 'ansible' + '_${name}')`;
     const asks = [say(`${fact("architecture")} ~ ' ' ~ ${fact("user_id")}`)];
-    const ran = await onMadeUpHosts(gatheringPlay([arch], "become: true") + gatheringPlay(asks, keywords));
+    const ran = await onTableHosts(gatheringPlay([arch], "become: true") + gatheringPlay(asks, keywords));
     expect(shown(ran)).toEqual(["a: of-a", `a: ${known}`]);
   });
 
   test("with the first message to a host that was not reached before", async () => {
-    const ran = await onMadeUpHosts(gatheringPlay(["look: , delegate_to: b", hidden], "gather_facts: true"));
+    const ran = await onTableHosts(gatheringPlay(["look: , delegate_to: b", hidden], "gather_facts: true"));
     expect([when(ran), ...shown(ran)]).toEqual(["at once", "a: of-a"]);
   });
 
   test("over the connection that the play has", async () => {
-    const { events } = await onMadeUpHosts(gatheringPlay([hidden], "remote_user: other"));
+    const { events } = await onTableHosts(gatheringPlay([hidden], "remote_user: other"));
     expect(events.filter((event) => event.type === "connect").map(({ state }) => state)).toEqual([
       "connecting",
       "connected",
@@ -121,7 +121,7 @@ describe("facts are gathered", () => {
   test.each(["nothing", "ansible_user_id"])(
     "by the login user if the play becomes {{ %s }}",
     async (name) => {
-      const ran = await onMadeUpHosts(gatheringPlay([arch], `become: true, become_user: "{{ ${name} }}"`));
+      const ran = await onTableHosts(gatheringPlay([arch], `become: true, become_user: "{{ ${name} }}"`));
       expect(ran.gatherings.map(({ user }) => user)).toEqual(["me"]);
     },
   );
@@ -131,14 +131,14 @@ describe("facts are gathered", () => {
     ["gather_subset: '!all, virtual', gather_timeout: 0", "virtual", 120_000],
     ["module_defaults: {setup: {gather_subset: ['!all', network], gather_timeout: 7}}", "network", 7000],
   ])("as the play says: %s", async (keywords, kind, timeoutMs) => {
-    const { gatherings } = await onMadeUpHosts(gatheringPlay([arch], keywords));
+    const { gatherings } = await onTableHosts(gatheringPlay([arch], keywords));
     expect(gatherings.map(({ kinds, frame }) => [kinds.split(" ").sort(), frame.timeoutMs])).toEqual([
       [["local", kind], timeoutMs],
     ]);
   });
 
   test("never of a kind that does not exist", async () => {
-    const ofPlay = await onMadeUpHosts(gatheringPlay([arch], "gather_subset: netwrok")).then(
+    const ofPlay = await onTableHosts(gatheringPlay([arch], "gather_subset: netwrok")).then(
       ({ summary }) => summary.stopped,
       String,
     );
@@ -171,13 +171,13 @@ describe("setup", () => {
     ["setup: ", "later"],
     ["setup: {filter: user_id}", "later, later"],
   ])("after %s, a fact that is touched makes it %j", async (task, expected) => {
-    const ran = await onMadeUpHosts(gatheringPlay([task, hidden]));
+    const ran = await onTableHosts(gatheringPlay([task, hidden]));
     expect([when(ran), ...shown(ran)]).toEqual([expected, "a: of-a"]);
   });
 
   test("lets the play read the files that are named after facts", async () => {
-    const text = play(["setup: ", say("x")], `vars_files: ["{{ ansible_architecture }}.yml"]`);
-    expect(shown(await onMadeUpHosts(text, { files: { "of-a.yml": "x: read" } }))).toEqual(["a: read"]);
+    const text = playWithoutFacts(["setup: ", say("x")], `vars_files: ["{{ ansible_architecture }}.yml"]`);
+    expect(shown(await onTableHosts(text, { files: { "of-a.yml": "x: read" } }))).toEqual(["a: read"]);
   });
 
   test.each([

@@ -25,7 +25,7 @@ import type {
   FrameResult,
   Session,
 } from "../../../src/provisioning/transport/session.ts";
-import { ended, inSections } from "./made-up-hosts.ts";
+import { ended, inSections } from "./logging-hosts.ts";
 
 const run = (...argv: string[]) => ({ do: "run", why: "run", argv }) as const;
 const write = (path: string, text = "x") =>

@@ -1,8 +1,16 @@
 /** Who runs what, and when: blocks, handlers, meta and limits of failure. No host is needed for it. */
 import { describe, expect, test } from "vitest";
 import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
-import { failures, outcomes, type PlaybookText, runWithoutHosts, shown } from "../../support/run-playbook.ts";
-import { eventsOf, notify, play, said, say, warnings } from "./made-up-hosts.ts";
+import {
+  eventsOf,
+  failures,
+  outcomes,
+  type PlaybookText,
+  runWithoutHosts,
+  shown,
+  warnings,
+} from "../../support/run-playbook.ts";
+import { notify, play, said, say } from "./short-plays.ts";
 
 const run = (playbook: string, rest: Partial<PlaybookText> = {}) =>
   runWithoutHosts({ playbook, inventory: "a\nb\n", ...rest });

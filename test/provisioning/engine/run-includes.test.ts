@@ -1,7 +1,7 @@
 /** What includes bring, to whom, and how they are counted. No host is needed for it. */
 import { describe, expect, test } from "vitest";
-import { outcomes, type PlaybookText, runWithoutHosts } from "../../support/run-playbook.ts";
-import { eventsOf, notify, play, said, say } from "./made-up-hosts.ts";
+import { eventsOf, outcomes, type PlaybookText, runWithoutHosts } from "../../support/run-playbook.ts";
+import { notify, play, said, say } from "./short-plays.ts";
 
 const run = (playbook: string, rest: Partial<PlaybookText> = {}) =>
   runWithoutHosts({ playbook, inventory: "a\nb\n", ...rest });

@@ -1,7 +1,7 @@
 /** How a task ends on a host, what is told of it and what it registers. */
 import { describe, expect, test } from "vitest";
-import { endings, madeUp, runTasks, statuses, type World, warnings } from "../../support/made-up-hosts.ts";
-import { shown } from "../../support/run-playbook.ts";
+import { shown, warnings } from "../../support/run-playbook.ts";
+import { endings, madeUp, runTasks, statuses, type World } from "../../support/table-hosts.ts";
 
 const put = "put: {path: /a}";
 const look = "look: {path: /a}";

@@ -3,8 +3,8 @@ import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { JsonObject } from "../../../src/base/json.ts";
 import type { ControllerModule, Module } from "../../../src/provisioning/module-kit/module.ts";
-import { endings, madeUp, runTasks, statuses, type World, warnings } from "../../support/made-up-hosts.ts";
-import { failures, shown } from "../../support/run-playbook.ts";
+import { failures, shown, warnings } from "../../support/run-playbook.ts";
+import { endings, madeUp, runTasks, statuses, type World } from "../../support/table-hosts.ts";
 
 const first = async (...call: Parameters<typeof runTasks>) => endings(await runTasks(...call))[0];
 const ok = { changed: false, failed: false };

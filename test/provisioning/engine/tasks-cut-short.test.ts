@@ -1,7 +1,7 @@
 /** Tasks that do not come to their end: in check mode, at an interrupt, and when the connection is lost. */
 import { describe, expect, test } from "vitest";
-import { endings, madeUp, runTasks, statuses, type World } from "../../support/made-up-hosts.ts";
 import { failures, outcomes } from "../../support/run-playbook.ts";
+import { endings, madeUp, runTasks, statuses, type World } from "../../support/table-hosts.ts";
 
 const put = "put: {path: /a}";
 const look = "look: {path: /a}";

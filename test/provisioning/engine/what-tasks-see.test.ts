@@ -1,7 +1,7 @@
 /** Variables that nobody wrote down, or that come from files, prompts and facts. No host is needed for them. */
 import { describe, expect, test } from "vitest";
-import { failures, type PlaybookText, runWithoutHosts, shown } from "../../support/run-playbook.ts";
-import { play, say, warnings } from "./made-up-hosts.ts";
+import { failures, type PlaybookText, runWithoutHosts, shown, warnings } from "../../support/run-playbook.ts";
+import { play, say } from "./short-plays.ts";
 
 const run = (playbook: string, rest: Partial<PlaybookText> = {}) =>
   runWithoutHosts({ playbook, inventory: "a\n", ...rest });

@@ -1,7 +1,7 @@
 /** What leaves for a host in which message: questions of later tasks, steps of later items, and notes of handlers. */
 import { describe, expect, test } from "vitest";
-import { endings, madeUp, runTasks, statuses, type Wish, type World } from "../../support/made-up-hosts.ts";
 import { failures, shown } from "../../support/run-playbook.ts";
+import { endings, madeUp, runTasks, statuses, type Wish, type World } from "../../support/table-hosts.ts";
 
 const look = (path: string | number): string => `look: {path: "/${path}"}`;
 const each = (items: readonly unknown[], module = "put"): string =>

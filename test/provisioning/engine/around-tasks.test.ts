@@ -2,14 +2,22 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { lostConnection } from "../../support/lost-connections.ts";
-import { failures, inNewFolders, type PlaybookText, runText, shown } from "../../support/run-playbook.ts";
-import { ended, MadeUpHosts, play, say, warnings } from "./made-up-hosts.ts";
+import {
+  failures,
+  inNewFolders,
+  type PlaybookText,
+  runText,
+  shown,
+  warnings,
+} from "../../support/run-playbook.ts";
+import { ended, LoggingHosts } from "./logging-hosts.ts";
+import { play, say } from "./short-plays.ts";
 
 let folder = "";
-let hosts = new MadeUpHosts();
+let hosts = new LoggingHosts();
 inNewFolders((made) => {
   folder = made;
-  hosts = new MadeUpHosts();
+  hosts = new LoggingHosts();
 });
 const run = (playbook: string, rest: Partial<PlaybookText> = {}) =>
   runText({ playbook, folder, inventory: "a\n", openSession: hosts.openSession, ...rest });

@@ -1,6 +1,5 @@
 /** Hosts that run nothing: they keep notes of owed handlers, say what they are, and log what they were told. */
 import { ProvisionError } from "../../../src/base/errors.ts";
-import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import { owedListScript } from "../../../src/provisioning/engine/handlers/owed-notes.ts";
 import { baseFactsScript } from "../../../src/provisioning/host/base-facts.ts";
 import type {
@@ -10,7 +9,7 @@ import type {
   OpenSession,
   Session,
 } from "../../../src/provisioning/transport/session.ts";
-import { type PlaybookRun, shown } from "../../support/run-playbook.ts";
+import { type Bodies, printed } from "../host/printed.ts";
 
 export const ended = (code = 0, stdout = "", more: Partial<FrameResult> = {}): FrameResult => ({
   skipped: false,
@@ -22,17 +21,13 @@ export const ended = (code = 0, stdout = "", more: Partial<FrameResult> = {}): F
   ...more,
 });
 
-const mark = "0".repeat(16);
 /** The output of a script that answers in sections. */
-export const inSections = (sections: Readonly<Record<string, string>>): string =>
-  `${mark}\n${Object.entries({ ...sections, end: "" })
-    .map(([name, body]) => `\n${mark} ${name}\n${body}`)
-    .join("")}`;
+export const inSections = (sections: Bodies): string => printed(sections).stdout.toString();
 
 /**
  * Ann logs in. A host whose name begins with "down" is not there. A command "do-x" is logged as that; "do-fail" fails.
  */
-export class MadeUpHosts {
+export class LoggingHosts {
   /** "HOST USER WHAT" */
   readonly log: string[] = [];
   readonly plans: ConnectionPlan[] = [];
@@ -103,23 +98,3 @@ export class MadeUpHosts {
     return `${removes ? "forget" : "note"} ${names.join(",")}`;
   }
 }
-
-/** A task that shows this word. */
-export const say = (word: string | number, more = ""): string => `{debug: {msg: "${word}"}, ${more}}`;
-
-/** A play without facts, in one line. */
-export const play = (rest: string, hosts = "all"): string =>
-  `- {hosts: ${hosts}, gather_facts: false, ${rest}}\n`;
-
-export const warnings = ({ events }: PlaybookRun): string[] =>
-  events.flatMap((event) => (event.type === "warning" ? [event.message] : []));
-
-/** "a1 b1": who showed what. */
-export const said = (ran: PlaybookRun): string => shown(ran).join(" ").replaceAll(": ", "");
-
-/** A task that needs no host, and notifies these handlers. */
-export const notify = (names: string, more = ""): string =>
-  `{set_fact: {n: 1}, changed_when: true, notify: ${names}, ${more}}`;
-
-export const eventsOf = <T extends EngineEvent["type"]>({ events }: PlaybookRun, type: T) =>
-  events.filter((event): event is Extract<EngineEvent, { type: T }> => event.type === type);

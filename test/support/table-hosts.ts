@@ -25,7 +25,7 @@ import { loadPlaybook } from "../../src/provisioning/playbook/load-playbook.ts";
 import type { Become } from "../../src/provisioning/transport/become-methods.ts";
 import type { Frame, Session } from "../../src/provisioning/transport/session.ts";
 import { lostConnection } from "./lost-connections.ts";
-import { newFolder, type PlaybookRun, type PlaybookText, runText } from "./run-playbook.ts";
+import { eventsOf, newFolder, type PlaybookRun, type PlaybookText, runText } from "./run-playbook.ts";
 
 /** The arguments of a made-up module. */
 export interface Wish {
@@ -228,10 +228,10 @@ class Hosts {
   }
 }
 
-export type MadeUpRun = PlaybookRun &
+export type TableRun = PlaybookRun &
   Pick<Hosts, "trips" | "acts" | "messages" | "gatherings" | "scripts" | "paths">;
 
-export async function onMadeUpHosts(playbook: string, world: World = {}): Promise<MadeUpRun> {
+export async function onTableHosts(playbook: string, world: World = {}): Promise<TableRun> {
   const hosts = new Hosts(world);
   const usualLimits = Object.getOwnPropertyDescriptors(limits);
   const spies = [
@@ -286,23 +286,21 @@ function runOn(hosts: Hosts, text: World & { playbook: string; folder: string })
   };
   const playbooks = [loadPlaybook(join(folder, "play.yml"), options)];
   const request = { playbooks, environment, ...text.request };
-  return runText({ inventory: "a\n", ...text, playbook: play([]), files: {}, request });
+  return runText({ inventory: "a\n", ...text, playbook: playWithoutFacts([]), files: {}, request });
 }
 
 /** Each task is the inside of a mapping, and stands in a line of its own: the first in line 2. */
 export const gatheringPlay = (tasks: readonly string[], keywords = ""): string =>
   `- {hosts: all, tasks: [\n${tasks.map((task) => `  {${task}},\n`).join("")}  ], ${keywords}}\n`;
-export const play = (tasks: readonly string[], keywords = ""): string =>
+export const playWithoutFacts = (tasks: readonly string[], keywords = ""): string =>
   gatheringPlay(tasks, `gather_facts: false, ${keywords}`);
 
-export const runTasks = (tasks: readonly string[], world: World = {}, keywords = ""): Promise<MadeUpRun> =>
-  onMadeUpHosts(play(tasks, keywords), world);
+export const runTasks = (tasks: readonly string[], world: World = {}, keywords = ""): Promise<TableRun> =>
+  onTableHosts(playWithoutFacts(tasks, keywords), world);
 
 /** How each task and item has ended, in the order in which it was told. */
-export const endings = ({ events }: PlaybookRun) => events.filter((event) => event.type === "task-host");
+export const endings = (ran: PlaybookRun) => eventsOf(ran, "task-host");
 export const statuses = (ran: PlaybookRun): string =>
   endings(ran)
     .map(({ status }) => status)
     .join(" ");
-export const warnings = ({ events }: PlaybookRun): string[] =>
-  events.flatMap((event) => (event.type === "warning" ? [event.message] : []));
