@@ -25,14 +25,18 @@ function told(error: unknown) {
   return { action, state, why, fix, at, length: span?.length, also: also.map((each) => each.state) };
 }
 
-export function refusalFrom(work: () => unknown) {
+/** The error that `work` ends with. */
+export function refusalOf(work: () => unknown): ProvisionError {
   try {
     work();
   } catch (error) {
-    return told(error);
+    if (error instanceof ProvisionError) return error;
+    throw error;
   }
   throw new Error("nothing was refused");
 }
+
+export const refusalFrom = (work: () => unknown) => told(refusalOf(work));
 
 export const refusalAwaited = (work: Promise<unknown>) =>
   work.then(() => Promise.reject(new Error("nothing was refused")), told);

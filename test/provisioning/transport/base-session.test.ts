@@ -1,14 +1,4 @@
-import {
-  chmodSync,
-  chownSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, chownSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -18,6 +8,7 @@ import type { Become } from "../../../src/provisioning/transport/become-methods.
 import { type Launch, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
 import { spawnChannel } from "../../../src/provisioning/transport/local-channel.ts";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
+import { folderWith } from "../written-files.ts";
 import { ScriptedHost } from "./scripted-host.ts";
 import { ask, localPlan, step } from "./sessions.ts";
 
@@ -60,12 +51,6 @@ async function launchesOf(loginUser: string, wanted: readonly (Become | null)[])
   const { session, launches } = played(loginUser);
   for (const become of wanted) await session.shell(become);
   return launches;
-}
-
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), "provision-session-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
 }
 
 describe("shells of a session", () => {
@@ -130,7 +115,7 @@ test("each message, program, request and port that is tried counts as a round tr
 });
 
 test("a long body is kept until a script has taken it or the session ends, and the user's own files stay", async () => {
-  const folder = newFolder();
+  const folder = folderWith({});
   for (const name of ["taken", "left", "own"]) writeFileSync(join(folder, name), "");
   const http = async ({ url }: HttpRequest) => ({ file: { file: join(folder, url) } }) as HttpAnswer;
   const { session, hostAt } = played("ann", { http });
@@ -229,14 +214,14 @@ describe("a file that is fetched", () => {
   }
 
   test("is there whole, with the mode of any new file", async () => {
-    const folder = newFolder();
+    const folder = folderWith({});
     expect(await fetched(folder, ["one", "two"], 0)).toEqual({ files: [["key", "onetwo"]], isClosed: true });
     writeFileSync(join(folder, "other"), "");
     expect(statSync(join(folder, "key")).mode).toBe(statSync(join(folder, "other")).mode);
   });
 
   test("keeps owner and mode of the one that it replaces", async () => {
-    const folder = newFolder();
+    const folder = folderWith({});
     const key = join(folder, "key");
     writeFileSync(key, "old");
     chmodSync(key, 0o640);
@@ -251,7 +236,7 @@ describe("a file that is fetched", () => {
     ["transfer-failed", ["one"], 1],
     ["connection-lost", ["one"], null],
   ])("leaves the old one, and nothing beside it, after %s", async (problem, pieces, code) => {
-    const folder = newFolder();
+    const folder = folderWith({});
     writeFileSync(join(folder, "key"), "old");
     expect(await fetched(folder, pieces, code)).toEqual({ problem, files: [["key", "old"]], isClosed: true });
   });

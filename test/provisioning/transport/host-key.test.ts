@@ -1,11 +1,13 @@
 /** Which host keys are accepted, and what is written down of them. With a real sshd: host-key.integration.test.ts. */
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { acceptHostKey, knownKeyTypes } from "../../../src/provisioning/transport/host-key.ts";
 import { fingerprint } from "../../../src/provisioning/transport/known-hosts.ts";
 import type { SshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
+import { folderWith } from "../written-files.ts";
 
 const keyOf = (text: string): Buffer => Buffer.from(`\0\0\0\x0bssh-ed25519${text}`);
 const [key, other] = [keyOf("one"), keyOf("two")];
@@ -13,8 +15,7 @@ const line = (hosts: string, of = key): string => `${hosts} ssh-ed25519 ${of.toS
 
 /** Without a text there is neither the file nor its folder. */
 function knowing(text: string | undefined, more: Partial<SshSettings> = {}) {
-  const folder = mkdtempSync(join(tmpdir(), "provision-host-key-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = folderWith({});
   const file = join(folder, text === undefined ? ".ssh" : "", "known_hosts");
   if (text !== undefined) writeFileSync(file, text);
   const warn = vi.fn();

@@ -1,12 +1,10 @@
 /** Certificates of users, byte by byte as PROTOCOL.certkeys and RFC 4252 have them. The agent's socket is played. */
 import { generateKeyPairSync, verify } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
 import ssh2Module, { type Client, type ParsedKey } from "ssh2";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { loadSsh2, type Ssh2 } from "../../../src/provisioning/transport/load-ssh2.ts";
 import { signAtOnce } from "../../../src/provisioning/transport/ssh-ahead.ts";
 import { planLogin } from "../../../src/provisioning/transport/ssh-auth.ts";
@@ -16,6 +14,7 @@ import {
   isCertified,
 } from "../../../src/provisioning/transport/ssh-certificates.ts";
 import type { SshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
+import { folderWith } from "../written-files.ts";
 
 vi.mock("node:net", async (real) => ({ ...(await real<object>()), connect: vi.fn() }));
 
@@ -112,10 +111,7 @@ describe("a login", () => {
     more: Partial<SshSettings> = {},
     parts = ssh2,
   ) {
-    const folder = mkdtempSync(join(tmpdir(), "provision-certificates-"));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    for (const [name, text] of Object.entries({ id: rsa.text, ...files }))
-      writeFileSync(join(folder, name), text);
+    const folder = folderWith({ id: rsa.text, ...files });
     const settings: Partial<SshSettings> = {
       user: "ann",
       logins: ["publickey"],

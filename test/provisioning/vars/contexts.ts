@@ -1,6 +1,6 @@
 /** Scopes for tests: plain values as data, strings marked as templates lazily. */
 
-import { ProvisionError, type Span } from "../../../src/base/errors.ts";
+import type { Span } from "../../../src/base/errors.ts";
 import type { JsonValue } from "../../../src/base/json.ts";
 import type { SourceNode } from "../../../src/provisioning/source/node.ts";
 import { render, renderTemplateFile } from "../../../src/provisioning/vars/render.ts";
@@ -29,17 +29,6 @@ export const renderText = (text: string, at: Span, context: RenderContext): Json
 /** A template file of that text. */
 export const renderFile = (text: string, context: RenderContext, file = "t.j2"): string =>
   renderTemplateFile({ text, file, language: "j2" }, context);
-
-/** The error that `work` ends with. */
-export function refusalOf(work: () => unknown): ProvisionError {
-  try {
-    work();
-  } catch (error) {
-    if (error instanceof ProvisionError) return error;
-    throw error;
-  }
-  throw new Error("it was not refused");
-}
 
 export interface Variables {
   /** Rendered when used. */

@@ -15,7 +15,8 @@ import { homedir, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import type { RenderContext } from "../../../src/provisioning/vars/render-context.ts";
-import { contextOf, refusalOf, renderFile, renderText, span } from "./contexts.ts";
+import { refusalOf } from "../written-files.ts";
+import { contextOf, renderFile, renderText, span } from "./contexts.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "provision-lookups-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

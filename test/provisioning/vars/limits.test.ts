@@ -4,7 +4,8 @@ import type { JsonValue } from "../../../src/base/json.ts";
 import { limitItems } from "../../../src/provisioning/vars/expressions/limit-size.ts";
 import { expressionLimits } from "../../../src/provisioning/vars/expressions/limits.ts";
 import { faultOf } from "../../../src/provisioning/vars/expressions/locate-faults.ts";
-import { contextOf, refusalOf, renderFile, renderText, span } from "./contexts.ts";
+import { refusalOf } from "../written-files.ts";
+import { contextOf, renderFile, renderText, span } from "./contexts.ts";
 
 const most = 8 * 1024 * 1024;
 const half = most / 2;

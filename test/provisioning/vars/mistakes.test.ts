@@ -6,7 +6,8 @@ import { afterAll, describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { parseExpressionText } from "../../../src/provisioning/vars/expressions/parse-expression.ts";
 import { evaluateExpression } from "../../../src/provisioning/vars/render.ts";
-import { contextOf, refusalOf, renderFile, renderText, span } from "./contexts.ts";
+import { refusalOf } from "../written-files.ts";
+import { contextOf, renderFile, renderText, span } from "./contexts.ts";
 import { statements } from "./edges.ts";
 
 /** Each paragraph is a template of one line, and below it what is said, at the column that it is said of. */

@@ -13,7 +13,8 @@ import {
 } from "../../../src/provisioning/vars/render.ts";
 import type { RenderContext } from "../../../src/provisioning/vars/render-context.ts";
 import { inFrontOf, type Variable } from "../../../src/provisioning/vars/variable.ts";
-import { contextOf, nodeOf, refusalOf, renderFile, renderText, span } from "./contexts.ts";
+import { refusalOf } from "../written-files.ts";
+import { contextOf, nodeOf, renderFile, renderText, span } from "./contexts.ts";
 
 function mapOf(yaml: string) {
   const node = parseYaml(yaml, "vars.yml");
