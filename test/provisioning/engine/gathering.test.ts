@@ -164,6 +164,7 @@ describe("setup", () => {
 
   test.each(["'*'", "''"])("with the filter %s registers all", async (filter) => {
     const [all, filtered] = endings(await runTasks(["setup: ", `setup: {filter: [${filter}]}`]));
+    expect(all?.result).toHaveProperty("ansible_facts.ansible_architecture");
     expect(filtered?.result).toEqual(all?.result);
   });
 

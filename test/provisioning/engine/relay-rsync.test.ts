@@ -1,11 +1,13 @@
 /** The two ends of rsync are played here; real ones are in relay-rsync.integration.test.ts. */
 import { setImmediate as turn } from "node:timers/promises";
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { actingUserOf } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { relayRsync } from "../../../src/provisioning/engine/machine/relay-rsync.ts";
 import { runSteps, type StepsRequest } from "../../../src/provisioning/engine/machine/run-steps.ts";
 import type { Program, Session } from "../../../src/provisioning/transport/session.ts";
 
+// On the real clock a busy machine would reach the time limit of a second.
+beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
 afterEach(() => void vi.useRealTimers());
 
 const step = {
@@ -43,7 +45,6 @@ const relay = (near: ReturnType<typeof end>, far: ReturnType<typeof end>) =>
   relayRsync({ from: near.session, to: far.session, isTrusted: false, become: null, step, timeoutMs: 1000 });
 
 test("each end hears all that the other says behind the command, however it is cut, and then its end", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   vi.advanceTimersByTime(7);
   const near = end([planned.slice(0, 5), `${planned.slice(5)}one`, "two"]);
   const far = end(["1", "2", "3", "4"]);
@@ -61,7 +62,6 @@ test.each([
 });
 
 test("at its time limit it is ended, and what it has printed so far is kept", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const relaying = relay(end([], 143, true), end([]));
   await vi.advanceTimersByTimeAsync(1000);
   const { ok, timedOut, stdout } = await relaying;

@@ -25,7 +25,8 @@ test.each<[string, JsonObject, string[]]>([
   ["user", { name: "u" }, ["ssh_key_type"]],
 ])("to %s with %j an empty text is no value of %j", async (module, args, names) => {
   const empty = Object.fromEntries(names.map((name) => [name, ""]));
-  expect(await parsed(module, { ...args, ...empty })).toEqual(await parsed(module, args));
+  const { args: schema } = await loadModule(module);
+  expect(schema.parse({ ...args, ...empty })).toEqual(schema.parse(args));
 });
 
 test.each<[string, string[]]>([

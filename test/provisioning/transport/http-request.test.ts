@@ -1,5 +1,6 @@
 /** One request, on a socket whose far end is played. Real servers, with TLS, are in http.integration.test.ts. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { Duplex, Readable } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
@@ -158,6 +159,8 @@ test("a body stays in memory up to its limit, then goes into a file up to the ne
     { body: Buffer.from("a") },
   ]);
   const { file: { file = "", ...rest } = {} } = await read("abc", spool);
+  // It would go at the exit of the process, but a worker is killed.
+  if (file !== "") onTestFinished(() => rmSync(dirname(file), { recursive: true }));
   expect([readFileSync(file, "utf8"), rest]).toEqual([
     "abc",
     { sizeBytes: 3, digests: { md5: "900150983cd24fb0d6963f7d28e17f72" } },

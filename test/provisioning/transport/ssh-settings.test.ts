@@ -262,7 +262,7 @@ describe("of the user's home and environment", () => {
     expect((await settingsOf("Match final\n Include in1")).user).toBe("deep");
     // The machine's own files include from /etc/ssh.
     const ofMachine = { behind: [{ from: "/etc/ssh/ssh_config:3", text: "Include in1" }] };
-    expect((await settingsOf("User own", { sshOptions: ofMachine })).user).toBe("own");
+    expect((await settingsOf("", { sshOptions: ofMachine })).user).toBe(userInfo().username);
     await expect(settingsOf("Include in0")).rejects.toThrow("files include each other 16 deep");
   });
 });
