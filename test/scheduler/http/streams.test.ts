@@ -36,7 +36,8 @@ describe("RecordIO", () => {
         const wire = Buffer.concat(records.map(encodeRecord));
         const found = inPieces(wire, sizes).flatMap((piece) => decoder.push(piece));
         expect(found.map((record) => [...record])).toEqual(records.map((record) => [...record]));
-        expect(decoder.isBetweenRecords).toBe(true);
+        // Nothing is left over that would spoil the next one.
+        expect(decoder.push(encodeRecord(Uint8Array.of(7))).map((record) => [...record])).toEqual([[7]]);
       }),
     );
   });
@@ -192,14 +193,6 @@ describe("over the wire", () => {
 test("a record may be as long as the limit, and no byte longer", () => {
   expect(new RecordDecoder(3).push(encodeRecord("abc")).map(String)).toEqual(["abc"]);
   expect(() => new RecordDecoder(3).push(encodeRecord("abcd"))).toThrow("more than 3");
-});
-
-test("a stream of records may end only between two of them", () => {
-  const decoder = new RecordDecoder();
-  const mayEnd = ["2", "\n", "a", "b"].map(
-    (piece) => decoder.push(Buffer.from(piece)) && decoder.isBetweenRecords,
-  );
-  expect(mayEnd).toEqual([false, false, false, true]);
 });
 
 test("a record may have 64 MiB where nothing else is said", () => {
