@@ -379,6 +379,17 @@ describe("in a folder of its own", () => {
     expect(await among({}, words)).toEqual({ code: 0, out, err: "" });
   });
 
+  test("--list-tags leaves out the tags of tasks that are not chosen", async () => {
+    const files = { "site.yml": "- {hosts: all, tasks: [{ping: , tags: [a, b]}, {ping: , tags: c}]}\n" };
+    expect((await among(files, "hosts --list-tags --skip-tags a")).out).toContain("TASK TAGS: [c]\n");
+  });
+
+  test("a task sees the variables beside --playbook-dir", async () => {
+    const files = { "pb/group_vars/all.yml": "word: beside\n" };
+    const { out } = await among(files, "task h1 -i hosts -c local --playbook-dir pb -m debug -a var=word");
+    expect(out).toContain("beside");
+  });
+
   test("a playbook that lies elsewhere is listed by its whole path", async () => {
     expect((await among({}, "hosts ../good.yml --syntax-check")).out).toBe(`\nplaybook: ${dir}/good.yml\n`);
   });

@@ -25,22 +25,22 @@ test.each<[string, Case, string[]]>([
   [
     "a master takes itself for loopback, too",
     saying({ m1: sees("m1 10.0.0.1 127.0.1.1") }),
-    ["m1 takes the name m1 for 10.0.0.1, 127.0.1.1"],
+    ["on m1 the name m1 stands for 10.0.0.1, 127.0.1.1"],
   ],
   [
     "one has an address too many",
     saying({ m2: right, m3: right, s1: sees("m1 10.0.0.1 10.0.0.9") }),
-    ["s1 takes the name m1 for 10.0.0.1, 10.0.0.9, and the others for 10.0.0.1"],
+    ["on s1 the name m1 stands for 10.0.0.1, 10.0.0.9, and on the others for 10.0.0.1"],
   ],
   [
     "it is one against one, and the master has its own address",
     saying({ m1: { address: "10.0.0.1" }, m2: sees("m1 10.0.0.9"), s1: right }),
-    ["m2 takes the name m1 for 10.0.0.9, and the others for 10.0.0.1"],
+    ["on m2 the name m1 stands for 10.0.0.9, and on the others for 10.0.0.1"],
   ],
   [
     "most do not know it",
     saying({ m2: right, s1: sees("m1"), s2: sees("m1") }),
-    [expect.stringMatching(/^s1, s2 .* for nobody, and the others for 10.0.0.1$/)],
+    [expect.stringMatching(/^on s1, s2 .* for nobody, and on the others for 10.0.0.1$/)],
   ],
   [
     "nobody knows a name that daemons are given",
@@ -60,7 +60,7 @@ test.each<[string, Case, string[]]>([
   [
     "or one of them",
     saying({ m1: seesSlaves("s1 10.0.1.1", "s2"), m3: lost }),
-    ["m3 takes the name s1 for nobody, and the others for 10.0.1.1"],
+    ["on m3 the name s1 stands for nobody, and on the others for 10.0.1.1"],
   ],
   ["nobody knows them", saying({ m1: lost, m3: lost }), []],
   [

@@ -83,7 +83,9 @@ describe("the engine", () => {
   });
 
   test("that refuses this user is not installed again", async () => {
-    machine.answers = [["docker", fails("Permission denied")]];
+    machine.answers = [
+      ["docker", fails("permission denied while trying to connect to the Docker daemon socket")],
+    ];
     expect(await courseOf(ensureDockerEngine(say))).toMatchInlineSnapshot(`
       "
       $ docker version --format {{.Server.Version}}

@@ -256,6 +256,12 @@ describe("a play with facts", () => {
     expect(shown(await run(play(`tasks: [${say(1)}]`), { request }))).toEqual(["a: 1"]);
   });
 
+  test("runs those modules whatever tags are chosen", async () => {
+    const request = { factsModules: ["setup", "debug"], tags: { only: ["x"], skip: [] } };
+    const ran = await run(gathering(`tasks: [${say(1, "tags: x")}, ${say(2)}]`), { request });
+    expect(shown(ran)).toEqual(["a: Hello world!", "a: 1"]);
+  });
+
   test("takes none of the cache for its own, and leaves its own there", async () => {
     const write = vi.fn();
     const factCache = { read: () => ({ ansible_module_setup: "old", mine: 1 }), write };

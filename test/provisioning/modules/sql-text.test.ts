@@ -14,6 +14,15 @@ test("no name and no value ends the quotes that it stands in", () => {
   expect(postgresqlName(hostile)).toBe(`"a'b""c\`d\\e;\n--"`);
 });
 
+test("each quote and backslash is escaped, not only the first", () => {
+  expect([mysqlText("''\\\\"), mysqlName("``"), postgresqlText("''\\\\"), postgresqlName('""')]).toEqual([
+    String.raw`'\'\'\\\\'`,
+    "`".repeat(6),
+    `E'${"'".repeat(4)}${"\\".repeat(4)}'`,
+    '"'.repeat(6),
+  ]);
+});
+
 test("plain values stay readable", () => {
   expect([mysqlText("x"), mysqlName("x"), postgresqlText("x"), postgresqlName("x")]).toEqual([
     "'x'",

@@ -48,6 +48,7 @@ describe("a Handlebars template", () => {
     ["{{#if yes}}{{port}}{{else}}{{broken}}{{/if}}", "80"],
     ["{{#each hosts}}\nserver.{{id}}={{name}}:{{../port}}\n{{/each}}\n", "server.1=a:80\nserver.2=b:80\n"],
     ["{{#each hosts as |h i|}}{{i}}{{h.name}}{{#unless @last}},{{/unless}}{{/each}}", "0a,1b"],
+    ["{{#each settings as |value key|}}{{key}}={{value}};{{/each}}", "tick=2000;path=/var;"],
     ["{{#each settings}}{{@key}}={{this}};{{/each}}", "tick=2000;path=/var;"],
     ["{{#each empty}}x{{else}}none{{/each}}", "none"],
     ["{{#each hosts}}{{#if role}}{{role}}{{else}}-{{/if}}{{/each}}", "-x"],

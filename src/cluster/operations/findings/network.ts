@@ -271,7 +271,7 @@ function nameFindings(name: string, lookups: readonly Lookup[], around: Around):
           ? isAlone || !addresses.some(isLoopback)
           : addresses.every((address) => usual.includes(address));
     if (isFine) return [];
-    const others = usual.length === 0 ? "" : `, and the others for ${usual.join(", ")}`;
+    const others = usual.length === 0 ? "" : `, and on the others for ${usual.join(", ")}`;
     return [
       {
         kind: "name-apart",
@@ -281,7 +281,7 @@ function nameFindings(name: string, lookups: readonly Lookup[], around: Around):
         what:
           addresses.length === 0 && usual.length === 0
             ? `nobody tells ${there} where ${name} is`
-            : `${there} takes the name ${name} for ${addresses.join(", ") || "nobody"}${others}`,
+            : `on ${there} the name ${name} stands for ${addresses.join(", ") || "nobody"}${others}`,
         why: `its daemons do not find the master ${name}`,
         fix: mendName(name, usual[0] ?? addressOf(name, around), around),
       },
