@@ -4,8 +4,10 @@ import { defineArgs, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing } from "../module-kit/plan.ts";
+import { isChrootSh } from "./parts/in-chroot.ts";
 
 const namesSh = `printf 'now %s\\nsaved %s\\n' "$(hostname)" "$(head -n 1 /etc/hostname 2>/dev/null)"
+${isChrootSh} && echo chroot
 sed 's/^/hosts /' /etc/hosts 2>/dev/null; exit 0`;
 
 /** Debian's program refuses an underscore, which the kernel takes. */
@@ -32,9 +34,11 @@ export default defineModule({
     sh: namesSh,
     args: [],
   }),
-  read(answer) {
+  read(answer, { name }) {
     const said = namedLines(answer);
-    return { now: said.one("now"), saved: said.one("saved").trim(), hosts: said.all("hosts").join("\n") };
+    // The kernel of a chroot is another machine's, and keeps its name.
+    const now = said.has("chroot") ? name : said.one("now");
+    return { now, saved: said.one("saved").trim(), hosts: said.all("hosts").join("\n") };
   },
   /** Not by hostnamectl, which fails where /etc/hostname is mounted, as in containers. */
   plan({ name }, { now, saved }): Plan {

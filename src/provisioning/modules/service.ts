@@ -1,9 +1,11 @@
 import type { UnitAnswer } from "../host/question.ts";
+import { namedLines } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { patternQuestion, planService, serviceResult, states, unitName } from "../module-kit/service-plan.ts";
 import { argumentsBehind, handOn } from "./parts/hand-on.ts";
+import { offlineSh, offlineWarning } from "./parts/in-chroot.ts";
 import systemd from "./systemd.ts";
 
 const own = {
@@ -17,6 +19,14 @@ const own = {
   use: text("Of Ansible: the host's own service manager is found out.", { default: "auto" }),
 };
 
+/** In an image that systemd is to boot, an init script would start its daemon on the machine that makes the image. */
+const unbootedSh = `case $(readlink /sbin/init) in */systemd) ${offlineSh};; esac`;
+
+interface ServiceState {
+  readonly unit: UnitAnswer;
+  readonly isOffline: boolean;
+}
+
 const plain = defineModule({
   kind: "host",
   name: "service",
@@ -24,16 +34,25 @@ const plain = defineModule({
   args: defineArgs(own, { oneOf: [["state", "enabled"]] }),
   example: "",
   reads: "host",
-  ask: (args) => ({
+  ask: (args, { facts }) => ({
     unit: { of: "unit", name: unitName(args.name) },
     process: args.pattern === undefined ? undefined : patternQuestion(args.pattern),
+    place:
+      args.state === undefined || facts.base.serviceManager === "systemd"
+        ? undefined
+        : ({ of: "script", sh: unbootedSh, args: [] } as const),
   }),
-  read({ unit, process }): UnitAnswer {
-    if (process === undefined || unit.manager === "systemd") return unit;
-    return { ...unit, active: process.stdout.length > 0 ? "active" : "inactive" };
+  read({ unit, process, place }): ServiceState {
+    const isOffline = place !== undefined && namedLines(place).has("offline");
+    if (process === undefined || unit.manager === "systemd") return { unit, isOffline };
+    return { unit: { ...unit, active: process.stdout.length > 0 ? "active" : "inactive" }, isOffline };
   },
-  plan: (args, state, context) => planService(args, state, context),
-  result: (state, _outcome, args) => serviceResult(args, state),
+  plan: (args, { unit, isOffline }, context) =>
+    planService(isOffline ? { ...args, state: undefined } : args, unit, context),
+  result: ({ unit, isOffline }, _outcome, args) => ({
+    ...serviceResult(args, unit),
+    warnings: isOffline ? [offlineWarning] : undefined,
+  }),
 });
 
 const ofSystemd = argumentsBehind([systemd], own);

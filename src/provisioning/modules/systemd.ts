@@ -14,6 +14,7 @@ import {
   states,
   unitName,
 } from "../module-kit/service-plan.ts";
+import { offlineSh, offlineWarning } from "./parts/in-chroot.ts";
 
 const args = defineArgs(
   {
@@ -43,9 +44,6 @@ type SystemdArgs = z.infer<typeof args>;
 const scopedSh = `XDG_RUNTIME_DIR=\${XDG_RUNTIME_DIR:-/run/user/$(id -u)}; export XDG_RUNTIME_DIR
 systemctl "--$1" is-enabled -- "$2" 2>/dev/null | sed 's/^/is-enabled /'
 [ "$1" != user ] || systemctl --user show -- "$2" | sed 's/^/property /'`;
-
-/** Where systemctl itself passes over what needs a daemon: an image is being made. */
-const offlineSh = `[ "$SYSTEMD_OFFLINE" != 1 ] && { [ ! -r /proc/1/root/. ] || [ / -ef /proc/1/root/. ]; } || echo offline`;
 
 const scopeFlags = ({ scope }: SystemdArgs) => (scope === "system" ? [] : [`--${scope}`]);
 const runtimeEnv = (args: SystemdArgs, context: ModuleContext) =>
@@ -160,8 +158,6 @@ export default defineModule({
   plan,
   result: ({ unit, isOffline }, _outcome, args) => ({
     ...(unit === undefined ? { name: null, status: {} } : serviceResult(goalOf(args), unit)),
-    warnings: isOffline
-      ? ["this is a chroot, or systemd is offline: nothing is started, stopped or reloaded"]
-      : undefined,
+    warnings: isOffline ? [offlineWarning] : undefined,
   }),
 });

@@ -358,6 +358,8 @@ describe("the note of a handler is on the host before the step that owes it", ()
     ["put: {path: /a}, notify: /a", ["/a", "/a"], [], { losses: { 0: "unsent" } }],
     ["put: {path: /a}, notify: /a, changed_when: false", [""], []],
     ["reading: {path: /a}, notify: /a", [""], [], { modules }],
+    ["put: {path: /a, plan: {unchanged: true}}, notify: /a", [""], [], { request: { check: true } }],
+    ["put: {path: /a}, notify: /a, check_mode: false", ["/a"], [], { request: { check: true } }],
     ["reading: {path: /a}, notify: /a, changed_when: true", ["/a"], [], { modules }],
     [`${each(at("a", "b"))}, notify: "{{ item.path }}"`, ["/a,/b"], []],
     [`${each(at("a", "b"))}, notify: "{{ item.path }}", changed_when: false`, [""], []],

@@ -283,6 +283,23 @@ describe("services", () => {
   });
 });
 
+describe("in a chroot", () => {
+  test("service enables, and starts nothing", async () => {
+    const answers = { ...says("offline"), "unit s": { manager: "sysvinit", enabled: "disabled" } };
+    const args = { name: "s", state: "restarted", enabled: true };
+    const { whys, result } = await planned("service", args, answers, {
+      facts: { serviceManager: "sysvinit" },
+    });
+    expect(whys).toEqual(["enable s", "enable s"]);
+    expect(result()?.warnings).toEqual([expect.stringContaining("nothing is started")]);
+  });
+
+  test("hostname writes the file, and leaves the kernel's name", async () => {
+    const { whys } = await planned("hostname", { name: "new" }, says("now builder", "saved old", "chroot"));
+    expect(whys).toEqual(["write /etc/hostname"]);
+  });
+});
+
 describe("ufw", () => {
   const [v4, v6] = [":ufw-user-input - [0:0]", ":ufw6-user-input - [0:0]"];
   const tuple = "### tuple ### allow any 22";

@@ -53,8 +53,9 @@ export async function attemptTask(
   const isHarmless = module.kind === "controller" ? module.judgesItself !== true : module.readOnly === true;
   const onlyLooks = isHarmless && !work.task.changedWhen;
   const unknown: ProvisionError[] = [];
+  // In check mode a step only finds out what would change: its note would make a later run owe the handler.
   const notified =
-    onlyLooks || isNeverChanged(work.task)
+    onlyLooks || prepared.check || isNeverChanged(work.task)
       ? []
       : notifiedIfThere(work, variables, (error) => unknown.push(error));
   const job = jobOf(work, variables);
