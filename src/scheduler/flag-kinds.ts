@@ -1,4 +1,6 @@
 /** The kinds of values that a daemon's flags take, and how each is read. */
+import { ownEntry } from "../base/own-entry.ts";
+
 export interface Kind<T> {
   /** Undefined when the text is no such value. */
   readonly read: (text: string) => T | undefined;
@@ -28,7 +30,7 @@ const withUnit =
   (units: Readonly<Record<string, number>>) =>
   (text: string): number | undefined => {
     const [, number, unit = ""] = /^(\d+(?:\.\d+)?)\s*([A-Za-z]+)$/.exec(text.trim()) ?? [];
-    const factor = Object.hasOwn(units, unit) ? units[unit] : undefined;
+    const factor = ownEntry(units, unit);
     return number === undefined || factor === undefined ? undefined : Number(number) * factor;
   };
 
@@ -44,13 +46,13 @@ export function durationText(ms: number): string {
   return `${ms / factor}${unit}`;
 }
 
-const booleans: ReadonlyMap<string, boolean> = new Map([
-  ["true", true],
-  ["1", true],
-  ["", true],
-  ["false", false],
-  ["0", false],
-]);
+const booleans: Readonly<Record<string, boolean>> = {
+  true: true,
+  "1": true,
+  "": true,
+  false: false,
+  "0": false,
+};
 
 export const flagKinds = {
   text: { read: (text: string) => text, wanted: "a text", example: "VALUE" } satisfies Kind<string>,
@@ -65,7 +67,7 @@ export const flagKinds = {
   } satisfies Kind<readonly string[]>,
   boolean: {
     // A role writes YAML's `true` as Jinja does: True.
-    read: (text: string) => booleans.get(text.trim().toLowerCase()),
+    read: (text: string) => ownEntry(booleans, text.trim().toLowerCase()),
     wanted: "true or false",
     example: "true",
   } satisfies Kind<boolean>,

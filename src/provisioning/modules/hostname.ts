@@ -20,7 +20,9 @@ export default defineModule({
   args: defineArgs(
     {
       name: text("The name.", { required: true }),
-      use: text("Of Ansible: /etc/hostname and the kernel are what is always set.", { default: "auto" }),
+      use: text("Of Ansible: /etc/hostname is always set, and so is the kernel outside of a chroot.", {
+        default: "auto",
+      }),
     },
     {
       check: ({ name }) =>

@@ -114,7 +114,7 @@ function command(text: string, call: LookupCall): string {
     throw new Fault(`the command "${text}" may not run here`);
   call.renderer.context.onAct?.();
   try {
-    const output = execFileSync("/bin/sh", ["-c", text], {
+    return execFileSync("/bin/sh", ["-c", text], {
       // The playbook's folder, for a task of a role too.
       cwd: call.renderer.context.searchPath.at(-1),
       encoding: "utf8",
@@ -122,7 +122,6 @@ function command(text: string, call: LookupCall): string {
       maxBuffer: expressionLimits.lookupBytes,
       stdio: ["ignore", "pipe", "pipe"],
     });
-    return output;
   } catch (error) {
     const { status, stderr } = error as { readonly status?: number | null; readonly stderr?: string };
     const said = stderr?.trim().split("\n").at(-1) ?? "";
