@@ -6,66 +6,6 @@ import { badAnswer, type Sections } from "./sections.ts";
 
 export type UnitQuestion = Extract<Question, { of: "unit" }>;
 
-/** What modules and `register`ed results look at; all 250 properties would be 8 kB a unit. */
-const properties = [
-  "ActiveEnterTimestamp",
-  "ActiveEnterTimestampMonotonic",
-  "ActiveExitTimestamp",
-  "ActiveState",
-  "After",
-  "Before",
-  "CanReload",
-  "CanStart",
-  "CanStop",
-  "ConditionResult",
-  "ControlGroup",
-  "Description",
-  "Documentation",
-  "DropInPaths",
-  "Environment",
-  "EnvironmentFiles",
-  "ExecMainCode",
-  "ExecMainPID",
-  "ExecMainStartTimestamp",
-  "ExecMainStatus",
-  "ExecReload",
-  "ExecStart",
-  "ExecStop",
-  "FragmentPath",
-  "Group",
-  "Id",
-  "InactiveEnterTimestamp",
-  "InvocationID",
-  "KillMode",
-  "LimitNOFILE",
-  "LoadError",
-  "LoadState",
-  "MainPID",
-  "MemoryCurrent",
-  "NRestarts",
-  "Names",
-  "NeedDaemonReload",
-  "RemainAfterExit",
-  "Requires",
-  "Restart",
-  "RestartUSec",
-  "Result",
-  "Slice",
-  "SourcePath",
-  "StateChangeTimestamp",
-  "StatusText",
-  "SubState",
-  "TimeoutStartUSec",
-  "TimeoutStopUSec",
-  "Type",
-  "UnitFilePreset",
-  "UnitFileState",
-  "User",
-  "WantedBy",
-  "Wants",
-  "WorkingDirectory",
-];
-
 /**
  * R prints the names that a runlevel starts: what "enabled" means for an init script; F those with a unit file or an
  * init script, of which systemd makes one, and `own NAME` where the host has a unit file of its own, in /etc.
@@ -81,7 +21,7 @@ F() { m files; for u do case $u in *.*) f=$u;; *) f=$u.service;; esac
 [ -x /etc/init.d/"\${u%.service}" ] && printf '%s\\n' "$u"
 for d in /etc/systemd /run/systemd /usr/local/lib/systemd /usr/lib/systemd /lib/systemd; do
 [ -e $d/system/"$f" ] && { printf '%s\\n' "$u"; break; }; done; done; }
-UP() { systemctl show -p ${properties.join(",")} -- "$@" 2>/dev/null; }
+UP() { systemctl show -- "$@" 2>/dev/null; }
 US() { if shown=$(UP "$@"); then printf '%s\\n' "$shown"; else for u do UP "$u" || UT "$u"; echo; done; fi; }
 UT() { printf 'Id=%s\\n' "$1"; shown=$(systemctl is-enabled -- "$1" 2>/dev/null)
 case $shown in ''|not-found) ;; *) printf 'LoadState=loaded\\nUnitFileState=%s\\n' "$shown";; esac; }
@@ -130,11 +70,20 @@ export function readUnits(
 
 type Block = Readonly<Record<string, string>>;
 
+/** An empty line parts the units, except in a command, which may have several lines: `ExecStart={ path=… ; status=0/0 }`. */
 function blocksOf(text: string): Block[] {
-  return text
-    .split("\n\n")
-    .filter((block) => block.trim() !== "")
-    .map((block) => Object.fromEntries(block.split("\n").flatMap(keyAndValue)));
+  const blocks: string[][] = [[]];
+  let isInCommand = false;
+  for (const line of text.split("\n")) {
+    const block = blocks.at(-1) ?? [];
+    if (isInCommand) block.push(`${block.pop()}\n${line}`);
+    else if (line === "") blocks.push([]);
+    else block.push(line);
+    isInCommand = (isInCommand || /^Exec\w+=\{ path=/.test(line)) && !/ ; status=\S* \}$/.test(line);
+  }
+  return blocks
+    .filter((lines) => lines.length > 0)
+    .map((lines) => Object.fromEntries(lines.flatMap(keyAndValue)));
 }
 
 function keyAndValue(line: string): [string, string][] {

@@ -38,8 +38,18 @@ export function networkFacts(raw: RawFacts): JsonObject {
     all_ipv6_addresses: outer.flatMap((each) => each?.ipv6.map(({ address }) => address) ?? []),
     default_ipv4: defaultIpv4(raw, addresses),
     default_ipv6: defaultIpv6(raw, addresses),
+    ...storageNames(raw),
   };
 }
+
+/** What the host is called in networks of storage. */
+const storageNames = ({ file, paths }: RawFacts): JsonObject => ({
+  fibre_channel_wwn: paths(/^\/sys\/class\/fc_host\/[^/]+\/port_name$/).map(([path]) =>
+    file(path).trim().replace(/^0x/, ""),
+  ),
+  iscsi_iqn: /^InitiatorName=(.*)$/m.exec(file("/etc/iscsi/initiatorname.iscsi"))?.[1] ?? "",
+  hostnqn: /^nqn\..*$/m.exec(file("/etc/nvme/hostnqn"))?.[0] ?? "",
+});
 
 /** `ip -o addr`: `2: eth0    inet 10.0.0.5/24 brd 10.0.0.255 scope global eth0\ …` */
 function addressesOf({ section, file }: RawFacts): Map<string, Addresses> {

@@ -60,6 +60,9 @@ const filesOf: Readonly<Record<FactKind, readonly string[]>> = {
     "/sys/class/net/*/bonding/slaves",
     "/sys/class/net/*/bonding/miimon",
     "/sys/class/net/*/bonding/lacp_rate",
+    "/sys/class/fc_host/*/port_name",
+    "/etc/iscsi/initiatorname.iscsi",
+    "/etc/nvme/hostnqn",
   ],
   hardware: [
     "/proc/meminfo",
@@ -168,6 +171,7 @@ export function gatherFactsScript(subset: readonly string[] = [], factPath = usu
     "m container; [ -e /.dockerenv ] && echo docker; [ -e /run/.containerenv ] && echo podman; [ -d /proc/vz ] && [ ! -d /proc/bc ] && echo openvz; [ -d /proc/xen ] && echo xen; [ -c /dev/kvm ] && echo kvmhost",
     'm python; for p in /usr/bin/python3 "$(command -v python3)"; do [ -x "$p" ] && { printf \'executable=%s\\nversion=\' "$p"; "$p" --version 2>&1; break; }; done',
     "m caps; command -v capsh >/dev/null 2>&1 && capsh --print 2>/dev/null | grep ^Current:",
+    'm libselinux; for f in /lib*/libselinux.so.1 /lib/*/libselinux.so.1 /usr/lib*/libselinux.so.1; do [ -e "$f" ] && echo yes; done',
     "m chroot; [ -r /proc/1/root/. ] && ! [ / -ef /proc/1/root/. ] && echo yes",
     ...(wanted.has("network") ? [askNetwork] : []),
     ...(wanted.has("hardware") ? [statMounts, listDisks, listVolumes] : []),

@@ -160,7 +160,7 @@ export function namesOf(node: string, { hosts, resolved = "" }: NameSources) {
   const own = lines.find(([, ...names]) => names.includes(node))?.[0];
   const listed = own === undefined ? undefined : lines.find(([address]) => address === own)?.slice(1);
   const dotted = listed?.find((name) => name.includes("."));
-  const fqdn = dotted ?? (node.includes(".") ? node : resolved || listed?.[0] || node);
+  const fqdn = dotted ?? (resolved || listed?.[0] || node);
   return {
     hostname: short,
     nodename: node,
@@ -229,13 +229,15 @@ function dateFacts(said: NamedValues): JsonObject {
   };
 }
 
-function securityFacts({ file }: RawFacts): JsonObject {
+function securityFacts({ file, section }: RawFacts): JsonObject {
   const enforce = file("/sys/fs/selinux/enforce").trim();
   const modes: Readonly<Record<string, string>> = { "0": "permissive", "1": "enforcing" };
   const isOn = /^Y/.test(file("/sys/module/apparmor/parameters/enabled"));
   return {
     selinux:
       enforce === "" ? { status: "disabled" } : { status: "enabled", mode: modes[enforce] ?? "unknown" },
+    // Ansible needs only the library for it, whatever its name says.
+    selinux_python_present: section("libselinux") !== "",
     apparmor: { status: isOn ? "enabled" : "disabled" },
     fips: file("/proc/sys/crypto/fips_enabled").trim() === "1",
   };

@@ -47,8 +47,8 @@ function numbers(from: string, end: string, step: number): Expansion {
     return { problem: `"${from}" is padded to ${from.length} digits and "${end}" is not` };
   }
   const [first, last] = [Number(from), Number(end)];
-  if (first > last) return { problem: `${from} is greater than ${end}` };
-  const count = Math.floor((last - first) / step) + 1;
+  // Programs that write inventories say "none" by [1:0].
+  const count = Math.max(0, Math.floor((last - first) / step) + 1);
   if (count > limits.hosts) return { problem: `the range makes more than ${limits.hosts} hosts` };
   const width = isPadded ? from.length : 0;
   return {

@@ -75,6 +75,7 @@ export class InventoryBuilder {
   }
 
   addHosts({ names, port, group, file, span }: NamedHosts): void {
+    if (names.length === 0) this.doubt("this range ends before it begins, and names no host", span);
     for (const name of names) {
       const known = this.#hosts.get(name);
       if (known === undefined) this.#hosts.set(name, newHost(name, file, span, port));

@@ -55,6 +55,7 @@ export async function loadInventory(
       continue;
     }
     if (kind === "missing") throw await missing(source, path);
+    if (kind === "folder" && sources.length === 1) await refuseEmptyFolder(path, options);
     await (kind === "folder" ? readFolder(path, builder, options, 0) : readSource(path, builder, options));
     resolved.push(path);
   }
@@ -118,6 +119,25 @@ const isIgnored = (name: string, { ignoredEndings, ignoredPatterns = [] }: LoadI
   (ignoredEndings ?? usuallyIgnored).some((ending) => name.endsWith(ending)) ||
   ignoredPatterns.some((pattern) => pattern.test(name));
 
+const namesIn = async (folder: string): Promise<readonly string[]> =>
+  (await readdir(folder)).filter((name) => !name.startsWith(".") && !ignoredNames.has(name)).sort(byBytes);
+
+/** A folder may be there for its group_vars alone: beside other sources, or for plays on localhost. */
+async function refuseEmptyFolder(folder: string, options: LoadInventoryOptions): Promise<void> {
+  const names = await namesIn(folder);
+  if (names.some((name) => !isIgnored(name, options))) return;
+  const [ignored] = names;
+  if (ignored === undefined && [...ignoredNames].some((name) => statPath(join(folder, name)) !== undefined))
+    return;
+  throw inventoryError(folder, undefined, "it holds no inventory", {
+    why: "in a folder, files that end in .ini, .cfg, .txt, .md and the like are passed over, as in Ansible",
+    fix:
+      ignored === undefined
+        ? `put one at ${join(folder, "hosts")}`
+        : `name a file: -i ${join(folder, ignored)}`,
+  });
+}
+
 async function readFolder(
   folder: string,
   builder: InventoryBuilder,
@@ -126,20 +146,9 @@ async function readFolder(
 ): Promise<void> {
   if (depth > limits.folderDepth)
     throw inventoryError(folder, undefined, "its folders are nested too deeply");
-  const names = (await readdir(folder))
-    .filter((name) => !name.startsWith(".") && !ignoredNames.has(name))
-    .sort(byBytes);
-  const read = names.filter((name) => !isIgnored(name, options));
-  const [ignored] = names.filter((name) => isIgnored(name, options));
-  if (read.length === 0 && depth === 0) {
-    throw inventoryError(folder, undefined, "it holds no inventory", {
-      why: "in a folder, files that end in .ini, .cfg, .txt, .md and the like are passed over, as in Ansible",
-      fix:
-        ignored === undefined
-          ? `put one at ${join(folder, "hosts")}`
-          : `name a file: -i ${join(folder, ignored)}`,
-    });
-  }
+  const read = (await namesIn(folder)).filter((name) => !isIgnored(name, options));
+  if (read.length === 0 && depth === 0)
+    options.warn?.(`"${folder}" holds no inventory: it names no host`, undefined);
   for (const name of read) {
     const path = join(folder, name);
     const kind = kindOf(path);

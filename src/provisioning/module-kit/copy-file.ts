@@ -7,7 +7,7 @@ import type { Mode } from "./file-mode.ts";
 import { baseName, foldersAbove, hostPath, joinPath } from "./host-path.ts";
 import type { Answered, ModuleContext, ModuleResult, Outcome, Plan, SourceAnswer } from "./module.ts";
 import { nothing, refuse, told } from "./plan.ts";
-import { backupResult, destQuestion, planFile } from "./plan-file.ts";
+import { backupResult, destQuestion, planFile, registersBlankDiff } from "./plan-file.ts";
 
 export interface CopyGoal extends WantedAttributes {
   readonly dest: string;
@@ -179,6 +179,9 @@ export function copyResult({ goal, source, state, context, outcome }: Copied): M
     // As in Ansible: of what was sent.
     md5sum: bytes && outcome.changed ? digestOf(bytes, "md5") : undefined,
     ...backupResult(outcome),
+    ...(registersBlankDiff(outcome, context) && {
+      diff: outcome.changed ? [] : { before: { path }, after: { path } },
+    }),
   };
 }
 

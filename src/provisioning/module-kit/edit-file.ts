@@ -1,7 +1,7 @@
 /** What lineinfile, blockinfile and replace share: read a text file, change it in memory, write it whole. */
 import type { z } from "zod";
 import { boundedRegexps } from "../../base/bounded-regexp.ts";
-import type { JsonObject } from "../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import type { PathAnswer } from "../host/question.ts";
 import { flag, path } from "./arguments.ts";
@@ -22,7 +22,7 @@ import { decodeFile, encodeFile } from "./file-text.ts";
 import { folderOf, hostPath } from "./host-path.ts";
 import type { AnyModule, ModuleContext, ModuleResult, Outcome, Plan } from "./module.ts";
 import { nothing, refuse, told } from "./plan.ts";
-import { backupOf, planFile, writeArgs } from "./plan-file.ts";
+import { backupOf, planFile, registersBlankDiff, writeArgs } from "./plan-file.ts";
 
 export const editArgs = {
   path: path("The file.", { required: true, aliases: ["dest", "destfile", "name"] }),
@@ -66,6 +66,8 @@ export interface Editor<Args extends EditArgs> {
   readonly tellsPath?: boolean;
   /** See Module. */
   readonly hasOneDiff?: boolean;
+  /** What is registered as `diff` where there is none to show. */
+  blankDiff?(path: string): JsonValue;
   /** The regular expressions that `edit` matches. */
   patterns(args: Args): readonly (string | undefined)[];
   /** The new text; `undefined` is given for a file that is not there. */
@@ -95,7 +97,8 @@ export function defineEditor<Args extends EditArgs>(editor: Editor<Args>): AnyMo
       result({ answer }, outcome, args, context) {
         const path = hostPath(args.path, context);
         const told = editor.tellsPath === true ? { ...pathAfter(outcome, statOf(answer), args), path } : {};
-        const base = { ...told, ...backupEntry(editor, outcome) };
+        const diff = registersBlankDiff(outcome, context) ? editor.blankDiff?.(path) : undefined;
+        const base = { ...told, ...backupEntry(editor, outcome), ...(diff && { diff }) };
         const isRefused = outcome.failed && outcome.steps.length === 0;
         if (isRefused || (answer.stat.exists && answer.content === undefined)) return base;
         const edited = editInTime(editor, args, fileText(editor, args, answer));
@@ -108,6 +111,15 @@ export function defineEditor<Args extends EditArgs>(editor: Editor<Args>): AnyMo
       path: (args, _state, context) => hostPath(args.path, context),
     },
   );
+}
+
+/** `diff` of lineinfile and blockinfile, as Ansible registers it without the texts. */
+export function blankDiffs(path: string): JsonValue {
+  const headers = (what: string) => ({
+    before_header: `${path} (${what})`,
+    after_header: `${path} (${what})`,
+  });
+  return [{ before: "", after: "", ...headers("content") }, headers("file attributes")];
 }
 
 function editInTime<Args extends EditArgs>(

@@ -16,7 +16,7 @@ import {
 } from "./attributes.ts";
 import { expandingWord, needsExpansion } from "./expanding-word.ts";
 import { shownContent } from "./file-text.ts";
-import type { Diff, ModuleResult, Outcome, Plan } from "./module.ts";
+import type { Diff, ModuleContext, ModuleResult, Outcome, Plan } from "./module.ts";
 import { refuse, told } from "./plan.ts";
 
 export const writeArgs = {
@@ -135,6 +135,12 @@ export function backupOf(outcome: Outcome): string | undefined {
 }
 
 export const backupResult = (outcome: Outcome): ModuleResult => ({ backup_file: backupOf(outcome) });
+
+/** Ansible's results have a `diff` also where none is shown, and playbooks print it. */
+export const registersBlankDiff = (
+  { changed, failed }: Outcome,
+  { registers, diff }: ModuleContext,
+): boolean => registers === true && !failed && !(diff && changed);
 
 function contentDiffs(goal: FileGoal): readonly Diff[] {
   const before = goal.current.content;

@@ -150,13 +150,11 @@ export default defineModule({
       if (known !== undefined) run(`remove ${target} from ${name}`, "--remove", name, target);
       return { steps, diffs: [] };
     }
-    const wanted = given.subcommands?.flatMap((each) => followerOf(each) ?? []);
-    const followers =
-      wanted ?? known?.followers.map((each) => ({ ...each, link: current.links.get(each.name) ?? "" })) ?? [];
+    const followers = given.subcommands?.flatMap((each) => followerOf(each) ?? []) ?? [];
     const isSame =
       known !== undefined &&
       (given.priority ?? known.priority) === known.priority &&
-      followers.length === known.followers.length &&
+      (given.subcommands === undefined || followers.length === known.followers.length) &&
       followers.every((each) =>
         known.followers.some(
           (other) =>
@@ -171,9 +169,7 @@ export default defineModule({
       if (link === undefined)
         return refuse(`"${name}" is new: its link must be given`, `add "link: /usr/bin/${name}"`);
       const priority = String(given.priority ?? known?.priority ?? usualPriority);
-      const more = followers
-        .filter((each) => each.link !== "")
-        .flatMap((each) => ["--slave", each.link, each.name, each.path]);
+      const more = followers.flatMap((each) => ["--slave", each.link, each.name, each.path]);
       run(`offer ${target} as ${name}`, "--install", link, name, target, priority, ...more);
     }
     if (state === "selected" && current.chosen !== target) run(`${name} is ${target}`, "--set", name, target);

@@ -80,6 +80,13 @@ function edited(given: RepositoryArgs, source: string, files: readonly SourceFil
     });
   }
   if (files.some(({ text }) => text.split("\n").some(holds))) return [];
+  // As with Ansible, a source that stands in a comment is made valid where it stands.
+  const opened = (line: string) => line.replace(/^\s*#\s*/, "");
+  const revived = files.flatMap(({ path, text }) => {
+    const lines = text.split("\n").map((line) => (holds(opened(line)) ? opened(line) : line));
+    return lines.join("\n") === text ? [] : [{ path, text: lines.join("\n") }];
+  });
+  if (revived.length > 0) return revived;
   const path = fileOf(given, source);
   const old = files.find((file) => file.path === path)?.text ?? "";
   const start = old === "" || old.endsWith("\n") ? old : `${old}\n`;
@@ -98,7 +105,8 @@ function plan(given: RepositoryArgs, state: RepositoryState): Plan {
   const steps = changed.map(({ path, text }): Step => {
     if (text.trim() === "") return { do: "run", why: `remove ${path}`, argv: ["rm", "-f", "--", path] };
     const replaces = state.stats.get(path);
-    const mode = digits ?? (replaces === undefined ? "0644" : undefined);
+    const named = path === fileOf(given, source) ? digits : undefined;
+    const mode = named ?? (replaces === undefined ? "0644" : undefined);
     return { do: "write", why: `write ${path}`, path, from: { bytes: bytesOf(text) }, mode, replaces };
   });
   const before = (path: string) => files.find((file) => file.path === path)?.text ?? "";

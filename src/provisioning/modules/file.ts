@@ -269,7 +269,8 @@ export default defineFlagged(
       const { path } = current;
       const touched = statOf(current.followed)?.type === "directory" ? "directory" : "file";
       const shown = state === "touch" ? touched : state;
-      const diff = outcome.failed ? {} : { diff: stateDiff(path, args, current, state) };
+      const now = outcome.after && statOf(outcome.after);
+      const diff = outcome.failed ? {} : { diff: stateDiff(path, args, current, { state, now }) };
       if (state === "absent") return { path, state, ...(current.own.stat.exists ? diff : {}) };
       const isLink = state === "link";
       const own = isLink && statOf(current.own)?.type !== "link" ? undefined : statOf(current.own);

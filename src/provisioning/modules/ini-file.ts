@@ -167,6 +167,12 @@ export default defineEditor<IniArgs>({
   summary: "Sets or removes options in an INI file.",
   args,
   hasOneDiff: true,
+  blankDiff: (path) => ({
+    before: "",
+    after: "",
+    before_header: `${path} (content)`,
+    after_header: `${path} (content)`,
+  }),
   example:
     "- name: the office's clock\n  ini_file: {path: /etc/office.ini, section: clock, option: zone, value: UTC}\n",
   backupKey: "backup_file",

@@ -173,7 +173,7 @@ function plan(given: UfwArgs, state: UfwState): Plan {
   }
   if (given.state === "enabled" && !isActive(state)) run("switch the firewall on", "--force", "enable");
   if (given.state === "disabled" && isActive(state)) run("switch the firewall off", "disable");
-  if (given.state === "reloaded" && isActive(state)) run("reload the firewall", "reload");
+  if (given.state === "reloaded") run("reload the firewall", "reload");
   return { steps, diffs: [] };
 }
 

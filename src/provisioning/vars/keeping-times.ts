@@ -1,6 +1,6 @@
-/** A date in a set_fact or in the item of a loop stays a date, though arguments and data hold it as text. */
+/** A date in a set_fact or in the item of a loop, a registered one too, stays a date, though arguments and data hold it as text. */
 import type { Span } from "../../base/errors.ts";
-import { Float, isJsonObject, type JsonValue, pairsIn } from "../../base/json.ts";
+import { Float, isJsonObject, type JsonObject, type JsonValue, pairsIn } from "../../base/json.ts";
 import type { MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { WrittenTime } from "./expressions/date-time.ts";
 import { Dict, isList, toData, type Value } from "./expressions/value.ts";
@@ -55,6 +55,22 @@ export function asItems(values: readonly Value[]): readonly JsonValue[] {
 }
 export const itemWithTimes = (items: readonly JsonValue[], index: number): Value | undefined =>
   timesByItems.get(items)?.[index];
+
+/** What a loop registers. `times`: its items as `itemWithTimes` has them. */
+export function resultWithTimes(result: JsonObject, times: readonly (Value | undefined)[]): Variable {
+  const { results } = result;
+  if (!Array.isArray(results) || times.every((each) => each === undefined)) return setVariable(result);
+  const withMember = (object: JsonObject, name: string, member: Value): Value =>
+    Dict.of([...Object.entries(object), [name, member]]);
+  const dated = results.map((each: JsonValue, at) => {
+    const item = times[at];
+    return item !== undefined && isJsonObject(each)
+      ? withMember(each, String(each["ansible_loop_var"]), item)
+      : each;
+  });
+  const { origin } = setVariable(result);
+  return { kind: "data", value: result, origin, withTimes: withMember(result, "results", dated) };
+}
 
 function holdsTime(value: Value): boolean {
   if (value instanceof Dict) return [...value.entries()].some(holdsTime);

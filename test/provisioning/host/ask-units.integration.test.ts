@@ -4,7 +4,7 @@ import { readUnits, type UnitQuestion, unitScript } from "../../../src/provision
 import { sectionPrologue, splitSections } from "../../../src/provisioning/host/sections.ts";
 
 /** As the real one, it shows no template, and nothing behind one. */
-const systemctlSh = `systemctl() { [ "$1" = show ] || { echo enabled; return; }; shift 4; gap=; for unit do
+const systemctlSh = `systemctl() { [ "$1" = show ] || { echo enabled; return; }; shift 2; gap=; for unit do
 case $unit in *@.service) return 1;; esac
 printf "\${gap}Id=%s\\nLoadState=loaded\\nActiveState=active\\n" "$unit"; gap='\\n'; done; }`;
 
@@ -19,5 +19,20 @@ test("a name that systemctl does not take never hides the units that are asked f
   expect(answerTo({ of: "unit", name: "getty@.service" })).toMatchObject({
     exists: true,
     enabled: "enabled",
+  });
+});
+
+test("all properties of a unit are told, also around a command with an empty line", () => {
+  const command = "{ path=/bin/sh ; argv[]=/bin/sh -c true\n\nId=b.service ; pid=0 ; status=0/0 }";
+  const shown = `NRestarts=2\nExecStart=${command}\nTasksMax=9\nId=a.service`;
+  const question: UnitQuestion = { of: "unit", name: "a" };
+  const script = unitScript([question]).replace("/run/systemd/system ]", "/ ]");
+  const systemctl = `systemctl() { [ "$*" != "show -- a" ] || echo '${shown}'; }`;
+  const said = execFileSync("sh", ["-c", `${sectionPrologue("nonce")}${systemctl}\n${script}\nm end`]);
+  expect(readUnits(splitSections(said, "nonce"), [question])(question).properties).toEqual({
+    NRestarts: "2",
+    ExecStart: command,
+    TasksMax: "9",
+    Id: "a.service",
   });
 });

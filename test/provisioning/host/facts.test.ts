@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { hardwareFacts } from "../../../src/provisioning/host/facts-hardware.ts";
 import { networkFacts } from "../../../src/provisioning/host/facts-network.ts";
 import type { RawFacts } from "../../../src/provisioning/host/facts-output.ts";
-import { systemFacts } from "../../../src/provisioning/host/facts-system.ts";
+import { namesOf, systemFacts } from "../../../src/provisioning/host/facts-system.ts";
 import { virtualFacts } from "../../../src/provisioning/host/facts-virtual.ts";
 
 interface Read {
@@ -204,8 +204,11 @@ const guest: Read = {
     "/sys/fs/selinux/enforce": "1",
     "/sys/class/dmi/id/product_name": "HVM\n",
     "/sys/class/dmi/id/sys_vendor": "Amazon EC2\n",
+    "/sys/class/fc_host/host1/port_name": "0x21000024ff000001\n",
+    "/etc/iscsi/initiatorname.iscsi": "#InitiatorName=old\nInitiatorName=iqn.2020-01.com.example:db1\n",
+    "/etc/nvme/hostnqn": "nqn.2020-01.com.example:db1\n",
   },
-  said: { date, uname: "i686\n", container: "kvmhost\n", fqdn: "db1.example.com\n" },
+  said: { date, libselinux: "yes\n", uname: "i686\n", container: "kvmhost\n", fqdn: "db1.example.com\n" },
 };
 
 const alpine: Read = {
@@ -241,6 +244,12 @@ test("what is read becomes Ansible's facts", async () => {
   await expect(`${JSON.stringify(Object.fromEntries(facts), undefined, 1)}\n`).toMatchFileSnapshot(
     "../../golden/facts.json",
   );
+});
+
+test("a dotted name whose address is localhost's first has the fqdn that Python finds", () => {
+  const hosts = "127.0.0.1 localhost\n127.0.0.1 web1.example.com web1\n";
+  expect(namesOf("web1.example.com", { hosts }).fqdn).toBe("localhost");
+  expect(namesOf("web2.example.com", { hosts }).fqdn).toBe("web2.example.com");
 });
 
 test.each<[Read["files"], string, string[]]>([

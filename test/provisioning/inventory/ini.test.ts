@@ -41,7 +41,6 @@ const mistakes: readonly (readonly [string, string, string])[] = [
   ["[a:children]\nb\n[b:children]\na", "4:1", "would hold itself"],
   ["h[1:]", "1:1", "has no end"],
   ["h[001:10]", "1:1", "is padded"],
-  ["h[5:1]", "1:1", "is greater"],
   ["h[Z:T]", "1:1", "stands after"],
   ["h[1:9:0]", "1:1", "the step"],
   ["h[a:9]", "1:1", 'goes from "a" to "9"'],

@@ -126,7 +126,7 @@ test.each<[string, object]>([
   ["''", { state: "a host has an empty name" }],
   ["web[1-3].lan", { fix: 'write "web[1:3].lan"' }],
   ["web[1:3", { fix: 'write "web[1:3]"' }],
-  ["web[3:1]", { fix: undefined }],
+  ["web[c:a]", { fix: undefined }],
   ["web:", { fix: "leave the colon out; if this is YAML, the file's name ends in .yml" }],
   ["web:ssh", { fix: 'write "web", or a number behind the colon' }],
   ["web:0", { state: "there is no port 0" }],

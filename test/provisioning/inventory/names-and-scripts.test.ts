@@ -29,7 +29,6 @@ test.each([
   ["[1:2:0]", "no number above 0"],
   ["[1:2:3:4]", "no begin:end"],
   ["[1:]", "has no end"],
-  ["[2:1]", "greater than"],
   ["[A:z]", "stands after"],
   ["[a:1]", "goes from"],
   ["[aa:b]", "goes from"],

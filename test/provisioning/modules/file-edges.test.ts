@@ -69,7 +69,9 @@ describe("the difference that file registers", () => {
   ])("of %j with %j as %s", (found, args, state, before, after) => {
     const one = { claim: "", args: {}, answers: found && { "path /f": found } };
     const [{ value: own }] = answer([{ of: "path", path: "/f", want: ["stat"] }], one) as [Answer];
-    expect(stateDiff("/f", args, { own } as Parameters<typeof stateDiff>[2], state)).toEqual({
+    expect(
+      stateDiff("/f", args, { own } as Parameters<typeof stateDiff>[2], { state, now: undefined }),
+    ).toEqual({
       before: { path: "/f", ...before },
       after: { path: "/f", ...after },
     });

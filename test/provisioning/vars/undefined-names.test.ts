@@ -87,3 +87,13 @@ test.each([
 ])("in a condition, %s: %s", (text, message) => {
   expect(said(text, true)).toBe(message);
 });
+
+test("of another host's mapping only the member is undefined that names something undefined", () => {
+  const app = { root: "{{ base }}/app", port: 80, again: "{{ hostvars.h1.app.port }}" };
+  const hosts = { names: () => ["h1"], context: (): RenderContext => own };
+  const own = contextOf({ templates: { app } }, { hosts });
+  const at = (text: string) => renderText(text, { file: "play.yml", line: 1, column: 1 }, own);
+  expect(at("{{ hostvars.h1.app.port }} {{ hostvars.h1.app.root | default('none') }}")).toBe("80 none");
+  for (const whole of ["{{ hostvars.h1.app }}", "a {{ hostvars.h1.app }}", "{{ hostvars.h1.app | to_json }}"])
+    expect(() => at(whole)).toThrow('"base" is undefined');
+});

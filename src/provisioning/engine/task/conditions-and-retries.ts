@@ -169,7 +169,9 @@ function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome):
   // The task counts as unchanged whatever it does, and what it would have said is not known.
   if (outcome.wouldAct && isNeverChanged(task)) {
     const result = { ...outcome.result, changed: false };
-    return { ...outcome, changed: false, wouldAct: false, unsure: true, result };
+    // Only file tells all of its result without acting.
+    const unsure = outcome.unsure || task.module !== "file";
+    return { ...outcome, changed: false, wouldAct: false, unsure, result };
   }
   if (outcome.wouldAct && task.register !== undefined && Object.keys(outcome.result).length <= 2)
     return outcome;

@@ -2,6 +2,7 @@
 
 import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { itemWithTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import type { DoneItem } from "../machine/bulk-steps.ts";
@@ -81,7 +82,7 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
       },
     );
     const { label, outcome } = labelled(work, item, currentVariables(), toldAsInterrupted(work, ran));
-    const ended = { item, label, vars: valuesOf(vars), outcome };
+    const ended = { item, withTimes: itemWithTimes(items, index), label, vars: valuesOf(vars), outcome };
     outcomes.push(ended);
     if (!outcome.skipped) before = outcome.result;
     work.onItem(ended);

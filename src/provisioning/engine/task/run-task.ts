@@ -9,7 +9,7 @@ import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import type { MetaAction } from "../../module-kit/meta-actions.ts";
 import { metaOf, type Task } from "../../playbook/model.ts";
-import { setVariable } from "../../vars/variable.ts";
+import { resultWithTimes } from "../../vars/keeping-times.ts";
 import type { TaskStatus } from "../api/events.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
@@ -163,7 +163,7 @@ class TaskRun {
     const status = this.#settle(host, outcome, isIgnored);
     this.#collectMetas(host, outcome);
     // Before any host goes on to a task that may depend on it (rule: shared before use).
-    for (const each of sharers) this.#register(each, outcome);
+    for (const each of sharers) this.#register(each, outcome, items);
     // Under run_once all hosts share the result, but only this one was changed and notifies.
     await withFacts(play, async () => this.#notify(host, outcome, isIgnored, items));
     if (once && (status === "failed" || status === "rescued")) this.#failSharers(sharers, host, outcome);
@@ -242,10 +242,11 @@ class TaskRun {
     return outcome.changed ? "changed" : outcome.unsure ? "unsure" : "ok";
   }
 
-  #register(host: HostState, outcome: TaskOutcome): void {
+  #register(host: HostState, outcome: TaskOutcome, items: readonly ItemOutcome[]): void {
     const { register } = this.#task;
     if (register === undefined) return;
-    host.setVars.set(register, setVariable(outcome.result));
+    const times = items.map(({ withTimes }) => withTimes);
+    host.setVars.set(register, resultWithTimes(outcome.result, times));
     if (outcome.wouldAct || outcome.unsure) host.unmadeResults.add(register);
     else host.unmadeResults.delete(register);
     if (outcome.unsure && isNeverChanged(this.#task)) host.unchangedResults.add(register);

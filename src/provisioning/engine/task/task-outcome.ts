@@ -1,6 +1,7 @@
 /** How a task, or one item of its loop, ended on one host. */
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
+import type { Value } from "../../vars/expressions/value.ts";
 import type { ShownDiff, ShownFailure } from "../api/events.ts";
 
 export interface TaskOutcome {
@@ -60,6 +61,8 @@ export const failedOutcome = (failure: ShownFailure, result: JsonObject = {}): T
 
 export interface ItemOutcome {
   readonly item: JsonValue;
+  /** The item with the dates that it holds as text, if it has any. */
+  readonly withTimes?: Value | undefined;
   readonly label: string;
   /** Loop variables, as they stand in the registered results. */
   readonly vars: JsonObject;

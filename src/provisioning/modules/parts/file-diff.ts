@@ -1,6 +1,7 @@
 /** `diff` of what the file module registers. */
 import { compact } from "../../../base/compact.ts";
 import type { JsonObject } from "../../../base/json.ts";
+import type { PathStat } from "../../host/question.ts";
 import { statOf, wantedMode } from "../../module-kit/attributes.ts";
 import { type Mode, shownMode } from "../../module-kit/file-mode.ts";
 import type { Current } from "./file-steps.ts";
@@ -14,19 +15,39 @@ export const contentOf = (lines: readonly string[]): JsonObject => {
   return { directories: listed("d"), files: listed("f") };
 };
 
+/** Before and after. What is new had the mode that the usual umask leaves. `now` is missing where nothing was done. */
+function attributesDiff(
+  mode: Mode | undefined,
+  stat: PathStat | undefined,
+  state: string,
+  now: PathStat | undefined,
+) {
+  const isFolder = (stat?.type ?? state) === "directory";
+  const isMade = state === "directory" || state === "touch";
+  const old = stat?.mode ?? (isMade ? (isFolder ? 0o755 : 0o644) : undefined);
+  const digits = wantedMode(mode, stat, isFolder);
+  const bits = digits === undefined ? old : Number.parseInt(digits, 8);
+  const ids = stat?.inode === now?.inode ? [stat, now] : [];
+  const [first, second] = ids;
+  return [old, bits].map((each, side) =>
+    compact<JsonObject>({
+      owner: first?.uid === second?.uid ? undefined : ids[side]?.uid,
+      group: first?.gid === second?.gid ? undefined : ids[side]?.gid,
+      mode: old === undefined || each === undefined || old === bits ? undefined : shownMode(each),
+    }),
+  );
+}
+
 /** As Ansible registers it: what differs, by name. */
 export function stateDiff(
   path: string,
   { mode, src }: { readonly mode?: Mode | undefined; readonly src?: string | undefined },
   { own, content }: Current,
-  state: string,
+  { state, now }: { readonly state: string; readonly now: PathStat | undefined },
 ): JsonObject {
   const stat = statOf(own);
   const was = stat?.type ?? "absent";
-  const digits = stat && wantedMode(mode, stat, stat.type === "directory");
-  const bits = digits === undefined ? stat?.mode : Number.parseInt(digits, 8);
-  const modes = stat === undefined || bits === undefined || bits === stat.mode ? [] : [stat.mode, bits];
-  const [before = {}, after = {}] = modes.map((each) => ({ mode: shownMode(each) }));
+  const [before = {}, after = {}] = state === "absent" ? [] : attributesDiff(mode, stat, state, now);
   const isSame = was === state;
   const target = own.linkTarget;
   const isOther = state === "link" && isSame && target !== src;

@@ -48,6 +48,9 @@ export interface Target {
   readonly annotatedTag?: string;
 }
 
+const isOnLostBranch = ({ branch, head, isOwnBranch, refs }: GitState): boolean =>
+  branch !== "" && head !== "" && !isOwnBranch && refs?.has(`refs/heads/${branch}`) === false;
+
 /** As with Ansible, HEAD of a checkout that is on a branch of the repository means that branch. */
 export function targetOf(
   given: Wanted,
@@ -55,6 +58,8 @@ export function targetOf(
   state: GitState,
 ): Target | undefined {
   const current = state.branch;
+  // Where the repository has dropped that branch, no other one is deployed unasked.
+  if (given.version === "HEAD" && isOnLostBranch(state)) return { commit: state.head, branch: current };
   const version = given.version === "HEAD" && refs.has(`refs/heads/${current}`) ? current : given.version;
   if (version === "HEAD") {
     const commit = refs.get("HEAD");

@@ -111,7 +111,7 @@ class AllVariables extends PyObject {
     beingListed.add(found.node);
     try {
       return orElse(
-        () => super.listed(name),
+        () => this.#renderer.variable(name) ?? null,
         () => this.#asFarAsItGoes(found.node),
       );
     } finally {
@@ -152,6 +152,40 @@ class OwnVariables extends AllVariables {
   }
 }
 
+/** A member of a list or mapping may name what only a play has. It is undefined then, and the others are still there. */
+class VariablesOfHost extends AllVariables {
+  readonly #renderer: Runtime;
+  constructor(renderer: Runtime) {
+    super(renderer);
+    this.#renderer = renderer;
+  }
+  override attribute(name: string): Value | undefined {
+    const value = super.attribute(name);
+    const found = value instanceof Undefined ? this.#renderer.context.scope.lookup(name) : undefined;
+    if (found?.kind !== "template" || found.node.kind === "scalar" || beingListed.has(found.node))
+      return value;
+    beingListed.add(found.node);
+    try {
+      return this.#byMembers(found.node, name);
+    } finally {
+      beingListed.delete(found.node);
+    }
+  }
+  #byMembers(node: SourceNode, name: string): Value {
+    if (node.kind === "list") return node.items.map((item) => this.#byMembers(item, name));
+    if (node.kind === "map")
+      return Dict.of(
+        node.entries.map(({ key, value }) => [keyValue(key), this.#byMembers(value, name)] as const),
+      );
+    try {
+      return this.#renderer.renderNode(node);
+    } catch (error) {
+      if (!(error instanceof Fault) || error.missing === undefined) throw error;
+      return new Undefined({ of: error.missing.of, name, message: error.message, at: 0, cause: error });
+    }
+  }
+}
+
 /** `hostvars[name]`: another host's variables, rendered in that host's own scope. */
 class HostVariables extends PyObject {
   override readonly typeName = "HostVars";
@@ -162,7 +196,7 @@ class HostVariables extends PyObject {
   }
   override attribute(name: string): Value | undefined {
     const other = this.#renderer.host(name);
-    return other === undefined ? undefined : new AllVariables(other);
+    return other === undefined ? undefined : new VariablesOfHost(other);
   }
   override readonly hasKeys = true;
   override keys(): readonly string[] {

@@ -23,6 +23,7 @@ import { loadTemplate } from "./load-template.ts";
 import { changesValues, Locals, type TemplateFile, type TextPosition } from "./locals.ts";
 import { locatingFaults, locatingFaultsInFile } from "./locate-faults.ts";
 import { isPlain, memberSource } from "./member-source.ts";
+import { Output } from "./output.ts";
 import {
   dataIn,
   isWrittenAsText,
@@ -210,7 +211,8 @@ export class Renderer implements Runtime {
     const position: TextPosition = { text, at: 0 };
     return locatingFaults({ position, span, subject: subjectOf(text, subject) }, () => {
       const template = compileString(text);
-      const output = runTemplate(template, this.#evaluation(locals, position), this.#host(undefined));
+      const evaluation = this.#evaluation(locals, position);
+      const output = runTemplate(template, evaluation, this.#host(undefined), new Output(true));
       const value = output.value(this.#none);
       const isNative = this.context.settings?.native === true;
       if (typeof value === "string") {

@@ -1,16 +1,16 @@
-/** Runs the statements of a template. What is put out is kept in pieces: one piece alone keeps its type. */
+/** Runs the statements of a template. */
 
 import type { MacroDefinition, Statement, Target, Template } from "./ast.ts";
 import { applyFilter, type Evaluation, evaluate, evaluateArguments, truthAt } from "./evaluate.ts";
-import { limitText } from "./limit-size.ts";
 import { expressionLimits } from "./limits.ts";
 import type { Locals } from "./locals.ts";
 import { Loop, Namespace, TemplateModule } from "./loop.ts";
 import { bindParameters, Macro } from "./macro.ts";
 import { iterate } from "./members.ts";
+import { Output } from "./output.ts";
 import { spend } from "./render-budget.ts";
 import { str } from "./text.ts";
-import { aTypeName, blankText, Fault, isList, isMapping, PyObject, Undefined, type Value } from "./value.ts";
+import { aTypeName, Fault, isList, PyObject, Undefined, type Value } from "./value.ts";
 
 interface LoadedTemplate {
   readonly template: Template;
@@ -26,47 +26,8 @@ export interface TemplateHost {
   readonly calls: { depth: number };
 }
 
-class Output {
-  readonly pieces: Value[] = [];
-  #chars = 0;
-  /** Where a list or mapping stands that may still change. */
-  #changeable: number | undefined;
-  push(value: Value): void {
-    if (value instanceof Undefined) {
-      blankText(value);
-      return;
-    }
-    if (typeof value === "string") {
-      if (value === "") return;
-      this.#chars += value.length;
-      limitText(this.#chars);
-    }
-    if (value !== null) {
-      // What is printed stays so, whatever a later expression does to it. Alone it keeps its type.
-      if (this.#changeable !== undefined)
-        this.pieces[this.#changeable] = str(this.pieces[this.#changeable] ?? null);
-      this.#changeable = isList(value) || isMapping(value) ? this.pieces.length : undefined;
-    }
-    this.pieces.push(value);
-  }
-  /** `none` is how null is printed. */
-  text(none = ""): string {
-    const text = this.pieces.map((piece) => (piece === null ? none : str(piece))).join("");
-    limitText(text.length);
-    return text;
-  }
-  /** A piece that stands alone keeps its type, several become text. Pieces that print as nothing do not count. */
-  value(none = ""): Value {
-    const isHidden = none === "" && this.pieces.length > 1;
-    const [first = null, second] = isHidden ? this.pieces.filter(isSeen) : this.pieces;
-    return second === undefined && this.pieces.length > 0 ? first : this.text(none);
-  }
-}
-
 /** How many rounds of a loop a call of a macro counts as. */
 const callCost = 10;
-
-const isSeen = (piece: Value): boolean => piece !== null;
 
 type Signal = "break" | "continue" | undefined;
 interface Blocks {
@@ -78,10 +39,9 @@ export function runTemplate(
   template: Template,
   evaluation: Evaluation,
   host: TemplateHost,
-  blocks?: Blocks,
+  output = new Output(),
 ): Output {
-  const output = new Output();
-  new Runner(evaluation, host, output, registerBlocks(template, evaluation, blocks)).template(template);
+  new Runner(evaluation, host, output, registerBlocks(template, evaluation, undefined)).template(template);
   return output;
 }
 
@@ -130,6 +90,7 @@ class Runner {
 
   run(statements: readonly Statement[]): Signal {
     for (const statement of statements) {
+      if (statement.type !== "text") this.#output.beforeExpression();
       const signal = this.#statement(statement);
       if (signal !== undefined) return signal;
     }
@@ -351,7 +312,7 @@ class Runner {
       }
       this.#deeper("include", () => {
         const evaluation = this.#enter(statement, loaded);
-        for (const piece of runTemplate(loaded.template, evaluation, this.#host).pieces)
+        for (const piece of runTemplate(loaded.template, evaluation, this.#host).asPrinted())
           this.#output.push(piece);
       });
       return;
