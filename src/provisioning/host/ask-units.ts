@@ -79,7 +79,9 @@ function blocksOf(text: string): Block[] {
     if (isInCommand) block.push(`${block.pop()}\n${line}`);
     else if (line === "") blocks.push([]);
     else block.push(line);
-    isInCommand = (isInCommand || /^Exec\w+=\{ path=/.test(line)) && !/ ; status=\S* \}$/.test(line);
+    isInCommand = isInCommand
+      ? !/ ; status=\S* \}$/.test(line)
+      : /^Exec\w+=\{ path=/.test(line) && !line.endsWith(" }");
   }
   return blocks
     .filter((lines) => lines.length > 0)
