@@ -38,6 +38,8 @@ describe("a text", () => {
     ["[half, half] | join('--')", most + 4],
     ["'-'.join([half, half])", most + 1],
     ["[half, half] | to_json", most + 8],
+    ["'{0}{0}!'.format(half)", most + 1],
+    ["'%5.9000000f' % 1", 9_000_005],
     ["wide | to_json", 8_400_000],
     ["'aaa' | replace('a', half)", 3 + 4 * half],
     ["'aaa' | replace('', half)", 3 + 3 * half],
@@ -97,7 +99,8 @@ describe("with a hundred steps left", () => {
   test.each([
     "{% for _ in many[:100] %}{% endfor %}",
     "{% set l = [] %}{% for _ in many[:50] %}{% do l.append(1) %}{% endfor %}",
-    made("many[:200] | string"),
+    made("many[:388] | string"),
+    "{% macro m() %}{% endmacro %}{% for _ in few[:9] %}{{ m() }}{% endfor %}",
     made("few | product([1, 2])"),
   ])("%s is still done, and the next rendering begins anew", (text) => {
     expect([rendered(late(text)), rendered(late(text))]).toEqual(["", ""]);
@@ -106,7 +109,7 @@ describe("with a hundred steps left", () => {
   test.each([
     "{% for _ in many[:101] %}{% endfor %}",
     "{% set l = [] %}{% for _ in many[:51] %}{% do l.append(1) %}{% endfor %}",
-    "{% macro m() %}{% endmacro %}{% for _ in few %}{{ m() }}{% endfor %}",
+    "{% macro m() %}{% endmacro %}{% for _ in few[:10] %}{{ m() }}{% endfor %}",
     ...[
       "many == many[:]",
       "map == map.copy()",
@@ -114,6 +117,8 @@ describe("with a hundred steps left", () => {
       "map | string",
       "many | to_json",
       "map | to_json",
+      "many | to_yaml",
+      "many[:389] | string",
       "many | map('abs')",
       "many | select",
       "many | flatten",

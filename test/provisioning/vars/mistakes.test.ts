@@ -63,6 +63,39 @@ test("a text of more than sixty characters is named by its beginning", () => {
   ]);
 });
 
+test("a text is named in one line, whose blanks do not count", () => {
+  const text = ` a \n b${" ".repeat(60)}{{ gone }}\n`;
+  expect(refusalOf(() => renderText(text, span, contextOf({}))).action).toBe('render "a b {{ gone }}"');
+});
+
+test("a mistake in a member of a variable names the variable, and those that need it", () => {
+  const templates = { a: "{{ fine }}{{ b }}", fine: "{{ 1 }}", b: { c: ["{{ 1 / 0 }}"] } };
+  expect(refusalOf(() => renderFile("{{ a }}", contextOf({ templates })))).toMatchObject({
+    action: 'render the variable "b"',
+    why: 'it is needed by "a"',
+  });
+});
+
+test("a circle of variables is told without those that were done on the way", () => {
+  const templates = { a: "{{ fine }}{{ b }}", fine: "{{ 1 }}", b: "{{ a }}" };
+  expect(refusalOf(() => renderFile("{{ a }}", contextOf({ templates })))).toMatchObject({
+    state: "the variable refers to itself: a → b → a",
+    fix: "write another name for one of them",
+  });
+});
+
+test.each([
+  ["fast", "if it is text, write 'fast'"],
+  ["mods", 'write "mode" instead of "mods"'],
+  ["lazy", "-e gone=VALUE, or gone | default(VALUE)"],
+])("who compares with the undefined %s is told: %s", (name, fix) => {
+  const context = contextOf({ templates: { mode: "a", lazy: "{{ gone }}" } });
+  expect(refusalOf(() => evaluateExpression(`mode == ${name}`, span, context))).toMatchObject({
+    code: "undefined-variable",
+    fix,
+  });
+});
+
 test("a mistake in a later line of a file shows that line", () => {
   expect(refusalOf(() => renderFile("a\nb {{ gone }}\nc\n", contextOf({}))).span).toEqual({
     file: "t.j2",
@@ -111,10 +144,25 @@ describe("a mistake in a value of YAML", () => {
       "# {{ '{{ gone }}' }}\n{{ gone }}\n",
       "4:6",
     ],
+    ["in a block with a tag, an anchor and a comment", "!!str &x1 |2- # c\n  {{ gone }}", "{{ gone }}", "3:6"],
+    ["in a text that only ends like the head of a block", "x {{ gone }} |", "x {{ gone }} |", "2:9"],
+    ["in a block with the line ends of Windows", "|\r\n  x\r\n  {{ gone }}\r", "x\n{{ gone }}\n", "4:6"],
+    ["in a block behind a line of fewer blanks", "|\n \n    x\n \n    {{ gone }}", "\nx\n\n{{ gone }}\n", "6:8"],
+    ["behind an escape and a word that begins alike", '"g\\t{{ gone }}"', "g\t{{ gone }}", "2:11"],
     ["at the end of a block", "|-\n  {% if 1 %}", "{% if 1 %}", "3:13"],
     ["in a block that has been changed since, at the value", "|\n  other", "{{ gone }}\n", "2:4"],
     ["in a block that has been cut since, at the value", "|\n  x", "x\n1 {{ gone }}\n", "2:4"],
   ])("is shown %s", (_where, written, value, place) => expect(placed(written, value)).toBe(place));
+
+  test.each([
+    ["x {{ gone }}", "x {{ gone }}", { line: 2, column: 9, length: 4, sourceLine: "a: x {{ gone }}" }],
+    ["x {{ 1 / 0 }}", "x {{ 1 / 0 }}", { line: 2, column: 11, length: 1, sourceLine: "a: x {{ 1 / 0 }}" }],
+    ["|\n  {{ gone }}", "{{ gone }}\n", { line: 3, column: 6, length: 4, sourceLine: "  {{ gone }}" }],
+  ])("is shown with its line and its length in %j", (written, value, place) => {
+    writeFileSync(file, `---\na: ${written}\n`);
+    const refusal = refusalOf(() => renderText(value, { file, line: 2, column: 4 }, contextOf({})));
+    expect(refusal.span).toEqual({ file, ...place });
+  });
 
   test("is looked for in the file only while that has the line that was read", () => {
     expect(placed("|\n  {{ gone }}", "{{ gone }}\n", "a: |")).toBe("3:6");

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { contextOf, renderText, span } from "./contexts.ts";
+import { contextOf, renderFile, renderText, span } from "./contexts.ts";
 
 test.each([
   ["{{ 1 + 1 }}", "2", 2],
@@ -10,7 +10,12 @@ test.each([
   ["'{{ 1 }}'", "'1'", "'1'"],
   [" {{ 1 }}", " 1", " 1"],
   ["{{ 12 | string }}", "12", "12"],
+  ["{{ 0 }}{{ ' ' }}", "0 ", 0],
 ])("%j is %j, and with jinja2_native %j", (text, usual, native) => {
   expect(renderText(text, span, contextOf({}))).toEqual(usual);
   expect(renderText(text, span, contextOf({}, { settings: { native: true } }))).toEqual(native);
+});
+
+test("a file prints none as None with jinja2_native", () => {
+  expect(renderFile("a{{ none }}", contextOf({}, { settings: { native: true } }))).toBe("aNone");
 });

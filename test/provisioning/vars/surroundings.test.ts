@@ -103,6 +103,12 @@ all: "{{ vars | dict2items | selectattr('key', 'eq', 'all') | map(attribute='val
     expect(at(asked, written(yaml))).toEqual([true, false, false]);
   });
 
+  test("that is encrypted is opened with the place where it stands", () => {
+    const openVault = vi.fn(() => "open");
+    at("secret", written(`a: 1\nsecret: ${vaulted}`, { openVault }));
+    expect(openVault.mock.calls).toMatchObject([["$ANSIBLE_VAULT;1.1;AES256\n00", { file: "vars.yml", line: 2 }]]);
+  });
+
   test.each([vaulted, `[a, ${vaulted}]`, `{ a: ${vaulted} }`])(
     "is never listed as its cipher: %s",
     (value) => {
@@ -132,6 +138,18 @@ describe("a rendered string", () => {
     ["{% if 0 %}{% endif %}", ""],
     ["[{{ 1 }}, 'true', true, null,]", [1, "true", true, null]],
     ["{a}", "{a}"],
+    [`[{{ 1 }}, "null", "", 'a\\'true', "b\\"true", false, false,] `, [1, "null", "", "a'true", 'b"true', false, false]],
+    [" [{{ 1 }}]", " [1]"],
+    ["{{ 1 }} #jinja2: a", "1 #jinja2: a"],
+    ["{{ true }}{# \n\n #}", true],
+    ["{{ '[1]' | string }}", "[1]"],
+    ["{{ [] | to_nice_json }}", "[]"],
+    ["{{ [] | to_yaml }}", "[]\n"],
+    ["{{ [] | to_nice_yaml }}", "[]\n"],
+    ["{{ lookup('list', '[1]', convert_data=false) }}", "[1]"],
+    ["{{ lookup('list', '[1]', convert_data=true) }}", [1]],
+    ["{{ lookup('list', '[1]', wantlist=false) }}", [1]],
+    [String.raw`{{ 'a\'b\"c\n' }}{% set d = 'e\tf' %}{{ d }}`, "a'b\"c\\ne\tf"],
     ["{{ none }}{{ [1] | map('float') | list }}{{ '' }}", [1]],
     ["{{ none }}{{ '2026-01-02 03:04:05' | to_datetime }}", "2026-01-02 03:04:05"],
     ["{{ [9007199254740993] | map('string') | list }}", ["9007199254740993"]],
@@ -159,6 +177,19 @@ describe("a rendered string", () => {
     const again = renderData(nodeOf("{{ keyed }}"), contextOf({ data: { keyed } }));
     const text = "{{ again }} {{ again[none] }} {{ '80' in again }}";
     expect(renderFile(text, contextOf({ data: { again } }))).toBe("{80: 'a', None: 'b', 'c': 2.0} b False");
+  });
+
+  test("stays text for an argument that takes text, also in a list", () => {
+    const node = mapOf(`text: ["[{{ 1 }}]"]\nother: ["[{{ 1 }}]"]`);
+    expect(renderArguments(node, (name) => name === "text", contextOf({}))).toEqual({
+      text: ["[1]"],
+      other: [[1]],
+    });
+  });
+
+  test("is a number only as the name alone of a variable that is written as one", () => {
+    const context = written("plain: 1\nmade: '{{ plain }}'\nday: 2026-01-02");
+    expect(["plain", "made", "day"].map((name) => at(name, context))).toEqual([1, "1", "2026-01-02"]);
   });
 
   test("gives a time to a module with a T, and to a variable without", () => {
@@ -191,6 +222,23 @@ describe("other hosts", () => {
     ["['a' in hostvars, 'b' in hostvars, hostvars is iterable, now is iterable]", [true, false, true, false]],
     ["[vars.hostvars.a.port, hostvars.a.hostvars is defined]", ["80", false]],
   ])("%s is %j", (expression, value) => expect(at(expression, context)).toEqual(value));
+
+  function beside(yaml: string, more: Partial<RenderContext>): RenderContext {
+    const host = written(yaml, { now: () => 0 });
+    return written("theirs: '{{ hostvars.a.own }}'", { ...more, hosts: { names: () => ["a"], context: () => host } });
+  }
+
+  test("tell the asking host of what may be another next time, and it is not kept there", () => {
+    const onImpure = vi.fn();
+    const asking = beside("own: '{{ now() }}'", { onImpure });
+    for (const _ of [1, 2]) at("theirs", asking);
+    expect(onImpure.mock.calls).toEqual([["now()"], ["now()"]]);
+  });
+
+  test("run no command where the asking host may not", () => {
+    const asking = beside(`own: "{{ lookup('pipe', 'true') }}"`, { allowCommands: false });
+    expect(() => at("theirs", asking)).toThrow('the command "true" may not run here');
+  });
 });
 
 describe("what may be another next time", () => {

@@ -11,3 +11,14 @@ test.each([
 ])("a sign takes the whitespace on its own side alone: %j", (template, text) => {
   expect(renderText(template, span, contextOf({}))).toBe(text);
 });
+
+test.each([
+  ["trim_blocks: true", "a"],
+  ["trim_blocks = YES", "a"],
+  [" , trim_blocks: 1,", "a"],
+  ["", "a"],
+  ["trim_blocks: 10", "\na"],
+  ["trim_blocks: 01", "\na"],
+])("below #jinja2:%s the text behind a block is %j", (settings, text) => {
+  expect(renderText(`#jinja2:${settings}\n{% if 1 %}\na{% endif %}`, span, contextOf({}))).toBe(text);
+});
