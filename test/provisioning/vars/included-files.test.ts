@@ -43,7 +43,10 @@ test.each([
   ["{% set l = 'L' %}{% include 'sees' %} {% include 'sees' without context %}", "VL --"],
   ["a{% include 'gone' ignore missing without context %}b", "ab"],
   ["{% import 'macros' as a %}{% import 'macros' as b with context %}{{ a.m() }}{{ b.m() }}", "-V"],
-  ["{% from 'macros' import m, a_b as n %}{% from 'macros' import m as o with context %}{{ m() ~ n ~ o() }}", "-2V"],
+  [
+    "{% from 'macros' import m, a_b as n %}{% from 'macros' import m as o with context %}{{ m() ~ n ~ o() }}",
+    "-2V",
+  ],
   ["{% import 'macros' as a %}{{ [a._own is defined, a.a_b] }}", "[False, 2]"],
 ])("%j gives %j", (text, prints) => expect(rendered(text)).toBe(prints));
 

@@ -32,7 +32,8 @@ test("the name of a collection counts only at the start", () => {
 });
 
 test("the tests that old playbooks write as filters are filters too, and no other test is", () => {
-  const old = `all any change changed directory exists failed failure file finished is_abs is_dir is_file is_link is_mount
+  const old =
+    `all any change changed directory exists failed failure file finished is_abs is_dir is_file is_link is_mount
     is_same_file issubset issuperset link link_exists match mount reachable regex same_file search skip skipped started
     subset succeeded success successful superset unreachable version version_compare`.split(/\s+/);
   expect([...old, "odd", "defined"].filter((name) => !hasFilter(name))).toEqual(["odd", "defined"]);
@@ -88,7 +89,15 @@ describe("a plugin", () => {
     const { calls, more } = only(kind, "theirs", false);
     printed(expression, more);
     expect(calls.map(({ variables, templates, hostvars, task, ...call }) => call)).toEqual([
-      { kind, name: "theirs", near: ["/role"], args, options: { a: 4, b: 5 }, lacksInput, isBareMapping: false },
+      {
+        kind,
+        name: "theirs",
+        near: ["/role"],
+        args,
+        options: { a: 4, b: 5 },
+        lacksInput,
+        isBareMapping: false,
+      },
     ]);
   });
 
@@ -111,7 +120,11 @@ describe("a plugin", () => {
       ...more,
       scope: { lookup: (name) => variables[name], names: () => ["day", "secret"] },
       openVault: () => {
-        throw new ProvisionError({ code: "bad-expression", action: "open it", state: "the password is wrong" });
+        throw new ProvisionError({
+          code: "bad-expression",
+          action: "open it",
+          state: "the password is wrong",
+        });
       },
     });
     expect(calls[0]?.variables).toEqual({

@@ -106,7 +106,9 @@ all: "{{ vars | dict2items | selectattr('key', 'eq', 'all') | map(attribute='val
   test("that is encrypted is opened with the place where it stands", () => {
     const openVault = vi.fn(() => "open");
     at("secret", written(`a: 1\nsecret: ${vaulted}`, { openVault }));
-    expect(openVault.mock.calls).toMatchObject([["$ANSIBLE_VAULT;1.1;AES256\n00", { file: "vars.yml", line: 2 }]]);
+    expect(openVault.mock.calls).toMatchObject([
+      ["$ANSIBLE_VAULT;1.1;AES256\n00", { file: "vars.yml", line: 2 }],
+    ]);
   });
 
   test.each([vaulted, `[a, ${vaulted}]`, `{ a: ${vaulted} }`])(
@@ -138,8 +140,12 @@ describe("a rendered string", () => {
     ["{% if 0 %}{% endif %}", ""],
     ["[{{ 1 }}, 'true', true, null,]", [1, "true", true, null]],
     ["{a}", "{a}"],
-    [`[{{ 1 }}, "null", "", 'a\\'true', "b\\"true", false, false,] `, [1, "null", "", "a'true", 'b"true', false, false]],
+    [
+      `[{{ 1 }}, "null", "", 'a\\'true', "b\\"true", false, false,] `,
+      [1, "null", "", "a'true", 'b"true', false, false],
+    ],
     [" [{{ 1 }}]", " [1]"],
+    ["#jinja2: trim_blocks: True\n{{ 'a\\nb' }}", "a\\nb"],
     ["{{ 1 }} #jinja2: a", "1 #jinja2: a"],
     ["{{ true }}{# \n\n #}", true],
     ["{{ '[1]' | string }}", "[1]"],
@@ -225,7 +231,10 @@ describe("other hosts", () => {
 
   function beside(yaml: string, more: Partial<RenderContext>): RenderContext {
     const host = written(yaml, { now: () => 0 });
-    return written("theirs: '{{ hostvars.a.own }}'", { ...more, hosts: { names: () => ["a"], context: () => host } });
+    return written("theirs: '{{ hostvars.a.own }}'", {
+      ...more,
+      hosts: { names: () => ["a"], context: () => host },
+    });
   }
 
   test("tell the asking host of what may be another next time, and it is not kept there", () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { contextOf, renderText, span } from "./contexts.ts";
+import { contextOf, renderFile, renderText, span } from "./contexts.ts";
 
 test.each([
   [" a {{ 1 }} b ", " a 1 b "],
@@ -22,3 +22,9 @@ test.each([
 ])("below #jinja2:%s the text behind a block is %j", (settings, text) => {
   expect(renderText(`#jinja2:${settings}\n{% if 1 %}\na{% endif %}`, span, contextOf({}))).toBe(text);
 });
+
+test.each([
+  ["a\r\nb{{ '' }}\r\n", "a\nb\n"],
+  ["a\r\nb\n\n", "a\nb\n\n"],
+  ["#jinja2: newline_sequence: '\\r\\n'\na\n", "a\r\n"],
+])("the file %j ends as %j", (text, prints) => expect(renderFile(text, contextOf({}))).toBe(prints));
