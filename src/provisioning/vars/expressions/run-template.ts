@@ -60,13 +60,11 @@ class Runner {
   readonly #host: TemplateHost;
   readonly #output: Output;
   readonly #blocks: Blocks;
-  readonly #loopDepth: number;
-  constructor(evaluation: Evaluation, host: TemplateHost, output: Output, blocks: Blocks, loopDepth = 0) {
+  constructor(evaluation: Evaluation, host: TemplateHost, output: Output, blocks: Blocks) {
     this.#evaluation = evaluation;
     this.#host = host;
     this.#output = output;
     this.#blocks = blocks;
-    this.#loopDepth = loopDepth;
   }
 
   template(template: Template): void {
@@ -97,9 +95,9 @@ class Runner {
     return undefined;
   }
 
-  #into(output: Output, locals?: Locals, loopDepth = this.#loopDepth): Runner {
+  #into(output: Output, locals?: Locals): Runner {
     const evaluation = locals === undefined ? this.#evaluation : { ...this.#evaluation, locals };
-    return new Runner(evaluation, this.#host, output, this.#blocks, loopDepth);
+    return new Runner(evaluation, this.#host, output, this.#blocks);
   }
   #captured(body: readonly Statement[], locals: Locals): string {
     const output = new Output();
@@ -126,7 +124,7 @@ class Runner {
         return this.run(branch === undefined ? statement.otherwise : branch.body);
       }
       case "for":
-        this.#for(statement, evaluate(statement.over, evaluation), this.#loopDepth + 1);
+        this.#for(statement, evaluate(statement.over, evaluation), 1);
         return undefined;
       case "break":
       case "continue":
@@ -230,7 +228,7 @@ class Runner {
     const loop = new Loop(items, depth, again);
     for (const [index, item] of items.entries()) {
       loop.index = index;
-      const inside = this.#into(this.#output, evaluation.locals.inner(), depth);
+      const inside = this.#into(this.#output, evaluation.locals.inner());
       inside.#evaluation.locals.set("loop", loop);
       inside.#assign(statement.target, item);
       if (inside.run(statement.body) === "break") break;
