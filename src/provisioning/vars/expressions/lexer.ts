@@ -148,7 +148,8 @@ class Lexer {
     if (stripStart) value = value.trimStart();
     if (opening?.sign === "-") value = value.trimEnd();
     else if (this.#syntax.lstripBlocks && opening !== undefined && opening.sign !== "+")
-      if (opening.tag !== "variable") value = this.#lstrip(value, from === 0 && value.length === end);
+      if (opening.tag !== "variable")
+        value = this.#lstrip(value, from === 0 || this.#text[from - 1] === "\n");
     if (value === "") return;
     this.#tokens.push({ type: "text", value: this.#withNewlines(value), at: from, end });
   }
@@ -158,10 +159,10 @@ class Lexer {
     return newline === "\n" ? value : value.replaceAll("\n", newline);
   }
 
-  #lstrip(value: string, fromStart: boolean): string {
+  #lstrip(value: string, beginsLine: boolean): string {
     const blanks = /[ \t]*$/.exec(value)?.[0].length ?? 0;
     const before = value.slice(0, value.length - blanks);
-    return before.endsWith("\n") || (before === "" && (fromStart || value.length > 0)) ? before : value;
+    return before.endsWith("\n") || (before === "" && beginsLine) ? before : value;
   }
 
   #lexOpening(opening: Opening): { at: number; stripNext: boolean } {
