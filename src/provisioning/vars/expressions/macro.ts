@@ -39,14 +39,10 @@ export function bindParameters(options: {
     if (positional && named.has(parameter.name))
       throw new Fault(`"${name}" was given "${parameter.name}" twice`);
     named.delete(parameter.name);
-    if (value !== undefined && !(value instanceof Undefined)) locals.set(parameter.name, value);
+    if (value !== undefined) locals.set(parameter.name, value);
     else if (parameter.default !== undefined)
       locals.set(parameter.name, evaluate(parameter.default, { ...evaluation, locals }));
-    else
-      locals.set(
-        parameter.name,
-        value instanceof Undefined ? value : notGiven(name, parameter.name, evaluation),
-      );
+    else locals.set(parameter.name, notGiven(name, parameter.name, evaluation));
   }
   const surplus = given.args.slice(parameters.length);
   if (uses.has("caller") || named.has("caller")) {
