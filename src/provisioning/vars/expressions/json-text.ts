@@ -49,7 +49,7 @@ export function jsonText(value: Value, options: JsonOptions): string {
     const { indent } = options;
     const pad = (level: number): string =>
       `\n${typeof indent === "string" ? indent.repeat(level) : " ".repeat(indent * level)}`;
-    return ends[0] + pad(depth + 1) + parts.join(comma.trimEnd() + pad(depth + 1)) + pad(depth) + ends[1];
+    return ends[0] + pad(depth + 1) + parts.join(comma + pad(depth + 1)) + pad(depth) + ends[1];
   };
   return write(value, 0);
 }
