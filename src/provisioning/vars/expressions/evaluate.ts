@@ -248,6 +248,7 @@ export function evaluateArguments(
   if (given.star !== undefined) args.push(...iterate(evaluate(given.star, evaluation)));
   if (given.doubleStar !== undefined) {
     const named = evaluate(given.doubleStar, evaluation);
+    evaluation.position.at = given.doubleStar.at;
     if (!isMapping(named)) throw new Fault(`"**" wants a mapping, and ${aTypeName(named)} was given`);
     for (const [key, value] of mappingEntries(named)) kwargs.set(str(key), value);
   }

@@ -48,7 +48,7 @@ function walk(root: Value, path: string): Value {
   for (const [, name, key] of path.matchAll(/\.([^.[]+)|\[([^\]]*)\]/g)) {
     if (name !== undefined) value = attributeOf(value, name, 0);
     else value = itemOf(value, /^\d+$/.test(key ?? "") ? Number(key) : (key ?? ""), 0);
-    if (value instanceof Undefined) throw value.fault();
+    if (value instanceof Undefined) throw value.fault().movedTo(undefined);
   }
   return value;
 }

@@ -50,7 +50,7 @@ const globals: Readonly<Record<string, Global>> = {
   }),
   undef: fn("undef", ["hint"], ([hint]) => {
     const message = hint === undefined ? "it is marked as undefined" : str(hint);
-    return new Undefined({ of: "member", name: "undef()", message, says: message, at: 0 });
+    return new Undefined({ of: "member", name: "undef()", message, says: message });
   }),
   omit: () => omitPlaceholder,
   vars: (renderer) => new OwnVariables(renderer),

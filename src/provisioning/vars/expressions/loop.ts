@@ -47,12 +47,7 @@ export class Loop extends PyObject {
   #neighbour(index: number, name: string): Value {
     const item = this.#items[index];
     if (item !== undefined) return item;
-    return new Undefined({
-      of: "member",
-      name: `loop.${name}`,
-      message: `there is no loop.${name} here`,
-      at: 0,
-    });
+    return new Undefined({ of: "member", name: `loop.${name}`, message: `there is no loop.${name} here` });
   }
   override method(name: string, given: CallArgs): Value | undefined {
     if (name === "cycle") {

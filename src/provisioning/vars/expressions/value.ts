@@ -143,8 +143,8 @@ export class Undefined {
   readonly owner: string | undefined;
   readonly message: string;
   readonly fix: string | undefined;
-  /** Where it was looked up, an offset into the template. */
-  readonly at: number;
+  /** Where it was looked up, an offset into the template. Absent: a mistake is shown where it is used. */
+  readonly at: number | undefined;
   /** What stopped the rendering of a lazy variable: thrown again as it was when the variable is used. */
   readonly cause: Fault | undefined;
   /** Of an inline `if` without `else`: counts as nothing where others are an error. */
@@ -159,7 +159,7 @@ export class Undefined {
     owner?: string;
     message: string;
     fix?: string | undefined;
-    at: number;
+    at?: number;
     cause?: Fault | undefined;
   }) {
     this.says = fields.says;

@@ -134,7 +134,7 @@ const extreme =
     if (first === undefined) return nothing(`the list is empty, so it has no ${call.name}`);
     return rest.reduce((best, one) => (byKey(one, best) * sign > 0 ? one : best), first).item;
   };
-const nothing = (message: string): Undefined => new Undefined({ of: "member", name: "item", message, at: 0 });
+const nothing = (message: string): Undefined => new Undefined({ of: "member", name: "item", message });
 
 const sum: Filter = (input, call) => {
   const [attribute, start] = parameters(call, ["attribute", "start"]);

@@ -112,7 +112,7 @@ const extract: Filter = (input, call) => {
           ? mappingGet(value, key)
           : undefined;
     if (found !== undefined) return found;
-    return new Undefined({ of: "member", name: str(key), message: `extract finds no ${repr(key)}`, at: 0 });
+    return new Undefined({ of: "member", name: str(key), message: `extract finds no ${repr(key)}` });
   }, container ?? null);
 };
 
@@ -133,9 +133,7 @@ export const valueFilters: Readonly<Record<string, Filter>> = {
     const [name] = parameters(call, ["name"], 1);
     const key = textOf(name, "");
     const found = isMapping(input) ? mappingGet(input, key) : undefined;
-    return (
-      found ?? new Undefined({ of: "member", name: key, message: `there is no attribute "${key}"`, at: 0 })
-    );
+    return found ?? new Undefined({ of: "member", name: key, message: `there is no attribute "${key}"` });
   },
   ternary,
   extract,
