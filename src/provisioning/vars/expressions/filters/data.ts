@@ -108,7 +108,7 @@ const fromYaml: Filter = (input) => (typeof input === "string" ? yamlValue(input
 /** What `from_yaml_all` reads: the documents of one text. */
 const fromYamlAll: Filter = (input) => {
   if (typeof input !== "string" && !(input instanceof Undefined)) return input;
-  const [first = "", ...rest] = asText(input).split(/^---(?=\s|$)|^\.\.\.[ \t]*$/m);
+  const [first = "", ...rest] = asText(input).split(/^---(?=\s|$)/m);
   return [...(first.trim() === "" ? [] : [first]), ...rest].map(yamlValue);
 };
 
