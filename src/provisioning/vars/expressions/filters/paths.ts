@@ -35,7 +35,7 @@ const urlsplit: Filter = (input, call) => {
     /^(?:([a-zA-Z][\w+.-]*):)?(\/\/([^/?#]*))?([^?#]*)(\?([^#]*))?(#(.*))?$/s.exec(asText(input)) ?? [];
   const [, , username = null, , password = null, host = ""] =
     /^(([^:@]*)(:([^@]*))?@)?(.*)$/s.exec(netloc) ?? [];
-  const [, hostname = "", port] = /^(\[[^\]]*\]|[^:]*)(?::(\d+))?$/.exec(host) ?? [];
+  const [, hostname = "", port] = /^(\[[^\]]*\]|[^:]*)(?::(\d+)?)?$/.exec(host) ?? [];
   const parts = Dict.of([
     ["fragment", fragment],
     ["hostname", hostname === "" ? null : hostname.replace(/^\[|\]$/g, "").toLowerCase()],
