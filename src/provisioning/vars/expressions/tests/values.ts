@@ -63,12 +63,11 @@ const matching =
 
 const nan: Test = (input) => isNumeric(input) && Number.isNaN(toNumber(input));
 
-/** With convert_bool the words yes, no and their kin count as what they mean. */
+/** With convert_bool "no" and its kin are false. "yes" is true as any text is. */
 function convertedBool(input: Value, call: Invocation): Value {
   const [convert] = parameters(call, ["convert_bool"]);
   if (!flagOf(convert, false)) return input;
   const word = typeof input === "string" ? input.toLowerCase() : input;
-  if (["y", "yes", "on", "1", "true", "t"].some((one) => one === word)) return true;
   return ["n", "no", "off", "0", "false", "f"].some((one) => one === word) ? false : input;
 }
 
