@@ -26,3 +26,10 @@ test.each([
 ])("an unknown helper is found in %s", (text) =>
   expect(checkTemplateFile("t.hbs", text).map(({ state }) => state)).toEqual(['there is no helper "nope"']),
 );
+
+test("all four blocks are known, and a slip in one has its place and the nearest helper", () => {
+  const errors = checkTemplateFile("t.hbs", "{{#with a}}{{#unless b}}\n\n    {{uper c}}{{/unless}}{{/with}}");
+  expect(errors).toMatchObject([
+    { span: { file: "t.hbs", line: 3, column: 7 }, fix: 'write "upper" instead of "uper"' },
+  ]);
+});

@@ -80,3 +80,18 @@ test("a slip is told with the text that it stands in, in a file by its line, als
     { line: 3, column: 8 },
   ]);
 });
+
+test("a text is shown in one line of at most 60 characters, and a file by its name", () => {
+  const text = `  a \n b\t{{ x | uper }} ${"c".repeat(60)}`;
+  expect(checkNode(nodeOf(text))[0]?.action).toBe(`read "a b {{ x | uper }} ${"c".repeat(41)}"`);
+  const [jinja] = checkTemplateFile("a.hbs.j2", "{{ x | uper }}");
+  expect([jinja?.action, jinja?.state]).toEqual(["read a.hbs.j2", 'there is no filter "uper"']);
+  expect(checkTemplateFile("t.j2", "#jinja2: odd: 1\n")[0]?.span?.line).toBe(1);
+});
+
+test("lookup, query and q name lookups, and no other function does", () => {
+  const errors = checkNode(nodeOf("{{ [lookup('a1'), query('a2'), q('a3'), seq('a4'), quote('a5')] }}"));
+  expect(errors.map(({ state }) => state)).toEqual(
+    ["a1", "a2", "a3"].map((name) => `there is no lookup "${name}"`),
+  );
+});

@@ -9,15 +9,18 @@ import { itemWithTimes, keepingTimes } from "../../../src/provisioning/vars/keep
 import { expandLoop } from "../../../src/provisioning/vars/loops.ts";
 import {
   dropOmitted,
+  evaluateArgument,
   evaluateCondition,
   evaluateExpression,
   omitPlaceholder,
+  renderArguments,
   renderTemplateFile,
   valueOfArgument,
 } from "../../../src/provisioning/vars/render.ts";
+import type { TemplateOptions } from "../../../src/provisioning/vars/template-options.ts";
 import { dataVariable, inFrontOf, type Variable } from "../../../src/provisioning/vars/variable.ts";
 import { writtenAs } from "../../../src/provisioning/vars/written-text.ts";
-import { folderWith, refusalFrom } from "../written-files.ts";
+import { folderWith, refusalFrom, refusalOf } from "../written-files.ts";
 import { contextOf, nodeOf, renderText, span } from "./contexts.ts";
 
 const yaml = (text: string) => parseYaml(text, "play.yml");
@@ -258,4 +261,170 @@ test("a condition that leads to itself ends", () => {
   const circle = contextOf({ templates: { a: "{{ '{{ a }}' }}" } });
   expect(evaluateCondition("{{ a }}", span, circle)).toBe(true);
   expect(evaluateCondition("{{ a }} and true", span, circle)).toBe(true);
+});
+
+describe("what a host said", () => {
+  const holds = (text: string, said: JsonValue) =>
+    evaluateCondition(
+      text,
+      span,
+      contextWith({ said: dataVariable(said, "facts"), ann2: dataVariable(1, "facts") }),
+    );
+
+  test.each<[string, JsonValue, boolean]>([
+    ["{{ said }} == -12", "-12", true],
+    ["{{ said }} == 10.25", "10.25", true],
+    ["{{ said }} == 0", "0", true],
+    ["{{ said }} is true", "true", true],
+    ["{{ said }} is false", "False", true],
+    ["{{ said }} == '1 or 1'", "1 or 1", true],
+    ["{{ said }} is string", "1.", true],
+    ["{{ said }} is string", "007", true],
+    ["{{ said }} is string", "n + 1", true],
+    ["{{ said }} is defined", "nope or nope", true],
+    ["{{ said }} is defined", "", true],
+    ["{{ said }}  is  undefined", "nope", true],
+    ["{{ said }} == 'nope' and n is defined", "nope", true],
+    ["n and {{ said }} == 'nope'", "nope", true],
+    ["a{{ said }} == 1", "nn2", true],
+    ["{{ said }}2 == 1", "ann", true],
+    ["{{ said }} == 'a'", "list[-1]", true],
+    ["{{ said }} == 1", "map['k']", true],
+    ["{{ said }} == 1", 'map["k"]', true],
+    ["'{{ said }}-{{ n }}' == 'a-2'", "a", true],
+    [" {{ said }} ", " no ", false],
+    ["{{ said }}", "cannot say", true],
+  ])("in %j, as %j, is %s", (text, said, wanted) => expect(holds(text, said)).toBe(wanted));
+
+  test.each(["false", "NO", "off", "f", "0", ""])("is no as %j", (said) =>
+    expect(holds("{{ said }}", said)).toBe(false),
+  );
+
+  test.each([
+    "a == b",
+    "a != b",
+    "a <= b",
+    "a < b",
+    "a > b",
+    "a | b",
+    "a|b",
+    "a is b",
+    "a in b",
+    "a and b",
+    "a or b",
+    "not a",
+  ])("is refused as %j", (said) =>
+    expect(refusalOf(() => holds("{{ said }}", said))).toMatchObject({
+      code: "bad-expression",
+      span,
+      why: expect.stringContaining("a host could have made it up"),
+      fix: "write the condition itself here, without braces",
+    }),
+  );
+});
+
+test("texts of conditions may name others five deep", () => {
+  const braces = (name: string): string => `{{ '{{ ${name} }}' }}`;
+  const deep = contextOf({
+    templates: { a: braces("b"), b: braces("c"), c: braces("d"), d: braces("e"), e: braces("f"), f: "1 + 1" },
+  });
+  expect(["b", "a"].map((name) => evaluateCondition(`{{ ${name} }} == 2`, span, deep))).toEqual([
+    true,
+    false,
+  ]);
+});
+
+test("a slip in an expression with braces is told with the text as it is written", () => {
+  const text = "{{ n }} + nope";
+  for (const work of [
+    () => evaluateCondition(text, span, context),
+    () => evaluateExpression(text, span, context),
+    () => valueOfArgument(text, nodeOf(text), context),
+  ])
+    expect(refusalFrom(work).action).toContain(text);
+});
+
+test("blanks around an expression in braces are no part of it, and an empty argument is no condition", () => {
+  expect(evaluateExpression(" {% if n %}a{% endif %} ", span, context)).toBe("a");
+  expect(valueOfArgument("{{ word }}", nodeOf("{{ word }}"), context)).toBe("n");
+  expect(evaluateArgument("", nodeOf("{{ empty }}"), context)).toBe(true);
+});
+
+test.each([
+  [`['{{ word }}', '{{ "x > 1" }}']`, "x > 1"],
+  ["['{{ word }}', '{% if word %}x > 1{% endif %}']", "x > 1"],
+  ["'{{ variables }} {{ faq }} {{ my_ansible_x }}'", "x > 1"],
+  ["[x > 1, !unsafe a]", "x > 1"],
+  ["' {{ word }} > {{ word }} '", " {{ word }} > {{ word }} "],
+  ["'{{ word }} >'", undefined],
+  ["'{{ n }} {{ import_it }}'", "x > 1"],
+  ...["query", "q", "hostvars", "vars", "include", "import", "extends"].map((word) => [
+    `'{{ ${word} }}'`,
+    undefined,
+  ]),
+])("in %s, x > 1 is written as %j", (from = "", written) => {
+  expect(writtenAs("x > 1", yaml(from), context.scope, () => undefined)).toBe(written);
+});
+
+test("with_together goes through the keys of a mapping, and a loop that is no list is told with its place", () => {
+  expect(expandLoop({ form: "together", over: yaml("{a: 1, b: 2}") }, context)).toEqual([["a", "b"]]);
+  expect(refusalFrom(() => expandLoop({ form: "loop", over: yaml("\n 3") }, context))).toMatchObject({
+    state: "a list is wanted, and an int was given",
+    at: "2:2",
+  });
+});
+
+test("each of the inner braces of a fact is rendered by itself", () => {
+  const written = yaml(`a: "{{ x | default('{{ n }}/{{ word }}') }}"`);
+  const facts = withInnerBraces({ a: "{{ n }}/{{ word }}" }, written, ({ value }) =>
+    String(renderText(String(value), span, context)),
+  );
+  expect(facts).toEqual({ a: "2/n" });
+});
+
+test.each<["j2" | "hbs", TemplateOptions, string, string]>([
+  ["j2", {}, " {% if own %}\na\n{% endif %}", " a\n"],
+  ["j2", { trimBlocks: false }, " {% if own %}\na{% endif %}", " \na"],
+  ["j2", { lstripBlocks: true }, " {% if own %}\na{% endif %}", "a"],
+  ["j2", { trimBlocks: true, newline: "\r\n" }, " {% if own %}a\nb{% endif %}", " a\r\nb"],
+  ["j2", { variableStart: "<<", variableEnd: ">>" }, "<< own >>{{ n }}", "7{{ n }}"],
+  ["j2", { blockStart: "<%", blockEnd: "%>" }, "<% if own %>{% a %}<% endif %>", "{% a %}"],
+  ["j2", { commentStart: "<#", commentEnd: "#>" }, "<# a #>{# b #}", "{# b #}"],
+  ["hbs", {}, "{{own}}\r\nb\rc\n", "7\nb\nc\n"],
+  ["hbs", { newline: "\r\n" }, "a\nb\n", "a\r\nb\r\n"],
+])("a .%s template with %j makes of %j %j", (language, syntax, text, made) => {
+  expect(renderTemplateFile({ text, file: "t", language, syntax, variables: { own: 7 } }, context)).toBe(
+    made,
+  );
+});
+
+test.each(["j2", "hbs"] as const)("a slip in a .%s template names its file", (language) => {
+  const { span: at } = refusalOf(() =>
+    renderTemplateFile({ text: "{{nope}}", file: "t", language }, context),
+  );
+  expect(at?.file).toBe("t");
+});
+
+test("an argument that takes text keeps what looks like a list", () => {
+  const args = yaml("{text: '[{{ n }}]', other: '[{{ n }}]'}") as MapNode;
+  expect(renderArguments(args, (name) => name === "text", context)).toEqual({ text: "[2]", other: [2] });
+});
+
+test.each([
+  ["item", "a loop sets it, and this task has none"],
+  ["nowhere_at_all", "no inventory, no vars and no task before this one sets it on this host"],
+  ["ansible_python", "hosts need no Python here, so nothing is known of it"],
+  ["ansible_python_version", "hosts need no Python here, so nothing is known of it"],
+  ["ansible_python_interpreter", expect.stringContaining("no inventory")],
+  ["ansible_my_python", expect.stringContaining("no inventory")],
+  ["my_ansible_kernel", expect.stringContaining("no inventory")],
+  ["ansible_kernel", expect.stringContaining("it is a fact")],
+  ["ansible_kernal", "no fact has that name"],
+  ["v6", 'it is needed by "v6"'],
+  ["w2", 'it is needed by "w2"'],
+  ["v0", 'it is needed by "v6", by "v5", by "v4", by "v3", by "v2"'],
+])("why %s is undefined: %s", (name, why) => {
+  const chain = Object.fromEntries([0, 1, 2, 3, 4, 5, 6].map((at) => [`v${at}`, `{{ v${at + 1} }}`]));
+  const templates = { ...chain, v7: "{{ nowhere_at_all }}", w2: "{{ w3 }}", w3: "{{ item }}" };
+  expect(refusalFrom(() => renderText(`{{ ${name} }}`, span, contextOf({ templates }))).why).toEqual(why);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { formatEnvelope, parseEnvelope } from "../../../src/provisioning/vars/vault/envelope.ts";
-import { refusalFrom } from "../written-files.ts";
+import { refusalFrom, refusalOf } from "../written-files.ts";
 
 const header = "$ANSIBLE_VAULT;1.1;AES256";
 const textOf = (inner: string): string => `${header}\n${Buffer.from(inner).toString("hex")}\n`;
@@ -33,4 +33,30 @@ test.each([
   [textOf("aa"), "it does not hold a salt, a checksum and a ciphertext"],
 ])("of %j it is said that %s", (text, state) => {
   expect(refusalFrom(() => parseEnvelope(text)).state).toBe(state);
+});
+
+test("an envelope may be indented, and have Windows' line ends", () => {
+  const envelope = {
+    id: "prod",
+    salt: Buffer.alloc(32, 1),
+    hmac: Buffer.alloc(32, 2),
+    ciphertext: Buffer.alloc(9, 3),
+  };
+  const text = formatEnvelope(envelope);
+  expect(text.split("\n")[1]).toHaveLength(80);
+  expect(parseEnvelope(`\n  ${text.replaceAll("\n", " \r\n  ")}`)).toEqual(envelope);
+});
+
+test.each([
+  [`x${header}`, "it is not encrypted"],
+  [`${header};a;${"b".repeat(40)}`, `its first line is "${header};a;${"b".repeat(32)}"`],
+])("the header %s is refused with its place, and with what to do", (first, state) => {
+  const span = { file: "f", line: 2, column: 3 };
+  expect(refusalOf(() => parseEnvelope(`${first}\n00`, span))).toMatchObject({
+    code: "bad-vault",
+    state,
+    span,
+    why: expect.stringContaining(header),
+    fix: expect.stringContaining("provision vault encrypt-string"),
+  });
 });

@@ -142,3 +142,26 @@ test("a template is parsed once, and no more than 500 are kept", () => {
   for (let count = 0; count < 500; count++) parse(String(count));
   expect(parse("{{kept}}")).not.toBe(first);
 });
+
+test.each([
+  ["{{indent 'a\nb\n\nc' 2}}", "a\n  b\n\n  c"],
+  ["{{#if one}}a{{/if}}{{#if 0}}b{{/if}}{{#if ''}}c{{/if}}", "a"],
+  ["{{odd.a1}}{{odd.[1a]}}{{long.[10]}}", "xyk"],
+  ["{{#each one as |thistle|}}{{thistle}}{{/each}}{{#each one as |isthis|}}{{isthis}}{{/each}}", "77"],
+])("%j gives %j of short lists and odd names", (text, made) => {
+  const data = { one: [7], odd: { a1: "x", "1a": "y" }, long: [..."abcdefghijk"] };
+  expect(renderTemplateFile({ text, file: "t.hbs", language: "hbs" }, contextOf({ data }))).toBe(made);
+});
+
+test.each<[string, object]>([
+  ["{{prt}}", { fix: 'write "port" instead of "prt"' }],
+  ["{{port a=1}}", { state: 'there is no helper "port"' }],
+  [
+    `${"\n".repeat(10)}${" ".repeat(10)}{{#if port}}{{/each}}`,
+    { state: "if doesn't match each", at: "11:14" },
+  ],
+  ["{{#if port}}\nab", { state: "a block is not closed", at: "2:3" }],
+  ["{{=abcdefghijklm}}", { state: "this is not understood: =abcdefghi", at: "1:3" }],
+  ["a\nb\n{{!-- c", { at: "3:1" }],
+  ["{{#each hosts}}{{../this}}{{/each}}", { state: '"this" means nothing outside of each and with' }],
+])("of %j it is told %j", (text, said) => expect(refusalFrom(() => run(text))).toMatchObject(said));

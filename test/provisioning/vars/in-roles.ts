@@ -36,7 +36,20 @@ export function isSame(theirs: JsonValue, own: JsonValue): boolean {
     : theirs === String(own) || (Number(theirs) === own && /\.0$|e/.test(theirs));
 }
 
-export const topics = ["filters", "text", "language", "network", "lookups", "mixed", "rare", "edges"];
+export const topics = [
+  "filters",
+  "text",
+  "language",
+  "network",
+  "lookups",
+  "mixed",
+  "rare",
+  "edges",
+  "collections",
+  "encodings",
+  "addresses",
+  "queries",
+];
 export const linesIn = (name: string): readonly string[] => read(name).trimEnd().split("\n");
 
 /** Where we differ on purpose: what we give, and why. Ansible's own answer is another. */

@@ -89,3 +89,7 @@ test.each([
   ["keys that are numbers keep their order", "*", '{"8080": "a", "443": "b"}', '["a", "b"]'],
   ["dates are compared", "[?@ < '2025-01-01']", '["2024-05-01", "2025-05-01"]', '["2024-05-01"]'],
 ])("%s", (_claim, query, data, want) => expect(answer(query, data)).toBe(want));
+
+test("the quotes of a literal may stand in it, behind a backslash", () => {
+  expect(answer("['a\\'b\\'', `\\`c\\``]", "1")).toBe(`["a'b'", "\`c\`"]`);
+});

@@ -80,3 +80,17 @@ test("a map is made a layer once, and keeps the name that it got then", () => {
     "first",
   ]);
 });
+
+test("names come from the weakest layer first, and what is implied is weaker than all", () => {
+  const scope = new LayeredScope({
+    extraVars: layerOfNames("extra", ["c", "a"]),
+    roleDefaults: [layerOfNames("defaults", ["b"])],
+    implied: layerOfNames("implied", ["a", "b"]),
+  });
+  expect([[...scope.names()], scope.lookup("b")?.origin.layer]).toEqual([["a", "b", "c"], "defaults"]);
+});
+
+test("a variable knows where its value is written", () => {
+  const layer = layerOf(parseYaml("a: 1\nbb: 2", "f") as MapNode, "play");
+  expect(layer.get("bb")?.origin.span).toMatchObject({ file: "f", line: 2, column: 5 });
+});

@@ -1,4 +1,5 @@
 import { utimesSync } from "node:fs";
+import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { renderTemplateFile } from "../../../src/provisioning/vars/render.ts";
@@ -23,4 +24,17 @@ test("the times of a template are those of this place", () => {
   expect(renderTemplateFile({ text, file: "t", language: "j2", variables }, contextOf({}))).toBe(
     "at 10 10 9",
   );
+});
+
+test("a template is told where it is from and where it goes", () => {
+  const place = { given: "%d%m.j2", path: import.meta.filename, dest: "/etc/x" };
+  const { username } = userInfo();
+  expect(templateVariables(place, { managed: "{file} by {uid} on {host}" })).toMatchObject({
+    ansible_managed: `%d%m.j2 by ${username} on ${hostname()}`,
+    template_path: "%d%m.j2",
+    template_fullpath: import.meta.filename,
+    template_destpath: "/etc/x",
+    template_host: hostname(),
+    template_uid: username,
+  });
 });

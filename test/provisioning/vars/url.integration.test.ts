@@ -1,17 +1,23 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { TestAuthority } from "../../support/certificates.ts";
 import { contextOf, renderText, span } from "./contexts.ts";
 
 /** In a process of its own: the lookup holds this one until the answer is there. */
 const serving = `
-require("node:http").createServer((asked, answer) => {
+const serve = (asked, answer) => {
   if (asked.url === "/none") answer.statusCode = 404;
   if (asked.url === "/moved") return answer.writeHead(302, { location: "/auth" }).end();
+  if (asked.url === "/away") return answer.writeHead(302, { location: "http://127.0.0.1:" + other.address().port + "/sent" }).end();
+  if (asked.url === "/sent") return answer.end(["authorization", "cookie", "x-own", "user-agent"].map((name) => asked.headers[name]).join("|"));
+  if (asked.url === "/hops/0") return answer.end("a".repeat(1100000));
+  if (asked.url.startsWith("/hops/")) return answer.writeHead(302, { location: String(asked.url.slice(6) - 1) }).end();
   if (asked.url.startsWith("http:")) return answer.end("for " + asked.url);
   answer.end(asked.url === "/auth" ? asked.headers.authorization : "one\\n{{ 7 * 7 }}\\n");
-}).listen(0, "127.0.0.1", function () { console.log(this.address().port); });`;
+};
+const [one, other] = [serve, serve].map((each) => require("node:http").createServer(each));
+other.listen(0, "127.0.0.1", () => one.listen(0, "127.0.0.1", () => console.log(one.address().port)));`;
 
 let server: ChildProcess;
 let base = "";
@@ -69,4 +75,21 @@ require("node:https").createServer({ key: pem, cert: pem }, (_, answer) => answe
   const address = `'https://127.0.0.1:${port.toString().trim()}'`;
   expect(() => at(`lookup('url', ${address})`)).toThrow(/cannot be read: .*certificate/);
   expect(at(`lookup('url', ${address}, validate_certs=false)`)).toBe("secret");
+});
+
+test("passwords and cookies do not follow a redirect to another site", () => {
+  const headers = "{'Cookie': 'c', 'X-Own': 'o'}";
+  const sent = (path: string) => at(`lookup('url', base ~ '${path}', username='a', headers=${headers})`);
+  expect([sent("/sent"), sent("/away")]).toEqual(["Basic YTo=|c|o|provision", "||o|provision"]);
+});
+
+test("ten redirects are followed, to an answer of any usual size, and no more", () => {
+  expect(at("lookup('url', base ~ '/hops/10', username=none) | length")).toBe("1100000");
+  expect(() => at("lookup('url', base ~ '/hops/11')")).toThrow(/cannot be read: it answered 302 Found$/);
+});
+
+test("the NODE_OPTIONS of the run are not those of the request", () => {
+  vi.stubEnv("NODE_OPTIONS", "--require /no/such/file");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(at("lookup('url', base)")).toBe("one,{{ 7 * 7 }}");
 });

@@ -1,6 +1,6 @@
 /** What a run does with the vaults that it opens. That they are Ansible's: vault.integration.test.ts. */
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { formatEnvelope, parseEnvelope } from "../../../src/provisioning/vars/vault/envelope.ts";
 import {
   parseVaultId,
@@ -8,7 +8,7 @@ import {
   readSecret,
 } from "../../../src/provisioning/vars/vault/password-source.ts";
 import { encryptVault, Vault, type VaultSecret } from "../../../src/provisioning/vars/vault/vault.ts";
-import { folderWith, refusalFrom } from "../written-files.ts";
+import { folderWith, refusalFrom, refusalOf } from "../written-files.ts";
 
 const secret = (id: string, word = id): VaultSecret => ({ id, password: () => Buffer.from(word) });
 const [prod, dev] = [secret("prod"), secret("dev")];
@@ -110,5 +110,65 @@ describe("a password", () => {
       'gone" does not exist',
     );
     expect(refusalFrom(() => readPasswordFile(join(cwd, "gone"), "it")).state).toContain("does not exist");
+  });
+});
+
+test("the password of a text's id is asked for first, and the others after it", () => {
+  const asked: string[] = [];
+  const telling = (id: string, word: string): VaultSecret => ({
+    id,
+    password: () => {
+      asked.push(id);
+      return Buffer.from(word);
+    },
+  });
+  const vault = new Vault([telling("dev", "no"), telling("prod", "no"), telling("old", "prod")]);
+  const text = sealed("x");
+  expect([vault.open(text).secret.id, vault.open(` ${text}`).secret.id]).toEqual(["old", "old"]);
+  expect(asked).toEqual(["prod", "dev", "old"]);
+});
+
+test("each text gets a salt of 32 bytes of its own, and a short checksum opens nothing", () => {
+  const [one, other] = [parseEnvelope(sealed("x")), parseEnvelope(sealed("x"))];
+  expect([one.salt.length, one.salt.equals(other.salt)]).toEqual([32, false]);
+  const cut = formatEnvelope({ ...one, hmac: one.hmac.subarray(1) });
+  expect(() => new Vault([prod]).open(cut)).toThrow("none of the passwords");
+});
+
+test.each(["openText", "openFile"] as const)("%s tells where the text stands that it cannot open", (open) => {
+  const span = { file: "f", line: 2, column: 3 };
+  for (const text of [sealed("x"), "no vault"])
+    expect(refusalFrom(() => new Vault([])[open](text, span)).at).toBe("2:3");
+});
+
+test.each([
+  [["a: TRUE", "b: None", "c: null", "d: false", "# note", "inner:", "  e: abc", "f: x{{"], []],
+  [
+    ["a: untrue", "b: nullable", "c: ' pad '"],
+    ["untrue", "nullable", " pad "],
+  ],
+  [
+    ["]", "  - item one  ", "user:word", "'ab'cd", "ab'cd'", "k: 'quoted'"],
+    ["item one", "user:word", "'ab'cd", "ab'cd'", "quoted"],
+  ],
+  [
+    ["a: [' spaced ']", "b: 1"],
+    ["[' spaced ']", "spaced"],
+  ],
+])("of the lines %j no more is hidden than the whole and %j", (lines, hidden) => {
+  const vault = new Vault([prod]);
+  const text = lines.join("\n");
+  vault.openText(sealed(`${text}\n`));
+  expect([...vault.plaintexts].filter((each) => each !== text)).toEqual(hidden);
+});
+
+test("a new password is asked for twice, and an id needs a source", async () => {
+  const ask = vi.fn(async (_question: string) => "same");
+  await readSecret(parseVaultId("prod@prompt"), { cwd: "/", home: undefined, ask, confirm: true });
+  expect(ask.mock.calls).toEqual([["Vault password (prod): "], ["Confirm vault password (prod): "]]);
+  expect(parseVaultId("a@b@c")).toEqual({ id: "a", source: "b@c" });
+  expect(refusalOf(() => parseVaultId("a@"))).toMatchObject({
+    code: "bad-usage",
+    state: '--vault-id "a@" names no source',
   });
 });
