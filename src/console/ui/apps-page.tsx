@@ -28,7 +28,7 @@ export function AppsPage({ route, marathon }: { route: Route; marathon: string }
   const search = route.query.get("search") ?? "";
   const state = route.query.get("state") ?? "";
   const order = orders.find(([name]) => name === route.query.get("order"))?.[0] ?? "name";
-  const hosts = useHosts(search.includes("host:") ? `${marathon}/v2/tasks` : undefined);
+  const hosts = useHosts(search.toLowerCase().includes("host:") ? `${marathon}/v2/tasks` : undefined);
   const views = useMemo(() => viewsOf(list.value?.apps ?? [], queue.value?.queue ?? []), [list, queue]);
   const rows = useMemo(
     () => rowsOf(views, { search, state, order, closed }, hosts),
