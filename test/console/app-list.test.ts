@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { type Row, rowsOf, totalsOf, viewsOf, type Wanted } from "../../src/console/ui/app-list.ts";
-import { stateOf } from "../../src/console/ui/app-state.ts";
+import { reasonText, stateOf } from "../../src/console/ui/app-state.ts";
 import type { App, QueueEntry } from "../../src/console/ui/marathon.ts";
 
 const app = (id: string, fields: Partial<App> = {}): App => ({
@@ -177,3 +177,69 @@ test("what apps take is that of all their instances, in sums and in orders", () 
   for (const order of ["instances", "cpus", "mem"] as const)
     expect(shown(rowsOf(views, { ...everything, order }))).toEqual(["/many", "/big", "/ill"]);
 });
+
+describe("apps in each state", () => {
+  const views = viewsOf(
+    [
+      app("/a", { instances: 0 }),
+      app("/b", { healthChecks: [{}], cpus: 9 }),
+      app("/c", { deployments: [{ id: "d" }], mem: 900 }),
+      app("/d", { instances: 2 }),
+      app("/e", { waitsFor: ["one", "two"], lastTaskFailure: failure("2026-01-01") }),
+      app("/f", { tasksUnhealthy: 1, lastTaskFailure: { ...failure("2026-01-01"), message: "ill" } }),
+      app("/g", { tasksRunning: 0, lastTaskFailure: { ...failure("2026-01-01"), timestamp: "2026-01-01" } }),
+      app("/h", { healthChecks: [{}], lastTaskFailure: failure("2026-01-01") }),
+    ],
+    [],
+  );
+
+  test("have their colour and their reason", () => {
+    expect(views.map(({ state }) => state)).toEqual([
+      { mood: "off", word: "suspended" },
+      { mood: "good", word: "running" },
+      { mood: "wait", word: "deploying" },
+      { mood: "wait", word: "waiting" },
+      { mood: "wait", word: "waiting", why: "one; two" },
+      { mood: "bad", word: "unhealthy", why: "ill" },
+      { mood: "bad", word: "failing", why: "TASK_FAILED" },
+      { mood: "bad", word: "failing", why: "TASK_FAILED" },
+    ]);
+  });
+
+  test.each([
+    ["state", "/g/h/f/d/e/c/b/a"],
+    ["instances", "/d/b/c/e/f/g/h/a"],
+    ["cpus", "/b/d/c/e/f/g/h/a"],
+    ["mem", "/c/d/b/e/f/g/h/a"],
+  ] as const)("stand by %s as %s", (order, ids) => {
+    expect(shown(rowsOf(views.toReversed(), { ...everything, order })).join("")).toBe(ids);
+  });
+});
+
+test.each([
+  [" ", ["/Shop/", " /Shop/web", "/db"]],
+  ["shop", ["/Shop/web"]],
+  ["shop db", []],
+  ["100", []],
+  ["host:ave1", ["/db"]],
+  ["team=red", ["/db"]],
+  ["vhost:a=b", ["/db"]],
+  ["mylabel==x", ["/db"]],
+  ["mylabel:team", []],
+])("a search for %j finds %j", (search, ids) => {
+  const labels = { team: "red", vhost: "a=b", mylabel: "x", myteam: "" };
+  const views = viewsOf([app("/Shop/web", { ports: [10_001] }), app("/db", { labels })], []);
+  const hosts = new Map([["/db", new Set(["other", "SLAVE1"])]]);
+  expect(shown(rowsOf(views, { ...everything, search }, hosts)).toSorted()).toEqual(ids.toSorted());
+});
+
+test.each([
+  ["InsufficientMemory", "too little free memory"],
+  ["InsufficientGpus", "too few free GPUs"],
+  ["InsufficientPorts", "the ports are taken"],
+  ["UnfulfilledConstraint", "excluded by a constraint"],
+  ["NoDocker", "no Docker for its image"],
+  ["UnfulfilledRole", "no resources of its role"],
+  ["SpreadingOut", "left out to spread the instances"],
+  ["SomethingNew", "SomethingNew"],
+])("the reason %s is told as: %s", (reason, text) => expect(reasonText(reason)).toBe(text));

@@ -89,3 +89,50 @@ test.each([
 ])("is completed as far as it can be: %s", (_what, text, expected) => {
   expect(completed(text)).toEqual(expected);
 });
+
+test.each([
+  ['{"cmd": "a\n,\n"id": "/a", "inst|"\n}', ["instances"]],
+  ['{\n"id": "/a",\n"cmd": "a, cp|\n}', []],
+  ['{"cpus": 1, |}', []],
+  ['{"ances|"}', []],
+  ['{"CP|"}', ["cpus"]],
+  ['{"|"}', ["id", "cmd", "args", "user", "env", "instances", "cpus", "mem"]],
+  ['{"requirePorts": f|}', ["false"]],
+  ['{"networks": [{"mode": "container/|"}]}', ["container/bridge"]],
+])("%j is offered %j", (marked, words) => {
+  expect(completionsAt(marked.replace("|", ""), marked.indexOf("|")).map(({ word }) => word)).toEqual(words);
+});
+
+test.each([
+  ['{"constr|"}', '{"constraints": [["|"]]}'],
+  ['{"upgr|"}', '{"upgradeStrategy": {|}}'],
+  ['{"cm|" : "x"}', '{"cmd"| : "x"}'],
+  ['{"cm|", "id": "x"}', '{"cmd": "|", "id": "x"}'],
+])("%s gets what its value needs: %s", (text, expected) => expect(completed(text)).toEqual([expected]));
+
+test("all that an app can say is offered, each as its kind of value", () => {
+  const shapeOf = (word: Json): string => {
+    if (Array.isArray(word)) return `[${shapeOf(word[0])}]`;
+    if (typeof word === "string") return word.includes("|") ? `=${word}` : "'";
+    if (typeof word !== "object" || word === null) return typeof word === "boolean" ? "?" : "";
+    return `{${Object.entries(word)
+      .map(([name, value]) => name + shapeOf(value))
+      .join(" ")}}`;
+  };
+  const port = "name' protocol=tcp|udp|udp,tcp labels{}";
+  expect(shapeOf(appWords)).toBe(
+    [
+      "{id' cmd' args['] user' env{} instances cpus mem disk gpus",
+      "container{type=DOCKER|MESOS docker{image' forcePullImage? privileged? parameters[{key' value'}]}",
+      `volumes[{containerPath' hostPath' mode=RW|RO}] portMappings[{containerPort hostPort servicePort ${port} networkNames[']}]}`,
+      `networks[{mode=host|container/bridge|container name' labels{}}] portDefinitions[{port ${port}}] requirePorts?`,
+      "healthChecks[{protocol=HTTP|HTTPS|TCP|COMMAND|MESOS_HTTP|MESOS_HTTPS|MESOS_TCP path' portIndex port command{value'}",
+      "gracePeriodSeconds intervalSeconds timeoutSeconds maxConsecutiveFailures delaySeconds ignoreHttp1xx?}]",
+      "readinessChecks[{name' protocol=HTTP|HTTPS path' portName' intervalSeconds timeoutSeconds httpStatusCodesForReady[] preserveLastResponse?}]",
+      "upgradeStrategy{minimumHealthCapacity maximumOverCapacity deadlineSeconds maxFailures onFailure=rollback|hold|suspend}",
+      "unreachableStrategy{inactiveAfterSeconds expungeAfterSeconds} killSelection=YOUNGEST_FIRST|OLDEST_FIRST",
+      "constraints[[']] dependencies['] fetch[{uri' extract? executable? cache? destPath'}] labels{} acceptedResourceRoles[']",
+      "backoffSeconds backoffFactor maxLaunchDelaySeconds taskKillGracePeriodSeconds role'}",
+    ].join(" "),
+  );
+});

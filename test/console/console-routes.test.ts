@@ -61,3 +61,37 @@ test("the script is one that needs no other, without the sources' layout, and th
   expect(await textOf("/ui/console.css")).toContain("--row:");
   expect(existsSync(new URL("../../src/console/ui/main.js", import.meta.url))).toBe(false);
 });
+
+test.each([
+  ["/", "text/html", '<body data-server="master">'],
+  ["/ui/console.js", "text/javascript", "No apps yet."],
+  ["/ui/console.css", "text/css", "--row:"],
+])(
+  "%s is %s, asked for again each time, and under one policy, also where it is known",
+  async (path, type, part) => {
+    const first = await requestBytes({ url: `${url}${path}` });
+    const again = await requestBytes({
+      url: `${url}${path}`,
+      headers: { "If-None-Match": String(first.headers.etag) },
+    });
+    const always = {
+      etag: expect.stringMatching(/^"[\w-]{22}"$/),
+      "cache-control": "no-cache",
+      "content-security-policy":
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+    };
+    expect([first.headers, again.headers]).toMatchObject([
+      { ...always, "content-type": `${type}; charset=utf-8` },
+      always,
+    ]);
+    expect(first.bytes.includes(part)).toBe(true);
+  },
+);
+
+test("the page loads its style and its script, and who asks for an icon is led to the page", async () => {
+  const page = (await requestBytes({ url })).bytes.toString();
+  expect(page).toContain('<link rel="stylesheet" href="/ui/console.css">');
+  expect(page).toContain('<script src="/ui/console.js" type="module"></script>');
+  const icon = await fetch(`${url}/favicon.ico`, { redirect: "manual" });
+  expect([icon.status, icon.headers.get("location")]).toEqual([302, "/"]);
+});

@@ -1,13 +1,14 @@
 import { describe, expect, test } from "vitest";
 import {
   asText,
+  definitionOf,
   inNewerWords,
   type Json,
   type JsonObject,
   valueAt,
   withValue,
 } from "../../src/console/ui/definition.ts";
-import { findPlace, parseDefinition } from "../../src/console/ui/json-place.ts";
+import { findPlace, parseDefinition, plainPath } from "../../src/console/ui/json-place.ts";
 import { mergeDraft } from "../../src/console/ui/merge-draft.ts";
 
 describe("a field of a definition", () => {
@@ -128,4 +129,29 @@ describe("a draft on top of what its app has become", () => {
       undone,
     });
   });
+});
+
+test("a definition has nothing of what Marathon adds when it shows an app", () => {
+  const added =
+    "version versionInfo tasks tasksStaged tasksRunning tasksHealthy tasksUnhealthy deployments lastTaskFailure waitsFor uris ports";
+  expect(
+    definitionOf({ id: "/a", ...Object.fromEntries(added.split(" ").map((name) => [name, 1])) }),
+  ).toEqual({ id: "/a" });
+});
+
+test.each<[JsonObject, string, Json | undefined, JsonObject]>([
+  [{ a: [1, 2] }, "/a/1", 0, { a: [1, 0] }],
+  [{ a: [{ b: 1 }, 2] }, "/a/0/b", undefined, { a: [{}, 2] }],
+  [{ a: { 0: 1 } }, "/a/1", 2, { a: { 0: 1, 1: 2 } }],
+  [{ a: null }, "/a/b", 1, { a: { b: 1 } }],
+  [{}, "/a/1x/x1", 1, { a: { "1x": { x1: 1 } } }],
+  [{ a: 1 }, "/a", undefined, {}],
+])("%j with %s as %j is %j", (before, path, value, after) => {
+  expect(withValue(before, path, value)).toEqual(after);
+});
+
+test("a place is found in lists within lists, behind the tenth, and by names with digits", () => {
+  const text = JSON.stringify({ a: [...Array(10).fill(0), [0, { "1x": { x1: "here" } }]] });
+  expect(findPlace(text, "/a(10)(1)/1x/x1").offset).toBe(text.indexOf('"here"'));
+  expect(plainPath("/a/(10)/b/(1)/c()")).toBe("/a/10/b/1/c()");
 });

@@ -1,6 +1,7 @@
 import { connect } from "node:net";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { type MarathonAt, marathonRoute } from "../../src/console/marathon-routes.ts";
+import { hostAddresses } from "../../src/scheduler/host-addresses.ts";
 import type { HostTls } from "../../src/scheduler/host-tls.ts";
 import { createServer, type HttpServer, type ServerOptions } from "../../src/scheduler/http/http-server.ts";
 import { Passwords } from "../../src/scheduler/http/passwords.ts";
@@ -110,4 +111,35 @@ test("a request that comes back to a master, which has become the leader meanwhi
   expect((await requestJson({ url })).json).toBe("apps");
   ways.push(master(last), master(next), master(last));
   expect((await requestJson({ url })).json).toEqual({ message: "Detected proxying loop." });
+});
+
+test("Marathon is found by its name, is asked for no script, and what it answers runs nothing", async () => {
+  const port = await serve({
+    routes: [
+      {
+        method: "GET",
+        path: "/v2/apps",
+        handle: ({ search }) => jsonResponse(200, search, { Warning: "mind" }),
+      },
+    ],
+  });
+  const found = vi.spyOn(hostAddresses, "find").mockResolvedValueOnce("127.0.0.1");
+  onTestFinished(() => found.mockRestore());
+  const ways = [{ host: "marathon.invalid", port }];
+  const own = await serve({
+    routes: [marathonRoute({ self: () => "m1:5050", marathon: () => ways.shift() })],
+  });
+  const ask = () => fetch(`http://127.0.0.1:${own}/ui/marathon/v2/apps?jsonp=f&a=1`);
+  const answer = await ask();
+  expect([await answer.json(), Object.fromEntries(answer.headers)]).toMatchObject([
+    "?a=1",
+    {
+      warning: "mind",
+      "content-security-policy": "sandbox",
+      "cross-origin-resource-policy": "same-origin",
+      "x-content-type-options": "nosniff",
+    },
+  ]);
+  const none = await ask();
+  expect([none.status, await none.json()]).toEqual([503, { message: "No Marathon is connected to Mesos" }]);
 });

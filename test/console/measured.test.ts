@@ -34,3 +34,9 @@ test.each([
     cpus,
   );
 });
+
+test("a counter that an agent leaves out is none, and nothing takes nothing", () => {
+  const bare = { executor_id: "a", statistics: { timestamp: 10 } };
+  expect(usageBetween([bare], [measured("a", 12, 3, 4)]).get("a")?.cpus).toBe(3.5);
+  expect(sumOfUsages([])).toEqual({ cpus: 0, mem: 0 });
+});

@@ -1,10 +1,16 @@
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { agentOrders } from "../../src/console/agent-orders.ts";
-import { mesosRoutes } from "../../src/console/mesos-routes.ts";
+import { addressOfAgent, mesosRoutes } from "../../src/console/mesos-routes.ts";
 import { ownAddress } from "../../src/console/proxied.ts";
+import type { HostTls } from "../../src/scheduler/host-tls.ts";
 import { createServer, type Route } from "../../src/scheduler/http/http-server.ts";
 import type { HostPort } from "../../src/scheduler/http/origin.ts";
+import { proxyRequest } from "../../src/scheduler/http/proxy-request.ts";
+import { requestJson } from "../../src/scheduler/http/request-json.ts";
 import { jsonResponse, textResponse } from "../../src/scheduler/http/response.ts";
+
+vi.mock("../../src/scheduler/http/proxy-request.ts", { spy: true });
+vi.mock("../../src/scheduler/http/request-json.ts", { spy: true });
 
 async function serve(routes: readonly Route[]): Promise<number> {
   const server = createServer({ routes });
@@ -17,18 +23,28 @@ test("of an agent's headers a browser gets only those that describe the data", a
     "Set-Cookie": "a=b",
     "Access-Control-Allow-Origin": "*",
     "Content-Disposition": "attachment",
+    "Retry-After": "3",
+    "X-Console-Via": "a:1",
+    "X-Content-Type": "a",
+    "Retry-After-All": "a",
   };
   const port = await serve([{ method: "GET", path: "/state", handle: () => jsonResponse(200, {}, said) }]);
   const agent = () => ({ host: "127.0.0.1", port });
   const own = await serve(mesosRoutes({ self: () => "here:1", master: () => undefined, agent }));
   const { headers } = await fetch(`http://127.0.0.1:${own}/ui/mesos/agents/S1/state`, { method: "HEAD" });
-  expect(Object.keys(said).filter((name) => headers.has(name))).toEqual(["Content-Disposition"]);
+  expect(Object.keys(said).filter((name) => headers.has(name))).toEqual([
+    "Content-Disposition",
+    "Retry-After",
+    "X-Console-Via",
+  ]);
+  expect(headers.get("content-type")).toContain("application/json");
 });
 
 test.each([
   ["deactivate", "DEACTIVATE_AGENT", 200, "", 204, ""],
   ["gone", "MARK_AGENT_GONE", 299, "", 204, ""],
   ["reactivate", "REACTIVATE_AGENT", 400, "Unknown agent", 400, "Unknown agent"],
+  ["gone", "MARK_AGENT_GONE", 409, `<${"x".repeat(498)}>cut`, 409, 'x>"'],
   ["gone", "MARK_AGENT_GONE", 300, "", 503, "The Mesos master refuses it"],
   ["gone", "MARK_AGENT_GONE", 307, "", 503, "The Mesos master refuses it"],
 ])(
@@ -54,6 +70,7 @@ describe("through the daemon that serves the console", () => {
   async function served(master?: () => HostPort | undefined) {
     const slaves = () => [
       { id: "odd", pid: "none" },
+      { id: "nameless", pid: "slave(1)@127.0.0.1:1" },
       { id: "dead", pid: "slave(1)@127.0.0.1:1", hostname: "slave3" },
       { id: "S1", pid: `slave(1)@127.0.0.1:${port}`, hostname: "slave1" },
     ];
@@ -82,6 +99,15 @@ describe("through the daemon that serves the console", () => {
     ["agents/S2/state", 404, /S2 is not there/],
     ["agents/odd/state", 404, /odd is not there/],
     ["agents/dead/state", 502, /Could not reach 127.0.0.1:1 \(slave3\)/],
+    ["agents/nameless/state", 502, /Could not reach 127.0.0.1:1"/],
+    ["slaves", 200, /^\/slaves$/],
+    ["tasks", 200, /^\/tasks$/],
+    ["roles", 200, /^\/roles$/],
+    ["masters", 200, /^\/ui\/mesos\/masters$/],
+    ["zookeeper", 200, /^\/ui\/mesos\/zookeeper$/],
+    ["agents/S1/monitor/statistics", 200, /^\/monitor\/statistics$/],
+    ["agents/S1/files/browse", 200, /^\/files\/browse$/],
+    ["agents/S1/files/download", 200, /^\/files\/download$/],
     ["state?status=300", 503, /Another master leads/],
     ["agents/S1/state?status=300", 503, /Another master leads now"/],
     ["state?status=400", 400, /^\/state/],
@@ -113,4 +139,45 @@ test("a daemon that listens everywhere reaches itself by loopback", () => {
     "::1",
     "10.0.0.1",
   ]);
+});
+
+test.each([
+  ["slave(1)@[fd00::5]:5051", "s1", { host: "fd00::5", port: 5051, name: "s1" }],
+  ["slave(1)@s-1.example:65535", 5, { host: "s-1.example", port: 65_535 }],
+  ["slave(1)@10.0.0.5:123456", "s1", { status: 404 }],
+  ["slave(1)@:5051", "s1", { status: 404, details: expect.stringContaining("once it is back") }],
+])("the agent that is %s, called %j, is %j", async (pid, hostname, expected) => {
+  const handle: Route["handle"] = ({ query }) =>
+    jsonResponse(200, { slaves: [{ id: query.get("slave_id"), pid, hostname }] });
+  const port = await serve([{ method: "GET", path: "/slaves", handle }]);
+  const found = await addressOfAgent({ host: "127.0.0.1", port }, "S&1", undefined).catch(
+    (error: unknown) => error,
+  );
+  expect(found).toMatchObject(expected);
+});
+
+test("the leader is asked as a master, in time, and hears who orders; data is read of whichever host has it", async () => {
+  const handle = () => jsonResponse(200, { slaves: [{ id: "S1", pid: `a@127.0.0.1:${port}` }] });
+  const port: number = await serve([{ method: "*", path: "/*any", handle }]);
+  const peers = (name: string) => ({ name, isPlainText: true, options: () => ({}) });
+  const tls = { masters: peers("masters"), hosts: peers("hosts") } as unknown as HostTls;
+  const around = { self: () => "here:1", master: () => ({ host: "127.0.0.1", port }), tls };
+  const agent = `http://127.0.0.1:${await serve([...mesosRoutes(around), ...agentOrders(around)])}/ui/mesos/agents/S1`;
+  vi.clearAllMocks();
+  await fetch(`${agent}/state`);
+  await fetch(`${agent}/gone`, { method: "POST" });
+  expect(vi.mocked(requestJson).mock.calls.flat()).toMatchObject([
+    { url: `https://127.0.0.1:${port}/slaves?slave_id=S1`, tls: { name: "masters" }, timeoutMs: 5_000 },
+    {
+      url: `https://127.0.0.1:${port}/api/v1`,
+      tls: { name: "masters" },
+      timeoutMs: 10_000,
+      headers: { "X-Forwarded-For": "127.0.0.1" },
+    },
+  ]);
+  expect(vi.mocked(proxyRequest).mock.lastCall?.[1]).toMatchObject({
+    tls: { name: "hosts" },
+    viaHeader: "X-Console-Via",
+    self: "here:1",
+  });
 });

@@ -87,3 +87,20 @@ test("an answer that came in time is never said to be late", async () => {
   await pass(9_000);
   expect(heard.map(({ error }) => error)).toEqual([undefined]);
 });
+
+test.each([
+  [{ isHidden: true }, 10_000],
+  [{ tookMs: 2_000 }, 12_000],
+])("with %j the second question comes after %i ms, and no sooner", async (how, ms) => {
+  const { asked } = reading(how);
+  await pass(ms - 1);
+  expect(asked()).toBe(1);
+  await pass(1);
+  expect(asked()).toBe(2);
+});
+
+test("an answer within five seconds is not late, and takes the place of an error before it", async () => {
+  const { heard } = reading({ tookMs: 4_999 });
+  await pass(4_999);
+  expect(heard).toStrictEqual([{ value: 1, error: undefined, readAt: Date.now() }]);
+});

@@ -10,6 +10,8 @@ test.each([
   ["#/group/%2Fshop", ["apps"], { search: "/shop/" }],
   ["#/group/%2Fshop%2F", ["apps"], { search: "/shop/" }],
   ["#/apps/%2Fshop%2Fweb/configuration", ["app", "shop", "web"], { tab: "configuration" }],
+  ["#/apps/shop%2Fweb", ["apps", "shop/web"], {}],
+  ["#/files/%2Fa", ["files", "/a"], {}],
   // Somebody's own percent sign.
   ["#/app/100%", ["app", "100%"], {}],
 ])("%j is the place %j %j", (hash, parts, query) => {
@@ -20,7 +22,7 @@ test.each([
 test("links lead to places, without what is not set", () => {
   expect(linkTo(["apps"], { search: "", state: "" })).toBe("#/apps");
   expect(linkTo(["app", "a/b"], { search: "", tab: "x y" })).toBe("#/app/a%2Fb?tab=x+y");
-  expect(routeOf(linkToApp("/shop/web")).parts).toEqual(["app", "shop", "web"]);
+  expect(linkToApp("/shop/web")).toBe("#/app/shop/web");
 });
 
 test("an id from the address stays in the path of a request", () => {

@@ -94,3 +94,13 @@ test("a finger rests nowhere, so nothing comes under it", async () => {
   await tick();
   expect(click(other)).toEqual([true, true]);
 });
+
+test("a button is held back for half a second, at the very place where the mouse rests", async () => {
+  const { mine, other, under, tick, click } = twoButtons();
+  document.elementFromPoint = (x, y) => (x === 3 && y === 4 ? under.button : mine);
+  document.dispatchEvent(new PointerEvent("pointermove", { pointerType: "mouse", clientX: 3, clientY: 4 }));
+  under.button = other;
+  await tick();
+  vi.advanceTimersByTime(499);
+  expect(click(other)).toEqual([false, false]);
+});

@@ -2,7 +2,17 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { linkTo } from "../../src/console/ui/hosts.ts";
-import { moodOf, offerOf, sumOf, wordOf } from "../../src/console/ui/mesos.ts";
+import { plainText } from "../../src/console/ui/log.ts";
+import {
+  appOf,
+  hasEnded,
+  type MesosTask,
+  moodOf,
+  offerOf,
+  type Resources,
+  sumOf,
+  wordOf,
+} from "../../src/console/ui/mesos.ts";
 import {
   bytes,
   compareNames,
@@ -12,6 +22,7 @@ import {
   number,
   plural,
 } from "../../src/console/ui/text.ts";
+import { warningsIn } from "../../src/console/ui/warnings.ts";
 
 test("sizes are short, and large ones in larger units", () => {
   expect([12.4, 1023, 1536, 1024 ** 2, 1536 * 1024].map(megabytes)).toEqual([
@@ -100,4 +111,59 @@ test.each([
   [false, { mood: "bad", word: "away" }],
 ])("an agent that is active: %s is %j", (active, offer) => {
   expect(offerOf({ id: "S1", hostname: "s1", active })).toEqual(offer);
+});
+
+test("sizes and numbers are rounded to the nearest", () => {
+  expect([12.5, 1024, 1_600, 1_600 * 1024, 100 * 1024 ** 2].map(megabytes)).toEqual([
+    "13 MB",
+    "1 GB",
+    "1.6 GB",
+    "1.6 TB",
+    "100 TB",
+  ]);
+  expect([1_536, 1023 * 1024, 1.5 * 1024 ** 2].map(bytes)).toEqual(["2 kB", "1,023 kB", "2 MB"]);
+  expect([0.1236, 1.126].map(number)).toEqual(["0.124", "1.13"]);
+  expect(duration(3_599_999)).toBe("59 min");
+});
+
+test.each([
+  ["FINISHED", "off", true],
+  ["KILLED", "off", true],
+  ["FAILED", "bad", true],
+  ["LOST", "bad", true],
+  ["ERROR", "bad", true],
+  ["DROPPED", "bad", true],
+  ["GONE", "bad", true],
+  ["GONE_BY_OPERATOR", "bad", true],
+  ["UNREACHABLE", "bad", false],
+  ["KILLING", "wait", false],
+  ["RUNNING", "good", false],
+])("a task that is %s looks %s, and has ended: %s", (word, mood, isOver) => {
+  const state = `TASK_${word}`;
+  expect([moodOf(state), hasEnded({ state } as MesosTask)]).toEqual([mood, isOver]);
+});
+
+test("a task's id names its app, dots and groups too, and what lacks all resources adds none", () => {
+  expect(appOf({ id: "shop_v1.2_web.instance-7" } as MesosTask)).toBe("/shop/v1.2/web");
+  expect(sumOf([{} as Resources])).toEqual({ cpus: 0, mem: 0, disk: 0 });
+});
+
+test.each([
+  ["error.expected.jsstring", "a text is expected: put it in quotes"],
+  ["error.expected.jsnumber", "a number is expected"],
+  ["error.expected.int", "a whole number is expected"],
+  ["error.expected.jsboolean", "true or false is expected"],
+  ["error.expected.jsarray", "a list is expected"],
+  ["error.expected.jsobject", "a map is expected"],
+  ["got error.path.missing", "got error.path.missing"],
+])("%s is told as: %s", (code, words) => expect(inPlainWords(code)).toBe(words));
+
+test("only warnings of the code 299 are told", () => {
+  expect(warningsIn('1299 m "no", 199 m "no", 299 m "a \\"b\\"", 299 m:80 "c"')).toEqual(['a "b"', "c"]);
+});
+
+test("what is meant for a terminal is left out wherever it stands, but not tabs and ends of lines", () => {
+  const titled = "\u001b]0;one\u0007a\u001b]8;;\u001b\\b\u001b]\u0007";
+  const coloured = "\u001b[1;31mc\u001b[md\u001b[?25l\u001b[2 q";
+  expect(plainText(`${titled}${coloured}\u0000\b\u202a\u202e\u2066\u2069\te\r\n`)).toBe("abcd\te\r\n");
 });

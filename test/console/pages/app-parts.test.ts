@@ -51,6 +51,22 @@ describe("an instance", () => {
     ["has no check", [], [], {}, "good: running", []],
     ["passes", [http], [good], {}, "good: healthy", ["/up passed 2 s ago"]],
     ["passes its agent's check", [command], [good], {}, "good: healthy", ["COMMAND has passed for 2 s"]],
+    [
+      "passes its agent's TCP check",
+      [{ protocol: "MESOS_TCP" }],
+      [good],
+      {},
+      "good: healthy",
+      ["MESOS_TCP has passed for 2 s"],
+    ],
+    [
+      "passes two checks",
+      [http, { protocol: "MESOS_HTTP", path: "/b" }],
+      [good, good],
+      {},
+      "good: healthy",
+      ["/up passed 2 s ago", "/b has passed for 2 s"],
+    ],
     ["fails its agent's check", [command], [ill], {}, "bad: unhealthy", ["COMMAND failed 1 s ago: timeout"]],
     [
       "fails for no known cause",
@@ -163,6 +179,24 @@ describe("an instance", () => {
     },
   );
 
+  test("that ended is looked for at twenty agents, and leads to its logs there", async () => {
+    const tasks = Array.from({ length: 21 }, (_, index) =>
+      instance(`web.${index}`, { slaveId: `S${index}` }),
+    );
+    const { reads } = await show(view({ tasks, lastTaskFailure: { ...failure, slaveId: "" } }, "F5"), {
+      "/ui/mesos/agents/S0/state": agentWith({ ...ended("a", 10), slave_id: "S0" }),
+    });
+    await open();
+    expect(reads.filter((path) => path.endsWith("/state"))).toHaveLength(20);
+    expect(all("details a").map((link) => link.getAttribute("href"))).toEqual([
+      "#/files/S0/F5/a?app=%2Fweb&file=stdout",
+    ]);
+    expect([states().at(-1), texts("details .empty")]).toEqual([
+      "bad: failed",
+      [expect.stringContaining("nothing at")],
+    ]);
+  });
+
   test("that ended is not hidden by an agent which answers when it is asked no more", async () => {
     const late = Promise.withResolvers();
     await show(view({ tasks: [instance("web.1")] }, "F4"), {
@@ -221,6 +255,21 @@ describe("why an app lacks instances", () => {
   ])("tells %s", async (_what, fields, entry, said) => {
     const { reads } = await show(why(fields, entry));
     expect([texts("p"), all("section").length, reads]).toEqual([said, Math.min(1, said.length), []]);
+  });
+
+  test("names twenty agents that do not fit, and keeps the dots within a failure's words", async () => {
+    const hosts = Array.from({ length: 21 }, (_, index) => `s${index}`);
+    const lastUnusedOffers = hosts.map((hostname) => ({
+      offer: { hostname, agentId: "S", resources: [{ name: "cpus" }] },
+      reason: [],
+    }));
+    await show(
+      why({ lastTaskFailure: { ...failure, message: "no a.out" } }, { ...entry(true), lastUnusedOffers }),
+    );
+    expect(rowsOf("Agents that do not fit")).toEqual(
+      hosts.slice(0, 20).map((host) => [host, "", "0 CPUs, 0 MB"]),
+    );
+    expect(pageText()).toContain("on slave3: no a.out.");
   });
 
   test("shows what the newest failure wrote, even if the one before is read later", async () => {
@@ -354,4 +403,144 @@ test("the list counts a state in its colour, sets each level further in, and is 
     "3.25rem",
   ]);
   expect(texts("summary.quiet")).toEqual(["No deployment under way"]);
+});
+
+describe("the list", () => {
+  const list = (query: string) => h(AppsPage, { route: routeOf(`#/apps?${query}`), marathon: "" });
+  const apps = [
+    app("/a/b/one", {
+      instances: 2,
+      tasksRunning: 4,
+      tasksHealthy: 3,
+      tasksUnhealthy: 1,
+      healthChecks: [{}],
+    }),
+    app("/two"),
+  ];
+
+  test("keeps in its address what was chosen before, and still shows a chosen state that no app has", async () => {
+    await show(list("search=o&state=failing&order=cpus&deployments=open"), { "/v2/apps": { apps } });
+    expect([
+      states(),
+      all<HTMLInputElement>("#search, select").map(({ value }) => value),
+      all("details[open]").length,
+    ]).toEqual([["off: 0 failing", "bad: 1 unhealthy", "good: 1 running"], ["o", "cpus"], 1]);
+    await clickOn("1 running");
+    expect(location.hash).toBe("#/apps?search=o&state=running&order=cpus");
+    await write("Order", "mem");
+    expect(location.hash).toBe("#/apps?search=o&state=failing&order=mem");
+    expect(all<HTMLOptionElement>("option").map(({ value }) => value)).toEqual([
+      "name",
+      "state",
+      "instances",
+      "cpus",
+      "mem",
+    ]);
+  });
+
+  test("names what is deep in groups by its last part, and counts health of all that run", async () => {
+    await show(list(""), { "/v2/apps": { apps } });
+    expect([texts("td.app > :first-child"), all(".meter")[0]?.title]).toEqual([
+      ["a", "b", "one", "/two"],
+      "75% healthy, 25% unhealthy",
+    ]);
+  });
+
+  test.each(["host:s1", "host:s2", "HOST:s1"])("finds an app on several hosts by %s", async (search) => {
+    const tasks = ["s1", "s2"].map((host) => instance(host, { appId: "/two", host }));
+    await show(list(`search=${search}`), { "/v2/apps": { apps }, "/v2/tasks": { tasks } });
+    expect(texts("td.app")).toEqual(["/two"]);
+  });
+});
+
+describe("of an app among others", () => {
+  const answers = {
+    "/m/v2/apps/a/b": { app: app("/a/b", { instances: 3 }) },
+    "/m/v2/queue": { queue: [{ app: { id: "/a" } }] },
+    "/m/v2/deployments": [
+      deployment("d1"),
+      deployment("d/2", { affectedApps: ["/a/b"], currentStep: 2, totalSteps: 3 }),
+    ],
+    "/m/v2/deployments/failed": [
+      failed(),
+      ...["new", "old"].map((reason) => failed({ appId: "/a/b", reason, onFailure: "suspend" })),
+    ],
+  };
+  const open = (more = {}) =>
+    show(h(AppPage, { route: routeOf("#/app/a/b?tab=configuration"), marathon: "/m" }), {
+      ...answers,
+      ...more,
+    });
+
+  test("its page shows only its own deployments, and the newest that failed", async () => {
+    await open();
+    expect(texts(".bar .quiet, .what, .why")).toEqual([
+      "1 of 3 instances, each 0.5 CPUs and 64 MB",
+      "/a/b scale or change in place, step 2 of 3",
+      "The last deployment failed 30 s ago: new. The app was suspended.",
+    ]);
+    expect(all("a.button").map((link) => link.getAttribute("href"))).toEqual(["#/edit/a/b", "#/edit/a/b"]);
+  });
+
+  test.each([
+    ["Suspend", "Suspend /a/b?Its 3 instances will end, until", "Suspend it", "PATCH /m/v2/apps/a/b"],
+    [
+      "Roll back",
+      "Roll the deployment of /a/b back?Its apps go back",
+      "Roll it back",
+      "DELETE /m/v2/deployments/d%2F2",
+    ],
+    ["Restart", undefined, undefined, "POST /m/v2/apps/a/b/restart"],
+  ])("%s is done to it alone, and its warning is shown", async (button, question, yes, change) => {
+    await open({ [change]: () => new Response("", { headers: { Warning: '299 m "mind"' } }) });
+    await clickOn(button);
+    if (yes !== undefined) {
+      expect(pageText()).toContain(question);
+      await clickOn(yes);
+    }
+    expect(texts("#problem p")).toEqual(["It is done, but take note:", "mind"]);
+  });
+
+  test.each([
+    ["Destroy", "Destroy /a/b?Its 3 instances will end"],
+    ["Stop here", "Stop the deployment of /a/b?What it has done stays."],
+  ])("%s asks: %s", async (button, question) => {
+    await open();
+    await clickOn(button);
+    expect(pageText()).toContain(question);
+  });
+
+  test.each(["/m/v2/apps/a/b", "/m/v2/queue", "/m/v2/deployments"])(
+    "it stays, and says so, while %s is refused",
+    async (path) => {
+      await open({ [path]: new Refusal(503, { message: "No leader" }) });
+      expect([texts("[role=alert]"), pageText().includes("There is no app")]).toEqual([["No leader"], false]);
+    },
+  );
+
+  test("it resumes with a single instance too, by force where that is asked for", async () => {
+    const { changes } = await open({
+      "/m/v2/apps/a/b": { app: app("/a/b", { instances: 0 }) },
+      "/m/v2/apps/a/b/versions": { versions: ["v:1"] },
+      "/m/v2/apps/a/b/versions/v%3A1": { instances: 1 },
+      "PATCH /m/v2/apps/a/b": new Refusal(409, { deployments: [] }),
+    });
+    for (const name of ["Resume", "End that deployment and do it"]) await clickOn(name);
+    expect(changes.at(-1)).toBe('PATCH /m/v2/apps/a/b?force=true {"instances":1}');
+  });
+});
+
+test("a deployment of four apps names three, first the one that it waits for; of 21 deployments one is left out", async () => {
+  const four = deployment("d", {
+    affectedApps: ["/a", "/b", "/c", "/d"],
+    waitsFor: [{ app: "/d", reasons: [] }],
+    reverts: "c",
+  });
+  const others = Array.from({ length: 20 }, (_, index) => deployment(`d${index}`));
+  await show(h(Deployments, { all: [four, ...others], marathon: "" }));
+  await clickOn("Begin anew");
+  expect([texts(".what")[0], texts("p.quiet, #question")]).toEqual([
+    "/d/a/b and 1 more after a deployment that was given up: scale or change in place, step 1 of 2",
+    ["and 1 more", "Begin the deployment of /d, /a, /b and more anew?"],
+  ]);
 });

@@ -1,6 +1,9 @@
 // @vitest-environment happy-dom
 /** All apps, as a visitor finds his way through them. */
+
+import { act } from "preact/test-utils";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { replaceRoute } from "../../../src/console/ui/use-route.ts";
 import { app, deployment, instance } from "./answers.ts";
 import {
   ago,
@@ -195,6 +198,45 @@ describe("every page", () => {
     await sees("There is no app /shop/web.");
     expect([document.title, scrolled.mock.calls]).toEqual(["shop/web · apps · Provision", [[0, 0]]]);
   });
+
+  test.each([
+    [
+      "marathon",
+      "Apps Cluster",
+      "",
+      { "app/a": "Apps", "edit/b": "Apps", new: "Apps", "agent/S1": "Cluster" },
+    ],
+    [
+      "master",
+      "Cluster Apps",
+      "/ui/marathon",
+      { apps: "Apps", "app/a": "Apps", "edit/b": "Apps", cluster: "Cluster" },
+    ],
+    ["agent", "This agent Cluster", undefined, { "agent/S1": "Cluster" }],
+  ] as const)(
+    "of the %s has the parts %s, marks its own, and finds Marathon at %j",
+    async (server, parts, marathon, pages) => {
+      const { reads } = await visit({ server, answers: {} });
+      const links = () => [...document.querySelectorAll("header a")];
+      expect(
+        links()
+          .map(({ textContent }) => textContent)
+          .join(" "),
+      ).toBe(parts);
+      for (const [page, part] of Object.entries(pages)) {
+        await act(() => replaceRoute(`#/${page}`));
+        expect(
+          links()
+            .filter((link) => link.matches("[aria-current=page]"))
+            .map(({ textContent }) => textContent),
+        ).toEqual([part]);
+      }
+      const before = new Set(reads.flatMap((path) => /^.*(?=\/v2\/)/.exec(path) ?? []));
+      expect([...before]).toEqual(marathon === undefined ? [] : [marathon]);
+      // An agent has no say about another.
+      expect(reads.includes("/ui/mesos/slaves?slave_id=S1")).toBe(server === "marathon");
+    },
+  );
 
   test("holds back a click on a button that has just come under the mouse", async () => {
     await visit({ at: "#/apps", answers });

@@ -121,7 +121,7 @@ describe("a question to the daemon", () => {
     vi.stubGlobal("fetch", asked);
     expect(await call("/a", "PUT", body, warn)).toBeUndefined();
     expect([asked.mock.calls, warn.mock.calls]).toEqual([
-      [[expect.any(String), expect.objectContaining({ headers })]],
+      [[expect.any(String), expect.objectContaining({ headers, cache: "no-store" })]],
       [],
     ]);
   });
@@ -235,6 +235,18 @@ describe("the shell", () => {
     expect(changes).toEqual(["PUT /v2/apps/a?force=false", "PUT /v2/apps/a?force=true"]);
   });
 
+  test("calls a change unconfirmed after three seconds", async () => {
+    const { shell } = await shellWith();
+    await doing(() => void shell.act(never));
+    await pass(2_999);
+    expect(texts("#problem")).toEqual([]);
+    await pass(1);
+    expect(texts("#problem p")).toEqual([
+      "This change is not confirmed yet.",
+      "The page may show it already, but it is lost if the cluster cannot store it.",
+    ]);
+  });
+
   test("tells what belongs to no page without taking the focus", async () => {
     const { shell } = await shellWith();
     document.getElementById("button")?.focus();
@@ -318,4 +330,41 @@ describe("who comes to a page", () => {
     await open("first");
     expect(focused()).toBe("menu");
   });
+});
+
+test("a refusal in plain text is cut short, and is a web page only where it begins as one", () => {
+  const said = ["x".repeat(501), "got <html>", "\n <HTML>"].map(
+    (text) => new RequestRefused(500, text).message,
+  );
+  expect(said).toEqual(["x".repeat(500), "got <html>", "The daemon answered 500"]);
+});
+
+test.each([
+  ["/v2/apps/shop/web", "/shop/web"],
+  ["/ui/marathon/v2/apps/shop/web/restart?force=true", "/shop/web"],
+  ["/v2/apps/shop/web/tasks/web.1", "/shop/web"],
+  ["/v2/apps/shop/web/tasks", "/shop/web"],
+  ["/v2/apps/shop/restarter?a=/b", "/shop/restarter"],
+  ["/v2/apps?force=true", undefined],
+])("a refusal of %s is about the app %s", async (path, app) => {
+  answerWith({ [path]: new Refusal(409, {}) });
+  await expect(call(path, "POST")).rejects.toMatchObject({ app });
+});
+
+test("a hundred hosts are asked for at once, and the others then", async () => {
+  const hosts = Array.from({ length: 101 }, (_, index) => `h${index}`);
+  const Link = () => useHostLinks(hosts)("h100", 80);
+  const { reads } = await show(h(Link, null));
+  expect(reads.map((path) => path.split("host=").length - 1)).toEqual([100, 1]);
+});
+
+test("twenty agents are asked what their tasks take, and what each says stands beside the others'", async () => {
+  const agents = Array.from({ length: 21 }, (_, index) => `S${index}`);
+  const Taken = () => [...useActualUsage(agents).keys()].toSorted().join();
+  const answers = agents.map((id) => [
+    `/ui/mesos/agents/${id}/monitor/statistics`,
+    [{ executor_id: id, statistics: { timestamp: 1, mem_rss_bytes: 1 } }],
+  ]);
+  await show(h(Taken, null), Object.fromEntries(answers));
+  expect(pageText()).toBe(agents.slice(0, 20).toSorted().join());
 });

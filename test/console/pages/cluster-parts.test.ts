@@ -10,8 +10,8 @@ import { MastersTab } from "../../../src/console/ui/masters.tsx";
 import { routeOf } from "../../../src/console/ui/route.ts";
 import { TaskRows } from "../../../src/console/ui/task-rows.tsx";
 import { agent, framework, task } from "./answers.ts";
-import { all, clickOn, columnsOf, never, show, states, texts } from "./show.ts";
-import { now, pageText, Refusal, rowsOf } from "./visit.ts";
+import { all, clickOn, columnsOf, draw, never, pass, show, states, texts } from "./show.ts";
+import { linkOf, now, pageText, Refusal, rowsOf } from "./visit.ts";
 
 const empty = { hostname: "m1", elected_time: 1, unreachable_slaves: 0, slaves: [], frameworks: [] };
 const showCluster = (tab: string, state: object, more = {}) =>
@@ -169,5 +169,159 @@ describe("an agent", () => {
       })),
     });
     expect(pageText().includes("really taken")).toBe(isSaid);
+  });
+});
+
+describe("a search", () => {
+  const tasks = [task("a.1", { name: "First", slave_id: "S1" }), task("b_c.2", { slave_id: "S2" })];
+  const state = {
+    slaves: [agent("S1", { hostname: "One" }), agent("S2", { hostname: "two", active: false })],
+    frameworks: [
+      framework("F1", { name: "Alpha", tasks: tasks.slice(0, 1) }),
+      framework("F2", { name: "beta", tasks: tasks.slice(1) }),
+    ],
+  };
+  const roles = ["Gold", "iron"].map((name) => ({ name, weight: 1, frameworks: [] }));
+
+  test.each([
+    ["agents", ["one", "s1", "active", "first"], "One"],
+    ["tasks", ["a.1", "first", "alpha", "one"], "a.1"],
+    ["frameworks", ["alpha", "f1"], "Alpha"],
+    ["roles", ["gold"], "Gold"],
+  ])("among %s for each of %j finds %s alone", async (tab, words, found) => {
+    const resources = { cpus: 0, mem: 0, disk: 0 };
+    await showCluster(tab, state, {
+      "/ui/mesos/roles": { roles: roles.map((role) => ({ ...role, resources })) },
+    });
+    for (const word of words) {
+      await draw(h(ClusterPage, { route: routeOf(`#/cluster/${tab}?search=${word}`), marathon: "" }));
+      expect(texts("td:first-child"), word).toEqual([found]);
+    }
+  });
+});
+
+test("ten absent agents are named, those that were lost and those that are awaited each", async () => {
+  const lost = Array.from({ length: 11 }, (_, index) => agent(`L${index}`));
+  await showCluster("masters", { lost_slaves: lost, unreachable_slaves: 12, recovered_slaves: [agent("R")] });
+  expect(texts("main > .bar:first-child > :not(.quiet)")).toEqual([
+    ...["Cluster", "12 agents lost", ...lost.slice(0, 10).map(({ hostname }) => hostname)],
+    ...["1 agent awaited", "slave-R"],
+  ]);
+  expect(all("#search")[0]?.hidden).toBe(true);
+});
+
+test("those who would lead next are named, and each chart is of its own kind", async () => {
+  const masters = [
+    { host: "a", leads: true },
+    { host: "b", hostname: "m2", leads: false },
+    { host: "c", leads: false },
+  ];
+  const points = [1_000, 0].map((ms) => ({ at: now - ms, cpus: 1, mem: 2, tasks: 3 }));
+  await showCluster(
+    "agents",
+    { slaves: [agent("S1", { active: false })] },
+    { "/ui/mesos/masters": { masters }, "/ui/mesos/usage": { points } },
+  );
+  expect(pageText()).toContain(", then m2, c, version");
+  expect(pageText()).toContain("0 free, 4 drained or away");
+  expect(texts("svg title").map((label) => label.split("at most ")[1])).toEqual(["1", "2 MB", "3"]);
+});
+
+test("a framework's numbers are its own, and Marathon is known in any case", async () => {
+  const fields = {
+    name: "My Marathon",
+    tasks: [task("a"), task("b")],
+    used_resources: { cpus: 3, mem: 4, disk: 5 },
+  };
+  await showCluster("frameworks", {
+    frameworks: [framework("F1", fields), framework("F2", { name: "b", webui_url: "shttp://a" })],
+  });
+  expect(rowsOf("Frameworks")[0]).toEqual(["My Marathon", "F1", "", "2", "3", "4 MB", "connected"]);
+  expect(all("td a").map((link) => link.getAttribute("href"))).toEqual(["#/apps"]);
+});
+
+test("the map begins with eight agents, and each bar leads to its agent", async () => {
+  const half = { resources: { cpus: 0.5, mem: 8, disk: 0 }, used_resources: { cpus: 0.25, mem: 1, disk: 0 } };
+  const agents = Array.from({ length: 8 }, (_, index) => agent(`S${index}`, half));
+  const map = (some: typeof agents) => h(AgentMap, { agents: some, found: new Set(some), tasks: new Map() });
+  await show(map(agents.slice(1)));
+  expect(all(".map")).toEqual([]);
+  await draw(map(agents));
+  const [bar] = all(".map a");
+  expect([bar?.getAttribute("href"), bar?.title, all(".map i")[0]?.style.height]).toEqual([
+    "#/agent/S0",
+    "slave-S0, active: 0.25 of 0.5 CPUs, 1 MB of 8 MB, 0 tasks",
+    "50%",
+  ]);
+});
+
+test("masters have their address and version, and a Marathon that names no others is the only one", async () => {
+  await show(h(MastersTab, { marathon: "/m" }), {
+    "/ui/mesos/masters": { masters: [{ host: "fd00::1", port: 5050, version: "1.2", leads: true }] },
+    "/m/v2/leader": { leader: "fd00::1:8080" },
+    "/ui/mesos/zookeeper": {
+      servers: [{ server: "fd00::1:2181", connections: 2 }, { server: "b:2181" }, { server: "b:2182" }],
+    },
+  });
+  expect([columnsOf("Masters"), rowsOf("Masters"), rowsOf("Marathons"), rowsOf("ZooKeeper")[0]]).toEqual([
+    ["Master", "State", "Address", "Version"],
+    [
+      ["fd00::1", "leads", "fd00::1:5050", "1.2"],
+      ["b", "down, or cut off", "", ""],
+    ],
+    [["fd00::1:8080", "leads"]],
+    ["fd00::1:2181", "", "", "2"],
+  ]);
+});
+
+test("an agent has the ended tasks of executors and frameworks that have ended, and keeps them while it is silent", async () => {
+  const executor = (id: string) => ({ tasks: [], completed_tasks: [task(id)] });
+  const answers: Record<string, unknown> = {
+    "/ui/mesos/agents/S7/state": {
+      ...agent("S7"),
+      frameworks: [
+        {
+          name: "F",
+          executors: [{ ...executor("a"), tasks: [task("x")] }],
+          completed_executors: [executor("b")],
+        },
+      ],
+      completed_frameworks: [{ name: "G", executors: [], completed_executors: [executor("c")] }],
+    },
+  };
+  await show(h(AgentPage, { route: routeOf("#/agent/S7?search=WEB"), id: "S7" }), answers);
+  answers["/ui/mesos/agents/S7/state"] = new Refusal(502, { message: "Silent" });
+  await pass(3_000);
+  expect([
+    texts("[role=alert]"),
+    all("td a").map(({ textContent, title }) => `${textContent}: ${title}`),
+  ]).toEqual([["Silent"], ["x: web, of F", "c: web, of G", "b: web, of F", "a: web, of F"]]);
+});
+
+describe("an agent that is awaited", () => {
+  const open = (more = {}) =>
+    show(h(AgentOrders, { id: "S8", marathon: "", isAway: true }), {
+      "/ui/mesos/slaves": { slaves: [], recovered_slaves: [agent("S8", { deactivated: true })] },
+      "/v2/tasks": { tasks: [{ id: "a", slaveId: "S8" }] },
+      ...more,
+    });
+
+  test("leads to its tasks, and says what marking it gone does", async () => {
+    await open();
+    await clickOn("Mark gone");
+    expect([await linkOf("Its tasks"), texts("dialog p")]).toEqual([
+      "#/cluster/tasks?search=slave-S8",
+      [expect.stringContaining("its tasks count as ended")],
+    ]);
+  });
+
+  test.each([
+    [["Drain again", "Drain it"], "/ui/mesos/agents/S8/deactivate", 1],
+    [["Drain again", "Drain it"], "/v2/tasks/delete", 2],
+    [["Bring back"], "/v2/tasks/keep", 2],
+  ])("tells after %j that %s was refused, with %i orders given", async (buttons, path, count) => {
+    const { changes } = await open({ [`POST ${path}`]: new Refusal(403, { message: "No" }) });
+    for (const name of buttons) await clickOn(name);
+    expect([texts("#problem p"), changes.length]).toEqual([["No"], count]);
   });
 });

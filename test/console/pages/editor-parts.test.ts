@@ -10,7 +10,7 @@ import { keepDraft, keptDraft } from "../../../src/console/ui/drafts.ts";
 import { EditAppPage, NewAppPage } from "../../../src/console/ui/editor.tsx";
 import { routeOf } from "../../../src/console/ui/route.ts";
 import { all, clickOn, doing, draw, never, pass, show, texts, write } from "./show.ts";
-import { ago, finds, pageText, press, Refusal } from "./visit.ts";
+import { ago, finds, linkOf, pageText, press, Refusal } from "./visit.ts";
 
 const field = async (name: string) => (await finds(name)) as HTMLTextAreaElement;
 
@@ -87,6 +87,175 @@ describe("the form", () => {
       expect(held.definition).toStrictEqual({ networks: bridge, container: { portMappings: [port] } });
     },
   );
+
+  const within = (legend: string) => all("fieldset").filter((set) => set.firstChild?.textContent === legend);
+  const check = (fields: JsonObject) => ({ healthChecks: [fields] });
+  const mapping = (fields: JsonObject) => ({ networks: bridge, container: { portMappings: [fields] } });
+
+  test.each<[string, JsonObject, Record<string, string>, JsonObject]>([
+    [
+      "General",
+      {},
+      {
+        Id: "/a",
+        Command: "b",
+        Instances: "0",
+        "CPUs of each": "2",
+        "Memory of each, MB": "3",
+        "Disk of each, MB": "4",
+      },
+      { id: "/a", cmd: "b", instances: 0, cpus: 2, mem: 3, disk: 4 },
+    ],
+    [
+      "Upgrade strategy",
+      {},
+      {
+        "Least share that stays up": "0.1",
+        "Most that may run beyond": "0.2",
+        "A deployment fails after, s": "3",
+        "Or after failed instances": "4",
+        "And then": "hold",
+      },
+      {
+        upgradeStrategy: {
+          minimumHealthCapacity: 0.1,
+          maximumOverCapacity: 0.2,
+          deadlineSeconds: 3,
+          maxFailures: 4,
+          onFailure: "hold",
+        },
+      },
+    ],
+    [
+      "Health checks",
+      check({ protocol: "MESOS_HTTPS" }),
+      {
+        "Port, by its place": "1",
+        Path: "/a",
+        "Grace, s": "2",
+        "Every, s": "3",
+        "Timeout, s": "4",
+        "Failures until killed": "5",
+      },
+      check({
+        protocol: "MESOS_HTTPS",
+        portIndex: 1,
+        path: "/a",
+        gracePeriodSeconds: 2,
+        intervalSeconds: 3,
+        timeoutSeconds: 4,
+        maxConsecutiveFailures: 5,
+      }),
+    ],
+    [
+      "Health checks",
+      { healthChecks: [{}, {}] },
+      { Protocol: "COMMAND", Command: "up" },
+      { healthChecks: [{ protocol: "COMMAND", command: { value: "up" } }, {}] },
+    ],
+    [
+      "Ports",
+      { portDefinitions: [{}] },
+      { "Service port": "1", Protocol: "udp,tcp", Name: "a" },
+      { portDefinitions: [{ port: 1, protocol: "udp,tcp", name: "a" }] },
+    ],
+    [
+      "Ports",
+      mapping({}),
+      { "In the container": "1", "On the host": "2", "Service port": "3", Protocol: "udp", Name: "a" },
+      mapping({ containerPort: 1, hostPort: 2, servicePort: 3, protocol: "udp", name: "a" }),
+    ],
+    [
+      "Volumes",
+      { container: { volumes: [{}] } },
+      { "In the container": "/a", "On the host": "/b", Access: "RW" },
+      { container: { volumes: [{ containerPath: "/a", hostPath: "/b", mode: "RW" }] } },
+    ],
+  ])("writes each field of %s into its place in %j, and shows it", async (legend, before, typed, after) => {
+    const held = await form(before);
+    const fieldOf = (name: string) => {
+      const label = [...(within(legend)[0]?.querySelectorAll("label") ?? [])].find(
+        (one) => one.textContent === name,
+      );
+      return label?.nextElementSibling as HTMLInputElement;
+    };
+    for (const [name, value] of Object.entries(typed))
+      await doing(() => {
+        const input = Object.assign(fieldOf(name), { value });
+        for (const type of ["input", "change", "blur"]) input.dispatchEvent(new Event(type));
+      });
+    expect(held.definition).toStrictEqual(after);
+    expect(Object.keys(typed).map((name) => fieldOf(name).value)).toEqual(Object.values(typed));
+  });
+
+  test("offers what Marathon knows, each under its words", async () => {
+    await form({ container: { volumes: [{}] }, portDefinitions: [{}] });
+    expect(
+      all<HTMLOptionElement>("option").map(({ value, textContent }) => `${value}: ${textContent}`),
+    ).toEqual([
+      ...["host: the host's", "container/bridge: a bridge, with mapped ports", "container: a named one"],
+      ...["RW: read and write", "RO: read only", "tcp: TCP", "udp: UDP", "udp,tcp: both"],
+      ...["rollback: go back to what it was", "hold: leave it as it is", "suspend: run no instance"],
+    ]);
+  });
+
+  test.each<[string, JsonObject, JsonObject]>([
+    ["Ports", { portDefinitions: [{}] }, { portDefinitions: [{}, { port: 0, protocol: "tcp" }] }],
+    ["Ports", { networks: bridge }, mapping({ containerPort: 80, hostPort: 0, protocol: "tcp" })],
+    [
+      "Volumes",
+      { container: {} },
+      { container: { volumes: [{ containerPath: "/data", hostPath: "/data", mode: "RW" }] } },
+    ],
+    ["Health checks", {}, check({ protocol: "HTTP", path: "/", portIndex: 0 })],
+  ])("adds to the %s of %j one that works as it is", async (legend, before, after) => {
+    const held = await form(before);
+    await clickOn(`Add to ${legend}`);
+    expect(held.definition).toStrictEqual(after);
+  });
+
+  test.each<[JsonObject, string, JsonObject]>([
+    [
+      mapping({ containerPort: 80 }),
+      "host",
+      { networks: [{ mode: "host" }], portDefinitions: [{ port: 0 }] },
+    ],
+    [
+      { portDefinitions: [{}] },
+      "container/bridge",
+      mapping({ containerPort: 0, hostPort: 0, servicePort: 0 }),
+    ],
+  ])(
+    "takes a port of %j that has no service port to the network %s with any",
+    async (before, mode, after) => {
+      const held = await form(before);
+      await write("Network", mode);
+      expect(held.definition).toStrictEqual(after);
+    },
+  );
+
+  test("has room for each line of a command, tells of a single arg, and says what was refused of lists and choices", async () => {
+    const violations = ["/env", "/networks(0)/mode", "/healthChecks", "/cmd", "/mem"].map((path) => ({
+      path,
+      errors: [path],
+    }));
+    await form({ cmd: "a\nb" }, violations);
+    expect(texts(".wrong").filter(Boolean)).toEqual([
+      "/cmd",
+      "/mem",
+      "/networks(0)/mode",
+      "/env",
+      "/healthChecks",
+    ]);
+    expect((await field("Command")).getAttribute("rows")).toBe("2");
+    await draw(
+      h(AppForm, {
+        isNew: true,
+        draft: { definition: { args: ["a"] }, change: () => undefined, violations: [] },
+      }),
+    );
+    expect(texts(".wide span")).toEqual(['none beside args, which JSON changes: ["a"]']);
+  });
 
   test("shows the first choice where the app says none, and args only where there are some", async () => {
     await form({ args: [] });
@@ -343,6 +512,66 @@ describe("saving", () => {
     }
     await clickOn("Save");
     expect(changes).toEqual([put({ id: "/web", mem: 5, instances: 5 })]);
+  });
+
+  test.each([
+    ["0", 7, 0],
+    ["", 7, 7],
+  ])(
+    "with %j for the instances, which somebody made %i meanwhile, makes them %i",
+    async (typed, theirs, instances) => {
+      const { answers, changes } = await edit();
+      await write("Instances", typed);
+      answers["/v2/apps/web"] = { app: { ...web, instances: theirs, version: ago(1) } };
+      await pass(5_000);
+      expect(pageText()).toContain(
+        typed === "" ? "That change stays when you save." : "undo that change of instances.",
+      );
+      await clickOn("Save");
+      expect(JSON.parse(changes[0]?.split(" ")[2] ?? "")).toEqual({ id: "/web", mem: 1, instances });
+    },
+  );
+
+  test("after a discarded draft keeps what somebody changes later", async () => {
+    const { answers, changes } = await edit();
+    await write("Memory of each, MB", "5");
+    await clickOn("Discard it");
+    answers["/v2/apps/web"] = { app: { ...web, mem: 9, version: ago(1) } };
+    await clickOn("Save");
+    expect(changes).toEqual([put({ id: "/web", mem: 9, instances: 2 })]);
+  });
+
+  test("takes an id within a group with slashes at both ends for the app's own", async () => {
+    const { changes } = await edit({ "/v2/apps/a/b": { app: { ...web, id: "/a/b/" } } });
+    await draw(null);
+    await draw(editor("a/b"));
+    await clickOn("Save");
+    expect(changes).toEqual([expect.stringContaining("PUT /v2/apps/a/b?")]);
+  });
+
+  test("of a new app ends a deployment only when it is told to", async () => {
+    const locked = { "POST /m/v2/apps": new Refusal(409, { deployments: [] }) };
+    const { changes } = await show(h(NewAppPage, { marathon: "/m" }), locked);
+    await clickOn("Create");
+    expect([texts("#refusal p"), await linkOf("Cancel")]).toEqual([
+      ["A deployment that is under way keeps this app."],
+      "#/apps",
+    ]);
+    await clickOn("End the deployment under way and save");
+    const body = '{"id":"/hello","cmd":"sleep 1000","cpus":0.1,"mem":32,"instances":1}';
+    expect(changes).toEqual([`POST /m/v2/apps ${body}`, `POST /m/v2/apps?force=true ${body}`]);
+  });
+
+  test.each([
+    [
+      { details: [{ path: "/mem", errors: ["a", "b"] }] },
+      ["A field does not take what it was given", "line 3 /mem a; b"],
+    ],
+    [{}, ["No"]],
+  ])("that is refused with %j says %j", async (body, said) => {
+    await edit({ "PUT /v2/apps/web": new Refusal(400, { message: "No", ...body }) });
+    await clickOn("Save");
+    expect(texts("#refusal p")).toEqual(said);
   });
 
   test("takes a draft that names no version as it is", async () => {

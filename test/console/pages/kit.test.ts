@@ -3,7 +3,7 @@
 import { type ComponentChild, h, render } from "preact";
 import { act } from "preact/test-utils";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { Ago, Id } from "../../../src/console/ui/kit.tsx";
+import { Ago, Id, Lost, Meter } from "../../../src/console/ui/kit.tsx";
 import { now, pageText } from "./visit.ts";
 
 const show = (what: ComponentChild) => act(() => render(what, document.body));
@@ -88,4 +88,20 @@ test("times stand still while nobody sees them, and go on in the next page", asy
   hidden.mockReturnValue(false);
   await pass(1_000);
   expect(pageText()).toBe("2 s");
+});
+
+test("a bar is never more than full, and shows a share of less than one as it is", async () => {
+  const shares = [0.125, 1].map((value) => ({ name: `of ${value}`, value, look: "used" as const }));
+  await show(h(Meter, { all: 0.5, shares }));
+  expect([...document.querySelectorAll("i")].map(({ style }) => style.width)).toEqual(["25%", "100%"]);
+  expect(document.querySelector("span")?.title).toBe("25% of 0.125, 200% of 1");
+});
+
+test("of several that do not answer the first is told, with the age of what it said last", async () => {
+  await show(
+    h(Lost, {
+      of: [{ readAt: now }, { error: new Error("one"), readAt: now - 3_000 }, { error: new Error("two") }],
+    }),
+  );
+  expect(pageText()).toBe("one (this is what was true 3 s ago)");
 });

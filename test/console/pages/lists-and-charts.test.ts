@@ -133,3 +133,33 @@ test("a list that is gone does not look at scrolling any more", async () => {
   for (const type of ["scroll", "resize"]) dispatchEvent(new Event(type));
   expect(looked).not.toHaveBeenCalled();
 });
+
+test.each([
+  ["main", 0, true],
+  ["main", 1, false],
+  ["search", 1, true],
+  ["other", 0, false],
+])("the arrow down, from %s on a page scrolled by %i, enters the list: %s", async (id, by, enters) => {
+  vi.stubGlobal("scrollY", by);
+  await show([
+    h(Keys, null),
+    h(
+      "main",
+      { id: "main", tabIndex: -1 },
+      h("input", { id: "search" }),
+      h("select", { id: "other" }),
+      list(1),
+    ),
+  ]);
+  document.getElementById(id)?.focus();
+  expect([press("ArrowDown"), press("/")]).toEqual([!enters, id === "other"]);
+});
+
+test("a chart is as wide as its time, and as high as its most where that is more than all", async () => {
+  const points = [4, 1].map((value, index) => ({ at: index * 900_000, value }));
+  await show(h(Chart, { name: "CPUs", points, all: 2, text: String }));
+  expect([attribute("svg", "viewBox"), attribute("path", "d")]).toEqual([
+    "0 0 900000 100",
+    "M0 100L0 0.0L900000 75.0L900000 100Z",
+  ]);
+});

@@ -5,11 +5,12 @@ import { describe, expect, test } from "vitest";
 import { AppLogs } from "../../../src/console/ui/app-logs.tsx";
 import { FilesPage } from "../../../src/console/ui/files-page.tsx";
 import { lastLines, mostAtOnce, readNews, readPiece } from "../../../src/console/ui/log.ts";
+import { LogView } from "../../../src/console/ui/log-view.tsx";
 import type { App } from "../../../src/console/ui/marathon.ts";
 import { MergedLog } from "../../../src/console/ui/merged-log.ts";
 import { routeOf } from "../../../src/console/ui/route.ts";
 import { app, instance } from "./answers.ts";
-import { all, clickOn, doing, draw, logsOf, never, pass, show, texts } from "./show.ts";
+import { all, clickOn, doing, draw, logsOf, never, pass, show, texts, write } from "./show.ts";
 import { answerWith, linkOf, pageText, Refusal } from "./visit.ts";
 
 type Logs = Record<string, Parameters<typeof logsOf>[0][string]>;
@@ -311,4 +312,46 @@ describe("the log of one instance", () => {
     const { reads } = await show(h(FilesPage, { route }), { "/ui/mesos/agents/S2/files/browse": refusal });
     expect([pageText(), reads.length]).toEqual([expect.stringContaining(said), 1]);
   });
+});
+
+test("a merged log names an instance by the last six letters of its id, and reads 64 kB at once", async () => {
+  const { reads } = answerWith(agentWith({ "web.1234567": `${"x".repeat(65_536)}\n1\n` }));
+  const { text } = await new MergedLog("stdout").read([of("web.1234567")]);
+  expect([text, parts(reads).at(-1)]).toEqual(["234567  1\n", "offset=3&length=65536"]);
+});
+
+test("a search shows the last 5,000 lines that have its words, in any case and over all pieces", async () => {
+  const pieces = ["Err first\nfine\nE", `RR\u001b[0m second\n${"err\n".repeat(4_999)}`].map(
+    (text, start) => ({ text, start, end: start + 1 }),
+  );
+  await show(h(LogView, { log: { pieces, isRead: true }, name: "stdout", children: null }));
+  await write("Show only lines with", "eRr");
+  expect([texts("[role=status]")[0]?.split(" of ")[0], shown()]).toEqual([
+    "5,001 lines",
+    `ERR second${"\nerr".repeat(4_999)}`,
+  ]);
+});
+
+test("the page keeps 64 pieces of one instance's log, the newest", async () => {
+  let log = "";
+  const more = () => {
+    log += "x";
+    return log;
+  };
+  await show(h(FilesPage, { route: routeOf("#/files/S1/F1/a?file=stdout") }), agentWith({ a: more }));
+  await pass(70_000);
+  expect([all(".log pre span").length, all<HTMLButtonElement>(".log button")[0]?.disabled]).toEqual([
+    64,
+    false,
+  ]);
+});
+
+test("a folder three deep leads up by one, and keeps the way back to its app", async () => {
+  const route = routeOf("#/files/S3/F1/a?app=%2Fweb&folder=a%2Fb%2Fc");
+  const browse = [{ path: "/x/one", size: 1, mtime: 1, mode: "-rw-r--r--" }];
+  await show(h(FilesPage, { route }), { "/ui/mesos/agents/S3/files/browse": browse });
+  expect([await linkOf("Up"), await linkOf("one")]).toEqual([
+    "#/files/S3/F1/a?app=%2Fweb&folder=a%2Fb",
+    "#/files/S3/F1/a?app=%2Fweb&folder=a%2Fb%2Fc&file=a%2Fb%2Fc%2Fone",
+  ]);
 });

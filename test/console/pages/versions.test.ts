@@ -66,6 +66,21 @@ describe("the versions of an app", () => {
     },
   );
 
+  test("are gone back to by force only where that is asked for, and a warning is shown", async () => {
+    await show(view({ app: { ...web, instances: 1 } }), {
+      "/web/versions": { versions: [day] },
+      [pathOf(day)]: { ...web, instances: 0 },
+      "PUT /web?force=false": new Refusal(409, { deployments: [] }),
+      "PUT /web?force=true": () => new Response("", { headers: { Warning: '299 m "mind"' } }),
+    });
+    await clickOn("Go back to this version");
+    expect(pageText()).toContain(
+      "Suspend /web?That version has no instances: the 1 instance of now will end.",
+    );
+    for (const name of ["Go back and suspend it", "End that deployment and do it"]) await clickOn(name);
+    expect(texts("#problem p")).toEqual(["It is done, but take note:", "mind"]);
+  });
+
   test("are compared in the order of the alphabet, with three lines around each change", async () => {
     const of = (a: number, z: null | number) => ({
       version: web.version,
