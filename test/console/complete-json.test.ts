@@ -91,8 +91,8 @@ test.each([
 });
 
 test.each([
-  ['{"cmd": "a\n,\n"id": "/a", "inst|"\n}', ["instances"]],
-  ['{\n"id": "/a",\n"cmd": "a, cp|\n}', []],
+  ['{\n"cmd": "a\n,\n"id": "/a", "inst|"\n}', ["instances"]],
+  ['{\n"killSelection": "a OLD|\n}', []],
   ['{"cpus": 1, |}', []],
   ['{"ances|"}', []],
   ['{"CP|"}', ["cpus"]],
