@@ -75,7 +75,7 @@ const decided = (state: MarathonState, event: CoreEvent) =>
   decide(state, event, { ...moment, random: () => 0 });
 
 describe("a status", () => {
-  const after = (looks: Looks, state: TaskState, more = {}, id = "web.0") => {
+  const heard = (looks: Looks, state: TaskState, more = {}, id = "web.0") => {
     const draft = draftOf([web], [oneOf(looks)]);
     handleStatus(draft, { task_id: { value: id }, state, ...more });
     return draft;
@@ -83,7 +83,7 @@ describe("a status", () => {
 
   test("is told as it came, and as what became of the instance", () => {
     const container_status = { network_infos: [{ ip_addresses: [{ ip_address: "10.0.0.1" }] }] };
-    const draft = after(is.starting, "TASK_RUNNING", { message: "up", container_status, timestamp: 1.0006 });
+    const draft = heard(is.starting, "TASK_RUNNING", { message: "up", container_status, timestamp: 1.0006 });
     const ipAddresses = [{ ipAddress: "10.0.0.1", protocol: "IPv4" }];
     expect(draft.events).toEqual([
       {
@@ -98,7 +98,7 @@ describe("a status", () => {
       changed("Running"),
     ]);
     expect(instancesIn(draft)).toEqual([oneOf({ since: now, startedAt: 1_001, ipAddresses: ["10.0.0.1"] })]);
-    const again = after({ startedAt: 1 }, "TASK_RUNNING", { container_status });
+    const again = heard({ startedAt: 1 }, "TASK_RUNNING", { container_status });
     expect([toldIn(again), instancesIn(again)]).toEqual([
       ["status_update_event"],
       [oneOf({ startedAt: 1, ipAddresses: ["10.0.0.1"] })],
@@ -112,25 +112,25 @@ describe("a status", () => {
     ["running", "TASK_KILLING", "killing", now],
     ["killing", "TASK_RUNNING", "killing", now - 100_000],
   ] as const)("takes one that is %s by %s to %s", (before, state, condition, since) => {
-    expect(instancesIn(after({ condition: before }, state))).toMatchObject([{ condition, since }]);
+    expect(instancesIn(heard({ condition: before }, state))).toMatchObject([{ condition, since }]);
   });
 
   test("of an end is the app's last failure, and leaves nothing of the instance", () => {
-    const { events, state } = after(is.serving, "TASK_FAILED", { message: "exit 1", healthy: false });
+    const { events, state } = heard(is.serving, "TASK_FAILED", { message: "exit 1", healthy: false });
     expect([events[1], state.failures.get("/web"), state.checks.size]).toEqual([
       changed("Failed"),
       { ...failure, state: "TASK_FAILED", message: "exit 1" },
       0,
     ]);
-    expect(after(is.ending, "TASK_KILLED").events[1]).toEqual(changed("Killed", "Decommissioned"));
+    expect(heard(is.ending, "TASK_KILLED").events[1]).toEqual(changed("Killed", "Decommissioned"));
     expect(
-      after({ condition: "launching" }, "TASK_DROPPED", { message: "no room" }).state.failures.get("/web")
+      heard({ condition: "launching" }, "TASK_DROPPED", { message: "no room" }).state.failures.get("/web")
         ?.message,
     ).toBe("no room");
   });
 
   test("of one that was to end has it killed again, until it has ended", () => {
-    const draft = after(is.ending, "TASK_RUNNING");
+    const draft = heard(is.ending, "TASK_RUNNING");
     expect([...draft.state.kills]).toEqual([["web.0", { since: now, attempts: 1, nextAt: now }]]);
     handleStatus(draft, { task_id: { value: "web.0" }, state: "TASK_KILLED" });
     expect(draft.state.kills.size).toBe(0);
@@ -141,7 +141,7 @@ describe("a status", () => {
   });
 
   test("of the end of a task that nobody knows names its app", () => {
-    expect(after({}, "TASK_FAILED", {}, "a_b.1").events).toMatchObject([
+    expect(heard({}, "TASK_FAILED", {}, "a_b.1").events).toMatchObject([
       {
         eventType: "unknown_instance_terminated_event",
         instanceId: "a_b.1",
@@ -432,4 +432,14 @@ describe("a launch", () => {
       health_check: { type: "COMMAND" },
     });
   });
+});
+
+test("a command is answered with its result and its warnings", () => {
+  const { reply } = decided(stateOf([]), { type: "command", command: { kind: "createApp", update: { id: "web", cmd: "x" }, force: false } });
+  expect(reply).toEqual({ ok: true, result: { deploymentId: "00000000-0000-4000-8000-000000000000", version: timestamp, created: true, warnings: [] } });
+});
+
+test("a deployment shows what the instances of its app answer to their readiness check", () => {
+  const app = appOf({ readinessChecks: [{ name: "r" }] });
+  expect(deploymentJson(stateOf([app], [oneOf(is.unready, app)]), restart()).currentActions).toEqual([{ action: "RestartApplication", app: "/web", readinessCheckResults: [{ name: "r", taskId: "web.0", ready: false }] }]);
 });

@@ -1,4 +1,8 @@
 /** Where instances go and when, what they are judged by, and what is said while they are waited for. */
+import { rollingMove } from "../../../src/scheduler/marathon/core/rolling-counts.ts";
+import { expungeIfDue } from "../../../src/scheduler/marathon/core/handle-status.ts";
+import { replaceDoubted } from "../../../src/scheduler/marathon/core/doubted-instances.ts";
+import { failIfDue } from "../../../src/scheduler/marathon/core/fail-deployment.ts";
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { agentsInWords } from "../../../src/scheduler/marathon/core/agents-in-words.ts";
@@ -22,7 +26,7 @@ import { isActionDone } from "../../../src/scheduler/marathon/core/deployments.t
 import { FreeResources } from "../../../src/scheduler/marathon/core/free-resources.ts";
 import { handleTick, reconcileAll } from "../../../src/scheduler/marathon/core/handle-tick.ts";
 import { chooseVictims, retireInstance } from "../../../src/scheduler/marathon/core/kill.ts";
-import { handleOffers, knownAgents, rolesOf } from "../../../src/scheduler/marathon/core/match-offers.ts";
+import { handleOffers, knownAgents, rolesOf, stayingOf } from "../../../src/scheduler/marathon/core/match-offers.ts";
 import { AgentPool } from "../../../src/scheduler/marathon/core/offer-pool.ts";
 import {
   hasToProveItself,
@@ -31,14 +35,14 @@ import {
   limitsOf,
   rulesFor,
 } from "../../../src/scheduler/marathon/core/readiness.ts";
-import { reconcileApp } from "../../../src/scheduler/marathon/core/reconcile-app.ts";
+import { isInactive, reconcileApp } from "../../../src/scheduler/marathon/core/reconcile-app.ts";
 import { lasting } from "../../../src/scheduler/marathon/core/short-reasons.ts";
 import type { KnownAgent } from "../../../src/scheduler/marathon/core/state.ts";
 import { taskInfoOf } from "../../../src/scheduler/marathon/core/task-info.ts";
 import { unfinishedOf } from "../../../src/scheduler/marathon/core/unfinished.ts";
 import { gistOf, isLeftUndone, waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import type { HealthCheck } from "../../../src/scheduler/marathon/model/app.ts";
-import {
+import { changeOf, deploymentOf,
   appOf,
   callsIn,
   checksIn,
@@ -377,8 +381,10 @@ describe("offers", () => {
   test("carry 8 MiB of tasks or 5,000 ports in one call", () => {
     const isFull = (bytes: number, ports: number) => {
       const pool = new AgentPool(offerOf("a"));
+ pool.add(offerOf("a"));
       pool.launch(taskInfoOf(web, instanceOf(web, "0"), []), bytes);
-      Object.defineProperty(pool.free, "givenPorts", { value: ports });
+      const portDefinitions = Array.from({ length: ports }, (_, at) => ({ port: 31_000 + at, protocol: "tcp", labels: {} }));
+ pool.free.take({ ...web, portDefinitions, requirePorts: true }, new Set("*"), () => 0);
       return pool.isFull;
     };
     expect([isFull(8_388_607, 4_999), isFull(8_388_608, 0), isFull(0, 5_000)]).toEqual([false, true, true]);
@@ -541,4 +547,94 @@ describe("what is waited for", () => {
       "a: offers nothing to the role r",
     ]);
   });
+});
+
+test.each<[object, number, number, object]>([
+  [{ old: 2, oldUnjudged: 2, fresh: 2 }, 1, 1, { kill: 0, start: 0 }],
+  [{ old: 2, oldUnjudged: 2 }, 1, 1, { kill: 0, start: 2 }],
+  [{ old: 3, oldHealthy: 2 }, 0.5, 1, { kill: 1, start: 1 }],
+  [{ old: 1, oldHealthy: 1 }, 0, 0, { kill: 1, start: 1 }],
+  [{ old: 1, oldHealthy: 1, isGoingBack: true }, 0, 0, { kill: 0, start: 1 }],
+  [{ old: 1, oldHealthy: 1 }, 1, 0, { kill: 0, start: 1 }],
+])("an upgrade to two with %j, between %d and %d, moves by %j", (counts, minimumHealthCapacity, maximumOverCapacity, move) => {
+  const none = { wanted: 2, old: 0, oldHealthy: 0, oldUnjudged: 0, fresh: 0, freshReady: 0, leaving: 0 };
+  expect(rollingMove({ ...none, ...counts }, { minimumHealthCapacity, maximumOverCapacity })).toEqual(move);
+});
+
+describe("one old instance, where two are wanted", () => {
+  const next = released(checked, 2, { instances: 2, upgradeStrategy: { minimumHealthCapacity: 0 } });
+  const back = restart({ reverts: "e" });
+  const queue = new Map([["/web", queued(next, { raisedAt: now - 5_000 })]]);
+  test.each<[string, Looks, Scene, string]>([
+    ["ends in an upgrade", is.serving, { deployment: restart() }, "stopped"],
+    ["stays while a new leader knows nothing of it", is.unjudged, { deployment: restart() }, "running"],
+    ["stays where the app is only scaled", is.serving, { deployment: deploymentOf([changeOf(checked, next)], ["Scale /web"]) }, "running"],
+    ["stays on the way back", is.serving, { deployment: back }, "running"],
+    ["ends on the way back where there is no room", is.serving, { deployment: back, queue }, "stopped"],
+    ["stays where it is the master that is missing", is.serving, { deployment: back, queue, link: { connected: false } }, "running"],
+  ])("%s", (_, looks, scene, goal) => {
+    const draft = draftOf([checked, next], instancesLike(checked, looks), scene);
+    reconcileApp(draft, "/web");
+    expect(instancesIn(draft)).toMatchObject([{ goal }]);
+  });
+
+  test("is in the way of new ones only outside of an upgrade", () => {
+    const staying = (deployment?: typeof back) => stayingOf(stateOf([checked, next], instancesLike(checked, {}), { deployment }), next, now).length;
+    expect([staying(), staying(restart())]).toEqual([1, 0]);
+  });
+});
+
+test("one that is out of reach is forgotten by its app as it is now, as it was last, or else at once", () => {
+  const patient = appOf({ unreachableStrategy: { expungeAfterSeconds: 60 } });
+  const one = instanceOf(patient, "0", { condition: "unreachable", since: now });
+  const left = (all: (typeof web)[], scene: Scene = {}) => {
+    const draft = draftOf(all, [one], scene);
+    expungeIfDue(draft, one);
+    return instancesIn(draft).length;
+  };
+  expect([left([patient, released(web, 2)]), left([patient], { apps: new Map() }), left([])]).toEqual([0, 1, 0]);
+  expect([one, instanceOf(web, "1")].map((each) => isInactive(each, undefined, now))).toEqual([true, false]);
+});
+
+test("one that fails a new check once too often, which another passes, is to be replaced", () => {
+  const app = appOf({ healthChecks: [{ maxConsecutiveFailures: 1 }] });
+  const draft = draftOf([app], instancesLike(app, is.serving, is.failingNewCheck));
+  replaceDoubted(draft, "/web");
+  expect(instancesIn(draft).map((one) => one.isToBeReplaced)).toEqual([undefined, true]);
+});
+
+test("of racks that are equally full the youngest instances end", () => {
+  const app = appOf({ constraints: [["rack", "GROUP_BY"]] });
+  const all = instancesLike(app, ...["a", "b", "a", "b"].map((rack, at) => ({ attributes: { rack }, stagedAt: [3, 2, 1, 4][at] ?? 0 })));
+  expect(chooseVictims(draftOf([app], all), app, all, 3).map(({ stagedAt }) => stagedAt)).toEqual([4, 3, 2]);
+});
+
+test("a deployment that is late names the last failure of its release once, and its task", () => {
+  const next = released(web, 2, { upgradeStrategy: { deadlineSeconds: 1 } });
+  const failedWith = (version: string, isPutOff: boolean) => {
+    const failure = { appId: "/web", host: "h1", message: "exit 1", state: "TASK_FAILED", taskId: "web.0", timestamp: moment.date, version, slaveId: "a1" };
+    const draft = draftOf([web, next], [], { deployment: restart(), failures: new Map([["/web", failure]]), queue: new Map([["/web", queued(next)]]) });
+    if (isPutOff) increaseBackoff(draft, next, "a1");
+    failIfDue(draft, "d");
+    const { reason = "", instance } = draft.state.failedDeployments.get("d") ?? {};
+    return [reason.split("exit 1").length - 1, instance];
+  };
+  const task = { id: "web.0", agentId: "a1", host: "h1" };
+  expect([failedWith(v(2), false), failedWith(v(2), true), failedWith(v(1), true)]).toEqual([[1, task], [1, task], [0, undefined]]);
+});
+
+test("agents are silent only from the end of a launch delay on, and rank before those that lack a port", () => {
+  const hosts = (draft: ReturnType<typeof draftOf>, app: typeof web, ...agents: KnownAgent[]) => agentsInWords(draft.state, app, agents, { now, lasting }, 0);
+  const draft = draftOf([web]);
+  increaseBackoff(draft, web, "a");
+  expect(hosts(draft, web, agentOf("a", {}, 0))).toEqual(["a: the next offer is awaited"]);
+  const app = appOf({ requirePorts: true, ports: [31_000], constraints: [["hostname", "UNLIKE", "a"]] });
+  const portless = (host: string) => {
+    const free = new FreeResources();
+    for (const one of offerOf(host).resources.slice(0, 2)) free.add(one);
+    return { ...agentOf(host), free };
+  };
+  const held = draftOf([app], [instanceOf(appOf({}, "/db"), "0", { host: "c" }), instanceOf(app, "0", { host: "e", hostPorts: [], isToBeReplaced: true })]);
+  const order = (...agents: KnownAgent[]) => hosts(held, app, ...agents).map((line) => line[0]).join("");
+  expect([order(agentOf("a"), portless("b"), portless("c")), order(portless("c"), agentOf("d", {}, 0), agentOf("e"))]).toEqual(["cba", "dec"]);
 });

@@ -62,7 +62,7 @@ test.each([
   "token: false",
   "secret: null",
   "run --token $A",
-  "run --token ${MY_1}",
+  `run --token $\{MY_1}`,
   "run --token --other",
   "run --token",
   "my-token x",

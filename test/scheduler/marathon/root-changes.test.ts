@@ -1,4 +1,6 @@
 /** What a command makes of apps and groups, and what it answers. */
+import { finishDeployment } from "../../../src/scheduler/marathon/core/deployments.ts";
+import { hasHadTurn } from "../../../src/scheduler/marathon/model/deployment.ts";
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { increaseBackoff } from "../../../src/scheduler/marathon/core/backoff.ts";
@@ -592,4 +594,54 @@ describe("service ports", () => {
     run(draft, { kind: "deleteApp", id: "/web", force: false });
     expect(run(draft, put({ "/new": { cmd: "x", ports: [10_000] } })).warnings).toEqual([]);
   });
+});
+
+test("the end of a deployment forgets the failures of apps that went, and of no others", () => {
+  const db = appAt("/db");
+  const deployment = deploymentOf([changeOf(undefined, web), changeOf(db, undefined)], []);
+  const draft = draftOf([web, db], [], { deployment, apps: new Map([["/web", web]]) });
+  for (const app of [web, db]) increaseBackoff(draft, app, "a1");
+  finishDeployment(draft, deployment);
+  expect([...draft.state.backoffs.keys()]).toEqual(["/web"]);
+});
+
+test("the way back gives up what it leaves, and replaces what is left of it where the definition is back already", () => {
+  const second = released(web, 2);
+  const revert: Command = { kind: "revertDeployment", id: "d", cancelOnly: false };
+  const served = draftOf([web, second], [instanceOf(second, "0")], { deployment: restart() });
+  expect(run(served, revert).web?.givenUp).toBe(v(2));
+  const back = { ...web, version: v(3) };
+  const draft = draftOf([web, second, back], [instanceOf(second, "0")], { deployment: deploymentOf([changeOf(second, back)], ["Restart /web"], { reverts: "e" }) });
+  increaseBackoff(draft, back, "a1");
+  const after = run(draft, revert);
+  expect([after.steps, after.backoffs.has("/web")]).toEqual([["Restart /web"], true]);
+});
+
+test.each([[0, undefined], [1, ["Scale /web"]]])("an app that is off, with %i instances still ending, is waited for by %j", (ending, steps) => {
+  const off = inPlace(web, 2, { instances: 0 });
+  const draft = draftOf([web, off], ending === 0 ? [] : [instanceOf(web, "0", is.ending)], { failed: [failureOf({ version: v(1), remedy: "suspend" })] });
+  expect(run(draft, put({ "/web": { instances: 0 } })).steps).toEqual(steps);
+});
+
+test("an old version that is no longer valid is refused at its place in the request", () => {
+  expect(refusal(draftOf([{ ...web, mem: -1 }, released(web, 2)]), put({ "/web": { version: v(1) } }))).toEqual(invalid("(0)/mem", "got -1"));
+});
+
+test("a group goes back to a version without restarting instances that are like those of then", () => {
+  const restarted = released(web, 2, { cmd: "x", labels: { a: "b" } });
+  const after = run(draftOf([web, restarted], [instanceOf(restarted, "0")]), group("/", { version: v(1) }));
+  expect([after.web?.labels, after.steps]).toEqual([{}, ["Scale /web"]]);
+});
+
+test.each([[{ instances: 3 }, [1, 3, 4]], [{ mem: 1 }, [3, 4]]])("beyond the last two versions, the newest by %j, those kept are %j", (json, seconds) => {
+  const second = released(web, 2);
+  const third = inPlace(second, 3, { instances: 2 });
+  const draft = draftOf([web, second, third], [], { settings: { maxVersions: 2 } });
+  keepVersion(draft, "/web", inPlace(third, 4, json));
+  expect(draft.state.versions.get("/web")?.map((one) => one.version)).toEqual(seconds.map(v));
+});
+
+test("an app that was to be started has had its turn from its first step on", () => {
+  const deployment = deploymentOf([changeOf(undefined, web)], ["Start /web", "Scale /web"]);
+  expect(hasHadTurn(deployment, "/web")).toBe(true);
 });
