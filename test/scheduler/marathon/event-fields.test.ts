@@ -146,7 +146,7 @@ describe("a status", () => {
         eventType: "unknown_instance_terminated_event",
         instanceId: "a_b.1",
         runSpecId: "/a/b",
-        condition: expect.stringMatching(/^failed$/i),
+        condition: "Failed",
       },
     ]);
   });

@@ -12,7 +12,7 @@ import { agentComplaint, agentHealth } from "./handle-checks.ts";
 import { killCall } from "./kill.ts";
 import { checksOf, rulesFor } from "./readiness.ts";
 import { instanceById, isLeftAlone } from "./state.ts";
-import { tellChange } from "./tell-change.ts";
+import { conditionText, tellChange } from "./tell-change.ts";
 
 const conditions: Readonly<Partial<Record<TaskStatus["state"], Condition>>> = {
   TASK_STAGING: "staging",
@@ -68,7 +68,7 @@ function handleUnknown(draft: Draft, status: TaskStatus): void {
     draft.tell("unknown_instance_terminated_event", {
       instanceId: status.task_id.value,
       runSpecId: appOfInstance(status.task_id.value),
-      condition: status.state.slice("TASK_".length),
+      condition: conditionText(status.state.slice("TASK_".length)),
     });
   }
 }

@@ -2,10 +2,14 @@
 import type { Instance } from "../model/instance.ts";
 import type { Draft } from "./draft.ts";
 
+/** "Failed", as clients of the original compare it. */
+export const conditionText = (condition: string): string =>
+  condition.charAt(0).toUpperCase() + condition.slice(1).toLowerCase();
+
 export function tellChange(draft: Draft, instance: Instance, condition: string): void {
   draft.tell("instance_changed_event", {
     instanceId: instance.id,
-    condition: condition.charAt(0).toUpperCase() + condition.slice(1).toLowerCase(),
+    condition: conditionText(condition),
     goal: instance.goal === "running" ? "Running" : "Decommissioned",
     runSpecId: instance.appId,
     agentId: instance.agentId,
