@@ -571,8 +571,8 @@ describe("what is read", () => {
       requirePorts: false,
       backoffSeconds: 1,
       backoffFactor: 1.15,
- maxLaunchDelaySeconds: 300,
- unreachableStrategy: { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 },
+      maxLaunchDelaySeconds: 300,
+      unreachableStrategy: { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 },
       killSelection: "YOUNGEST_FIRST",
       upgradeStrategy: { minimumHealthCapacity: 1, maximumOverCapacity: 1 },
     });
@@ -677,30 +677,52 @@ test("a pattern is refused for what JavaScript would read otherwise than Java, o
 });
 
 test("what the original can and this Marathon cannot is refused or warned of, field by field", () => {
-  const refused = "secrets residency resourceLimits storeUrls tty container/appc container/linuxInfo container/docker/credential container/docker/pullConfig container/volumes(0)/persistent container/volumes(0)/external container/volumes(0)/secret";
+  const refused =
+    "secrets residency resourceLimits storeUrls tty container/appc container/linuxInfo container/docker/credential container/docker/pullConfig container/volumes(0)/persistent container/volumes(0)/external container/volumes(0)/secret";
   for (const path of refused.split(" ")) {
     const json = nested(path, { a: 1 });
-    const whole = JSON.parse(JSON.stringify(json).replace('"docker":{', '"docker":{"image":"i",').replace('"volumes":[{', '"volumes":[{"containerPath":"/a",'));
+    const whole = JSON.parse(
+      JSON.stringify(json)
+        .replace('"docker":{', '"docker":{"image":"i",')
+        .replace('"volumes":[{', '"volumes":[{"containerPath":"/a",'),
+    );
     expect(refusals(() => read(whole))).toEqual([expect.stringContaining(`422 /${path}: `)]);
   }
   const warnings: string[] = [];
   const parameters = ["name", "detach", "help", "restart", "dns"].map((key) => ({ key, value: "" }));
-  const { container } = parseAppUpdate({ check: 1, executorResources: 1, ...docker({ parameters }) }, warnings);
+  const { container } = parseAppUpdate(
+    { check: 1, executorResources: 1, ...docker({ parameters }) },
+    warnings,
+  );
   expect(container?.docker?.parameters).toEqual([{ key: "dns", value: "" }]);
-  expect(warnings.map((one) => one.split(" has no effect: ")[0])).toEqual(["/check", "/executorResources", ...[0, 1, 2, 3].map((at) => `/container/docker/parameters(${at})`)]);
+  expect(warnings.map((one) => one.split(" has no effect: ")[0])).toEqual([
+    "/check",
+    "/executorResources",
+    ...[0, 1, 2, 3].map((at) => `/container/docker/parameters(${at})`),
+  ]);
 });
 
 test("a command beside a check of Marathon's is kept, and discovery keeps the container that is said", () => {
-  expect(read({ healthChecks: [{}, { command: "a" }, { command: "b" }] }).healthChecks?.map(({ command }) => command)).toEqual([undefined, "a"]);
+  expect(
+    read({ healthChecks: [{}, { command: "a" }, { command: "b" }] }).healthChecks?.map(
+      ({ command }) => command,
+    ),
+  ).toEqual([undefined, "a"]);
   const said = { ...docker({}, { type: "MESOS" }), ipAddress: { discovery: { ports: [{ name: "p" }] } } };
   expect(read(said).container?.docker?.image).toBe("nginx");
 });
 
 test("an empty list of ports leaves an app's mappings as they are", () => {
-  const base = made({ ...bridge, ...docker({}, { portMappings: [{ containerPort: 80 }, { containerPort: 81 }] }) });
+  const base = made({
+    ...bridge,
+    ...docker({}, { portMappings: [{ containerPort: 80 }, { containerPort: 81 }] }),
+  });
   expect(applyUpdate("/web", base, { ports: [] })).toEqual(base);
 });
 
 test("JSON that cannot be read is refused in the parser's words", () => {
-  expect(unparsableJson("why")).toMatchObject({ status: 400, body: { message: "Invalid JSON", details: "why" } });
+  expect(unparsableJson("why")).toMatchObject({
+    status: 400,
+    body: { message: "Invalid JSON", details: "why" },
+  });
 });

@@ -1,5 +1,6 @@
 /** Events, calls and failures field by field, of an instance in which no two fields are alike. */
 import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
 import { tellChangedChecks } from "../../../src/scheduler/marathon/core/agent-checks.ts";
 import { type CoreEvent, decide } from "../../../src/scheduler/marathon/core/decide.ts";
 import {
@@ -382,7 +383,7 @@ describe("a launch", () => {
     });
   });
 
-  test.each([{ cmd: "x" }, { cmd: null, args: ["x"] }])(
+  test.each<JsonObject>([{ cmd: "x" }, { cmd: null, args: ["x"] }])(
     "of %j has all that the app says of its task",
     (command) => {
       const parameters = [{ key: "dns", value: "d" }];
@@ -435,11 +436,28 @@ describe("a launch", () => {
 });
 
 test("a command is answered with its result and its warnings", () => {
-  const { reply } = decided(stateOf([]), { type: "command", command: { kind: "createApp", update: { id: "web", cmd: "x" }, force: false } });
-  expect(reply).toEqual({ ok: true, result: { deploymentId: "00000000-0000-4000-8000-000000000000", version: timestamp, created: true, warnings: [] } });
+  const { reply } = decided(stateOf([]), {
+    type: "command",
+    command: { kind: "createApp", update: { id: "web", cmd: "x" }, force: false },
+  });
+  expect(reply).toEqual({
+    ok: true,
+    result: {
+      deploymentId: "00000000-0000-4000-8000-000000000000",
+      version: timestamp,
+      created: true,
+      warnings: [],
+    },
+  });
 });
 
 test("a deployment shows what the instances of its app answer to their readiness check", () => {
   const app = appOf({ readinessChecks: [{ name: "r" }] });
-  expect(deploymentJson(stateOf([app], [oneOf(is.unready, app)]), restart()).currentActions).toEqual([{ action: "RestartApplication", app: "/web", readinessCheckResults: [{ name: "r", taskId: "web.0", ready: false }] }]);
+  expect(deploymentJson(stateOf([app], [oneOf(is.unready, app)]), restart()).currentActions).toEqual([
+    {
+      action: "RestartApplication",
+      app: "/web",
+      readinessCheckResults: [{ name: "r", taskId: "web.0", ready: false }],
+    },
+  ]);
 });

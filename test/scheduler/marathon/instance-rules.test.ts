@@ -1,8 +1,5 @@
 /** Where instances go and when, what they are judged by, and what is said while they are waited for. */
-import { rollingMove } from "../../../src/scheduler/marathon/core/rolling-counts.ts";
-import { expungeIfDue } from "../../../src/scheduler/marathon/core/handle-status.ts";
-import { replaceDoubted } from "../../../src/scheduler/marathon/core/doubted-instances.ts";
-import { failIfDue } from "../../../src/scheduler/marathon/core/fail-deployment.ts";
+
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { agentsInWords } from "../../../src/scheduler/marathon/core/agents-in-words.ts";
@@ -23,10 +20,18 @@ import { attributeTexts, Placement } from "../../../src/scheduler/marathon/core/
 import { isPastItsEnd } from "../../../src/scheduler/marathon/core/deaf-agents.ts";
 import { adjustDemand } from "../../../src/scheduler/marathon/core/demand.ts";
 import { isActionDone } from "../../../src/scheduler/marathon/core/deployments.ts";
+import { replaceDoubted } from "../../../src/scheduler/marathon/core/doubted-instances.ts";
+import { failIfDue } from "../../../src/scheduler/marathon/core/fail-deployment.ts";
 import { FreeResources } from "../../../src/scheduler/marathon/core/free-resources.ts";
+import { expungeIfDue } from "../../../src/scheduler/marathon/core/handle-status.ts";
 import { handleTick, reconcileAll } from "../../../src/scheduler/marathon/core/handle-tick.ts";
 import { chooseVictims, retireInstance } from "../../../src/scheduler/marathon/core/kill.ts";
-import { handleOffers, knownAgents, rolesOf, stayingOf } from "../../../src/scheduler/marathon/core/match-offers.ts";
+import {
+  handleOffers,
+  knownAgents,
+  rolesOf,
+  stayingOf,
+} from "../../../src/scheduler/marathon/core/match-offers.ts";
 import { AgentPool } from "../../../src/scheduler/marathon/core/offer-pool.ts";
 import {
   hasToProveItself,
@@ -36,17 +41,20 @@ import {
   rulesFor,
 } from "../../../src/scheduler/marathon/core/readiness.ts";
 import { isInactive, reconcileApp } from "../../../src/scheduler/marathon/core/reconcile-app.ts";
+import { rollingMove } from "../../../src/scheduler/marathon/core/rolling-counts.ts";
 import { lasting } from "../../../src/scheduler/marathon/core/short-reasons.ts";
 import type { KnownAgent } from "../../../src/scheduler/marathon/core/state.ts";
 import { taskInfoOf } from "../../../src/scheduler/marathon/core/task-info.ts";
 import { unfinishedOf } from "../../../src/scheduler/marathon/core/unfinished.ts";
 import { gistOf, isLeftUndone, waitsFor } from "../../../src/scheduler/marathon/core/waits-for.ts";
 import type { HealthCheck } from "../../../src/scheduler/marathon/model/app.ts";
-import { changeOf, deploymentOf,
+import {
   appOf,
   callsIn,
+  changeOf,
   checksIn,
   complaint,
+  deploymentOf,
   draftOf,
   failureOf,
   inPlace,
@@ -182,13 +190,13 @@ describe("an instance", () => {
   });
 
   test("has to prove itself where it has no check, and its deployment any limit", () => {
-    const apps = [
+    const apps: JsonObject[] = [
       {},
       { upgradeStrategy: { deadlineSeconds: 1 } },
       { upgradeStrategy: { maxFailures: 1 } },
       { upgradeStrategy: { maxFailures: 1 }, healthChecks: [{}] },
     ];
-    expect(apps.map((json: JsonObject) => hasToProveItself(stateOf([]), appOf(json)))).toEqual([
+    expect(apps.map((json) => hasToProveItself(stateOf([]), appOf(json)))).toEqual([
       false,
       true,
       true,
@@ -381,10 +389,14 @@ describe("offers", () => {
   test("carry 8 MiB of tasks or 5,000 ports in one call", () => {
     const isFull = (bytes: number, ports: number) => {
       const pool = new AgentPool(offerOf("a"));
- pool.add(offerOf("a"));
+      pool.add(offerOf("a"));
       pool.launch(taskInfoOf(web, instanceOf(web, "0"), []), bytes);
-      const portDefinitions = Array.from({ length: ports }, (_, at) => ({ port: 31_000 + at, protocol: "tcp", labels: {} }));
- pool.free.take({ ...web, portDefinitions, requirePorts: true }, new Set("*"), () => 0);
+      const portDefinitions = Array.from({ length: ports }, (_, at) => ({
+        port: 31_000 + at,
+        protocol: "tcp",
+        labels: {},
+      }));
+      pool.free.take({ ...web, portDefinitions, requirePorts: true }, new Set("*"), () => 0);
       return pool.isFull;
     };
     expect([isFull(8_388_607, 4_999), isFull(8_388_608, 0), isFull(0, 5_000)]).toEqual([false, true, true]);
@@ -556,10 +568,13 @@ test.each<[object, number, number, object]>([
   [{ old: 1, oldHealthy: 1 }, 0, 0, { kill: 1, start: 1 }],
   [{ old: 1, oldHealthy: 1, isGoingBack: true }, 0, 0, { kill: 0, start: 1 }],
   [{ old: 1, oldHealthy: 1 }, 1, 0, { kill: 0, start: 1 }],
-])("an upgrade to two with %j, between %d and %d, moves by %j", (counts, minimumHealthCapacity, maximumOverCapacity, move) => {
-  const none = { wanted: 2, old: 0, oldHealthy: 0, oldUnjudged: 0, fresh: 0, freshReady: 0, leaving: 0 };
-  expect(rollingMove({ ...none, ...counts }, { minimumHealthCapacity, maximumOverCapacity })).toEqual(move);
-});
+])(
+  "an upgrade to two with %j, between %d and %d, moves by %j",
+  (counts, minimumHealthCapacity, maximumOverCapacity, move) => {
+    const none = { wanted: 2, old: 0, oldHealthy: 0, oldUnjudged: 0, fresh: 0, freshReady: 0, leaving: 0 };
+    expect(rollingMove({ ...none, ...counts }, { minimumHealthCapacity, maximumOverCapacity })).toEqual(move);
+  },
+);
 
 describe("one old instance, where two are wanted", () => {
   const next = released(checked, 2, { instances: 2, upgradeStrategy: { minimumHealthCapacity: 0 } });
@@ -568,10 +583,20 @@ describe("one old instance, where two are wanted", () => {
   test.each<[string, Looks, Scene, string]>([
     ["ends in an upgrade", is.serving, { deployment: restart() }, "stopped"],
     ["stays while a new leader knows nothing of it", is.unjudged, { deployment: restart() }, "running"],
-    ["stays where the app is only scaled", is.serving, { deployment: deploymentOf([changeOf(checked, next)], ["Scale /web"]) }, "running"],
+    [
+      "stays where the app is only scaled",
+      is.serving,
+      { deployment: deploymentOf([changeOf(checked, next)], ["Scale /web"]) },
+      "running",
+    ],
     ["stays on the way back", is.serving, { deployment: back }, "running"],
     ["ends on the way back where there is no room", is.serving, { deployment: back, queue }, "stopped"],
-    ["stays where it is the master that is missing", is.serving, { deployment: back, queue, link: { connected: false } }, "running"],
+    [
+      "stays where it is the master that is missing",
+      is.serving,
+      { deployment: back, queue, link: { connected: false } },
+      "running",
+    ],
   ])("%s", (_, looks, scene, goal) => {
     const draft = draftOf([checked, next], instancesLike(checked, looks), scene);
     reconcileApp(draft, "/web");
@@ -579,7 +604,8 @@ describe("one old instance, where two are wanted", () => {
   });
 
   test("is in the way of new ones only outside of an upgrade", () => {
-    const staying = (deployment?: typeof back) => stayingOf(stateOf([checked, next], instancesLike(checked, {}), { deployment }), next, now).length;
+    const staying = (deployment?: typeof back) =>
+      stayingOf(stateOf([checked, next], instancesLike(checked, {}), { deployment }), next, now).length;
     expect([staying(), staying(restart())]).toEqual([1, 0]);
   });
 });
@@ -592,7 +618,9 @@ test("one that is out of reach is forgotten by its app as it is now, as it was l
     expungeIfDue(draft, one);
     return instancesIn(draft).length;
   };
-  expect([left([patient, released(web, 2)]), left([patient], { apps: new Map() }), left([])]).toEqual([0, 1, 0]);
+  expect([left([patient, released(web, 2)]), left([patient], { apps: new Map() }), left([])]).toEqual([
+    0, 1, 0,
+  ]);
   expect([one, instanceOf(web, "1")].map((each) => isInactive(each, undefined, now))).toEqual([true, false]);
 });
 
@@ -605,26 +633,47 @@ test("one that fails a new check once too often, which another passes, is to be 
 
 test("of racks that are equally full the youngest instances end", () => {
   const app = appOf({ constraints: [["rack", "GROUP_BY"]] });
-  const all = instancesLike(app, ...["a", "b", "a", "b"].map((rack, at) => ({ attributes: { rack }, stagedAt: [3, 2, 1, 4][at] ?? 0 })));
+  const all = instancesLike(
+    app,
+    ...["a", "b", "a", "b"].map((rack, at) => ({ attributes: { rack }, stagedAt: [3, 2, 1, 4][at] ?? 0 })),
+  );
   expect(chooseVictims(draftOf([app], all), app, all, 3).map(({ stagedAt }) => stagedAt)).toEqual([4, 3, 2]);
 });
 
 test("a deployment that is late names the last failure of its release once, and its task", () => {
   const next = released(web, 2, { upgradeStrategy: { deadlineSeconds: 1 } });
   const failedWith = (version: string, isPutOff: boolean) => {
-    const failure = { appId: "/web", host: "h1", message: "exit 1", state: "TASK_FAILED", taskId: "web.0", timestamp: moment.date, version, slaveId: "a1" };
-    const draft = draftOf([web, next], [], { deployment: restart(), failures: new Map([["/web", failure]]), queue: new Map([["/web", queued(next)]]) });
+    const failure = {
+      appId: "/web",
+      host: "h1",
+      message: "exit 1",
+      state: "TASK_FAILED",
+      taskId: "web.0",
+      timestamp: moment.date,
+      version,
+      slaveId: "a1",
+    };
+    const draft = draftOf([web, next], [], {
+      deployment: restart(),
+      failures: new Map([["/web", failure]]),
+      queue: new Map([["/web", queued(next)]]),
+    });
     if (isPutOff) increaseBackoff(draft, next, "a1");
     failIfDue(draft, "d");
     const { reason = "", instance } = draft.state.failedDeployments.get("d") ?? {};
     return [reason.split("exit 1").length - 1, instance];
   };
   const task = { id: "web.0", agentId: "a1", host: "h1" };
-  expect([failedWith(v(2), false), failedWith(v(2), true), failedWith(v(1), true)]).toEqual([[1, task], [1, task], [0, undefined]]);
+  expect([failedWith(v(2), false), failedWith(v(2), true), failedWith(v(1), true)]).toEqual([
+    [1, task],
+    [1, task],
+    [0, undefined],
+  ]);
 });
 
 test("agents are silent only from the end of a launch delay on, and rank before those that lack a port", () => {
-  const hosts = (draft: ReturnType<typeof draftOf>, app: typeof web, ...agents: KnownAgent[]) => agentsInWords(draft.state, app, agents, { now, lasting }, 0);
+  const hosts = (draft: ReturnType<typeof draftOf>, app: typeof web, ...agents: KnownAgent[]) =>
+    agentsInWords(draft.state, app, agents, { now, lasting }, 0);
   const draft = draftOf([web]);
   increaseBackoff(draft, web, "a");
   expect(hosts(draft, web, agentOf("a", {}, 0))).toEqual(["a: the next offer is awaited"]);
@@ -634,7 +683,19 @@ test("agents are silent only from the end of a launch delay on, and rank before 
     for (const one of offerOf(host).resources.slice(0, 2)) free.add(one);
     return { ...agentOf(host), free };
   };
-  const held = draftOf([app], [instanceOf(appOf({}, "/db"), "0", { host: "c" }), instanceOf(app, "0", { host: "e", hostPorts: [], isToBeReplaced: true })]);
-  const order = (...agents: KnownAgent[]) => hosts(held, app, ...agents).map((line) => line[0]).join("");
-  expect([order(agentOf("a"), portless("b"), portless("c")), order(portless("c"), agentOf("d", {}, 0), agentOf("e"))]).toEqual(["cba", "dec"]);
+  const held = draftOf(
+    [app],
+    [
+      instanceOf(appOf({}, "/db"), "0", { host: "c" }),
+      instanceOf(app, "0", { host: "e", hostPorts: [], isToBeReplaced: true }),
+    ],
+  );
+  const order = (...agents: KnownAgent[]) =>
+    hosts(held, app, ...agents)
+      .map((line) => line[0])
+      .join("");
+  expect([
+    order(agentOf("a"), portless("b"), portless("c")),
+    order(portless("c"), agentOf("d", {}, 0), agentOf("e")),
+  ]).toEqual(["cba", "dec"]);
 });

@@ -1,6 +1,5 @@
 /** What a command makes of apps and groups, and what it answers. */
-import { finishDeployment } from "../../../src/scheduler/marathon/core/deployments.ts";
-import { hasHadTurn } from "../../../src/scheduler/marathon/model/deployment.ts";
+
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { increaseBackoff } from "../../../src/scheduler/marathon/core/backoff.ts";
@@ -13,6 +12,7 @@ import {
   levelsOf,
   refuseThicket,
 } from "../../../src/scheduler/marathon/core/dependencies.ts";
+import { finishDeployment } from "../../../src/scheduler/marathon/core/deployments.ts";
 import type { Draft } from "../../../src/scheduler/marathon/core/draft.ts";
 import { earlyHandover } from "../../../src/scheduler/marathon/core/early-handover.ts";
 import { failIfDue, overdueApp } from "../../../src/scheduler/marathon/core/fail-deployment.ts";
@@ -25,6 +25,7 @@ import { definitionAt, type GroupRecord } from "../../../src/scheduler/marathon/
 import { remember } from "../../../src/scheduler/marathon/core/unstarted.ts";
 import type { ApiError } from "../../../src/scheduler/marathon/model/api-error.ts";
 import type { AppDefinition } from "../../../src/scheduler/marathon/model/app.ts";
+import { hasHadTurn } from "../../../src/scheduler/marathon/model/deployment.ts";
 import { parseGroupUpdate } from "../../../src/scheduler/marathon/model/group.ts";
 import { parseAppUpdate } from "../../../src/scheduler/marathon/model/parse-app.ts";
 import {
@@ -611,20 +612,29 @@ test("the way back gives up what it leaves, and replaces what is left of it wher
   const served = draftOf([web, second], [instanceOf(second, "0")], { deployment: restart() });
   expect(run(served, revert).web?.givenUp).toBe(v(2));
   const back = { ...web, version: v(3) };
-  const draft = draftOf([web, second, back], [instanceOf(second, "0")], { deployment: deploymentOf([changeOf(second, back)], ["Restart /web"], { reverts: "e" }) });
+  const draft = draftOf([web, second, back], [instanceOf(second, "0")], {
+    deployment: deploymentOf([changeOf(second, back)], ["Restart /web"], { reverts: "e" }),
+  });
   increaseBackoff(draft, back, "a1");
   const after = run(draft, revert);
   expect([after.steps, after.backoffs.has("/web")]).toEqual([["Restart /web"], true]);
 });
 
-test.each([[0, undefined], [1, ["Scale /web"]]])("an app that is off, with %i instances still ending, is waited for by %j", (ending, steps) => {
+test.each([
+  [0, undefined],
+  [1, ["Scale /web"]],
+])("an app that is off, with %i instances still ending, is waited for by %j", (ending, steps) => {
   const off = inPlace(web, 2, { instances: 0 });
-  const draft = draftOf([web, off], ending === 0 ? [] : [instanceOf(web, "0", is.ending)], { failed: [failureOf({ version: v(1), remedy: "suspend" })] });
+  const draft = draftOf([web, off], ending === 0 ? [] : [instanceOf(web, "0", is.ending)], {
+    failed: [failureOf({ version: v(1), remedy: "suspend" })],
+  });
   expect(run(draft, put({ "/web": { instances: 0 } })).steps).toEqual(steps);
 });
 
 test("an old version that is no longer valid is refused at its place in the request", () => {
-  expect(refusal(draftOf([{ ...web, mem: -1 }, released(web, 2)]), put({ "/web": { version: v(1) } }))).toEqual(invalid("(0)/mem", "got -1"));
+  expect(
+    refusal(draftOf([{ ...web, mem: -1 }, released(web, 2)]), put({ "/web": { version: v(1) } })),
+  ).toEqual(invalid("(0)/mem", "got -1"));
 });
 
 test("a group goes back to a version without restarting instances that are like those of then", () => {
@@ -633,7 +643,10 @@ test("a group goes back to a version without restarting instances that are like 
   expect([after.web?.labels, after.steps]).toEqual([{}, ["Scale /web"]]);
 });
 
-test.each([[{ instances: 3 }, [1, 3, 4]], [{ mem: 1 }, [3, 4]]])("beyond the last two versions, the newest by %j, those kept are %j", (json, seconds) => {
+test.each([
+  [{ instances: 3 }, [1, 3, 4]],
+  [{ mem: 1 }, [3, 4]],
+])("beyond the last two versions, the newest by %j, those kept are %j", (json, seconds) => {
   const second = released(web, 2);
   const third = inPlace(second, 3, { instances: 2 });
   const draft = draftOf([web, second, third], [], { settings: { maxVersions: 2 } });
