@@ -286,3 +286,96 @@ test("bridges that find no Marathon follow from the one that hangs, where none l
   const m1 = { services: { marathon: { state: "unhealthy" } }, marathon: undefined };
   expect(causes({ hosts: { m1, s1 } })).toEqual(["service-hung > not-routed"]);
 });
+
+describe("an instance of which Mesos has no task", () => {
+  const framework = (name: string, connectedAt: number) => ({
+    name,
+    hostname: "m1",
+    isConnected: true,
+    connectedAt,
+  });
+  const settled = framework("marathon", ago(30));
+
+  test.each([
+    ["Marathon has been connected for 30 s", [settled, framework("spark", ago(1))], 1],
+    ["one of two for less", [settled, framework("marathon", ago(29))], 0],
+    ["none is known", [], 0],
+  ])("is missed or not, where %s", (_, frameworks, times) => {
+    const mesos = { frameworks, tasksLivedUntil: new Map() };
+    expect(found("instances-gone", { ...www({ instances: [on("s1", 99)] }), mesos })).toHaveLength(times);
+  });
+
+  test("explains that it is deaf, and not that its app is deployed for long", () => {
+    const unreachedServers = [{ instance: "www.s1", port: 31_000, isSilent: false, since: ago(99) }];
+    const hosts = { m1: proxy({ backends: [backend(true, 99)], unreachedServers }) };
+    const apps = www({ instances: [on("s1", 999), on("s2", 999)], deployingSince: ago(999) });
+    expect(causes({ ...apps, hosts, mesos: { tasksLivedUntil: new Map() } })).toEqual([
+      "app-deploying",
+      "instances-gone > task-deaf",
+    ]);
+  });
+});
+
+test.each<[string, Changes["services"], string[]]>([
+  ["once, and is held back", {}, ["app-failing"]],
+  ["as its Docker restarted", { docker: { startedAt: ago(5) } }, []],
+  ["as another service did", { haproxy: { startedAt: ago(5) } }, ["app-failing"]],
+])("an app that runs on s2 has failed on s1 %s", (_, services, told) => {
+  const lastFailure = { at: ago(1), host: "s1", state: "TASK_FAILED", message: "" };
+  const waiting = { since: ago(1), delayedMs: 1, rejections: [], offers: 0 };
+  const ended = [{ app: "/www", host: "s1", at: ago(1) }];
+  const held = www({ running: 1, instances: [on("s2", 99)], lastFailure, waiting });
+  expect(causes({ ...held, mesos: { ended }, hosts: { s1: { services } } })).toEqual(told);
+});
+
+test.each([
+  [200, ["app-failing"]],
+  [201, []],
+])("an app that ended every 100 s has recovered or not after %i s", (calm, told) => {
+  const ended = [0, 100, 200].map((seconds) => ({ app: "/www", at: ago(calm + seconds) }));
+  expect(causes({ ...www(), mesos: { ended } })).toEqual(told);
+});
+
+test("what an app's slaves lack is told in words, by how many lack it", () => {
+  const rejections = [
+    "InsufficientMemory",
+    "InsufficientDisk",
+    "InsufficientGpus",
+    "InsufficientPorts",
+    "UnfulfilledConstraint",
+    "NoDocker",
+    "UnfulfilledRole",
+    "NoCorrespondingReservationFound",
+  ].map((reason, n) => ({ reason, agents: 8 - n }));
+  const waiting = { since: ago(60), delayedMs: 0, offers: 2, rejections: rejections.toReversed() };
+  expect(found("app-waiting", www({ running: 0, waiting }))[0]?.what).toBe(
+    "app /www waits for a slave: 8 have not enough memory, 7 have not enough disk, 6 have not enough GPUs, 5 have none of the ports that it wants, 4 have been ruled out by its constraints, 3 have no Docker for its image, 2 have resources of another role, 1 has no reservation",
+  );
+});
+
+test.each<[string, Problem, Changes["services"], number]>([
+  [
+    "a host that it does not find, just after HAProxy's start",
+    { app: "/a", what: "a", unknownHost: "b" },
+    { haproxy: { startedAt: ago(59) } },
+    0,
+  ],
+  ["an app's label, since a second", { app: "/a", what: "a", since: ago(1) }, {}, 1],
+  [
+    "no Marathon, just after Docker's start",
+    { what: "a", lacksMarathon: true },
+    { docker: { startedAt: ago(1) } },
+    1,
+  ],
+])("a bridge is believed or not that tells of %s", (_, problem, services = {}, times) => {
+  expect(found("not-routed", { hosts: { s1: { details: { routing: [problem] }, services } } })).toHaveLength(
+    times,
+  );
+});
+
+test("no proxy is blamed for an app that does not run, nor for one that it has no backend of", () => {
+  const apps = [app("/www", { running: 0 }), app("/worker")];
+  expect(found("app-unserved", { apps, hosts: { m1: proxy({ backends: [backend(false, 99)] }) } })).toEqual(
+    [],
+  );
+});

@@ -297,3 +297,19 @@ test.each([
   expect(await after((written) => written)).toEqual(["last", "new"]);
   expect(await after((written) => `${written.slice(0, -2)}?\n`)).toEqual(["new"]);
 });
+
+test("each app keeps its own last ended instances, of any framework, and a group is known by its beginning", async () => {
+  const ended = ["a_db.1", "a_www.1", "a_www.2", "a_www.3", "b_a_www.1"].map((id) => instance(id, `${id}\n`));
+  state = { frameworks: [{ id: "F", completed_executors: ended }] };
+  expect(await textsOf({ apps: ["/a"], framework: null })).toEqual([
+    "a_db.1",
+    "a_www.1",
+    "a_www.2",
+    "a_www.3",
+  ]);
+});
+
+test("a file that comes later is read from its first byte", async () => {
+  const files = new Map([["/other", { offset: 9, rest: "" }]]);
+  expect(await textsOf({ files, ask: agentWith(Buffer.from("ab\n")).ask })).toEqual(["ab"]);
+});

@@ -64,3 +64,29 @@ test("an even number is blamed on the last master, and an id is written in digit
     { span: { file: "b" }, why: "a quorum is more than half: 2 masters survive no more failures than 1" },
   ]);
 });
+
+test.each<JsonValue>(["Yes", "on", 1, "True", "no"])(
+  "allow_even_masters=%j is read as Ansible's bool",
+  (value) => {
+    expect(statesOf({ a: { zoo_id: "12", allow_even_masters: value }, b: { zoo_id: 2 } })).toHaveLength(
+      value === "no" ? 1 : 0,
+    );
+  },
+);
+
+test("a wrong zoo_id is shown as and where it is written, a missing one at its host", () => {
+  const placeOf = (file: string) => ({ file, line: 1, column: 1, length: 1 });
+  const variable = (host: string, name: string) =>
+    host === "a" && name === "zoo_id" ? { value: "300", span: placeOf("host_vars") } : undefined;
+  const action = "form a ZooKeeper ensemble";
+  expect(checkMasters({ masters: ["a", "b"], variable, placeOf })).toMatchObject([
+    {
+      action,
+      state: 'host "a" has zoo_id "300"',
+      span: { file: "host_vars" },
+      why: expect.stringContaining("from 1 to 255"),
+    },
+    { action, span: { file: "b" } },
+    { action, fix: expect.stringContaining("allow_even_masters=true under [mesos_masters:vars]") },
+  ]);
+});

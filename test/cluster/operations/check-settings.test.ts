@@ -112,3 +112,225 @@ test.each<[string, Variables, Variables, string[]]>([
 ])("%s", (_, m1, s1, said) => {
   expect(refusals(m1, s1)).toEqual(said.map((words) => `Cannot use ${words}`));
 });
+
+const ownFolders = [
+  "/",
+  "/etc",
+  "/home",
+  "/opt/",
+  "/root",
+  "/run",
+  "//srv",
+  "/tmp",
+  "/usr",
+  "/var",
+  "/var/lib",
+  "/var/tmp",
+];
+
+/** Variables of one kind, what they take, and what not. */
+const kinds: readonly (readonly [string, readonly JsonValue[], readonly JsonValue[]])[] = [
+  [
+    "backup_kept base_package_lists_max_age_s certificates_days haproxy_poll_interval_s marathon_health_retries marathon_zk_session_timeout_ms mesos_master_health_retries mesos_quorum mesos_slave_health_retries zookeeper_heap_mb zookeeper_init_limit_ticks zookeeper_max_client_connections zookeeper_purge_interval_hours zookeeper_quorum_retries zookeeper_snapshots_kept zookeeper_sync_limit_ticks zookeeper_tick_time_ms",
+    [70_000, "64", "{{ n }}"],
+    ["", "+64", "64 ", 64.5, [64], null, "a $ANSIBLE_VAULT;"],
+  ],
+  ["mesos_open_files", ["infinity", 70_000], ["many"]],
+  [
+    "certificates_renew_authority cluster_tls haproxy_acme_check haproxy_front",
+    [true, "Yes", "on", 1, false, "NO", "off", 0],
+    ["untrue", "none", 2],
+  ],
+  [
+    "marathon_health_delay_s mesos_master_health_delay_s mesos_slave_health_delay_s zookeeper_quorum_delay_s",
+    [0, 10, "0.25"],
+    [-1, "5s", ".5", "5.", ""],
+  ],
+  [
+    "mesos_master_zk_session_timeout mesos_slave_executor_registration_timeout",
+    ["10secs", "5mins"],
+    [10, "soon"],
+  ],
+  [
+    "haproxy_front_port haproxy_marathon_port haproxy_stats_port marathon_http_port mesos_master_port mesos_slave_port mesos_zookeeper_port zookeeper_client_port zookeeper_election_port zookeeper_peer_port",
+    [1, "65535"],
+    [0, 65_536, "080", "80.5", ""],
+  ],
+  ["haproxy_reserved_ports", [[], [22, "80"]], [22, [22, 0]]],
+  ["docker_package marathon_package mesos_package zookeeper_address", ["a", "a b=1"], ["", "a\nb", ["a"]]],
+  ["haproxy_acme_root haproxy_template mesos_cluster mesos_repository_key_url", ["", "a b"], ["a\nb", null]],
+  [
+    "certificates_names firewall_master_ports firewall_slave_ports haproxy_groups",
+    [[], ["a b", 1]],
+    ["a", [""]],
+  ],
+  ["cluster_allow haproxy_certificate_files", ["a", [], ["a", "b"]], ["", [""]]],
+  ["cluster_access", ["closed", "open"], ["Open", ""]],
+  ["haproxy_bridge", ["daemon", "cron", "none"], ["no"]],
+  ["scheduler_source", ["builtin", "package"], ["apt"]],
+  ["haproxy_publish", ["*", "10.0.0.1", "::1"], ["m1"]],
+  ["mesos_ip", ["10.0.0.1", "::1"], ["m1", "*", ""]],
+  ["mesos_hostname", ["a-1.b_c"], ["", "a/b"]],
+  ["haproxy_acme_domain", ["", "a.example.com"], ["*.example.com"]],
+  ["mesos_zookeeper_hosts", [["m1", "::1"]], [["a b"]]],
+  [
+    "haproxy_acme",
+    ["", "letsencrypt", "letsencrypt-staging", "http://ca", "https://ca/dir"],
+    ["ca", "xhttp://ca", "http://", "http://c a"],
+  ],
+  ["haproxy_marathons", [["https://m1"]], [["m1:8080"]]],
+  ["haproxy_acme_email", ["", "ann@example.com"], ["ann", "@b", "a@", "a b@c", "a@b@c"]],
+  ["haproxy_certificates", ["", "/etc/ssl"], ["/", "etc/ssl", "/a\nb"]],
+  [
+    "marathon_zk mesos_zk",
+    ["zk://a/b", "zk://m1:2181,m2:2181/mesos"],
+    ["zk://m1", "zk://m1/", "zk:///a/b", " zk://a/b", "zk://a/b c"],
+  ],
+  ["marathon_zookeeper_path mesos_zookeeper_path", ["/a", "/one/two"], ["", "/", "a/b", "/a/", "/a b"]],
+  ["mesos_zookeeper_servers", ["m1:2181,m2:2181"], ["", "m1, m2"]],
+  ["backup_schedule", ["", "daily", "november"], [false, "No", "off", "none", "never", "a\nb"]],
+  [
+    "mesos_log_dir mesos_master_work_dir mesos_slave_work_dir",
+    ["/data", "/home/a", "/var/lib/a"],
+    [...ownFolders, "", "a/b", "/a\nb"],
+  ],
+  [
+    "backup_dir scheduler_runtime_dir scheduler_runtime_home zookeeper_data_dir",
+    ["/srv/home/a", "/homes/a"],
+    [...ownFolders, "/home/a", "/root/a", "/tmp/a", "/var/tmp/a"],
+  ],
+  [
+    "marathon_flags mesos_master_flags mesos_slave_flags",
+    [{}, { a: [1], "b_c.d-e": "", port: 1, http_port: 1, "{{ name }}": 1 }],
+    [{ "--a": 1 }, { "a b": 1 }, []],
+  ],
+  ["marathon_extra_flags", [{ port: 1 }], [{ http_port: 1 }, { "--a": 1 }]],
+  ["mesos_master_extra_flags mesos_slave_extra_flags", [{ http_port: 1 }], [{ port: 1 }, "a"]],
+  ["mesos_allowed_hosts", [[], ["a.example.com"]], [[""], ["a b"], ['a"b']]],
+  ["mesos_repository", ["", "deb a\ndeb b"], [1, ["deb a"]]],
+  ["mesos_slave_attributes", [{ a: 1, "b.c": "d" }], [{ "a/b": 1 }, { ".a": 1 }, { a: "" }]],
+  [
+    "mesos_slave_containerizers",
+    ["docker", "mesos", "docker,mesos", "mesos, docker"],
+    ["xdocker", "docker,", "docker mesos"],
+  ],
+  ["mesos_slave_resources", ["", "cpus:4"], ["cpus=4"]],
+  ["scheduler_runtime", [{ version: "1" }], [{ version: null }, "1"]],
+  ["zookeeper_extra_config", [{ "a.b": "", cd: 1 }], [{ "a=b": 1 }, { "a b": 1 }, { "": 1 }, { a: "b\nc" }]],
+  ["zookeeper_four_letter_words", [["ruok", "*"]], [["ruo"], ["ruoka"], ["RUOK"]]],
+];
+
+test.each(kinds)("values are taken or refused by their kind: %s", (names, right, wrong) => {
+  for (const name of names.split(" "))
+    expect([name, [...right, ...wrong].filter((value) => settings[name]?.accepts(value))]).toEqual([
+      name,
+      right,
+    ]);
+});
+
+test("what hosts find each other by is the same for all or for the masters, and what names one is its own", () => {
+  const bound = Object.entries(settings).flatMap(([name, { sharedBy, isOwn }]) =>
+    sharedBy || isOwn ? [[name, sharedBy ?? "own"]] : [],
+  );
+  expect(Object.fromEntries(bound)).toEqual({
+    cluster_access: "all",
+    cluster_tls: "all",
+    marathon_http_port: "all",
+    mesos_master_port: "all",
+    mesos_zookeeper_path: "all",
+    zookeeper_client_port: "all",
+    marathon_zk: "masters",
+    marathon_zookeeper_path: "masters",
+    zookeeper_election_port: "masters",
+    zookeeper_peer_port: "masters",
+    mesos_hostname: "own",
+    mesos_ip: "own",
+    zookeeper_address: "own",
+  });
+});
+
+/** Three masters, with a value each in a file of its name, and the roles' usual ports. */
+function errorsOf(name: string, ...values: readonly JsonValue[]) {
+  const ports = {
+    zookeeper_client_port: 2181,
+    zookeeper_peer_port: 2888,
+    zookeeper_election_port: 3888,
+    mesos_master_port: 5050,
+    haproxy_acme: "",
+  };
+  const masters = ["m1", "m2", "m3"];
+  const variable = (file: string, asked: string) => {
+    const value = asked === name ? values[masters.indexOf(file)] : undefined;
+    return value === undefined ? undefined : { value, span: { file, line: 1, column: 1, length: 1 } };
+  };
+  return checkSettings({
+    masters,
+    slaves: [],
+    defaults: new Map([...defaults, ...Object.entries(ports)]),
+    variable,
+  }).map(({ code, message, span, why, fix }) => [code, span?.file, message, why, fix]);
+}
+
+test.each<[string, JsonValue[], (string | undefined)[]]>([
+  [
+    "haproxy_acme",
+    ["", "x", "y"],
+    [
+      "m2",
+      'Cannot use haproxy_acme for "m2": it is the text "x"',
+      'it takes letsencrypt or letsencrypt-staging, or an address that begins with http:// or https://, or ""',
+      undefined,
+    ],
+  ],
+  [
+    "marathon_http_port",
+    [81, 82, 83],
+    [
+      "m1",
+      'Cannot use marathon_http_port for "m1": "m2" has another value',
+      "the hosts find each other only if all have the same",
+      "write it once, under [all:vars] or in group_vars/all.yml",
+    ],
+  ],
+  [
+    "mesos_ip",
+    ["::2", "10.127.0.1", "10.127.0.1"],
+    [
+      "m3",
+      'Cannot use mesos_ip for "m3": "m2" has the same',
+      "it is the name by which the others reach one host",
+      "write it behind each host in the inventory",
+    ],
+  ],
+  [
+    "haproxy_front_port",
+    [80, 3888],
+    [
+      "m2",
+      'Cannot use haproxy_front_port for "m2": zookeeper_election_port is 3888 as well',
+      "only one daemon of a host can listen on a port",
+      "give one of the two another port",
+    ],
+  ],
+])("%s = %j is refused with where, why and what to do", (name, values, error) => {
+  expect(errorsOf(name, ...values)).toEqual([["bad-setting", ...error]]);
+});
+
+test.each<[string, JsonValue[], number]>([
+  ["cluster_tls", [true, "YES", 1], 0],
+  ["cluster_tls", ["on", "True", "{{ tls }}"], 0],
+  ["cluster_tls", [false, "No", 0], 0],
+  ["cluster_tls", ["off", "False", "no"], 0],
+  ["marathon_http_port", [8080], 0],
+  ["marathon_http_port", ["{{ a }}", "{{ b }}"], 0],
+  ["mesos_ip", ["127.0.1.1", "127.0.1.1"], 0],
+  ["mesos_ip", ["::", "::"], 0],
+  ["mesos_ip", ["::1", "::1"], 0],
+  ["mesos_ip", ["fd00::1", "fd00::1"], 1],
+  ["mesos_ip", ["::12", "::12"], 1],
+  ["haproxy_front_port", [2181], 1],
+  ["haproxy_front_port", [2888], 1],
+  ["haproxy_front_port", [5050], 1],
+])("%s = %j on the masters makes %i errors", (name, values, errors) => {
+  expect(errorsOf(name, ...values)).toHaveLength(errors);
+});

@@ -84,3 +84,33 @@ test("where no master can be locked the run goes on, and none is tried again", a
   await vi.advanceTimersByTimeAsync(15_000);
   expect(course).toEqual(["0 m1 is asked"]);
 });
+
+test("a run that holds a later master alone is in the way too, and is told of as far as its file says", async () => {
+  await expect(locked({ m1: ["held"], m2: ["since soon\nwhat restart"] }).lock.taken).rejects.toMatchObject({
+    message: "Cannot change the cluster: somebody is at work on it: provision restart",
+    why: expect.stringContaining("undo each other's work"),
+    fix: expect.stringContaining("--steal-lock"),
+  });
+});
+
+test("a master gives its lock up after 40 s without a word from us", async () => {
+  const { lock, scripts } = locked({ m1: ["held"] });
+  await lock.taken;
+  lock.release();
+  expect(scripts[0]).toContain("timeout 40 head -c 1)");
+});
+
+test.each(["the user", "its release"])("the wait for a master is ended by %s", (by) => {
+  const user = new AbortController();
+  const connect = vi.fn((_: AbortSignal) => new Promise<Session>(() => undefined));
+  const lock = lockCluster({
+    masters: [{ name: "m1", become: () => null, connect }],
+    who: "",
+    what: "",
+    steals: false,
+    signal: user.signal,
+  });
+  if (by === "the user") user.abort();
+  else lock.release();
+  expect(connect.mock.calls.map(([{ aborted }]) => aborted)).toEqual([true]);
+});

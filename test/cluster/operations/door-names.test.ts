@@ -38,3 +38,8 @@ test("a head is waited for up to 64 KB, and no further", async () => {
   expect(await through(head, "\r\n\r\n")).toBe(`${head}\r\n\r\n`);
   await expect(through(head, "x", "\r\n\r\n")).rejects.toThrow("too long");
 });
+
+test("a name is found with no blank before it, and a greeting of TLS with letters in it is not waited on", async () => {
+  await expect(through("GET / HTTP/1.1\r\nHost:evil.example\r\n\r\n")).rejects.toThrow("no known name");
+  expect(await through("\x16\x03\x01 h2")).toBe("\x16\x03\x01 h2");
+});

@@ -185,7 +185,7 @@ test.each<[readonly [number, string] | Error, number, string]>([
   async (said, second, words) => {
     expect(await played(drainAgents, { trouble: () => said })).toMatchObject({
       course: [`${second} failed`],
-      error: { code: "bad-answer", state: `Mesos says: ${words}` },
+      error: { code: "bad-answer", state: `Mesos says: ${words}`, fix: expect.stringContaining("--now") },
     });
   },
 );
@@ -216,4 +216,75 @@ test.each<[string, World, string[]]>([
   ["does not come is not waited for after Ctrl-C", { slaves: [], interruptedAt: 2 }, ["2 failed"]],
 ])("a slave that has started and %s", async (_, world, course) => {
   expect((await played(offerDrained, world)).course).toEqual(course);
+});
+
+test("tasks and queues of other slaves are left alone, and a drain that fails names the apps that stay", async () => {
+  const elsewhere = { ...task("c", "TASK_RUNNING", "/other"), slaveId: "id-2" };
+  const own = [task("a"), task("b", "TASK_RUNNING", "/db")].map((each) => ({ ...each, slaveId: "id-1" }));
+  const world = {
+    slaves: [slave("s1", { id: "id-1", active: false }), slave("s2", { id: "id-2" })],
+    queue: [{ ...queue[0], app: { id: "/other" } }],
+    apps: [{ id: "/www", tasks: [{ slaveId: "id-1", ports: [1] }] }],
+  };
+  const { course, error } = await played(drainAgents, { ...world, tasks: () => [...own, elsewhere] });
+  expect(course).toEqual([
+    away,
+    "0 without a health check, requests may fail until their replacements listen: /www",
+    "0 DEACTIVATE_AGENT",
+    "0 /v2/tasks/delete a,b",
+    "0 2 tasks of /db, /www to go from s1",
+    "10 /v2/tasks/keep a,b",
+    "10 REACTIVATE_AGENT",
+    "10 failed",
+  ]);
+  expect(error).toMatchObject({
+    message: "Cannot drain s1: tasks of /db, /www cannot be replaced elsewhere",
+    fix: "make room on other slaves, or --now to stop them all the same",
+  });
+  expect((await played(drainAgents, { ...world, tasks: () => [elsewhere] })).course.at(-1)).toBe("0 done");
+});
+
+test("the move is called off with Marathon's password, before the agent is offered again", async () => {
+  requestBytes.mockClear();
+  const withPassword = (drain: Drain) =>
+    offerDrained({ ...drain, marathon: new Marathon("http://m", drain.signal, () => "ann:pw") });
+  const { course } = await played(withPassword, {
+    slaves: [slave("s1", { deactivated: true })],
+    tasks: () => [task("a")],
+  });
+  expect(course).toEqual(["0 /v2/tasks/keep a", "0 REACTIVATE_AGENT", "0 done"]);
+  expect(requestBytes.mock.calls.slice(-2).flat()).toMatchObject([
+    { method: "POST", credentials: "ann:pw" },
+    {
+      url: "http://m/api/v1",
+      body: '{"type":"REACTIVATE_AGENT","reactivate_agent":{"agent_id":{"value":"s1"}}}',
+    },
+  ]);
+});
+
+test.each([
+  ["/v2/tasks/delete", drainAgents],
+  ["/api/v1", offerDrained],
+])("a refusal at %s ends it at once", async (at, work) => {
+  const slaves = [slave("s1", { deactivated: true })];
+  const { course } = await played(work, {
+    slaves,
+    tasks: () => [task("a")],
+    trouble: (path) => (path === at ? [400, "no"] : undefined),
+  });
+  expect(course.at(-1)).toBe("0 failed");
+});
+
+test("tasks of other slaves neither renew the patience nor are waited for", async () => {
+  const other = (second: number) => ({ ...task(`c${second}`), slaveId: "s2" });
+  const { course } = await played(drainAgents, {
+    tasks: (second) => [task("a", "TASK_KILLING"), other(second)],
+  });
+  expect(course.at(-1)).toBe("10 done");
+});
+
+test("Ctrl-C between two looks is not kept waiting", async () => {
+  const world = { tasks: () => [task("a")], interruptedAt: 0.25 };
+  expect((await played(drainAgents, world)).course.at(-1)).toBe("0.25 failed");
+  expect((await played(offerDrained, { ...world, slaves: [] })).course).toEqual(["0.25 failed"]);
 });

@@ -365,6 +365,47 @@ describe("findings", () => {
     ).toMatchObject([{ since: 5 }]);
   });
 
+  test("of several hosts name them wherever they are meant, and follow from the cause of any", () => {
+    const on = (host: string) => one("a", { host, what: "{hosts}; {hosts}", after: [{ kind: "b", host }] });
+    expect(sortByCause([on("s1"), on("s2"), one("b", { host: "s2" })])).toMatchObject([
+      { kind: "b", follows: [{ what: "s1, s2; s1, s2" }] },
+    ]);
+  });
+
+  test("in the same words stay apart by kind and subject, and stand by weight", () => {
+    const weights = ["unknown", "drift", "risk", "failure", "outage"] as const;
+    const all = weights.map((weight, n) =>
+      one(n < 3 ? `${n}` : "3", { what: "", weight, subject: n < 4 ? "a" : "b" }),
+    );
+    expect(sortByCause(all).map(({ weight }) => weight)).toEqual(weights.toReversed());
+  });
+
+  test("follow from the first other one with the fix that they name, and from a circle that they are no part of", () => {
+    const all = [
+      one("a", { fix: "x", what: "1", after: [{ kind: "a", fix: "x" }] }),
+      one("a", { fix: "y", what: "2" }),
+      one("a", { fix: "x", what: "3", ...following("b") }),
+      one("a", { fix: "x", what: "4" }),
+      one("b", { after: [{ kind: "c" }] }),
+      one("c", following("b")),
+    ];
+    expect(sortByCause(all).map((cause) => [cause, ...cause.follows].map(({ what }) => what).join())).toEqual(
+      ["2", "4", "b,1,3,c"],
+    );
+  });
+
+  test("are written with their time, each part in one line, and eight of what follows", () => {
+    const since = new Date(2026, 0, 2, 3, 4, 5).getTime();
+    const follows = [..."123456789"].map((kind) => one(kind, following("a")));
+    expect(
+      sortByCause([one("a", { what: "a\nb\nc", why: "d", fix: "e", since }), ...follows]).map((each) =>
+        diagnosisText(each, since + 180_000),
+      ),
+    ).toEqual([
+      `a b c\n  since: 03:04:05 (3 min ago)\n  why: d\n  fix: e\n${[..."12345678", "1 more"].map((what) => `  so: ${what}\n`).join("")}`,
+    ]);
+  });
+
   test("that could each be the other's cause stand under the first", () => {
     expect(sortByCause([one("a", following("b")), one("b", following("a"))])).toMatchObject([
       { kind: "a", follows: [{ kind: "b" }] },

@@ -1,14 +1,15 @@
 /** What a doctor takes for the cause on a host, and what for its consequence. */
 import { describe, expect, test } from "vitest";
 import type { HostDetails, ServiceReport } from "../../../src/cluster/operations/cluster-report.ts";
+import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
 import { makeRoom } from "../../../src/cluster/operations/findings/make-room.ts";
 import {
   hostCertificate,
   signingAuthority,
   zooKeeperCertificate,
 } from "../../../src/cluster/operations/host-identity.ts";
-import { agent, ago, app, type Changes, now } from "./support/cluster.ts";
-import { type Case, causes, found } from "./support/judged.ts";
+import { agent, ago, app, type Changes, now, type } from "./support/cluster.ts";
+import { type Case, causes, found, seenOf } from "./support/judged.ts";
 
 const on = (host: string, details: Partial<HostDetails>, services: Changes["services"] = {}): Case => ({
   hosts: { [host]: { details, services } },
@@ -399,4 +400,217 @@ test.each<[Record<string, number>, string, string?]>([
   expect(makeRoom(disk, false)).toContain(
     path === "/folder" ? "find /folder -maxdepth 1 " : `-type f -delete' ${path}  #`,
   );
+});
+
+const retired = { state: "inactive", enabled: false, restarts: 0 };
+const unstartable = { refusal: { said: "no", badFile: undefined } };
+
+test.each<[string, Case, string[]]>([
+  ["a service that stops for 29 s", service("s1", "docker", { state: "deactivating", since: ago(29) }), []],
+  [
+    "a service that stops for 30 s",
+    service("s1", "docker", { state: "deactivating", since: ago(30) }),
+    ["service-down"],
+  ],
+  [
+    "a service that does not serve 10 min after its third end",
+    service("s1", "docker", { state: "failed", restarts: 3, startedAt: ago(600) }),
+    ["service-down"],
+  ],
+  [
+    "a second earlier",
+    service("s1", "docker", { state: "failed", restarts: 3, startedAt: ago(599) }),
+    ["service-crashing"],
+  ],
+  [
+    "a masked service whose unit has changed",
+    service("s1", "haproxy", { state: "masked", isUnitStale: true }),
+    ["service-down"],
+  ],
+  [
+    "a deleted program that is not ours",
+    service("s1", "docker", { program: "/srv/opt/provision/a/bin/dockerd (deleted)" }),
+    [],
+  ],
+  [
+    "a program of ours that is there",
+    service("s1", "mesos-slave", { program: "/opt/provision/a/bin/node" }),
+    [],
+  ],
+  [
+    "files that are refused while a run writes them",
+    {
+      hosts: { m1: { details: { isLocked: true, owedSince: ago(1) }, services: { marathon: unstartable } } },
+    },
+    [],
+  ],
+  [
+    "files that are refused by one that ends again and again",
+    service("m2", "marathon", { ...unstartable, endsAgain: true }),
+    ["service-crashing"],
+  ],
+  [
+    "files that two services refuse",
+    on("m2", {}, { marathon: unstartable, haproxy: unstartable }),
+    ["configuration-refused", "configuration-refused"],
+  ],
+  [
+    "files that one refuses while another is stale",
+    on("m2", {}, { marathon: unstartable, haproxy: { isUnitStale: true } }),
+    ["configuration-refused", "service-stale"],
+  ],
+  [
+    "the only slave that is asked has no agent",
+    { only: ["s1"], lacks: "s1 mesos-slave" },
+    ["service-missing"],
+  ],
+  [
+    "the only master that is asked has no Mesos",
+    { only: ["m2"], lacks: "m2 mesos-master" },
+    ["service-missing"],
+  ],
+  [
+    "a busy host lacks what its peers have",
+    { ...on("s1", { isWhole: false }), lacks: "s1 docker" },
+    ["service-missing"],
+  ],
+  ["masters alone have a proxy", { only: ["m1", "s1"], lacks: "s1 haproxy" }, []],
+  ["a master's daemon runs on a host in no group", { hosts: { x1: {} }, has: "x1 marathon" }, []],
+  [
+    "an agent that is not connected has lost its folder",
+    {
+      ...on("s1", { goneWorkDir: "/a" }),
+      mesos: { agents: [agent("s1", { isActive: false }), agent("s2")] },
+    },
+    ["agent-missing"],
+  ],
+  [
+    "a rival of the bridge's last words",
+    on(
+      "s1",
+      { routingRivals: [{ port: 80, pid: 7, program: "a", unit: undefined }] },
+      { "haproxy-bridge": { state: "inactive" } },
+    ),
+    ["service-down"],
+  ],
+  [
+    "no master leads while ZooKeeper starts",
+    {
+      hosts: Object.fromEntries(
+        ["m1", "m2", "m3"].map((host) => [
+          host,
+          { mesos: { leader: undefined }, services: { zookeeper: young } },
+        ]),
+      ),
+    },
+    [],
+  ],
+  [
+    "files of one service differ, and another host has it down",
+    {
+      ...service("s2", "docker", { state: "failed" }),
+      lacks: "s2 haproxy",
+      drifts: [{ host: "s1", paths: ["/etc/docker/daemon.json"] }],
+    },
+    ["inventory-unrun > service-missing > files-edited", "service-down"],
+  ],
+  [
+    "a run that no master has told of in full",
+    { only: ["m2"], ...on("m2", { isWhole: false, owedSince: ago(1) }) },
+    ["not-looked-at"],
+  ],
+  [
+    "a proxy without a bridge that has read its file",
+    {
+      only: ["s1"],
+      lacks: "s1 haproxy-bridge",
+      ...on("s1", { haproxy: { isEdited: false, isStale: false, backends: [] } }),
+    },
+    [],
+  ],
+  [
+    "a file of a service that has failed, and another file",
+    {
+      ...service("s1", "docker", { state: "failed" }),
+      drifts: [{ host: "s1", paths: ["/etc/docker/daemon.json", "/etc/a"] }],
+    },
+    ["files-edited", "files-edited > service-down"],
+  ],
+  [
+    "a missing service and a former master, and no file that differs",
+    { has: "s2 marathon", lacks: "s1 mesos-slave" },
+    ["master-former", "service-missing"],
+  ],
+  [
+    "a Marathon that is apart while HAProxy starts",
+    {
+      ...service("m2", "haproxy", young),
+      mesos: { frameworks: [{ name: "marathon", hostname: "m1", isConnected: false }] },
+    },
+    ["framework-apart"],
+  ],
+  [
+    "a runtime that one has just failed of again",
+    service("s1", "mesos-slave", { ...young, endsAgain: true, said: "/opt/provision/a: not found" }),
+    ["program-deleted > service-crashing"],
+  ],
+])("what is found where there is: %s", (_, one, told) => {
+  expect(causes(one)).toEqual(told);
+});
+
+test.each([
+  ["m2", "mesos-slave", retired, []],
+  ["m2", "docker", { ...retired, state: "failed" }, []],
+  ["m2", "mesos-slave", { ...retired, enabled: true }, ["service-down"]],
+  ["s1", "marathon", { ...retired, enabled: true }, []],
+  ["s1", "marathon", { ...retired, state: "masked" }, []],
+  ["s1", "marathon", { ...retired, state: "unhealthy" }, ["master-former"]],
+])("%s has kept %s of its former group: %j", (host, service, unit, kinds) => {
+  const report = seenOf({});
+  const hosts = report.hosts.map((each) =>
+    each.host === host ? { ...each, services: [...each.services, { service, ...unit }] } : each,
+  );
+  expect(diagnose({ ...report, hosts }, type).map(({ kind }) => kind)).toEqual(kinds);
+});
+
+test.each([
+  ["/var/lib/docker", "docker image prune"],
+  ["/var/lib/dock", "du -xh"],
+  ["/lib", "du -xh"],
+])("on %s, where nothing large is known, room is made by %s", (mount, command) => {
+  expect(makeRoom({ mount, usedPercent: 99, freeKb: 1, isReadOnly: false }, true)).toMatch(
+    new RegExp(`^${command}`),
+  );
+});
+
+test.each([
+  ["/srv/a/containers-old", true],
+  ["/srv/a/slaves-old", true],
+  ["/srv/slaves/S1/runs/abc/cache", true],
+  ["/srv/slaves/S1/runs/abc", false],
+  ["/srv/docker/containers", false],
+])("all below %s is one thing that may be emptied: %s", (path, isOne) => {
+  const full = {
+    fullFolders: [{ path: `${path}/a`, kb: 2000, files: 1 }],
+    fullTrees: [{ path, kb: 9000, files: 9 }],
+  };
+  expect(
+    makeRoom({ mount: "/", usedPercent: 99, freeKb: 1, isReadOnly: false, ...full }, false).includes(
+      "its 9 files",
+    ),
+  ).toBe(isOne);
+});
+
+test("a service is not taken for gone from all masters because it is from one, and others have another stopped", () => {
+  const stopped = (name: string) => ({ services: { [name]: { state: "inactive" } } });
+  const hosts = { m1: stopped("marathon"), m2: stopped("haproxy"), m3: stopped("haproxy") };
+  expect(found("service-down", { hosts })[0]?.why).toBe("there is one Marathon less to take over");
+});
+
+test.each<[string, Changes["services"], string]>([
+  ["hangs", { zookeeper: hangs }, "provision start zookeeper"],
+  ["has just started, which is too few", { zookeeper: young }, "provision restart zookeeper"],
+])("without a quorum, where the only server that was asked of two %s", (_, services, fix) => {
+  const hosts = { m1: { zooKeeper: "none", services } } as const;
+  expect(found("no-quorum", { hosts, ensemble: ["m1", "m2"], only: ["m1"] })).toMatchObject([{ fix }]);
 });

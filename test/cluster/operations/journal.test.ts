@@ -75,3 +75,16 @@ test("a character that the connection cuts in two stays whole, and an entry with
     "sudo wants",
   );
 });
+
+test("journalctl is asked for the units of all services, quietly and for no more than is shown", async () => {
+  const host = new ScriptedSession(() => ({ code: 1, stderr: "No journal.\n" }));
+  const two = services.filter(({ name }) => name === "docker" || name === "firewall");
+  const lines = journalOf(
+    { host: "m1", session: host.session, become: null, place: {} },
+    { ...request, services: two },
+  );
+  await expect(lines.next()).rejects.toEqual(new Error("No journal."));
+  expect(host.scripts.map((script) => script.replaceAll("'", ""))).toEqual([
+    "journalctl -q --no-pager -o json --output-fields=MESSAGE,_SYSTEMD_UNIT,UNIT -u docker -u provision-firewall -n 50",
+  ]);
+});

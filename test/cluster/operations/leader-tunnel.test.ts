@@ -46,3 +46,15 @@ test.each([
 test("a leader may have the highest port", () => {
   expect(leaderIn(leadingTo("//m1:65535"))).toEqual({ host: "m1", port: 65_535 });
 });
+
+test("a master that wants a password refuses, and what is no host's name leads nobody", () => {
+  expect(() => leaderIn({ ...answer, status: 401 })).toThrow("it refuses (HTTP 401)");
+  expect(() => leaderIn(saying('{"leader": "a;b:8080"}'))).toThrow("nobody leads");
+});
+
+test("a daemon that listens at all addresses of IPv6 is asked on loopback, and one in 10.0.0.0/8 where it listens", () => {
+  expect(["[::]", "10.0.0.0"].map((address) => listeningAt(`LISTEN 0 511 ${address}:8080 *:*`))).toEqual([
+    "127.0.0.1",
+    "10.0.0.0",
+  ]);
+});

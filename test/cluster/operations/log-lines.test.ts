@@ -42,3 +42,11 @@ test.each([
     text,
   });
 });
+
+test("a line without a time comes no earlier than the one before it", () => {
+  expect(inTime([[line("a", 3), line("b", undefined)], [line("c", 2)]]).map(({ host }) => host)).toEqual([
+    "c",
+    "a",
+    "b",
+  ]);
+});

@@ -292,3 +292,108 @@ test("where three servers of five are idle, the quorum is waited for as soon as 
   const cluster = { hosts: { m1: idle, m2: coming, m3: coming, m4: {}, m5: {} }, only: ["m1", "m2", "m3"] };
   expect(found("no-quorum", cluster)[0]?.fix).toMatch(/^sleep 30 /);
 });
+
+test.each<[string, string, string | undefined]>([
+  [
+    "m1",
+    '-A INPUT -p tcp --dport 5050 -m comment --comment "no" -j DROP',
+    "iptables -D INPUT -p tcp --dport 5050 -m comment --comment no -j DROP",
+  ],
+  ["m1", "nft delete rule ip ports 1 handle 5050 # tcp dport 25 drop", undefined],
+  ["m1", "-A INPUT -p tcp --dport 25 -j chain5050", undefined],
+  ["m1", "-A INPUT -p tcp --dport 25 -j 5050chain", undefined],
+  ["m1", "-A INPUT -s 10.0.1.1/33 -j DROP", undefined],
+  ["m1", "-A INPUT -s 10.0.0.257/32 -j DROP", undefined],
+  ["m1", "-A INPUT -m iprange --src-range 10.0.0.1-10.0.0.999 -j DROP", undefined],
+  ["s1", "blackhole 10.0.0.1 ", "ip route del blackhole 10.0.0.1"],
+  ["s1", ":INPUT DROP [0:0]", undefined],
+  ["s2", "-A INPUT -p tcp --dport 5050 -j DROP", undefined],
+])("between s1 and m1:5050, what %s has as %j is taken out by %s", (host, rule, command) => {
+  const hosts = { m1: { address: "10.0.0.1" }, s1: { address: "10.0.1.1" }, s2: {} };
+  const report = seenOf(
+    saying({ ...hosts, [host]: { ...hosts[host as keyof typeof hosts], refusingRules: [rule] } }),
+  );
+  const around = { report, quorum: quorumOf(report), type: String };
+  expect(ruleBetween({ host: "m1", from: ["s1"], ports: [5050] }, around)?.command).toBe(command);
+});
+
+const zones = (...offsets: string[]): Case =>
+  saying(
+    Object.fromEntries(
+      offsets.map((offset, n) => [["m1", "m2", "m3", "s1", "s2"][n], { zone: { offset, name: "" } }]),
+    ),
+  );
+const toM1 = (service: string, port: number) => ({
+  shutPorts: [{ host: "m1", service, port, isSilent: true }],
+});
+const certified = {
+  certificates: [{ path: "/etc/provision/tls/host.pem", startsAt: 0, endsAt: Number.MAX_VALUE }],
+};
+const diverting = (rule: string): Case => ({
+  only: ["m1"],
+  ...saying({ m1: { ...toM1("haproxy", 80), frontPorts: [80], divertingRules: [rule] } }),
+});
+
+test.each<[string, Case, string[]]>([
+  ["three time zones", zones("+1", "+2", "+2", "+3", "+3"), []],
+  ["two hosts with a time zone each", { ...zones("+1", "+2"), only: ["m1", "m2"] }, []],
+  [
+    "a slave with TLS that does not get to Mesos",
+    saying({ s1: { ...certified, ...toM1("mesos-master", 5050) } }),
+    ["port-shut"],
+  ],
+  [
+    "one without that does not get to ZooKeeper",
+    saying({ s1: toM1("zookeeper", 2181), s2: certified }),
+    ["port-shut"],
+  ],
+  [
+    "a shut port of a master that has just started",
+    {
+      hosts: {
+        m1: { services: { marathon: { startedAt: ago(29) } } },
+        s1: { details: toM1("marathon", 8080) },
+      },
+    },
+    [],
+  ],
+  [
+    "a shut port of a master that says not where it listens",
+    saying({ s1: { ...right, ...toM1("mesos-master", 5050) } }),
+    ["port-shut"],
+  ],
+  [
+    "a rule that leads the front elsewhere",
+    diverting("-A PREROUTING -p tcp --dport 80 -j REDIRECT"),
+    ["front-shut"],
+  ],
+  ["one that does so for the host's own requests", diverting("-A OUTPUT -p tcp --dport 80 -j REDIRECT"), []],
+  ["a master that does not find its own name alone", saying({ m1: sees("m1"), s1: right }), []],
+  [
+    "the only master, which takes itself for loopback",
+    { ensemble: ["m1"], only: ["m1"], ...saying({ m1: sees("m1 127.0.1.1") }) },
+    [],
+  ],
+  [
+    "a slave that gets to no Marathon, and to every Mesos",
+    {
+      ensemble: ["m1", "m2"],
+      ...saying({
+        m1: { refusingRules: ["-A INPUT --dport 8080 -j DROP"] },
+        s1: {
+          shutPorts: ["m1", "m2"].map((host) => ({ host, service: "marathon", port: 8080, isSilent: true })),
+        },
+      }),
+    },
+    ["port-shut", "port-shut"],
+  ],
+])("what is found where there is: %s", (_, one, told) => {
+  expect(causes(one)).toEqual(told);
+});
+
+test("where both ends have a rule, that of the host which is not reached is told", () => {
+  const refusingRules = ["-A INPUT -p tcp --dport 5050 -j DROP"];
+  const report = seenOf(saying({ m1: { refusingRules }, m2: { refusingRules } }));
+  const around = { report, quorum: quorumOf(report), type: String };
+  expect(ruleBetween({ host: "m2", from: ["m1"], ports: [5050] }, around)?.end).toBe("m2");
+});

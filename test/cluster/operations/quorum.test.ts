@@ -12,3 +12,19 @@ test("an ensemble of which half is idle does not stand; where others were not as
   expect(of(["a", "b", "c", "d"])).toBe(false);
   expect(of(["a", "b", "c", "d", "e"])).toBe("unknown");
 });
+
+test("of masters that are lost nothing is known, and a ZooKeeper on a slave is no part of it", () => {
+  const lost = (host: string): HostReport => ({
+    host,
+    services: [],
+    trouble: { kind: "unreachable", said: "" },
+  });
+  const hosts: HostReport[] = [lost("a"), lost("b"), { host: "s", services: [], zooKeeper: "standalone" }];
+  expect(quorumOf({ hosts, ensemble: ["a", "b", "c"] })).toEqual({
+    serving: [],
+    idle: [],
+    lost: ["a", "b"],
+    needed: 2,
+    stands: "unknown",
+  });
+});

@@ -6,6 +6,7 @@ import { type LogRequest, readLogs } from "../../../src/cluster/operations/logs/
 import { services } from "../../../src/cluster/services/services.ts";
 import type { ReachableHost } from "../../../src/provisioning/engine/hosts-for-commands.ts";
 import type { Session } from "../../../src/provisioning/transport/session.ts";
+import { ScriptedSession } from "./support/scripted-session.ts";
 
 /** One can log in, and then nothing comes. */
 const silent: ReachableHost = {
@@ -216,4 +217,67 @@ test("apps are named by the first Marathon that answers, and a master that comes
   late.resolve();
   await new Promise(setImmediate);
   expect(course.toSorted()).toEqual(["m1 is asked", "m1 is left", "m2 is asked", "m2 is left", "m3 is left"]);
+});
+
+test("daemons are asked where their host says that they listen, Marathon with its password and for 5 s", async () => {
+  const answers = {
+    frameworkId: "F",
+    frameworks: [{ executors: [{ id: "web.1", directory: "" }] }],
+    data: "a\nb\n",
+    offset: 4,
+  };
+  const http = vi.fn(async (_: object) => ({
+    status: 200,
+    headers: {},
+    body: Buffer.from(JSON.stringify(answers)),
+  }));
+  const { session } = new ScriptedSession((script) => ({
+    code: 1,
+    stdout: script.includes("http_credentials")
+      ? "ann:pw"
+      : "ip=10.0.0.7\nmesos-slave=5055\nmarathon-http_port=8088\n",
+  }));
+  const host = { ...silent, connect: async () => ({ ...session, http }) as unknown as Session };
+  await marathonFramework([host], request.signal);
+  const linesWith = async (more: Partial<LogRequest>) => {
+    const { done, sources } = readLogs([host], {
+      ...request,
+      services: [],
+      apps: ["/web"],
+      slaves: ["m1"],
+      silentMs: 30_000,
+      lines: 1,
+      ...more,
+    });
+    await done;
+    return sources.flat().map(({ text }) => text);
+  };
+  expect([await linesWith({}), await linesWith({ appLines: 0 })]).toEqual([["b", "b"], []]);
+  expect(http.mock.calls.slice(0, 2).flat()).toMatchObject([
+    {
+      url: "http://10.0.0.7:8088/v2/info",
+      headers: { Authorization: `Basic ${btoa("ann:pw")}` },
+      timeoutMs: 5_000,
+    },
+    { url: "http://10.0.0.7:5055/state" },
+  ]);
+});
+
+test("a silent host is given up after the time that it says, and a silent Marathon after 5 s", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const ended = vi.fn();
+  const hanging = { ...silent, connect: () => new Promise<Session>(() => undefined) };
+  const both = [
+    marathonApps([hanging], request.signal).then(ended),
+    readLogs([silent], { ...request, silentMs: 5_000 }).done.then(ended),
+  ];
+  await vi.advanceTimersByTimeAsync(4_999);
+  expect(ended).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(ended.mock.calls.flat(2)).toEqual([
+    null,
+    { host: "m1", why: "it has said nothing for 5 s", isUnreachable: false },
+  ]);
+  await Promise.all(both);
 });

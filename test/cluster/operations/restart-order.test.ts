@@ -5,6 +5,7 @@ import type { HostReport } from "../../../src/cluster/operations/cluster-report.
 import {
   type Interruption,
   planInterruption,
+  refuseIfItStaysDown,
   refuseIfUnrouted,
 } from "../../../src/cluster/operations/restart-order.ts";
 import { services } from "../../../src/cluster/services/services.ts";
@@ -113,7 +114,10 @@ test("a master that was decommissioned is to be replaced before the next one goe
   const stop = (service: Interruption["service"]) =>
     planInterruption({ verb: "stop", service, report: { hosts }, chosen: ["m2"], type });
   expect(() => carried.map(stop)).toThrow(
-    expect.objectContaining({ fix: expect.stringContaining("another host in the place of m3") }),
+    expect.objectContaining({
+      why: "m3: left the cluster (decommission)",
+      fix: expect.stringContaining("another host in the place of m3 in the"),
+    }),
   );
 });
 
@@ -242,4 +246,46 @@ test.each<[string, string, Interruption["verb"], string, object, boolean]>([
     service && planInterruption({ verb, service, report, chosen: chosen.split(" "), type });
   if (isRefused) expect(planned).toThrow("packets from m2 to port 2888 of m3 do not get through");
   else expect(planned()).toBeDefined();
+});
+
+test("each refusal says why, and what to type", () => {
+  const followsNothing = { what: "no Marathon answers: refused", matter: "no Marathon answers" };
+  const shutPorts = [{ host: "m3", port: 2888, service: "zookeeper", isSilent: true }];
+  const refusal = { said: "bad flag", badFile: undefined };
+  const { hosts } = clusterOf({
+    hosts: {
+      m1: { services: { marathon: { refusal }, firewall: { state: "failed" } } },
+      m2: { followsNothing, details: { shutPorts } },
+      m3: { services: { marathon: { state: "failed" } } },
+    },
+  });
+  const report = { hosts: hosts.slice(0, 3) };
+  const stop =
+    (name: string, ...chosen: string[]) =>
+    () =>
+      planInterruption({ verb: "stop", service: serviceOf(name), report, chosen, type });
+  const refuses = (work: () => unknown, fields: object) =>
+    expect(work).toThrow(expect.objectContaining({ code: "still-needed", ...fields }));
+  refuses(() => refuseIfUnrouted(["s1", "s2"], report, type), {
+    message: "Cannot drain s1, s2: haproxy-bridge on m2 says: no Marathon answers",
+    why: expect.stringContaining("answer 503"),
+    fix: expect.stringMatching(/^provision doctor -i hosts {2}# .* --now /),
+  });
+  refuses(() => refuseIfItStaysDown(serviceOf("marathon"), report, type), {
+    message: "Cannot restart marathon on m1: it would not start again: bad flag",
+    why: expect.stringContaining("nothing was restarted"),
+    fix: expect.stringMatching(/^provision doctor -l m1 -i hosts {2}#/),
+  });
+  refuses(stop("zookeeper", "m1"), {
+    why: "the servers might not find each other again",
+    fix: "provision doctor -i hosts  # names the rule",
+  });
+  refuses(stop("marathon", "m1", "m2"), {
+    why: "m3: it does not serve",
+    fix: "provision restart marathon -l m3 -i hosts",
+  });
+});
+
+test("a host that is off and not meant is not tried", () => {
+  expect(plan("restart", "marathon", ["serves", "serves", "off"], "m1")).toBe("| m1 |");
 });

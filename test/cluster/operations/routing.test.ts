@@ -80,3 +80,22 @@ test("what a bridge says of a file that cannot be written follows from that", ()
     { kind: "disk-read-only", follows: [{ kind: "not-routed" }] },
   ]);
 });
+
+test("all that a bridge says of a problem is read", () => {
+  const problem = {
+    app: "/a",
+    what: "b",
+    isOfThisNode: true,
+    matter: "c",
+    port: 1,
+    unknownHost: "d",
+    lacksMarathon: true,
+    cannotReload: true,
+    followsNothing: true,
+    since: 2,
+  };
+  expect(readRoutingProblems(JSON.stringify({ problems: [problem, { what: "e" }] }))).toEqual([
+    problem,
+    { what: "e" },
+  ]);
+});

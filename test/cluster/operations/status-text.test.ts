@@ -172,3 +172,36 @@ test("a row that just fits keeps its alignment, and versions their line", () => 
   const line = "haproxy 2.8, zookeeper 3.9";
   expect(statusText(report, { ...view, columns: line.length })).toContain(`\n${line}\n`);
 });
+
+test("every line break of a cell and every gap of a wide row is closed", () => {
+  expect([aligned([["a\nb\nc"]]), fittedTable("a    b    c", 7)]).toEqual([["a b c"], "a  b  c"]);
+});
+
+test("a silent host, a bare one, drained and lost agents, parts of CPUs and the daemons' version are told", () => {
+  const program = "/opt/provision/0123456789abcdef/bin/node";
+  const report = reportOf({
+    hosts: {
+      m1: { services: { marathon: { program } } },
+      m2: { trouble: { kind: "silent", said: "no sh" } },
+    },
+    mesos: {
+      agents: [
+        agent("s1", { isDeactivated: true, used: { cpus: 0.666, memMb: 1 } }),
+        agent("s2", { isActive: false }),
+      ],
+    },
+  });
+  const hosts = report.hosts.map((each) => (each.host === "m3" ? { ...each, services: [] } : each));
+  const lines = statusText({ ...report, hosts }, view)
+    .replaceAll(/ +/g, " ")
+    .split("\n");
+  expect([...lines.slice(2, 4), ...lines.slice(8)]).toEqual([
+    "m2 does not answer",
+    "m3 - - - - - - - - 24h",
+    "s1 0.67 of 2 1 of 2000 MB takes nothing new",
+    "s2 1 of 2 500 of 2000 MB not connected",
+    "",
+    "daemons 0123456789abcdef",
+    "",
+  ]);
+});

@@ -1,8 +1,10 @@
 /** By which master a connection goes to the leader. Real ssh is in cli/open.integration.test.ts. */
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";
-import { Duplex } from "node:stream";
+import { Duplex, duplexPair } from "node:stream";
 import { text } from "node:stream/consumers";
+import { TLSSocket } from "node:tls";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { LeaderTunnel, type WayIn } from "../../../src/cluster/operations/leader-tunnel.ts";
 import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
@@ -370,5 +372,35 @@ test("the leader of a silent connection is looked for again and again, one look 
   expect([vi.getTimerCount(), master.connect.mock.calls.map(([{ aborted }]) => aborted)]).toEqual([
     0,
     [true],
+  ]);
+});
+
+test("where the links speak TLS the leader is asked for with the host's key, and a slave in its place is refused", async () => {
+  const selfSigned =
+    "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout - -subj /CN=slave";
+  const pem = execFileSync("openssl", selfSigned.split(" "), { stdio: "pipe" });
+  const shell = async () => ({ exchange: async () => [{ code: 0, stdout: Buffer.concat([pem, pem]) }] });
+  const http = vi.fn(async (_: HttpRequest) => ({
+    status: 307,
+    headers: { location: "//m1:8080" },
+    body: Buffer.of(),
+  }));
+  const dial = async () => {
+    const [near, far] = duplexPair();
+    new TLSSocket(far, { isServer: true, key: pem, cert: pem })
+      .on("error", () => undefined)
+      .end("the leader");
+    return near;
+  };
+  expect((await heardAt([wayBy({ shell, http, dial })]))[0]).toContain(
+    "a slave answers there, and no master",
+  );
+  expect(http.mock.calls[0]).toMatchObject([
+    {
+      url: "https://127.0.0.1:8080/v2/leader",
+      tls: { key: pem },
+      followRedirects: "none",
+      timeoutMs: 10_000,
+    },
   ]);
 });

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -80,6 +80,47 @@ describe("who comes by password", () => {
     expect([status, readdirSync(folder)]).toEqual([0, []]);
   });
 
+  test("is written whole, and may be read by whoever reads the host's key", async () => {
+    const { hosts, sessions } = masters({ m1: ann });
+    await changeUsers(hosts, none, add);
+    const folder = mkdtempSync(join(tmpdir(), "users-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    writeFileSync(join(folder, "host.pem"), "");
+    chmodSync(join(folder, "host.pem"), 0o640);
+    const [read, write] = sessions
+      .flatMap(({ scripts }) => scripts)
+      .map((script) => script.replaceAll("/etc/provision/tls", folder));
+    // The real sync would wait for all disks of this machine.
+    const sh = (script = "") =>
+      spawnSync("sh", ["-c", `sync() { :; }; grep() { :; }; ${script}`], { input: ann, encoding: "utf8" })
+        .stdout;
+    sh(write);
+    utimesSync(join(folder, "users"), 1, 1234);
+    expect([readdirSync(folder).sort(), statSync(join(folder, "users")).mode & 0o777, sh(read)]).toEqual([
+      ["host.pem", "users"],
+      0o640,
+      `1234\n${ann}`,
+    ]);
+  });
+
+  test.each<[Said, object]>([
+    [{ code: 1, stderr: "no space left\n" }, { state: "m2: no space left" }],
+    [{ code: 4 }, { fix: "provision INVENTORY" }],
+    [
+      { code: 3 },
+      { why: expect.stringContaining("read the passwords"), fix: expect.stringContaining("cluster_tls") },
+    ],
+  ])("fails where a master answers the writing with %j", async (said, fields) => {
+    const { hosts } = masters({ m1: ann, m2: ann }, (script) => (script.includes("mv ") ? said : undefined));
+    await expect(changeUsers(hosts, none, add)).rejects.toMatchObject({ code: "bad-answer", ...fields });
+  });
+
+  test("is not told while a defect of ours passes for a master that is away", async () => {
+    const defect = new TypeError("no function");
+    const hosts = [...masters({ m1: ann, m3: ann }).hosts, hostWith("m2", () => Promise.reject(defect))];
+    await expect(changeUsers(hosts, none, add)).rejects.toBe(defect);
+  });
+
   test("is only looked up where nothing is to change", async () => {
     const { hosts, sessions } = masters({ m1: ann });
     await changeUsers(hosts, none, (users) => {
@@ -98,7 +139,11 @@ describe("who comes by password", () => {
     });
     const lost = hostWith("m2", () => Promise.reject(off));
     const half = [lost, ...hosts.slice(0, 1)];
-    await expect(changeUsers(half, none, add)).rejects.toThrow("m2 cannot be reached, and nobody was told");
+    await expect(changeUsers(half, none, add)).rejects.toMatchObject({
+      state: "m2 cannot be reached, and nobody was told",
+      why: expect.stringContaining("most of the masters"),
+      fix: "provision doctor",
+    });
     expect(await changeUsers(half, none, () => undefined)).toEqual(["m2"]);
     expect(files["m1"]).toBe(ann);
     expect(await changeUsers([lost, ...hosts], none, add)).toEqual(["m2"]);
@@ -106,6 +151,7 @@ describe("who comes by password", () => {
     await expect(changeUsers([lost], none, add)).rejects.toMatchObject({
       state: "m2: nobody is there",
       why: "no master can be reached, and so nobody was told",
+      fix: "provision doctor",
     });
   });
 
