@@ -614,3 +614,8 @@ test.each<[string, Changes["services"], string]>([
   const hosts = { m1: { zooKeeper: "none", services } } as const;
   expect(found("no-quorum", { hosts, ensemble: ["m1", "m2"], only: ["m1"] })).toMatchObject([{ fix }]);
 });
+
+test("the mask of a unit that has another name than its service is no edited file", () => {
+  const drifts = [{ host: "s1", paths: ["/etc/systemd/system/provision-firewall.service"] }];
+  expect(causes({ ...service("s1", "firewall", { state: "masked" }), drifts })).toEqual(["service-down"]);
+});

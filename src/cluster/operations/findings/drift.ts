@@ -29,9 +29,11 @@ export function driftFindings(drifts: readonly Drift[], around: Around): readonl
     .filter((host) => !isBeingProvisioned(host, around))
     .flatMap((host) => {
       // A mask may have taken the place of a unit's file: that is told of the service.
-      const masks = host.services
-        .filter(({ state }) => state === "masked")
-        .map(({ service }) => `/etc/systemd/system/${service}.service`);
+      const masks = services
+        .filter(({ name }) =>
+          host.services.some(({ service, state }) => service === name && state === "masked"),
+        )
+        .map(({ unit }) => `/etc/systemd/system/${unit}.service`);
       const paths = drifts
         .filter((drift) => drift.host === host.host)
         .flatMap((drift) => drift.paths)
