@@ -220,7 +220,7 @@ const muchDataKb = 2 * 1024 * 1024;
 
 /** Snapshots of all that it knows, and the log since: some MB each, and old ones are purged. */
 function growingData({ host, details }: DetailedHost, { type }: Around): readonly Finding[] {
-  const kb = details.ensemble?.dataKb ?? 0;
+  const { dataKb: kb = 0, dataFolder = "/var/lib/zookeeper" } = details.ensemble ?? {};
   if (kb < muchDataKb) return [];
   return [
     {
@@ -230,7 +230,7 @@ function growingData({ host, details }: DetailedHost, { type }: Around): readonl
       subject: "zookeeper",
       what: `ZooKeeper's data on ${there} takes ${Math.round(kb / 1024)} MB`,
       why: "it is all kept in memory; a server that starts reads it first, and may take too long to follow",
-      fix: `${type(`exec ${there}`, "-b -- ls -l /var/lib/zookeeper/version-2")}  # many files were not purged (zookeeper_snapshots_kept), large ones hold large nodes`,
+      fix: `${type(`exec ${there}`, `-b -- ls -l ${dataFolder}/version-2`)}  # many files were not purged (zookeeper_snapshots_kept), large ones hold large nodes`,
     },
   ];
 }
