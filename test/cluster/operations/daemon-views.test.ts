@@ -284,3 +284,69 @@ describe("an app of a leading Marathon", () => {
     },
   );
 });
+
+test("a master is asked in the words of its interface, and an odd id of a framework is not kept", async () => {
+  const frameworks = ["a-1", ";a", "a;", ""].map((id) => ({
+    id,
+    name: "f",
+    active: true,
+    registered_time: 7,
+  }));
+  const task = { id: "a_b_c.1", state: "TASK_FINISHED", slave_id: "S1" };
+  const answers: Record<string, object> = {
+    "/master/slaves": {
+      slaves: [{ id: "S1", hostname: "s1", registered_time: 1, resources: {}, used_resources: {} }],
+    },
+    "/master/state-summary": { frameworks },
+    "/master/tasks?order=des&limit=500": { tasks: [task] },
+    '/api/v1{"type":"GET_MASTER"}': { get_master: { master_info: { hostname: "m1", port: 5055 } } },
+    "/master/tasks?limit=20000": {
+      tasks: ["STAGING", "STARTING", "KILLING", "UNREACHABLE", "GONE"].map((id) => ({
+        id,
+        state: `TASK_${id}`,
+      })),
+    },
+  };
+  const ask = async (path: string, body = "") => said(answers[path + body] ?? {});
+  const { leader, led } = (await askMesos(ask, toHere, { withAllTasks: true })) ?? {};
+  expect([leader, led?.ended]).toEqual(["m1:5055", [{ app: "/a/b/c", host: "s1", at: -1_000 }]]);
+  expect(led?.frameworks.map(({ id, connectedAt }) => [id, connectedAt])).toEqual(
+    ["a-1", undefined, undefined, undefined].map((id) => [id, 6_000]),
+  );
+  expect([...(led?.tasksLivedUntil?.values() ?? [])]).toEqual([
+    ...Array(4).fill(Number.POSITIVE_INFINITY),
+    -1_000,
+  ]);
+  answers["/master/tasks?limit=20000"] = { tasks: Array(20_000).fill(task) };
+  expect((await askMesos(ask, toHere, { withAllTasks: true }))?.led?.tasksLivedUntil).toBeUndefined();
+});
+
+test("a Marathon tells what it cannot read, and is asked for the versions of twenty apps that have failed", async () => {
+  const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
+  const appOf = (id: string, state: string, task: string) => ({
+    ...{ id, instances: 1, tasksRunning: 1, healthChecks: [{}] },
+    lastTaskFailure: { timestamp: at(9), state, message: "no" },
+    tasks: [{ id: "t", state: task, stagedAt: at(9) }],
+  });
+  const failed = Array.from({ length: 20 }, (_, n) => appOf(`/a${n}`, "TASK_FAILED", "TASK_RUNNING"));
+  const answers: Record<string, object> = {
+    "/v2/info": { elected: true, leader: "m1:8080" },
+    "/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure&embed=unreadable": {
+      apps: [...failed, appOf("/killed", "TASK_KILLED", "TASK_STAGING")],
+      unreadable: ["/odd"],
+    },
+    "/v2/queue?embed=waitsFor": {
+      queue: [{ count: 1, delay: { timeLeftSeconds: 0 }, app: { id: "/killed" } }],
+    },
+    "/v2/deployments": [{ version: at(2) }, { version: at(5), affectedApps: ["/killed"] }],
+  };
+  expect(
+    (await askMarathon(async (path) => said(answers[path] ?? {}), { toHere, hostname: "m1" }))?.led,
+  ).toMatchObject({
+    unreadable: ["/odd"],
+    apps: [
+      ...failed.map(() => ({ hasEarlier: false, unhealthy: 0 })),
+      { hasEarlier: undefined, unhealthy: 0, deployingSince: 4_000, waiting: { offers: 0, rejections: [] } },
+    ],
+  });
+});

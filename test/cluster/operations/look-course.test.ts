@@ -337,3 +337,86 @@ test("a port whose variable is not known here is the usual one, and other faults
     "no",
   ]);
 });
+
+test("another master is asked at this one's ports, with its password, for an answer at once", async () => {
+  const other = hostOf("m2", {
+    prints: [{ address: "mesos-master=5055\nmarathon-http_port=8081", credentials: "ann:pw" }],
+    answers: { "/master/slaves": { slaves: [] }, "/v2/info": { leader: "m3:8081" } },
+  });
+  const hosts = [hostOf("s1"), hostOf("m1", { connect: failing("auth-failed") }), other];
+  const [, report] = await looked(hosts, { depth: "status", toldMs: 20_000 });
+  expect(report).toMatchObject({ mesos: { leader: "itself" }, marathon: { leader: "m3:8081" } });
+  const headers = { Accept: "application/json", Prefer: "wait=0" };
+  const manner = {
+    timeoutMs: 5_000,
+    followRedirects: "none",
+    validateCerts: false,
+    maxBodyBytes: 67_108_864,
+  };
+  expect(other.seen.asked.slice(-2)).toEqual([
+    {
+      ...{ ...manner, url: "http://m1:5055/api/v1", method: "POST" },
+      headers: { ...headers, "Content-Type": "application/json" },
+      body: new TextEncoder().encode('{"type":"GET_MASTER"}'),
+    },
+    {
+      ...manner,
+      url: "http://m1:8081/v2/info",
+      method: "GET",
+      headers: { ...headers, Authorization: `Basic ${btoa("ann:pw")}` },
+    },
+  ]);
+});
+
+test("a doctor tries the ports that the inventory sets, and a hundred agents, and tells whose each is", async () => {
+  const variables = {
+    ...{ zookeeper_client_port: 1, mesos_master_port: 2, marathon_http_port: 3 },
+    ...{ haproxy_front_port: 4, zookeeper_election_port: 5, zookeeper_peer_port: 6 },
+  };
+  const slaves = Array.from({ length: 101 }, (_, n) => agentAt(`slave(1)@10.0.1.${n}:5051`));
+  const host = hostOf("m1", {
+    variables,
+    prints: [{ units: unit("mesos-master"), "name m1": "10.0.0.1 STREAM" }],
+    answers: { "/master/slaves": { slaves } },
+    tcp: () => ({ open: false, failure: "No Route to host" }),
+  });
+  const [report] = await looked([host], { depth: "doctor" });
+  expect(report?.details?.shutPorts.map(({ host, port, service }) => `${service} ${host}:${port}`)).toEqual([
+    ...[
+      "zookeeper m1:1",
+      "mesos-master m1:2",
+      "marathon m1:3",
+      "haproxy m1:4",
+      "haproxy m1:443",
+      "zookeeper m1:5",
+      "zookeeper m1:6",
+    ],
+    ...slaves.slice(0, 100).map((_, n) => `mesos-slave 10.0.1.${n}:5051`),
+  ]);
+  const ofMaster = host.seen.tried.filter((tried) => tried.host === "10.0.0.1");
+  expect(new Set(ofMaster.map(({ port, timeoutMs }) => `${port} ${timeoutMs}`))).toEqual(
+    new Set(["1 3000", "2 3000", "2 1500", "3 3000", "4 1000", "443 1000", "5 3000", "6 3000"]),
+  );
+  expect(new Set(host.seen.asked.map(({ url }) => new URL(url).host))).toEqual(
+    new Set(["127.0.0.1:5050", "10.0.0.1:2"]),
+  );
+});
+
+test.each([
+  [100, 13],
+  [101, 1],
+])("each of %i hosts opens %i connections to a master's port", async (count, times) => {
+  const host = hostOf("s0", { prints: [{ "name m1": "10.0.0.1 STREAM" }] });
+  const off = hostOf("s1", { connect: failing("auth-failed") });
+  await looked([host, ...Array(count - 1).fill(off)], { depth: "doctor", masters: ["m1"] });
+  expect(host.seen.tried.filter(({ port }) => port === 5050)).toHaveLength(times);
+});
+
+test("a bridge that follows no Marathon is told also where only services are looked at", async () => {
+  const problems = [
+    { what: "a", isOfThisNode: true },
+    { what: "b", followsNothing: true },
+  ];
+  const [report] = await looked([hostOf("s1", { prints: [{ routing: JSON.stringify({ problems }) }] })]);
+  expect(report?.followsNothing).toEqual(problems[1]);
+});

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { pause } from "../../../src/base/timers.ts";
-import { findLossyWay } from "../../../src/cluster/operations/look/lossy-ways.ts";
+import { findLossyWay, findNarrowWay } from "../../../src/cluster/operations/look/lossy-ways.ts";
 import type { Session } from "../../../src/provisioning/transport/session.ts";
 
 /** A dozen connections, of which so many take a second longer. */
@@ -41,3 +41,29 @@ test("a gap of 800 ms is a loss, also where the late ones never open", async () 
     { host: "m1", port: 5050, service: "mesos-master", isSilent: true, loses: "some" },
   ]);
 });
+
+test.each<[object, object, boolean]>([
+  [{ failedBy: "timeout" }, { elapsedMs: 1_499 }, true],
+  [{ failedBy: "timeout" }, { elapsedMs: 1_500 }, false],
+  [{ failedBy: "timeout" }, { elapsedMs: 1, failure: "refused" }, false],
+  [{ failedBy: "connection" }, { elapsedMs: 1 }, false],
+])(
+  "where a long question meets %j and a short one %j, large packets get lost: %s",
+  async (long, short, isSo) => {
+    const http = vi.fn(async ({ headers }: { headers: object }) => ("X-Padding" in headers ? long : short));
+    expect(await findNarrowWay({ http } as unknown as Session, { host: "m1", port: 5055 }, 3_000)).toEqual(
+      isSo ? [{ host: "m1", port: 5055, service: "mesos-master", isSilent: true, loses: "large" }] : [],
+    );
+    const asked = {
+      url: "http://m1:5055/health",
+      method: "GET",
+      timeoutMs: 3_000,
+      followRedirects: "none",
+      validateCerts: false,
+    };
+    expect(http.mock.calls.flat()).toMatchObject([
+      { ...asked, headers: { "X-Padding": "x".repeat(4_000) } },
+      asked,
+    ]);
+  },
+);

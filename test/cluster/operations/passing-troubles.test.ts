@@ -130,3 +130,36 @@ test.each<[number | undefined, number[], number | undefined]>([
     ).toBe(began);
   },
 );
+
+test("a second look changes only the daemons that it was made for", async () => {
+  const named = (service: string, restarts: number, seconds: number, more = {}) => ({
+    ...{ service, state: "active", enabled: true, restarts, startedAt: ago(seconds) },
+    ...more,
+  });
+  const blamed = { said: "no", rival: { port: 80, pid: 1, program: "nc" } };
+  const [stays, shaky, old] = [named("a", 3, 50, blamed), named("b", 1, 1, blamed), named("c", 1, 900)];
+  const failed = named("d", 3, 50, { state: "failed" });
+  const withServices = (...services: ReturnType<typeof named>[]) => ({
+    ...reportOf({}),
+    hosts: [{ host: "m1", services }],
+  });
+  const look = async () => withServices(stays, named("b", 2, -5), named("c", 1, 900), named("d", 3, 50));
+  expect(await withLoopsJudged(withServices(stays, shaky, old, failed), { until: ago(-20), look })).toEqual(
+    withServices(named("a", 0, 50), named("b", 2, -5, { ...blamed, endsAgain: true }), old, failed),
+  );
+});
+
+test.each([
+  ["none", "deactivating"],
+  ["leader", "active"],
+] as const)(
+  "a ZooKeeper whose mode is %s, and which is being stopped at a second look, is %s",
+  async (zooKeeper, state) => {
+    const inState = (state: string) => [{ service: "zookeeper", state, enabled: true, restarts: 0 }];
+    const report = { host: "m1", zooKeeper, services: inState("active") };
+    expect(await withRestartsMeanwhile(report, async () => inState("deactivating"))).toEqual({
+      ...report,
+      services: inState(state),
+    });
+  },
+);

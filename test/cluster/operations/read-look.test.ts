@@ -1,13 +1,21 @@
 /** What hosts print when they are looked at → what is known of them. */
 
 import { spawnSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
+import { rootCertificates } from "node:tls";
 import { describe, expect, test } from "vitest";
 import { errorText } from "../../../src/base/error-text.ts";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { settingsIn, urlOf } from "../../../src/cluster/operations/look/addresses.ts";
 import type { Depth } from "../../../src/cluster/operations/look/look-script.ts";
 import { lookScript } from "../../../src/cluster/operations/look/look-script.ts";
-import { lastWords, processesOf } from "../../../src/cluster/operations/look/read-services.ts";
+import type { HostLook } from "../../../src/cluster/operations/look/read-look.ts";
+import {
+  lastWords,
+  means,
+  processesOf,
+  rivalIn,
+} from "../../../src/cluster/operations/look/read-services.ts";
 import { refusalIn } from "../../../src/cluster/operations/look/refusals.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 import { hostError } from "../../../src/scheduler/host-error.ts";
@@ -594,4 +602,302 @@ test("a Docker whose socket is among those that are gone does not serve", () => 
     "lost-sockets": "/run/other.sock\n/run/docker.sock",
   }).services;
   expect(docker).toMatchObject({ state: "unhealthy", said: "/run/docker.sock is gone" });
+});
+
+const part = (service: string, kind: string, name: string, from: string): string =>
+  `service=${service}\tkind=${kind}\tname=${name}\tfrom=${from}`;
+const oddParts = ["", ";a", "a;"].flatMap((odd) => [
+  part(odd, "user", "b", "cc"),
+  part("a", odd, "b", "cc"),
+  part("a", "user", odd, "cc"),
+  part("a", "user", "b", odd && `c${odd}c`),
+]);
+
+test.each<[Record<string, string>, keyof HostLook["details"], unknown]>([
+  [
+    { packages: "mesos 1.2\nno such package\nmarathon \nhaproxy 2" },
+    "packages",
+    { mesos: "1.2", haproxy: "2" },
+  ],
+  [
+    { members: "add element inet provision members { 10.0.0.1, 10.0.0.0/8, 10.0.0.12 }" },
+    "members",
+    ["10.0.0.1", "10.0.0.12"],
+  ],
+  [{ diverting: "a\nb", admitting: "c" }, "divertingRules", ["a", "b"]],
+  [{ diverting: "a\nb", admitting: "c" }, "admittingRules", ["c"]],
+  [{ front: "80\n8443" }, "frontPorts", [80, 8443]],
+  [{ kills: "x 1.0 m1 kernel: no\n12.50 m1 kernel: yes" }, "kills", [{ at: 12_000, what: "kernel: yes" }]],
+  [{ "not-executable": "/opt/a-b.c\n;/opt/b\n/opt/c;\n/" }, "notExecutable", ["/opt/a-b.c"]],
+  [{ noexec: "/ noexec,rw", "work-dir-mount": "/var rw,noexec" }, "noexecMount", "/"],
+  [{ noexec: "/ noexec,rw", "work-dir-mount": "/var rw,noexec" }, "noexecSandboxes", "/var"],
+  [{ noexec: "/a rw,xnoexec,noexecx" }, "noexecMount", undefined],
+  [{ noexec: "/a;/b rw,noexec" }, "noexecMount", undefined],
+  [{ attributes: "i--- /a\n---e /i\n-i-- /b;c\nx -i- /d\n--i /e/f" }, "immutable", ["/a", "/e/f"]],
+  [
+    {
+      unpackaged: [
+        part("a-b", "program", "c-d", "e.io"),
+        ...oddParts,
+        part("a", "user", "b", "c"),
+        part("f", "user", "g", "h+"),
+      ].join("\n"),
+    },
+    "lostParts",
+    [
+      { service: "a-b", kind: "program", name: "c-d", from: "e.io" },
+      { service: "f", kind: "user", name: "g", from: "h+" },
+    ],
+  ],
+  [{ address: "ip = 10.0.0.1 \nmesos-master-ip=10.0.0.2\nmesos-slave=5052" }, "address", "10.0.0.1"],
+  [{ address: "ip=10.0.0.1\nmesos-master-ip=10.0.0.2\nmesos-slave=5052" }, "masterAddress", "10.0.0.2"],
+  [{ address: "ip=10.0.0.1\nmesos-master=5055\nmesos-slave=5052" }, "agentPort", "5052"],
+  [
+    { resolver: "#nameserver 1\nsearch a b\ndomain c\noptions ndots:2\nsearch d;" },
+    "resolver",
+    ["search a b", "domain c", "options ndots:2"],
+  ],
+  [{ memory: "MemAvailable: 4 kB" }, "memory", undefined],
+  [{ load: "cpus=2" }, "load", undefined],
+  [{ load: "waiting=0.5\ncpus=2" }, "load", { waiting: 0.5, cpus: 2 }],
+  [{ network: "card=eth0\nmtu=1400\ncount=3" }, "card", { name: "eth0", mtu: 1400 }],
+  [{ network: "card=eth0\nmtu=1400\ncount=3" }, "connections", undefined],
+  [{ zone: "offset=+0000\nlink=" }, "zone", { offset: "+0000", name: "Etc/UTC" }],
+  [{ zone: "offset=+0100\nlink=/usr/share/zoneinfo/a;b" }, "zone", { offset: "+0100", name: "Etc/UTC" }],
+  [
+    { "name m1": "10.0.0.9 STREAM slow\n10.0.0.1 DGRAM 10.0.0.7 x\nslowly" },
+    "names",
+    [{ name: "m1", addresses: ["10.0.0.1", "10.0.0.9"], isSlow: false }],
+  ],
+  [
+    { "backup-failed": journal("backup[7]: no room", "systemd[1]: Not Starting it") },
+    "failedBackup",
+    { at: 1_000, said: "no room" },
+  ],
+  [
+    {
+      disks: "100% 12% 34 /a b\nx 1% 1% 1 /no",
+      "large /a b":
+        "file 11 /a b/small\nfile 22 /a b/my file 99 x\nfolder 33 44 /a b/tree 1 2 c\ntree 55 66 /a b/folder 1 2 d\ntree 77 88 /a b",
+    },
+    "fileSystems",
+    [
+      {
+        ...{ mount: "/a b", usedPercent: 100, usedInodesPercent: 12, freeKb: 34, isReadOnly: false },
+        largestFile: { path: "/a b/my file 99 x", kb: 22 },
+        fullFolders: [{ path: "/a b/tree 1 2 c", kb: 33, files: 44 }],
+        fullTrees: [
+          { path: "/a b/folder 1 2 d", kb: 55, files: 66 },
+          { path: "/a b", kb: 77, files: 88 },
+        ],
+      },
+    ],
+  ],
+  [
+    { disks: "95% - 1 /", "large /": "file 1 /a\ntree 2 3 /b" },
+    "fileSystems",
+    [
+      expect.objectContaining({
+        largestFile: { path: "/a", kb: 1 },
+        fullTrees: [{ path: "/b", kb: 2, files: 3 }],
+      }),
+    ],
+  ],
+  [
+    {
+      "docker-rules": "-A FORWARD -j DOCKER\n-A PREROUTING -j OTHER\nwhole",
+      paused: "my-mesos-a /executors/x/runs/1\nmesos-b /executors/b.1/runs/2\nmesos-c /executors/c.1/runs/3",
+      halted: "x1 MESOS_TASK_ID=a\n2 MESOS_TASK_ID=b;\n34 MESOS_TASK_ID=c.1",
+    },
+    "containers",
+    {
+      lacks: ["rules"],
+      paused: [
+        { container: "mesos-b", task: "b.1" },
+        { container: "mesos-c", task: "c.1" },
+      ],
+      halted: [{ pid: 34, task: "c.1" }],
+    },
+  ],
+  [
+    { "docker-rules": "-A FORWARD -j DOCKER", "docker-network": "forwards=1" },
+    "containers",
+    { lacks: [], paused: [], halted: [] },
+  ],
+])("of %j its %s is read, and nothing odd that would go into a command", (sections, key, value) => {
+  expect(look(sections).details[key]).toEqual(value);
+});
+
+test.each([
+  ["12", 12],
+  ["x12", undefined],
+  ["12x", undefined],
+  ["1".repeat(11), undefined],
+])("a ZooKeeper whose epoch's file says %s has the epoch %s", (said, epoch) => {
+  const sections = { "zoo.cfg": "myserver.1=m1", "zookeeper-epoch": said, "zookeeper-data": "3" };
+  const slow = { java: "a warning\nlate", "words zookeeper.service": "bye" };
+  expect(look({ ...sections, ...slow }).details.ensemble).toEqual({
+    epoch,
+    servers: new Map(),
+    dataKb: 2,
+    dataFolder: "/var/lib/zookeeper",
+  });
+});
+
+test("a host tells from when to when its certificates hold: HAProxy's, its own and the authority's", () => {
+  const [site = "", own = "", authority = ""] = rootCertificates.map((pem) => `${pem}\n`);
+  const identity = `-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n${own}${authority}`;
+  const all = { "/a.pem": site, "/etc/provision/tls/host.pem": own, "/etc/provision/tls/ca.pem": authority };
+  expect(look({ "certificate /a.pem": site, identity }).details.certificates).toEqual(
+    Object.entries(all).map(([path, pem]) => {
+      const { validFromDate, validToDate } = new X509Certificate(pem);
+      return { path, startsAt: validFromDate.getTime(), endsAt: validToDate.getTime() };
+    }),
+  );
+});
+
+const docker = (more: Record<string, string>, containerd: Record<string, string> = {}): string =>
+  `${unit("docker", more)}\n\n${unit("containerd", { MainPID: "8", ...containerd })}`;
+const holder = (port: number, group: string): string =>
+  `port=${port}\tpid=9\tusers=(("x",pid=9))\tgroup=0::/system.slice/${group}`;
+
+test.each<[string, Record<string, string>, object]>([
+  [
+    "has failed without its socket",
+    { units: docker({ ActiveState: "failed" }), "lost-sockets": "/run/docker.sock" },
+    { state: "failed" },
+  ],
+  [
+    "runs without its socket",
+    { units: docker({}), "lost-sockets": "/run/docker.sock" },
+    { waitsFor: "docker.socket" },
+  ],
+  [
+    "has failed as what it needs has",
+    { units: docker({ ActiveState: "failed" }, { ActiveState: "failed" }) },
+    { state: "failed" },
+  ],
+  [
+    "runs while what it needs has failed",
+    { units: docker({}, { ActiveState: "failed" }) },
+    { waitsFor: "containerd", said: "containerd, which it needs, is failed" },
+  ],
+  [
+    "runs while what it needs starts",
+    { units: docker({}, { ActiveState: "activating" }) },
+    { state: "active" },
+  ],
+  [
+    "has a container that was stopped",
+    { units: docker({}), processes: "pid=7\tstates=ST" },
+    { state: "active" },
+  ],
+  [
+    "was stopped while it ends",
+    { units: docker({ ActiveState: "deactivating" }), processes: "pid=7\tstates=T" },
+    { state: "deactivating" },
+  ],
+  ["waits for its turn", { units: docker({ ActiveState: "inactive", Job: "12" }) }, { state: "activating" }],
+  ["runs, and has a job", { units: docker({ Job: "12" }) }, { state: "active" }],
+  [
+    "is one of two programs",
+    {
+      units: docker({ MainPID: "123" }),
+      processes: "pid=123",
+      programs: "'/proc/1/exe' -> '/a'\n'/proc/123/exe' -> '/b (deleted)'",
+    },
+    { program: "/b (deleted)" },
+  ],
+  [
+    "has a unit of another name",
+    {
+      units: unit("provision-firewall"),
+      "restarts provision-firewall.service": "10.5 m1 after 1.5 s\n20.5 m1 again",
+      "first-restart provision-firewall.service": "5.5 m1 first",
+      "words provision-firewall.service": errorText(
+        new ProvisionError({
+          code: "bad-flag",
+          action: "load",
+          state: "no",
+          fix: "mend it",
+          obstacle: { file: "/a" },
+        }),
+      ),
+    },
+    {
+      service: "firewall",
+      restartedAt: [10_000, 20_000],
+      firstRestartAt: 5_000,
+      said: "Cannot load: no",
+      advice: "mend it",
+      badFile: "/a",
+    },
+  ],
+  [
+    "names two ports that are in use",
+    {
+      units: unit("haproxy", { ActiveState: "failed" }),
+      "words haproxy.service": "In Use [:81]\nIn Use [:82]",
+      listeners: holder(82, "a.slice/b@1.service"),
+    },
+    { rival: { port: 82, pid: 9, program: "x", unit: "b@1" } },
+  ],
+  [
+    "would refuse its file",
+    {
+      units: docker({}),
+      "refusal docker": "first\nunable to configure the Docker daemon with file /a: no\nlast",
+    },
+    { refusal: { said: "unable to configure the Docker daemon with file /a: no", badFile: "/a" } },
+  ],
+])("a service that %s", (_, sections, report) => {
+  expect(look(sections).services).toMatchObject([report]);
+});
+
+test("when a service's file was changed is told by our clock", () => {
+  const files = `${seconds(ago(100))} regular empty file /etc/docker/daemon.json`;
+  expect(look({ units: unit("docker"), files }, 60_000).services[0]?.changedConfiguration?.at).toBe(
+    ago(100) - 59_750,
+  );
+  expect(look({}, 60_000).details.owedSince).toBeUndefined();
+});
+
+test.each(["ssh.service", "sshd.service", "cron.service", "atd.service", "a.service/b.scope"])(
+  "no unit is named to be stopped for a port that a process of %s has",
+  (group) => {
+    const listeners = `port=80\tpid=8\tusers=\n${holder(80, group)}`;
+    expect(rivalIn(["80"], listeners)).toEqual({ port: 80, pid: 9, program: "x", unit: undefined });
+  },
+);
+
+test("a pattern means the paths that a shell would take for it", () => {
+  const paths = ["/a/b.c.d", "/aa/bb.c.d", "/a/b.cxd", "/a/x/b.c.d", "/a/b.c.d2"];
+  expect(paths.filter((path) => means(path)("/a*/b*.c.d"))).toEqual(["/a/b.c.d", "/aa/bb.c.d"]);
+});
+
+test.each(["It Failed to start the web", "said SLF4J: no", "not Caused by: me"])(
+  "%j are a service's own last words",
+  (words) => {
+    expect(lastWords(`hello\n${words}\nSLF4J: no binder\n  `)).toBe(words);
+  },
+);
+
+test.each([
+  [30, false],
+  [31, true],
+])("an HAProxy among other units whose file was written %i s ago runs an older one: %s", (age, isStale) => {
+  const { haproxy } = look({
+    units: `${unit("docker")}\n\n${unit("haproxy", { MainPID: "123" })}`,
+    boot: seconds(startedAt),
+    processes: "pid=123\tnewest=0",
+    files: `${seconds(ago(age))} regular file /etc/haproxy/haproxy.cfg`,
+    "haproxy-check": "code=1\n[ALERT] the cause\n[ALERT] Fatal errors found\ncode=0",
+    "haproxy-mark": "mark=0123456789abcdef0\thash=f",
+    "haproxy-backends": "a,a.1:31005,DOWN,9,L4TOUT\na,b:1x,DOWN,9,L4CON\nold,FRONTEND,STOP,,\ncut,BACKEND",
+  }).details;
+  expect(haproxy).toEqual({
+    ...{ isStale, refusal: "[ALERT] the cause", refusesOptions: false, lacksSocketFolder: false },
+    ...{ isEdited: false, isForeign: true, backends: [], closedFrontends: ["old"] },
+    unreachedServers: [{ instance: "a.1", port: 31_005, isSilent: true, since: ago(9) }],
+  });
 });

@@ -56,7 +56,7 @@ test("the example in the docs is the test that runs", () => {
 test("the report has each step, and what it failed of", async () => {
   const steps = new StepLog();
   expect(await steps.run("a < b", async () => 1)).toBe(1);
-  const failing = steps.run("c", () => Promise.reject(new Error('no "d"\u0007\nat all')));
+  const failing = steps.run("c", () => Promise.reject(new Error('no "d"\u0007\nat\u001b all')));
   await expect(failing).rejects.toThrow("no");
   const text = steps.junit("rehearsal").replaceAll(/time="[\d.]+"/g, 'time=""');
   expect(text.split("\n").slice(1)).toEqual([
@@ -113,4 +113,29 @@ test("a step has the lines that were said while it was at work, and no others", 
   await steps.run("s", async () => steps.note("during"));
   steps.note("after");
   expect(steps.junit("r")).toContain("><system-out>during</system-out></testcase>");
+});
+
+test("a fault that is refused says what there is, and what would do", () => {
+  expect(() => readFault("burn:m1", known)).toThrow(
+    expect.objectContaining({
+      why: expect.stringMatching(/^there are kill \(.*\), pause \(.*\), cut \(.*\), disk-full \(/),
+    }),
+  );
+  expect(() => refuseFault(readFault("disk-full:m1", known), [])).toThrow(
+    expect.objectContaining({ why: expect.stringContaining("only a small disk"), fix: 'smallDisks: ["m1"]' }),
+  );
+});
+
+test("a host's own containers are paused with it, its four small disks are filled, and its sshd is waited for", () => {
+  const inside = ["kill", "pause", "disk-full"]
+    .map((kind) => dockerCommands(readFault(`${kind}:m1`, known), () => ({ container: "c", address: "" })))
+    .flatMap(({ hit, mend }) => [...hit, ...mend].filter(([verb]) => verb === "exec"));
+  const disks = ["/var/lib/zookeeper", "/var/lib/mesos", "/var/log/mesos", "/var/log/zookeeper"];
+  expect(inside.map((argv) => argv.slice(2).join(" "))).toEqual([
+    "timeout 90 sh -c until systemctl is-active --quiet ssh; do sleep 0.2; done",
+    "sh -c docker ps -q -f status=running 2>/dev/null | xargs -r docker pause >/dev/null 2>&1; true",
+    "sh -c docker ps -q -f status=paused 2>/dev/null | xargs -r docker unpause >/dev/null 2>&1; true",
+    `sh -c for disk in ${disks.join(" ")}; do cat /dev/zero >$disk/.full; done 2>/dev/null; true`,
+    `sh -c rm -f ${disks.join("/.full ")}/.full`,
+  ]);
 });

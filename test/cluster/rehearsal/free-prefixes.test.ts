@@ -42,3 +42,8 @@ test("a machine that tells no routes has all of them", () => {
   expect(first("")).toBe("10.213.1");
   expect(freePrefixes(join(folder, "none"))[0]).toBe("10.213.1");
 });
+
+test("there are twenty ranges in each of four networks", () => {
+  const all = freePrefixes(join(folder, "none"));
+  expect([all.length, all[19], all[40], all.at(-1)]).toEqual([80, "10.213.191", "192.168.1", "198.18.191"]);
+});

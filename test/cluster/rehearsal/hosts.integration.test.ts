@@ -1,11 +1,18 @@
 /** What Docker is told for the hosts of a rehearsal. */
+
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { GenericContainer } from "testcontainers";
 import { afterAll, beforeEach, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { readFault } from "../../../src/cluster/rehearsal/fault.ts";
-import { type StartRequest, startHosts, stateFolder } from "../../../src/cluster/rehearsal/hosts.ts";
+import {
+  containerName,
+  removeRehearsal,
+  type StartRequest,
+  startHosts,
+  stateFolder,
+} from "../../../src/cluster/rehearsal/hosts.ts";
 import { findRehearsals, labelsOf } from "../../../src/cluster/rehearsal/taken-names.ts";
 import { DockerStandIn } from "../../support/docker-stand-in.ts";
 
@@ -71,6 +78,8 @@ test("each host has its name, its address and the key by which the inventory lea
     {
       CgroupnsMode: "host",
       CapAdd: ["ALL"],
+      SecurityOpt: ["seccomp=unconfined", "apparmor=unconfined"],
+      Binds: ["/sys/fs/cgroup:/sys/fs/cgroup:rw"],
       CapDrop: ["SYS_RESOURCE", "SYS_TIME", "SYS_MODULE", "SYS_BOOT"],
       Tmpfs: { "/run": "rw,exec", "/tmp": "rw,exec", "/var/lib/mesos": "rw,size=64m,mode=0755" },
     },
@@ -84,6 +93,8 @@ test("each host has its name, its address and the key by which the inventory lea
           ansible_host: `${prefix}.11`,
           ansible_connection: "ssh",
           ansible_user: "ubuntu",
+          ansible_ssh_host: "{{ ansible_host }}",
+          ansible_ssh_user: "{{ ansible_user }}",
           ansible_ssh_private_key_file: hosts.privateKeyFile,
           ansible_ssh_common_args: `-o UserKnownHostsFile=${stateFolder("t")}/known_hosts`,
         },
@@ -95,7 +106,13 @@ test("each host has its name, its address and the key by which the inventory lea
     ["ssh-ed25519 KEY", "ssh-rsa OTHER"].map((one) => `${prefix}.${n} ${one}`),
   );
   expect(readFileSync(join(stateFolder("t"), "known_hosts"), "utf8")).toBe(`${known.join("\n")}\n`);
-  expect(statSync(stateFolder("t")).mode & 0o777).toBe(0o700);
+  const modeOf = (name: string): number => statSync(join(stateFolder("t"), name)).mode & 0o777;
+  expect([".", "known_hosts", "hosts.yml"].map(modeOf)).toEqual([0o700, 0o600, 0o600]);
+  expect(key).toMatch(/^ssh-ed25519 \S+ rehearsal t\n$/);
+  expect(docker.told.slice(1)).toEqual([
+    "image ls --quiet ubuntu:24.04",
+    ...["m1", "db-1"].map((name) => `exec provision-t-${name} sh -c cat /etc/ssh/ssh_host_*_key.pub`),
+  ]);
 
   await hosts.add(["s1"]);
   expect(hosts.addresses.get("s1")).toBe(`${prefix}.13`);
@@ -154,6 +171,7 @@ test("a host that does not start takes the others with it, unless they are to be
   await expect(startHosts(request)).rejects.toMatchObject({
     message: expect.stringContaining("no such image"),
     why: expect.stringMatching(/ within 90 s$/),
+    fix: expect.stringContaining("with fewer hosts"),
   });
   expect(docker.told).toContain("ps --all --quiet --filter label=provision.rehearsal=t");
   docker.forget();
@@ -238,4 +256,11 @@ test("what a killed rehearsal left is removed once: if it is there still, the na
     code: "rehearsal-taken",
   });
   expect(said).toEqual(["removing the hosts that a killed rehearsal left"]);
+});
+
+test("a single container is removed too, and its name has nothing that Docker would refuse", async () => {
+  answer('"ps "*) echo c1;;');
+  await removeRehearsal("t");
+  expect(docker.told).toContain("rm --force --volumes c1");
+  expect(containerName("t", "A_b.c:d/e")).toBe("provision-t-A_b.c-d-e");
 });

@@ -1,22 +1,28 @@
 /** What tests of other teams get from `rehearse`, and all that it does for them, on hosts that are not there. */
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test, vi } from "vitest";
 import { packageRoot } from "../../../src/base/package-root.ts";
 import { ProgramFailed } from "../../../src/base/run-program.ts";
+import { commandEnvironment } from "../../../src/cluster/rehearsal/command-environment.ts";
 import { rehearse } from "../../../src/cluster/rehearsal/library.ts";
+import { testFolder } from "../../scheduler/disk-watch.ts";
 
-const world = vi.hoisted(() => ({ course: [] as string[], fails: false }));
+const world = vi.hoisted(() => ({ course: [] as string[], fails: false, given: {} as unknown }));
 const note = (line: string): void => void world.course.push(line.replaceAll(`${packageRoot}/`, ""));
 
 vi.mock("../../../src/base/run-program.ts", async (original) => ({
   ...(await original<object>()),
-  async runProgram(program: string, args: readonly string[]) {
+  async runProgram(program: string, args: readonly string[], options: unknown) {
+    world.given = options;
     note([program, ...args].join(" "));
     if (world.fails) throw new ProgramFailed([program], "exit code 2", "its last words");
     return "its output";
   },
 }));
-vi.mock("../../../src/cluster/rehearsal/rehearse.ts", () => ({ prepareRehearsal: async () => "image" }));
+vi.mock("../../../src/cluster/rehearsal/rehearse.ts", () => ({
+  prepareRehearsal: async (_: unknown, base = "image") => base,
+}));
 vi.mock("../../../src/cluster/rehearsal/fetch-text.ts", () => ({
   fetchText: async (asked: object) => asked,
 }));
@@ -73,5 +79,32 @@ test("a run that fails says its last words, and leaves no hosts", async () => {
 
 test("a name that Docker would not take starts nothing", async () => {
   await expect(rehearse({ ...wanted, name: "My shop" })).rejects.toThrow("a name is made of");
+  expect(world.course).toEqual([]);
+});
+
+test("commands get both inventories and tell their lines; a shell that fails names its host", async () => {
+  const say = (): void => undefined;
+  const hosts = await rehearse({ ...wanted, base: "debian:trixie", say });
+  expect(world.course[0]).toContain('"image":"debian:trixie"');
+  expect(world.given).toEqual({
+    env: commandEnvironment(process.env, [wanted.inventory, "hosts.yml"]),
+    onLine: say,
+  });
+  expect(await hosts.get("http://www/", "10.0.0.9")).toMatchObject({ url: "http://10.0.0.9/" });
+  world.fails = true;
+  await expect(hosts.shell("slave1", "id")).rejects.toThrow("id on slave1 failed:\nits last words");
+});
+
+test.each(["a b", "-a", "a".repeat(32)])("%j is no name", async (name) => {
+  await expect(rehearse({ ...wanted, name })).rejects.toThrow("a name is made of");
+});
+
+test("host_vars beside a playbook that lead to a real host start nothing", async () => {
+  const folder = testFolder();
+  mkdirSync(join(folder, "host_vars"));
+  writeFileSync(join(folder, "host_vars/slave1.yml"), "ansible_host: 203.0.113.7\n");
+  await expect(rehearse({ ...wanted, playbooks: [join(folder, "a.yml")] })).rejects.toThrow(
+    "says where it is",
+  );
   expect(world.course).toEqual([]);
 });

@@ -1,5 +1,5 @@
 /** All that is run and said until Docker and the images are there, on machines that lack this or that. */
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { packageRoot } from "../../../src/base/package-root.ts";
 import { ProgramFailed } from "../../../src/base/run-program.ts";
@@ -9,15 +9,22 @@ import { ensureHelloImage, ensureHostImage } from "../../../src/cluster/rehearsa
 const machine = vi.hoisted(() => ({
   course: [] as string[],
   files: [] as string[],
+  /** What each command was given besides its words. */
+  given: new Map<string, { env?: NodeJS.ProcessEnv; signal?: unknown } | undefined>(),
+  isBusy: false,
   /** By how a command begins; each is used once, and any other command prints nothing. */
   answers: [] as [string, string | Error][],
 }));
 
 vi.mock("../../../src/base/run-program.ts", async (original) => ({
   ...(await original<object>()),
-  runProgram: async (program: string, args: readonly string[]) => {
+  runProgram: async (program: string, args: readonly string[], options?: object) => {
     const command = [program, ...args].join(" ");
-    machine.course.push(`$ ${command}`);
+    machine.course.push(`$ ${command}${machine.isBusy ? " (too early)" : ""}`);
+    machine.given.set(command, options);
+    machine.isBusy = true;
+    await new Promise(setImmediate);
+    machine.isBusy = false;
     const at = machine.answers.findIndex(([start]) => command.startsWith(start));
     const answer = at === -1 ? "" : machine.answers.splice(at, 1)[0]?.[1];
     if (answer instanceof Error) throw answer;
@@ -36,7 +43,11 @@ vi.mock("node:fs", async (original) => {
 vi.mock("node:fs/promises", () => ({
   readdir: async () => ["Dockerfile"],
   readFile: async (path: string) =>
-    path === "/etc/os-release" ? 'ID=debian\nVERSION_CODENAME="bookworm"\n' : "FROM x",
+    path === "/etc/os-release"
+      ? "BUILD_ID=x\nID=debian\nOLD_VERSION_CODENAME=x\nVERSION_CODENAME=bookworm\n"
+      : path.endsWith("-image/Dockerfile")
+        ? "FROM x"
+        : "",
   mkdtemp: async (start: string) => `${start}X`,
   rm: async (path: string, how: object) => void machine.course.push(`rm ${path} ${JSON.stringify(how)}`),
 }));
@@ -55,7 +66,7 @@ const asUser = (uid: number) => vi.spyOn(process, "getuid").mockReturnValue(uid)
 
 async function courseOf(work: Promise<unknown>): Promise<string> {
   const end = await work.then(
-    (value) => `gives ${value}`,
+    (value) => `gives ${value}${machine.isBusy ? " (too early)" : ""}`,
     (error: unknown) =>
       error instanceof ProvisionError ? `${error.message}\nfix: ${error.fix}` : `${error}`,
   );
@@ -63,11 +74,11 @@ async function courseOf(work: Promise<unknown>): Promise<string> {
 }
 
 beforeEach(() => {
-  Object.assign(machine, { course: [], files: [], answers: [] });
+  Object.assign(machine, { course: [], files: [], answers: [], given: new Map() });
   vi.useFakeTimers({ toFake: ["performance"] });
   asUser(0);
 });
-afterEach(() => vi.useRealTimers());
+afterEach(() => void vi.useRealTimers().unstubAllEnvs());
 
 describe("the engine", () => {
   const absent = (times: number) =>
@@ -84,7 +95,7 @@ describe("the engine", () => {
 
   test("that refuses this user is not installed again", async () => {
     machine.answers = [
-      ["docker", fails("permission denied while trying to connect to the Docker daemon socket")],
+      ["docker", fails("Permission denied while trying to connect to the Docker daemon socket")],
     ];
     expect(await courseOf(ensureDockerEngine(say))).toMatchInlineSnapshot(`
       "
@@ -168,7 +179,10 @@ describe("the engine", () => {
 
 describe("the image of hosts", () => {
   const noRegistry: [string, Error] = ["docker manifest", fails("trying\nno such host")];
-  const mirror: [string, string] = ["apt-get indextargets", "file:/cd\nhttp://mirror/debian/\n"];
+  const mirror: [string, string] = [
+    "apt-get indextargets",
+    "file:/http\nhttp://mirror/debian/\nhttp://other/\n",
+  ];
 
   test("that is there is used", async () => {
     machine.answers = [["docker image ls", "abc\n"]];
@@ -274,4 +288,88 @@ test("the app's image is built once, and named latest each time", async () => {
     gives undefined
     "
   `);
+});
+
+test("apt asks nothing, Docker builds the old way, debootstrap finds sbin, and a registry has its time", async () => {
+  vi.stubEnv("PATH", "/own").stubEnv("DEBIAN_FRONTEND", "dialog").stubEnv("DOCKER_BUILDKIT", "1");
+  const timeout = vi.spyOn(AbortSignal, "timeout").mockImplementation((ms) => ms as unknown as AbortSignal);
+  onTestFinished(() => timeout.mockRestore());
+  machine.answers = [
+    ["docker version", fails("no")],
+    ["docker pull", fails("x".repeat(121))],
+    ["apt-get index", "http://mirror/"],
+  ];
+  await ensureDockerEngine(say);
+  await ensureHostImage(say);
+  const given = (start: string) => [...machine.given].find(([command]) => command.startsWith(start))?.[1];
+  expect(
+    ["apt-get -qq update", "docker manifest", "docker pull", "debootstrap", "docker build"].map(given),
+  ).toMatchObject([
+    { env: { PATH: "/own", DEBIAN_FRONTEND: "noninteractive" } },
+    { signal: 8_000 },
+    { signal: 300_000 },
+    { env: { PATH: "/own:/usr/local/sbin:/usr/sbin:/sbin", DOCKER_BUILDKIT: "1" } },
+    { env: { PATH: "/own", DOCKER_BUILDKIT: "0" } },
+  ]);
+  expect(machine.course).toContainEqual(expect.stringMatching(/^no registry answers \(x{120}\)/));
+});
+
+const unpulled: [string, Error] = ["docker manifest", fails("no")];
+const mirrored: [string, string] = ["apt-get indextargets", "http://mirror/"];
+const stopped: [string, Error] = ["docker version", fails("no")];
+
+test.each<[number, typeof machine.answers, () => Promise<unknown>, string, string]>([
+  [
+    0,
+    [["docker", fails("permission denied")]],
+    () => ensureDockerEngine(say),
+    "Docker containers",
+    "sudo usermod",
+  ],
+  [
+    0,
+    [stopped, ["apt-get", fails("no")]],
+    () => ensureDockerEngine(say),
+    "needs root",
+    "sudo apt-get install docker.io",
+  ],
+  [
+    1,
+    [stopped, stopped],
+    () => ensureDockerEngine(say),
+    "the engine must run",
+    "sudo systemctl start docker",
+  ],
+  [0, [unpulled], () => ensureHostImage(say), "the mirror that apt uses", "sudo apt-get update"],
+  [1, [unpulled, mirrored], () => ensureHostImage(say), "built by debootstrap", "sudo ./provision rehearse"],
+  [
+    0,
+    [unpulled, mirrored],
+    () => ensureHostImage(say, "debian:trixie-slim"),
+    "releases of debian",
+    "--base debian:bookworm",
+  ],
+])(
+  "a machine that cannot be made ready says why, and what to type: %#",
+  async (uid, answers, work, why, fix) => {
+    asUser(uid);
+    machine.answers = [...answers];
+    await expect(work()).rejects.toMatchObject({
+      code: "no-docker",
+      why: expect.stringContaining(why),
+      fix: expect.stringContaining(fix),
+    });
+  },
+);
+
+test("of a build that fails the last fifteen lines are told, and a docker that may not be run is not installed again", async () => {
+  const denied = Object.assign(new Error("spawn"), { code: "EACCES" });
+  machine.answers = [
+    ["docker build", fails(`first\n${"a\n".repeat(14)}last`)],
+    ["docker version", denied],
+  ];
+  await expect(ensureHostImage(say)).rejects.toMatchObject({
+    state: `docker build failed:\n${"a\n".repeat(14)}last`,
+  });
+  await expect(ensureDockerEngine(say)).rejects.toBe(denied);
 });

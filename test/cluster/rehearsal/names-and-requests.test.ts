@@ -13,6 +13,7 @@ test.each([
   // A number of such a name says nothing of others.
   [["ec2-54-91.example.com"], ["ec2-54-91.example.com"], "slave1"],
   [[], [], "slave1"],
+  [["a1", "dc2-node19"], ["dc2-node19", "db1"], "dc2-node20"],
 ])("behind the slaves %j, with %j in use, comes %s", (slaves, taken, name) => {
   expect(nextName(slaves, taken)).toBe(name);
 });
@@ -91,5 +92,12 @@ describe("an app is asked for as its users do", () => {
     await expect(fetchUntil({ ...wanted, url: "http://127.0.0.1:1/" }, () => true)).rejects.toThrow(
       "ECONNREFUSED",
     );
+  });
+});
+
+test("the name that is offered beside a long one is short enough", () => {
+  expect(takenName("start", { id: "a".repeat(31), clone: "/c", state: "kept", pid: "" })).toMatchObject({
+    why: expect.stringContaining("without being asked"),
+    fix: expect.stringMatching(/; --name a{20}-2 /),
   });
 });

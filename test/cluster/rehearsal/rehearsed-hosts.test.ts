@@ -28,6 +28,8 @@ test.each(["ansible_host", "ansible_ssh_host"])(
     writeFileSync(join(folder, "host_vars", "db1.yml"), `${name}: 203.0.113.7\n`);
     await expect(rehearsed()).rejects.toMatchObject({
       action: 'rehearse "db1"',
+      why: expect.stringContaining("would change the real host"),
+      fix: "write it into the inventory instead: db1 ansible_host=…",
       span: { file: join(folder, "host_vars", "db1.yml"), line: 1 },
     });
   },
@@ -41,4 +43,13 @@ test("so is one beside a playbook, far from the inventory", async () => {
   expect(() => rehearsedHosts(inventory, [join(folder, "plays")])).toThrow(
     "a file of host_vars says where it is",
   );
+});
+
+test("a host of the cluster is a container also where it is this machine", async () => {
+  const text = "[mesos_masters]\nm1 ansible_connection=local\n[mesos_slaves]\ns1 ansible_connection=local\n";
+  writeFileSync(join(folder, "hosts.ini"), text);
+  expect(rehearsedHosts(await loadInventory([join(folder, "hosts.ini")], { cwd: folder }), [])).toEqual([
+    "m1",
+    "s1",
+  ]);
 });

@@ -26,3 +26,15 @@ test("without networks nothing is inspected", async () => {
   const run = vi.mocked(runProgram).mockReset().mockResolvedValue("");
   expect([await findRehearsals(), run.mock.calls.length]).toEqual([[], 1]);
 });
+
+test("all networks with the label are inspected at once, also those that do not name their clone", async () => {
+  const run = vi.mocked(runProgram).mockReset().mockResolvedValueOnce("n1\nn2\n");
+  run.mockResolvedValueOnce('{"provision.rehearsal": "a"}\n{"provision.rehearsal": "b"}\n');
+  expect(await findRehearsals()).toEqual(
+    ["a", "b"].map((id) => ({ id, clone: "another clone", state: "kept", pid: "" })),
+  );
+  expect(run.mock.calls).toEqual([
+    ["docker", ["network", "ls", "--quiet", "--filter", "label=provision.rehearsal"]],
+    ["docker", ["network", "inspect", "--format", "{{json .Labels}}", "n1", "n2"]],
+  ]);
+});

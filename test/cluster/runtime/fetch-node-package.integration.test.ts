@@ -42,7 +42,11 @@ const wanted = { name: "node-test", version: "1.0.0", integrity, cacheDir };
 
 test("another hash than the locked one is refused, and nothing of it is left", async () => {
   const other = { ...wanted, integrity: integrity.replace("sha512-", "sha512-x") };
-  await expect(fetchNodePackage(other)).rejects.toThrow("not the locked");
+  await expect(fetchNodePackage(other)).rejects.toMatchObject({
+    code: "bad-argument",
+    state: `its hash is "${integrity}", not the locked "${other.integrity}"`,
+    why: expect.stringContaining("whose hash is known"),
+  });
   expect(readdirSync(cacheDir)).toEqual([]);
 });
 
@@ -55,7 +59,9 @@ test("a package is fetched once", async () => {
 
 test("one that the registry does not have is told with what to type", async () => {
   await expect(fetchNodePackage({ ...wanted, version: "2.0.0" })).rejects.toMatchObject({
+    code: "missing-file",
     state: "npm pack failed",
+    why: expect.stringContaining("npm registry"),
     fix: "npm pack node-test@2.0.0",
   });
 });

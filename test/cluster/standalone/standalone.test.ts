@@ -12,6 +12,8 @@ const fresh = () => ({
   given: {} as Record<string, object>,
   docker: 0 as number | "missing" | "hangs",
   haveTasksEnded: true,
+  spawned: [] as readonly unknown[],
+  stores: [] as object[],
   marathonFails: undefined as unknown,
 });
 let world = fresh();
@@ -41,12 +43,16 @@ vi.mock("../../../src/scheduler/marathon/marathon.ts", () => ({
 }));
 vi.mock("../../../src/scheduler/journal-store.ts", () => ({
   JournalStore: {
-    open: async ({ folder }: { folder: string }) => ({ close: () => note(`close ${basename(folder)}`) }),
+    async open(options: { folder: string }) {
+      world.stores.push(options);
+      return { close: () => note(`close ${basename(options.folder)}`) };
+    },
   },
 }));
 vi.mock("node:child_process", async (real) => ({
   ...(await real<object>()),
-  spawn: () => {
+  spawn: (...given: readonly unknown[]) => {
+    world.spawned = given;
     const docker = new EventEmitter();
     if (world.docker === "missing") queueMicrotask(() => docker.emit("error", new Error("ENOENT")));
     else if (world.docker !== "hangs") queueMicrotask(() => docker.emit("exit", world.docker));
@@ -105,7 +111,12 @@ test.each([
 
 test("a port that is taken is named, and what had started is stopped", async () => {
   world.marathonFails = errno("EADDRINUSE");
-  await expect(start()).rejects.toMatchObject({ code: "port-in-use", action: "start Marathon on port 8080" });
+  await expect(start()).rejects.toMatchObject({
+    code: "port-in-use",
+    action: "start Marathon on port 8080",
+    why: expect.stringContaining("5050, 5051 and 8080"),
+    fix: expect.stringContaining(`ss -ltnp "sport = :8080"`),
+  });
   expect(world.course).toEqual(belowMarathon);
 });
 
@@ -118,7 +129,12 @@ test.each([errno("EACCES"), new TypeError("no function"), "a text"])(
 );
 
 test("resources that cannot be read start nothing", async () => {
-  await expect(start("cpus")).rejects.toMatchObject({ code: "bad-flag", action: "read --resources" });
+  await expect(start("cpus")).rejects.toMatchObject({
+    code: "bad-flag",
+    action: "read --resources",
+    state: expect.stringContaining("cpus"),
+    fix: "--resources 'cpus:2;mem:1024'",
+  });
   expect(world.given).toEqual({});
 });
 
@@ -132,4 +148,38 @@ test("it runs until it is told to stop, or until a part cannot go on", async () 
   const running = untilStopped(user.signal);
   user.abort();
   expect([await running, await untilStopped(user.signal)]).toEqual([undefined, undefined]);
+});
+
+test("each part is on loopback, with its port, its folder and its name in the log; tasks outlive Marathon by a week", async () => {
+  await runStandalone({
+    workDir: folder,
+    ports: { master: 1, agent: 2, marathon: 3 },
+    resources: "cpus:2",
+    drainMs: 7,
+    log: note,
+  });
+  const here = { bindIp: "127.0.0.1", hostname: "127.0.0.1" };
+  const capabilities = [{ type: "PARTITION_AWARE" }, { type: "TASK_KILLING_STATE" }];
+  expect(world).toMatchObject({
+    given: {
+      master: { ...here, port: 1, cluster: "standalone" },
+      agent: {
+        ...here,
+        port: 2,
+        workDir: `${folder}/agent`,
+        resources: "cpus:2",
+        registrationBackoffMs: 100,
+      },
+      marathon: {
+        ...here,
+        port: 3,
+        settings: { drainMs: 7 },
+        framework: { name: "marathon", role: "*", failover_timeout: 604_800, capabilities },
+      },
+    },
+    stores: ["master", "marathon"].map((name) => ({ folder: `${folder}/${name}`, log: note })),
+    spawned: ["docker", ["version", "--format", "{{.Server.Version}}"], { stdio: "ignore" }],
+  });
+  for (const given of Object.values(world.given)) (given as { log: typeof note }).log("up");
+  expect(world.course.slice(1)).toEqual(["master: up", "agent: up", "marathon: up"]);
 });

@@ -274,3 +274,116 @@ test("a vault value is refused, and a part of an id only where all its variables
 test("a variable that is missing is pointed at within its text", () => {
   expect(errorsOf(() => read("id: /a\ncmd: ${A} now"))).toEqual(["2:6 the environment has no A"]);
 });
+
+test.each<[string, () => unknown, object]>([
+  [
+    "no map",
+    () => read("text"),
+    { code: "bad-app", action: 'deploy "www.yml"', why: "an app is a map: id, cmd, cpus, …" },
+  ],
+  [
+    "a bare number",
+    () => read("id: 1"),
+    { why: "bare, it is a number or a truth value", fix: "put it in quotes" },
+  ],
+  ["an empty id", () => read('id: ""'), { state: 'it has no "id"', fix: "id: /www" }],
+  ["a misspelt list", () => read("id: g\naps: []"), { fix: "write apps" }],
+  ["a twin", () => refuseTwice(read("- id: a\n- id: b\n- id: a")), { why: "it stands in www.yml:1 too" }],
+  [
+    "an app of another file's group",
+    () =>
+      refuseOverlap([
+        ...readAppFile("\n\n{id: /g, groups: [{id: h, groups: []}]}", "g.yml", {}),
+        ...read("{id: /g/h, apps: []}"),
+      ]),
+    {
+      state: "/g/h is part of /g",
+      span: { file: "www.yml", line: 1 },
+      why: "g.yml:3 says all that /g has, and what else is there is destroyed",
+      fix: "write it in g.yml alone",
+    },
+  ],
+  [
+    "a comment in a file that is no JSON",
+    () => readAppFile("id: a\n/* x */", "a.json.yml", {}),
+    { span: { file: "a.json.yml" } },
+  ],
+  [
+    "a variable that stands twice",
+    () => read('{id: a, x: "$${NO}", y: "b ${NO}"}'),
+    { span: { column: 28, length: 5 } },
+  ],
+  ["a variable on a later line", () => read("id: a\ncmd: |\n  ${NO}"), { span: { line: 2, column: 6 } }],
+  [
+    "a name that only ends like a task's",
+    () => read("id: a\ncmd: x ${DB_HOST}"),
+    { state: "the environment has no DB_HOST" },
+  ],
+  [
+    "a name that only begins like a task's",
+    () => read("id: a\ncmd: x ${HOSTS}"),
+    { state: "the environment has no HOSTS" },
+  ],
+  ["no name", () => read('id: a\ncmd: "x ${}"'), { state: '"${}" names no variable' }],
+  [
+    "a line with a variable and no id",
+    () => read("{cmd: ${A}}", { A: "a" }),
+    { span: { sourceLine: "{cmd: ${A}}" } },
+  ],
+  [
+    "a key beside a variable",
+    () => read("{id: ${A}, aps: []}", { A: "a" }),
+    { span: { sourceLine: "{id: ${A}, aps: []}" } },
+  ],
+])("%s is told with its place, and with what helps", (_, work, told) => {
+  let error: unknown;
+  try {
+    work();
+  } catch (thrown) {
+    error = thrown;
+  }
+  expect(error).toMatchObject(told);
+});
+
+test.each<[string, object]>([
+  ["args: [a]\naps: []", { args: ["a"], aps: [] }],
+  ["container: {}\naps: []", { container: {}, aps: [] }],
+  ["cmd: a --- b\n---x: 1", { cmd: "a --- b", "---x": 1 }],
+  ["cmd: ${N}0\nuser: ${N}${N}", { cmd: "10", user: "11" }],
+  ["env: {A: ${NO:-}}", { env: { A: "" } }],
+  [
+    "cmd: x ${MARATHON_APP_ID} ${PORT} ${PORTS} ${PORT_80}",
+    { cmd: "x ${MARATHON_APP_ID} ${PORT} ${PORTS} ${PORT_80}" },
+  ],
+  [
+    "env: {V: v}\ncheck: {command: {value: 'x ${V}'}}",
+    { env: { V: "v" }, check: { command: { value: "x ${V}" } } },
+  ],
+  ["labels: {versionInfo: a, version: ${N}}", { labels: { versionInfo: "a", version: "1" } }],
+])("an app with %j is read as %j", (text, json) => {
+  expect(jsonOf(`id: /a\${E}\n${text}`, { N: "1", E: "" })).toEqual([{ id: "/a", ...json }]);
+});
+
+test("a comment of JSON may be empty, and so may a text before it", () => {
+  const text = '{"id": "/a", /**/ "cmd": "", // "x"\n "user": "a\\"//" //\n}';
+  expect(readAppFile(text, "a.json", {})[0]?.json).toEqual({ id: "/a", cmd: "", user: 'a"//' });
+});
+
+test("apps of a group get their numbers by their whole ids, and what is no map is Marathon's to refuse", () => {
+  const [said] = read("{id: /g, apps: [{id: a}, null], groups: [null, {id: h, apps: [{id: b}]}]}");
+  const counts = new Map(Object.entries({ "/g/a": 2, "/g/h/b": 3 }));
+  expect(said && [idsIn(said), withDefaults(said, counts)]).toMatchObject([
+    ["/g/a", "/g/h/b"],
+    { apps: [{ instances: 2 }, null], groups: [null, { apps: [{ instances: 3 }] }] },
+  ]);
+});
+
+test("what Marathon says of the eleventh app of a list stands at its line, without its number", () => {
+  const items = read(`${"- id: a\n".repeat(10)}- id: b\n  ports:\n  - 1\n  - x\n`).map(({ node }) => node);
+  const list = { kind: "list", items, span: items[0]?.span } as Parameters<typeof warningAt>[0];
+  const violations = ["(10)/ports(1)", "(10)"].map((path) => ({ path, errors: ["is odd"] }));
+  expect(errorsOf(() => throwViolations(violations, list))).toEqual(["14:5 ports(1): is odd", "11:3 is odd"]);
+  expect(
+    ["(10)/ports(1) is odd", "/x(1) is odd", "see /x here"].map((text) => warningAt(list, text)),
+  ).toEqual(["www.yml:14: /ports(1) is odd", "www.yml:1: /x(1) is odd", "see /x here"]);
+});

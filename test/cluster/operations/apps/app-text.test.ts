@@ -101,3 +101,22 @@ test("without apps the list says how to make one, and an app is shown with its o
   }));
   expect(showText(appOf({}), { ...view, queue })).toContain("\nwaits: room for /www\n");
 });
+
+test("an app is shown with its size, its last lines set in, and for how long an instance has run", () => {
+  const task = {
+    id: "i",
+    appId: "/www",
+    slaveId: "s",
+    version: "",
+    host: "s1",
+    ports: [],
+    state: "TASK_RUNNING",
+  };
+  const tasks = [{ ...task, stagedAt: "2026-01-02T00:00:00Z", startedAt: "2026-01-02T00:00:20Z" }];
+  const lines = showText(appOf({ tasks, cpus: 0.5 }), view, ["one", "two"]).split("\n");
+  expect(lines.map((line) => line.replaceAll(/(?<=\S) +/g, " "))).toEqual([
+    "/www running: 2 of 2 instances, each 0.5 CPUs and 32 MB",
+    `version ${versions.now}`,
+    ...["it wrote to stderr:", "  one", "  two", "", "instance state at for", "i running s1 10 s", ""],
+  ]);
+});

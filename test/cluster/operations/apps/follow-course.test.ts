@@ -256,3 +256,58 @@ test.each([
   ]);
   expect([found, seen.looks]).toEqual([isOver, looks]);
 });
+
+test("hosts whose proxies are behind are named at the end", async () => {
+  const { outcome } = await followed([{ end: { hasSucceeded: true, proxiesBehind: ["m1"] } }]);
+  expect(outcome).toEqual({ kind: "done", proxiesBehind: ["m1"] });
+});
+
+test("an instance that only begins is not watched, and other apps are none of its business", async () => {
+  const tasks = [{ id: "t", state: "TASK_STAGING", version: versions.now }] as unknown as App["tasks"];
+  const apps = [appOf({ tasks }), appOf({ id: "/www2", instances: 0 })];
+  const { outcome, looks } = await followed([{ apps }]);
+  expect([outcome, looks]).toEqual([{ kind: "done" }, 2]);
+});
+
+test("a wait is told in its words, also of an app that the deployment changes unasked", async () => {
+  const waiting = [{ app: "/db", reasons: ["room, since 5 s"], gist: "room" }];
+  const deployments = waitsFor("", ["/db"]).deployments?.map((one) => ({ ...one, waitsFor: waiting })) ?? [];
+  const { said } = await followed([{ deployments, apps: [appOf({ id: "/db" })] }, {}]);
+  expect(said).toEqual(["/db: 0 of 2 instances run; room, since 5 s"]);
+});
+
+test("a deployment that is gone before its checks have passed was stopped", async () => {
+  expect((await followed([waitsFor("x"), { apps: [checked] }])).outcome).toMatchObject({
+    why: "the deployment was stopped before its end; /www: the checks have passed for 0 of 2 instances",
+  });
+});
+
+test("an app that it left alone may be changed by somebody else meanwhile", async () => {
+  const apps = [appOf({}), appOf({ id: "/db", version: versions.later })];
+  expect((await followed([waitsFor("x"), { apps }], { ids: ["/www", "/db"] })).outcome).toEqual({
+    kind: "done",
+  });
+});
+
+test("a remedy that a newer Marathon has is told by its name, and the original knows of no failures", async () => {
+  const { outcome } = await followed([
+    { failed: [{ id: "d", appId: "/www", reason: "no", onFailure: "retry" }] },
+  ]);
+  expect(outcome).toMatchObject({ why: "no. What is done now: retry" });
+  for (const status of [404, 499])
+    expect(await failedDeployments(marathonOf([{ throws: refusal(status) }]).marathon)).toEqual([]);
+});
+
+test("who ends the wait between two looks waits no longer, whatever becomes of the question", async () => {
+  const user = new AbortController();
+  const how = { timeoutMs: 9000, signal: user.signal, say: () => undefined };
+  const moments = [waitsFor("x"), { throws: new Error("aborted") }];
+  const what = { started: { deploymentId: "d", version: versions.now }, ids: ["/www"] };
+  const ends = [
+    follow(marathonOf(moments).marathon, what, how),
+    isOverInTime(marathonOf(moments).marathon, "d", how),
+  ];
+  await vi.advanceTimersByTimeAsync(499);
+  user.abort();
+  expect(await Promise.all(ends)).toEqual([{ kind: "interrupted" }, false]);
+});

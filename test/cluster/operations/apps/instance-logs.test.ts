@@ -1,5 +1,5 @@
 /** What instances wrote, through a Marathon that passes on what its agents say. */
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { ProvisionError } from "../../../../src/base/errors.ts";
 import { lastWords, readInstanceLogs } from "../../../../src/cluster/operations/apps/instance-logs.ts";
 import { type Marathon, MarathonRefused } from "../../../../src/cluster/operations/apps/marathon.ts";
@@ -195,7 +195,16 @@ test.each([
   Object.assign(cluster, { isPasswordReplaced: true, agents: { A: 401 } });
   await vi.advanceTimersByTimeAsync(2_000);
   expect(seen).toEqual([]);
-  expect(ended.mock.calls).toMatchObject([[{ state: expect.stringContaining("password") }]]);
+  expect(ended.mock.calls).toMatchObject([
+    [
+      {
+        code: "marathon-refused",
+        state: expect.stringContaining("password"),
+        why: expect.stringContaining("replaced"),
+        fix: expect.stringContaining("run the command again"),
+      },
+    ],
+  ]);
   expect(vi.getTimerCount()).toBe(0);
 });
 
@@ -257,4 +266,49 @@ test("a refusal that is not of the password does not end the following", async (
   ask.mockRestore();
   stop.abort();
   await expect(done).resolves.toBeUndefined();
+});
+
+test("of an app without instances the agents of its last twenty are asked, by the hosts that Marathon remembers", async () => {
+  const ended = Array.from({ length: 21 }, (_, n) => ({ id: `web.${n}`, slave_id: `S${n}` }));
+  const answers: Record<string, object> = {
+    "/v2/apps/web": { app: appWith([]) },
+    "/v2/info": { frameworkId: "F" },
+    "/v2/history/web": { history: [{ taskId: "web.0", host: "first" }] },
+    "/ui/mesos/tasks?limit=1000&order=desc": { tasks: [{ id: "other.0", slave_id: "C" }, ...ended] },
+  };
+  const ask = vi
+    .spyOn(marathon, "ask")
+    .mockImplementation(async (path) => answers[path] ?? Promise.reject(away));
+  onTestFinished(() => ask.mockRestore());
+  cluster.agents = Object.fromEntries(
+    ["C", ...ended.map(({ slave_id }) => slave_id)].map((id) => [id, "away"]),
+  );
+  const { seen, done } = read(false);
+  await done;
+  expect(seen.map((line) => line.split(":")[0])).toEqual([
+    "lost first",
+    ...ended.slice(1, 20).map(({ slave_id }) => `lost ${slave_id}`),
+  ]);
+  delete answers["/v2/history/web"];
+  const unknown = read(false);
+  await unknown.done;
+  expect(unknown.seen).toEqual([expect.stringMatching(/^No instance of \/web runs/)]);
+});
+
+test("an agent that is away is named at once, and after a change of leaders at the fifth look", async () => {
+  cluster.agents["A"] = 404;
+  const { seen, stop, done } = read(true);
+  const after = async (ms: number, status: 404 | 503) => {
+    cluster.agents["A"] = status;
+    await vi.advanceTimersByTimeAsync(ms);
+    return seen.splice(0).map((line) => line.slice(0, 11));
+  };
+  expect([
+    await after(0, 404),
+    await after(2_000, 503),
+    await after(9_999, 404),
+    await after(1, 404),
+  ]).toEqual([["host-A cann"], ["The leading"], [], ["host-A cann"]]);
+  stop.abort();
+  await done;
 });

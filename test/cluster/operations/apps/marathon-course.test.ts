@@ -183,3 +183,163 @@ test("counts that a Marathon leaves out are none", () => {
     tasksUnhealthy: 0,
   });
 });
+
+test.each(["", "/", "/ui", "/ui/#/apps/a", "/v2//", "#", "/#a"])(
+  "%j behind an address is left out",
+  (end) => {
+    const urls = ["http://m:8080", "https://ui/v2x/at"];
+    expect(urls.map((url) => new Marathon(url + end, new AbortController().signal).url)).toEqual(urls);
+  },
+);
+
+test("a connection that breaks is told with what was tried, and a change with how to learn its fate", async () => {
+  const { ask } = behind(() => broken(true));
+  const told = { code: "connection-failed", state: expect.stringContaining("cut") };
+  expect(await ended(ask())).toMatchObject({ ...told, action: "change /www" });
+  expect(await ended(ask({ method: "PUT", isChange: true }))).toMatchObject({
+    ...told,
+    action: "tell whether Marathon has begun to change /www",
+    why: expect.stringContaining("whoever leads next"),
+    fix: "provision app list shows what is under way",
+  });
+});
+
+test("a change that the user ends is not told as lost", async () => {
+  const { ask, user } = behind((_path, _ms, call) => frozen(call));
+  setTimeout(() => user.abort(), 1_000);
+  expect(await ended(ask({ method: "PUT", isChange: true }))).toMatchObject({ action: "change /www" });
+});
+
+test("a question that is short of time has the password too, and warnings are passed on", async () => {
+  const { marathon } = behind(
+    (_path, _ms, { credentials, headers }) => ({
+      ...answer(200, [credentials, headers]),
+      headers: { warning: '299 - "odd"' },
+    }),
+    () => "ann:pw",
+  );
+  const warn = vi.fn();
+  expect(await marathon.within(60_000).ask("/it", schemas.anything, { action: "ask", warn })).toEqual([
+    "ann:pw",
+    { Accept: "application/json", "Content-Type": "application/json" },
+  ]);
+  expect(warn.mock.calls).toEqual([["odd"]]);
+});
+
+test("a question that is answered leaves no timer, and an answer that names no leader changes none", async () => {
+  const { marathon, ask, course } = behind((path) =>
+    path === "/it"
+      ? pause(5_000).then(() => answer(200))
+      : answer(200, {}, path === "/first" ? "m1" : undefined),
+  );
+  await marathon.read("/first");
+  expect(vi.getTimerCount()).toBe(0);
+  await ended(ask());
+  expect(course.filter((line) => line.endsWith("/it"))).toEqual(["0 GET /it"]);
+});
+
+test("what the original Marathon leaves out of its answers has a value all the same", () => {
+  const task = { id: "t", appId: "/a", host: "s1", version: "1" };
+  const failure = {
+    appId: "/a",
+    taskId: "t",
+    host: "s1",
+    message: "no",
+    state: "S",
+    timestamp: "2",
+    version: "1",
+  };
+  const app = { id: "/a", instances: 1, version: "1", cmd: "kept" };
+  const tasks = [{ ...task, healthCheckResults: [{ alive: true }] }];
+  expect(schemas.app.parse({ app: { ...app, tasks, lastTaskFailure: failure } }).app).toEqual({
+    ...{
+      ...app,
+      cpus: 0,
+      mem: 0,
+      versionInfo: { lastConfigChangeAt: "" },
+      labels: {},
+      ports: [],
+      healthChecks: [],
+      deployments: [],
+    },
+    ...{
+      tasksStaged: 0,
+      tasksRunning: 0,
+      tasksHealthy: 0,
+      tasksUnhealthy: 0,
+      lastTaskFailure: { ...failure, slaveId: "" },
+    },
+    tasks: [
+      {
+        ...task,
+        slaveId: "",
+        ports: [],
+        state: "",
+        stagedAt: "",
+        healthCheckResults: [{ alive: true, lastFailure: null, lastFailureCause: null }],
+      },
+    ],
+  });
+  const deployment = { id: "d", version: "1", affectedApps: [] };
+  expect(schemas.deployments.parse([{ ...deployment, steps: [[]] }])).toEqual([
+    { ...deployment, currentActions: [], currentStep: 0, totalSteps: 0 },
+  ]);
+  expect(schemas.queue.parse({ queue: [{ app, delay: { overdue: true } }] }).queue).toEqual([
+    {
+      app: { id: "/a" },
+      count: 0,
+      since: "",
+      delay: { timeLeftSeconds: 0, overdue: true },
+      processedOffersSummary: { rejectSummaryLastOffers: [] },
+    },
+  ]);
+  expect([schemas.versions.parse({ versions: [] }), schemas.frameworkId.parse({})]).toEqual([
+    { versions: [], givenUp: [] },
+    { frameworkId: null },
+  ]);
+});
+
+const waits = { app: "/a", reasons: ["a"], gist: "b", tellsFailure: true, outdated: ["0"] };
+const actions = [{ action: "Scale", app: "/a" }];
+test.each<[keyof typeof schemas, unknown]>([
+  [
+    "deployments",
+    [
+      {
+        id: "d",
+        version: "1",
+        affectedApps: ["/a"],
+        currentActions: actions,
+        steps: [{ actions }],
+        currentStep: 1,
+        totalSteps: 2,
+        reverts: "c",
+        waitsFor: [waits],
+      },
+    ],
+  ],
+  [
+    "failedDeployments",
+    [{ id: "d", version: "1", appId: "/a", reason: "r", onFailure: "hold", taskId: "t", stderr: "e" }],
+  ],
+  ["end", { hasSucceeded: false, proxiesBehind: ["m1"] }],
+  ["end", {}],
+  [
+    "plan",
+    {
+      changes: [
+        {
+          app: "/a",
+          effect: "new",
+          values: [
+            { field: "a", before: null },
+            { field: "b", after: [1] },
+          ],
+        },
+      ],
+    },
+  ],
+  ["history", { history: [{}, { taskId: "t", host: "s1" }] }],
+])("all that ours tells of %s is kept", (name, json) => {
+  expect(schemas[name].parse(json)).toEqual(json);
+});

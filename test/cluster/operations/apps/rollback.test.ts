@@ -104,3 +104,25 @@ test.each([
     isSo,
   );
 });
+
+test.each([
+  ["TASK_RUNNING", true, true],
+  ["TASK_STAGING", true, false],
+  ["TASK_RUNNING", false, false],
+])("an older instance in %s whose check is alive (%s) serves: %s", (state, alive, serves) => {
+  const task = {
+    id: "t",
+    appId: "/www",
+    host: "h",
+    slaveId: "s",
+    ports: [],
+    stagedAt: "",
+    version: versions.old,
+  };
+  const healthCheckResults = [true, alive].map((alive) => ({
+    alive,
+    lastFailure: null,
+    lastFailureCause: null,
+  }));
+  expect(neverServed(appOf({}), appOf({ tasks: [{ ...task, state, healthCheckResults }] }))).toBe(serves);
+});

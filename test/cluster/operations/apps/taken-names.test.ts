@@ -69,3 +69,17 @@ test("a file asks for names if one of its apps does", () => {
     true,
   ]);
 });
+
+test.each([
+  ["/site", []],
+  ["/site/green/part", [kept]],
+])(
+  "an app without instances that depends on %s hands its name over to /site/green, or not",
+  (dependency, told) => {
+    expect(takenNames(fileOf(green), [{ ...blue, instances: 0, dependencies: [dependency] }])).toEqual(told);
+  },
+);
+
+test("the app that keeps a name is told by its whole id, also where its group's file has a short one", () => {
+  expect(takenNames(fileOf({ id: "/site", apps: [named("blue"), named("green")] }), [blue])).toEqual([kept]);
+});

@@ -249,3 +249,32 @@ test("an instance is healthy only by all its checks, and the one that fails now 
     `the deployment was stopped before its end; ${howFar}`,
   );
 });
+
+test("an instance that only begins neither runs, nor is healthy, nor is of before", () => {
+  const tasks = [taskOf(versions.now, false), { ...taskOf(versions.now, true), state: "TASK_STAGING" }];
+  expect(textsOf(deploymentOf(), [appOf({ tasks, healthChecks: [{}] })], [])).toEqual([
+    "/www: 1 of 2 instances runs, 0 healthy (HTTP 404)",
+  ]);
+});
+
+test("apps of the step that are queued come first, others of the queue not at all, and each line is of its app", () => {
+  const queue = ["/other", "/b"].map((id) => ({
+    ...{ app: { id }, count: 1, since: "", waitsFor: ["room"], gist: "cpus" },
+    ...{
+      delay: { timeLeftSeconds: 0, overdue: true },
+      processedOffersSummary: { rejectSummaryLastOffers: [] },
+    },
+  }));
+  expect(waitingLines(deploymentOf("ScaleApplication", "/a", "/b"), [appOf({ id: "/b" })], queue)).toEqual([
+    { app: "/b", text: "/b: 0 of 2 instances run; room", gist: "/b: 0 of 2 instances run; cpus" },
+    { app: "/a", text: "/a: its instances are ending", gist: "/a: its instances are ending" },
+  ]);
+});
+
+test("instances that are not checked yet are not unhealthy, and an app that was to end need pass no check", () => {
+  const apps = [appOf({ tasksHealthy: 1, healthChecks: [{}] })];
+  expect(
+    shortfall({ deploymentId: "d", version: versions.now }, { ids: ["/www"], apps, isRemoval: false }),
+  ).toBeUndefined();
+  expect(leftUndone(deploymentOf("StopApplication"), apps)).toBeUndefined();
+});

@@ -1,0 +1,56 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { packageRoot } from "../../../src/base/package-root.ts";
+import { services, staysOnLeaving } from "../../../src/cluster/services/services.ts";
+
+test("each service has its hosts, as many of which must serve on, and a way to see that it works", () => {
+  const rows = services.map(({ name, unit, hosts, carriedBy = "none", health }) =>
+    [
+      name,
+      unit,
+      hosts,
+      carriedBy,
+      health.by === "http" ? `:${health.port}${health.path}` : health.argv.join(" "),
+    ].join(" | "),
+  );
+  expect(rows).toEqual([
+    "zookeeper | zookeeper | mesos_masters | majority | /usr/share/zookeeper/bin/zkServer.sh status",
+    "mesos-master | mesos-master | mesos_masters | one | :5050/health",
+    "marathon | marathon | mesos_masters | one | :8080/ping",
+    "mesos-slave | mesos-slave | mesos_slaves | none | :5051/health",
+    "docker | docker | mesos_slaves | none | docker version",
+    "haproxy | haproxy | mesos_masters:mesos_slaves | none | systemctl is-active haproxy",
+    "haproxy-bridge | haproxy-bridge | mesos_masters:mesos_slaves | none | systemctl is-active haproxy-bridge",
+    "firewall | provision-firewall | mesos_masters:mesos_slaves | none | nft list table inet provision",
+  ]);
+  expect([...staysOnLeaving]).toEqual(["docker", "firewall"]);
+});
+
+test("each is restarted by tasks of its own, which are there", () => {
+  const files = services.map(({ role, restartTasks = "restart" }) =>
+    join(packageRoot, `roles/${role}/tasks/${restartTasks}.yml`),
+  );
+  expect(new Set(files.filter((file) => existsSync(file))).size).toBe(services.length);
+});
+
+test("a doctor looks after the files that each reads at its start, and after what packages brought", () => {
+  const rows = services.map(({ name, configuration, packaged }) =>
+    [
+      `${name}:`,
+      ...configuration,
+      ...(packaged?.programs ?? []),
+      ...(packaged?.user ? [`as ${packaged.user}`] : []),
+    ].join(" "),
+  );
+  expect(rows).toEqual([
+    "zookeeper: /etc/zookeeper/conf/zoo.cfg /etc/zookeeper/conf/myid /etc/zookeeper/conf/java.env java as zookeeper",
+    "mesos-master: /etc/mesos/zk /etc/default/mesos /etc/default/mesos-master /etc/mesos-master/*",
+    "marathon: /etc/default/marathon /etc/marathon/conf/*",
+    "mesos-slave: /etc/mesos/zk /etc/mesos/masters /etc/default/mesos /etc/default/mesos-slave /etc/mesos-slave/* /etc/mesos-slave/attributes/*",
+    "docker: /etc/docker/daemon.json dockerd docker containerd containerd-shim-runc-v2 runc",
+    "haproxy: haproxy as haproxy",
+    "haproxy-bridge: /etc/haproxy/bridge.json /etc/haproxy/haproxy.cfg.hbs /etc/haproxy/marathon-credentials",
+    "firewall:",
+  ]);
+});
