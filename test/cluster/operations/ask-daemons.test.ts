@@ -4,7 +4,7 @@ import { type AddressInfo, createServer as createPlainServer } from "node:net";
 import { duplexPair } from "node:stream";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { identityIn, identityOf } from "../../../src/cluster/operations/host-identity.ts";
-import { askDaemons } from "../../../src/cluster/operations/look/ask-daemons.ts";
+import { askDaemons, askOtherMaster } from "../../../src/cluster/operations/look/ask-daemons.ts";
 import { services } from "../../../src/cluster/services/services.ts";
 import { NoWayOut } from "../../../src/provisioning/transport/dial.ts";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
@@ -93,6 +93,8 @@ test("whoever comes by a host whose certificate is gone hears that, and not that
 
 test.each([
   ["Zookeeper version: 3.8\nMode: follower\n", "follower"],
+  ["Mode: standalone\n", "standalone"],
+  ["Mode: observer\n", "observer"],
   ["This ZooKeeper instance is not currently serving requests\n", "none"],
 ])("a master's ZooKeeper that answers %j is %s", async (said, mode) => {
   const zooKeeper = createPlainServer((socket) =>
@@ -166,4 +168,23 @@ test.each([
 ])("a daemon has twenty seconds until it must answer: one of %s is %s", async (time, state) => {
   status = 503;
   expect((await marathon({ ExecMainStartTimestamp: `Fri 2026-01-02 ${time} UTC` }))?.state).toBe(state);
+});
+
+test("a daemon is not blamed where the connection to its host broke", async () => {
+  const session = { http: async () => ({ status: -1, failedBy: "connection" }) } as unknown as Session;
+  const around = { services, masters: [], isMaster: false, now: () => now, answerMs: 3_000 };
+  const answers = await askDaemons(session, look({ units: unit("marathon") }), {
+    ...around,
+    depth: "services",
+  });
+  expect(answers.services).toMatchObject([{ state: "active" }]);
+});
+
+test("nothing is known of another master none of whose daemons answers", async () => {
+  const session = {
+    tcp: async () => ({ open: false }),
+    dial: () => Promise.reject(new Error("refused")),
+    http: async () => ({ status: -1, failure: "refused" }),
+  } as unknown as Session;
+  expect(await askOtherMaster(session, look({}), { host: "m2", timeoutMs: 3_000 })).toEqual({});
 });

@@ -420,3 +420,24 @@ test("a bridge that follows no Marathon is told also where only services are loo
   const [report] = await looked([hostOf("s1", { prints: [{ routing: JSON.stringify({ problems }) }] })]);
   expect(report?.followsNothing).toEqual(problems[1]);
 });
+
+test("a doctor asks through another master too, for a second even where the look's time is over", async () => {
+  const heardAfter = async (connectMs: number, tcpMs: number) => {
+    const tcp = ({ timeoutMs, port }: Tried) =>
+      port === 2181 && timeoutMs === 1_000 ? pause(tcpMs).then(() => ({ open: true })) : { open: true };
+    const { connect, ...host } = hostOf("m2", { connect: () => pause(connectMs), tcp });
+    const dial = () => Promise.reject(new Error("refused"));
+    const other = { ...host, connect: async () => ({ ...(await connect()), dial }) };
+    const [report] = await looked(
+      [hostOf("m1", { connect: failing("auth-failed") }), other],
+      { depth: "doctor" },
+      true,
+    );
+    return report?.marathon !== undefined;
+  };
+  expect([await heardAfter(0, 0), await heardAfter(10_500, 999), await heardAfter(10_500, 1_001)]).toEqual([
+    true,
+    true,
+    false,
+  ]);
+});

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { fetchText, fetchUntil } from "../../../src/cluster/rehearsal/fetch-text.ts";
 import { nextName } from "../../../src/cluster/rehearsal/rehearse.ts";
 import { type Rehearsal, takenName } from "../../../src/cluster/rehearsal/taken-names.ts";
@@ -100,4 +100,12 @@ test("the name that is offered beside a long one is short enough", () => {
     why: expect.stringContaining("without being asked"),
     fix: expect.stringMatching(/; --name a{20}-2 /),
   });
+});
+
+test("a request that is not answered is given up, after five seconds unless it says otherwise", async () => {
+  const timeout = vi.spyOn(AbortSignal, "timeout").mockImplementation(() => AbortSignal.abort());
+  onTestFinished(() => timeout.mockRestore());
+  for (const more of [{}, { timeoutMs: 7 }])
+    await expect(fetchText({ url: "http://127.0.0.1:1/", ...more })).rejects.toThrow("aborted");
+  expect(timeout.mock.calls).toEqual([[5_000], [7]]);
 });

@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { build } from "esbuild";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { packageRoot } from "../../../src/base/package-root.ts";
 import { bundleProgram } from "../../../src/cluster/runtime/bundle-program.ts";
@@ -26,14 +27,14 @@ vi.mock("../../../src/base/package-root.ts", async () => {
 });
 vi.mock("../../../src/console/build-console.ts", () => ({ buildConsole: async () => ({}) }));
 vi.mock("esbuild", () => ({
-  build: async ({ outdir }: { outdir?: string }) => ({
+  build: vi.fn(async ({ outdir }: { outdir?: string }) => ({
     outputFiles: (outdir === undefined ? ["daemons"] : ["chunk-A", "chunk-B", "library", "main"]).map(
       (name) => ({
         path: `${outdir}/${name}.mjs`,
         contents: Buffer.from(`new ${name}`),
       }),
     ),
-  }),
+  })),
 }));
 vi.mock("../../../src/base/run-program.ts", () => ({
   async runProgram(program: string, args: string[], options?: { cwd: string }) {
@@ -194,4 +195,25 @@ test.each([
   expect(printedBy("bin/provision", { PATH: `${at("bin")}:${process.env["PATH"]}` })).toBe(
     `${node}|dist/main.mjs|a b|`,
   );
+});
+
+test("the program is built in chunks and without the packages that cannot be bundled, the daemons as one file", async () => {
+  vi.mocked(build).mockClear();
+  await bundleProgram(at("out"));
+  const forNode = {
+    bundle: true,
+    platform: "node",
+    target: "node24",
+    format: "esm",
+    absWorkingDir: packageRoot,
+  };
+  expect(vi.mocked(build).mock.calls.flat()).toMatchObject([
+    {
+      ...forNode,
+      entryPoints: { main: at("src/main.ts"), library: at("src/cluster/rehearsal/library.ts") },
+      splitting: true,
+      external: ["testcontainers", "esbuild"],
+    },
+    { ...forNode, entryPoints: [at("src/cluster/runtime/daemon-main.ts")] },
+  ]);
 });

@@ -28,7 +28,7 @@ const note = async (what: string): Promise<void> => void world.course.push(what)
 async function part(name: string, options: object) {
   if (name === "marathon" && world.marathonFails !== undefined) throw world.marathonFails;
   world.given[name] = options;
-  const endTasks = () => note("end tasks").then(() => world.haveTasksEnded);
+  const endTasks = (ms: number) => note(`end tasks in ${ms} ms`).then(() => world.haveTasksEnded);
   return { port: 1, endTasks, stop: () => note(`stop ${name}`) };
 }
 
@@ -56,7 +56,9 @@ vi.mock("node:child_process", async (real) => ({
     const docker = new EventEmitter();
     if (world.docker === "missing") queueMicrotask(() => docker.emit("error", new Error("ENOENT")));
     else if (world.docker !== "hangs") queueMicrotask(() => docker.emit("exit", world.docker));
-    return Object.assign(docker, { kill: () => docker.emit("exit", null) });
+    return Object.assign(docker, {
+      kill: (signal: string) => signal === "SIGKILL" && docker.emit("exit", null),
+    });
   },
 }));
 
@@ -81,8 +83,12 @@ test("its state is its user's alone, and its tasks run as that user and outlive 
 
 test.each([
   [true, true, []],
-  [false, true, ["end tasks"]],
-  [false, false, ["end tasks", "some tasks did not end in time; the next start takes them up again"]],
+  [false, true, ["end tasks in 15000 ms"]],
+  [
+    false,
+    false,
+    ["end tasks in 15000 ms", "some tasks did not end in time; the next start takes them up again"],
+  ],
 ])(
   "it stops backwards, each part before its store (tasks are kept: %s; they end: %s)",
   async (keepTasks, haveTasksEnded, first) => {
@@ -182,4 +188,13 @@ test("each part is on loopback, with its port, its folder and its name in the lo
   });
   for (const given of Object.values(world.given)) (given as { log: typeof note }).log("up");
   expect(world.course.slice(1)).toEqual(["master: up", "agent: up", "marathon: up"]);
+});
+
+test("a docker that is slow has three seconds", async () => {
+  vi.useFakeTimers();
+  world.docker = "hangs";
+  const starting = start();
+  await vi.advanceTimersByTimeAsync(2_999);
+  expect(world.given).toEqual({});
+  await Promise.all([starting, vi.advanceTimersByTimeAsync(1)]);
 });

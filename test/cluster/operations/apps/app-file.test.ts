@@ -202,7 +202,7 @@ test("a variable that is empty does not make an id that of another app or group"
   const ids = (id: string) => read(`id: ${id}\napps: []\n`, { E: "" }).map((said) => said.id);
   for (const id of ["/${E}", "/shop/${E}/", "shop/${E}${E}", "/shop/${E}/web", "/${E}/web"])
     expect(errorsOf(() => ids(id))).toEqual([expect.stringContaining("is empty")]);
-  expect(["/shop${E}", "${E}/shop", "/"].flatMap(ids)).toEqual(["/shop", "/shop", "/"]);
+  expect(["/shop${E}", "${E}/shop", "/${E}shop", "/"].flatMap(ids)).toEqual(["/shop", "/shop", "/shop", "/"]);
 });
 
 test("a bare variable that is empty is refused, but as the value of a variable or a label", () => {

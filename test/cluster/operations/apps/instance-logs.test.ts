@@ -12,7 +12,7 @@ const failed = { ...on("web.0", "A"), state: "TASK_FAILED", message: "exit 1", t
 let cluster: {
   app: App;
   files: Record<string, string>;
-  agents: Record<string, 200 | 401 | 403 | 404 | 503 | "away">;
+  agents: Record<string, 200 | 401 | 403 | 404 | 502 | 503 | "away">;
   leads: boolean;
   isPasswordReplaced?: boolean;
   /** As the leading master knows them. */
@@ -45,7 +45,8 @@ const marathon = {
     const url = new URL(path, "http://marathon");
     const status = cluster.agents[url.pathname.split("/")[4] ?? ""];
     if (status === "away") throw away;
-    if (status === 401 || status === 404 || status === 503) return { status, bytes: Buffer.alloc(0) };
+    if (status === 401 || status === 404 || status === 502 || status === 503)
+      return { status, bytes: Buffer.alloc(0) };
     if (status === 403 && path.endsWith("/state")) return { status, bytes: Buffer.alloc(0) };
     const answer = answerOf(url);
     return { status: answer === undefined ? 404 : 200, bytes: Buffer.from(JSON.stringify(answer ?? {})) };
@@ -157,6 +158,7 @@ test("following goes on without a leader, waits for an agent, and takes up new o
 
 test.each([
   ["Marathon", "away", false],
+  ["Marathon behind another", 502, false],
   ["Mesos master", 503, true],
 ] as const)(
   "a lost %s is told once, and only an agent that stays away after it",

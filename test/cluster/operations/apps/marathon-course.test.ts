@@ -343,3 +343,21 @@ test.each<[keyof typeof schemas, unknown]>([
 ])("all that ours tells of %s is kept", (name, json) => {
   expect(schemas[name].parse(json)).toEqual(json);
 });
+
+test("a question that is put anew is taken back from the leader that was silent", async () => {
+  const signals: (AbortSignal | undefined)[] = [];
+  const { ask } = behind((path, ms, call) => {
+    if (path === "/it") signals.push(call.signal);
+    return ms === 0 ? frozen(call) : answer(200, [signals[0]?.aborted], "m2");
+  });
+  expect(await ended(ask())).toEqual([true]);
+});
+
+test("who ends the wait for a leader waits no longer", async () => {
+  const { ask, user, course } = behind((_path, _ms, { signal }) =>
+    signal?.aborted ? broken(false) : answer(503),
+  );
+  setTimeout(() => user.abort(), 100);
+  await ended(ask());
+  expect(course).toEqual(["0 GET /it", "100 GET /it"]);
+});

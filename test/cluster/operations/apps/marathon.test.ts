@@ -22,7 +22,7 @@ test("only a conflict that names deployments is one that --force overcomes", () 
 test.each([
   [{ message: "Invalid JSON", details: "line 3" }, "Invalid JSON: line 3"],
   ["  Bad Gateway\n", "Bad Gateway"],
-  ["x".repeat(400), "x".repeat(300)],
+  [`a${"x".repeat(400)}`, `a${"x".repeat(299)}`],
   ["", "HTTP 502"],
 ])("a refusal is told in its own words: %#", (body, state) => {
   expect(refused(502, body)).toMatchObject({ state, status: 502, violations: [] });
@@ -69,6 +69,7 @@ afterAll(() => server.close());
 test("https to a port without TLS is told in plain words", async () => {
   const secure = new Marathon(marathon.url.replace("http:", "https:"), new AbortController().signal);
   await expect(secure.ask("/v2/queue", schemas.queue, { action: "look" })).rejects.toMatchObject({
+    code: "connection-failed",
     state: expect.stringMatching(/^127\.0\.0\.1:\d+ does not speak TLS$/),
     fix: expect.stringContaining("http://"),
   });
