@@ -324,7 +324,10 @@ test("a master is asked in the words of its interface, and an odd id of a framew
 test("a Marathon tells what it cannot read, and is asked for the versions of twenty apps that have failed", async () => {
   const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
   const appOf = (id: string, state: string, task: string) => ({
-    ...{ id, instances: 1, tasksRunning: 1, healthChecks: [{}] },
+    id,
+    instances: 1,
+    tasksRunning: 1,
+    healthChecks: [{}],
     lastTaskFailure: { timestamp: at(9), state, message: "no" },
     tasks: [{ id: "t", state: task, stagedAt: at(9) }],
   });

@@ -355,7 +355,9 @@ test("another master is asked at this one's ports, with its password, for an ans
   };
   expect(other.seen.asked.slice(-2)).toEqual([
     {
-      ...{ ...manner, url: "http://m1:5055/api/v1", method: "POST" },
+      ...manner,
+      url: "http://m1:5055/api/v1",
+      method: "POST",
       headers: { ...headers, "Content-Type": "application/json" },
       body: new TextEncoder().encode('{"type":"GET_MASTER"}'),
     },
@@ -370,8 +372,12 @@ test("another master is asked at this one's ports, with its password, for an ans
 
 test("a doctor tries the ports that the inventory sets, and a hundred agents, and tells whose each is", async () => {
   const variables = {
-    ...{ zookeeper_client_port: 1, mesos_master_port: 2, marathon_http_port: 3 },
-    ...{ haproxy_front_port: 4, zookeeper_election_port: 5, zookeeper_peer_port: 6 },
+    zookeeper_client_port: 1,
+    mesos_master_port: 2,
+    marathon_http_port: 3,
+    haproxy_front_port: 4,
+    zookeeper_election_port: 5,
+    zookeeper_peer_port: 6,
   };
   const slaves = Array.from({ length: 101 }, (_, n) => agentAt(`slave(1)@10.0.1.${n}:5051`));
   const host = hostOf("m1", {

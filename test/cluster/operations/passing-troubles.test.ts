@@ -133,7 +133,11 @@ test.each<[number | undefined, number[], number | undefined]>([
 
 test("a second look changes only the daemons that it was made for", async () => {
   const named = (service: string, restarts: number, seconds: number, more = {}) => ({
-    ...{ service, state: "active", enabled: true, restarts, startedAt: ago(seconds) },
+    service,
+    state: "active",
+    enabled: true,
+    restarts,
+    startedAt: ago(seconds),
     ...more,
   });
   const blamed = { said: "no", rival: { port: 80, pid: 1, program: "nc" } };

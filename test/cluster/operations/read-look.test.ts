@@ -683,7 +683,11 @@ test.each<[Record<string, string>, keyof HostLook["details"], unknown]>([
     "fileSystems",
     [
       {
-        ...{ mount: "/a b", usedPercent: 100, usedInodesPercent: 12, freeKb: 34, isReadOnly: false },
+        mount: "/a b",
+        usedPercent: 100,
+        usedInodesPercent: 12,
+        freeKb: 34,
+        isReadOnly: false,
         largestFile: { path: "/a b/my file 99 x", kb: 22 },
         fullFolders: [{ path: "/a b/tree 1 2 c", kb: 33, files: 44 }],
         fullTrees: [
@@ -896,8 +900,14 @@ test.each([
     "haproxy-backends": "a,a.1:31005,DOWN,9,L4TOUT\na,b:1x,DOWN,9,L4CON\nold,FRONTEND,STOP,,\ncut,BACKEND",
   }).details;
   expect(haproxy).toEqual({
-    ...{ isStale, refusal: "[ALERT] the cause", refusesOptions: false, lacksSocketFolder: false },
-    ...{ isEdited: false, isForeign: true, backends: [], closedFrontends: ["old"] },
+    isStale,
+    refusal: "[ALERT] the cause",
+    refusesOptions: false,
+    lacksSocketFolder: false,
+    isEdited: false,
+    isForeign: true,
+    backends: [],
+    closedFrontends: ["old"],
     unreachedServers: [{ instance: "a.1", port: 31_005, isSilent: true, since: ago(9) }],
   });
 });

@@ -186,7 +186,7 @@ test("each part is on loopback, with its port, its folder and its name in the lo
     stores: ["master", "marathon"].map((name) => ({ folder: `${folder}/${name}`, log: note })),
     spawned: ["docker", ["version", "--format", "{{.Server.Version}}"], { stdio: "ignore" }],
   });
-  for (const given of Object.values(world.given)) (given as { log: typeof note }).log("up");
+  for (const given of Object.values(world.given)) (given as { log: (line: string) => void }).log("up");
   expect(world.course.slice(1)).toEqual(["master: up", "agent: up", "marathon: up"]);
 });
 

@@ -252,23 +252,19 @@ test("what the original Marathon leaves out of its answers has a value all the s
   const app = { id: "/a", instances: 1, version: "1", cmd: "kept" };
   const tasks = [{ ...task, healthCheckResults: [{ alive: true }] }];
   expect(schemas.app.parse({ app: { ...app, tasks, lastTaskFailure: failure } }).app).toEqual({
-    ...{
-      ...app,
-      cpus: 0,
-      mem: 0,
-      versionInfo: { lastConfigChangeAt: "" },
-      labels: {},
-      ports: [],
-      healthChecks: [],
-      deployments: [],
-    },
-    ...{
-      tasksStaged: 0,
-      tasksRunning: 0,
-      tasksHealthy: 0,
-      tasksUnhealthy: 0,
-      lastTaskFailure: { ...failure, slaveId: "" },
-    },
+    ...app,
+    cpus: 0,
+    mem: 0,
+    versionInfo: { lastConfigChangeAt: "" },
+    labels: {},
+    ports: [],
+    healthChecks: [],
+    deployments: [],
+    tasksStaged: 0,
+    tasksRunning: 0,
+    tasksHealthy: 0,
+    tasksUnhealthy: 0,
+    lastTaskFailure: { ...failure, slaveId: "" },
     tasks: [
       {
         ...task,

@@ -259,11 +259,13 @@ test("an instance that only begins neither runs, nor is healthy, nor is of befor
 
 test("apps of the step that are queued come first, others of the queue not at all, and each line is of its app", () => {
   const queue = ["/other", "/b"].map((id) => ({
-    ...{ app: { id }, count: 1, since: "", waitsFor: ["room"], gist: "cpus" },
-    ...{
-      delay: { timeLeftSeconds: 0, overdue: true },
-      processedOffersSummary: { rejectSummaryLastOffers: [] },
-    },
+    app: { id },
+    count: 1,
+    since: "",
+    waitsFor: ["room"],
+    gist: "cpus",
+    delay: { timeLeftSeconds: 0, overdue: true },
+    processedOffersSummary: { rejectSummaryLastOffers: [] },
   }));
   expect(waitingLines(deploymentOf("ScaleApplication", "/a", "/b"), [appOf({ id: "/b" })], queue)).toEqual([
     { app: "/b", text: "/b: 0 of 2 instances run; room", gist: "/b: 0 of 2 instances run; cpus" },
