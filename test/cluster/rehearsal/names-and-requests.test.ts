@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { fetchText, fetchUntil } from "../../../src/cluster/rehearsal/fetch-text.ts";
 import { nextName } from "../../../src/cluster/rehearsal/rehearse.ts";
 import { type Rehearsal, takenName } from "../../../src/cluster/rehearsal/taken-names.ts";
@@ -13,6 +13,7 @@ test.each([
   // A number of such a name says nothing of others.
   [["ec2-54-91.example.com"], ["ec2-54-91.example.com"], "slave1"],
   [[], [], "slave1"],
+  [["a1", "dc2-node19"], ["dc2-node19", "db1"], "dc2-node20"],
 ])("behind the slaves %j, with %j in use, comes %s", (slaves, taken, name) => {
   expect(nextName(slaves, taken)).toBe(name);
 });
@@ -92,4 +93,19 @@ describe("an app is asked for as its users do", () => {
       "ECONNREFUSED",
     );
   });
+});
+
+test("the name that is offered beside a long one is short enough", () => {
+  expect(takenName("start", { id: "a".repeat(31), clone: "/c", state: "kept", pid: "" })).toMatchObject({
+    why: expect.stringContaining("without being asked"),
+    fix: expect.stringMatching(/; --name a{20}-2 /),
+  });
+});
+
+test("a request that is not answered is given up, after five seconds unless it says otherwise", async () => {
+  const timeout = vi.spyOn(AbortSignal, "timeout").mockImplementation(() => AbortSignal.abort());
+  onTestFinished(() => timeout.mockRestore());
+  for (const more of [{}, { timeoutMs: 7 }])
+    await expect(fetchText({ url: "http://127.0.0.1:1/", ...more })).rejects.toThrow("aborted");
+  expect(timeout.mock.calls).toEqual([[5_000], [7]]);
 });
