@@ -202,6 +202,8 @@ async function pause(
   const shared = run.pauses.get(work.task) ?? wait();
   run.pauses.set(work.task, shared);
   const answer = await shared;
+  // The next item or attempt has a pause of its own.
+  run.pauses.delete(work.task);
   run.machines.expire();
   const told = pauseResult(startedAtMs, run.clock.now(), effect.unit);
   return { ...outcome, result: { ...outcome.result, ...told, user_input: answer } };
