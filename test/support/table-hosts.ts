@@ -97,6 +97,8 @@ export interface World extends Pick<PlaybookText, "inventory" | "files" | "reque
   /** The connection ends at these messages, counted from 0 without those of the first contact. */
   readonly losses?: Readonly<Record<number, "unsent" | "unanswered">>;
   readonly isDown?: (host: string, nowMs: number) => boolean;
+  /** A pause begins when this is done. */
+  readonly beforePause?: () => Promise<void>;
   /** A handler that an earlier run has left undone. */
   readonly owes?: string;
   readonly limits?: Partial<Record<keyof typeof limits, number>>;
@@ -244,6 +246,7 @@ export async function onTableHosts(playbook: string, world: World = {}): Promise
       return first === undefined ? [] : this.run(first.actingUser, first.frames);
     }),
     vi.spyOn(RunState.prototype, "pause").mockImplementation(async function (this: RunState, ms) {
+      if (world.beforePause !== undefined) await world.beforePause();
       if (hosts.trips.push(`pause ${ms}`) > 100) throw new Error("it waits without end");
       hosts.nowMs += ms;
       this.machines.expire();

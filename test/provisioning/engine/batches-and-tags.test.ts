@@ -53,6 +53,15 @@ describe("tags", () => {
     [["x"], [], ["x"], false],
     [["x"], [], ["all"], false],
     [["always"], [], ["all"], true],
+    [["always"], [], ["all", "always"], false],
+    [["x"], [], ["y"], true],
+    [["x", "y"], [], ["y", "z"], false],
+    [["x", "y"], ["y", "z"], [], true],
+    [["x"], [], ["untagged"], true],
+    [["x"], ["untagged"], [], false],
+    [[], [], ["untagged"], false],
+    [[], [], ["tagged"], true],
+    [["never"], ["tagged"], [], false],
     [["x"], [], ["tagged"], false],
   ])("%j with --tags %j --skip-tags %j: %s", (tags, only, skip, chosen) => {
     expect(isChosen(tags, { only, skip })).toBe(chosen);

@@ -6,6 +6,7 @@ import {
   closeSync,
   mkdirSync,
   openSync,
+  readFileSync,
   renameSync,
   symlinkSync,
   utimesSync,
@@ -15,13 +16,13 @@ import { createServer } from "node:net";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import type { TaskVariables } from "../../../src/provisioning/engine/scope/task-variables.ts";
 import {
   besidePlaybook,
   type FileSearch,
   readSources,
 } from "../../../src/provisioning/engine/task/controller-files.ts";
+import { BadSource } from "../../../src/provisioning/engine/task/registered-msg.ts";
 import type { SourceRequest } from "../../../src/provisioning/module-kit/module.ts";
 import { inNewFolders } from "../../support/run-playbook.ts";
 
@@ -31,7 +32,7 @@ const at = (path: string): string => join(folder, path);
 function put(path: string, text: string): void {
   mkdirSync(dirname(at(path)), { recursive: true });
   writeFileSync(at(path), text);
-  chmodSync(at(path), 0o2640);
+  chmodSync(at(path), 0o2641);
 }
 inNewFolders((made) => {
   folder = made;
@@ -47,7 +48,7 @@ const search = (opens = "opened"): FileSearch => ({
 const read = (request: object, how = search()) =>
   readSources({ src: request as SourceRequest }, how, {} as TaskVariables).src;
 const sum = (text: string, algorithm = "sha256"): string => createHash(algorithm).update(text).digest("hex");
-const file = (text: string) => ({ kind: "file", bytes: Buffer.from(text), sha256: sum(text), mode: 0o2640 });
+const file = (text: string) => ({ kind: "file", bytes: Buffer.from(text), sha256: sum(text), mode: 0o2641 });
 const ofFiles = (path: string, more: object = {}) => ({ from: "files", in: "files", path, ...more });
 
 test("a role's file comes before the playbook's; a vault is opened by this run's password, unless it is to stay", () => {
@@ -72,7 +73,7 @@ test("a file is read once, and again when its time, its size or the file itself 
 });
 
 test("what is too large for a message is only hashed", () => {
-  const [small, large] = ["x".repeat(limits.inlineBytes), "x".repeat(limits.inlineBytes + 1)];
+  const [small, large] = ["x".repeat(262_144), "x".repeat(262_144 + 1)];
   put("small", small);
   put("large", large);
   expect(read(ofFiles("small"))).toMatchObject({ kind: "file", sha256: sum(small) });
@@ -82,7 +83,7 @@ test("what is too large for a message is only hashed", () => {
     file: at("large"),
     ...sums,
     sizeBytes: large.length,
-    mode: 0o2640,
+    mode: 0o2641,
   });
 });
 
@@ -94,7 +95,7 @@ test("in a tree links are followed, but for those that lead nowhere or in a circ
   const link = (path: string, target: string) => ({ path, mode: 0o777, entry: { type: "link", target } });
   const plain = (path: string, text: string, more = {}) => ({
     path,
-    mode: 0o2640,
+    mode: 0o2641,
     entry: { type: "file", file: at(`d/${path}`), sha256: sum(text), sizeBytes: text.length, ...more },
   });
   const sub = { path: "sub", mode: 0o750, entry: { type: "directory" } };
@@ -143,10 +144,54 @@ test("a local path is not searched for, and a place need not exist", () => {
 });
 
 test.each([
-  [ofFiles(""), "its name is empty"],
-  [ofFiles("none"), "there is no such file on the controller"],
-  [{ from: "template", path: "d" }, "it is a folder on the controller, and a file is wanted"],
-])("%j is refused: %s", (request, state) => expect(() => read(request)).toThrow(state));
+  [
+    ofFiles(""),
+    "its name is empty",
+    { code: "missing-file", why: "a variable in it may be empty", fix: "when: NAME != ''" },
+  ],
+  [
+    ofFiles("none"),
+    "there is no such file on the controller",
+    {
+      code: "missing-file",
+      why: expect.stringMatching(/^looked for \S+role.files.none, \S+role.none, \S+files.none, \S+none$/),
+      msg: "Could not find or access 'none' on the Ansible Controller.",
+    },
+  ],
+  [ofFiles("d/aa"), "there is no such file on the controller", { fix: expect.stringContaining("d/a") }],
+  [
+    { from: "template", path: "d" },
+    "it is a folder on the controller, and a file is wanted",
+    { code: "bad-argument" },
+  ],
+])("%j is refused: %s", (request, state, more) =>
+  expect(() => read(request)).toThrow(expect.objectContaining({ state, span: search().span, ...more })),
+);
+
+test("what the system refuses fails the task only", () => {
+  const openVaultFile = () => readFileSync(at("none"));
+  expect(() => read(ofFiles("d/v"), { ...search(), openVaultFile })).toThrow(BadSource);
+});
+
+test("a destination is read as a source is, and folders are looked for in files/", () => {
+  const sources = { src: { from: "fragments", path: "e" }, dest: { from: "tree", path: "e" } } as const;
+  put("role/files/e/x", "x");
+  expect(readSources(sources, search(), {} as TaskVariables)).toMatchObject({
+    src: { files: [{ name: "x" }] },
+    dest: { entries: [{ path: "x" }] },
+  });
+});
+
+test("only a path that begins with ~/ lies in the home, whose slash is kept", () => {
+  expect(besidePlaybook("a~/x", search())).toBe(at("a~/x"));
+  expect(read({ from: "place", path: "~/" })).toMatchObject({ path: join(homedir(), "/") });
+});
+
+test("links are kept where that is asked for, whatever becomes of vaults", () => {
+  symlinkSync("a", at("d/l"));
+  const entries = [{ path: "a" }, { entry: { type: "link" } }, { entry: { sha256: sum("opened") } }];
+  expect(read(ofFiles("d", { keepLinks: true }))).toMatchObject({ entries });
+});
 
 test("what is no file may have no end and is refused, but /dev/null is an empty file", async () => {
   await using server = createServer().listen(at("d/socket"));
@@ -157,7 +202,7 @@ test("what is no file may have no end and is refused, but /dev/null is an empty 
 });
 
 test("a vault is opened however large it is, and only with a password", () => {
-  put("large", vault + "0".repeat(limits.inlineBytes));
+  put("large", vault + "0".repeat(262_144));
   expect(read(ofFiles("large"))).toEqual(file("opened"));
   expect(read(ofFiles("large"), { ...search(), openVaultFile: undefined })).toMatchObject({ kind: "large" });
 });

@@ -1,7 +1,10 @@
 /** When facts are gathered, by whom, and who gets them; and variables that tasks read from files. */
-import { describe, expect, test } from "vitest";
+import { rmSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
-import { failures, shown } from "../../support/run-playbook.ts";
+import { readFactsFrames } from "../../../src/provisioning/engine/facts/gather-facts.ts";
+import { failures, newFolder, shown } from "../../support/run-playbook.ts";
 import {
   endings,
   gatheringPlay,
@@ -12,6 +15,7 @@ import {
   type TableRun,
   type World,
 } from "../../support/table-hosts.ts";
+import { ended } from "./logging-hosts.ts";
 
 const say = (expression: string): string => `debug: {msg: "{{ ${expression} }}"}`;
 const arch = say("ansible_architecture");
@@ -62,6 +66,30 @@ describe("facts are gathered", () => {
       roles,
       role({ "templates/a": "", "templates/d/b": "ansible_fqdn" }),
     ],
+    ["not for a word that only ends like one", "", [say("'my_ansible_x ansible_'")], ""],
+    [
+      "at once if a group names one",
+      "at once",
+      [],
+      "",
+      { inventory: "a\n[all:vars]\nx='{{ ansible_fqdn }}'\n" },
+    ],
+    ["at once if a role's vars do", "at once", [], roles, role({ "vars/main.yml": "x: ansible_fqdn" })],
+    [
+      "at once if its handlers do",
+      "at once",
+      [],
+      roles,
+      role({ "handlers/main.yml": `[{name: h, ${arch}}]` }),
+    ],
+    ["at once if its tasks do", "at once", [], roles, role({ "tasks/main.yml": `[{${arch}}]` })],
+    [
+      "not for a file that is named like one",
+      "",
+      [],
+      "",
+      { files: { "group_vars/all/ansible_x.yml": "x: 1" } },
+    ],
     ["not for a role that names none", "", [], roles, role({ "templates/a": "x" })],
   ])("%s", async (_what, expected, tasks, keywords, world = {}) => {
     expect(when(await onTableHosts(gatheringPlay(tasks, keywords), world))).toBe(expected);
@@ -110,6 +138,12 @@ describe("facts are gathered", () => {
     expect([when(ran), ...shown(ran)]).toEqual(["at once", "a: of-a"]);
   });
 
+  test("at the turn of a task whose question needs one, and not when that is asked ahead", async () => {
+    const needs = `look: {path: "/{{ lookup('vars', 'ansible' + '_architecture') }}"}`;
+    const { trips } = await onTableHosts(gatheringPlay(["put: {path: /a}", needs]));
+    expect(trips).toEqual(["ahead /a", "write /a", "ask /of-a"]);
+  });
+
   test("over the connection that the play has", async () => {
     const { events } = await onTableHosts(gatheringPlay([hidden], "remote_user: other"));
     expect(events.filter((event) => event.type === "connect").map(({ state }) => state)).toEqual([
@@ -129,12 +163,68 @@ describe("facts are gathered", () => {
   test.each([
     ["gather_subset: ['!all', network], gather_timeout: 7", "network", 7000],
     ["gather_subset: '!all, virtual', gather_timeout: 0", "virtual", 120_000],
+    [
+      "module_defaults: {ansible.builtin.gather_facts: {gather_subset: '!all,virtual', gather_timeout: 1}}",
+      "virtual",
+      1000,
+    ],
+    [
+      "gather_subset: '!all,virtual', module_defaults: {setup: {gather_timeout: 1}, ansible.legacy.setup: {gather_timeout: 2}, put: {gather_timeout: 3}}",
+      "virtual",
+      2000,
+    ],
     ["module_defaults: {setup: {gather_subset: ['!all', network], gather_timeout: 7}}", "network", 7000],
   ])("as the play says: %s", async (keywords, kind, timeoutMs) => {
     const { gatherings } = await onTableHosts(gatheringPlay([arch], keywords));
     expect(gatherings.map(({ kinds, frame }) => [kinds.split(" ").sort(), frame.timeoutMs])).toEqual([
       [["local", kind], timeoutMs],
     ]);
+  });
+
+  test.each([[arch], [hidden]])(
+    "from the play's own folder of local facts, and in its time, for %s",
+    async (task) => {
+      const { gatherings } = await onTableHosts(
+        gatheringPlay([task], "fact_path: /own/facts, gather_timeout: 7"),
+      );
+      expect(gatherings).toMatchObject([
+        { frame: { script: expect.stringContaining("/own/facts"), timeoutMs: 7000 } },
+      ]);
+    },
+  );
+
+  test("and those of the user are forgotten when a play gathers as another, and no others", async () => {
+    const ofUser = [
+      "user_x",
+      "real_user_id",
+      "real_group_id",
+      "effective_user_id",
+      "effective_group_id",
+      "env",
+    ];
+    const others = ["env_x", "my_user_x", "users"];
+    const had = Object.fromEntries([...ofUser, ...others].map((name) => [`ansible_${name}`, "cached"]));
+    let left: string[] = [];
+    const write = (_host: string, facts: JsonObject = {}) => {
+      left = Object.keys(facts).filter((name) => facts[name] === "cached");
+    };
+    await onTableHosts(gatheringPlay([arch]), { request: { factCache: { read: () => had, write } } });
+    expect(left).toEqual(others.map((name) => `ansible_${name}`));
+  });
+
+  test("not from a host that answers too late", () => {
+    for (const results of [[], [ended(1, "", { timedOut: true })]])
+      expect(() => readFactsFrames(results, 0)).toThrow(expect.objectContaining({ code: "host-timeout" }));
+  });
+
+  test("and for a kind that is misspelt the right one is named", async () => {
+    const ran = await runTasks([`setup: {gather_subset: "{{ 'netwrok' }}"}`]);
+    expect(endings(ran)[0]?.failure?.error).toMatchObject({
+      code: "bad-argument",
+      span: { line: 2 },
+      why: expect.stringContaining("hardware"),
+      fix: 'write "network"',
+    });
   });
 
   test("never of a kind that does not exist", async () => {
@@ -176,8 +266,37 @@ describe("setup", () => {
     expect([when(ran), ...shown(ran)]).toEqual([expected, "a: of-a"]);
   });
 
-  test("lets the play read the files that are named after facts", async () => {
-    const text = playWithoutFacts(["setup: ", say("x")], `vars_files: ["{{ ansible_architecture }}.yml"]`);
+  test("sees the environment of its task, and keeps what an earlier one has found", async () => {
+    const tasks = [
+      "setup: {filter: env}, environment: {X: y}",
+      "setup: {filter: user_id}",
+      say("ansible_env.X ~ ansible_user_id"),
+    ];
+    expect(shown(await runTasks(tasks))).toEqual(["a: yme"]);
+  });
+
+  test.each([
+    [["'!all'"], "later, later"],
+    [["all", "'!all'"], "later, later"],
+  ])("after the subsets %j, a fact that is touched makes it %j", async (subsets, expected) => {
+    const tasks = subsets.map((subset) => `setup: {gather_subset: ${subset}}`);
+    expect(when(await onTableHosts(gatheringPlay([...tasks, hidden])))).toBe(expected);
+  });
+
+  test("under run_once gives each host the facts, beside those that it has", async () => {
+    const own = 'set_fact: {own: "{{ inventory_hostname }}", cacheable: true}';
+    const both = say(
+      "lookup('vars', 'ansible' + '_facts').own ~ lookup('vars', 'ansible' + '_architecture')",
+    );
+    const ran = await onTableHosts(gatheringPlay([own, "setup: , run_once: true", both]), {
+      inventory: "a\nb\n",
+    });
+    expect([when(ran), ...shown(ran)]).toEqual(["later", "a: aof-a", "b: bof-a"]);
+  });
+
+  test("lets the play read the files that are named after facts, once it has found these", async () => {
+    const tasks = ["setup: {filter: user_id}", "setup: ", say("x")];
+    const text = playWithoutFacts(tasks, `vars_files: ["{{ ansible_architecture }}.yml"]`);
     expect(shown(await onTableHosts(text, { files: { "of-a.yml": "x: read" } }))).toEqual(["a: read"]);
   });
 
@@ -198,6 +317,7 @@ describe("setup", () => {
 
 test.each<[string, JsonObject | undefined, unknown[]]>([
   ["set_fact: {x: 1, ansible_y: 2, cacheable: true}", undefined, [{ x: 1, ansible_y: 2 }]],
+  ["set_fact: {my_ansible_x: 1, cacheable: true}", { ansible_y: 2 }, [{ my_ansible_x: 1, ansible_y: 2 }]],
   ["set_fact: {x: 1}", undefined, []],
   ["put: {result: {ansible_facts: {ansible_y: 2}}}", undefined, [{ ansible_y: 2 }]],
   ["debug: ", { ansible_y: 2 }, []],
@@ -220,9 +340,21 @@ test.each([
   expect(shown(await runTasks([set, both], { inventory: "a\nb\n" }))[0]).toBe(`a: ${known}`);
 });
 
+test("what modules learn adds up for each host, also where one learns it for all", async () => {
+  const learn = (facts: string) => `put: {result: {ansible_facts: ${facts}}}`;
+  const tasks = [
+    learn('{x: "{{ inventory_hostname }}", y: old}'),
+    `${learn("{y: new}")}, run_once: true`,
+    say("x ~ y"),
+  ];
+  expect(shown(await runTasks(tasks, { inventory: "a\nb\n" }))).toEqual(["a: anew", "b: bnew"]);
+});
+
 describe("include_vars", () => {
   const files = {
     "v.yml": "m: {b: '{{ 1 + 1 }}'}\nlate: '{{ nothing }}'\n",
+    "two.yml": "{m: {a: 2}, fresh: 3}",
+    "odd/x.txt": "",
     "d/a.yml": "a: 1",
     "d/b.yml": "b: 1",
     "d/e/c.yml": "c: 1",
@@ -245,9 +377,32 @@ describe("include_vars", () => {
   test.each([
     ["v.yml", "m | sort | join", "b"],
     ["{file: v.yml, hash_behaviour: merge}", "m | sort | join", "ab"],
+    ["{file: d/b.yml, name: m, hash_behaviour: merge}", "m | sort | join", "ab"],
+    ["{file: two.yml, hash_behaviour: merge}", "m.a ~ fresh", "23"],
     ["{file: d/a.yml, name: n}", "n.a ~ (a is defined)", "1False"],
   ])("after %s, %s is %j", async (args, expression, value) => {
     expect(shown(await read(args, expression))).toEqual([`a: ${value}`]);
+  });
+
+  test.each<[string, string, object]>([
+    [
+      "{dir: odd, extensions: [a, b]}",
+      "x.txt does not have a valid extension: a, b",
+      { why: "files of variables end in a, b" },
+    ],
+    ["{dir: d, files_matching: '('}", "choose the files of variables", {}],
+  ])("%s is refused at its line", async (args, message, more) => {
+    expect(endings(await read(args))[0]).toMatchObject({
+      result: { message: expect.stringContaining(message), ansible_facts: {} },
+      failure: { error: { code: "bad-argument", span: { line: 2 }, ...more } },
+    });
+  });
+
+  test("passes over a link that leads nowhere", async () => {
+    const folder = newFolder();
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    symlinkSync("nowhere", join(folder, "x.yml"));
+    expect(endings(await read(`{dir: ${folder}}`))[0]).toMatchObject({ status: "ok" });
   });
 
   test("reads before failed_when is asked", async () => {
@@ -261,6 +416,34 @@ describe("include_vars", () => {
       ansible_included_var_files: [],
     });
   });
+});
+
+test("files beside the file of a task are found, and a template is told of itself and finds what it includes", async () => {
+  const files = {
+    "sub/tasks.yml":
+      "[{include_vars: v.yml}, {template: {src: deep/t.j2, dest: /x, variable_start_string: '<<', variable_end_string: '>>'}}]",
+    "sub/v.yml": "v: read",
+    "sub/templates/deep/t.j2":
+      "<< v >> << template_path >> << template_destpath >> {% include 'near' %} {% include 'far' %}",
+    "sub/templates/deep/near": "1",
+    far: "2",
+  };
+  const ran = await runTasks(["import_tasks: sub/tasks.yml"], {
+    files,
+    paths: { "/": { type: "directory" } },
+  });
+  expect([failures(ran), ran.paths["/x"]]).toEqual([[], "read deep/t.j2 /x 1 2"]);
+});
+
+test("a file that is a vault travels as the run's password opens it", async () => {
+  const openVaultFile = (_text: string, { line, column }: { line: number; column: number }) =>
+    Buffer.from(`opened at ${line}:${column}`);
+  const world = {
+    files: { v: "$ANSIBLE_VAULT;1.1;AES256\n00\n" },
+    paths: { "/": { type: "directory" } },
+  } as const;
+  const ran = await runTasks(["copy: {src: v, dest: /x}"], { ...world, request: { openVaultFile } });
+  expect(ran.paths["/x"]).toBe("opened at 1:1");
 });
 
 test("a template of Handlebars is known by its ending, and rendered as one", async () => {
@@ -282,11 +465,45 @@ test("a template of Handlebars is known by its ending, and rendered as one", asy
 test.each([
   ["{{ x }}", "The error was: {{ nothing }}: 'nothing' is undefined"],
   ["{{ nothing }}", "The error was: 'nothing' is undefined"],
+  ["{{ [1][-12] }}", "list object has no element -12"],
+  ["{{ [1]['a1'] }}", "'list object' has no attribute 'a1'"],
+  ["{{ [1]['1a'] }}", "'list object' has no attribute '1a'"],
+  ["{{ {}['1'] }}", "'dict object' has no attribute '1'"],
+  ["{{ lookup('vars', 'none') }}", "No variable found with this name: none"],
+  ["{{ lookup('first_found', ['none']) }}", "No file was found when using first_found."],
   ["{{ 1 / 0 }}", "division by zero"],
   ["{{ nothing | mandatory('give it') }}", "give it"],
 ])("what is wrong with %s is registered in Ansible's words", async (msg, words) => {
   const ran = await runTasks([`debug: {msg: "${msg}"}`], {}, "vars: {x: '{{ nothing }}'}");
   expect(endings(ran)[0]?.result["msg"]).toContain(words);
+});
+
+test("so is what is wrong with a condition", async () => {
+  const said = "'x' is undefined";
+  expect(endings(await runTasks(["debug: , when: x"]))[0]?.result["msg"]).toBe(
+    `The conditional check 'x' failed. The error was: error while evaluating conditional (x): ${said}. ${said}`,
+  );
+});
+
+test("a rescue is told all of the task that failed, with its arguments and items rendered", async () => {
+  const task =
+    'name: t, ansible.builtin.command: "x {{ v }}", args: {chdir: "/{{ v }}"}, loop: ["{{ v }}"], register: r, tags: x, vars: {v: w}, when: v, failed_when: true';
+  const ran = await runTasks([`block: [{${task}}], rescue: [{debug: {var: ansible_failed_task}}]`]);
+  expect(endings(ran).at(-1)?.result["ansible_failed_task"]).toEqual({
+    name: "t",
+    action: "ansible.builtin.command",
+    args: { _raw_params: "x w", chdir: "/w" },
+    loop: ["w"],
+    register: "r",
+    tags: ["x"],
+    vars: { v: "w" },
+    when: ["v"],
+  });
+});
+
+test("a fact that was not gathered is not gathered for what a rescue is told", async () => {
+  const block = `block: [{${hidden}, when: nothing}], rescue: [{debug: {var: ansible_failed_task.args.msg}}]`;
+  expect(shown(await onTableHosts(gatheringPlay([block])))).toEqual([expect.stringContaining("lookup(")]);
 });
 
 test("a command in the arguments of a task is not run again for its rescue", async () => {

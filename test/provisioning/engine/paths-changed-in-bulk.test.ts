@@ -243,3 +243,21 @@ test("a file's content is forgotten when something else is done to it, and its f
   changed.add([write("/etc/x")]);
   expect([changed.knowsContentOf("/etc/x"), changed.guarded().folders]).toEqual([false, ["/etc"]]);
 });
+
+test.each([
+  ["/a", true],
+  ["a/b", false],
+  ["/a\nb", false],
+])("it is clear what a write to %j changes: %s", (path, isClear) => {
+  expect(new ChangedPaths().add([write(path)])).toBe(isClear);
+});
+
+test.each<[string, Partial<Existing>, boolean]>([
+  ["d/x", {}, false],
+  ["/e", { type: "directory", nlink: 2 }, true],
+  ["/a/b/c/d", {}, false],
+])("after a change of /a/b the answer about %s is still known: %#", (path, more, isKnown) => {
+  const changed = new ChangedPaths();
+  changed.add([write("/a/b")]);
+  expect(changed.foresee({ ...question, path }, answerWith(more), []) !== undefined).toBe(isKnown);
+});

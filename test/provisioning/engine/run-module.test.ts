@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
 import {
   type Acted,
@@ -254,4 +255,51 @@ test("a module is told how long it has been at work", async () => {
   };
   const ended = await runModule(request(module), willingHost).finally(() => now.mockRestore());
   expect(ended.result).toEqual({ elapsedMs: 30 });
+});
+
+test("each round is told what the one before it has found, already when its questions go with the steps", async () => {
+  const told: unknown[] = [];
+  const module: Tested = {
+    ask: (_args, { round, known }) => {
+      told.push([round, known]);
+      return [];
+    },
+    read: (_answers, _args, { round }) => `found in ${round}`,
+    plan: (_args, _state, { round }) => (round === 0 ? again : none),
+  };
+  await runModule(request(module), willingHost);
+  expect(told).toEqual([
+    [0, undefined],
+    [1, "found in 0"],
+    [1, "found in 0"],
+  ]);
+});
+
+test("a module looks again only when its wait is over", async () => {
+  const waited: number[] = [];
+  const module: Tested = {
+    plan: (_args, _state, { round }) => (round === 0 ? { ...none, again: true, waitMs: 7 } : none),
+    result: () => ({ waited: [...waited] }),
+  };
+  const wait = async (ms: number) => void waited.push(await setImmediate(ms));
+  expect((await runModule(request(module), { ...willingHost, wait })).result).toEqual({ waited: [7] });
+});
+
+test("what a lost message has left undone is told once, behind the rounds before it", async () => {
+  const named = (why: string, more: Partial<Plan> = {}): Plan => ({
+    ...one,
+    steps: [{ ...step, why }],
+    ...more,
+  });
+  expect((await follow([named("lost"), named("anew")], {}, 1)).steps).toEqual(["anew"]);
+  const plans = [{ ...none, again: true, diffs: [] }, named("lost"), none];
+  expect((await follow(plans, {}, 1)).steps).toEqual(["lost"]);
+});
+
+test.each([
+  [{ ...one, fail: "no" }, false, { failed: true, changed: false }],
+  [one, true, { failed: false, changed: true }],
+])("a module is told how it has fared: %#", async (plan, check, fared) => {
+  const module: Tested = { plan: () => plan, result: (_state, { failed, changed }) => ({ failed, changed }) };
+  expect((await runModule(request(module, { check }), willingHost)).result).toMatchObject(fared);
 });

@@ -33,6 +33,20 @@ test.each([
   ],
   [command(126, "sh: 1: /bin/x: denied"), { rc: 13, msg: "[Errno 13] Permission denied: b'/bin/x'" }],
   [command(2, "sh: 1: cd: can't cd to /no"), { rc: null, msg: expect.stringContaining("b'/no'") }],
+  [
+    command(126, "sh: 1: /bin/x: denied\n"),
+    { rc: 13, cmd: "/bin/x a", changed: false, stderr: "", stderr_lines: [] },
+  ],
+  [command(127, "sh: 1: /bin/x: not found"), { cmd: "/bin/x a" }],
+  [
+    command(1, "bash: line 1: cd: /no: No such file or directory"),
+    { msg: "Unable to change directory before execution: [Errno 2] No such file or directory: b'/no'" },
+  ],
+  [command(2, "two\nsh: 1: cd: can't cd to /no"), { msg: "non-zero return code" }],
+  [
+    { ...command(127, "sh: 1: cd: not found"), argv: ["cd"] },
+    { rc: 2, cmd: "cd" },
+  ],
   [command(1, "sh: 1: /bin/x: odd"), { msg: "non-zero return code" }],
   [command(127, "two\nsh: 1: /bin/x: not found"), { msg: "non-zero return code" }],
 ])("a program that ends with %j", (failure, words) => {
@@ -50,6 +64,10 @@ test.each<[string, Taken | undefined, string]>([
   ["E: Unable to locate package nope", undefined, "No package matching 'nope' is available"],
   ["chown: invalid user: 'eve'", undefined, "chown failed: failed to look up user eve"],
   ["chgrp: invalid group: ‘ops’", undefined, "chgrp failed: failed to look up group ops"],
+  ["W: x\nE: Unable to locate package nope\nE: y", undefined, "No package matching 'nope' is available"],
+  ["x E: Unable to locate package nope", undefined, "m: x E: Unable to locate package nope"],
+  ["E: Unable to locate package a b", undefined, "m: E: Unable to locate package a b"],
+  ["chown: invalid user: ''", undefined, "chown failed: failed to look up user "],
   ["odd", undefined, "m: odd"],
   ["", undefined, "m"],
 ])("a module whose step said %j", (stderr, last, msg) => {
@@ -69,6 +87,7 @@ test.each([
 test.each([
   [["sh", "-c", "exec ~/x"], "[Errno 2] No such file or directory: b'/home/x'"],
   [["sh", "-c", "~/x"], "non-zero return code"],
+  [["sh", "-c", "true; exec ~/x"], "non-zero return code"],
   [["bash", "-c", "exec ~/x"], "non-zero return code"],
   [["sh", "-c", "exec ~/x", "more"], "non-zero return code"],
 ])("a program that %j does not find registers %j", (argv, msg) => {
@@ -94,4 +113,29 @@ test.each([
 test("a failure registers an exit code only where a program has run", () => {
   expect(failureResult({ message: "m" })).toStrictEqual({});
   expect(failureResult({ message: "m", code: 1, stderr: "e" })).toEqual({ rc: 1 });
+});
+
+test.each([
+  ["/x.deb", "W: x\nE: Packages were downgraded", true],
+  ["/x.deb", "x E: Packages were downgraded", false],
+  ["x.debug", "E: Packages were downgraded", false],
+])("apt-get of %s that says %j has met a later version: %s", (name, stderr, isSo) => {
+  const msg = isSo ? "A later version is already installed" : `m: ${stderr}`;
+  expect(failureWords({ message: "m", argv: ["apt-get", name], stderr }, {}, undefined)).toEqual({ msg });
+});
+
+test("the last 20 lines of a step are shown, and for a full disk how to find it", () => {
+  const lines = [...Array.from({ length: 20 }, (_, at) => `line ${at}`), "no space left on device"];
+  expect(stepFailure(taken({ do: "write" }, { ...output, stderr: Buffer.from(lines.join("\n")) }))).toEqual({
+    message: "Cannot run it: the disk is full",
+    fix: "make room on the host: df -h and df -i show which disk it is",
+    code: 1,
+    stdout: "said",
+    stderr: lines.slice(1).join("\n"),
+  });
+});
+
+test("a file that its validation refuses registers the code of that program", () => {
+  const last = taken({}, { obstacle: "not valid", code: 7 });
+  expect(failureWords({ message: "m" }, {}, last)).toEqual({ msg: "failed to validate", exit_status: 7 });
 });

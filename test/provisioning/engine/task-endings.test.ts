@@ -1,6 +1,7 @@
 /** How a task ends on a host, what is told of it and what it registers. */
-import { describe, expect, test } from "vitest";
-import { shown, warnings } from "../../support/run-playbook.ts";
+import { describe, expect, test, vi } from "vitest";
+import { defineArgs, text } from "../../../src/provisioning/module-kit/arguments.ts";
+import { eventsOf, shown, warnings } from "../../support/run-playbook.ts";
 import { endings, madeUp, runTasks, statuses, type World } from "../../support/table-hosts.ts";
 
 const put = "put: {path: /a}";
@@ -73,6 +74,63 @@ describe("what is told of a task", () => {
     ]);
   });
 
+  test("an item as it has ended itself, with its files and without a time of its own", async () => {
+    const ran = await runTasks([`${put}, loop: [1], failed_when: true, ignore_errors: true`, look]);
+    expect(endings(ran).map(({ status, writes, elapsedMs }) => [status, writes, elapsedMs])).toEqual([
+      ["failed", ["/a"], 0],
+      ["ignored", undefined, expect.any(Number)],
+      ["ok", undefined, expect.any(Number)],
+    ]);
+    expect(ran.summary.recap).toMatchObject([{ ok: 2, changed: 1, ignored: 1, failed: 0 }]);
+  });
+
+  test("its role, whether it is a handler, and the hosts that run it", async () => {
+    const files = { "roles/r/tasks/main.yml": "[{block: [{act: , notify: h}], rescue: [{debug: }]}]" };
+    const once = 'debug: , run_once: "{{ once }}", throttle: "{{ most }}", vars: {once: true, most: 1}';
+    const ran = await runTasks([once], { ...two, files }, "roles: [r], handlers: [{name: h, debug: }]");
+    expect(eventsOf(ran, "task-start").map(({ role, handler, hosts }) => [role, handler, hosts])).toEqual([
+      ["r", false, ["a", "b"]],
+      [undefined, false, ["a"]],
+      [undefined, true, ["a", "b"]],
+    ]);
+  });
+
+  test("a module's warning with the line of its task, and in the result before the doubts", async () => {
+    const args = defineArgs({ path: text("", { aliases: ["dest"] }) }) as never;
+    const modules = { odd: madeUp({ args, result: () => ({ warnings: ["own"] }) }) };
+    const ran = await runTasks(["odd: {path: /a, dest: /a}, register: r, delegate_to: b"], { modules });
+    const place = expect.stringMatching(/play.yml:2$/);
+    const doubt = expect.stringContaining("does not count");
+    expect(eventsOf(ran, "warning")).toMatchObject([
+      { message: doubt, place },
+      { message: "own", place },
+    ]);
+    expect(endings(ran)[0]?.result["warnings"]).toEqual(["own", doubt]);
+  });
+
+  test("what a module would have to be given, and what it leaves out when it is only asked", async () => {
+    const modules = { probed: madeUp({ leftOut: () => ({ msg: "left out" }) }) };
+    const tasks = ["probed: {run: [x]}, check_mode: true", "put: {plan: {fail: never, fix: try y}}"];
+    expect(endings(await runTasks(tasks, { modules }))).toMatchObject([
+      { steps: ["x"], message: "left out" },
+      { failure: { message: "never", fix: "try y" } },
+    ]);
+  });
+
+  test("of a module of others its own step and differences, and none of the files that brought it there", async () => {
+    const steps =
+      "[{do: write, why: bring, path: /m, from: {}}, {do: run, why: call, argv: [], isTold: true}]";
+    const result =
+      '{failed: true, msg: " why ", stderr: "", module_stderr: x, diff: {before_header: /h, before: "1", after: "2"}}';
+    const ended = await last([`theirs: {plan: {steps: ${steps}}, result: ${result}}, diff: true`]);
+    expect([ended?.steps, ended?.writes, ended?.diffs, ended?.failure]).toEqual([
+      ["call"],
+      undefined,
+      [{ path: "/h", before: "1", after: "2" }],
+      { message: "why", stderr: "" },
+    ]);
+  });
+
   test("a host's time is that of its tasks", async () => {
     const { summary } = await runTasks([put, "act: "], { request: { askAhead: false } });
     expect(summary.recap).toMatchObject([{ ok: 2, changed: 2, elapsedMs: 30 }]);
@@ -89,6 +147,12 @@ describe("what is told of a task", () => {
 
   test.each([
     ["[1, null, {a: 1}, {name: n}]", "", ["1", "null", '{"a":1}', "n"]],
+    [
+      "[{key: k, name: n}, {path: p, key: k}, {dest: d, path: p}, {src: s, dest: d}, {name: 1, src: s}]",
+      "",
+      [..."nkpds"],
+    ],
+    [`[{a: ${"x".repeat(70)}}]`, "", [`{"a":"${"x".repeat(54)}`]],
     ["[x]", 'register: r, loop_control: {label: "{{ r.msg }}"}', ["Hello world!"]],
     ["[x]", 'register: r, when: false, loop_control: {label: "{{ r is defined }}"}', ["false"]],
   ])("the items %s with %j are called %j", async (items, keywords, labels) => {
@@ -198,6 +262,21 @@ describe("what a task registers", () => {
     ["probed: {plan: {steps: []}}, check_mode: true", "ok", ok],
     [`${put}, failed_when: false`, "changed", { ...changed, failed_when_result: false }],
     [`${put}, failed_when: nothing`, "failed", { changed: true, failed: true, failed_when_result: any }],
+    [
+      `${put}, changed_when: 1 == 2, failed_when: nothing`,
+      "failed",
+      { ...failed, failed_when_result: expect.stringMatching(/^The conditional check 'nothing' failed/) },
+    ],
+    [
+      "act: , register: r, changed_when: 1 == 2, failed_when: r.changed",
+      "ok",
+      { ...ok, failed_when_result: false },
+    ],
+    ["act: , changed_when: 1 == 2", "ok", ok],
+    ["group_by: {key: g}", "changed", { ...changed, add_group: "g", parent_groups: ["all"] }],
+    ["put: {plan: {steps: []}}, diff: true", "ok", ok],
+    ["put: {run: [x], plan: {unchanged: true}}", "failed", broken],
+    ["put: {run: [y, x], plan: {unchanged: true}}", "failed", broken],
     [`${put}, changed_when: nothing`, "failed", { changed: true, failed: true, changed_when_result: any }],
     ["put: {plan: {skip: s}}, failed_when: true", "skipped", { ...ok, skipped: true, msg: "s" }],
     [`${look}, until: false, retries: 0`, "ok", ok],
@@ -259,11 +338,30 @@ describe("what a task registers", () => {
     expect("invocation" in (endings(await runTasks([task]))[0]?.result ?? {})).toBe(tells);
   });
 
+  test("an item's result has its own variables, and not the result of the item before it", async () => {
+    const ended = await last(["debug: {msg: m}, loop: [x, y], register: r, loop_control: {index_var: i}"]);
+    const names = { ansible_loop_var: "item", ansible_index_var: "i" };
+    expect(ended?.result["results"]).toEqual(
+      [..."xy"].map((item, i) => ({ ...ok, ...names, msg: "m", item, i })),
+    );
+  });
+
   test.each<[string, string | undefined, string | undefined]>([
     ["put: {result: {msg: ''}}", undefined, undefined],
     ["put: {result: {msg: [1]}}", undefined, undefined],
     ["put: {result: {msg: m}, plan: {fail: never}}", undefined, "never"],
     ["assert: {that: true, success_msg: good}", "good", undefined],
+    ["assert: {that: 1 == 2}", undefined, "Assertion failed: 1 == 2"],
+    ["theirs: {result: {failed: true, msg: null}}", undefined, "the module failed and does not say why"],
+    [`${put}, when: false`, "Conditional result was False", undefined],
+    [`${look}, until: false, retries: 1`, undefined, inVain],
+    [`${look}, until: false, retries: 1, failed_when: false`, inVain, undefined],
+    [`${put}, failed_when: nothing`, undefined, expect.stringContaining("nothing")],
+    [
+      `${put}, loop: [1], loop_control: {label: "{{ nothing }}"}`,
+      undefined,
+      expect.stringContaining("nothing"),
+    ],
     ["fail: {msg: bad}", undefined, "bad"],
     [`${fails}, failed_when: false`, undefined, undefined],
     [`${put}, failed_when: [true, 1 == 1]`, undefined, "failed_when: true and 1 == 1"],
@@ -300,6 +398,19 @@ describe("how tasks follow each other", () => {
     [[`${fails}, run_once: true`, put], "failed", two],
     [[`block: [{${fails}, run_once: true}, {act: }], rescue: [{debug: }]`], "rescued ok ok", two],
     [[`${fails}, when: "inventory_hostname == 'a'", throttle: 1`, "debug: "], "failed skipped ok", two],
+    [["set_fact: {r: 1}", "debug: , register: r", "debug: , when: r != 1"], "ok ok ok"],
+    [[`assert: , args: "{{ {'that': 'inventory_hostname == x'} }}", vars: {x: a}`], "ok"],
+    [
+      ["include_tasks: once.yml, when: inventory_hostname == 'a'", "fail: , when: r is not defined"],
+      "ok skipped skipped",
+      { ...two, files: { "once.yml": "[{debug: , run_once: true, register: r}]" } },
+    ],
+    [[`${fails}, run_once: true, ignore_errors: true`, "debug: "], "ignored ok ok", two],
+    [["meta: end_batch, when: inventory_hostname == 'b'", "debug: "], "ok ok", two],
+    [['fail: , loop: [1, 2], failed_when: item == 1, ignore_errors: "{{ item == 1 }}"'], "failed ok ignored"],
+    [[`${put}, check_mode: "{{ true }}", delegate_to: b`, look], "would-change ok"],
+    [["debug: , loop: [1, 2, 3], loop_control: {break_when: [item > 0, item == 2]}"], "ok ok ok"],
+    [["debug: , loop: []"], "skipped"],
     [["add_host: {name: c}"], "changed", two],
     [["add_host: {name: a}"], "ok"],
     [
@@ -387,6 +498,10 @@ describe("how tasks follow each other", () => {
 
   test.each([
     [put, "ask /a,write /a,ask /a"],
+    ['put: {path: "/{{ inventory_hostname }}", dest: /x}', "ask /a,ask /b,write /a,write /b"],
+    ['put: {dest: "/{{ inventory_hostname }}", asks: [/a]}', "ask /a,ask /a,true,true"],
+    ["put: {asks: [/a]}", "ask /a,true,ask /a,true"],
+    [look, "ask /a,ask /a"],
     ["act: {path: /a}", "ask /a,ask /a,write /a,write /a"],
   ])("hosts that delegate %s to one machine: %s", async (task, trips) => {
     const ran = await runTasks([`${task}, delegate_to: c`], two);
@@ -397,3 +512,18 @@ describe("how tasks follow each other", () => {
     ]);
   });
 });
+
+test.each([
+  ["a", 1],
+  ["b", 0],
+])(
+  "the first host decides about refresh_inventory for all: if it is for %s, %d times",
+  async (host, times) => {
+    const reloadInventory = vi.fn(async () => undefined as never);
+    await runTasks([`meta: refresh_inventory, when: inventory_hostname == '${host}'`], {
+      ...two,
+      request: { reloadInventory },
+    });
+    expect(reloadInventory).toHaveBeenCalledTimes(times);
+  },
+);

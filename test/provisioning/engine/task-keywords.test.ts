@@ -1,7 +1,10 @@
 /** What a module is told of its task, and what has to do with time: jobs, timeouts, retries and pauses. */
-import { describe, expect, test } from "vitest";
+import { homedir } from "node:os";
+import { setImmediate } from "node:timers/promises";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { TaskVariables } from "../../../src/provisioning/engine/scope/task-variables.ts";
 import type { ControllerModule, Module } from "../../../src/provisioning/module-kit/module.ts";
 import { failures, shown, warnings } from "../../support/run-playbook.ts";
 import { endings, madeUp, runTasks, statuses, type World } from "../../support/table-hosts.ts";
@@ -20,6 +23,7 @@ describe("arguments", () => {
     ["echo: ", "put: {a: 0}", {}],
     ["echo: ", "ansible.builtin.echo: {a: 0}", { a: 0 }],
     ["echo: ", "echo: {a: 1}, group/of_echo: {a: 0, b: 0}, group/of_put: {c: 0}", { a: 1, b: 0 }],
+    [`echo: {a: 1}, args: "{{ {'a': 2, 'b': 2} }}"`, "echo: {a: 3, b: 3, c: 3}", { a: 1, b: 2, c: 3 }],
     [`echo: {"{{ 'a' }}b": 1, c: 2}`, "", { ab: 1, c: 2 }],
   ])("%s with the defaults {%s} gets %j", async (task, defaults, args) => {
     const ended = await first([task], { modules: { echo } }, `module_defaults: {${defaults}}`);
@@ -38,10 +42,51 @@ describe("arguments", () => {
     ],
     ["strict: {odd: 1}", { code: "unknown-argument", state: 'module "strict" has no argument "odd"' }],
     ["strict: {add: x}", { code: "bad-argument", state: "they do not fit", fix: "try y", span: { line: 2 } }],
-    [`strict: , args: "{{ [1] }}"`, { code: "bad-argument", state: "they are [1]" }],
+    [
+      `strict: , args: "{{ [1] }}"`,
+      {
+        code: "bad-argument",
+        state: "they are [1]",
+        span: { line: 2 },
+        why: expect.stringContaining("quotes"),
+      },
+    ],
   ])("%j is refused", async (task, error) => {
     expect((await first([task], { modules: { strict } }))?.failure?.error).toMatchObject(error);
   });
+
+  test("all that is wrong is told at once", async () => {
+    const { error } =
+      (await first(["name: t, strict: {path: [1], add: [2]}"], { modules: { strict } }))?.failure ?? {};
+    expect(error).toMatchObject({
+      action: 'read task "t"',
+      also: [{ state: expect.stringMatching(/^argument "add"/) }],
+    });
+  });
+
+  test("a refusal registers what the module says of refusals, and its details", async () => {
+    const args = z.looseObject({}).refine(() => false, { params: { details: "more" } }) as never;
+    const ended = await first(["odd: "], { modules: { odd: madeUp({ args, whenRefused: { rc: 256 } }) } });
+    expect(ended?.result).toEqual({
+      changed: false,
+      failed: true,
+      msg: expect.any(String),
+      rc: 256,
+      details: "more",
+    });
+  });
+
+  test.each(["systemd", "systemd_service", "ansible.builtin.systemd_service"])(
+    "defaults for %s count for a task that calls systemd by its newer name",
+    async (name) => {
+      const ran = await runTasks(
+        ["systemd_service: {name: u}"],
+        {},
+        `module_defaults: {${name}: {state: "{{ nothing }}"}}`,
+      );
+      expect(failures(ran)).toEqual([expect.stringContaining("nothing")]);
+    },
+  );
 
   test("a misspelt name is told, and not what is missing for it", async () => {
     const { error } = (await first(["file: {pth: /a}, when: 1 == 1"]))?.failure ?? {};
@@ -95,6 +140,10 @@ describe("a module is told where and how it runs", () => {
     ["here: ", "a", "a from controller", undefined],
     ["here: , delegate_to: a", "a", "a from controller", undefined],
     ["here: , delegate_to: b", "a", "b from controller", "b"],
+    ["here: , delegate_to: l", "a", "l from controller local", "l"],
+    ["here: , delegate_to: b", "l", "b from host", "b"],
+    ["here: , no_log: false, delegate_to: ''", "a", "a from controller", undefined],
+    ["sync: , delegate_to: b", "l", "l from other local", undefined],
     ["here: ", "l", "l from host local", undefined],
     ["sync: , delegate_to: a", "a", "a from host", undefined],
     ["sync: , delegate_to: b", "a", "a from other", undefined],
@@ -105,6 +154,28 @@ describe("a module is told where and how it runs", () => {
     expect(ran.messages.map((message) => [message.host, message.rsyncFrom !== undefined])).toEqual([
       [told[0], task.startsWith("sync")],
     ]);
+  });
+
+  test.each([
+    ["no_log: true", [false, false, true]],
+    ["diff: true", [false, true, false]],
+    ["check_mode: true", [true, false, false]],
+  ])("with %s: check, diff and no_log are %j", async (keywords, [check, diff, noLog]) => {
+    const result = vi.fn<NonNullable<Module["result"]>>(() => ({}));
+    const world = { modules: { here: madeUp({ result } as object) }, request: { verbosity: 2 } };
+    await runTasks([`here: , environment: {A: b}, ${keywords}`], world);
+    const call = { noLog, verbosity: 2, environment: { A: "b" } };
+    const context = result.mock.lastCall?.[3];
+    expect(context).toMatchObject({ host: "a", check, diff, now: 1000, call });
+    expect([context?.call?.loginHome(), context?.call?.controllerHome()]).toEqual(["/home/me", homedir()]);
+  });
+
+  test("a delegate's own variables say whom a task becomes there", async () => {
+    const inventory = "a ansible_become_user=ann\nb ansible_become_user=bob\n";
+    const tasks = ["here", "sync", "setup"].map((name) => `${name}: , delegate_to: b, become: true`);
+    const ran = await runTasks(tasks, { modules, inventory, request: { limit: ["a"] } });
+    expect(ran.messages.map(({ actingUser }) => actingUser.become?.user)).toEqual(["bob", "ann"]);
+    expect(ran.gatherings).toMatchObject([{ host: "b", user: "bob" }]);
   });
 
   test.each([
@@ -149,6 +220,33 @@ describe("an action plugin", () => {
     expect((await first([task], { modules }))?.diffs).toEqual(diffs);
   });
 
+  test.each([
+    ["no_log: true", { check: false, diff: false, noLog: true }],
+    ["diff: true", { check: false, diff: true, noLog: false }],
+    ["check_mode: true", { check: true, diff: false, noLog: false }],
+  ])("with %s is called with %j", async (keywords, options) => {
+    const called = vi.spyOn(TaskVariables.prototype, "callAction").mockReturnValue(undefined);
+    onTestFinished(() => called.mockRestore());
+    const run: typeof plugin.run = (args, { callAction, check }) => {
+      callAction?.("name", { ...args, check });
+      return { result: {} };
+    };
+    await runTasks([`plugin: {a: 1}, ${keywords}`], { modules: { plugin: { ...plugin, run } } });
+    expect(called.mock.calls).toEqual([["name", { a: 1, check: options.check }, options]]);
+  });
+
+  test("that fails without a word is named, with its hint", async () => {
+    const run = () => ({ result: {}, failed: true, fix: "try y" });
+    expect((await first(["plugin: {}"], { modules: { plugin: { ...plugin, run } } }))?.failure).toEqual({
+      message: '"plugin" failed',
+      fix: "try y",
+    });
+  });
+
+  test("keeps its arguments from the module that it runs", async () => {
+    expect((await runTasks(["plugin: {twice: 1, run: [x]}"], { modules })).acts).toEqual(["true"]);
+  });
+
   test("may change something, so a handler that does not exist is worth a warning", async () => {
     expect(warnings(await runTasks(["plugin: {}, notify: none"], { modules }))).toHaveLength(1);
   });
@@ -191,9 +289,69 @@ describe("async", () => {
     expect(ran.messages.at(-1)).toMatchObject({ stepTimeoutMs: 5000, deadline: undefined });
   });
 
-  test.each(["debug: ", "copy: {content: x, dest: /x}"])("is not for %s", async (task) => {
-    expect((await first([`${task}, async: 5`]))?.result["msg"]).toBe("async is not supported for this task.");
+  test.each([
+    "debug: ",
+    "copy: {content: x, dest: /x}",
+    ...["assemble", "fetch", "synchronize", "template", "unarchive"].map(
+      (name) => `${name}: {src: /x, dest: /y}`,
+    ),
+    "raw: x",
+    "script: x",
+    "wait_for_connection: ",
+  ])("is not for %s", async (task) => {
+    const error = {
+      code: "bad-argument",
+      span: { line: 2 },
+      why: expect.stringContaining("controller"),
+      fix: "leave async and poll out",
+    };
+    expect(await first([`${task}, async: 1`])).toMatchObject({
+      result: { msg: "async is not supported for this task." },
+      failure: { error },
+    });
   });
+
+  test("a job gets its folder, its time, its program and what that reads; nothing is asked for its result", async () => {
+    const task = "shell: {cmd: do-it, stdin: text}, async: 7, poll: 0, vars: {ansible_async_dir: /own}";
+    const ran = await runTasks([task, "theirs: {path: /a, run: [x]}, async: 7, poll: 0, register: r"]);
+    const [shell, theirs] = ran.messages.filter(({ steps }) => steps.length > 0);
+    const argv = ["sh", "-c", expect.any(String), "sh", "/own", id, "7", expect.stringContaining("do-it")];
+    expect(shell?.steps).toMatchObject([{ argv }]);
+    const [step] = shell?.steps ?? [];
+    expect([step?.do === "run" && Buffer.from(step.stdin ?? []).toString(), theirs?.own]).toEqual([
+      "text\n",
+      [],
+    ]);
+  });
+
+  test.each(["async: 5, poll: 1", "async: 5"])("with %s a command is waited for", async (keywords) => {
+    expect((await first([`command: x, ${keywords}`]))?.result).toMatchObject({ rc: 0, finished: 1 });
+  });
+
+  test("what a module of others had nothing to start for is kept for async_status, too", async () => {
+    const tasks = [
+      "theirs: {plan: {steps: []}, result: {x: 1}}, async: 5, poll: 0",
+      `async_status: {jid: ${id}m}`,
+    ];
+    expect(endings(await runTasks(tasks))[1]).toMatchObject({ status: "ok", result: { x: 1, finished: 1 } });
+  });
+
+  test.each([
+    [
+      "j1m",
+      "changed",
+      { changed: true, failed: false, ansible_job_id: "j1m", started: 1, finished: 1, x: 1 },
+    ],
+    ["jm1", "ok", { ...ok, finished: 1, rc: 0, stdout: '{"changed": true, "x": 1}', stderr: "" }],
+  ])(
+    "the output of the job %s is a module's answer only by the end of that name: %s",
+    async (jid, ended, result) => {
+      const modules = { status: madeUp({ name: "async_status", plan: () => ({ steps: [], diffs: [] }) }) };
+      const said = `{finished: 1, rc: 0, stdout: '{"changed": true, "x": 1}', stderr: ""}`;
+      const told = await first([`status: {jid: ${jid}, result: ${said}}`], { modules });
+      expect([told?.status, told?.result]).toEqual([ended, result]);
+    },
+  );
 
   test("the start of a job is a change, which check mode leaves out, even if its module only prepares", async () => {
     const ran = await runTasks(["theirs: {plan: {unchanged: true}}, async: 5, poll: 0"], {
@@ -237,7 +395,7 @@ describe("async", () => {
     const tasks = ["put: {result: {x: 1}}, async: 5, poll: 0", `async_status: {jid: ${id}}`];
     const ran = await runTasks(tasks);
     expect(endings(ran)[1]?.result).toEqual({ ...started, finished: 1, ansible_job_id: id, x: 1 });
-    expect(ran.trips).toHaveLength(1);
+    expect([ran.trips.length, statuses(ran)]).toEqual([1, "changed changed"]);
   });
 
   const job = "theirs: , async: 5, poll: 0";
@@ -303,6 +461,70 @@ describe("time", () => {
     ["wait_for_connection: ", ["pause 1000"], { isDown: (_host, nowMs) => nowMs < 2000 }],
   ])("%s waits %j", async (task, pauses, world = {}) => {
     expect((await runTasks([task], world)).trips.filter((trip) => trip.startsWith("pause"))).toEqual(pauses);
+  });
+
+  test.each([
+    ["", 9000],
+    ["timeout: 1", 1000],
+    ["timeout: 0", undefined],
+  ])(
+    "where the settings give tasks 9 seconds, questions and steps of one with %j have %j ms",
+    async (keywords, ms) => {
+      const now = vi.spyOn(performance, "now").mockReturnValue(50);
+      onTestFinished(() => now.mockRestore());
+      const request = { taskTimeoutSeconds: 9, askAhead: false };
+      const { messages } = await runTasks([`put: {path: /a}, ${keywords}`], { request });
+      expect(messages.map(({ deadline }) => deadline && deadline - 50)).toEqual([ms, ms]);
+    },
+  );
+
+  test.each([
+    ["act: , until: false, retries: 1, delay: 2, failed_when: false", "true,pause 2000,true"],
+    ["act: , loop: [1, 2], loop_control: {pause: 2}", "true,pause 2000,true"],
+    ["pause: {seconds: 2}", "pause 2000"],
+    ["pause: {seconds: 2, prompt: p}", "pause 2000"],
+    ["pause: {seconds: 8}, timeout: 7, ignore_errors: true", "pause 7000"],
+    ['pause: {seconds: "{{ item }}"}, loop: [1, 2]', "pause 1000,pause 2000"],
+  ])("nothing goes on while %s waits", async (task, trips) => {
+    const ran = await runTasks([task, "act: {run: [next]}"], { beforePause: () => setImmediate() });
+    expect(ran.trips.join()).toBe(`${trips},next`);
+  });
+
+  test.each([
+    ["{timeout: 2}, timeout: 3", 2],
+    ["{timeout: 4}, timeout: 3", 3],
+  ])("wait_for_connection: %s gives up after %d seconds", async (rest, seconds) => {
+    const ran = await runTasks([`wait_for_connection: ${rest}`], {
+      isDown: () => true,
+      beforePause: () => setImmediate(),
+    });
+    const error = {
+      code: "host-timeout",
+      action: 'wait for "a"',
+      state: `it cannot be reached after ${seconds} seconds`,
+    };
+    expect(endings(ran)).toMatchObject([{ status: "failed", failure: { error } }]);
+  });
+
+  test("a pause registers when it began and ended, its length to two places, and its whole seconds", async () => {
+    expect((await first(["pause: {seconds: 2.756}"]))?.result).toEqual({
+      ...ok,
+      echo: true,
+      start: expect.stringMatching(/:01(\.\d+)?$/),
+      stop: expect.stringMatching(/:03\.7\d+$/),
+      delta: 2,
+      rc: 0,
+      stdout: "Paused for 2.76 seconds",
+      stderr: "",
+      user_input: "",
+    });
+  });
+
+  test("a pause asks anew at each attempt, until the answer will do", async () => {
+    const answers = ["no", "yes"];
+    const prompt = async () => answers.shift() ?? "";
+    const task = "pause: {prompt: Sure}, register: r, until: r.user_input == 'yes'";
+    expect(await first([task], { request: { prompt } })).toMatchObject({ status: "ok", attempts: 2 });
   });
 
   test("the answers that come with a step are due by the task's timeout, too", async () => {

@@ -52,6 +52,24 @@ describe("check mode", () => {
     [[unmade, "copy: {src: none, dest: /x}"], "would-change failed"],
     [[unmade, "debug: , register: r", "debug: , when: r.rc"], "would-change ok failed"],
     [[never, "debug: , when: n.changed", "debug: , when: n is changed"], "unsure skipped skipped"],
+    [
+      [never, "debug: , when: n.changed or n  is  changed", "debug: , when: not (n is not changed)"],
+      "unsure skipped skipped",
+    ],
+    [
+      [never, "debug: , when: n.changed_when_result is defined", "debug: , when: n.changed and 'an' == 'no'"],
+      "unsure unsure skipped",
+    ],
+    [[unmade, "debug: {msg: '{{ r.rc | default(none) + 1 }}'}"], "would-change unsure"],
+    [[put, `${look}, delegate_to: b`], "would-change unsure"],
+    [[`${put}, delegate_to: b`, look], "would-change ok"],
+    [[`${look}, changed_when: false`], "ok"],
+    [
+      [unmade, "template: {src: t.j2, dest: /x}, failed_when: true"],
+      "would-change unsure",
+      { files: { "t.j2": "{{ r.rc }}" } },
+    ],
+    [["theirs: {result: {skipped: true, x: 1}}, register: r, failed_when: true"], "would-change"],
     [[never, "debug: , when: n.changed or n.failed"], "unsure unsure"],
     [[never, unmade, "debug: , when: n.changed or not r.changed"], "unsure would-change unsure"],
     [[never, "act: , register: n", "debug: , when: not n.changed"], "unsure would-change unsure"],
@@ -78,6 +96,11 @@ describe("check mode", () => {
     },
   );
 
+  test("who depends on a result that was not made says so", async () => {
+    const ran = await runTasks([unmade, "debug: , when: r.rc"], { request: { check: true } });
+    expect(endings(ran)[1]?.message).toBe("would depend on the result of r, which check mode did not make");
+  });
+
   test("who waits for what was not brought about says so", async () => {
     const ran = await runTasks([put, `${look}, until: false`], { request: { check: true } });
     expect(endings(ran)[1]?.message).toBe("would wait here for what the changes before it bring about");
@@ -86,6 +109,10 @@ describe("check mode", () => {
   const unsure = { changed: false, failed: false };
   test.each<[string, object]>([
     ["act: {result: {rc: 0}}", { changed: true, failed: false }],
+    [
+      "put: {result: {changed: true, failed: true, x: 1}, plan: {fail: no way}}",
+      { ...unsure, x: 1, msg: "cannot be told without the changes before it: no way" },
+    ],
     [never, unsure],
     [fails, { ...unsure, msg: "cannot be told without the changes before it: never" }],
     [
@@ -142,6 +169,13 @@ describe("on its way", () => {
     expect(statuses(await runTasks(tasks, { paths: { "/right": "new" }, losses: { 0: "unanswered" } }))).toBe(
       "changed ok changed",
     );
+  });
+
+  test("a step that ends well in spite of an interrupt is told as it ended", async () => {
+    const stop = new AbortController();
+    const onEvent: World["onEvent"] = ({ type }) => (type === "task-progress" ? stop.abort() : undefined);
+    const ran = await runTasks(["act: "], { signal: stop.signal, onEvent });
+    expect([statuses(ran), failures(ran)]).toEqual(["changed", []]);
   });
 
   test("a step that an interrupt has ended is told so, and no rescue runs", async () => {

@@ -1,5 +1,6 @@
 /** What leaves for a host in which message: questions of later tasks, steps of later items, and notes of handlers. */
 import { describe, expect, test } from "vitest";
+import { limits as usual } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { failures, shown } from "../../support/run-playbook.ts";
 import { endings, madeUp, runTasks, statuses, type Wish, type World } from "../../support/table-hosts.ts";
 
@@ -17,6 +18,9 @@ describe("the first message asks for the tasks of the play", () => {
   const usesR = look("{{ r | length }}");
   const modules = {
     home: madeUp({ ask: (_args, { facts }) => [{ of: "path", path: facts.base.home, want: [] }] }),
+    first: madeUp({
+      ask: (_args, { round, elapsedMs }) => [{ of: "path", path: `/${round}-${elapsedMs}`, want: [] }],
+    }),
   };
 
   test.each<[string[], string, ...string[]]>([
@@ -54,6 +58,9 @@ describe("the first message asks for the tasks of the play", () => {
     [["set_fact: {r: x}", usesR], "/z", notYet],
     [[`set_fact: {"{{ 'r' }}": x, s: y}`], "", names],
     [[`set_fact: , args: "{{ {'r': 1} }}"`], "", names],
+    [["first: "], "/0-0 /z"],
+    [["fail: , ignore_errors: true"], "/z"],
+    [[`${each(at("b"), "look")}, when: nothing`], "/z"],
     [["assert: {that: true}"], "/z"],
     [["group_by: {key: g}"], "", 'what follows waits for "group_by"'],
     [["meta: noop"], "/z"],
@@ -166,6 +173,15 @@ describe("later messages", () => {
       ["ahead /1", "ask GET POST", "ask /1"],
     ],
     ["believe all after a GET", [http("get"), look(1)], {}, ["ahead /1", "ask get"]],
+    ["and after HEAD and OPTIONS", [http("HEAD", "OPTIONS"), look(1)], {}, ["ahead /1", "ask HEAD OPTIONS"]],
+    ["but not after GETX", [http("GETX"), look(1)], {}, ["ahead /1", "ask GETX", "ask /1"]],
+    ["nor after FORGET", [http("FORGET"), look(1)], {}, ["ahead /1", "ask FORGET", "ask /1"]],
+    [
+      "leave an item that needs the result before it to its turn",
+      [`put: {path: "/{{ item }}{{ r.now | default('') }}"}, loop: [a, b], register: r`],
+      {},
+      [expect.stringContaining("/a"), "write /a | ask /a", "ask /bnew", "write /bnew | ask /bnew"],
+    ],
     ["ask again what was lost", [look(1)], { ...oneByOne, losses: { 0: "unsent" } }, ["ask /1", "ask /1"]],
     ["never repeat a POST that was lost", [http("POST")], { losses: { 0: "unsent" } }, ["ask POST"]],
     [
@@ -215,6 +231,20 @@ describe("items of a loop", () => {
     ],
     ["so does a file that is validated", [a, { ...b, step: { validate: "x" } }], "write /a + /b by itself"],
     ["and one that nobody has looked at", [a, { ...b, step: { path: "/c" } }], "write /a + /b by itself"],
+    ["a link may be made anew", [{ path: "/link", run: ["ln x"] }, b], "ln x + /b by file"],
+    ["but not changed by rmdir", [{ path: "/link", run: ["rmdir x"] }, b], "rmdir x"],
+    ["nor by another program that ends like ln", [{ path: "/link", run: ["vuln x"] }, b], "vuln x"],
+    [
+      "what is right behind an edit of another file needs nothing",
+      [...add("1"), ...at("right")],
+      "write /old + /right by nothing",
+    ],
+    [
+      "a program behind an edit of another file goes along",
+      [...add("1"), mkdir("/b")],
+      "write /old + /b by runs",
+    ],
+    ["an edit behind a large file waits", [large("/old"), ...add("1")], "write /old"],
     ["a link may be removed", [{ path: "/link", run: ["rm /link"] }, b], "rm /link + /b by file"],
     [
       "nothing follows what else is done to a link",
@@ -301,6 +331,22 @@ describe("items of a loop", () => {
     ]);
   });
 
+  test("each waits for its turn while a job runs, and if it is a job itself", async () => {
+    const known = each([a, b], "look");
+    const beside = await runTasks(["theirs: , async: 5, poll: 0", each([a, b])]);
+    const itself = await runTasks([known, `${each([a, b])}, async: 5`]);
+    expect([...beside.acts, ...itself.acts].filter((act) => act.includes("+"))).toEqual([]);
+  });
+
+  test("a step is told what was found at its own path", async () => {
+    const { messages } = await runTasks(["put: {path: /a, asks: [/link]}"], { paths });
+    expect(["/a", "/link", "/old"].map((path) => messages[0]?.found?.(path))).toEqual([
+      "nothing",
+      expect.objectContaining({ type: "link" }),
+      undefined,
+    ]);
+  });
+
   test("all folders that were looked into or changed must have one name only", async () => {
     const { messages } = await runTasks([
       each([
@@ -360,6 +406,8 @@ describe("the note of a handler is on the host before the step that owes it", ()
     ["reading: {path: /a}, notify: /a", [""], [], { modules }],
     ["put: {path: /a, plan: {unchanged: true}}, notify: /a", [""], [], { request: { check: true } }],
     ["put: {path: /a}, notify: /a, check_mode: false", ["/a"], [], { request: { check: true } }],
+    ["reading: {path: /a}, notify: /a, failed_when: false", [""], [], { modules }],
+    ["put: {path: /a, plan: {unchanged: true}}, notify: /a, check_mode: true", [""], []],
     ["reading: {path: /a}, notify: /a, changed_when: true", ["/a"], [], { modules }],
     [`${each(at("a", "b"))}, notify: "{{ item.path }}"`, ["/a,/b"], []],
     [`${each(at("a", "b"))}, notify: "{{ item.path }}", changed_when: false`, [""], []],
@@ -367,8 +415,60 @@ describe("the note of a handler is on the host before the step that owes it", ()
     expect(await notes(task, world)).toEqual({ along, apart });
   });
 
-  test("no step is taken for a handler that does not exist", async () => {
-    const ran = await runTasks(["put: {path: /a}, notify: none"], {}, handlers);
-    expect([ran.acts, failures(ran)]).toEqual([[], [expect.stringContaining('notify "none"')]]);
+  test.each(["", "failed_when: false"])(
+    "no step is taken for a handler that does not exist %s",
+    async (keywords) => {
+      const ran = await runTasks([`put: {path: /a}, notify: none, ${keywords}`], {}, handlers);
+      expect([ran.acts, failures(ran)]).toEqual([[], [expect.stringContaining('notify "none"')]]);
+    },
+  );
+});
+
+describe("where no limit is set otherwise", () => {
+  const count = (trip = ""): number => trip.split(" /").length - 1;
+  const numbers = (length: number): number[] => Array.from({ length }, (_, index) => index);
+
+  test("a message asks for 400 tasks, and for 25 if it carries steps", async () => {
+    const { trips } = await runTasks(["put: {path: /a}", ...numbers(400).map(look)]);
+    expect(trips.slice(0, 2).map(count)).toEqual([400, 1 + 25]);
+  });
+
+  test("the limits that are too large to be reached here, or that other tests take as given, are these", () => {
+    const [second, mib] = [1000, 1024 * 1024];
+    expect(usual).toMatchObject({
+      connectsAtOnce: 40,
+      connectTimeoutMs: 10 * second,
+      longestTimeoutMs: 24 * 3600 * second,
+      taskQuestionTimeoutMs: 3600 * second,
+      volatileAnswerAgeMs: 10 * second,
+      slowStepMs: 5 * second,
+      interruptGraceMs: 3 * second,
+      aheadLoopItems: 2000,
+      bulkItems: 1000,
+      includeDepth: 60,
+      checkedIncludes: 2000,
+      segmentBytes: mib,
+      bulkHeldBytes: 32 * mib,
+      rsyncOutputBytes: 64 * mib,
+      fetchBytes: 4096 * mib,
+    });
+  });
+
+  test("a message asks no further behind 4000 questions", async () => {
+    const many = `look: {asks: "{{ range(3999) | map('string') | list }}"}`;
+    const { trips } = await runTasks([many, look("y"), look("z")]);
+    expect(trips.map((trip) => trip.slice(-7))).toEqual(["3998 /y", "ask /z"]);
+  });
+
+  test.each([
+    ["256 KiB of small files", (size: number) => ({ bytes: { length: size } }), 256 * 1024],
+    [
+      "16 MiB of large files",
+      (sizeBytes: number) => ({ file: "f", sha256: "", sizeBytes }),
+      16 * 1024 * 1024,
+    ],
+  ])("a message takes %s behind its own", async (_what, from, size) => {
+    const items = [1, size, 1].map((bytes, index) => ({ path: `/${index}`, step: { from: from(bytes) } }));
+    expect(count((await runTasks([each(items)])).acts[0])).toBe(2);
   });
 });
