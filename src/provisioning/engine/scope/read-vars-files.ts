@@ -94,7 +94,7 @@ export function readFirstVarsFile(
   span: Span,
 ): ReadonlyMap<string, Variable> {
   const { baseDir } = play;
-  const found = names.length === 1 ? names[0] : names.find((name) => exists(name, baseDir));
+  const found = names.length === 1 ? names[0] : names.find((name) => exists(expandHome(name), baseDir));
   return readVarsFile(run, findVarsFile(found ?? names[0] ?? "", [baseDir], span), "vars_files");
 }
 
