@@ -92,3 +92,11 @@ describe("an answer is used only while it holds", () => {
     },
   );
 });
+
+test("what scripts, ports and servers say ages as fast as a service's state (rule: answers age)", () => {
+  const lasts = (of: string) => {
+    const question = { of } as Question;
+    return storeWith(question, group).find(questionKey(question, "root"), question, 11_001) !== undefined;
+  };
+  expect(["script", "tcp", "http", "unit", "group", "path"].filter(lasts)).toEqual(["group", "path"]);
+});

@@ -1,6 +1,6 @@
 /** What the engine says to hosts around their tasks: first messages, facts, and notes of owed handlers. */
+import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { lostConnection } from "../../support/lost-connections.ts";
 import {
   failures,
@@ -391,8 +391,10 @@ test("what holds on after an interrupt loses its connection a little later", asy
   });
   await connected.promise;
   interrupt.abort();
-  await vi.advanceTimersByTimeAsync(limits.interruptGraceMs);
-  expect(hosts.take(/interrupt|close/)).toEqual(["a interrupt", "a close"]);
+  await vi.advanceTimersByTimeAsync(2999);
+  expect(hosts.take(/interrupt|close/)).toEqual(["a interrupt"]);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(hosts.take(/interrupt|close/)).toEqual(["a close"]);
   admission.resolve();
   const ran = await running;
   expect([ran.summary.stopped, ran.events.filter(({ type }) => type === "task-start")]).toEqual([
@@ -404,4 +406,146 @@ test("what holds on after an interrupt loses its connection a little later", asy
 test("a defect while connecting ends the run, and is not taken for a host that is away", async () => {
   const openSession = () => Promise.reject(new TypeError("a defect"));
   await expect(run(play("tasks: []"), { openSession })).rejects.toThrow("a defect");
+});
+
+test.each([
+  ["pre_tasks: [{wait_for_connection: {}, when: false}], roles: [acts]", false],
+  ["roles: [waits], tasks: [{command: do-x, when: false}]", false],
+  ["roles: [acts], tasks: [{wait_for_connection: {}, when: false}]", true],
+  ["tasks: [{include_role: {name: acts}, delegate_to: b, when: false}]", true],
+  ["tasks: [{include_tasks: x.yml, delegate_to: b, when: false}]", true],
+  ...["add_host: {name: n}", "assert: {that: x}", "include_vars: x", "set_fact: {x: 1}"].map(
+    (task): [string, boolean] => [
+      `tasks: [{${task}, when: false}, {wait_for_connection: {}, when: false}]`,
+      false,
+    ],
+  ),
+])("the first task that needs a host says whether {%s} connects at once: %s", async (rest, connects) => {
+  const files = {
+    "roles/acts/tasks/main.yml": "[{command: do-x, when: false}]",
+    "roles/waits/tasks/main.yml": "[{wait_for_connection: {}, when: false}]",
+  };
+  await run(play(rest), { files });
+  expect(hosts.take(/open/)).toEqual(connects ? ["a open"] : []);
+});
+
+test("a handler that nobody defines any more is told with the command that forgets it", async () => {
+  const files = { "roles/r/handlers/main.yml": "[{name: g, command: do-g}]" };
+  const tasks = "tasks: [{command: do-x, notify: [g, h]}, {command: do-fail}]";
+  await run(play(`roles: [r], ${tasks}, handlers: [{name: h, command: do-h}]`), { files });
+  const ran = await run(play(`tasks: [${say(1)}]`));
+  expect(warnings(ran).map((line) => line.replace(/\S+\/site\.yml/, "SITE"))).toEqual([
+    'a still owes handler "r : g", which SITE does not define any more: provision forget INVENTORY --limit a "g"',
+    'a still owes handler "h", which SITE does not define any more: provision forget INVENTORY --limit a "h"',
+  ]);
+  expect(warnings(await run(play("tasks: [{command: do-x, delegate_to: a}]", "localhost")))).toEqual([]);
+});
+
+test("an owed handler waits for the role before its own to end, however many stand before that", async () => {
+  const flushes = (name: string) => `[{meta: flush_handlers}, ${say(name)}]`;
+  const files = {
+    ...Object.fromEntries(["p", "q", "r"].map((name) => [`roles/${name}/tasks/main.yml`, flushes(name)])),
+    "roles/r/handlers/main.yml": `[${say("owed", "name: h")}]`,
+  };
+  await run(play("roles: [r], tasks: [{command: do-x, notify: h}, {command: do-fail}]"), { files });
+  expect(shown(await run(play("roles: [p, q, r]")))).toEqual(["a: p", "a: q", "a: owed", "a: r"]);
+});
+
+test("a delegate's own variables say who acts there, and the task's host renders the keywords", async () => {
+  const keywords =
+    "remote_user: '{{ own }}', port: '{{ n }}', become_user: '{{ own }}', become: '{{ wants }}'";
+  const inventory = `a own=ofa n=1 wants=true ansible_become=false ansible_become_method=magic ansible_sudo_user=wrong
+b own=ofb n=2 wants=false ansible_host='{{ inventory_hostname }}.x'\n`;
+  await run(play(`tasks: [{command: do-x, delegate_to: b, ${keywords}}]`, "a"), { inventory });
+  expect([hosts.plans, hosts.take(/do-/)]).toMatchObject([
+    [{ host: "b.x", user: "ofa", port: 1 }],
+    ["b ofa do-x"],
+  ]);
+});
+
+test.each([
+  "roles: [{role: r, ansible_user: '{{ inventory_hostname }}'}]",
+  "tasks: [{include_role: {name: r}, vars: {ansible_user: '{{ inventory_hostname }}'}}]",
+])("the parameters in {%s} name the task's own host, also for a delegate", async (rest) => {
+  const files = { "roles/r/tasks/main.yml": "[{command: do-x, delegate_to: b}]" };
+  await run(play(rest, "a"), { files, inventory: "a\nb\n" });
+  expect(hosts.plans.find(({ name }) => name === "b")?.user).toBe("a");
+});
+
+test("a delegate is reached by its own facts and by the play's vars_files", async () => {
+  const files = { "v.yml": "ansible_port: 7" };
+  const set = play(`tasks: [{set_fact: {ansible_user: "of-{{ inventory_hostname }}"}}]`);
+  const text = set + play("vars_files: [v.yml], tasks: [{command: do-x, delegate_to: b}]", "a");
+  await run(text, { files, inventory: "a\nb\n" });
+  expect(hosts.plans.at(-1)).toMatchObject({ name: "b", user: "of-b", port: 7 });
+});
+
+test("each name of a connection is one of the three that there are", async () => {
+  const kinds = {
+    ssh: "ssh paramiko paramiko_ssh smart ansible.builtin.ssh ansible.builtin.paramiko_ssh ansible.legacy.ssh",
+    local: "local ansible.legacy.local ansible.builtin.local",
+    docker: "docker community.general.docker community.docker.docker",
+  };
+  const all = Object.entries(kinds).flatMap(([kind, names]) => names.split(" ").map((name) => [name, kind]));
+  await run(play("tasks: []"), {
+    inventory: all.map(([name]) => `${name} ansible_connection=${name}\n`).join(""),
+  });
+  expect(Object.fromEntries(hosts.plans.map(({ name, connection }) => [name, connection]))).toEqual(
+    Object.fromEntries(all),
+  );
+});
+
+test("a connection can ask its user, takes ten seconds at most, and knows null for no value", async () => {
+  const connection = {
+    hostKeyChecking: "strict",
+    become: false,
+    confirmHostKey: vi.fn(),
+    askSecret: vi.fn(),
+  } as const;
+  const vars =
+    "{ansible_user: u, ansible_ssh_user: null, ansible_ssh_args: null, ansible_password: x, ansible_ssh_password: y}";
+  await run(play(`vars: ${vars}, port: "{{ none }}", tasks: []`), { request: { connection } });
+  const { confirmHostKey, askSecret } = connection;
+  expect(hosts.plans).toMatchObject([
+    { user: "u", password: "y", port: undefined, connectTimeoutMs: 10_000, confirmHostKey, askSecret },
+  ]);
+});
+
+test.each([
+  ["ansible_connection=dokker", "connection is ssh, local or docker", "ansible_connection=docker"],
+  ["ansible_connection=winrm", "connection is ssh, local or docker", "ansible_connection=ssh"],
+  ["ansible_port=x", "a port is a whole number from 1 to 65535", undefined],
+  ["ansible_timeout=x", "a timeout is a number of seconds, from above 0 to 86400", undefined],
+])("a host with %s is told what is allowed", async (variable, why, fix) => {
+  const { events } = await run("- {hosts: all, tasks: []}", { inventory: `a ${variable}\n` });
+  expect(events.filter(({ type }) => type === "connect")).toMatchObject([
+    { state: "failed", error: { code: "bad-argument", action: 'reach "a"', why, fix } },
+  ]);
+});
+
+test("a host's own modules of facts count in the place of the settings'", async () => {
+  const inventory = `a\nb ansible_facts_modules="['setup']"\n`;
+  const request = { factsModules: ["setup", "debug"] };
+  expect(shown(await run("- {hosts: all, tasks: []}", { inventory, request }))).toEqual(["a: Hello world!"]);
+});
+
+test("check mode warns of each place that has the same wrong argument, by its line", async () => {
+  const wrong = "\n    {debug: {mgs: x}, when: false},\n    {no.such.module: {}, when: false}";
+  const { events } = await run(play(`pre_tasks: [${wrong}], post_tasks: [${wrong}]`), {
+    request: { check: true },
+  });
+  const places = events.flatMap((event) =>
+    event.type === "warning" ? [event.place?.replace(folder, "")] : [],
+  );
+  expect(places).toEqual(["/site.yml:2", "/site.yml:3", "/site.yml:4", "/site.yml:5"]);
+});
+
+test("a run ends only when its connections are closed", async () => {
+  const closed: string[] = [];
+  const openSession: typeof hosts.openSession = async (...call) => ({
+    ...(await hosts.openSession(...call)),
+    close: async () => void closed.push(await turn("a")),
+  });
+  await run(play("tasks: []"), { openSession });
+  expect(closed).toEqual(["a"]);
 });

@@ -73,3 +73,29 @@ test("names of the connection are no facts, facts are", () => {
     expect(isNoFact(name), name).toBe(false);
   }
 });
+
+test.each([
+  [null, [40]],
+  [[], [40]],
+  [" 62.75 % ", [25, 15]],
+  ["99%", [39, 1]],
+  [" 30 ", [30, 10]],
+  ["0", [40]],
+  ...[1.5, true, "", "%", ".5%", "-50%", "50%x", "-1", "2.0", "0x10", [1, "x"]].map((each) => [
+    each,
+    undefined,
+  ]),
+] as [never, number[] | undefined][])("serial %j makes of 40 hosts the batches %j", (serial, sizes) => {
+  expect(batchSizes(serial, 40)).toEqual(sizes);
+});
+
+test("no host can set, as a fact, a variable that steers the run or its connection", () => {
+  const names =
+    `host port user password connection become become_exe ssh_args ssh_host_key_checking private_key_file
+    python_interpreter remote_tmp rsync_path syslog_facility timeout check_mode diff_mode version play_hosts playbook_python
+    role_name parent_role_names search_path loop loop_var index_var managed limit run_tags skip_tags inventory_sources forks
+    verbosity config_file facts_modules facts_parallel failed_task shell_executable group_priority delegated_vars
+    dependent_role_names host_key_checking su_exe sudo_exe async_dir`.split(/\s+/);
+  expect(names.filter((name) => !isNoFact(`ansible_${name}`))).toEqual([]);
+  expect(["my_ansible_host", "ansible_user_id", "ansible_python_version"].filter(isNoFact)).toEqual([]);
+});

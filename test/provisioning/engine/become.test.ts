@@ -110,3 +110,46 @@ test("the method's own spellings come before the general ones, and another metho
 test("a method that there is not is refused", () => {
   expect(() => become({}, { become: true, becomeMethod: "magic" })).toThrow('become_method is "magic"');
 });
+
+test("flags, program and method are the host's, else the task's, else the options'", () => {
+  const options = {
+    become: true,
+    becomeMethod: "su",
+    becomeFlags: ["-o"],
+    becomeExe: "option",
+    becomeUser: "u",
+  };
+  const keywords = { becomeMethod: "sudo", becomeFlags: "-k", becomeExe: "keyword" };
+  const host = { ansible_become_method: "su", ansible_su_flags: "-h", ansible_su_exe: "host" };
+  const unset = { ansible_become_exe: "", ansible_become_password: null };
+  expect([
+    become(host, keywords, options),
+    become({}, keywords, options),
+    become(unset, {}, options),
+  ]).toEqual([
+    { become: { user: "u", method: "su", flags: ["-h"], exe: "host" }, secrets: [] },
+    { become: { user: "u", method: "sudo", flags: ["-k"], exe: "keyword" }, secrets: [] },
+    { become: { user: "u", method: "su", flags: ["-o"], exe: "option" }, secrets: [] },
+  ]);
+});
+
+test("user 0 and the password 0 are values like others", () => {
+  const host = { ansible_become_user: 0, ansible_become_pass: 0, ansible_become_password: "other" };
+  expect(become(host, { become: true, becomeUser: "ann" }).become).toMatchObject({
+    user: "0",
+    password: "0",
+  });
+});
+
+test.each([
+  [{}, "become root"],
+  [{ becomeUser: "ann" }, "become ann"],
+])("an unknown method with %j tells whom it was to become, and the methods", (user, action) => {
+  expect(() => become({}, { become: true, becomeMethod: "magic", ...user })).toThrow(
+    expect.objectContaining({
+      code: "bad-argument",
+      action,
+      why: expect.stringMatching(/^become_method is sudo/),
+    }),
+  );
+});

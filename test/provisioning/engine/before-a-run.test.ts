@@ -1,14 +1,16 @@
 /** What is found out of playbooks without running them: mistakes, and what they hold. */
+
 import { getEventListeners } from "node:events";
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { makeFolder } from "../../../src/base/make-folder.ts";
 import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import type { RunRequest } from "../../../src/provisioning/engine/api/run-request.ts";
 import { forgetOwedHandlers } from "../../../src/provisioning/engine/forget-owed-handlers.ts";
+import { reachableHosts } from "../../../src/provisioning/engine/hosts-for-commands.ts";
 import { listPlays } from "../../../src/provisioning/engine/list-plays.ts";
 import { refuseSureMistakes } from "../../../src/provisioning/engine/play/refuse-sure-mistakes.ts";
 import { runPlaybooks } from "../../../src/provisioning/engine/run-playbooks.ts";
@@ -280,4 +282,119 @@ test("check mode warns of a module that there is not, though it does not come to
   expect(events.filter(({ type }) => type === "warning")).toMatchObject([
     { message: expect.stringContaining("no.such.module") },
   ]);
+});
+
+describe("--syntax-check looks at", () => {
+  const bad = "'{{ 1 + }}'";
+  const task = `{debug: {}, name: ${bad}}`;
+  async function told(rest: string, files: Record<string, string> = {}, plugins?: Partial<Plugins>) {
+    const request = await requestOf(play(rest), files, plugins as Plugins);
+    return checkPlaybooks(request).catch((error: ProvisionError) => [error, ...error.also]);
+  }
+
+  test.each<[string, Record<string, string>?]>([
+    ...["pre_tasks", "post_tasks", "handlers"].map((part): [string] => [`${part}: [${task}]`]),
+    ...["rescue", "always"].map((part): [string] => [`tasks: [{block: [{debug: {}}], ${part}: [${task}]}]`]),
+    ...["serial", "strategy"].map((keyword): [string] => [`${keyword}: ${bad}`]),
+    ..."environment become delegate_to no_log ignore_errors notify retries delay loop args"
+      .split(" ")
+      .map((keyword): [string] => [`tasks: [{debug: {}, ${keyword}: ${bad}}]`]),
+    ...["changed_when", "failed_when"].map((keyword): [string] => [`tasks: [{debug: {}, ${keyword}: 1 +}]`]),
+    [`tasks: [{debug: {}, module_defaults: {debug: {msg: ${bad}}}}]`],
+    [`tasks: [{debug: {}, loop: [1], loop_control: {label: ${bad}}}]`],
+    [`tasks: [{command: ${bad}}]`],
+    [`tasks: [{include_role: {name: '{{ x }}', allow_duplicates: ${bad}}}]`],
+    ["roles: [r]", { "roles/r/vars/main.yml": `x: ${bad}` }],
+    ["roles: [r]", { "roles/r/handlers/main.yml": `[${task}]` }],
+    ["tasks: [{include_role: {name: r}}]", { "roles/r/handlers/main.yml": `[${task}]` }],
+    [
+      "tasks: [{include_role: {name: r}}, {include_role: {name: r, tasks_from: t}}]",
+      { "roles/r/tasks/main.yml": "[]", "roles/r/tasks/t.yml": `[${task}]` },
+    ],
+    ["tasks: [{template: {dest: /x, src: t.hbs}}]", { "t.hbs": "{{#if x}}" }],
+    ["tasks: [{template: {dest: /x, src: t.j2}}]", { "templates/t.j2": "{{ 1 + }}", "t.j2": "" }],
+  ])("{%s} with %j", async (rest, files) => {
+    expect(await told(rest, files)).toHaveLength(1);
+  });
+
+  test("no file that only has .j2 within its name", async () => {
+    expect(await told("tasks: [{template: {dest: /x, src: t.j2.txt}}]", { "t.j2.txt": "{{ 1 + }}" })).toEqual(
+      [],
+    );
+  });
+
+  test("the filters beside the playbook, for conditions and templates too", async () => {
+    const mayHave: Plugins["mayHave"] = (kind, name, near) =>
+      kind === "filter" && name === "own" && near.includes(folder);
+    const tasks = "tasks: [{template: {src: t.j2, dest: '{{ 1 | own }}'}, when: 1 | own}]";
+    expect(await told(tasks, { "t.j2": "{{ 1 | own }}" }, { mayHave })).toEqual([]);
+  });
+
+  test("templates and modules that are missing and doubtful arguments, and says where each stands", async () => {
+    const tasks = [
+      "{template: {src: none.j2, dest: /x}}",
+      "{name: mine, no.such.module: {}, when: x}",
+      "{file: {path: /x, dest: /y}}",
+    ];
+    const why = `looked for ${folder}/templates/none.j2, ${folder}/none.j2`;
+    expect(await told(`tasks: [\n  ${tasks.join(",\n  ")}]`)).toMatchObject([
+      { code: "missing-file", action: 'read template "none.j2"', span: { line: 2 }, why },
+      { code: "unknown-module", action: 'run task "mine"', span: { line: 3 }, fix: expect.any(String) },
+      { code: "bad-argument", action: 'be sure of task "file"', span: { line: 4 } },
+    ]);
+  });
+});
+
+test.each([
+  ["pre_tasks: [{debug: {mgs: x}}]", true],
+  ["post_tasks: [{debug: {mgs: x}}]", true],
+  ["tasks: [{debug: {mgs: x}, with_indexed_items: [1]}]", false],
+  ["tasks: [{debug: {mgs: x}, with_items: ['{% if x %}{% endif %}']}]", false],
+])("the unknown argument in {%s} is refused before the run: %s", async (rest, isRefused) => {
+  const request = await requestOf(play(rest));
+  const refuse = expect(() => refuseSureMistakes(request));
+  (isRefused ? refuse : refuse.not).toThrow();
+});
+
+test("all parts of a play are listed in their order, and its hosts by the default of a prompt", async () => {
+  const named = (name: string) => `[{name: ${name}, ping: {}}]`;
+  const block = `[{block: ${named("b")}, rescue: ${named("r")}, always: ${named("a")}}]`;
+  const head = "name: '{{ n }}', tags: t, vars_prompt: [{name: where, default: a}]";
+  const text = play(
+    `${head}, post_tasks: ${named("post")}, tasks: ${block}, pre_tasks: ${named("pre")}`,
+    "['{{ where }}', z]",
+  );
+  const listed = listPlays(await requestOf(text))[0]?.plays[0];
+  expect(listed?.tasks.map(({ title }) => title)).toEqual(["pre", "b", "r", "a", "post"]);
+  expect([listed?.name, listed?.hosts, listed?.tags, listed?.hasPrompts]).toEqual([
+    "a,z",
+    ["a"],
+    ["t"],
+    true,
+  ]);
+});
+
+test("a host whose owed handlers cannot be forgotten says why", async () => {
+  const request = await requestOf(play("tasks: []"));
+  const inventory = await loadInventory(["down,"], { cwd: folder });
+  const io = { emit: () => undefined, signal: new AbortController().signal };
+  expect(await forgetOwedHandlers({ ...request, inventory }, [], io)).toEqual([
+    { host: "down", handlers: [], failure: expect.stringContaining("nobody is there") },
+  ]);
+});
+
+test("a command reaches a host as a task would, until its own signal ends that", async () => {
+  const request = await requestOf(play("vars: {x: 1}, remote_user: u, become: true"));
+  const openSession = vi.fn(hosts.openSession);
+  const environment = { ...request.environment, openSession };
+  const [host] = reachableHosts({ ...request, environment }, new AbortController().signal);
+  const { signal } = new AbortController();
+  await host?.connect(signal);
+  expect([host?.variable("x"), host?.variable("ansible_user"), host?.become()?.user]).toEqual([
+    1,
+    undefined,
+    "root",
+  ]);
+  expect(openSession.mock.lastCall?.[0]).toMatchObject({ host: "a", user: "u" });
+  expect(openSession.mock.lastCall?.[1]).toBe(signal);
 });

@@ -34,3 +34,27 @@ test.each([
 ])("a host that asks for %s gets nothing", (_, asked) => {
   expect(farCommand(asked, planned([]))).toBeUndefined();
 });
+
+test.each<[string, string[], boolean, boolean]>([
+  ["-logDtprzcLdnHv", [], false, true],
+  ["-re", [], false, true],
+  ["-rKX", ["-KX"], false, true],
+  ["-rK", ["--exclude=K", "-K/x", "a-K"], false, false],
+  ["--suffix ''", ["--suffix="], false, true],
+  ["--suffix 'a\nb'", ["--suffix=a\nb"], false, true],
+  ["--delete", ["/x--delete=1"], false, false],
+  ["--delete -r", [], false, false],
+  ["-r--delete", [], false, false],
+  ["--sender --remove-source-files -r", [], true, false],
+  ["-r", [], true, false],
+  ["--sender", ["--sender"], false, false],
+])("the options %j for a task with %j (the far end sends: %s) are run: %s", (asked, own, sends, isRun) => {
+  expect(farCommand(`rsync --server ${asked} . '/srv/a b'`, planned(own, sends)) !== undefined).toBe(isRun);
+});
+
+test("no letter that the task lacks is let through", () => {
+  const isRun = (letter: string) =>
+    farCommand(`rsync --server -${letter} . '/srv/a b'`, planned([])) !== undefined;
+  const letters = [..."abcdfghijklmnopqrstuvwxyz"].flatMap((letter) => [letter, letter.toUpperCase()]);
+  expect(letters.filter(isRun).join("")).toBe("cdDgHlLnoprtvz");
+});

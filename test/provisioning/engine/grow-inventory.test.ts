@@ -49,3 +49,32 @@ test("a host of a group that gains a variable does not become ungrouped", () => 
     "b",
   ]);
 });
+
+test("a host and its groups keep what they had, and a child lies below its deepest parent", () => {
+  const growths = [
+    { groups: ["mid"], parents: ["top"] },
+    { groups: ["low"], parents: ["mid"] },
+    { groups: ["low"], parents: ["top"] },
+  ];
+  const grown = growths.reduce(
+    (all, each) => growInventory(all, { name: "a", vars: new Map(), ...each }),
+    start,
+  );
+  expect(grown.hosts.get("a")).toEqual({ ...start.hosts.get("a"), groups: ["mid", "low"] });
+  expect(["top", "mid", "low"].map((name) => grown.groups.get(name))).toMatchObject([
+    { name: "top", children: ["mid", "low"], hosts: [], depth: 1, priority: 1 },
+    { name: "mid", children: ["low"], hosts: ["a"], depth: 2, priority: 1 },
+    { name: "low", children: [], hosts: ["a"], depth: 3, priority: 1 },
+  ]);
+  expect(grown.groups.get("all")?.children).toEqual(expect.arrayContaining(["ungrouped", "top"]));
+});
+
+test("a variable that is added again has its new value", () => {
+  const with_ = (inventory: typeof start, value: number) =>
+    growInventory(inventory, {
+      name: "a",
+      groups: [],
+      vars: new Map([["x", dataVariable(value, "add_host")]]),
+    });
+  expect(with_(with_(start, 1), 2).hosts.get("a")?.vars.get("x")).toMatchObject({ value: 2 });
+});

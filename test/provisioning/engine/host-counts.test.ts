@@ -19,3 +19,14 @@ test.each<[TaskStatus, boolean, object]>([
   const { host: _host, elapsedMs: _elapsedMs, roundTrips: _roundTrips, ...recap } = host.recap(0);
   expect(Object.fromEntries(Object.entries(recap).filter(([, count]) => count > 0))).toEqual(counts);
 });
+
+test("the recap has a host's time in whole milliseconds, and its round trips", () => {
+  const host = new HostState("a");
+  host.elapsedMs += 2.6;
+  expect(host.recap(7)).toMatchObject({ host: "a", elapsedMs: 3, roundTrips: 7 });
+});
+
+test("only a prefix at its start tells a cached fact from one that a playbook has set", () => {
+  const host = new HostState("a", { ansible_os: 1, my_ansible_x: 2 });
+  expect([host.facts, [...host.ownFactNames]]).toEqual([{ os: 1, my_ansible_x: 2 }, ["my_ansible_x"]]);
+});

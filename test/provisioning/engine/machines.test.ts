@@ -1,4 +1,5 @@
 /** Which names share what is known of a machine (epoch, jobs, turns at a file). */
+import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, test, vi } from "vitest";
 import { type Clock, systemClock } from "../../../src/base/clock.ts";
 import type { ActingUser } from "../../../src/provisioning/engine/machine/acting-user.ts";
@@ -6,7 +7,7 @@ import { type Contact, Machines } from "../../../src/provisioning/engine/machine
 import { ReconnectingSession } from "../../../src/provisioning/engine/machine/reconnecting-session.ts";
 import type { ShellExpansion } from "../../../src/provisioning/engine/machine/shell-expansion.ts";
 import { actualUser, baseFor, knownHome } from "../../../src/provisioning/engine/machine/user-identity.ts";
-import type { ConnectionPlan, Session } from "../../../src/provisioning/transport/session.ts";
+import type { ConnectionPlan, OpenSession, Session } from "../../../src/provisioning/transport/session.ts";
 
 /** `ids`: what the machine behind each name says it is. */
 function machinesOf(ids: Readonly<Record<string, string>>) {
@@ -128,3 +129,78 @@ test.each<[string, "ahead" | "task", (machines: Machines) => unknown, number]>([
     expect(firstContact).toHaveBeenCalledTimes(tries + 1);
   },
 );
+
+test("a machine's mounts are those that its latest name has found", async () => {
+  const firstContact = async (_: unknown, host: string) => ({
+    base: {} as Contact["base"],
+    machineId: "one",
+    networkMounts: [host],
+  });
+  const { signal } = new AbortController();
+  const machines = new Machines({
+    openSession: vi.fn(),
+    signal,
+    clock: systemClock,
+    emit: vi.fn(),
+    firstContact,
+  });
+  const [first] = [
+    await machines.connected("a", { host: "a" } as ConnectionPlan),
+    await machines.connected("b", { host: "b" } as ConnectionPlan),
+  ];
+  expect(first.answers.machine.networkMounts).toEqual(["b"]);
+});
+
+test("so many hosts are dialled at once, each with the run's signal, and the controller waits for none", async () => {
+  const openSession = vi.fn<OpenSession>(() => new Promise(() => undefined));
+  const { signal } = new AbortController();
+  const firstContact = async () => ({ base: {}, machineId: "" }) as Contact;
+  const machines = new Machines({
+    openSession,
+    signal,
+    clock: systemClock,
+    emit: vi.fn(),
+    firstContact,
+    connectsAtOnce: 2,
+  });
+  for (const host of ["a", "b", "c", "here"]) {
+    const plan = { host, connection: host === "here" ? "local" : "ssh" } as ConnectionPlan;
+    void (await machines.connected(host, plan)).session();
+  }
+  await turn();
+  expect(openSession.mock.calls.map(([{ host }, given]) => given === signal && host).sort()).toEqual([
+    "a",
+    "b",
+    "here",
+  ]);
+});
+
+test.each<[string, (machines: Machines) => Promise<void>]>([
+  ["a run's end", (machines) => machines.close()],
+  ["a reset", (machines) => machines.reset("a")],
+])("%s waits until the connection is closed", async (_, end) => {
+  const done: string[] = [];
+  const session = { leftBehind: () => [], close: async () => void done.push(await turn("closed")) };
+  const machines = new Machines({
+    openSession: async () => session as unknown as Session,
+    signal: new AbortController().signal,
+    clock: systemClock,
+    emit: vi.fn(),
+    firstContact: async () => ({ base: {}, machineId: "" }) as Contact,
+  });
+  await (await machines.connected("a", {} as ConnectionPlan)).session();
+  await end(machines);
+  expect(done).toEqual(["closed"]);
+});
+
+test("the shells that a session left are remembered through a second close", async () => {
+  const endShells = vi.fn();
+  const session = new ReconnectingSession(
+    async () => ({ leftBehind: () => ["old"], endShells, close: vi.fn() }) as unknown as Session,
+  );
+  await session.get();
+  await session.close();
+  await session.close();
+  await session.get();
+  expect(endShells.mock.calls).toEqual([[["old"]]]);
+});

@@ -397,3 +397,183 @@ test("an error that is no lost connection is not tried again, nor passed over ah
   expect(sent).toHaveLength(1);
   await expect(send({ ahead: [{ actingUser: root, question: script }] })).rejects.toThrow("a defect");
 });
+
+test("users who differ in anything but their password share no answers (rule: same question)", () => {
+  const become = { user: "root", method: "sudo" } as const;
+  const others = [
+    { user: "www" },
+    { method: "su" },
+    { flags: ["-i"] },
+    { exe: "/x" },
+    { password: "p" },
+  ] as const;
+  const users = [
+    ...others.map((more) => actingUserOf({ ...become, ...more }, {})),
+    actingUserOf(become, { A: "1" }),
+  ];
+  expect(users.map(({ key }) => key === root.key)).toEqual([false, false, false, false, true, false]);
+});
+
+test("a step's frame has its input, its good codes, its time and its environment, as an item's too", async () => {
+  const { send, sent } = world();
+  const step = { ...run("cat"), stdin: Buffer.from("in"), okCodes: [0, 3] };
+  const item = {
+    index: 0,
+    delivery: { by: "itself" },
+    steps: [step],
+    questions: [],
+    answers: [],
+    after: [],
+  } as const;
+  await send({
+    actingUser: actingUserOf(null, { A: "1" }),
+    before: [{ kind: "ask", script: "note", timeoutMs: 1 }],
+    steps: [step],
+    bulk: { items: [item], guarded: { folders: [], noLinks: [] } },
+    own: [script],
+  });
+  const exported = expect.stringMatching(/^export A=1\n/);
+  const frame = {
+    stdin: step.stdin,
+    okCodes: [0, 3],
+    timeoutMs: 9,
+    onlyAfterSuccess: true,
+    script: exported,
+  };
+  expect(sent).toMatchObject([{ script: "note" }, frame, {}, frame, { timeoutMs: 20_000, script: exported }]);
+});
+
+test("a note is sent once, and the questions behind the last step only", async () => {
+  const download = vi.fn(async () => undefined);
+  const { send, sent } = world(({ isOptional }) => (isOptional ? late : undefined), { download });
+  await send({
+    actingUser: root,
+    before: [{ kind: "ask", script: "note", timeoutMs: 1 }],
+    steps: [run("first"), { do: "fetch", why: "fetch", path: "/there", to: "/here" }, run("second")],
+    own: [script],
+  });
+  const words = sent.map((frame) => /^note|first|second|asked/.exec(frame.script)?.[0]);
+  expect(words).toEqual(["note", "first", "second", "asked", "asked"]);
+  expect(download.mock.calls).toEqual([
+    ["/there", "/here", { become: root.become, maxBytes: 4_294_967_296 }],
+  ]);
+});
+
+test.each([
+  [ended(3), "the shell ended with 3"],
+  [ended(1, "", { stderr: Buffer.from("read-only\n") }), "read-only"],
+  [skipped, "the shell ended with 0"],
+])("a note that was not written says why (%#)", async (outcome, state) => {
+  const sending = world(() => outcome).send({
+    before: [{ kind: "ask", script: "", timeoutMs: 1 }],
+    steps: [run("x")],
+  });
+  await expect(sending).rejects.toMatchObject({ state, why: expect.stringContaining("nothing was changed") });
+});
+
+test("files that share a script let what follows run only where it has ended well", async () => {
+  const { send, sent } = world();
+  await send({ steps: [write("/d/a"), write("/d/b")], found: () => "nothing" });
+  expect(sent.map(({ okCodes }) => okCodes)).toEqual([[0]]);
+});
+
+test("what the items of a loop do to users and mounts counts as what a task does", async () => {
+  const retireShells = vi.fn(async () => undefined);
+  const { send, sent } = world(undefined, { retireShells });
+  await send({ actingUser: actingUserOf({ user: "www", method: "sudo" }, {}), steps: [run("ls")] });
+  const steps = [run("usermod", "www"), run("mount", "-a")];
+  const item = {
+    index: 0,
+    delivery: { by: "itself" },
+    steps,
+    questions: [],
+    answers: [],
+    after: [],
+  } as const;
+  await send({ steps: [write("/x")], bulk: { items: [item], guarded: { folders: [], noLinks: [] } } });
+  expect([sent[1], sent.at(-1)]).toMatchObject([
+    { script: expect.stringContaining("for user in www"), timeoutMs: 120_000 },
+    { script: networkMountsScript, timeoutMs: 120_000 },
+  ]);
+});
+
+test("who becomes the login user needs no other shell, and all questions of another user go together", async () => {
+  const { send, sent } = world();
+  const ann = actingUserOf({ user: "ann", method: "sudo" }, {});
+  const ahead = [ann, root, root].map((actingUser, at) => ({ actingUser, question: pathOf(`/path${at}`) }));
+  await send({ actingUser: ann, ahead }).catch(() => undefined);
+  const asked = ({ script, stdin }: Frame) =>
+    [0, 1, 2].filter((at) => `${script}${stdin && Buffer.from(stdin)}`.includes(`/path${at}`));
+  expect(sent.map((frame) => [frame.user, asked(frame)]).sort()).toEqual([
+    ["ann", [0]],
+    ["root", [1, 2]],
+  ]);
+});
+
+test("what a script said is believed for ten seconds from when it was asked (rule: answers age)", async () => {
+  const { send, knows, time } = world();
+  await send({ own: [script] });
+  time.ms += 10_000;
+  expect(await knows()).toBe(true);
+  time.ms++;
+  expect(await knows()).toBe(false);
+});
+
+test("of two jobs one is left when the other has ended (rule: not beside a job)", async () => {
+  const machine = await world().machine();
+  const changes = ["jobStarts", "jobStarts", "jobEnds", "jobEnds"] as const;
+  const lives = changes.map((change) => {
+    machine[change]();
+    return machine.hasJobs;
+  });
+  expect(lives).toEqual([true, true, true, false]);
+});
+
+test("only what was given up, or lies on a network mount, waits for its turn", async () => {
+  const { ahead } = await world().machine();
+  ahead.giveUp(pathOf("/huge"));
+  const waits = (path: string) => ahead.isAskedAtItsTurn(pathOf(path));
+  expect(["/huge", "/small", "/srv/nfs/x"].filter(waits)).toEqual(["/huge"]);
+  expect(ahead.isAskedAtItsTurn({ of: "tcp", host: "h", port: 1, timeoutMs: 1 })).toBe(true);
+});
+
+test("questions that are answered within a task's timeout do not end it", async () => {
+  stopTimeAt(1000);
+  const { own, timing } = await world().send({ own: [script], deadline: 1100 });
+  expect([own.length, timing]).toEqual([1, { networkMs: 0, hostMs: 0 }]);
+});
+
+test("a host that cannot reach ports at all fails the task, and says what helps", async () => {
+  const tcp = async () => ({ open: false, failedBy: "connection", failure: "no forwarding" }) as const;
+  const sending = world(undefined, { tcp }).send({ own: [{ of: "tcp", host: "h", port: 1, timeoutMs: 1 }] });
+  await expect(sending).rejects.toMatchObject({
+    code: "bad-task",
+    state: "no forwarding",
+    fix: "install bash there, or write delegate_to: localhost",
+  });
+});
+
+test.each<[Partial<HttpRequest>, string[]]>([
+  [{ url: "http://127.0.0.2:1/" }, ["root"]],
+  [{ url: "http://[::1]/" }, ["root"]],
+  [{ url: "http://notlocalhost/" }, ["root", "root"]],
+  [{ url: "http://localhost.example/" }, ["root", "root"]],
+  [{ url: "http://inside/", useProxy: false }, ["root"]],
+  [{ url: "http://inside/", useProxy: false, tls: { ca: Buffer.from("own") } }, []],
+])(
+  "for %j the task's user is asked for proxies, and authorities, only where they count",
+  async (more, users) => {
+    const answer = {
+      status: -1,
+      headers: {},
+      body: Buffer.of(),
+      url: "",
+      elapsedMs: 0,
+      failedBy: "trust",
+    } as const;
+    const { send, sent } = world(undefined, { http: async () => answer });
+    const request = { useProxy: true, timeoutMs: 1, ...more } as HttpRequest;
+    await send({ actingUser: root, own: [{ of: "http", request }] });
+    expect(sent.map(({ user }) => user)).toEqual(users);
+  },
+);

@@ -321,3 +321,128 @@ describe("a run", () => {
     await expect(run(text)).rejects.toMatchObject({ why: "rolling is a whole number from 1 up" });
   });
 });
+
+describe("a role that is imported", () => {
+  const files = {
+    "roles/r/defaults/main.yml": "x: default",
+    "roles/r/handlers/main.yml": `[${say("{{ x }}", "name: h")}]`,
+    "roles/outer/tasks/main.yml": "[{import_role: {name: r}}]",
+  };
+  const imports = "[{import_role: {name: r}, when: false}]";
+  const uses = `${say("{{ x }}")}, ${notify("h")}`;
+
+  test.each([
+    `pre_tasks: ${imports}, tasks: [${uses}]`,
+    `roles: [outer], tasks: [${uses}]`,
+    `post_tasks: ${imports}, tasks: [${uses}]`,
+    `tasks: [${uses}, {block: ${imports}}]`,
+    `tasks: [${uses}, {block: [{meta: noop}], rescue: ${imports}}]`,
+    `tasks: [${uses}, {block: [{meta: noop}], always: ${imports}}]`,
+  ])("gives its defaults and handlers to the whole play: {%s}", async (rest) => {
+    expect(said(await run(play(rest, "a"), { files }))).toBe("adefault adefault");
+  });
+});
+
+test("handlers at the same place of two files are two, and one name may hold two variables", async () => {
+  const files = {
+    "roles/p/handlers/main.yml": `[${say(1, "name: '{{ x }} and {{ y }}'")}]`,
+    "roles/q/handlers/main.yml": `[${say(2, "name: h")}]`,
+  };
+  const text = play(`vars: {x: s, y: t}, roles: [p, q], tasks: [${notify("[s and t, h]")}]`, "a");
+  expect(said(await run(text, { files }))).toBe("a1 a2");
+});
+
+test("a handler does not inherit the notify of the block that has brought its role", async () => {
+  const files = { "roles/r/handlers/main.yml": `[${say(1, "name: h, changed_when: true")}]` };
+  const tasks = `{block: [{include_role: {name: r}}], notify: g}, ${notify("h")}`;
+  expect(said(await run(play(`tasks: [${tasks}], handlers: [${say(2, "name: g")}]`, "a"), { files }))).toBe(
+    "a1",
+  );
+});
+
+test.each([
+  ["strategy: ansible.builtin.host_pinned", "a1 a2 b1 b2"],
+  ["strategy: mitogen_host_pinned", "a1 a2 b1 b2"],
+  ["strategy: ansible.legacy.linear", "a1 b1 a2 b2"],
+  ["strategy: debug", "a1 b1 a2 b2"],
+  ["name: by the settings", "a1 a2 b1 b2"],
+])("a play with {%s} goes in the order %s", async (head, order) => {
+  const request = { forks: 1, strategy: "host_pinned" };
+  expect(said(await run(play(`${head}, tasks: [${say(1)}, ${say(2)}]`), { request }))).toBe(order);
+});
+
+test.each([
+  ["serial", "x", { action: 'read "serial" of play "p"', state: 'it is "x"', fix: "serial: 1" }],
+  [
+    "order",
+    "x",
+    { action: 'read "order" of play "p"', why: expect.stringContaining("reverse_sorted or shuffle") },
+  ],
+  [
+    "strategy",
+    "x.mitogen_free",
+    { state: 'it is "x.mitogen_free"', why: "strategy is linear, free or host_pinned" },
+  ],
+  ["tags", "[[{}]]", { action: "render tags", why: "a tag is a name, or a list of names" }],
+])("a wrong %s out of a variable is told with its place", async (keyword, value, error) => {
+  const text = play(`name: p, vars: {v: ${value}}, tasks: [${say(1)}],\n  ${keyword}: "{{ v }}"`);
+  await expect(run(text)).rejects.toMatchObject({ code: "bad-argument", span: { line: 2 }, ...error });
+});
+
+test.each(["1e1", "0x1", "+1", ""])("rolling %j is no number, and is told as it was given", async (size) => {
+  const text = play(`vars: {n: "${size}"}, tasks: [{block: [${say(1)}],\n  rolling: "{{ n }}"}]`);
+  await expect(run(text)).rejects.toMatchObject({
+    code: "bad-argument",
+    state: `it is "${size}"`,
+    span: { line: 2 },
+  });
+});
+
+test("max_fail_percentage is of the batch, and the run's end tells the share rounded", async () => {
+  const text = play(
+    "serial: 3, max_fail_percentage: 60, tasks: [{fail: {}, when: inventory_hostname < 'c'}]",
+  );
+  const ran = await run(text, { inventory: "a\nb\nc\nd\ne\nf\n" });
+  const stopped = "Stopped: max_fail_percentage is 60, and 67 % of the hosts failed.";
+  expect([eventsOf(ran, "run-end"), ran.summary.failedHosts]).toMatchObject([
+    [{ stopped, exitCode: 2 }],
+    ["a", "b"],
+  ]);
+});
+
+test("waves have their size, and a rescue does not take back that one was lost", async () => {
+  const block = `{name: roll, rolling: " 2 ", block: [${say(1)}, {fail: {}, when: inventory_hostname in 'cd'}]}`;
+  const ran = await run(play(`tasks: [{block: [${block}], rescue: [${say(2)}]}]`), {
+    inventory: "a\nb\nc\nd\ne\n",
+  });
+  expect([said(ran), ran.summary.stopped]).toEqual([
+    "a1 b1 c1 d1 c2 d2",
+    'Stopped: c, d did not get through rolling "roll".',
+  ]);
+});
+
+test("end_role and end_host end for those hosts alone that come to them", async () => {
+  const files = { "roles/r/tasks/main.yml": `[{meta: end_role, ${on("a")}}, ${say(1)}]` };
+  const tasks = `{meta: end_host, when: inventory_hostname != 'a'}, ${say("{{ play_hosts | join }}")}`;
+  expect(said(await run(play(`roles: [r], tasks: [${tasks}]`), { files, inventory: "a\nb\nc\n" }))).toBe(
+    "b1 c1 aa",
+  );
+});
+
+test("a host that an earlier play has lost is in no batch of the next", async () => {
+  const ran = await run(
+    play(`tasks: [${aFails}]`) + play(`serial: 1, tasks: [${say("{{ ansible_play_hosts | join }}")}]`),
+  );
+  expect([eventsOf(ran, "play-start").map(({ hosts }) => hosts), said(ran)]).toEqual([
+    [["a", "b"], ["b"]],
+    "bb",
+  ]);
+});
+
+test("hosts that are empty are told with their place and what to write", async () => {
+  await expect(run(play("vars: {h: ''}", "'{{ h }}'"))).rejects.toMatchObject({
+    code: "bad-play",
+    span: { line: 1 },
+    fix: 'name hosts or groups, or "all"; an empty list means none',
+  });
+});

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readOwed } from "../../../src/provisioning/engine/handlers/owed-notes.ts";
+import { noteKey, readOwed } from "../../../src/provisioning/engine/handlers/owed-notes.ts";
 
 test("of what a host says only whole notes count, with whose they are", () => {
   const note = { playbook: "web/site.yml", role: "", handler: "restart" };
@@ -15,4 +15,16 @@ test("of what a host says only whole notes count, with whose they are", () => {
     { ...note, byRoot: true },
     { ...note, byRoot: false },
   ]);
+});
+
+test("a note has the file name that other versions give it too: they remove each other's", () => {
+  expect(noteKey({ playbook: "web/site.yml", role: "nginx", handler: "restart" })).toBe(
+    "e8d73e80dcf607403b766c95",
+  );
+});
+
+test("a note in a folder that only looks like root's is the login user's", () => {
+  const note = JSON.stringify({ playbook: "p", role: "", handler: "a {b}" });
+  const said = `/home/var/lib/provision/owed ${note}\n/var/lib/provision/owed2 ${note}\n`;
+  expect(readOwed(Buffer.from(said)).map(({ byRoot }) => byRoot)).toEqual([false, false]);
 });

@@ -63,3 +63,9 @@ describe("questions", () => {
     expect(withEnvironment("x", { PATH }).replaceAll("'", "")).toBe(`export PATH=${all}\nx`);
   });
 });
+
+test("all variables that sh can set stand before a script, quoted", () => {
+  expect(withEnvironment("x", { A: "a b", "B-C": "1", PATH: "/usr/bin:/bin:/usr/sbin:/sbin" })).toBe(
+    "export A='a b'\nexport PATH=/usr/bin:/bin:/usr/sbin:/sbin\nx",
+  );
+});

@@ -85,3 +85,18 @@ test("the far end runs as the task's user unless the step says otherwise, and on
   expect(await fromDelegate(planned, true)).toEqual([0, "as login"]);
   expect(await fromDelegate("id\0")).toEqual([1, undefined]);
 });
+
+test("another host's command is run in our own quotes, and one that was not planned is named", async () => {
+  const [near, far] = [end(['rsync --server "." "/b"\0']), end([])];
+  const programs = [vi.spyOn(near.session, "program"), vi.spyOn(far.session, "program")];
+  await relay(near, far);
+  expect(programs.map(({ mock }) => mock.calls[0]?.[0])).toMatchObject([
+    { stderrBytes: 67_108_864, script: expect.stringContaining("rsync --blocking-io /a h:/b") },
+    { script: expect.stringMatching(/\nrsync --server \. \/b'$/) },
+  ]);
+  await expect(relay(end(["id\0"]), end([]))).rejects.toMatchObject({
+    code: "bad-argument",
+    state: 'the delegate asks for "id"',
+    why: expect.stringContaining("nothing run but rsync"),
+  });
+});

@@ -48,3 +48,33 @@ test.each([
 test("a name that nobody has is refused, with the nearest", () => {
   expect(() => notified("restrat", "web")).toThrow("no handler of the play has this name");
 });
+
+test("a handler of a collection's role is meant with the collection or without, beside those that listen", () => {
+  const own = [entry(1, "go", "my_org.tools.web"), entry(2, "other", "a-b.c.d", ["go"])];
+  const meant = (name: string) => {
+    const point = { play: { handlers: own, run: { request: { allowsMissingHandlers: true } } }, around };
+    const variables = { value: () => name } as unknown as TaskVariables;
+    const found = notifiedBy({ ...point, task: { notify: [{}] } } as unknown as TaskPoint, variables);
+    return found.map((handler) => (handler as unknown as { id: number }).id).sort();
+  };
+  expect(["my_org.tools.web : go", "web : go", "tools.web : go", "a-d : go", "go"].map(meant)).toEqual([
+    [1],
+    [1],
+    [],
+    [],
+    [1, 2],
+  ]);
+});
+
+test("the error of an unknown handler says where it is named, and why it matters", () => {
+  const why = "a change whose handler does not run would be lost";
+  expect(() => notified("nothing alike", "web")).toThrow(
+    expect.objectContaining({
+      code: "unknown-handler",
+      action: 'notify "nothing alike"',
+      span,
+      why,
+      fix: undefined,
+    }),
+  );
+});

@@ -124,3 +124,50 @@ describe("includes", () => {
     });
   });
 });
+
+describe("what an include brings", () => {
+  const files = {
+    "roles/r/tasks/main.yml": `[${say("{{ d }}{{ v }}")}, ${notify("h")}]`,
+    "roles/r/tasks/t.yml": `[${say("t{{ d }}{{ v }}")}, ${notify("h")}]`,
+    "roles/r/defaults/main.yml": "d: 1",
+    "roles/r/defaults/d.yml": "d: 2",
+    "roles/r/vars/main.yml": "v: 3",
+    "roles/r/vars/v.yml": "v: 4",
+    "roles/r/handlers/main.yml": `[${say("h", "name: h")}]`,
+    "roles/r/handlers/h.yml": `[${say("other", "name: h")}]`,
+    "roles/plain/tasks/main.yml": `[${say("p")}]`,
+    "roles/needs/meta/main.yml": "dependencies: [plain]",
+    "roles/imports/tasks/main.yml": "[{import_tasks: '{{ item }}.yml'}]",
+    "roles/imports/tasks/x.yml": `[${say("x")}]`,
+    "imports.yml": "[{import_tasks: '{{ item }}.yml'}]",
+    "outer.yml": "[{include_tasks: x.yml, vars: {y: 2}}]",
+    "x.yml": `[${say("{{ item }}{{ y | default('') }}")}]`,
+  };
+  const once = `{include_role: {name: plain, allow_duplicates: false}, when: "inventory_hostname in due | default('a')"}`;
+  const forA = "when: inventory_hostname == 'a'";
+
+  test.each([
+    [
+      `{include_role: {name: r, tasks_from: t, defaults_from: d, vars_from: v, handlers_from: h}, ${forA}}`,
+      "at24 aother",
+    ],
+    [`${once}, {set_fact: {due: ab}}, ${once}`, "ap bp"],
+    [`{include_role: {name: needs}, ${forA}}, {include_role: {name: needs}}`, "ap bp"],
+    [`{include_role: {name: imports}, loop: [x], ${forA}}`, "ax"],
+    [`{include_tasks: imports.yml, loop: [x], ${forA}}`, "ax"],
+    ["{include_tasks: outer.yml, loop: [1]}", "a12 b12"],
+    ["{include_tasks: x.yml, loop: [1], run_once: '{{ once }}', vars: {once: true}}", "a1"],
+    [`{include_tasks: x.yml, when: nope, ignore_errors: '{{ i }}', vars: {i: true}}, ${say(1)}`, "a1 b1"],
+  ])("%s shows %j", async (tasks, words) => {
+    expect(said(await run(play(`tasks: [${tasks}]`), { files }))).toBe(words);
+  });
+
+  test("is told with the include's place where it cannot be read", async () => {
+    const ran = await run(
+      play("tasks: [\n  {name: 'to {{ inventory_hostname }}', include_tasks: none.yml}]", "a"),
+    );
+    expect(eventsOf(ran, "task-start")).toMatchObject([
+      { task: "to a", module: "include_tasks", hosts: ["a"], place: expect.stringMatching(/site\.yml:2$/) },
+    ]);
+  });
+});

@@ -196,3 +196,10 @@ test("facts count as gathered once all that the play wants is there", () => {
   );
   expect(() => readFactsFrames([ended(0, { timedOut: true })], 0)).toThrow("in time");
 });
+
+test("a home that is the root folder keeps its slash, and a ~ further on is not the home", () => {
+  const paths = new ShellExpansion({ homeOf: ({ key }) => key || undefined, run: vi.fn() });
+  const of = (home: string, path: string) => () => paths.of({ key: home, env: {}, become: null }, path);
+  expect([of("/", "~")(), of("/h", "~/")()]).toEqual(["/", "/h"]);
+  for (const unknown of [of("/h", "$X/~"), of("", "~")]) expect(unknown).toThrow(NotExpanded);
+});

@@ -38,3 +38,7 @@ test("--step runs what is agreed to, and asks no more after continue", async () 
   expect(await run({ confirmTask })).toBe("one three four");
   expect(asked).toEqual(["prepare", "install it", "start it"]);
 });
+
+test("a task of a role is found by its own name too", async () => {
+  expect(await run({ startAtTask: "prepare" })).toBe("one two three four");
+});

@@ -1,6 +1,10 @@
 import { expect, test } from "vitest";
 import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
-import { type Found, segmentsOf } from "../../../src/provisioning/engine/machine/steps-to-scripts.ts";
+import {
+  compileGroup,
+  type Found,
+  segmentsOf,
+} from "../../../src/provisioning/engine/machine/steps-to-scripts.ts";
 import { limits as hostLimits } from "../../../src/provisioning/host/limits.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 
@@ -52,4 +56,14 @@ test.each<[string, readonly Step[], Found, string]>([
   ],
 ])("%s", (_what, steps, found, groups) => {
   expect(grouped(steps, found)).toBe(groups);
+});
+
+test("a small file of the controller travels inside the script, and a large one is streamed", async () => {
+  const isStreamed = async (sizeBytes: number) => {
+    const from = { file: import.meta.filename, sha256: "0".repeat(64), sizeBytes };
+    const [segment] = segmentsOf([write("/d/a", 1, { from })], new_);
+    const groups = segment?.kind === "framed" ? await Promise.all(segment.groups.map(compileGroup)) : [];
+    return groups.map(({ stream }) => stream !== undefined);
+  };
+  expect([await isStreamed(1), await isStreamed(10_000_000)]).toEqual([[false], [true]]);
 });

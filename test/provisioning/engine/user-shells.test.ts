@@ -1,6 +1,9 @@
 /** When the shells of those whom tasks become are ended. */
+
 import { expect, test } from "vitest";
+import { accountChange, wantsUsersAway } from "../../../src/provisioning/engine/machine/account-changes.ts";
 import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
+import { mayHaveMounted } from "../../../src/provisioning/engine/machine/network-mounts.ts";
 import { UserShells } from "../../../src/provisioning/engine/machine/user-shells.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
@@ -45,4 +48,35 @@ test("root's shell is renewed only after what surely changes accounts, and nobod
     as("root"),
   );
   expect(done).toEqual(["end non-root", "end all"]);
+});
+
+test("accounts are surely changed by a write to the files of logins, and to no others", () => {
+  const names =
+    `passwd group shadow gshadow sudoers sudoers.d/x pam.d/su environment security/limits.conf login.defs
+    profile.d/x.sh nsswitch.conf`.split(/\s+/);
+  const sure = names.map((name) => `/etc/${name}`);
+  const isSure = (path: string) =>
+    accountChange([{ do: "write", why: "", path, from: { bytes: new Uint8Array() } }]) === "certain";
+  expect([...sure, "/srv/etc/passwd", "/etc/pamphlet", "/etc/securetty"].filter(isSure)).toEqual(sure);
+  expect(accountChange([{ do: "fetch", why: "", path: "/etc/passwd", to: "/x" }])).toBe("none");
+});
+
+test.each([
+  [wantsUsersAway, "userdel /usr/sbin/usermod deluser", "useradd myuserdel usermode"],
+  [
+    mayHaveMounted,
+    "mount /bin/umount mount.nfs sshfs automount autofs zfs glusterfs ceph-fuse",
+    "amount mountpoint amount.txt myzfs zfsonlinux",
+  ],
+])("programs are known by their whole names, also within a shell's text (%#)", (judge, known, others) => {
+  const found = `${known} ${others}`
+    .split(" ")
+    .filter((word) => judge(running("sh", "-c", `cd /; ${word} x`)));
+  expect(found.join(" ")).toBe(known);
+});
+
+test("a step that runs nothing and writes no account ends no shell", async () => {
+  const { shells, done } = await usedBy("ann");
+  await shells.renewAfter([{ do: "fetch", why: "", path: "/a", to: "/b" }], as("root"));
+  expect(done).toEqual([]);
 });

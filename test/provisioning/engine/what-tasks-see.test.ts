@@ -1,6 +1,14 @@
 /** Variables that nobody wrote down, or that come from files, prompts and facts. No host is needed for them. */
-import { describe, expect, test } from "vitest";
-import { failures, type PlaybookText, runWithoutHosts, shown, warnings } from "../../support/run-playbook.ts";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import {
+  eventsOf,
+  failures,
+  inNewFolders,
+  type PlaybookText,
+  runWithoutHosts,
+  shown,
+  warnings,
+} from "../../support/run-playbook.ts";
 import { play, say } from "./short-plays.ts";
 
 const run = (playbook: string, rest: Partial<PlaybookText> = {}) =>
@@ -248,4 +256,237 @@ test("what a module has learnt stands beside other facts, until they are cleared
   const learnt = "{set_fact: {x: 1, cacheable: true}}";
   const tasks = [learnt, show("ansible_facts.x; 0"), "{meta: clear_facts}", show("ansible_facts.x; 0")];
   expect(await seen(play(`tasks: [${tasks}]`))).toBe("1 0 | - 0");
+});
+
+test.each([
+  ["10.20.30.40", "10.20.30.40"],
+  ["10.20.30.40.example", "10"],
+  ["web1.2.3.4", "web1"],
+])("the short name of %s is %s", async (name, short) => {
+  expect(await seen(play(`tasks: [${show("inventory_hostname_short")}]`), { inventory: `${name}\n` })).toBe(
+    short,
+  );
+});
+
+test("a task sees the Ansible whose language it speaks, and the settings of its run", async () => {
+  const version = ["full", "major", "minor", "revision", "string"].map((part) => `ansible_version.${part}`);
+  const others =
+    "ansible_playbook_python; ansible_config_file; ansible_check_mode; ansible_diff_mode; ansible_connection";
+  const connection = { hostKeyChecking: "strict", become: false, connection: "docker" } as const;
+  const request = { configFile: "/my.cfg", diff: true, connection, limit: [] };
+  expect(await seen(play(`tasks: [${show(`${version.join("; ")}; ${others}`)}]`), { request })).toBe(
+    "2.18.0 2 18 0 2.18.0 /usr/bin/python3 /my.cfg False True docker",
+  );
+});
+
+test("each variable of a connection is seen by its other spelling too", async () => {
+  const now = "ansible_host; ansible_port; ansible_user; ansible_password; ansible_private_key_file";
+  const old =
+    "ansible_ssh_host; ansible_ssh_port; ansible_ssh_user; ansible_ssh_pass; ansible_ssh_private_key_file";
+  const setting = (names: string) => `vars: {${names.split("; ").map((name, at) => `${name}: ${at}`)}}`;
+  expect(await seen(play(`tasks: [${show(old, setting(now))}, ${show(now, setting(old))}]`))).toBe(
+    "0 1 2 3 4 | 0 1 2 3 4",
+  );
+});
+
+describe("with files in a folder of their own", () => {
+  let folder = "";
+  inNewFolders((made) => {
+    folder = made;
+  });
+
+  test("a role of a collection sees its names, and searches its own folder before those around it", async () => {
+    const role = "ansible_collections/my/tools/roles/web";
+    const files = {
+      "roles/outer/tasks/main.yml": `[{include_role: {name: ${folder}/${role}}}]`,
+      [`${role}/tasks/main.yml`]: `[${show("ansible_collection_name; ansible_parent_role_paths | join; ansible_search_path | join(',')")}]`,
+    };
+    expect((await seen(play("roles: [outer]"), { files, folder })).replaceAll(folder, "~")).toBe(
+      `my.tools ~/roles/outer ~/${role},~/roles/outer,~/${role}/tasks,~`,
+    );
+  });
+
+  test("vars_files takes the first of several that is there, also below the home", async () => {
+    vi.stubEnv("HOME", `${folder}/home`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const files = { "home/own.yml": "x: own", "usual.yml": "x: usual" };
+    expect(
+      await seen(play(`vars_files: [[~/own.yml, usual.yml]], tasks: [${show("x")}]`), { files, folder }),
+    ).toBe("own");
+  });
+
+  test.each([
+    [
+      "vras.yml",
+      {
+        code: "missing-file",
+        span: { line: 1 },
+        why: expect.stringMatching(/^looked for \S+\/vars\/vras.yml, \S+\/vras.yml$/),
+        fix: expect.stringContaining("vars.yml"),
+      },
+    ],
+    ["many", { code: "bad-argument", state: "it is a folder", fix: "include_vars: {dir: many}" }],
+    [
+      "vars.yml",
+      { code: "bad-yaml", span: { line: 2 }, why: "a file of variables is a mapping of names to values" },
+    ],
+  ])("vars_files tells what is wrong with %s", async (name, error) => {
+    const files = { "vars.yml": "\nword", "many/x.yml": "" };
+    await expect(run(play(`vars_files: [${name}]`), { files, folder })).rejects.toMatchObject(error);
+  });
+});
+
+describe("before its hosts are chosen", () => {
+  const files = {
+    "roles/p/defaults/main.yml": "{d: p, f: p}",
+    "roles/q/defaults/main.yml": "d: q",
+    "roles/q/vars/main.yml": "v: q",
+    "one.yml": "{f: one, v: one}",
+    "two.yml": "f: two",
+    "word.txt": "read",
+  };
+
+  test.each([
+    ["{{ d }} {{ v }} {{ beside }}", "q q p"],
+    ["{{ f }} {{ e }} {{ asked }}", "two extra usual"],
+    ["{{ groups.all | join }} {{ lookup('file', 'word.txt') }}", "a read"],
+  ])("a play's name %s is %j", async (name, title) => {
+    const head = "vars: {e: play, f: play, last: two}, vars_files: ['{{ first }}.yml', '{{ last }}.yml']";
+    const rest = "vars_prompt: [{name: asked, default: usual}], roles: [{role: p, vars: {beside: p}}, q]";
+    const ran = await run(play(`name: "${name}", ${head}, ${rest}`), {
+      files,
+      extraVars: ["e=extra first=one"],
+    });
+    expect(eventsOf(ran, "play-start").map(({ play }) => play)).toEqual([title]);
+  });
+
+  test("tags see the role, the parameters of the innermost include, files, vaults and the environment", async () => {
+    vi.stubEnv("PROVISION_TEST_WORD", "env");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const tag =
+      "{{ role_name }}-{{ x }}-{{ lookup('file', 'word.txt') }}-{{ locked }}-{{ lookup('env', 'PROVISION_TEST_WORD') }}";
+    const own = {
+      "roles/r/tasks/main.yml": "[{include_tasks: t.yml, vars: {x: inner}, tags: always}]",
+      "roles/r/tasks/t.yml": `[${say(1, `tags: ["${tag}"]`)}]`,
+    };
+    const vars = `vars: {locked: !vault "$ANSIBLE_VAULT;1.1;AES256\\n00"}`;
+    const text = play(`${vars}, tasks: [{include_role: {name: r}, vars: {x: outer}, tags: always}]`);
+    const request = { tags: { only: ["r-inner-read-open-env"], skip: [] }, openVault: () => "open" };
+    expect(await seen(text, { files: { ...files, ...own }, request })).toBe("1");
+  });
+});
+
+test("hostvars has what was set, included and given for a host, merged where the settings say so", async () => {
+  const files = {
+    "group_vars/all.yml": "m: {group: 1}",
+    "host_vars/b.yml": "$ANSIBLE_VAULT;1.1;AES256\n00",
+    "more.yml": "included: i",
+  };
+  const request = {
+    mergesMaps: true,
+    openVault: () => "{m: {host: 1}, far: '{{ hostvars.a.inventory_hostname }}'}",
+  };
+  const first = play("tasks: [{set_fact: {set: s, m: {fact: 1}}}, {include_vars: more.yml}]", "b");
+  const of = ["set", "included", "e", "far", "m | sort | join('+')"]
+    .map((name) => `hostvars.b.${name}`)
+    .join("; ");
+  const all = `${of}; m | sort | join('+'); hostvars | select('ne', 'localhost') | join; q('inventory_hostnames', 'all:!a:nobody') | join`;
+  const text = first + play(`vars: {m: {play: 1}}, tasks: [${show(all)}]`, "a");
+  expect(await seen(text, { files, request, inventory: "a\nb\n", extraVars: ["e=x"] })).toBe(
+    "s i x a fact+group+host group+play ab b",
+  );
+});
+
+test("the controller has the variables of all, though no inventory names it", async () => {
+  const files = { "group_vars/all.yml": "x: everybody" };
+  expect(await seen(play(`tasks: [${show("x")}]`, "localhost"), { files })).toBe("everybody");
+});
+
+test("a dependency inherits the keywords of the play and of the role that needs it", async () => {
+  const files = {
+    "roles/top/meta/main.yml": "dependencies: [base]",
+    "roles/base/tasks/main.yml": `[${show("ansible_user; ansible_port")}]`,
+  };
+  expect(await seen(play("port: 2, roles: [{role: top, remote_user: u}]"), { files })).toBe("u 2");
+});
+
+test("the name of a loop's index may come from a variable", async () => {
+  const task = show("i; item", "loop: [p], loop_control: {index_var: '{{ name }}'}");
+  expect(await seen(play(`vars: {name: i}, tasks: [${task}]`))).toBe("0 p");
+});
+
+describe("a prompt", () => {
+  const ask = (entry: string, answers: string[]) => {
+    const prompt = vi.fn(async (_question: string, _hidden: boolean) => answers.shift() ?? "");
+    const text = play(`vars_prompt: [{name: x, prompt: X, ${entry}}], tasks: [${show("x")}]`);
+    return { prompt, said: seen(text, { request: { prompt } }) };
+  };
+
+  test("that is private hides its default and both answers, and takes the default for two empty ones", async () => {
+    const { prompt, said } = ask("confirm: true, default: d", ["1", "2", "3", "4", "", ""]);
+    expect([await said, prompt.mock.calls.slice(4)]).toEqual([
+      "d",
+      [
+        ["X: ", true],
+        ["X (again): ", true],
+      ],
+    ]);
+  });
+
+  test("gives up after three tries", async () => {
+    const { prompt, said } = ask("confirm: true", [..."123456"]);
+    await expect(said).rejects.toMatchObject({
+      code: "bad-argument",
+      action: 'ask for "x"',
+      span: { line: 1 },
+    });
+    expect(prompt).toHaveBeenCalledTimes(6);
+  });
+
+  test.each([
+    ["", /^\$1\$[\w./]{8}\$/],
+    ["salt_size: 3", /^\$1\$[\w./]{3}\$/],
+  ])("with {%s} makes a salt of that length", async (size, hash) => {
+    expect(await ask(`encrypt: md5_crypt, ${size}`, ["word"]).said).toMatch(hash);
+  });
+});
+
+test("templates have the settings of the run", async () => {
+  const request = { templates: { allowsUndefined: true } };
+  expect(await seen(play(`tasks: [${say("is {{ nope }}")}]`), { request })).toBe("is {{ nope }}");
+});
+
+test("the item of a loop that is a date stays one", async () => {
+  expect(await seen(play(`tasks: [${show("item.day", "loop: [2024-02-29]")}]`))).toBe("29");
+});
+
+test("each playbook sees the group_vars of its own folder", async () => {
+  const files = {
+    "group_vars/all.yml": "x: outer",
+    "sub/group_vars/all.yml": "x: inner",
+    "sub/play.yml": play(`tasks: [${show("x")}]`),
+  };
+  expect(await seen(`${play(`tasks: [${show("x")}]`)}- import_playbook: sub/play.yml`, { files })).toBe(
+    "outer | inner",
+  );
+});
+
+test("of two roles that one depends on the later wins, also where it is included", async () => {
+  const files = {
+    "roles/p/defaults/main.yml": "x: p",
+    "roles/q/defaults/main.yml": "x: q",
+    "roles/r/meta/main.yml": "dependencies: [p, q]",
+    "roles/r/tasks/main.yml": `[${show("x")}]`,
+  };
+  expect(await seen(play("tasks: [{include_role: {name: r}}]"), { files })).toBe("q");
+});
+
+test("hostvars may name the hosts of a play, and a file those of --limit", async () => {
+  const files = { "some.txt": "b\nc\n" };
+  const ran = await run(play(`tasks: [${say(1)}]`, '"a,{{ hostvars.a.next }}"'), {
+    files,
+    inventory: "a next=b\nb\nc\n",
+    request: { limit: ["@some.txt"] },
+  });
+  expect([shown(ran), eventsOf(ran, "run-start")]).toMatchObject([["b: 1"], [{ hosts: ["b", "c"] }]]);
 });
