@@ -124,7 +124,7 @@ function lsbFacts(
 
 function kernelFacts({ file, section }: RawFacts): JsonObject {
   const machine = section("uname").trim();
-  const bits = /64$|s390x|alpha/.test(machine) || machine === "aarch64" ? "64" : "32";
+  const bits = /64|s390x|alpha/.test(machine) ? "64" : "32";
   return {
     system: file("/proc/sys/kernel/ostype").trim() || "Linux",
     kernel: file("/proc/sys/kernel/osrelease").trim(),

@@ -45,7 +45,7 @@ const products: readonly (readonly [RegExp, string])[] = [
   [/^oVirt/, "oVirt"],
   [/^RHEV/, "RHEV"],
   [/^VMware/, "VMware"],
-  [/^VirtualBox/, "VirtualBox"],
+  [/^VirtualBox/, "virtualbox"],
   [/^OpenStack/, "openstack"],
   [/^HVM domU/, "xen"],
   [/^Parallels/, "parallels"],
@@ -54,8 +54,8 @@ const vendors: readonly (readonly [RegExp, string])[] = [
   [/^Amazon EC2/, "kvm"],
   [/^QEMU|^Nutanix|^Google|^DigitalOcean|^Hetzner/, "kvm"],
   [/^Microsoft Corporation/, "VirtualPC"],
-  [/^innotek/, "VirtualBox"],
-  [/^oVirt/, "kvm"],
+  [/^innotek/, "virtualbox"],
+  [/^oVirt/, "oVirt"],
   [/^Parallels/, "parallels"],
 ];
 
