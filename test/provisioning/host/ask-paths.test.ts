@@ -207,6 +207,18 @@ describe("the answer", () => {
       { s0: stat("/a", link), "l0 0": "", "l0 single 0": "x\n" },
       [{ is: "link", linkTarget: "x" }],
     ],
+    [
+      "a target with a line break, of a name that looks like an option",
+      [ask("-a", "link")],
+      { s0: stat("./-a", link), "l0 single 0": "x\ny\n" },
+      [{ is: "link", linkTarget: "x\ny" }],
+    ],
+    [
+      "no hash where only an empty file would do",
+      [ask("/a", "hash", { longest: 0 })],
+      { s0: stat("/a"), b0: "" },
+      [{ is: "file" }],
+    ],
     ["no target where nothing is a link", [ask("/a", "link")], { s0: stat("/a") }, [{ is: "file" }]],
   ])("tells %s", (_what, questions, sections, wanted) =>
     expect(answers(questions, sections)).toEqual(wanted),
@@ -228,6 +240,9 @@ describe("the answer", () => {
     ["stat", { s0: "rubbish\n" }, '"rubbish" is no line of stat'],
     ["stat", { s0: "", "s0 listed": "/a\0rubbish\nmore\n\0" }, '"rubbish" is no line of ls'],
     ["hash", { s0: "", h0: "rubbish\n" }, '"rubbish" is no line of sha256sum'],
+    ["hash", { s0: "" }, 'section "h0" is missing'],
+    ["hash", { s0: "", h0: `?${hash}  /a\n` }, `"?${hash}  /a" is no line of sha256sum`],
+    ["stat", { s0: "x".repeat(300) }, `"${"x".repeat(200)}" is no line of stat`],
     ["hash", { s0: "", h0: "", nohash: "" }, "the host has no sha256sum"],
     ["content", { s0: "", "c0 0": "half" }, "a file's content has no end"],
   ])("for a %s is never guessed from %j", (want, sections, state) => {

@@ -48,3 +48,19 @@ test("a value that holds itself is filled in ten deep, and never fills the memor
   const { one } = said(`[one]\na=${"x".repeat(20_000)}%(a)s%(a)s\n`) as { one: { a: string } };
   expect(one.a.length).toBeLessThan(1_500_000);
 });
+
+test("comments are whole lines, and a value may be empty or hold brackets and several others", () => {
+  const text =
+    "[DEFAULT]\r\nbase=/b\r\n[one]\r\n; c\r\na=x#y;z\r\n  # c\r\n \r\nb=\r\nc=[d]\r\n[e]=f\r\ng=%(base)s%%%(base)s\r\n";
+  expect(said(text)).toEqual({ one: { base: "/b", a: "x#y;z", b: "", c: "[d]", "[e]": "f", g: "/b%/b" } });
+});
+
+test.each(["[one]\n=1\n", "[]\na=1\n"])("of %j the file is named", (text) => {
+  expect(said(text)).toBe("error loading facts as JSON or ini - please check content: site.fact");
+});
+
+test("of a file that is not trusted, why is told", () => {
+  const bodies: Record<string, string> = { local: "", factrefused: "his link\n" };
+  const sections = (name: string) => (name in bodies ? [["a.factory.fact", bodies[name]]] : []);
+  expect(localFacts({ sections } as unknown as RawFacts)).toEqual({ "a.factory": "his link" });
+});

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { networkFacts } from "../../../src/provisioning/host/facts-network.ts";
+import { below, rawOf } from "./sample-hosts.ts";
 
 const facts = (ip: string, files: Readonly<Record<string, string>> = {}) =>
   networkFacts({
@@ -71,4 +72,80 @@ test("the first route may be the default one, and an interface with a link's add
     default_ipv4: { gateway: "10.0.0.1" },
     default_ipv6: { gateway: "2001:1:2:3:4:5:6:7", address: "fe80::1" },
   });
+});
+
+test.each([
+  ["0000 0000 0000 0000 0000 0000 0000 0001 01 80 10", "::1", "128", "host"],
+  ["2001 0db8 0000 0000 0000 0000 0000 0000 01 30 00", "2001:db8::", "48", "global"],
+  ["2001 0010 0000 0001 0000 0001 0001 0001 01 0a 20", "2001:10:0:1:0:1:1:1", "10", "link"],
+  ["2001 0000 0000 0001 0001 0000 0000 0001 01 40 00", "2001::1:1:0:0:1", "64", "global"],
+])("without ip, the kernel's %j is %s/%s", (line, address, prefix, scope) => {
+  const files = { "/proc/net/if_inet6": `${line.replace(/(?<=\w{4}) (?=\w{4})/g, "")} 80     eth0\n` };
+  expect(facts("", files)["eth0"]).toMatchObject({ ipv6: [{ address, prefix, scope }] });
+});
+
+test("the ifconfig of busybox is understood", () => {
+  const ifconfig = `eth0      Link encap:Ethernet
+          inet addr:192.168.10.200  Bcast:192.168.10.255  Mask:255.255.255.192
+tun0      Link encap:UNSPEC
+          inet addr:10.127.0.1
+`;
+  expect(networkFacts(rawOf({ files: {}, said: { ifconfig } }))).toMatchObject({
+    eth0: {
+      ipv4: {
+        address: "192.168.10.200",
+        broadcast: "192.168.10.255",
+        network: "192.168.10.192",
+        prefix: "26",
+      },
+    },
+    tun0: { ipv4: { netmask: "255.255.255.255" } },
+    all_ipv4_addresses: ["192.168.10.200", "10.127.0.1"],
+  });
+});
+
+test("the loopback's addresses are not the host's, and a prefix may be 0 or missing", () => {
+  const ip =
+    "1: lo inet 10.9.9.9/32\n1: lo inet6 ::1/128\n12: a-b-c inet 10.0.0.5/0\n12: a-b-c inet6 2001::1 peer 2001::2\n";
+  expect(facts(ip)).toMatchObject({
+    a_b_c: { device: "a-b-c", ipv4: { netmask: "0.0.0.0" }, ipv6: [{ prefix: "128", scope: "global" }] },
+    all_ipv4_addresses: ["10.0.0.5"],
+    all_ipv6_addresses: ["2001::1"],
+  });
+});
+
+test("each bridge has its own ports, and each interface its own kind", () => {
+  const bridge = (name: string, port: string) =>
+    below(name, {
+      mtu: "1",
+      "bridge/bridge_id": "8\n",
+      "bridge/stp_state": "0\n",
+      [`brif/${port}/port_no`]: "1",
+    });
+  const files = below("/sys/class/net", {
+    ...bridge("br0", "eth0"),
+    ...bridge("br1", "eth1"),
+    ...below("bond0", { mtu: "1", "bonding/mode": "balance-rr 0\n" }),
+    ...below("tunl0", { mtu: "1", type: "768\n", flags: "0x101\n" }),
+    ...below("lo1", { mtu: "1", type: "772\n", flags: "0x201\n" }),
+  });
+  expect(networkFacts(rawOf({ files }))).toMatchObject({
+    br0: { type: "bridge", interfaces: ["eth0"], stp: false },
+    br1: { type: "bridge", interfaces: ["eth1"] },
+    bond0: { type: "bonding", slaves: [] },
+    tunl0: { type: "tunnel", promisc: true },
+    lo1: { type: "loopback", promisc: false },
+  });
+});
+
+test("IPv6 metrics are hexadecimal, and the first global address is the default one", () => {
+  const zero = "0".repeat(32);
+  const route = (name: string, metric: string) =>
+    `${zero} 00 ${zero} 00 ${"1".repeat(32)} ${metric} 1 0 3     ${name}\n`;
+  const ip = "2: a inet6 2001::1/64 scope global\n2: a inet6 2001::2/64 scope global\n";
+  for (const routes of [route("a", "09") + route("b", "0a"), route("b", "0a") + route("a", "09")])
+    expect(facts(ip, { "/proc/net/ipv6_route": routes })["default_ipv6"]).toMatchObject({
+      interface: "a",
+      address: "2001::1",
+    });
 });

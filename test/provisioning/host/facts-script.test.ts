@@ -8,6 +8,7 @@ import { type Bodies, badAnswer, contents, printed } from "./printed.ts";
 test.each([
   [[], ["network", "hardware", "virtual", "local"]],
   [["!hardware"], ["local"]],
+  [["all", "!all"], ["local"]],
   [["!min", "mounts"], ["hardware"]],
   [
     ["all", "!network"],
@@ -16,7 +17,7 @@ test.each([
 ])("the subset %j means %j", (subset, kinds) => expect([...kindsWanted(subset)]).toEqual(kinds));
 
 test("a subset has one of Ansible's names, unless it is left out", () => {
-  expect(unknownSubsets(["min", "mounts", "", "colour", "!colour"])).toEqual(["", "colour"]);
+  expect(unknownSubsets(["min", "mounts", "", "colour", "!colour", "min!"])).toEqual(["", "colour", "min!"]);
 });
 
 test.each(["network", "hardware", "local"])("what %s alone needs is run for it alone", (kind) => {
@@ -109,4 +110,28 @@ describe("the base facts", () => {
       expect.objectContaining(badAnswer("the host's base facts were cut off")),
     );
   });
+});
+
+test.each([
+  [
+    "network",
+    "network all_ipv4_addresses all_ipv6_addresses default_ipv4 default_ipv6 interfaces fibre_channel_wwn iscsi nvme",
+  ],
+  ["hardware", "hardware devices mounts processor processor_cores processor_count"],
+  [
+    "virtual",
+    "virtual virtualization_role virtualization_tech_guest virtualization_tech_host virtualization_type",
+  ],
+  ["local", "local"],
+])("%s is meant by each of %j", (kind, names) => {
+  for (const name of names.split(" ")) expect([...kindsWanted(["!min", name])], name).toEqual([kind]);
+});
+
+test.each(["id=x1", "id=1x", "uid=1"])("base facts with %j are a bad answer", (line) => {
+  expect(() => readBaseFacts(Buffer.from(`${line}\nend=\n`))).toThrow("base facts were cut off");
+});
+
+test("managers that we do not know are none", () => {
+  const said = Buffer.from("id=1\nservice_manager=x\npackage_manager=y\nend=\n");
+  expect(readBaseFacts(said)).toMatchObject({ serviceManager: "none", packageManager: "none" });
 });

@@ -2,239 +2,9 @@
 import { expect, test } from "vitest";
 import { hardwareFacts } from "../../../src/provisioning/host/facts-hardware.ts";
 import { networkFacts } from "../../../src/provisioning/host/facts-network.ts";
-import type { RawFacts } from "../../../src/provisioning/host/facts-output.ts";
 import { namesOf, systemFacts } from "../../../src/provisioning/host/facts-system.ts";
 import { virtualFacts } from "../../../src/provisioning/host/facts-virtual.ts";
-
-interface Read {
-  readonly files: Readonly<Record<string, string>>;
-  readonly said?: Readonly<Record<string, string>>;
-}
-
-const date =
-  "year=2026\nmonth=01\nday=02\nhour=03\nminute=04\nsecond=05\nepoch=1767323045\ntz=CET\noffset=+0100\nweekday=Friday\nweekdayNumber=5\nweek=00\n";
-
-/** Files of a folder, by what stands behind it. */
-const below = (folder: string, files: Readonly<Record<string, string>>) =>
-  Object.fromEntries(Object.entries(files).map(([name, text]) => [`${folder}/${name}`, text]));
-
-const cpu = (processor: number, socket: number): string =>
-  `processor\t: ${processor}\nvendor_id\t: GenuineIntel\nmodel name\t: Xeon\nphysical id\t: ${socket}\nsiblings\t: 4\ncpu cores\t: 2\n`;
-
-const server: Read = {
-  files: {
-    "/etc/os-release": `NAME="Ubuntu"\nVERSION_ID="24.04"\nVERSION="24.04.1 LTS (Noble Numbat)"\nVERSION_CODENAME=noble\nID=ubuntu\nID_LIKE=debian\nPRETTY_NAME="Ubuntu \\"24.04\\""\n`,
-    "/etc/lsb-release":
-      "DISTRIB_ID=Ubuntu\nDISTRIB_RELEASE=24.04\nDISTRIB_CODENAME=noble\nDISTRIB_DESCRIPTION='Ubuntu 24.04.1 LTS'\n",
-    "/etc/hosts":
-      "127.0.0.1 localhost\n# 10.0.0.9 old.example.com web1\n10.0.0.5 web1 web1.example.com # here\n",
-    "/etc/resolv.conf":
-      "nameserver 10.0.0.1\nnameserver 10.0.0.2 10.0.0.3\nsearch a.example b.example\noptions ndots:2 rotate\ndomain example.com\n",
-    "/etc/machine-id": "0123456789abcdef\n",
-    "/etc/ssh/ssh_host_ed25519_key.pub": "ssh-ed25519 AAAA root@web1\n",
-    "/proc/sys/kernel/hostname": "web1\n",
-    "/proc/sys/kernel/osrelease": "6.8.0-1\n",
-    "/proc/sys/kernel/version": "#1 SMP\n",
-    "/proc/sys/kernel/ostype": "Linux\n",
-    "/proc/sys/crypto/fips_enabled": "1\n",
-    "/proc/cmdline": `ro console=tty0 console=ttyS0 console=ttyS1 quiet init="/sbin/my init"\n`,
-    "/proc/loadavg": "0.10 1.25 3.50 1/100 77\n",
-    "/proc/77/environ": "PATH=/bin\0OPTS=a=b\0odd\0",
-    "/proc/1/environ": "PATH=/other\0",
-    "/sys/module/apparmor/parameters/enabled": "Y\n",
-    "/proc/cpuinfo": [
-      cpu(0, 0),
-      cpu(1, 0),
-      cpu(2, 0),
-      cpu(3, 0),
-      cpu(4, 1),
-      cpu(5, 1),
-      cpu(6, 1),
-      cpu(7, 1),
-    ].join("\n"),
-    "/proc/meminfo":
-      "MemTotal:  8192000 kB\nMemFree:  1024000 kB\nBuffers:  2048 kB\nCached:  512000 kB\nSwapCached:  1024 kB\nSwapTotal:  2048000 kB\nSwapFree:  1048576 kB\n",
-    "/proc/uptime": "12345.67 1.0\n",
-    "/proc/mounts": [
-      "/dev/mapper/vg-root / ext4 rw,relatime 0 0",
-      "proc /proc proc rw 0 0",
-      "nas:/home /home\\040shared nfs4 rw 0 0",
-      "/dev/sda1 /boot ext4 ro 0 0",
-      "/dev/none /none none rw 0 0",
-    ].join("\n"),
-    "/proc/self/mountinfo": "21 1 8:2 / / rw - ext4\n22 21 8:1 /one/folder /boot ro - ext4\n",
-    ...below("/sys/class/dmi/id", {
-      bios_date: "01/02/2024\n",
-      sys_vendor: "Dell Inc.\n",
-      product_name: "R640\n",
-    }),
-    ...below("/sys/block/sda", {
-      size: "41943040\n",
-      removable: "0\n",
-      "queue/rotational": "1\n",
-      "queue/scheduler": "none [mq-deadline]\n",
-      "queue/discard_granularity": "0\n",
-      "queue/logical_block_size": "4096\n",
-      "device/vendor": "ATA\n",
-      "device/model": "Disk  9\n",
-      "sda1/partition": "1\n",
-      "sda1/start": "2048\n",
-      "sda1/size": "2048\n",
-      "sda2/partition": "2\n",
-      "sda2/start": "4096\n",
-      "sda2/size": "40000000\n",
-      "sda2/holders/dm-0/size": "1\n",
-      "sda2/holders/dm-0/dm/name": "vg-root\n",
-    }),
-    "/sys/block/dm-0/size": "0\n",
-    "/sys/block/dm-0/slaves/sda2/size": "40000000\n",
-    "/proc/net/route": [
-      "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask",
-      "br-0\t00000000\t0100000A\t0003\t0\t0\t200\t00000000",
-      "bond0\t00000000\t0101A8C0\t0003\t0\t0\t100\t00000000",
-      "bond0\t0000000A\t00000000\t0001\t0\t0\t0\t000000FF",
-    ].join("\n"),
-    "/proc/net/ipv6_route": [
-      `${"0".repeat(32)} 00 ${"0".repeat(32)} 00 ${"0".repeat(32)} ffffffff 1 0 200200 lo`,
-      `${"0".repeat(32)} 00 ${"0".repeat(32)} 00 fe800000000000000000000000000001 00000400 1 0 3 bond0`,
-      `${"0".repeat(32)} 00 ${"0".repeat(32)} 00 fe800000000000000000000000000002 00000100 1 0 3 br-0`,
-    ].join("\n"),
-    ...below("/sys/class/net/lo", {
-      mtu: "65536\n",
-      address: "00:00:00:00:00:00\n",
-      flags: "0x9\n",
-      type: "772\n",
-    }),
-    ...below("/sys/class/net/bond0", {
-      mtu: "9000\n",
-      address: "aa:bb:cc:00:00:01\n",
-      operstate: "up\n",
-      flags: "0x1503\n",
-      type: "1\n",
-      speed: "10000\n",
-      "bonding/mode": "802.3ad 4\n",
-      "bonding/slaves": "eth0 eth1\n",
-      "bonding/miimon": "100\n",
-      "bonding/lacp_rate": "slow 0\n",
-    }),
-    ...below("/sys/class/net/br-0", {
-      mtu: "1500\n",
-      address: "aa:bb:cc:00:00:02\n",
-      operstate: "down\n",
-      flags: "0x1003\n",
-      type: "1\n",
-      speed: "-1\n",
-      "bridge/bridge_id": "8000.aabbcc000002\n",
-      "bridge/stp_state": "1\n",
-      "brif/veth1/port_no": "0x1\n",
-    }),
-    ...below("/sys/class/net/wg0", { mtu: "1420\n", flags: "0x91\n", type: "65534\n" }),
-    ...below("/sys/class/net/tun6", { mtu: "1480\n", type: "776\n" }),
-    "/sys/class/dmi/id/chassis_type": "10\n",
-    ...below("/sys/class/net/ib0", { mtu: "2044\n", type: "32\n" }),
-  },
-  said: {
-    date: `${date}nanoseconds=123456789\n`,
-    lvm: "lvm\nvgs,data,100.00,20.00,1,1\nlvs,home,80.00,data\npvs,/dev/sdb1,100.00,20.00,data\n",
-    uname: "x86_64\n",
-    id: "uid=1000(ann) gid=1001(ann) groups=1001(ann)\n",
-    user: "ann:x:1000:1001:Ann,,,:/home/ann:/bin/bash\n",
-    pkg: "apt\n",
-    svc: "systemd\n",
-    container: "kvmhost\n",
-    python: "executable=/usr/bin/python3\nversion=Python 3.12.3\n",
-    caps: "Current: = cap_chown,cap_kill+ep\n",
-    mounts:
-      "size=4096\tblocks=1000\tavailable=300\tinodes=50\tinodesFree=20\tpath=/\nsize=4096\tblocks=9\tavailable=7\tinodes=6\tinodesFree=5\tpath=/boot\n",
-    disks: [
-      "/dev/disk/by-id:",
-      "lrwxrwxrwx 1 root root 9 Jan 1 wwn-2 -> ../../sda",
-      "lrwxrwxrwx 1 root root 9 Jan 1 ata-1 -> ../../sda",
-      "/dev/disk/by-uuid:",
-      "lrwxrwxrwx 1 root root 9 Jan 1 11-22 -> ../../sda1",
-      "/dev/disk/by-label:",
-      "lrwxrwxrwx 1 root root 9 Jan 1 my\\x20boot -> ../../sda1",
-      "/dev/disk/by-path:",
-      "lrwxrwxrwx 1 root root 9 Jan 1 pci-0 -> ../../sda1",
-    ].join("\n"),
-    ip: [
-      "1: lo    inet 127.0.0.1/8 scope host lo",
-      "2: bond0    inet 192.168.1.20/23 brd 192.168.1.255 scope global bond0",
-      "2: bond0    inet6 fe80::1/64 scope link",
-      "2: bond0    inet6 2001:db8::5/64 scope global",
-      "3: br-0@bond0    inet 10.0.0.5 scope global br-0",
-    ].join("\n"),
-  },
-};
-
-const container: Read = {
-  files: {
-    "/etc/os-release": `PRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\nNAME="Debian GNU/Linux"\nVERSION_ID="12"\nVERSION="12 (bookworm)"\nID=debian\n`,
-    "/etc/debian_version": "12.7\n",
-    "/proc/sys/kernel/hostname": "c0ffee.example.com\n",
-    "/proc/1/cgroup": "0::/docker/c0ffee\n",
-    "/proc/1/environ": "container=lxc\0",
-    "/proc/cpuinfo": "processor\t: 0\nBogoMIPS\t: 50\n\nprocessor\t: 1\nBogoMIPS\t: 50\n\nHardware\t: x\n",
-    "/proc/net/if_inet6":
-      "fe80000000000000024200fffeac0002 02 40 20 80 eth0\n20010db8000000000001000000000005 02 40 00 80 eth0\n",
-    "/sys/class/net/eth0/mtu": "1500\n",
-  },
-  said: {
-    date,
-    uname: "aarch64\n",
-    id: "uid=0(root) gid=0(root)\n",
-    container: "docker\n",
-    caps: "Current: =ep\n",
-    chroot: "yes\n",
-    ifconfig: `eth0: flags=4163<UP>  mtu 1500
-        inet 172.17.0.2  netmask 255.255.0.0  broadcast 172.17.255.255
-lo: flags=73<UP>  mtu 65536
-        inet 127.0.0.1  netmask 255.0.0.0
-`,
-  },
-};
-
-const guest: Read = {
-  files: {
-    "/etc/os-release": `NAME="Rocky Linux"\nID="rocky"\nID_LIKE="rhel centos fedora"\nVERSION="9.4 (Blue Onyx)"\nVERSION_ID="9"\n`,
-    "/etc/redhat-release": "Rocky Linux release 9.4 (Blue Onyx)\n",
-    "/etc/hosts": "10.0.0.7 db1\n",
-    "/var/lib/dbus/machine-id": "ffff\n",
-    "/proc/sys/kernel/hostname": "db1\n",
-    "/sys/fs/selinux/enforce": "1",
-    "/sys/class/dmi/id/product_name": "HVM\n",
-    "/sys/class/dmi/id/sys_vendor": "Amazon EC2\n",
-    "/sys/class/fc_host/host1/port_name": "0x21000024ff000001\n",
-    "/etc/iscsi/initiatorname.iscsi": "#InitiatorName=old\nInitiatorName=iqn.2020-01.com.example:db1\n",
-    "/etc/nvme/hostnqn": "nqn.2020-01.com.example:db1\n",
-  },
-  said: { date, libselinux: "yes\n", uname: "i686\n", container: "kvmhost\n", fqdn: "db1.example.com\n" },
-};
-
-const alpine: Read = {
-  files: {
-    "/etc/os-release": `NAME="Alpine Linux"\nID=alpine\nVERSION_ID=3.20.1\n`,
-    "/etc/alpine-release": "3.20.3\n",
-    // As Python has it, the address is looked up backwards.
-    "/etc/hosts": "127.0.0.1 localhost\n127.0.0.1 alp\n",
-    "/proc/sys/kernel/hostname": "alp\n",
-    "/sys/fs/selinux/enforce": "0",
-    "/proc/cpuinfo": "processor : 0\nmodel name : QEMU Virtual CPU\n",
-  },
-  said: { date },
-};
-
-const unknown: Read = { files: { "/etc/os-release": `NAME="Void Linux"\nID=void\n` }, said: { date } };
-
-const rawOf = ({ files, said = {} }: Read): RawFacts => ({
-  file: (path) => files[path] ?? "",
-  paths: (pattern) =>
-    Object.keys(files)
-      .map((path) => pattern.exec(path))
-      .filter((match) => match !== null),
-  section: (name) => said[name] ?? "",
-  sections: () => [],
-});
+import { alpine, below, container, date, guest, type Read, rawOf, server, unknown } from "./sample-hosts.ts";
 
 test("what is read becomes Ansible's facts", async () => {
   const facts = Object.entries({ server, container, guest, alpine, unknown }).map(([name, read]) => {
@@ -321,4 +91,178 @@ test("a mount of which stat says only a part has no sizes", () => {
   expect(hardwareFacts(rawOf(read))["mounts"]).toEqual([
     { mount: "/", device: "/dev/sda1", fstype: "ext4", options: "rw", uuid: "N/A", dump: 0, passno: 0 },
   ]);
+});
+
+const system = (files: Read["files"], said: Read["said"] = {}) =>
+  systemFacts(rawOf({ files, said: { date, ...said } }));
+
+test.each([
+  ["linuxmint\nID_LIKE=ubuntu", "Linux Mint", "Debian"],
+  ["raspbian\nID_LIKE=debian", "Debian", "Debian"],
+  ["kali\nID_LIKE=debian", "Kali", "Debian"],
+  ["ubuntu", "Ubuntu", "Debian"],
+  ["fedora", "Fedora", "RedHat"],
+  ["rhel", "RedHat", "RedHat"],
+  ["centos", "CentOS", "RedHat"],
+  ["rocky", "Rocky", "RedHat"],
+  ["almalinux", "AlmaLinux", "RedHat"],
+  ["ol", "OracleLinux", "RedHat"],
+  ["amzn", "Amazon", "RedHat"],
+  ["arch", "Archlinux", "Archlinux"],
+  ["sles", "SLES", "Suse"],
+  ["opensuse", "openSUSE", "Suse"],
+  ["opensuse-leap", "openSUSE Leap", "Suse"],
+  ["opensuse-tumbleweed", "openSUSE Tumbleweed", "Suse"],
+  ["sled\nID_LIKE=suse", "Linux", "Suse"],
+  ['x\nID_LIKE="old tool archer monarch alpines xalpine debians xubuntu misuse"', "Linux", "Linux"],
+])("ID=%j is %s, of the family %s", (id, distribution, os_family) => {
+  expect(system({ "/etc/os-release": `ID=${id}\n` })).toMatchObject({ distribution, os_family });
+});
+
+test.each<[string, Read["files"], string]>([
+  ["rhel", { "redhat-release": "Red Hat release 10.12 (x)" }, "10.12"],
+  ["almalinux", { "redhat-release": "AlmaLinux release 8.10" }, "8.10"],
+  ["centos", { "redhat-release": "CentOS Stream release 9" }, "9"],
+  ["rocky", {}, "1"],
+  ["fedora", { "redhat-release": "Fedora release 40" }, "1"],
+  ["debian", { debian_version: "12.11\n" }, "12.11"],
+  ["debian", { debian_version: "sid-2.0\n" }, "1"],
+  ["alpine", {}, "1"],
+])("the version of %s 1 with %j is %s", (id, files, version) => {
+  const versionOf = (more: string, others: Read["files"]) =>
+    system(below("/etc", { "os-release": `ID=${id}\n${more}`, ...others }))["distribution_version"];
+  expect([versionOf("VERSION_ID=1", files), versionOf("", {})]).toEqual([version, "NA"]);
+});
+
+test.each([
+  ["VERSION_CODENAME=a\nUBUNTU_CODENAME=b", "DISTRIB_CODENAME=c", "a"],
+  ["UBUNTU_CODENAME=b", "DISTRIB_CODENAME=c", "b"],
+  ['VERSION="1 (d)"', "DISTRIB_CODENAME=c", "c"],
+  ['VERSION="1 (d)"', "", "d"],
+  ['  VERSION_CODENAME="a \\$\\`\\\\" \r\n#VERSION_CODENAME=b', "", "a $`\\"],
+  ['VERSION_CODENAME=""\nUBUNTU_CODENAME=b', "", ""],
+  ["VERSION_CODENAME=\nUBUNTU_CODENAME=b", "", ""],
+])("the release of %j and %j is %j", (os, lsb, release) => {
+  expect(system(below("/etc", { "os-release": os, "lsb-release": lsb }))["distribution_release"]).toBe(
+    release,
+  );
+});
+
+test("lsb-release says what lsb is, and os-release what that leaves out", () => {
+  const os = "ID=kali\nVERSION_ID=1.2\nVERSION_CODENAME=a\nPRETTY_NAME=A";
+  const lsb = "DISTRIB_ID=Other\nDISTRIB_RELEASE=3.4\nDISTRIB_CODENAME=b\nDISTRIB_DESCRIPTION=B";
+  expect(
+    [lsb, ""].map((text) => system(below("/etc", { "os-release": os, "lsb-release": text }))["lsb"]),
+  ).toEqual([
+    { id: "Other", release: "3.4", major_release: "3", codename: "b", description: "B" },
+    { id: "Kali", release: "1.2", major_release: "1", codename: "a", description: "A" },
+  ]);
+});
+
+test.each<[Read["files"], Read["said"], object]>([
+  [{}, { uname: "s390x\n" }, { userspace_bits: "64" }],
+  [{}, { uname: "ppc64le\n" }, { userspace_bits: "64" }],
+  [{}, { uname: "alpha\n" }, { userspace_bits: "64" }],
+  [{}, { uname: "i386\n" }, { userspace_bits: "32", architecture: "i386" }],
+  [{}, { uname: "i586\n" }, { machine: "i586", architecture: "i386", userspace_architecture: "i386" }],
+  [{}, { id: "uid=12 gid=34\n" }, { user_id: "", user_uid: 12, user_gid: 34 }],
+  [{}, { caps: "Current: = a, b \n" }, { system_capabilities: ["a", "b"] }],
+  [{ "/proc/sys/kernel/ostype": "GNU\n" }, {}, { system: "GNU" }],
+  [{ "/sys/fs/selinux/enforce": "2\n" }, {}, { selinux: { status: "enabled", mode: "unknown" } }],
+  [{ "/sys/module/apparmor/parameters/enabled": "N\n" }, {}, { apparmor: { status: "disabled" } }],
+  [{ "/proc/sys/crypto/fips_enabled": "0\n" }, {}, { fips: false }],
+  [{ "/etc/machine-id": "a\n", "/var/lib/dbus/machine-id": "b\n" }, {}, { machine_id: "a" }],
+  [{ "/etc/resolv.conf": " nameserver \t ::1\n" }, {}, { dns: { nameservers: ["::1"] } }],
+  [{ "/proc/cmdline": 'root=UUID=1 e=""\n' }, {}, { cmdline: { root: "UUID=1", e: "" } }],
+  [{ "/etc/ssh/ssh_host_rsa_key.pub": "ssh-rsa K\n" }, {}, { ssh_host_key_rsa_public: "K" }],
+])("the files %j and the words %j mean %j", (files, said, facts) =>
+  expect(system(files, said)).toMatchObject(facts),
+);
+
+test("the first line of /etc/hosts with the name counts, whatever its blanks and comments", () => {
+  const hosts = "10.0.0.9 x.old # web\n  10.0.0.1 \t web.a.example web\n10.0.0.2 web.b.example web\n";
+  expect(namesOf("web", { hosts, resolved: "web.c" })).toEqual({
+    hostname: "web",
+    nodename: "web",
+    fqdn: "web.a.example",
+    domain: "a.example",
+  });
+});
+
+test.each([
+  ...["KVM", "Bochs", "AHV", "Standard PC (Q35)"].map((text) => ["product_name", text, "kvm"]),
+  ["product_name", "oVirt Node", "oVirt"],
+  ["product_name", "RHEV Hypervisor", "RHEV"],
+  ["product_name", "VMware7,1", "VMware"],
+  ["product_name", "VirtualBox", "virtualbox"],
+  ["product_name", "OpenStack Nova", "openstack"],
+  ["product_name", "HVM domU", "xen"],
+  ["product_name", "Parallels Virtual Platform", "parallels"],
+  ...["Amazon EC2", "QEMU", "Nutanix", "Google", "DigitalOcean"].map((text) => ["sys_vendor", text, "kvm"]),
+  ["sys_vendor", "Microsoft Corporation", "VirtualPC"],
+  ["sys_vendor", "oVirt", "oVirt"],
+  ["sys_vendor", "Parallels Software International Inc.", "parallels"],
+  ["bios_vendor", "Hetzner", "kvm"],
+  ["bios_vendor", "innotek GmbH", "virtualbox"],
+])("a firmware whose %s begins with %j is that of %s", (name, text, type) => {
+  const typeOf = (said: string) =>
+    virtualFacts(rawOf({ files: { [`/sys/class/dmi/id/${name}`]: `${said}\n` } }))["virtualization_type"];
+  expect([typeOf(text), typeOf(`Not ${text}`)]).toEqual([type, "NA"]);
+});
+
+test.each<[Read["files"], string]>([
+  [{ "/proc/1/environ": "A=1\0container=lxc\0" }, "lxc"],
+  [{ "/proc/1/environ": "my_container=lxc\0container=\0" }, "NA"],
+  [{ "/proc/1/cgroup": "0::/docker/1\n" }, "docker"],
+  [{ "/proc/1/cgroup": "0::/docker.service\n" }, "NA"],
+  [{ "/proc/cpuinfo": "model name : Common KVM processor\n" }, "kvm"],
+])("%j is virtualized by %s", (files, type) => {
+  expect(virtualFacts(rawOf({ files }))["virtualization_type"]).toBe(type);
+});
+
+test("each fact of the firmware is its own file", () => {
+  const names = Object.entries({
+    bios: "date vendor version",
+    board: "asset_tag name serial vendor version",
+    chassis: "asset_tag serial vendor version",
+    product: "name serial uuid version",
+  }).flatMap(([part, fields]) => fields.split(" ").map((field) => `${part}_${field}`));
+  const facts = Object.fromEntries(names.map((name) => [name, `the ${name}`]));
+  expect(
+    hardwareFacts(rawOf({ files: below("/sys/class/dmi/id", { ...facts, chassis_type: "36" }) })),
+  ).toMatchObject({
+    ...facts,
+    form_factor: "Stick PC",
+  });
+});
+
+test.each([
+  [1, "512.00 Bytes"],
+  [3, "1.50 KB"],
+  [2 ** 31, "1.00 TB"],
+  [2 ** 51, "1024.00 PB"],
+])("a disk of %d sectors has %s", (sectors, size) => {
+  expect(hardwareFacts(rawOf({ files: { "/sys/block/sda/size": `${sectors}\n` } }))).toMatchObject({
+    devices: { sda: { size } },
+  });
+});
+
+test("a whole disk has its holders, its SAS names and its labels, and a mount its place, with all their blanks", () => {
+  const files = {
+    ...below("/sys/block/sdb", {
+      size: "1",
+      "holders/md0/size": "1",
+      "device/sas_address": "0x5\n",
+      "device/sas_device_handle": "0x9\n",
+    }),
+    "/proc/mounts": "/dev/sdb /a\\040b\\040c xfs rw 0 0\nrpool/home /home zfs rw 0 0\n",
+    "/proc/self/mountinfo": "1 2 8:1 /part /a\\040b\\040c rw\n",
+  };
+  const disks = "/dev/disk/by-label:\nl 1 a\\x20b\\x2fc -> sdb\n/dev/disk/by-uuid:\nl 1 u-1 -> ../../sdb\n";
+  expect(hardwareFacts(rawOf({ files, said: { disks } }))).toMatchObject({
+    devices: {
+      sdb: { holders: ["md0"], sas_address: "0x5", sas_device_handle: "0x9", links: { labels: ["a b/c"] } },
+    },
+    mounts: [{ mount: "/a b c", options: "rw,bind", uuid: "u-1" }],
+  });
 });

@@ -44,10 +44,10 @@ describe.each(shells)("many files in $name", ({ argv }) => {
     },
     bytes: Buffer.from(bytes),
   });
-  const write = (files: readonly NewContent[]) => {
+  const write = (files: readonly NewContent[], before = "") => {
     // As bytes, as the transport sends it: content is no text.
     const [program = "sh", ...args] = argv;
-    const ran = spawnSync(program, args, { input: encodeHostText(compileFiles(files)) });
+    const ran = spawnSync(program, args, { input: encodeHostText(before + compileFiles(files)) });
     return [...readDone(files.length, { code: ran.status ?? -1, stdout: ran.stdout })];
   };
   const modeOf = (name: string): string => (statSync(join(folder, name)).mode & 0o7777).toString(8);
@@ -83,6 +83,21 @@ describe.each(shells)("many files in $name", ({ argv }) => {
   test("none is written when one of them cannot be, and nothing is left behind", () => {
     expect(write([file("a", "a", "0644"), file("b".repeat(300), "b", "0644")])).toEqual([]);
     expect(readdirSync(folder)).toEqual([]);
+  });
+
+  test.each([{ owner: "no-such-user" }, { mode: "no mode" }])(
+    "none is written that cannot get %j",
+    (more) => {
+      const one = file("a", "a");
+      expect(write([{ ...one, step: { ...one.step, ...more } }])).toEqual([]);
+      expect(readdirSync(folder)).toEqual([]);
+    },
+  );
+
+  test("are on the disk before they are renamed, and those that were are told", () => {
+    const programs = `sync() { synced=$*; }; mv() { [ "$synced" = "-f ." ] && command mv ./a ./c ..; false; }\n`;
+    expect(write([file("a", "a"), file("b", "b"), file("c", "c")], programs)).toEqual([0, 2]);
+    expect(readdirSync(folder).sort()).toEqual(["a", "c"]);
   });
 
   const over = (name: string, bytes: string): NewContent => ({

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseListing, parseStat } from "../../../src/provisioning/host/path-stat.ts";
+import { parseListed, parseListing, parseStat } from "../../../src/provisioning/host/path-stat.ts";
 
 test.each([
   [
@@ -37,4 +37,51 @@ test("a host whose stat has no -c is read from ls", () => {
   ]);
   expect(parseListing(undefined)).toEqual([]);
   expect(() => parseListing(Buffer.from("/a\0ls: cannot\n"))).toThrow("is no line of ls");
+});
+
+test("each field of stat has its own place, and a number without an account stands for its name", () => {
+  expect(parseStat("8fff 11 12 13 14 15 16 17 18 19/UNKNOWN/UNKNOWN/x")?.stat).toEqual({
+    exists: true,
+    type: "file",
+    mode: 0o7777,
+    uid: 11,
+    gid: 12,
+    owner: "11",
+    group: "12",
+    size: 13,
+    mtime: 14,
+    atime: 15,
+    ctime: 16,
+    inode: 17,
+    device: 18,
+    nlink: 19,
+  });
+});
+
+test.each([
+  ["fifo", "1", "p"],
+  ["char", "2", "c"],
+  ["block", "6", "b"],
+  ["link", "a", "l"],
+  ["socket", "c", "s"],
+])("a %s is %s to stat and %s to ls, which knows no times", (type, digit, letter) => {
+  expect(parseStat(`${digit}000 0 0 5 1 2 3 10 11 1/a/b/x`)?.stat.type).toBe(type);
+  expect(
+    parseListed(`12 ${letter}rw-r-s---+  13  14  15  16 Jan\n${letter}rw-r-s---+  13  ann  ops  16`),
+  ).toEqual({
+    exists: true,
+    type,
+    mode: 0o2650,
+    inode: 12,
+    nlink: 13,
+    uid: 14,
+    gid: 15,
+    size: 16,
+    owner: "ann",
+    group: "ops",
+    mtime: 0,
+    atime: 0,
+    ctime: 0,
+    device: 0,
+  });
 });

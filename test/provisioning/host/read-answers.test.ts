@@ -354,3 +354,75 @@ test.each([
   const [unit] = values({ systemd, files }, [{ of: "unit" as const, name: "a" }]);
   expect(unit?.isUnread).toBe(isUnread);
 });
+
+test.each([
+  ["activating", "indirect"],
+  ["deactivating", "alias"],
+  ["reloading", "masked"],
+])("a unit may be %s and %s", (active, enabled) => {
+  const systemd = `Id=a.timer\nActiveState=${active}\nUnitFileState=${enabled}\n\nId=b.c1.service\n\nId=other\n`;
+  const questions = ["b.c1", "a.timer"].map((name) => ({ of: "unit" as const, name }));
+  expect(values({ systemd }, questions)).toMatchObject([
+    { properties: { Id: "b.c1.service" } },
+    { active, enabled },
+  ]);
+});
+
+test("a unit that systemd has from /usr/local is not hidden, as far as can be told", () => {
+  const systemd = "Id=a.service\nLoadState=loaded\nFragmentPath=/usr/local/lib/systemd/system/a.service\n";
+  expect(
+    values({ systemd, files: "own a\n" }, [{ of: "unit" as const, name: "a" }])[0]?.isUnread,
+  ).toBeUndefined();
+});
+
+test("of a package's architectures the installed one counts, unless another is named", () => {
+  const dpkg = [
+    "name=a\tarch=i386\tversion=1\tstatus=deinstall ok config-files",
+    "name=a\tarch=amd64\tversion=2\tstatus=install ok triggers-pending",
+    "name=a\tarch=arm64\tversion=3\tstatus=install ok unpacked",
+    "name=b\tarch=all\tversion=4\tstatus=install ok triggers-awaited",
+  ].join("\n");
+  const sections = {
+    dpkg,
+    policy: "a:\n  Candidate: 5\na:i386:\n  Candidate: 6\n",
+    repoquery: "name=b\tversion=10:7\n",
+  };
+  const questions = ["a", "a:any", "a:native", "a:i386", "b:amd64"].map((name) => ({
+    of: "package" as const,
+    name,
+  }));
+  expect(values(sections, questions).map(({ version, candidate }) => [version, candidate])).toEqual([
+    ["2", "5"],
+    ["2", "5"],
+    ["2", "5"],
+    [undefined, "6"],
+    ["4", "10:7"],
+  ]);
+});
+
+test("a user and a group of one name stay apart, whatever it ends in", () => {
+  const names = ["menu", "bus", "log", "wiki"];
+  const accounts = names.map((name, at) => `g:${name}:x:${at}:\nu:${name}:x:7:${at}:::\n`).join("");
+  const ask = (of: "user" | "group") =>
+    values(
+      { accounts },
+      names.map((name) => ({ of, name })),
+    );
+  expect(ask("user")).toMatchObject(
+    names.map((primaryGroup) => ({ uid: 7, primaryGroup, groups: [], passwordHash: undefined })),
+  );
+  expect(ask("group")).toEqual(names.map((_, gid) => ({ exists: true, gid, members: [] })));
+});
+
+test("scripts with the same arguments are not the same", () => {
+  const questions = ["a", "b"].map((sh) => ({ of: "script" as const, sh, args: [] }));
+  expect(values({ x0: "", "z0 1": "", x1: "", "z1 2": "" }, questions).map(({ code }) => code)).toEqual([
+    1, 2,
+  ]);
+});
+
+test.each([`>${nonce}`, `${nonce}>`, "a".repeat(15)])("%j is no mark", (line) => {
+  expect(() => readAnswers({ stdout: Buffer.from(`${line}\n`), stderr: Buffer.of() }, [])).toThrow(
+    "does not open with its mark",
+  );
+});

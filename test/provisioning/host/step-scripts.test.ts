@@ -144,6 +144,10 @@ test.each([
     `${nonce} backup /f~\n`,
     { ok: true, code: 0, stdout: `${nonce} backup /f~\n`, backupPath: "/f~" },
   ],
+  [change("chmod 0 -- /a/b"), 91, "", { ok: false, code: 1, stdout: "", obstacle: "no folder" }],
+  [write(), 92, "", { ok: false, code: 1, stdout: "", obstacle: "not valid" }],
+  [run("p", { touches: [] }), 91, "", { ok: false, code: 91, stdout: "" }],
+  [run("rm x"), 92, "", { ok: false, code: 92, stdout: "" }],
   [write(), 0, `${nonce} backup /f~\n`, { ok: true, code: 0, stdout: `${nonce} backup /f~\n` }],
 ])("what came of step %#", (step, code, stdout, wanted) => {
   const result = readStepResult(step, {
@@ -163,13 +167,32 @@ test("a file that is replaced must still be its owner's, unless no link was foll
 });
 
 test("a validation has to say where the file goes", () => {
-  expect(() => compileStep(write({ validate: "visudo -c" }))).toThrow("does not say where the file goes");
+  expect(() => compileStep(write({ validate: "visudo -c" }))).toThrow(
+    expect.objectContaining({
+      code: "bad-argument",
+      state: '"visudo -c" does not say where the file goes',
+      why: "%s stands for the file to validate",
+      fix: 'write "visudo -c %s"',
+    }),
+  );
 });
 
 test("rsync is held to the folder of what it sends, and to every place where it may write or link", () => {
-  const argv = ["rsync", "--link-dest=../old", "--copy-dest=/copies"];
+  const argv = [
+    "rsync",
+    "--link-dest=../old",
+    "--copy-dest=/copies",
+    "--compare-dest=a/b",
+    "-f--link-dest=/no",
+  ];
   const script = vetRsyncSh(argv, { path: "/from/file", sends: true }, { path: "/to/new", sends: false });
-  expect(script.match(/(?<=^vet )\S+(?= \|\| exit$)/gm)).toEqual(["/from/", "/to/new", "/to/old", "/copies"]);
+  expect(script.match(/(?<=^vet )\S+(?= \|\| exit$)/gm)).toEqual([
+    "/from/",
+    "/to/new",
+    "/to/old",
+    "/copies",
+    "/to/new/a/b",
+  ]);
 });
 
 test.each<[Question[], string[]]>([
@@ -191,4 +214,32 @@ test.each<[Question[], string[]]>([
   const sent = /^[SPUA]\(\)|^(P|PC|U|set --) .*|^PU=.*PG=\w*|_asks\d=\w+|set -- \w; eval "\$\w+/gm;
   expect(script.match(sent) ?? []).toEqual(parts);
   expect(script).toMatch(/\nm end\nm end >&2\nexit 0$/);
+});
+
+test("a step whose time was over is not ok, whatever its code", () => {
+  const outcome = { timedOut: true, code: 0, stdout: bytes, stderr: bytes, elapsedMs: 1 };
+  expect(readStepResult(run("p"), outcome).ok).toBe(false);
+});
+
+test("a backup's name is found behind what a validation printed, also with a line break in it", () => {
+  const stdout = Buffer.from(`x${nonce} backup /no~\n${nonce} backup /a\nb~\nlate~\n`);
+  const outcome = { timedOut: false, code: 0, stdout, stderr: bytes, elapsedMs: 1 };
+  expect(readStepResult(write({ backup: true }), outcome).backupPath).toBe("/a\nb~");
+});
+
+test("only a folder that begins with a dash is written otherwise", () => {
+  expect(compileStep(run("p", { cwd: "/a-b" })).script).toContain("cd -P -- /a-b ");
+});
+
+test("folders are not trusted for a relative path, however deep", () => {
+  expect(compileRuns([[change("rm -- a/b")]])).toContain("\nif false; then ");
+});
+
+test("the limits are 24 MiB of a content, 256 KiB and 4,000 words of a command, and 128 KiB in a script", () => {
+  expect(limits).toEqual({
+    contentBytes: 25_165_824,
+    argumentBytes: 262_144,
+    argumentCount: 4000,
+    inlineBytes: 131_072,
+  });
 });

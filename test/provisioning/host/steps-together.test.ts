@@ -18,6 +18,9 @@ test.each([
   [run("mkdir -p -- /a"), true],
   [run("mkdir -- /a"), false],
   [run("chmod 0644 /a"), false],
+  [run("touch -- /a"), true],
+  [run("chown 1 -- /a"), true],
+  [run("chgrp 1 -- /a"), true],
   [run("rmdir -- /a"), false],
   [run("chattr +i -- /a"), false],
   [run("ln -f -- /b /a"), false],
@@ -61,6 +64,7 @@ test.each([
   [{ validate: "visudo -cf %s" }, "nothing"],
   [{ intoOld: true }, "nothing"],
   [{ path: "a" }, "nothing"],
+  [{ path: "d/a" }, "nothing"],
   [{ path: "/d/" }, "nothing"],
   [{ from: { hostFile: "/x", sha256: "", sizeBytes: 1 } }, "nothing"],
   [{ backup: true }, file],
@@ -73,6 +77,7 @@ test("what is done is all, or what is printed", () => {
   const stdout = Buffer.from("done 0\nundone 1\ndone 2\n");
   expect([...readDone(3, { code: 0, stdout })]).toEqual([0, 1, 2]);
   expect([...readDone(3, { code: 1, stdout })]).toEqual([0, 2]);
+  expect([...readDone(20, { code: 1, stdout: Buffer.from("done 12\ndone 3 times\ndone \n") })]).toEqual([12]);
 });
 
 test.each<[object, PathStat | "nothing", string[]]>([
@@ -80,6 +85,8 @@ test.each<[object, PathStat | "nothing", string[]]>([
   [{ owner: "ann" }, "nothing", ["chown -- ann ./a"]],
   [{ group: "staff" }, "nothing", ["chown -- :staff ./a"]],
   [{}, file, ["stat -c %u ./a", "chown -- 1:2 ./a"]],
+  [{ owner: "ann" }, file, ["stat -c %u ./a", "chown -- ann:2 ./a"]],
+  [{ group: "staff" }, file, ["stat -c %u ./a", "chown -- 1:staff ./a"]],
   [{ follow: true }, file, ["stat -c %u ./a", "chown -- 1:2 ./a"]],
   [{ follow: false }, file, ["chown -- 1:2 ./a"]],
 ])("files with %j over %j see to their owners by %j", (more, before, commands) => {
@@ -101,4 +108,10 @@ test("one command gets no more paths than it takes, and no more bytes, were each
   const quarter = `/${"x".repeat((limits.argumentBytes / 4 - 1) / 3 - 1)}`;
   expect(sizesOf(Array(4).fill(quarter))).toEqual([4]);
   expect(sizesOf([...Array(3).fill(quarter), `${quarter}x`, ...Array(3).fill(quarter)])).toEqual([3, 3, 1]);
+});
+
+test("files that are replaced keep every bit of their mode but setuid and setgid", () => {
+  const bytes = Buffer.from("x");
+  const step = { do: "write", why: "x", path: "/d/a", from: { bytes } } as const;
+  expect(compileFiles([{ step, bytes, before: { ...file, mode: 0o7777 } }])).toContain("chmod 1777 ./a ");
 });

@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
 import {
+  chmodSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -116,6 +117,36 @@ describe.each(shells)("steps in $name", ({ argv }) => {
     const { backupPath = "" } = write("conf", "new", { backup: true });
     expect(backupPath).toMatch(/conf\.\d+\.\d{4}-\d\d-\d\d@\d\d:\d\d:\d\d~$/);
     expect([readFileSync(backupPath, "utf8"), read("conf")]).toEqual(["old", "new"]);
+  });
+
+  test.each([0o4755, 0o2755])("the backup of a program of mode %d runs as nobody else", (bits) => {
+    writeFileSync(join(folder, "program"), "old");
+    chmodSync(join(folder, "program"), bits);
+    expect(statSync(write("program", "new", { backup: true }).backupPath ?? "").mode & 0o7777).toBe(0o755);
+  });
+
+  test("of a new file there is no backup, and a validation gets it wherever it says", () => {
+    expect(write("f", "new", { backup: true, validate: "cmp %s %s" })).toMatchObject({
+      ok: true,
+      backupPath: undefined,
+    });
+    expect(readdirSync(folder)).toEqual(["f"]);
+  });
+
+  test("what arrives only in part is not written", () => {
+    const result = write("f", "", { from: { file: "unread", sha256: "", sizeBytes: 9 } });
+    expect([result.code, String(result.stderr), readdirSync(folder)]).toEqual([
+      1,
+      "only 0 of 9 bytes arrived\n",
+      [],
+    ]);
+  });
+
+  test("a hard link takes the place of what was there", () => {
+    const [from, to] = [join(folder, "from"), join(folder, "to")];
+    for (const path of [from, to]) writeFileSync(path, "");
+    perform({ do: "run", why: "test", argv: ["ln", "-f", "--", from, `${to}//`], touches: [to] });
+    expect(statSync(to).ino).toBe(statSync(from).ino);
   });
 
   test("a backup never takes the place of one that the same shell made in that second", () => {

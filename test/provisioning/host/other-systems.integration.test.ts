@@ -1,0 +1,445 @@
+/** Questions and facts on hosts that are not like this machine: other init systems, package managers and tools. */
+import { createHash } from "node:crypto";
+import { describe, expect, test } from "vitest";
+import { baseFactsScript, readBaseFacts } from "../../../src/provisioning/host/base-facts.ts";
+import { compileQuestions } from "../../../src/provisioning/host/compile-questions.ts";
+import { hardwareFacts } from "../../../src/provisioning/host/facts-hardware.ts";
+import { networkFacts } from "../../../src/provisioning/host/facts-network.ts";
+import { gatherFactsScript, readGatheredFacts } from "../../../src/provisioning/host/facts-script.ts";
+import { systemFacts } from "../../../src/provisioning/host/facts-system.ts";
+import { virtualFacts } from "../../../src/provisioning/host/facts-virtual.ts";
+import type { PathQuestion, Question } from "../../../src/provisioning/host/question.ts";
+import { readAnswers } from "../../../src/provisioning/host/read-answers.ts";
+import { type MadeUpHost, program, runOn } from "./made-up-host.ts";
+import { below, guest, rawOf, server } from "./sample-hosts.ts";
+
+function ask(host: MadeUpHost, questions: readonly Question[]) {
+  const ran = runOn(host, compileQuestions(questions).script);
+  return { answers: readAnswers(ran, questions).map(({ value }) => value), calls: ran.calls };
+}
+const named = (of: "user" | "group" | "unit", names: string): Question[] =>
+  names.split(" ").map((name) => ({ of, name }));
+
+describe("accounts", () => {
+  const files = below("/etc", {
+    passwd: "ann:x:1000:100:Ann:/home/ann:/bin/sh\nbob:x:1001:10::/b:/bin/false\n",
+    group: "ops:x:10:cy,bob,ann\nstaff:x:100:\nweb:x:33:ann\nnone:x:7:anna\nidle:x:8:cy\n",
+    shadow: "bob:!:2\nann:$6$a:1\n",
+  });
+
+  test("come from the files alone where no directory serves them", () => {
+    const host = {
+      files: { ...files, "/etc/nsswitch.conf": "passwd: files\nhosts: ldap\n" },
+      programs: { getent: "" },
+    };
+    const ann = { exists: true, uid: 1000, gid: 100, gecos: "Ann", home: "/home/ann", shell: "/bin/sh" };
+    expect(ask(host, [...named("user", "ann bob cy"), ...named("group", "idle none")])).toMatchObject({
+      answers: [
+        { ...ann, groups: ["ops", "web"], primaryGroup: "staff", passwordHash: "$6$a" },
+        { groups: ["ops"], primaryGroup: "ops", passwordHash: "!" },
+        { exists: false },
+        { gid: 8, members: ["cy"] },
+        { gid: 7, members: ["anna"] },
+      ],
+      calls: [],
+    });
+  });
+
+  test.each([
+    "passwd: files ldap",
+    "group: sss files",
+    "passwd: winbind",
+    "group: nis",
+    "passwd: db",
+    "group: extrausers",
+  ])("are asked of getent too with %j", (line) => {
+    const getent = `case $1 in passwd) printf '%s:*:7:100::/h:/s\\n' "$2";; group) printf '%s:*:9:x\\n' "$2";; esac`;
+    const host = {
+      files: { ...files, "/etc/nsswitch.conf": `# first\n${line}\n` },
+      programs: { getent, id: `[ "$*" = '-Gn AD\\eve' ] && echo staff far` },
+    };
+    expect(
+      ask(host, [...named("user", "ann AD\\eve"), ...named("group", "staff AD\\all")]).answers,
+    ).toMatchObject([
+      { uid: 1000 },
+      { uid: 7, primaryGroup: "staff", groups: ["far"] },
+      { gid: 100 },
+      { gid: 9, members: ["x"] },
+    ]);
+  });
+
+  test("are not guessed without awk", () => {
+    expect(() => ask({ files, without: ["awk"] }, named("user", "ann"))).toThrow("the host has no awk");
+  });
+});
+
+test.each<[string, NonNullable<MadeUpHost["programs"]>, string[]]>([
+  [
+    "dpkg",
+    {
+      "dpkg-query": `printf "$3" | sed 's/\${Package}/a/; s/\${Architecture}/all/; s/\${Version}/1-2/; s/\${Status}/install ok installed/'`,
+      "apt-cache": "printf 'a:\\n  Candidate: 3\\n'",
+      rpm: "",
+    },
+    ["dpkg-query -W -f FORMAT -- a b", "apt-cache policy -- a"],
+  ],
+  [
+    "rpm",
+    {
+      rpm: `printf %b "$3" | sed 's/%{NAME}/a/; s/%|EPOCH?{%{EPOCH}:}|%{VERSION}/1/; s/%{RELEASE}/2/'`,
+      dnf: `printf %b "$5" | sed 's/%{name}/a/; s/%{evr}/0:3/'`,
+    },
+    ["rpm -q --qf FORMAT -- a b", "dnf -q repoquery --latest-limit=1 --qf FORMAT -- a"],
+  ],
+  [
+    "apk",
+    { apk: `case $* in policy*) printf 'a policy:\\n  3:\\n';; *a) echo a-1-2;; *) exit 1;; esac` },
+    ["apk info -e -v -- a", "apk info -e -v -- b", "apk policy -- a"],
+  ],
+])("packages are asked of %s", (_tool, programs, wanted) => {
+  const { answers, calls } = ask({ programs }, [
+    { of: "package", name: "a=3", wantCandidate: true },
+    { of: "package", name: "b" },
+  ]);
+  expect(calls.map((call) => call.replace(/name=.*\\n/, "FORMAT"))).toEqual(wanted);
+  expect(answers).toEqual([{ installed: true, version: "1-2", candidate: "3" }, { installed: false }]);
+});
+
+describe("units", () => {
+  test("without systemd are what their init scripts and the runlevels say", () => {
+    const status = (code: number) => program(`echo 0 d; [ "$*" = status ] && exit ${code}; exit 4`);
+    const files = below("/etc", {
+      "init.d/a": status(0),
+      "init.d/b": status(2),
+      "init.d/c": status(3),
+      "init.d/d": "no program",
+      "init.d/e": status(127),
+      "rc2.d/S01a": "",
+      "rc5.d/S99b": "",
+      "rc1.d/S01c": "",
+      "rc2.d/K01c": "",
+      "runlevels/default/e": "",
+    });
+    const systemctl = `case $* in 'is-enabled -- f') echo masked;; *) echo not-found;; esac`;
+    expect(
+      ask({ files, programs: { systemctl } }, named("unit", "a.service b c d e f")).answers,
+    ).toMatchObject([
+      { manager: "sysvinit", exists: true, active: "active", enabled: "enabled" },
+      { exists: true, active: "failed", enabled: "enabled" },
+      { exists: true, active: "inactive", enabled: "disabled" },
+      { exists: false, enabled: "disabled" },
+      { exists: true, active: "inactive", enabled: "enabled" },
+      { manager: "systemd", exists: true, enabled: "masked" },
+    ]);
+  });
+
+  test("are unread where a file lies that systemd does not know", () => {
+    const files = {
+      "/etc/systemd/system/a.service": "",
+      "/run/systemd/system/b.timer": "",
+      "/usr/local/lib/systemd/system/c.service": "",
+      "/usr/lib/systemd/system/d.service": "",
+      "/lib/systemd/system/e.service": "",
+      "/etc/init.d/f": program(),
+      "/etc/init.d/g": "no program",
+      "/etc/systemd/system/own-file.service": "",
+      "/etc/systemd/system/own-link.service": "->a.service",
+    };
+    const systemctl = `shift 2; for u do echo Id=$u; case $u in own*) printf 'LoadState=loaded\\nFragmentPath=/lib/x\\n';; esac; echo; done`;
+    const names = "a b.timer c d e f.service own-file g own-link own-none";
+    const { answers } = ask({ files, programs: { systemctl } }, named("unit", names));
+    expect(
+      names
+        .split(" ")
+        .filter((_, at) => "isUnread" in (answers[at] ?? {}))
+        .join(" "),
+    ).toBe("a b.timer c d e f.service own-file");
+  });
+});
+
+describe("paths", () => {
+  const files = { "/a b": "one", "/c": "two", "/d/": "", "/l m": "->a b", "/dead": "->none", "/empty": "" };
+  const paths = (want: PathQuestion["want"], names: readonly string[], more = {}): PathQuestion[] =>
+    names.map((path) => ({ of: "path", path, want, ...more }));
+  const hashOf = (text: string) => createHash("sha256").update(text).digest("hex");
+
+  test.each<[string, Record<string, string>, string]>([
+    ["shasum", { shasum: `shift 2; PATH=/usr/bin:/bin sha256sum "$@"`, openssl: "" }, "shasum -a 256 a b"],
+    ["openssl", { openssl: `shift 3; PATH=/usr/bin:/bin sha256sum -b "$@"` }, "openssl dgst -sha256 -r a b"],
+  ])("are hashed by %s where there is no sha256sum", (_tool, programs, call) => {
+    expect(ask({ files, programs, without: ["sha256sum"] }, paths(["hash"], ["d", "a b"]))).toMatchObject({
+      answers: [{ sha256: undefined }, { sha256: hashOf("one") }],
+      calls: [call],
+    });
+  });
+
+  test("are not said to be closed where nothing can hash them", () => {
+    expect(() => ask({ files, without: ["sha256sum"] }, paths(["hash"], ["c"]))).toThrow("has no sha256sum");
+  });
+
+  test("are not read for a hash if too long, or if a link leads to what says that it is empty", () => {
+    const host = {
+      files: { ...files, "/long": "four", "/void": "->empty" },
+      programs: { sha256sum: `PATH=/usr/bin:/bin sha256sum "$@"` },
+    };
+    expect(
+      ask(host, paths(["hash"], ["c", "long", "void", "l m", "d"], { longest: 3, follow: true })),
+    ).toMatchObject({
+      answers: [hashOf("two"), undefined, hashOf(""), hashOf("one"), undefined].map((sha256) => ({ sha256 })),
+      calls: ["sha256sum c l m"],
+    });
+  });
+
+  const knowingNo = (flag: string, name: string) => ({
+    [name]: `[ "$1" != ${flag} ] || exit 1; PATH=/usr/bin:/bin exec ${name} "$@"`,
+  });
+  test.each([
+    ["all at once", "-Y", ["readlink -z -- l m dead"]],
+    [
+      "one by one, where readlink knows no -z",
+      "-z",
+      ["readlink -z -- l m dead", "readlink -- l m", "readlink -- dead"],
+    ],
+  ])("links are read %s", (_how, flag, calls) => {
+    expect(
+      ask({ files, programs: knowingNo(flag, "readlink") }, paths(["link"], ["c", "l m", "dead"])),
+    ).toMatchObject({
+      answers: [undefined, "a b", "none"].map((linkTarget) => ({ linkTarget })),
+      calls,
+    });
+  });
+
+  test("contents are read one by one where one head cannot", () => {
+    const host = { files, programs: { env: "exit 1" } };
+    expect(ask(host, paths(["content"], ["d", "a b", "none", "c"])).answers).toMatchObject(
+      [undefined, "one", undefined, "two"].map((text) => ({ content: text && Buffer.from(text) })),
+    );
+  });
+
+  test("without stat, ls tells a link from what it leads to", () => {
+    const questions = [
+      ...paths(["stat"], ["dead", "d", "none"]),
+      ...paths(["stat"], ["l m"], { follow: true }),
+    ];
+    expect(ask({ files, without: ["stat"] }, questions).answers).toMatchObject(
+      [{ type: "link" }, { type: "directory" }, { exists: false }, { type: "file", size: 3 }].map((stat) => ({
+        stat,
+      })),
+    );
+  });
+});
+
+const id = `case $1 in -u) echo 0;; -un) echo toor;; *) echo 'uid=0(toor) gid=5(tty)';; esac`;
+const having = (...names: string[]) => ({ id, ...Object.fromEntries(names.map((name) => [name, ""])) });
+
+test.each<[MadeUpHost, object]>([
+  [
+    {
+      files: { "/run/systemd/system/": "", "/etc/init.d/": "", "/etc/machine-id": "abc\n" },
+      programs: having("apt-get", "dnf"),
+    },
+    { serviceManager: "systemd", packageManager: "apt", machineId: "abc" },
+  ],
+  [
+    {
+      files: { "/etc/init/rc-sysinit.conf": "", "/etc/init.d/": "" },
+      programs: having("initctl", "dnf", "apk"),
+    },
+    { serviceManager: "upstart", packageManager: "dnf" },
+  ],
+  [
+    { files: { "/etc/init/rc-sysinit.conf": "", "/etc/init.d/": "" }, programs: having("apk") },
+    { serviceManager: "sysvinit", packageManager: "apk" },
+  ],
+  [{ programs: having("initctl") }, { serviceManager: "none", packageManager: "none" }],
+])("the base facts of host %# are what it has", (host, facts) => {
+  expect(readBaseFacts(runOn(host, baseFactsScript().script).stdout)).toEqual({
+    uid: 0,
+    user: "toor",
+    home: "/home/ann",
+    rootHome: expect.stringMatching(/^\//),
+    ...facts,
+  });
+});
+
+describe("facts", () => {
+  function gather(host: MadeUpHost, subset = ["min"]) {
+    const ran = runOn(host, gatherFactsScript(subset).script);
+    return { facts: readGatheredFacts(ran, 0), calls: ran.calls };
+  }
+
+  test.each([
+    ["min", systemFacts],
+    ["hardware", hardwareFacts],
+    ["network", networkFacts],
+    ["virtual", virtualFacts],
+  ])("every file that those of %s are made of is fetched for them", (kind, read) => {
+    const used = new Set<string>();
+    const versions = ["debian", "alpine"].map((name) => ({
+      ...guest,
+      files: { "/etc/os-release": `ID=${name}` },
+    }));
+    const holder = below("/sys/block/sdb", { size: "1", "holders/dm-1/size": "1" });
+    for (const raw of [{ ...server, files: { ...server.files, ...holder } }, guest, ...versions].map(rawOf))
+      read({
+        ...raw,
+        file: (path) => used.add(path) && raw.file(path),
+        paths: (pattern) => raw.paths(pattern).filter(([path]) => used.add(path)),
+      });
+    // The shell's own environment has another name each time.
+    const paths = [...used].filter((path) => kind !== "min" || !path.endsWith("/environ"));
+    const { stdout } = runOn(
+      { files: Object.fromEntries(paths.map((path) => [path, `<${path}>`])) },
+      gatherFactsScript([kind]).script,
+    );
+    expect(paths.filter((path) => !stdout.includes(`<${path}>`))).toEqual([]);
+  });
+
+  const first = (name: string) => ({ "/proc/1/comm": `${name}\n` });
+  const initScripts = { ...first("init"), "/etc/init.d/": "" };
+  test.each<[string, string, Record<string, string>, string[]]>([
+    ["openwrt_init", "apt", first("procd"), ["apt-get", "dnf"]],
+    ["runit", "dnf", first("runit-init"), ["dnf", "yum"]],
+    ["svc", "yum", first("svscan"), ["yum"]],
+    ["openrc", "zypper", first("openrc-init"), ["zypper"]],
+    ["tini", "apk", first("tini"), ["apk"]],
+    ["systemd", "pacman", { ...first("bash"), "/run/systemd/system/": "" }, ["pacman"]],
+    ["systemd", "unknown", { "/dev/.run/systemd/": "" }, []],
+    ["systemd", "unknown", { ...initScripts, "/sbin/init": "->/lib/systemd/systemd" }, ["systemctl"]],
+    ["openrc", "unknown", { ...initScripts, "/run/openrc/": "" }, []],
+    ["openrc", "unknown", { ...initScripts, "/sbin/openrc-run": program() }, []],
+    ["upstart", "unknown", { ...initScripts, "/etc/init/": "" }, ["initctl"]],
+    ["sysvinit", "unknown", initScripts, ["initctl", "systemctl"]],
+    ["service", "unknown", { "/etc/init/": "", "/sbin/init": "->/lib/systemd/systemd" }, []],
+  ])("name %s and %s on a host with %j and %j", (service_mgr, pkg_mgr, files, programs) => {
+    expect(gather({ files, programs: having(...programs) }).facts).toMatchObject({ service_mgr, pkg_mgr });
+  });
+
+  test.each([
+    ["web1", "# 10.0.0.1 web1\n10.0.0.2 web12\n", "web1.resolved.example"],
+    ["web1", "10.0.0.1 other web1\n", "other"],
+    ["web1.example", "", "web1.example"],
+  ])("the resolver is asked for %s only if it has no dot and is not among %j", (name, hosts, fqdn) => {
+    const files = { "/proc/sys/kernel/hostname": `${name}\n`, "/etc/hosts": hosts };
+    const programs = { hostname: `[ "$*" = -f ] && echo web1.resolved.example` };
+    expect(gather({ files, programs }).facts).toMatchObject({ fqdn });
+  });
+
+  test("of the minimum come from what programs say, also without head and getent", () => {
+    const host = {
+      files: {
+        "/etc/passwd": "ann:x:10:0::/a:/b\ntoor:x:0:5:Toor:/top:/bin/ash\n",
+        "/etc/machine-id": "abc\n",
+        "/proc/1/root/": "",
+        "/lib/x86/libselinux.so.1": "",
+      },
+      programs: {
+        id,
+        uname: `[ "$*" = -m ] && echo armv7l`,
+        python3: `[ "$*" = --version ] && echo Python 3.11.20 >&2`,
+        capsh: `[ "$*" = --print ] && printf 'Bounding set =a\\nCurrent: =ep\\n'`,
+        date: `TZ=CET-1 PATH=/usr/bin:/bin exec date -d @1770350706.123456789 "$@"`,
+      },
+      without: ["head"],
+    };
+    expect(gather(host).facts).toMatchObject({
+      machine: "armv7l",
+      machine_id: "abc",
+      user_dir: "/top",
+      user_gid: 5,
+      is_chroot: true,
+      selinux_python_present: true,
+      python: { executable: "/usr/sbin/python3", version_info: [3, 11, 20, "final", 0] },
+      system_capabilities_enforced: "False",
+      date_time: {
+        iso8601_basic: "20260206T050506123456",
+        iso8601: "2026-02-06T04:05:06Z",
+        tz: "CET",
+        tz_offset: "+0100",
+        weekday: "Friday",
+        weekday_number: "5",
+        weeknumber: "05",
+      },
+    });
+  });
+
+  test.each<[Record<string, string>, string[], string[]]>([
+    [
+      {
+        "/.dockerenv": "",
+        "/run/.containerenv": "",
+        "/proc/vz/": "",
+        "/proc/xen/": "",
+        "/dev/kvm": "->/dev/null",
+      },
+      ["docker", "podman", "openvz", "container", "xen"],
+      ["kvm"],
+    ],
+    [{ "/proc/vz/": "", "/proc/bc/": "", "/dev/kvm": "no device" }, [], []],
+  ])("a host with %j is a guest of %j and a host of %j", (files, guests, hosts) => {
+    expect(gather({ files: { ...files, "/proc/1/root": "->/" } }, ["virtual"]).facts).toMatchObject({
+      virtualization_tech_guest: guests,
+      virtualization_tech_host: hosts,
+      is_chroot: false,
+      selinux_python_present: false,
+    });
+  });
+
+  test.each([
+    [["ip", "ifconfig"], "ip -o addr show", "10.0.0.1"],
+    [["ifconfig"], "ifconfig -a", "10.0.0.2"],
+  ])("with %j addresses come from %j", (names, call, address) => {
+    const sh = (name: string) => (name === "ip" ? "echo '2: e inet 10.0.0.1/8'" : "echo 'e inet 10.0.0.2'");
+    const programs = Object.fromEntries(names.map((name) => [name, sh(name)]));
+    expect(gather({ programs }, ["network"])).toMatchObject({
+      facts: { all_ipv4_addresses: [address] },
+      calls: [call],
+    });
+  });
+
+  test("of hardware ask no file system that may hang, and LVM for five seconds at most", () => {
+    const remote = "nfs4 cifs smb3 fuse.sshfs autofs 9p ceph glusterfs afs".split(" ");
+    const mounts = [
+      "/dev/a /one ext4",
+      "proc /p proc",
+      "/dev/b /x\\040y ext4",
+      "h:/c /two lustre",
+      ...remote.map((type) => `h:/c /${type} ${type}`),
+    ];
+    const files = {
+      "/proc/mounts": mounts.map((line) => `${line} rw 0 0\n`).join(""),
+      ...below("/dev/disk", { "by-id/i": "->../../a", "by-uuid/u": "->../../a", "by-label/l": "->../../a" }),
+    };
+    const programs = { id, vgs: "", stat: "", timeout: "echo '  data,1,2,3,4'" };
+    const { facts, calls } = gather({ files, programs }, ["hardware"]);
+    const lvm = (name: string, columns: string) =>
+      `timeout 5 ${name} --noheadings --nosuffix --units g --separator , -o ${columns}`;
+    expect(calls.filter((call) => !call.startsWith("id "))).toEqual([
+      "stat -f -c size=%s\tblocks=%b\tavailable=%a\tinodes=%c\tinodesFree=%d\tpath=%n /one /two",
+      lvm("vgs", "vg_name,vg_size,vg_free,lv_count,pv_count"),
+      lvm("lvs", "lv_name,lv_size,vg_name"),
+      lvm("pvs", "pv_name,pv_size,pv_free,vg_name"),
+    ]);
+    expect(facts).toMatchObject({
+      lvm: { vgs: { data: { num_pvs: "4" } } },
+      device_links: { ids: { a: ["i"] }, uuids: { a: ["u"] }, labels: { a: ["l"] } },
+    });
+  });
+
+  test("of a host's own are its files, and what its programs print", () => {
+    const files = below("/etc/ansible/facts.d", {
+      "a b.fact": "1",
+      "run.fact": program("echo 2; echo noise >&2"),
+      "bad.fact": program("exit 3"),
+      "link.fact": "->a b.fact",
+      "folder.fact/": "",
+      "other.txt": "4",
+    });
+    expect(gather({ files }).facts["local"]).toEqual({
+      "a b": 1,
+      run: 2,
+      bad: "Failure executing fact script (bad.fact), rc: 3",
+      link: 1,
+    });
+  });
+});
