@@ -1,0 +1,408 @@
+/** What modules say to the host's programs and read in their answers: by real sh, with programs that only note their words. */
+import { execFileSync, spawnSync } from "node:child_process";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { type Answers, planned } from "./tried.ts";
+
+const root = fs.mkdtempSync(join(tmpdir(), "provision-programs-"));
+afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
+// No other program of this machine can be reached.
+const tools = join(root, "tools");
+fs.mkdirSync(tools);
+const linking =
+  'for t in sh cat sed grep head mktemp rm chmod stat tar wc; do ln -s "$(command -v $t)" .; done';
+execFileSync("sh", ["-c", linking], { cwd: tools });
+
+/** A folder stands for /etc, /tmp and /proc. */
+function host(programs: Record<string, string>, files: Record<string, string> = {}, more = {}) {
+  const cwd = fs.mkdtempSync(join(root, "host-"));
+  const at = (name: string) => join(cwd, name);
+  const put = (name: string, text: string, mode = 0o640) => {
+    fs.mkdirSync(dirname(at(name)), { recursive: true });
+    fs.writeFileSync(at(name), text);
+    fs.chmodSync(at(name), mode);
+  };
+  fs.mkdirSync(at("tmp"));
+  for (const [name, text] of Object.entries({ calls: "", ...files })) put(name, text);
+  for (const [name, sh] of Object.entries(programs))
+    put(`bin/${name}`, `#!/bin/sh\n(set -- ${name} "$@"; IFS='|'; echo "$*" >>calls)\n${sh}\n`, 0o755);
+  const env = { PATH: `${at("bin")}:${tools}`, TMPDIR: at("tmp"), ...more };
+  const run = (argv: readonly string[], input?: Uint8Array) => {
+    const [program = "", ...words] = argv.map((word) =>
+      word.replaceAll(/(?<![\w/])\/(etc|tmp|proc)\//g, "$1/"),
+    );
+    const { status, stdout } = spawnSync(program, words, { cwd, env, input, encoding: "utf8" });
+    return { code: status, stdout: stdout.replaceAll("etc/apt/", "/etc/apt/") };
+  };
+  const text = (name: string) => fs.readFileSync(at(name), "utf8");
+  return {
+    at,
+    text,
+    calls: () => text("calls").split("\n").slice(0, -1),
+    async task(name: string, args: JsonObject, others: Answers = {}) {
+      const { scripts } = await planned(name, args);
+      const said = scripts.map(({ sh, args = [] }, index) => [
+        `script ${index}`,
+        run(["sh", "-c", sh, "sh", ...args]),
+      ]);
+      const task = await planned(name, args, { ...Object.fromEntries(said), ...others });
+      return { ...task, act: () => task.runs.map(({ argv, stdin }) => run(argv, stdin)) };
+    },
+  };
+}
+
+test.each<[string, JsonObject, string]>([
+  ["cron", { name: "n", job: "j" }, "there is no crontab on the host: install the package cron"],
+  ["iptables", { chain: "INPUT", jump: "DROP" }, "there is no iptables on the host"],
+  ["debconf", { name: "p" }, "there is no debconf on the host"],
+  ["alternatives", { name: "n", path: "/p" }, "there is no update-alternatives on the host"],
+  ["docker_container", { name: "c" }, "there is no docker on the host"],
+])("%s with %j tells that its program is missing", async (name, args, fail) => {
+  expect((await host({}).task(name, args)).plan.fail).toBe(fail);
+});
+
+describe("cron", () => {
+  const programs = { id: "echo me", crontab: "case $1 in -l) cat table;; *) cat >table;; esac" };
+
+  test.each<[JsonObject, string[]]>([
+    [{}, ["crontab|-l", "crontab|-"]],
+    [{ user: "me" }, ["id|-un", "crontab|-l", "id|-un", "crontab|-"]],
+    [{ user: "an n" }, ["id|-un", "crontab|-l|-u|an n", "id|-un", "crontab|-u|an n|-"]],
+  ])("with %j names the user only where it is another one", async (args, calls) => {
+    const here = host(programs, { table: "A=1\n" });
+    (await here.task("cron", { name: "n", job: "j", ...args })).act();
+    expect([here.calls(), here.text("table")]).toEqual([calls, "A=1\n#Ansible: n\n* * * * * j\n"]);
+  });
+
+  test("keeps the old table in a file that only its owner reads", async () => {
+    const here = host(programs, { table: "A=1\n" });
+    const task = await here.task("cron", { name: "n", job: "j", backup: true });
+    const printed = { "keep the old table": task.act()[0]?.stdout ?? "" };
+    const file = String(task.result({ printed })?.backup_file);
+    expect(file).toMatch(/^tmp\/crontab\.\w{6}$/);
+    expect([here.text(file), fs.statSync(here.at(file)).mode & 0o777]).toEqual(["A=1\n", 0o600]);
+  });
+
+  test("of a user without a table makes one, and keeps no old one", async () => {
+    const task = await host(programs).task("cron", { name: "n", job: "j", backup: true });
+    expect(task.whys).toEqual(["install the crontab of root"]);
+  });
+});
+
+describe("hostname", () => {
+  const files = { "etc/hostname": " web \nmore\n", "etc/hosts": "::1 here\n10.0.0.1 web.example.com web\n" };
+
+  test("reads the kernel's name, the first line of the file, and the whole name in the list of hosts", async () => {
+    const task = await host({ hostname: "echo old" }, files).task("hostname", { name: "web" });
+    expect([task.commands, task.whys, task.plan.diffs, task.result()]).toEqual([
+      ["hostname web"],
+      ["name the host web"],
+      [{ path: "hostname", before: "old\n", after: "web\n" }],
+      {
+        name: "web",
+        ansible_facts: {
+          ansible_hostname: "web",
+          ansible_nodename: "web",
+          ansible_fqdn: "web.example.com",
+          ansible_domain: "example.com",
+        },
+      },
+    ]);
+  });
+
+  test.each<[string, string[]]>([
+    ["proc/1/root/x", ["write /etc/hostname"]],
+    ["x", ["write /etc/hostname", "name the host db"]],
+  ])("leaves the kernel alone only where the first process has another root (%s)", async (file, whys) => {
+    expect(
+      (await host({ hostname: "echo old" }, { [file]: "" }).task("hostname", { name: "db" })).whys,
+    ).toEqual(whys);
+  });
+
+  test.each([
+    ["exit 0", "old\n"],
+    ["exit 1", "a_b\n"],
+  ])("tells the kernel itself only what the program refuses: %s", async (sh, name) => {
+    const here = host({ hostname: sh }, { "proc/sys/kernel/hostname": "old\n" });
+    (await here.task("hostname", { name: "a_b" })).act();
+    expect([here.calls(), here.text("proc/sys/kernel/hostname")]).toEqual([
+      ["hostname", "hostname|a_b"],
+      name,
+    ]);
+  });
+});
+
+describe("iptables", () => {
+  const tool = (listed: string, code: number) =>
+    `[ "$4" = -S ] || exit ${code}; printf '%s\\n' '${listed}' '-A X -j Y'`;
+
+  test("asks each version's program for the chain and for its own words of the rule", async () => {
+    const here = host({ iptables: tool("-N a b", 0), ip6tables: tool("", 1) });
+    const args = {
+      table: "nat",
+      chain: "a b",
+      ip_version: "both",
+      icmp_type: "8",
+      comment: "c d",
+      chain_management: true,
+    };
+    const { commands, whys } = await here.task("iptables", args);
+    expect(here.calls()).toEqual([
+      "iptables|-w|-t|nat|-S|a b",
+      "iptables|-w|-t|nat|-C|a b|--icmp-type|8|-m|comment|--comment|c d",
+      "ip6tables|-w|-t|nat|-S|a b",
+      "ip6tables|-w|-t|nat|-C|a b|--icmpv6-type|8|-m|comment|--comment|c d",
+    ]);
+    expect([whys, commands]).toEqual([
+      ["make the chain a b", "add a rule"],
+      [
+        "ip6tables -w 5 -t nat -N a b",
+        "ip6tables -w 5 -t nat -A a b --icmpv6-type 8 -m comment --comment c d",
+      ],
+    ]);
+  });
+
+  test.each([
+    ["DROP", []],
+    ["ACCEPT", ["INPUT: ACCEPT by default"]],
+  ])("reads the policy, and asks for no rule: %s", async (policy, whys) => {
+    const here = host({ iptables: tool("-P INPUT DROP", 0) });
+    const task = await here.task("iptables", { chain: "INPUT", policy });
+    expect([task.whys, here.calls()]).toEqual([whys, ["iptables|-w|-t|filter|-S|INPUT"]]);
+  });
+});
+
+describe("debconf", () => {
+  test.each<[string, string, string, string[]]>([
+    ["string", "a b", "0 a b\n0 false", []],
+    ["string", "a b", "10 no such question\n0 true", ["answer p/q"]],
+    ["seen", "true", "0 x\n0 true", []],
+    ["seen", "true", "0 true\n0 false", ["answer p/q"]],
+    ["seen", "false", "0 x\n10 true", []],
+  ])("a %s that shall be %j is answered by %j", async (vtype, value, said, whys) => {
+    const here = host({ "debconf-communicate": "cat >asked; cat said" }, { said: `${said}\n` });
+    const task = await here.task("debconf", { name: "p 1", question: "p/q", vtype, value });
+    expect([task.whys, here.calls(), here.text("asked")]).toEqual([
+      whys,
+      ["debconf-communicate|p 1"],
+      "GET p/q\nFGET p/q seen\n",
+    ]);
+  });
+
+  test("without a question registers all answers, seen or not", async () => {
+    const here = host({
+      "debconf-communicate": "",
+      "debconf-show": "echo '* p/a: http://h:1'; echo '  p/b: '",
+    });
+    const task = await here.task("debconf", { name: "p 1" });
+    expect([task.result(), here.calls()]).toEqual([
+      { msg: "", current: { "p/a": "http://h:1", "p/b": "" } },
+      ["debconf-show|p 1"],
+    ]);
+  });
+});
+
+test("dpkg_selections asks for its package alone", async () => {
+  const here = host({ dpkg: "printf 'p\\t\\t\\tinstall\\n'" });
+  const task = await here.task("dpkg_selections", { name: "p *", selection: "hold" });
+  expect([here.calls(), task.whys, task.result()]).toEqual([
+    ["dpkg|--get-selections|--|p *"],
+    ["select hold for p *"],
+    { before: "install", after: "hold" },
+  ]);
+});
+
+test.each([
+  ["--query", "Name: a b\nStatus: manual\nValue: /p\n\nAlternative: /p\nPriority: 10", ["--query"]],
+  [
+    "--display",
+    "a b - status is manual.\n link currently points to /p\n/p - priority 10",
+    ["--query", "--display"],
+  ],
+])("alternatives reads a tool that knows %s, in English", async (known, said, asked) => {
+  const here = host(
+    { "update-alternatives": `[ "$1$LC_ALL" = ${known}C ] && cat said` },
+    { said: `${said}\n` },
+  );
+  const task = await here.task("alternatives", { name: "a b", path: "/p", state: "auto" });
+  expect([task.commands, here.calls()]).toEqual([
+    ["update-alternatives --auto a b"],
+    asked.map((flag) => `update-alternatives|${flag}|a b`),
+  ]);
+});
+
+test("dnf asks rpm who provides each name, and itself for upgrades", async () => {
+  const here = host({ rpm: 'echo noise; [ "$4" = "a > 1" ]', dnf: "exit 100" });
+  const task = await here.task("dnf", { name: ["a > 1", "b"], state: "latest", sslverify: false });
+  expect([task.whys, here.calls()]).toEqual([
+    ["install b", "upgrade a > 1, b"],
+    [
+      "rpm|-q|--whatprovides|--|a > 1",
+      "rpm|-q|--whatprovides|--|b",
+      "dnf|-y|-q|--setopt=sslverify=0|check-update|a > 1|b",
+    ],
+  ]);
+});
+
+test("getent hands its words on as they are", async () => {
+  const here = host({ getent: "echo ' ssh   22/tcp  secure '" });
+  const task = await here.task("getent", { database: "services", key: "a b", service: "files" });
+  expect([here.calls(), task.result()]).toEqual([
+    ["getent|-s|files|services|a b"],
+    { ansible_facts: { getent_services: { ssh: ["22/tcp", "secure"] } } },
+  ]);
+});
+
+describe("Docker", () => {
+  test("a container without an image of the task's is compared with its own, at the same Engine", async () => {
+    const here = host({ docker: `case $* in *--format*) echo sha256:1;; *) echo '[]';; esac` });
+    await here.task("docker_container", { name: "c d", docker_host: "tcp://h" });
+    expect(here.calls()).toEqual([
+      "docker|--host|tcp://h|container|inspect|--|c d",
+      "docker|--host|tcp://h|container|inspect|--format|{{.Image}}|--|c d",
+      "docker|--host|tcp://h|image|inspect|--|sha256:1",
+    ]);
+  });
+
+  test.each([
+    ["abc", '"app:1"', 0],
+    ["abd", '"app:1"', 1],
+    ["abc", '"app:10"', 1],
+  ])("an archive that tells of the image %s and the name %s needs %i steps", async (id, name, count) => {
+    const here = host(
+      { docker: `echo '[{"Id": "sha256:abc"}]'` },
+      { "manifest.json": id, "index.json": name },
+    );
+    execFileSync("tar", ["-cf", "a b.tar", "manifest.json", "index.json"], { cwd: here.at("") });
+    const args = { name: "app:1", source: "local", archive_path: "a b.tar" };
+    expect((await here.task("docker_image", args, { "script 2": {} })).whys).toEqual(
+      Array(count).fill("write app:1 to a b.tar"),
+    );
+  });
+});
+
+test("apt_repository reads all lists, and keeps the mode of one behind a link", async () => {
+  const here = host({}, { "etc/apt/sources.list": "deb http://h a b\n#\n", closed: "#\ndeb http://h a b\n" });
+  fs.mkdirSync(here.at("etc/apt/sources.list.d"));
+  fs.symlinkSync(here.at("closed"), here.at("etc/apt/sources.list.d/x.list"));
+  const task = await here.task("apt_repository", {
+    repo: "deb http://h a b",
+    state: "absent",
+    update_cache: false,
+  });
+  expect(task.plan.steps).toMatchObject(
+    ["/etc/apt/sources.list", "/etc/apt/sources.list.d/x.list"].map((path) => ({
+      path,
+      mode: undefined,
+      replaces: { mode: 0o640 },
+    })),
+  );
+});
+
+describe("apt_key", () => {
+  const id = "ABCDEF01";
+  const listing = (state: string, fingerprint: string) => `pub:${state}:1:\nfpr:::::::::${fingerprint}:\n`;
+  const shows = 'for last do :; done; cat "$last"';
+  const folder = "etc/apt/trusted.gpg.d";
+
+  test("finds the files whose key ends with the id, by a gpg that leaves nothing behind", async () => {
+    const files = {
+      "etc/apt/trusted.gpg": listing("-", `11${id}`),
+      [`${folder}/a b.asc`]: listing("-", `22${id.toLowerCase()}`),
+      [`${folder}/other.gpg`]: `${listing("-", `${id}33`)}uid:fpr:${id}:\n`,
+      [`${folder}/sub/x`]: "",
+    };
+    const here = host({ gpg: shows }, files);
+    const task = await here.task("apt_key", { id, state: "absent" });
+    expect(task.result()?.before).toEqual(["/etc/apt/trusted.gpg", `/${folder}/a b.asc`]);
+    const words =
+      "gpg|--no-options|--no-keyring|--trust-model|always|--batch|--output|/dev/null|--with-colons|--with-fingerprint|--with-fingerprint|--";
+    expect(here.calls()).toEqual(
+      Object.keys(files)
+        .slice(0, 3)
+        .map((file) => `${words}|${file}`),
+    );
+  });
+
+  test("takes only its own key for expired, and only from the keyring that is named", async () => {
+    const ring = listing("e", `${id}11`) + listing("-", `33${id}`) + listing("e", `22${id}`);
+    const here = host({ gpg: shows }, { ring, "etc/apt/trusted.gpg": ring });
+    const args = { id, keyserver: "k", keyring: here.at("ring") };
+    // The script without the look at the way to the keyring, which needs more programs.
+    const { scripts } = await planned("apt_key", { id, keyserver: "k" });
+    const [own] = (await planned("apt_key", args)).scripts;
+    const env = { PATH: `${here.at("bin")}:${tools}` };
+    const stdout = execFileSync("sh", ["-c", scripts[0]?.sh ?? "", "sh", ...(own?.args ?? [])], {
+      cwd: here.at(""),
+      env,
+    });
+    const { runs, plan } = await planned("apt_key", args, { "script 0": { stdout: String(stdout) } });
+    expect([runs.map(({ argv }) => argv.slice(4)), plan.again]).toEqual([[[args.keyring, `22${id}`]], true]);
+  });
+
+  const gpg = (more: string) =>
+    `stat -c %a "$GNUPGHOME" >home; case $* in ${more};; *--export*) echo new;; esac`;
+  const removal = (file: string) => [
+    `gpg|-q|--batch|--no-autostart|--import|${file}`,
+    `gpg|-q|--batch|--no-autostart|--yes|--delete-keys|${id}`,
+  ];
+  const list = "gpg|-q|--batch|--list-keys";
+
+  test.each<[string, string, number, string | false, string[]]>([
+    ["a b.gpg", "*--list-keys) echo pub", 0, "new\n", [list, "gpg|-q|--batch|--export"]],
+    ["a b.asc", "*--list-keys) echo pub", 0, "new\n", [list, "gpg|-q|--batch|--armor|--export"]],
+    ["a b.gpg", "*--list-keys) :", 0, false, [list]],
+    ["a b.gpg", "*--delete-keys*) exit 2", 1, "old\n", []],
+    ["a b.gpg", "*--list-keys) echo pub;; *--export) exit 2", 2, "old\n", [list, "gpg|-q|--batch|--export"]],
+  ])("takes a key out of %s, where gpg does %j", async (file, does, code, left, calls) => {
+    const here = host({ gpg: gpg(does) }, { [file]: "old\n" });
+    const task = await here.task("apt_key", { id, state: "absent" }, { "script 0": { stdout: `${file}\n` } });
+    expect(task.act()).toEqual([{ code, stdout: "" }]);
+    expect([fs.existsSync(here.at(file)) && here.text(file), here.calls()]).toEqual([
+      left,
+      [...removal(file), ...calls],
+    ]);
+    expect([here.text("home"), fs.readdirSync(here.at("tmp"))]).toEqual(["700\n", []]);
+  });
+
+  const place = `${folder}/provision-${id}.gpg`;
+  const receive = async (here: ReturnType<typeof host>) =>
+    (await here.task("apt_key", { id, keyserver: "hkp://a b" })).act()[0]?.code;
+
+  test.each<[Record<string, string>, string]>([
+    [{}, ""],
+    [{ http_proxy: "d" }, "http-proxy d\n"],
+    [{ http_proxy: "d", HTTP_PROXY: "c" }, "http-proxy c\n"],
+    [{ HTTP_PROXY: "c", https_proxy: "b" }, "http-proxy b\n"],
+    [{ https_proxy: "b", HTTPS_PROXY: "a" }, "http-proxy a\n"],
+  ])("adds a keyserver's key to the file, for all to read, through the proxy of %j", async (env, conf) => {
+    const here = host(
+      { gpg: gpg('*--recv-keys*) cat "$GNUPGHOME/dirmngr.conf" >conf || :') },
+      { [place]: "old\n" },
+      env,
+    );
+    expect(await receive(here)).toBe(0);
+    expect([
+      here.text(place),
+      fs.statSync(here.at(place)).mode & 0o777,
+      here.text("conf"),
+      here.calls().slice(1),
+    ]).toEqual([
+      "old\nnew\n",
+      0o644,
+      conf,
+      [`gpg|-q|--batch|--keyserver|hkp://a b|--recv-keys|${id}`, `gpg|-q|--batch|--export|${id}`],
+    ]);
+  });
+
+  test.each<Record<string, string>>([{}, { gpg: gpg("*--recv-keys*) exit 2") }, { gpg: "" }])(
+    "fails and adds nothing where no key comes: %j",
+    async (programs) => {
+      const here = host(programs, { [place]: "old\n" });
+      expect([await receive(here), here.text(place)]).toEqual([1, "old\n"]);
+    },
+  );
+});

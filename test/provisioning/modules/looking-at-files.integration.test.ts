@@ -1,0 +1,202 @@
+/** The scripts with which modules look at folders and files, on real ones with a blank in their path. */
+import { createHash } from "node:crypto";
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { because, whyNotRoot } from "../../support/because.ts";
+import { LocalHost, localFacts } from "./local-host.ts";
+import { planned } from "./tried.ts";
+
+const root = mkdtempSync(join(tmpdir(), "provision looks-"));
+chmodSync(root, 0o755);
+const here = new LocalHost({ shell: ["sh"], facts: localFacts(root) });
+afterAll(async () => {
+  await here.sh(`chmod -R u+rwx '${root}'`);
+  rmSync(root, { recursive: true, force: true });
+});
+const asNobody = ["env", "-C", "/", "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
+/** One to whom modes matter. */
+const user = new LocalHost({ shell: [...(whyNotRoot ? [] : asNobody), "sh"], facts: localFacts(root) });
+
+async function folder(setup: string): Promise<string> {
+  const dir = mkdtempSync(join(root, "d"));
+  const { code, stderr } = await here.sh(`set -e; umask 022; cd '${dir}'; chmod 755 .; ${setup}`);
+  expect([code, String(stderr)]).toEqual([0, ""]);
+  return dir;
+}
+
+/** The task with the host's answers to its scripts; nothing is done. */
+async function looked(host: LocalHost, name: string, args: JsonObject, others = {}) {
+  const answers = await host.ask((await planned(name, args)).scripts);
+  const said = answers.flatMap(({ of, value }, index) =>
+    of === "script"
+      ? [[`script ${index}`, { code: value.code, stdout: Buffer.from(value.stdout).toString() }]]
+      : [],
+  );
+  return planned(name, args, { ...Object.fromEntries(said), ...others });
+}
+
+const sum = (algorithm: string, text: string) => createHash(algorithm).update(text).digest("hex");
+
+describe("find", () => {
+  const tree = `mkdir -p top/a/b/c away; echo hit >top/one; echo miss >top/two; echo hit >top/a/three
+echo hit >top/a/b/four; touch top/a/b/c/five; echo hit >away/six; ln -s ../away top/in; ln -s top link`;
+
+  test.each<[JsonObject, string, number]>([
+    [{}, "one", 4],
+    [{ recurse: true, depth: 2 }, "a/three one", 8],
+    [{ recurse: true, depth: 2, follow: true }, "a/three in/six one", 9],
+    [{ recurse: true, contains: "(?=h)hit" }, "a/b/four a/three one", 9],
+    [{ contains: "it\n", read_whole_file: true }, "one", 4],
+  ])("in a link to a folder, %j finds %s, with their sums", async (args, names, examined) => {
+    const paths = `${await folder(tree)}/link`;
+    const result = (
+      await looked(here, "find", {
+        paths,
+        contains: "hit",
+        get_checksum: true,
+        checksum_algorithm: "md5",
+        ...args,
+      })
+    ).result();
+    const files = (result?.files ?? []) as { path: string; checksum: string }[];
+    expect([files.map(({ path, checksum }) => `${path} ${checksum}`).sort(), result?.examined]).toEqual([
+      names.split(" ").map((name) => `${paths}/${name} ${sum("md5", "hit\n")}`),
+      examined,
+    ]);
+  });
+
+  test("tells of folders that may not be read, but not of such files", async () => {
+    const dir = await folder(
+      "mkdir -p top/shut closed; touch top/file; chmod 311 top/shut closed; chmod 0 top/file",
+    );
+    const paths = ["top", "closed", "top/file"].map((name) => `${dir}/${name}`);
+    expect((await looked(user, "find", { paths, recurse: true })).result()?.skipped_paths).toEqual({
+      [`${dir}/top/shut`]: `[Errno 13] Permission denied: '${dir}/top/shut'`,
+      [`${dir}/closed`]: `'${dir}/closed' is not a directory`,
+      [`${dir}/top/file`]: `'${dir}/top/file' is not a directory`,
+    });
+  });
+});
+
+test("assemble takes hidden fragments too, but neither folders nor what may not be read", async () => {
+  const src = await folder("printf 'a\\nb\\n' >.a; echo c >'c d'; echo e >e; chmod 0 e; mkdir f");
+  const { plan } = await looked(user, "assemble", { src, dest: "/d" });
+  expect(plan.diffs).toMatchObject([{ after: "a\nb\nc\n" }]);
+  expect((await looked(here, "assemble", { src: `${src}/e`, dest: "/d" })).plan.fail).toBe(
+    `"${src}/e" is not a folder`,
+  );
+});
+
+test("fetch registers both sums of a file, and passes over what it cannot read", async () => {
+  const dir = await folder("echo a >a; echo b >b; chmod 0 b");
+  const fetched = (name: string, stat?: JsonObject) =>
+    looked(
+      user,
+      "fetch",
+      { src: `${dir}/${name}`, dest: "/d", fail_on_missing: false },
+      { [`path ${dir}/${name}`]: stat },
+    );
+  expect((await fetched("a", { content: "a\n" })).result()).toMatchObject({
+    checksum: sum("sha1", "a\n"),
+    remote_checksum: sum("sha1", "a\n"),
+    md5sum: sum("md5", "a\n"),
+  });
+  for (const task of [await fetched("b", { denied: true }), await fetched("c")])
+    expect(task.plan).toEqual({ steps: [], diffs: [] });
+});
+
+test.each(["file", "link", "folder"])(
+  "get_url fetches nothing where the %s has the task's checksum",
+  async (type) => {
+    const dir = await folder("echo 'a long text' >t; ln -s t link; cp t file; mkdir folder; cp t folder/t");
+    const args = {
+      url: "http://h/t",
+      dest: `${dir}/${type}`,
+      checksum: `sha512:${sum("sha512", "a long text\n")}`,
+    };
+    const paths = {
+      [`path ${args.dest}`]: { type: type === "folder" ? "directory" : "file" },
+      [`path ${args.dest}/t`]: {},
+    };
+    expect((await looked(here, "get_url", args, paths)).plan).toEqual({ steps: [], diffs: [] });
+  },
+);
+
+test.each<[JsonObject, string[]]>([
+  [{ owner: `${process.getuid?.()}`, group: `${process.getgid?.()}`, mode: "u=rwX,go=rX" }, []],
+  [{ owner: "54321" }, ["owner"]],
+  [{ group: "54321" }, ["group"]],
+  [{ mode: "0755" }, ["mode"]],
+])("file with recurse and %j finds that below the folder %j differs", async (args, differing) => {
+  const path = await folder("mkdir a; touch a/f; ln -s f a/link");
+  const own = { type: "directory", mode: "755", uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
+  const { whys } = await looked(
+    here,
+    "file",
+    { path, state: "directory", recurse: true, ...args },
+    { [`path ${path}`]: own },
+  );
+  expect(whys).toEqual(differing.map((what) => `set the ${what} of all in ${path}`));
+});
+
+describe("authorized_key", () => {
+  const answers = { "user root": { home: "/root", primaryGroup: "g" } };
+
+  test("reads the keys that are there, those of a file, and the folder's mode", async () => {
+    const dir = await folder("printf 'ssh-rsa A a\\n# b' >keys; printf 'ssh-rsa C c\\nssh-rsa D d' >new");
+    const args = { user: "root", key: `file://${dir}/new`, path: `${dir}/keys` };
+    const { plan, commands } = await looked(here, "authorized_key", args, answers);
+    expect(plan.diffs).toMatchObject([
+      { path: args.path, after: "ssh-rsa A a\n# b\nssh-rsa C c\nssh-rsa D d\n" },
+    ]);
+    expect(commands.at(-1)).toMatch(/^chmod 0*700 /);
+    expect(commands.join()).not.toContain("mkdir");
+  });
+
+  test("looks into the user's home where no path is given", async () => {
+    const home = await folder(
+      `printf '#!/bin/sh\\necho "$2:x:1:2:$1:$PWD:/bin/sh"\\n' >getent; chmod +x getent`,
+    );
+    const [question] = (await planned("authorized_key", { user: "ann", key: "" })).scripts;
+    const { code, stdout } = await here.sh(
+      `cd '${home}'; PATH=$PWD:$PATH; set -- ann '' ''\n${question?.sh}`,
+    );
+    expect([code, String(stdout), question?.args]).toEqual([
+      0,
+      `path ${home}/.ssh/authorized_keys\n`,
+      ["ann", "", ""],
+    ]);
+  });
+});
+
+test.skipIf(because(whyNotRoot)).each([
+  [0, "mkdir user/new"],
+  [0, ":"],
+  [3, ":"],
+])(
+  "root clones beside a user's folder and leaves nothing there, when git ends with %i after %s",
+  async (code, setup) => {
+    const git = `#!/bin/sh\nfor to do :; done; printf '%s\\n' "$@" >"$0.words"; mkdir "$to"; echo made >"$to/f"; exit ${code}`;
+    const dir = await folder(
+      `cat >git <<'END'\n${git}\nEND\nchmod +x git; mkdir user; ${setup}; chown -R 4321 user`,
+    );
+    const dest = `${dir}/user/new`;
+    const args = { repo: "a b", dest, executable: `${dir}/git`, recursive: false };
+    const clone = (await planned("git", args, { "script 0": { stdout: `refs\n${"a".repeat(40)}\tHEAD\n` } }))
+      .runs[1];
+    expect(clone && (await here.act(clone)).code).toBe(code);
+    const words = readFileSync(`${dir}/git.words`, "utf8").trim().split("\n");
+    expect(words).toEqual([
+      "clone",
+      "--origin",
+      "origin",
+      "--",
+      "a b",
+      expect.stringMatching(/^\/var\/tmp\/provision-\w+\/it$/),
+    ]);
+    expect([existsSync(`${dest}/f`), existsSync(join(words[5] ?? "", ".."))]).toEqual([code === 0, false]);
+  },
+);
