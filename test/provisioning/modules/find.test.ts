@@ -80,3 +80,59 @@ test("a folder below that may not be read is told, and the others are looked int
     skipped_paths: { "/x/private": "[Errno 13] Permission denied: '/x/private'" },
   });
 });
+
+test.each<[JsonObject, string]>([
+  [{ patterns: "a|b" }, "ab ba"],
+  [{ patterns: "(?i)a" }, "ab Ab"],
+  [{ excludes: "b" }, "ab Ab cb"],
+])("an expression matches from a name's start: %j", async (args, names) => {
+  const files = ["ab", "Ab", "ba", "cb"].map((name) => file(name));
+  expect((await found({ use_regex: true, ...args }, ...files)).join(" ")).toBe(names);
+});
+
+test.each<JsonObject>([
+  { patterns: "(", use_regex: true },
+  { excludes: "(", use_regex: true },
+  { age: "x1d" },
+  { age: "1dd" },
+  { size: "1.5k" },
+])("%j is refused, and does not find all or nothing", async (args) => {
+  expect((await tried("find", { paths: "/x", ...args }, says(file("a")))).fail).toBeDefined();
+});
+
+test.each<[string, string, number]>([
+  ["size", "2b", 2],
+  ["size", " 12K ", 12_288],
+  ["size", "1m", 1_048_576],
+  ["size", "1g", 1_073_741_824],
+  ["size", "1t", 1_099_511_627_776],
+  ["age", "2m", 120],
+  ["age", "1H", 3600],
+  ["age", "1d", 86_400],
+  ["age", "1w", 604_800],
+])("the %s %j is %i", async (name, given, count) => {
+  const files = [count - 1, count].map((each) => file(`${each}`, { size: each, ageSecs: each }));
+  expect(await found({ [name]: given }, ...files)).toEqual([`${count}`]);
+});
+
+test("size and contains say nothing of folders, and limit cuts the list", async () => {
+  const folders = ["a", "b", "c"].map((name) => file(name).replace(/^\w+/, "41ed"));
+  const args = { file_type: "directory", size: "1m", contains: "x", limit: 2 };
+  expect(await found(args, ...folders, "contains")).toEqual(["a", "b"]);
+});
+
+test("counts of two digits are read whole, and names of files are no counts", async () => {
+  expect(await resultOf({}, "below 12", file("below 5"), file("missing a"))).toMatchObject({
+    examined: 14,
+    msg: "All paths examined",
+  });
+});
+
+test.each([
+  ["a$|\n\n(b$)\\$", "(*UCP)a\\Z|\\n\\n(b\\Z)\\$"],
+  ["[$a]", "(*UCP)[$a]"],
+  ["(?m)a$\n\n", "(*UCP)(?m)a$\\n\\n"],
+])("in whole files grep seeks %j as %j", async (contains, pattern) => {
+  const { scripts } = await planned("find", { paths: ["/x", "~/y"], contains, read_whole_file: true });
+  expect(scripts[0]?.args?.slice(3)).toEqual([pattern, contains, "-z", "", "/x", "/root/y"]);
+});

@@ -1,0 +1,307 @@
+/** Keys, rules, tables and names of a host, and the small modules of the controller. */
+import { describe, expect, test } from "vitest";
+import { asFloat, type JsonObject } from "../../../src/base/json.ts";
+import { catalogue, loadModule } from "../../../src/provisioning/modules/index.ts";
+import { type Answers, isTaken, planned, requestsIn, says, tried } from "./tried.ts";
+
+const keepOne = "keep one of them";
+test.each<[string, JsonObject, string | undefined, string | undefined]>([
+  [
+    "apt",
+    { name: "*,a", state: "latest" },
+    "give the other packages a task of their own",
+    "unable to install additional packages when upgrading all installed packages",
+  ],
+  ["command", { cmd: "a", argv: ["b"] }, keepOne, "only command or argv can be given, not both"],
+  ["command", {}, undefined, "no command given"],
+  ["copy", { src: "a", content: "b", dest: "/d" }, keepOne, "src and content are mutually exclusive"],
+  ["copy", { dest: "/d" }, undefined, "src (or content) is required"],
+  ["cron", { name: "n" }, 'add "job: …"', "You must specify 'job' to install a new cron job or variable"],
+  ["cron", { name: "n", job: "j", insertbefore: "A" }, undefined, undefined],
+  ["debug", { msg: "a", var: "b" }, keepOne, "'msg' and 'var' are incompatible options"],
+  [
+    "file",
+    { path: "/f", state: "file", recurse: true },
+    undefined,
+    "recurse option requires state to be 'directory'",
+  ],
+  [
+    "ini_file",
+    { path: "/f", option: "o" },
+    'add "value: …"',
+    "Parameter 'value(s)' must be defined if state=present and allow_no_value=False.",
+  ],
+  ["iptables", { chain: "C", jump: "tee" }, 'add "gateway: …"', undefined],
+])("%s refuses %j with what to do, and Ansible's words", async (name, args, fix, words) => {
+  const { error } = (await loadModule(name)).args.safeParse(args);
+  expect(error?.issues).toMatchObject([{ params: { fix, says: words } }]);
+});
+
+test.each<[string, JsonObject, boolean]>([
+  ["add_host", { name: " " }, false],
+  ["hostname", { name: "a" }, true],
+  ["hostname", { name: "A".repeat(64) }, true],
+  ["hostname", { name: "a".repeat(65) }, false],
+  ["hostname", { name: "-a" }, false],
+  ["hostname", { name: "a." }, false],
+  ["ini_file", { path: "/f", values: ["a"] }, true],
+  ["ini_file", { path: "/f", value: "a", values: ["a"] }, false],
+  ["iptables", { chain: "C", jump: "DROP", log_level: "info" }, false],
+  ["iptables", { chain: "C", tcp_flags: { flags_set: "SYN" } }, false],
+  ["iptables", { chain: "C", set_dscp_mark: "1", set_dscp_mark_class: "a" }, false],
+  ["cron", { name: "n", job: "j", env: true, insertafter: "A", insertbefore: "B" }, false],
+  ["blockinfile", { path: "/f", insertafter: "a", insertbefore: "b" }, false],
+  ["apt", { name: "a", deb: "/a.deb" }, false],
+  ["apt_key", { data: "a", file: "/k" }, false],
+  ["apt_key", { url: "https://h/k", keyserver: "k", id: "ABCDEF01" }, false],
+  ["include_vars", { file: "a", dir: "b" }, false],
+])("%s takes %j: %s", async (name, args, takes) => {
+  expect(await isTaken(name, args)).toBe(takes);
+});
+
+test.each<[string, JsonObject, string[]]>([
+  ["apt", { name: "a" }, ["default_release"]],
+  ["apt_key", { data: "a" }, ["id", "keyring"]],
+  ["apt_repository", { repo: "r" }, ["filename", "mode"]],
+  ["copy", { content: "a", dest: "/d" }, ["src", "checksum"]],
+  ["cron", { name: "n", job: "j" }, ["user", "cron_file"]],
+  ["file", { path: "/f" }, ["src"]],
+  ["git", { repo: "r", dest: "/d" }, ["refspec", "reference", "key_file", "executable"]],
+  ["include_vars", { file: "f" }, ["name"]],
+])("to %s with %j an empty text is no value of %j", async (module, args, names) => {
+  const { args: schema } = await loadModule(module);
+  expect(schema.parse({ ...args, ...Object.fromEntries(names.map((name) => [name, ""])) })).toEqual(
+    schema.parse(args),
+  );
+});
+
+test("other names of a module lead to it, and an unknown one is named", async () => {
+  const names = [
+    "yum",
+    "ansible.builtin.systemd_service",
+    "gather_facts",
+    "ansible.posix.mount",
+    "community.docker.docker_image",
+  ];
+  expect(names.map(catalogue.resolve)).toEqual(["dnf", "systemd", "setup", "mount", "docker_image"]);
+  expect(
+    ["general.docker_image", "general.ufw", "postgresql.postgresql_user"].map((name) =>
+      catalogue.resolve(`community.${name}`),
+    ),
+  ).toEqual(["docker_image", "ufw", "postgresql_user"]);
+  await expect(loadModule("copi")).rejects.toThrow('there is no module "copi"');
+});
+
+const added = (name: string, groups: string[], vars: JsonObject) => ({
+  effects: [{ effect: "add-host", name, groups, vars }],
+});
+test.each<[string, JsonObject, object]>([
+  [
+    "add_host",
+    { name: "a", hostname: "b", groupname: "g, ,h", group: "i" },
+    added("a", ["g", "h"], { group: "i" }),
+  ],
+  [
+    "add_host",
+    { name: null, host: "[::1]:22" },
+    added("::1", [], { ansible_port: 22, ansible_ssh_port: 22, host: "[::1]:22" }),
+  ],
+  ["add_host", { name: "fe80::1:22" }, added("fe80::1:22", [], {})],
+  ["add_host", { name: "a:22b" }, added("a:22b", [], {})],
+  ["add_host", { name: ":22" }, added(":22", [], {})],
+  [
+    "assert",
+    { that: [false], fail_msg: "", msg: "m" },
+    { result: { assertion: false, evaluated_to: false, msg: "" } },
+  ],
+  ["debug", { msg: asFloat(1) }, { effects: [{ effect: "show", text: "1.0", verbosity: 0 }] }],
+  [
+    "group_by",
+    { key: "a b c" },
+    {
+      result: { add_group: "a-b-c", parent_groups: ["all"] },
+      effects: [{ effect: "group-by", key: "a-b-c", parents: ["all"] }],
+    },
+  ],
+  [
+    "include_vars",
+    { file: "f.yml\n" },
+    { effects: [{ effect: "load-vars", from: { file: "f.yml" }, merge: false }] },
+  ],
+])("%s with %j", async (name, args, wanted) => {
+  const module = await loadModule(name);
+  const outcome = module.kind === "host" ? undefined : module.run(module.args.parse(args), {} as never);
+  expect(outcome).toEqual({ ...outcome, ...wanted });
+});
+
+describe("iptables", () => {
+  test.each<[JsonObject, string]>([
+    [
+      { jump: "DNAT", to_destination: "a", to_source: "b", to_ports: "1" },
+      "-j DNAT --to-destination a --to-source b --to-ports 1",
+    ],
+    [
+      { goto: "G", fragment: "f", set_counters: "1 2", source_port: "! 3" },
+      "-g G -f f -c 1 2 ! --source-port 3",
+    ],
+    [{ set_dscp_mark: "8", source: "", comment: "" }, "--set-dscp 8"],
+    [{ set_dscp_mark_class: "CS1", log_prefix: "hey!" }, "-j LOG --log-prefix hey! --set-dscp-class CS1"],
+    [
+      { dst_range: "a-b", match_set: "s", match_set_flags: "dst,src" },
+      "-m iprange --dst-range a-b -m set --match-set s dst,src",
+    ],
+    [{ match: "state,conntrack", ctstate: "NEW" }, "-m state -m conntrack --ctstate NEW"],
+    [{ jump: "tee", gateway: "g" }, "-j tee --gateway g"],
+    [{ jump: "REJECT", reject_with: "r", gateway: "g" }, "-j REJECT --reject-with r"],
+    [{ limit_burst: "5", log_level: "7" }, "-j LOG --log-level 7 -m limit --limit-burst 5"],
+  ])("%j is the rule %s", async (args, rule) => {
+    const { result } = await tried("iptables", { chain: "C", ...args });
+    const rest = {
+      table: "filter",
+      ip_version: "ipv4",
+      state: "present",
+      flush: false,
+      chain_management: false,
+    };
+    expect(result).toEqual({ chain: "C", rule, ...rest });
+  });
+
+  test("a chain that is not there need not go", async () => {
+    expect((await tried("iptables", { chain: "C", state: "absent", chain_management: true })).steps).toEqual(
+      [],
+    );
+  });
+});
+
+describe("authorized_key", () => {
+  const user = { "user u": { home: "/h", primaryGroup: "g" } };
+  const host = (...lines: string[]) => ({
+    ...user,
+    ...says("path /h/keys", ...lines.map((line) => `line ${line}`)),
+  });
+
+  test.each<[string, string[], string | undefined]>([
+    ["  no-pty \t ssh-dss  A  b  c \t d ", [], "no-pty ssh-dss A b c d\n"],
+    ["ssh-rsa A b\r\necdsa-sha2-nistp256 C d\r\n", [], "ssh-rsa A b\necdsa-sha2-nistp256 C d\n"],
+    ["sk-ssh-ed25519@openssh.com A b", ["# 1", "# 2"], "# 1\n# 2\nsk-ssh-ed25519@openssh.com A b\n"],
+    ["ssh-rsa-cert-v01@openssh.com A https://h", [], "ssh-rsa-cert-v01@openssh.com A https://h\n"],
+    ["ssh-rsa A file:///k", [], "ssh-rsa A file:///k\n"],
+    ["a,b ssh-rsa A c", ["b,a ssh-rsa A c"], undefined],
+    ["a ssh-rsa A c", ["b ssh-rsa A c", "ssh-rsa D e"], "ssh-rsa D e\na ssh-rsa A c\n"],
+    ["ssh-rsa A c", [" # ssh-rsa A c"], " # ssh-rsa A c\nssh-rsa A c\n"],
+  ])("%j among %j makes %j", async (key, lines, after) => {
+    const { plan, questions } = await planned("authorized_key", { user: "u", key }, [
+      host(...lines),
+      host(...lines),
+    ]);
+    expect([plan.fail, plan.diffs[0]?.after, requestsIn(questions)]).toEqual([undefined, after, []]);
+  });
+
+  test.each([
+    ["xssh-rsa A", '"xssh-rsa A" is not a public key'],
+    [`ssh-rsa A\n ${"x".repeat(61)}`, `"${"x".repeat(60)}" is not a public key`],
+    ["https://h a", '"https://h a" is not a public key'],
+    [" http://h\n", "no keys from http://h: it answered 404"],
+    [" file:///k\n", '"/k" is no file that can be read'],
+  ])("%j is refused", async (key, fail) => {
+    const answers = { ...host(), "http http://h": { status: 404 } };
+    expect((await planned("authorized_key", { user: "u", key }, [answers, answers])).plan.fail).toBe(fail);
+  });
+
+  test("each step names its path, and the task's path is registered", async () => {
+    const task = await planned("authorized_key", { user: "u", key: "ssh-rsa A", path: "/h/keys" }, host());
+    expect([task.whys.slice(1), task.result()?.path]).toEqual([
+      ["chown /h", "chmod /h", "write /h/keys"],
+      "/h/keys",
+    ]);
+  });
+});
+
+describe("alternatives", () => {
+  const query = says(
+    "Link: /l",
+    "Slaves:",
+    " s /ls",
+    "Value: /p",
+    "",
+    "Alternative: /p",
+    "Priority: 10",
+    "Slaves:",
+    " s /ps",
+  );
+  const display = says(
+    "n - status is auto.",
+    " link currently points to /p",
+    "/p - priority 10",
+    " slave s: /ps",
+  );
+
+  test.each<[JsonObject, Answers, string]>([
+    [{ priority: 0 }, query, "/l n /p 0"],
+    [{ subcommands: [{ name: "t", link: "/ls", path: "/ps" }] }, query, "/l n /p 10 --slave /ls t /ps"],
+    [{ priority: 11, link: "/l" }, display, "/l n /p 11"],
+  ])("%j is offered anew", async (args, answers, words) => {
+    const task = await planned(
+      "alternatives",
+      { name: "n", path: "/p", ...args },
+      { ...answers, "path /p": {} },
+    );
+    expect([task.commands, task.result()]).toEqual([
+      [`update-alternatives --install ${words}`],
+      { msg: "offer /p as n." },
+    ]);
+  });
+});
+
+describe("cron", () => {
+  test("a file in a folder below cron.d keeps its owner, and only variables are registered as such", async () => {
+    const answers = { "path /etc/cron.d/a/b": { content: "A =1\n=2\n", uid: 7 } };
+    const task = await planned("cron", { name: "n", job: "B=1 j", cron_file: "a/b" }, answers);
+    expect([task.plan.steps, task.result()?.envs]).toMatchObject([
+      [{ path: "/etc/cron.d/a/b", replaces: { uid: 7 } }],
+      ["A"],
+    ]);
+  });
+
+  test("a variable goes wherever it should have stood, and with it a file of empty lines", async () => {
+    const args = { name: "A", env: true, insertafter: "B", state: "absent", cron_file: "/c" };
+    expect((await planned("cron", args, { "path /c": { content: " \nA=1\n \n" } })).commands).toEqual([
+      "rm -f -- /c",
+    ]);
+  });
+});
+
+test.each(["passwd", "shadow", "group", "gshadow"])(
+  "getent parts the fields of %s at colons",
+  async (database) => {
+    const { result } = await tried("getent", { database }, says("a:b c:"));
+    expect(result).toEqual({ ansible_facts: { [`getent_${database}`]: { a: ["b c", ""] } } });
+  },
+);
+
+test.each<[JsonObject, Answers, number, string[]]>([
+  [{ gid: 0 }, {}, 0, ["gid: 0\n"]],
+  [{ gid: 0 }, { "group g": { gid: 5 } }, 0, ["gid: 0\n"]],
+  [{}, { "group g": { gid: 5 } }, 5, []],
+  [{}, {}, 7, ["gid: next free\n"]],
+])("a group with %j of %j has the number %i", async (args, answers, gid, shown) => {
+  const task = await planned("group", { name: "g", ...args }, answers);
+  expect([
+    task.result({ printed: "big:x:6:\ng:x:7:\n" })?.gid,
+    task.plan.diffs.map(({ after }) => after),
+  ]).toEqual([gid, shown]);
+});
+
+test("command runs in its folder, and is timed where its result is registered", async () => {
+  const { runs } = await planned("command", { cmd: "a", chdir: "~/d" }, {}, { context: { registers: true } });
+  expect(runs).toMatchObject([{ cwd: "/root/d", clock: true }]);
+});
+
+test("what a job prints is not taken for word of its end", async () => {
+  const { result } = await tried(
+    "async_status",
+    { jid: "j1.2" },
+    says("folder /j", "runs", "stdout-bytes 7", "", "code 3"),
+  );
+  expect(result).toMatchObject({ finished: 0, results_file: "/j" });
+});

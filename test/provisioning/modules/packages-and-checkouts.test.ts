@@ -1,0 +1,467 @@
+/** What apt, its keys and sources, git and Docker's images make of a host's answers. */
+import { createHash } from "node:crypto";
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { isUpdate, updateStep } from "../../../src/provisioning/modules/parts/apt-command.ts";
+import { type Answers, distrusted, isTaken, planned, requestsIn, says, tried, vettedIn } from "./tried.ts";
+
+describe("apt", () => {
+  const now = Date.UTC(2026, 0, 2) / 1000;
+  const lists = (count = 1, age = 0) => says(`lists ${count}`, `fetched ${now - age}`);
+  const installed = { "package a": { version: "1", candidate: "2" } };
+
+  test.each<[JsonObject, number, number, boolean]>([
+    [{ cache_valid_time: 1 }, 1, 1, true],
+    [{ cache_valid_time: 1 }, 1, 0, false],
+    [{ cache_valid_time: 60 }, 0, 0, true],
+    [{ name: "a" }, 0, 0, false],
+    [{ name: "b", state: "absent" }, 0, 0, false],
+  ])("with %j and %i lists of %i seconds fetches them: %s", async (args, count, age, fetches) => {
+    const { plan } = await planned("apt", args, { ...lists(count, age), ...installed });
+    const options = { lock_timeout: 60, update_cache_retries: 5, update_cache_retry_max_delay: 12 };
+    expect(plan.steps.filter(isUpdate)).toEqual(fetches ? [updateStep(options, count > 0)] : []);
+  });
+
+  test.each<[JsonObject, Answers, string[]]>([
+    [{ name: ["b=2", "c"] }, { "package c": { installed: false, candidate: "3" } }, ["", "b 2\nc 3\n"]],
+    [{ name: "a" }, installed, []],
+    [{ name: "a", state: "latest" }, { "package a": { version: "1" } }, []],
+    [{ name: "a", state: "absent" }, { "package a": {} }, ["a installed\n", ""]],
+    [{ name: "a=2" }, { ...installed, "script 1": { stdout: "a\n" } }, ["a 1\n", "a 2\n"]],
+    [
+      { name: ["b*", "a"], state: "latest" },
+      { ...installed, "script 1": { stdout: "Inst a [1] (2 x)\n" } },
+      ["a 1\n", "a 2\n"],
+    ],
+    [
+      { name: ["b*", "a"] },
+      { ...installed, "script 1": { stdout: "Inst a [1] (2 x)\nInst bc (3 x)\n" } },
+      ["", "bc 3\n"],
+    ],
+  ])("with %j and %j shows %j", async (args, answers, sides) => {
+    const { plan } = await planned("apt", args, { ...lists(), ...answers });
+    expect(plan.diffs.flatMap(({ before, after }) => [before, after])).toEqual(sides);
+  });
+
+  test.each([
+    ["a,b,c,d,e,f", ["install b, c, d, e, f", "keep a"]],
+    ["b,c,d,e,f,g", ["install b, c, d, e, f and 1 more"]],
+  ])("of %s names five, and keeps what came as a dependency", async (name, whys) => {
+    expect(
+      (await planned("apt", { name }, { ...lists(), ...installed, "script 2": { stdout: "a\n" } })).whys,
+    ).toEqual(whys);
+  });
+
+  test("learns what a pattern means from the fresh lists", async () => {
+    const { plan } = await planned(
+      "apt",
+      { name: "b*", update_cache: true },
+      { ...lists(), "script 1": { stdout: "Inst bc (3 x)\n" } },
+    );
+    expect([plan.steps.map(isUpdate), plan.again]).toEqual([[true], true]);
+  });
+
+  test("finds an unknown package among other errors", async () => {
+    const said = { stdout: "E: Something else\nE: Unable to locate package b*\n" };
+    expect((await tried("apt", { name: "b*" }, { ...lists(), "script 1": said })).fail).toBe(
+      "No package(s) matching 'b*' available",
+    );
+  });
+
+  test.each([false, true])("registers an upgrade's output as msg unless it failed: %s", async (failed) => {
+    const task = await planned(
+      "apt",
+      { upgrade: "dist" },
+      { ...lists(), "script 1": { stdout: "Inst a [1] (2 x)\n" } },
+    );
+    const result = task.result({ failed, printed: "out", ends: { stderr: Buffer.from("e\nf") } });
+    expect([result?.msg, result?.stdout_lines, result?.stderr_lines]).toEqual([
+      failed ? undefined : "out",
+      ["out"],
+      ["e", "f"],
+    ]);
+  });
+});
+
+const armour =
+  "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nmAYEAQIDBAU=\n=abcd\n-----END PGP PUBLIC KEY BLOCK-----\n";
+
+describe("apt_key", () => {
+  const fingerprint = createHash("sha1")
+    .update(Buffer.from("990006040102030405", "hex"))
+    .digest("hex")
+    .toUpperCase();
+
+  test.each<[string, boolean]>([
+    ["0xabcdef01", true],
+    ["A".repeat(40), true],
+    ["A".repeat(41), false],
+    ["abcdef0", false],
+    ["gabcdef01", false],
+    ["abcdef01g", false],
+  ])("%s is a key's number: %s", async (id, is) => {
+    expect(await isTaken("apt_key", { id, state: "absent" })).toBe(is);
+  });
+
+  test.each([
+    ["url", "https://h/k"],
+    ["file", "/k"],
+    ["data", armour],
+  ])(
+    "a key by %s has a file that is named after that, and is registered by its own number",
+    async (name, value) => {
+      const answers = { "path /k": { content: armour }, "http https://h/k": { body: armour } };
+      const task = await planned("apt_key", { [name]: value, validate_certs: false }, [answers, answers]);
+      const digest = createHash("sha256").update(value).digest("hex").slice(0, 16).toUpperCase();
+      const id = fingerprint.slice(-16);
+      expect([task.whys, task.result()]).toEqual([
+        [`write /etc/apt/trusted.gpg.d/provision-${digest}.asc`],
+        { id, key_id: id, fp: id, short_id: "F70D672D", before: [] },
+      ]);
+    },
+  );
+
+  test("a key of a file is taken out of a keyring by its fingerprint", async () => {
+    const answers = { "path /k": { content: armour }, "path /r": { content: armour } };
+    const { runs, scripts } = await planned("apt_key", { file: "/k", keyring: "/r", state: "absent" }, [
+      answers,
+      answers,
+    ]);
+    expect([scripts[0]?.args, runs.map(({ argv }) => argv.slice(4))]).toEqual([
+      [fingerprint, "/r"],
+      [["/r", fingerprint]],
+    ]);
+  });
+
+  test("a file that somebody could lead astray is refused", async () => {
+    expect((await tried("apt_key", { file: "/k" }, { "path /k": { distrust: "a link" } })).fail).toBe(
+      "a link",
+    );
+  });
+
+  test("only the end of a keyring's name asks for armour", async () => {
+    const [step] = (await planned("apt_key", { data: armour, keyring: "/r.asc.gpg" })).plan.steps;
+    expect(step).toMatchObject({ from: { bytes: Buffer.from("9806040102030405", "hex") } });
+  });
+});
+
+test.each<[string, JsonObject]>([
+  ["apt_key", { url: "https://h/k" }],
+  ["authorized_key", { user: "u", key: " https://h/k\n" }],
+])("%s checks the server's certificate unless it is told not to", async (name, args) => {
+  const request = async (more: JsonObject) =>
+    requestsIn((await planned(name, { ...args, ...more }, [{}, {}])).questions);
+  expect([await request({}), await request({ validate_certs: false })]).toMatchObject([
+    [{ url: "https://h/k", validateCerts: true }],
+    [{ url: "https://h/k", validateCerts: false }],
+  ]);
+});
+
+describe("apt_repository", () => {
+  const path = "/etc/apt/sources.list.d/x.list";
+  const holding = (text: string) => ({ "script 0": { stdout: `${path}\0${text.length}\n${text}` } });
+
+  test("adds a line of its own, and registers no file that was there as added", async () => {
+    const task = await planned(
+      "apt_repository",
+      { repo: " deb http://h a b ", filename: "x" },
+      holding("#\n#"),
+    );
+    expect([task.plan.diffs, task.result()?.sources_added]).toEqual([
+      [{ path, before: "#\n#", after: "#\n#\ndeb http://h a b\n" }],
+      [],
+    ]);
+  });
+
+  test("removes a file of which only empty lines are left", async () => {
+    const args = { repo: "deb http://h a b", state: "absent", update_cache: false };
+    expect((await planned("apt_repository", args, holding("\ndeb http://h a b\n"))).commands).toEqual([
+      `rm -f -- ${path}`,
+    ]);
+  });
+});
+
+describe("deb822_repository", () => {
+  test("names its files as Ansible does, and removes each", async () => {
+    const paths = ["sources.list.d/a-b-cd1.sources", "keyrings/a-b-cd1.asc", "keyrings/a-b-cd1.gpg"].map(
+      (name) => `/etc/apt/${name}`,
+    );
+    const there = Object.fromEntries(paths.map((path) => [`path ${path}`, {}]));
+    const { commands } = await planned("deb822_repository", { name: "A _B_c.d+1", state: "absent" }, there);
+    expect(commands).toEqual(paths.map((path) => `rm -f -- ${path}`));
+  });
+
+  test("indents a key of several lines, and fetches no address that stands in it", async () => {
+    const task = await planned("deb822_repository", {
+      name: "n",
+      uris: "u",
+      suites: "s",
+      signed_by: "\n  a https://h \n \nb\n",
+    });
+    expect([requestsIn(task.questions), task.result()?.repo]).toEqual([
+      [],
+      "X-Repolib-Name: n\nSigned-By:\n    a https://h\n    .\n    b\nSuites: s\nTypes: deb\nURIs: u\n",
+    ]);
+  });
+
+  test.each([
+    ["allow_downgrade_to_insecure", "Allow-Downgrade-To-Insecure"],
+    ["allow_insecure", "Allow-Insecure"],
+    ["allow_weak", "Allow-Weak"],
+    ["by_hash", "By-Hash"],
+    ["check_date", "Check-Date"],
+    ["check_valid_until", "Check-Valid-Until"],
+    ["enabled", "Enabled"],
+    ["pdiffs", "Pdiffs"],
+    ["trusted", "Trusted"],
+  ])("writes %s as %s", async (name, field) => {
+    const { result } = await tried("deb822_repository", { name: "n", uris: "u", suites: "s", [name]: false });
+    expect(String(result?.repo).match(/^.*: no$/gm)).toEqual([`${field}: no`]);
+  });
+});
+
+describe("git", () => {
+  const [a, b, c] = ["a".repeat(40), "b".repeat(40), "c".repeat(40)];
+  const refs = [
+    "refs",
+    "ref: refs/heads/main\tHEAD",
+    `${a}\tHEAD`,
+    `${a}\trefs/heads/main`,
+    `${b}\trefs/tags/v1`,
+    `${c}\trefs/pull/7`,
+  ];
+  const there = (head: string, ...more: string[]) =>
+    says("exists", `head ${head}`, "url r", ...more, ...refs);
+  const task = { repo: "r", dest: "/d", remote: "up", recursive: false };
+  const told = async (args: JsonObject, answers: Answers) =>
+    (await planned("git", { ...task, ...args }, answers)).runs.flatMap(({ argv }) =>
+      argv.includes("git") ? argv.slice(argv.indexOf("git") + 1).join(" ") : [],
+    );
+
+  test.each<[JsonObject, ...string[]]>([
+    [{ depth: 2 }, "clone --origin up --depth 2 -- r /d"],
+    [
+      { version: "main" },
+      "clone --origin up -- r /d",
+      "-C /d checkout --force -B main --track refs/remotes/up/main",
+    ],
+    [{ version: "tags/v1", single_branch: true }, "clone --origin up --branch v1 --single-branch -- r /d"],
+    [{ version: c, depth: 2 }, "clone --origin up -- r /d", `-C /d checkout --force ${c}`],
+    [{ version: c, bare: true }, "clone --bare -- r /d", "-C /d config remote.up.url r"],
+    [{ refspec: "x:y", depth: 2 }, "clone --origin up --depth 2 -- r /d", "-C /d fetch --depth 2 up x:y"],
+    [{ verify_commit: true, update: false }, "clone --origin up -- r /d", "-C /d verify-commit HEAD"],
+    [
+      { version: "ccccccc" },
+      "clone --origin up -- r /d",
+      "-C /d checkout --force ccccccc",
+      "-C /d rev-parse HEAD",
+    ],
+  ])("a new checkout with %j", async (args, ...commands) => {
+    expect(await told(args, says(...refs))).toEqual(commands);
+  });
+
+  const fetch = "-C /d fetch --tags --force up +refs/heads/*:refs/remotes/up/*";
+  const toMain = [`-C /d checkout --force -B main refs/remotes/up/main --`, `-C /d reset --hard ${a} --`];
+  test.each<[JsonObject, Answers, ...string[]]>([
+    [{ version: "main" }, there(a, "branch main", "lacks-submodule")],
+    [{ version: "v1" }, there(b)],
+    [{ version: "main" }, there(a), fetch, ...toMain],
+    [{ refspec: "x:y", clone: false }, there(b), `${fetch} x:y`, ...toMain],
+    [{ verify_commit: true }, there(a, "branch main"), fetch, ...toMain, "-C /d verify-commit HEAD"],
+    [{ version: "v1" }, there(a), fetch, `-C /d checkout --force ${b} --`, `-C /d reset --hard ${b} --`],
+  ])("a checkout that is there, with %j and %j", async (args, answers, ...commands) => {
+    expect(await told(args, answers)).toEqual(commands);
+  });
+
+  test("a plan does not fetch for a signature alone", async () => {
+    expect(
+      (await planned("git", { ...task, verify_commit: true }, there(a, "branch main"), { check: true })).whys,
+    ).toEqual([]);
+  });
+
+  test.each([
+    [
+      "http://ann:p%40ss@h:81/a@b",
+      "http://h:81/a@b",
+      `'http.http://h:81/.extraHeader=Authorization: Basic ${btoa("ann:p@ss")}'`,
+    ],
+    ["https://:pw@h/r", "https://h/r", `'http.https://h/.extraHeader=Authorization: Basic ${btoa(":pw")}'`],
+    ["https://ann@h/r", "https://ann@h/r", ""],
+    ["ssh://ann:pw@h/https://r", "ssh://ann:pw@h/https://r", ""],
+    ["h:~/r", "h:~/r", ""],
+    ["~/r", "file:///root/r", ""],
+  ])("%s is asked, and named in the step, as %s", async (repo, address, config) => {
+    const { scripts, whys } = await planned("git", { ...task, repo, accept_hostkey: true }, says(...refs));
+    const ssh = "ssh -o BatchMode=yes -o StrictHostKeyChecking=no";
+    expect([scripts[0]?.args, whys[1]]).toEqual([
+      ["git", "/d", address, "up", "", ssh, config],
+      `clone ${address}`,
+    ]);
+  });
+
+  test.each<[Record<string, string>, string]>([
+    [{ GIT_SSH: "/my ssh" }, "'/my ssh'"],
+    [{ GIT_SSH: "/my ssh", GIT_SSH_COMMAND: "ssh -4" }, "ssh -4"],
+  ])("the task's own way to ssh gets the options: %j", async (environment, ssh) => {
+    const { runs } = await planned("git", { ...task, ssh_opts: "-v" }, there(b), {
+      context: { call: { environment } as never },
+    });
+    expect(runs[0]?.env).toEqual({ GIT_TERMINAL_PROMPT: "0", GIT_SSH_COMMAND: `${ssh} -o BatchMode=yes -v` });
+  });
+
+  test.each([
+    ["/r", ["read /r"]],
+    ["file:///r", ["read /r"]],
+    ["~/r", ["read /root/r"]],
+    ["https://h/r", []],
+  ])("with %s it looks at the way to each path that git gets", async (repo, read) => {
+    const { scripts } = await planned("git", { ...task, repo, key_file: "~/k", reference: "~/ref" });
+    expect(vettedIn(scripts[0]?.sh)).toEqual(["file /root/k", ...read, "read /root/ref", "use /d/.git"]);
+  });
+
+  test("a branch of one's own is refused with the way out", async () => {
+    expect((await planned("git", task, there(b, "branch mine", "own-branch"))).plan).toMatchObject({
+      fix: 'to leave that branch, name another: "version: main"',
+      registers: { msg: "Failed to checkout branch mine" },
+    });
+  });
+
+  test.each<[JsonObject, Answers, JsonObject]>([
+    [{ update: false }, says(...refs), { before: null, after: a, remote_url_changed: false }],
+    [{ repo: "s" }, there(b), { before: b, after: a, remote_url_changed: true }],
+    [{ clone: false, version: "v9" }, says(...refs), { changed: true, before: null, after: "v9" }],
+    [
+      { clone: false },
+      { "script 0": { code: 128 } },
+      { before: null, after: null, remote_url_changed: false },
+    ],
+  ])("with %j and %j it registers %j", async (args, answers, result) => {
+    expect((await planned("git", { ...task, ...args }, answers)).result()).toEqual(result);
+  });
+});
+
+describe("Docker", () => {
+  const found = (...all: JsonObject[]) => ({ stdout: JSON.stringify(all) });
+  const image = { "script 0": found({ Id: "sha256:abc" }) };
+  const id = `sha256:${"1".repeat(64)}`;
+  const build = { name: "app", source: "build", build: { path: "~/b" } };
+  const folder = { "path /root/b": { type: "directory" } };
+
+  test.each<[JsonObject, boolean]>([
+    [{ source: "build", build: { path: "/b" } }, false],
+    [{ source: "local" }, true],
+    [{ source: "local", push: true, repository: "r" }, true],
+  ])("an image's id goes with %j: %s", async (args, goes) => {
+    expect(await isTaken("docker_image", { name: id, ...args })).toBe(goes);
+  });
+
+  test.each<[string, JsonObject, string[]]>([
+    [
+      "docker_image",
+      { ...build, load_path: "~/l", archive_path: "/a" },
+      ["file /root/l", "use /a", "use /root/b"],
+    ],
+    [
+      "docker_container",
+      { name: "c", image: "i", volumes: ["/:/host", "~/a:/a", "na.med:/n"] },
+      ["use /", "use /root/a"],
+    ],
+  ])(
+    "%s looks at the way to the paths of %j, and stops at one that is refused",
+    async (name, args, paths) => {
+      const { scripts, plan } = await planned(name, args, { "script 2": distrusted });
+      expect([vettedIn(scripts[2]?.sh), plan.fail]).toEqual([paths, "a link of eve"]);
+    },
+  );
+
+  test.each([1, 2, 3])("a container stops at an error of the Engine to question %i", async (index) => {
+    const args = { name: "c", image: "i", pid_mode: "container:o", networks: [{ name: "n" }] };
+    expect(
+      (await tried("docker_container", args, { [`script ${index}`]: { code: 1, stderr: "broken" } })).fail,
+    ).toBe("broken");
+  });
+
+  test("a container that shall go needs no env_file", async () => {
+    expect(
+      (await tried("docker_container", { name: "c", state: "absent", env_file: "/e" })).fail,
+    ).toBeUndefined();
+  });
+
+  test("only arguments that would steer docker stand in the command of a build", async () => {
+    const names = ["HOME", "LD_X", "DOCKER_X", "BUILDKIT_X", "BUILDX_X", "MY_PATH", "PATHS"];
+    const args = {
+      ...build,
+      build: { path: "~/b", args: Object.fromEntries(names.map((name) => [name, "v"])) },
+    };
+    const [step] = (await planned("docker_image", args, folder)).runs;
+    expect([step?.env, step?.argv.filter((word) => word.endsWith("=v")), step?.argv.at(-1)]).toEqual([
+      { MY_PATH: "v", PATHS: "v" },
+      names.slice(0, 5).map((name) => `${name}=v`),
+      "/root/b",
+    ]);
+  });
+
+  test("a file is no folder to build from", async () => {
+    expect((await tried("docker_image", build, { "path /root/b": {} })).fail).toBe(
+      'build: there is no folder "~/b" on the host',
+    );
+  });
+
+  const pull = { name: "app", source: "pull" };
+  test.each<[JsonObject, Answers[], boolean, object]>([
+    [pull, [image], false, { steps: [] }],
+    [{ ...pull, force_source: true }, [image], true, { again: true, steps: ["pull app:latest"] }],
+    [
+      { ...pull, force_source: true },
+      [image, { "script 0": found({ Id: "other" }) }],
+      false,
+      { hasChanged: true, steps: [] },
+    ],
+    [
+      { ...pull, push: true },
+      [{}, image],
+      false,
+      { again: true, unchanged: true, steps: ["push app:latest"] },
+    ],
+    [{ ...pull, push: true }, [{}, image, image], false, { steps: [] }],
+    [
+      { ...pull, repository: "r", force_tag: true },
+      [{ ...image, "script 1": image["script 0"] }],
+      false,
+      { steps: [] },
+    ],
+    [
+      { ...pull, archive_path: "/a" },
+      [{}, { ...image, "script 1": { stdout: 'abc "app:latest"' } }],
+      false,
+      { steps: [] },
+    ],
+    [
+      { name: id, source: "local", archive_path: "/a" },
+      [{ ...image, "script 1": { stdout: "abc" } }],
+      false,
+      { steps: [] },
+    ],
+  ])("%j after %j, in a plan: %s", async (args, rounds, check, wanted) => {
+    const { plan, whys } = await planned("docker_image", args, rounds, { check });
+    expect({ ...plan, steps: whys }).toEqual({ diffs: [], ...wanted });
+  });
+
+  test("what was done to an image is registered, but not what failed", async () => {
+    const task = await planned("docker_image", { ...pull, repository: "r:1", archive_path: "/a" }, image);
+    expect([task.whys, task.result()?.actions, task.result({ ends: { ok: false } })?.actions]).toEqual([
+      ["write app:latest to /a", "name app:latest r:1"],
+      ["Archived image app:latest to /a", "Tagged image app:latest r:1"],
+      [],
+    ]);
+  });
+
+  test.each<[string[], string[]]>([
+    [[], []],
+    [["b"], ["put b into n", "take a out of n"]],
+  ])("a network with the containers %j", async (connected, whys) => {
+    const network = found({ Name: "n", Driver: "bridge", Containers: { 1: { Name: "a" } } });
+    const task = await planned("docker_network", { name: "n", connected }, { "script 0": network });
+    expect([task.scripts[0]?.args, task.whys]).toEqual([["docker", "network", "inspect", "--", "n"], whys]);
+  });
+});
