@@ -106,6 +106,21 @@ test.each<[string, JsonObject]>([
   },
 );
 
+test("ini_file registers a diff without texts where none is shown", async () => {
+  const task = await planned(
+    "ini_file",
+    { path: "/f", option: "x", value: 1 },
+    {},
+    { context: { registers: true, diff: false } },
+  );
+  expect(task.result()?.diff).toEqual({
+    before: "",
+    after: "",
+    before_header: "/f (content)",
+    after_header: "/f (content)",
+  });
+});
+
 test.each<[JsonObject, string]>([
   [{}, "1\n2\n3"],
   [{ ignore_hidden: true }, "2\n3"],
@@ -327,6 +342,14 @@ describe("get_url", () => {
       [{ from: { hostFile: "/s", sizeBytes: 1 } }],
       [],
     ]);
+  });
+
+  test("shows its certificate to the server also in the round behind the list", async () => {
+    const args = { ...task, checksum: "sha512:https://h/sums", client_cert: "/c" };
+    const there = { "path /d": {}, "path /c": { content: "cert" }, ...says("dest 1") };
+    const listed = { ...there, "http https://h/sums": { body: right } };
+    const { questions } = await planned("get_url", args, [there, listed, listed]);
+    expect(requestsIn(questions)[0]).toMatchObject({ url: "http://h/t", tls: { cert: expect.anything() } });
   });
 
   test.each(["sha1:", ":1", "a sha1:1"])("%j is no checksum", async (checksum) => {

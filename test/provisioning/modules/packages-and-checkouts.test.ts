@@ -12,6 +12,7 @@ describe("apt", () => {
 
   test.each<[JsonObject, number, number, boolean]>([
     [{ cache_valid_time: 1 }, 1, 1, true],
+    [{ update_cache: true }, 1, 0, true],
     [{ cache_valid_time: 1 }, 1, 0, false],
     [{ cache_valid_time: 60 }, 0, 0, true],
     [{ name: "a" }, 0, 0, false],
@@ -173,6 +174,12 @@ describe("apt_repository", () => {
     ]);
   });
 
+  test("makes a source that is a comment valid where it stands, and gives the mode only to its own file", async () => {
+    const args = { repo: "deb http://h a b", filename: "y", mode: "0600", update_cache: false };
+    const { steps } = await tried("apt_repository", args, holding("# a\n \t#  deb http://h a b\n"));
+    expect(steps).toEqual([`write ${path} 0644 "# a\\ndeb http://h a b\\n"`]);
+  });
+
   test("removes a file of which only empty lines are left", async () => {
     const args = { repo: "deb http://h a b", state: "absent", update_cache: false };
     expect((await planned("apt_repository", args, holding("\ndeb http://h a b\n"))).commands).toEqual([
@@ -248,6 +255,11 @@ describe("git", () => {
     [{ version: "tags/v1", single_branch: true }, "clone --origin up --branch v1 --single-branch -- r /d"],
     [{ version: c, depth: 2 }, "clone --origin up -- r /d", `-C /d checkout --force ${c}`],
     [{ version: c, bare: true }, "clone --bare -- r /d", "-C /d config remote.up.url r"],
+    [
+      { version: "origin/main", remote: "origin", depth: 2 },
+      "clone --origin origin --branch main --depth 2 -- r /d",
+    ],
+    [{ version: "v1" }, "clone --origin up -- r /d", "-C /d checkout --force refs/tags/v1"],
     [{ refspec: "x:y", depth: 2 }, "clone --origin up --depth 2 -- r /d", "-C /d fetch --depth 2 up x:y"],
     [{ verify_commit: true, update: false }, "clone --origin up -- r /d", "-C /d verify-commit HEAD"],
     [
@@ -379,6 +391,20 @@ describe("Docker", () => {
     expect(
       (await tried("docker_container", args, { [`script ${index}`]: { code: 1, stderr: "broken" } })).fail,
     ).toBe("broken");
+  });
+
+  test("a container gets no env_file that somebody could lead astray", async () => {
+    const answers = { "path /e": { distrust: "a link" } };
+    expect((await tried("docker_container", { name: "c", image: "i", env_file: "/e" }, answers)).fail).toBe(
+      "a link",
+    );
+  });
+
+  test("only what the build printed is an image's stdout", async () => {
+    const built = await planned("docker_image", build, folder);
+    const named = await planned("docker_image", { ...build, repository: "r" }, [folder, image]);
+    const steps = [...built.plan.steps, ...named.plan.steps];
+    expect([steps.length, named.result({ steps, printed: "said\n" })?.stdout]).toEqual([2, "said"]);
   });
 
   test("a container that shall go needs no env_file", async () => {
