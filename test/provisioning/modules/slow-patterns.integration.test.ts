@@ -18,6 +18,7 @@ const slow = "^(a+)+$";
 const cases: readonly (readonly [string, JsonObject])[] = [
   ["lineinfile", { path: file, regexp: slow, line: "b" }],
   ["lineinfile", { path: file, insertafter: slow, line: "b" }],
+  ["lineinfile", { path: file, insertbefore: slow, line: "b" }],
   ["lineinfile", { path: file, regexp: slow, state: "absent" }],
   ["blockinfile", { path: file, insertbefore: slow, block: "b" }],
   ["replace", { path: file, regexp: slow }],

@@ -1,0 +1,707 @@
+/** What the scripts of modules find on a machine, and which programs they call there. */
+import { statSync } from "node:fs";
+import { createServer } from "node:net";
+import { describe, expect, onTestFinished, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { type Files, machine, type Programs } from "./pretended-machine.ts";
+import { planned, says } from "./tried.ts";
+
+const program = (sh = "") => `#!/bin/sh\n${sh}\n`;
+const lines = (...all: string[]) => all.map((line) => `${line}\n`).join("");
+const prints = (...all: string[]) => `printf '%s' '${lines(...all)}'`;
+const ended = (code: number, stdout = "", stderr = "") => ({ code, stdout, stderr });
+const unbooted = { facts: { serviceManager: "sysvinit" } };
+
+describe("modprobe", () => {
+  const programs = { modprobe: "", uname: '[ "$1" = -r ] && echo 6.1' };
+
+  test.each<[Files, string]>([
+    [{ "/proc/modules": "a_b_c 1 0\n" }, "loaded\n"],
+    [{ "/proc/modules": "", "/lib/modules/6.1/modules.builtin": "kernel/a-b-c.ko\n" }, "loaded\n"],
+    [
+      {
+        "/proc/modules": "xa_b_c 1\na_b_cx 1\n",
+        "/lib/modules/6.1/modules.builtin": "k/xa-b-c.ko\nk/a-b-c_ko\n",
+      },
+      "",
+    ],
+    [{ "/proc/modules": "" }, ""],
+  ])("finds in %j: %j", async (files, stdout) => {
+    expect((await machine(files, programs).ask("modprobe", { name: "a-b-c" })).said).toEqual([
+      ended(0, stdout),
+    ]);
+  });
+
+  test("makes comments of its own lines only, in the files that links lead to", async () => {
+    const options = ["options m a=1 ; why", "options m b=22", "options mx c=3", "#options m d=4"];
+    const host = machine(
+      {
+        "/proc/modules": "",
+        "/etc/modules": lines("mx", "  m  # why", "xm"),
+        "/etc/modules-load.d/modules.conf": "-> ../modules",
+        "/etc/modules-load.d/other.conf": lines("#m", "mx"),
+        "/etc/modprobe.d/m.conf": lines(...options),
+      },
+      programs,
+    );
+    const { said, runs } = await host.ask("modprobe", { name: "m", state: "absent", persistent: "absent" });
+    const found = [
+      "load /etc/modules",
+      "options /etc/modprobe.d/m.conf a=1",
+      "options /etc/modprobe.d/m.conf b=22",
+    ];
+    expect(said).toEqual([ended(0, lines(...found))]);
+    expect(runs.map(host.act)).toEqual([ended(0), ended(0)]);
+    expect([host.read("/etc/modules"), host.read("/etc/modprobe.d/m.conf")]).toEqual([
+      lines("mx", "#  m  # why", "xm"),
+      lines("#options m a=1 ; why", "#options m b=22", ...options.slice(2)),
+    ]);
+  });
+});
+
+test.each<[string, JsonObject, string]>([
+  ["modprobe", { name: "m" }, "there is no modprobe on the host"],
+  ["ufw", { state: "enabled" }, "there is no ufw on the host: install the package ufw"],
+  ["npm", { global: true }, "there is no npm on the host"],
+  ["package_facts", {}, "this host has none of dpkg, rpm and apk"],
+  ["sysvinit", { name: "x", state: "started" }, 'there is no init script "x" on the host'],
+  ["timezone", { name: "Mars/Base" }, 'the host knows no zone "Mars/Base" (is the package tzdata there?)'],
+])("%s says what a bare machine lacks", async (name, args, fail) => {
+  expect((await machine().ask(name, args)).plan.fail).toBe(fail);
+});
+
+describe("mount", () => {
+  const files = {
+    "/proc/self/mounts": "/dev/a /srv/a\\040b ext4 rw 0 0\n",
+    "/srv/a b/": "",
+    "/srv/l": "-> a b",
+  };
+  const table = { content: "/dev/a /srv/a\\040b ext4 rw 0 0\n" };
+  const answers = { "path /etc/fstab": table, "path /t": table, "path /srv/a b": { type: "directory" } };
+  const noRemount = { mount: "case $* in *remount*) exit 32;; esac" };
+  const remount = "mount|-t|ext4|-o|remount,ro|/dev/a|/srv/a b";
+  const [look, off] = ["findmnt|-S|LABEL=x y|-M|/srv/a b", "umount|/srv/a b"];
+
+  test.each<[string, JsonObject, Programs, number, string[]]>([
+    ["other options by a remount", {}, {}, 0, [remount]],
+    ["anew where a remount fails", {}, noRemount, 0, [remount, off, "mount|-t|ext4|-o|ro|/dev/a|/srv/a b"]],
+    ["nothing over what is busy", {}, { ...noRemount, umount: "exit 5" }, 5, [remount, off]],
+    [
+      "another name of its source by a remount",
+      { src: "LABEL=x y" },
+      {},
+      0,
+      [look, "mount|-t|ext4|-o|remount,ro|LABEL=x y|/srv/a b"],
+    ],
+    [
+      "another source anew",
+      { src: "LABEL=x y" },
+      { findmnt: "exit 1" },
+      0,
+      [look, off, "mount|-t|ext4|-o|ro|LABEL=x y|/srv/a b"],
+    ],
+    ...["tmpfs", "devtmpfs", "devpts", "proc", "sysfs"].map(
+      (fstype): [string, JsonObject, Programs, number, string[]] => [
+        `${fstype} by its kind`,
+        { src: "none", fstype },
+        {},
+        0,
+        [`findmnt|-t|${fstype}|-M|/srv/a b`, `mount|-t|${fstype}|-o|remount,ro|none|/srv/a b`],
+      ],
+    ),
+    [
+      "again from its own table",
+      { state: "remounted", opts: "defaults", fstab: "/t" },
+      noRemount,
+      0,
+      ["mount|/srv/a b|-T|/t|-o|remount", off, "mount|/srv/a b|-T|/t"],
+    ],
+  ])("mounts %s", async (_claim, args, programs, code, calls) => {
+    const host = machine({}, { mount: "", umount: "", findmnt: "", ...programs });
+    const given = { path: "/srv/a b", src: "/dev/a", fstype: "ext4", opts: "ro", state: "mounted", ...args };
+    const { runs } = await planned("mount", given, { ...answers, "script 0": { stdout: table.content } });
+    expect([runs.map(host.act), host.calls()]).toEqual([[ended(code)], calls]);
+  });
+
+  test("finds what is mounted behind a link", async () => {
+    const { commands } = await machine(files).ask("mount", { path: "/srv/l//", state: "unmounted" });
+    expect(commands).toEqual(["umount /srv/l"]);
+  });
+
+  test("refuses a source to bind whose way cannot be gone", async () => {
+    const args = { path: "/srv/a b", src: "/srv/o", fstype: "none", opts: "ro,rbind", state: "ephemeral" };
+    const { plan } = await machine({ ...files, "/srv/o": "-> o" }).ask("mount", args);
+    expect(plan.fail).toBe("the symbolic link /srv/o leads in a circle");
+  });
+});
+
+describe("reboot", () => {
+  const args = { pre_reboot_delay: 3, msg: "so long", search_paths: ["/srv/a", "/srv/b"] };
+  const programs = { sleep: "", systemctl: "", shutdown: "", reboot: "", id: '[ "$1" = -u ] && echo 0' };
+  const noteOf = "/run/provision-reboot";
+  async function sentDown(given: JsonObject, files: Files, more: Programs = {}) {
+    const host = machine({ "/run/": "", ...files }, { ...programs, ...more });
+    const { steps } = (await planned("reboot", { ...args, ...given }, says("old"))).plan;
+    expect(host.act(steps[0])).toEqual(ended(0));
+    return { host, isBack: () => host.run(steps[1]?.do === "reconnect" ? (steps[1].test ?? []) : []) };
+  }
+
+  test.each<[JsonObject, Files, Programs, string[]]>([
+    [{}, { "/run/systemd/system/": "" }, {}, ["systemctl|reboot|--message=so long"]],
+    [{}, {}, {}, ["shutdown|-r|now|so long"]],
+    [{}, {}, { shutdown: "exit 1" }, ["shutdown|-r|now|so long", "reboot|"]],
+    [{ reboot_command: "own 'a  b'" }, { "/srv/b/own": program('reboot "$@"') }, {}, ["reboot|a  b"]],
+  ])("with %j, %j and %j waits, then calls %j", async (given, files, more, calls) => {
+    const { host } = await sentDown(given, { [noteOf]: "of an earlier run", ...files }, more);
+    expect([host.calls(), host.list("/run").includes("provision-reboot")]).toEqual([
+      ["id|-u", "sleep|3", ...calls],
+      false,
+    ]);
+  });
+
+  test.each([
+    ["0", "/run", "provision-reboot"],
+    ["1000", "/home", ".provision-reboot"],
+  ])("tells user %s once that the command failed, by a note in %s", async (uid, folder, name) => {
+    const given = { reboot_command: "echo not now >&2; exit 128", boot_time_command: "echo old" };
+    const { host, isBack } = await sentDown(given, {}, { id: `echo ${uid}` });
+    expect([host.list(folder), isBack(), isBack()]).toEqual([
+      [name],
+      ended(7, "", "Reboot command failed with exit code 128: not now"),
+      ended(1),
+    ]);
+  });
+
+  test.each([
+    ["echo old", "true", 1],
+    ["echo no >&2", "true", 1],
+    ["echo new one", "exit 7", 1],
+    ["echo new one", "test a = a", 0],
+  ])(
+    "after a command that a signal ended, `%s` and `%s` end the look with %i",
+    async (boot_time_command, test_command, code) => {
+      const { isBack } = await sentDown({ reboot_command: "exit 129", boot_time_command, test_command }, {});
+      expect(isBack()).toEqual(ended(code));
+    },
+  );
+
+  test("knows a boot by the kernel's id and by field 22 of the first process", async () => {
+    const fields = Array.from({ length: 25 }, (_, at) => at + 3).join(" ");
+    const host = machine({
+      "/proc/sys/kernel/random/boot_id": "id\n",
+      "/proc/1/stat": `1 (a) b) ${fields}\n`,
+    });
+    expect((await host.ask("reboot", {})).said).toEqual([ended(0, "id\n22\n")]);
+  });
+});
+
+const asRoot = { id: '[ "$1" = -u ] && echo 0', sleep: "" };
+test.each<[number, Programs, object, string[]]>([
+  [59, { shutdown: "", systemctl: "" }, ended(0), ["sleep|1", "shutdown|-h|now|so long"]],
+  [-90, { systemctl: "" }, ended(0), ["sleep|1", "systemctl|poweroff"]],
+  [120, { shutdown: "exit 4" }, ended(4), ["shutdown|-h|+2|so long"]],
+  [0, {}, ended(1, "", "there is no shutdown in /srv/a:/srv/b, and no systemctl\n"), []],
+  [0, { shutdown: "", id: "echo 1" }, ended(1, "", "only root may shut the host down: become: true\n"), []],
+])("shutdown in %i s with %j", async (delay, programs, end, calls) => {
+  const host = machine({}, { ...asRoot, ...programs });
+  const { runs } = await planned("shutdown", { delay, msg: "so long", search_paths: ["/srv/a", "/srv/b"] });
+  expect([host.act(runs[0]), host.calls()]).toEqual([end, ["id|-u", ...calls]]);
+});
+
+test("shutdown prefers the program in its search_paths", async () => {
+  const host = machine({ "/srv/b/shutdown": program('echo "$2"') }, { ...asRoot, shutdown: "" });
+  const { runs } = await planned("shutdown", { delay: 60, search_paths: ["/srv/a", "/srv/b"] });
+  expect(host.act(runs[0])).toEqual(ended(0, "+1\n"));
+});
+
+describe("package_facts", () => {
+  /** Prints the format that it is given, with these values for its fields. */
+  const fills = (format: string, ...rows: Files[]) =>
+    rows
+      .map((row) => Object.entries(row).map(([name, value]) => `s/[$%]{${name}}/${value}/`))
+      .map((row) => `printf '%b' "${format}" | sed '${row.join(";")}'`)
+      .join("\n");
+  const deb = {
+    "db:Status-Status": "installed",
+    Package: "a",
+    Version: "1:2",
+    Architecture: "all",
+    Section: "net",
+  };
+  const rpm = { NAME: "a", VERSION: "2", RELEASE: "3.el9", EPOCH: "12", ARCH: "noarch", GROUP: "Net Tools" };
+  const others = ["config-files", "half-installed"].map((status) => ({ ...deb, "db:Status-Status": status }));
+
+  test.each<[string, string, JsonObject]>([
+    [
+      "dpkg-query",
+      `[ "$1" = -W ] || exit\n${fills(`\${2#-f=}`, deb, ...others)}`,
+      { name: "a", version: "1:2", arch: "all", category: "net", source: "apt" },
+    ],
+    [
+      "rpm",
+      `[ "$1 $2" = "-qa --qf" ] || exit\n${fills("$3", rpm)}`,
+      {
+        name: "a",
+        version: "2",
+        release: "3.el9",
+        epoch: 12,
+        arch: "noarch",
+        category: "Net Tools",
+        source: "rpm",
+      },
+    ],
+    [
+      "apk",
+      '[ "$*" = "info -v" ] && echo a-2b-1.20-r11',
+      { name: "a-2b", version: "1.20-r11", arch: "", category: "", source: "apk" },
+    ],
+  ])("asks %s for what is installed", async (name, sh, entry) => {
+    const { result } = await machine({}, { [name]: sh }).ask("package_facts", {});
+    expect(result()).toEqual({ ansible_facts: { packages: { [String(entry["name"])]: [entry] } } });
+  });
+});
+
+describe("services", () => {
+  const scripts = {
+    "/etc/init.d/up": program('echo noise; [ "$1" = status ]'),
+    "/etc/init.d/down": program("exit 3"),
+    "/etc/init.d/README": "",
+    "/etc/rc2.d/K01down": "",
+    "/etc/rc1.d/S01down": "",
+    "/etc/rc3.d/S01shutdown": "",
+  };
+  const sysv = (name: string, state: string, status?: string) => ({ name, state, status, source: "sysv" });
+
+  test.each([2, 3, 4, 5])("an init script that starts in runlevel %i is enabled", async (level) => {
+    const host = machine({ ...scripts, [`/etc/rc${level}.d/S90up`]: "" }, { service: '/etc/init.d/"$@"' });
+    expect((await host.ask("service_facts", {})).result()).toEqual({
+      ansible_facts: {
+        services: { up: sysv("up", "running", "enabled"), down: sysv("down", "stopped", "disabled") },
+      },
+    });
+    const saidOf = async (name: string) => (await host.ask("sysvinit", { name, enabled: true })).said;
+    expect([await saidOf("up"), await saidOf("down")]).toEqual([
+      [ended(0, "enabled\nrunning\n")],
+      [ended(0)],
+    ]);
+  });
+
+  test("service_facts asks systemd for plain columns, and runs no script", async () => {
+    const systemctl = `if [ $1 = list-units ]; then ${prints("up.service   loaded  active running Up", "m.service masked inactive dead", "n.service not-found inactive dead")}
+else ${prints("up.service    enabled  enabled", "m.service static -", "n.service static -")}; fi`;
+    const host = machine({ ...scripts, "/run/systemd/system/": "" }, { systemctl });
+    const unit = (name: string, state: string, status: string) => ({
+      [name]: { name, state, status, source: "systemd" },
+    });
+    expect((await host.ask("service_facts", {})).result()?.["ansible_facts"]).toEqual({
+      services: {
+        ...unit("up.service", "running", "enabled"),
+        ...unit("m.service", "stopped", "masked"),
+        ...unit("n.service", "stopped", "not-found"),
+        up: sysv("up", "running"),
+        down: sysv("down", "stopped"),
+      },
+    });
+    expect(host.calls()).toEqual([
+      "systemctl|list-units|--all|--type=service|--no-legend|--plain|--no-pager",
+      "systemctl|list-unit-files|--type=service|--no-legend|--no-pager",
+    ]);
+  });
+
+  test.each<[Files, string]>([
+    [{}, "/run/user/7"],
+    [{ XDG_RUNTIME_DIR: "/own" }, "/own"],
+  ])("systemd of a user is asked with %j in %s", async (env, folder) => {
+    const systemctl = `if [ $2 = show ]; then ${prints("LoadState=loaded")}; echo "Environment=A=$XDG_RUNTIME_DIR"; else echo disabled; fi`;
+    const host = machine({}, { systemctl, id: '[ "$1" = -u ] && echo 7' }, env);
+    const { commands, result } = await host.ask("systemd", { name: "a b", scope: "user", enabled: true });
+    expect([commands, result()?.["status"], host.calls().slice(-2)]).toEqual([
+      ["systemctl --user enable a b"],
+      { LoadState: "loaded", Environment: `A=${folder}` },
+      ["systemctl|--user|is-enabled|--|a b", "systemctl|--user|show|--|a b"],
+    ]);
+  });
+
+  test("systemd of all users has no properties to ask for", async () => {
+    const host = machine({}, { systemctl: "echo not-found; exit 4" });
+    const { plan } = await host.ask("systemd", { name: "a", scope: "global", enabled: true });
+    expect([plan.fail, host.calls()]).toEqual([
+      'there is no unit "a" on the host',
+      ["systemctl|--global|is-enabled|--|a"],
+    ]);
+  });
+
+  test.each([
+    ["../lib/systemd/systemd", "1", []],
+    ["../lib/systemd/systemd", "", ["service a start"]],
+    ["../lib/systemd/other", "1", ["service a start"]],
+  ])("service, where init is %s and SYSTEMD_OFFLINE %j, runs %j", async (init, SYSTEMD_OFFLINE, commands) => {
+    const host = machine({ "/sbin/init": `-> ${init}` }, {}, { SYSTEMD_OFFLINE });
+    const answers = { "unit a": { manager: "sysvinit" } };
+    expect((await host.ask("service", { name: "a", state: "started" }, answers, unbooted)).commands).toEqual(
+      commands,
+    );
+  });
+});
+
+describe("timezone", () => {
+  const zones = {
+    "/usr/share/zoneinfo/A/B": "ab",
+    "/etc/timezone": "A/B\nmore\n",
+    "/etc/adjtime": "0\n1\nLOCAL\n",
+  };
+  test.each<[JsonObject, string, string[]]>([
+    [{ name: "A/B" }, "-> ../usr/share/zoneinfo/C/D", ["link C/D", "file A/B", "exists"]],
+    [{ name: "A/B" }, "-> elsewhere", ["file A/B", "exists"]],
+    [{ name: "A/B" }, "ab", ["file A/B", "exists"]],
+    [{ name: "A/B" }, "cd", ["file A/B", "exists", "other-copy"]],
+    [{ name: "A" }, "-> elsewhere", ["file A/B"]],
+    [{ hwclock: "UTC" }, "cd", ["file A/B", "exists"]],
+  ])("for %j finds of the local time %j: %j", async (args, localtime, found) => {
+    const host = machine({ ...zones, "/etc/localtime": localtime, "/run/dbus/system_bus_socket": "" });
+    expect((await host.ask("timezone", args)).said).toEqual([
+      ended(0, lines(...found, "no-bus", "clock LOCAL")),
+    ]);
+  });
+
+  test("goes by timedatectl where D-Bus listens", async () => {
+    const host = machine({ ...zones, "/run/dbus/system_bus_socket": "-> ../../s" });
+    const bus = createServer();
+    onTestFinished(() => void bus.close());
+    await new Promise<void>((resolve) => bus.listen(`${host.root}/s`, resolve));
+    expect((await host.ask("timezone", { hwclock: "UTC" })).commands).toEqual([
+      "timedatectl set-local-rtc 0",
+    ]);
+  });
+});
+
+test.each(["/lib/ufw", "/etc/ufw", "/var/lib/ufw"])(
+  "ufw reads its settings, and its rules in %s",
+  async (folder) => {
+    const host = machine(
+      {
+        "/etc/default/ufw": lines(
+          '#DEFAULT_INPUT_POLICY="ACCEPT"',
+          'DEFAULT_INPUT_POLICY="DROP"',
+          "IPV6=yes",
+        ),
+        "/etc/ufw/ufw.conf": lines("# LOGLEVEL=off", "LOGLEVEL=low"),
+        [`${folder}/user.rules`]: lines("### tuple a", "-A x", "#### tuple c"),
+        [`${folder}/user6.rules`]: lines("-A y", "### tuple b"),
+      },
+      { ufw: 'if [ $1 = status ]; then echo "Status: $LC_ALL"; echo; else echo "$LC_ALL" >&2; exit 2; fi' },
+    );
+    const { said, result } = await host.ask("ufw", { rule: "allow", comment: "a b" });
+    expect(said).toEqual([
+      ended(
+        0,
+        lines(
+          "Status: C",
+          "",
+          'DEFAULT_INPUT_POLICY="DROP"',
+          "LOGLEVEL=low",
+          "v4 ### tuple a",
+          "v6 ### tuple b",
+        ),
+      ),
+      ended(2, "C\n"),
+    ]);
+    expect(host.calls()).toEqual(["ufw|status|verbose", "ufw|--dry-run|allow|from|any|to|any|comment|a b"]);
+    expect(result({ failed: false })?.["msg"]).toBe("Status: C");
+  },
+);
+
+test("sysctl asks for the value alone, and sets none that is in force", async () => {
+  const host = machine({}, { sysctl: "printf '1\\t22\\t\\t3\\n'" });
+  const args = { name: "a.b", value: "1 22 3", sysctl_set: true, reload: false };
+  expect([(await host.ask("sysctl", args)).commands, host.calls()]).toEqual([[], ["sysctl|-n|--|a.b"]]);
+});
+
+describe("stat", () => {
+  const files = { "/srv/a b": "abc", "/srv/run": program(), "/srv/l": "-> a b" };
+  const programs = { file: "echo 'text/plain; charset=us-ascii'", lsattr: 'echo "  42   -a-e- $3"' };
+  const statOf = async (
+    host: ReturnType<typeof machine>,
+    path: string,
+    args: JsonObject,
+    there: JsonObject = {},
+  ) => (await host.ask("stat", { path, ...args }, { [`path ${path}`]: there })).result()?.["stat"];
+
+  test("tells of a file what sh, file, lsattr and stat say", async () => {
+    const host = machine(files, programs);
+    const { blksize, blocks } = statSync(`${host.root}/srv/a b`);
+    expect(await statOf(host, "/srv/a b", {})).toMatchObject({
+      ...{ readable: true, writeable: true, executable: false, block_size: blksize, blocks, device_type: 0 },
+      ...{ mimetype: "text/plain", charset: "us-ascii", version: "42", attributes: ["append", "extents"] },
+      checksum: "a9993e364706816aba3e25717850c26c9cd0d89d",
+    });
+    expect(host.calls()).toEqual(["file|-b|--mime|--|/srv/a b", "lsattr|-vd|--|/srv/a b"]);
+  });
+
+  test("calls no program whose answer is not wanted, and does without those that are missing", async () => {
+    const host = machine(files, programs);
+    expect(await statOf(host, "/srv/run", { get_mime: false, get_attributes: false })).toMatchObject({
+      executable: true,
+    });
+    expect(host.calls()).toEqual([]);
+    expect(await statOf(machine(files), "/srv/run", {})).toMatchObject({
+      mimetype: "unknown",
+      charset: "unknown",
+      version: null,
+      attr_flags: "",
+    });
+  });
+
+  test("sums what a link leads to only when it is followed, and no folder", async () => {
+    const host = machine(files);
+    const link = await statOf(host, "/srv/l", {}, { type: "link", linkTarget: "a b" });
+    expect(link).toMatchObject({ lnk_source: "/srv/a b", lnk_target: "a b" });
+    expect(link).not.toHaveProperty("checksum");
+    expect(await statOf(host, "/srv", {})).not.toHaveProperty("checksum");
+    expect(await statOf(host, "/srv/l", { follow: true, checksum: "md5" })).toMatchObject({
+      checksum: "900150983cd24fb0d6963f7d28e17f72",
+      blocks: statSync(`${host.root}/srv/a b`).blocks,
+    });
+  });
+
+  test("tells the numbers of a device", async () => {
+    expect(await statOf(machine(), "/dev/zero", {})).toMatchObject({ device_type: 0x105 });
+  });
+});
+
+describe("user", () => {
+  const programs = {
+    getent: `case "$1 $2" in "shadow ann") echo ann:h:1;; "passwd ann") echo "ann:x:1:2:A:/srv/a n:/bin/sh";;
+"passwd eve") echo eve:x:1:2:E:/srv/o/eve:/bin/sh;;
+"group ann") echo ann:x:2:;; "group 33") echo web:x:33:a;; "group 4") echo adm:x:4:b;; *) exit 2;; esac`,
+    hostname: "echo web1",
+    "ssh-keygen": '[ "$*" = "-l -f -" ] && echo "256 of $(cat)"',
+  };
+  const ann = ["shadow ann:h:1", "own-group"];
+
+  test.each<[JsonObject, Files, string[]]>([
+    [{ name: "bob", group: "none" }, {}, ["shadow ", "group ", "host web1"]],
+    [
+      { group: "33", groups: ["4", "no such"] },
+      {},
+      [...ann, "group web", "host web1", "named 4:adm", "unknown-group no such"],
+    ],
+    [{}, { "/srv/a n/.ssh/id_rsa": "" }, [...ann, "home", "key", "host web1"]],
+    [
+      { home: "/srv/file", create_home: false },
+      { "/srv/file": "", "/srv/a n/.ssh/id_rsa": "" },
+      [...ann, "home", "host web1"],
+    ],
+    [{ generate_ssh_key: true }, { "/srv/a n/": "" }, [...ann, "home", "host web1"]],
+    [
+      { generate_ssh_key: true, ssh_key_file: "/srv/k y" },
+      { "/srv/k y.pub": "ssh-rsa A\nmore\n" },
+      [...ann, "key", "host web1", "public-key ssh-rsa A", "fingerprint 256 of ssh-rsa A"],
+    ],
+    [
+      { home: "/srv/o/new" },
+      { "/srv/o": "-> o" },
+      [...ann, "host web1", "distrust the symbolic link /srv/o leads in a circle"],
+    ],
+    [
+      { name: "eve", state: "absent", remove: true },
+      { "/srv/o": "-> o" },
+      ["shadow ", "host web1", "distrust the symbolic link /srv/o leads in a circle"],
+    ],
+  ])("for %j finds among %j: %j", async (args, files, found) => {
+    const { said } = await machine(files, programs).ask("user", { name: "ann", ...args });
+    expect(said).toEqual([ended(0, lines(...found))]);
+  });
+});
+
+describe("npm", () => {
+  const npm = 'echo "$PWD $npm_config_registry"';
+  test("is asked in the project's folder, with the registry in its environment", async () => {
+    const host = machine({ "/srv/a b/": "" }, { npm });
+    const args = { path: "/srv/a b", name: "@s/p", state: "latest", production: true, registry: "r" };
+    expect((await host.ask("npm", args)).said).toEqual([ended(0, "/srv/a b r\n"), ended(0, "/srv/a b r\n")]);
+    expect(host.calls()).toEqual([
+      "npm|list|--json|--depth=0|--production",
+      "npm|outdated|--json|--production|@s/p",
+    ]);
+  });
+
+  test("needs no folder for global packages, and is not called where the folder is missing", async () => {
+    const host = machine({}, { npm });
+    await host.ask("npm", { global: true, name: "a" });
+    const { commands } = await host.ask("npm", { path: "/srv/none" });
+    expect([commands, host.calls()]).toEqual([
+      ["mkdir -p -- /srv/none", "npm install"],
+      ["npm|list|--json|--depth=0|--global"],
+    ]);
+  });
+});
+
+test("pip runs with its environment's programs first, and rehearses in its folder", async () => {
+  const host = machine(
+    {
+      "/srv/v e/bin/pip": program('echo "$(cc) $* $LC_ALL $PIP_DISABLE_PIP_VERSION_CHECK $PWD"'),
+      "/srv/v e/bin/cc": program("echo own"),
+    },
+    { cc: "echo other" },
+  );
+  const args = { name: "a", state: "latest", virtualenv: "/srv/v e", chdir: "/srv" };
+  const there = says("word /srv/v e/bin/pip", "a==1");
+  const [, rehearsal] = (await planned("pip", args, [there, there], { check: true })).scripts;
+  expect(host.run(["sh", "-c", rehearsal?.sh ?? "", "sh", ...(rehearsal?.args ?? [])])).toEqual(
+    ended(0, "own install -U a --dry-run C 1 /srv\n"),
+  );
+});
+
+describe("script", () => {
+  const src = program('echo "$0"; stat -c %a "$0"; printf "[%s]" "$@" "$(cat)"; exit 3');
+  const stepOf = async (args: JsonObject, values: JsonObject = {}) =>
+    (await planned("script", args, {}, { sources: { src }, values })).runs[0];
+
+  test.each([
+    ["/srv/t t", "/srv/t t"],
+    ["/srv/none", "/tmp"],
+  ])(
+    "with ansible_remote_tmp %s lies in %s by its name, for its owner only, and goes",
+    async (folder, place) => {
+      const host = machine({ "/srv/t t/": "" });
+      const { code, stdout } = host.act(
+        await stepOf({ cmd: ` d/'a b'\\ "c.sh"  "x y" $((1+1))` }, { ansible_remote_tmp: folder }),
+      );
+      expect([code, stdout.replace(/tmp\.\w{10}/, "OWN"), host.list(place)]).toEqual([
+        3,
+        `${place}/OWN/a b c.sh\n700\n[x y][2][]`,
+        [],
+      ]);
+    },
+  );
+
+  test("is handed to its executable", async () => {
+    const host = machine({}, { perl: `echo "$1 \${2##*/} $#"` });
+    expect(host.act(await stepOf({ cmd: "a.pl", executable: "perl -w" }))).toEqual(ended(0, "-w a.pl 2\n"));
+  });
+
+  test("tries each folder, and leaves nothing in those that run no programs", async () => {
+    const host = machine({ "/var/tmp/": "" }, { chmod: "" });
+    const end = ended(
+      1,
+      "",
+      "no folder of the host takes programs: set ansible_remote_tmp to one that does\n",
+    );
+    expect(host.act(await stepOf({ cmd: "a" }))).toEqual(end);
+    const folders = ["/tmp", "/var/tmp", "/home"];
+    expect(host.calls().map((call) => call.replace(/\.\w{10}/, ""))).toEqual(
+      folders.map((each) => `chmod|700|${each}/tmp/a`),
+    );
+    expect(folders.flatMap(host.list)).toEqual([]);
+  });
+});
+
+test.each<[JsonObject, RegExp, string]>([
+  [{}, /^\/tmp\/ansible\.\w{8}$/, "0600"],
+  [{ path: "/srv/a b", prefix: "-p q", suffix: "s t" }, /^\/srv\/a b\/-p q\w{8}s t$/, "0600"],
+  [{ state: "directory", suffix: ".d" }, /^\/tmp\/ansible\.\w{8}\.d$/, "0700"],
+])("tempfile with %j makes %s, and tells what it is", async (args, name, mode) => {
+  const host = machine({ "/srv/a b/": "" });
+  const { runs, result } = await planned("tempfile", args);
+  const made = result({ printed: host.act(runs[0]).stdout });
+  const { uid, gid, size } = statSync(host.root + String(made?.["path"]));
+  expect(made).toMatchObject({ path: expect.stringMatching(name), mode, uid, gid, size });
+});
+
+test("tempfile makes nothing where its folder is missing", async () => {
+  const { runs } = await planned("tempfile", { path: "/srv/none" });
+  expect(machine().act(runs[0])).toMatchObject({ code: 1, stdout: "" });
+});
+
+test("slurp and wait_for read a long file by a script", async () => {
+  const host = machine({ "/srv/a b": "one\ntwo\n" });
+  const long = { "path /srv/a b": { contentTooLarge: true } };
+  expect(host.act((await planned("slurp", { src: "/srv/a b" }, long)).runs[0])).toEqual(
+    ended(0, "one\ntwo\n"),
+  );
+  const { said } = await host.ask("wait_for", { path: "/srv/a b", search_regex: "two" }, long, {
+    earlier: long,
+  });
+  expect(said).toEqual([ended(0, "one\ntwo\n")]);
+});
+
+test.each(["tcp", "tcp6"])("wait_for finds connections in /proc/net/%s alone", async (table) => {
+  const host = machine({ [`/proc/net/${table}`]: "   0: 0100007F:0050 0200007F:C350 01\n" });
+  const { plan, said } = await host.ask("wait_for", { port: 80, state: "drained" });
+  expect([plan.again, said[0]?.code]).toEqual([true, 0]);
+});
+
+test("synchronize within a host calls its rsync, or says that there is none", async () => {
+  const args = { src: "/srv/a b", dest: "/srv/c", archive: false, compress: false, delay_updates: false };
+  const [step] = (await planned("synchronize", args, {}, { startsOn: "host" })).runs;
+  const host = machine({}, { rsync: "exit 23" });
+  expect([host.act(step), host.calls()]).toEqual([
+    ended(23),
+    ["rsync|--out-format=<<CHANGED>>%i %n%L|/srv/a b|/srv/c"],
+  ]);
+  expect(machine().act(step)).toEqual(ended(127, "", "there is no rsync: install the package rsync\n"));
+});
+
+test("unarchive fails with its reason alone, also where what it brought is gone", async () => {
+  const answers = { "path /srv": { type: "directory" }, ...says("verdict no-tar") };
+  const { runs } = await planned("unarchive", { src: "a", dest: "/srv" }, answers, {
+    sources: { src: "x" },
+    round: 1,
+  });
+  expect(machine().act(runs[0])).toEqual(
+    ended(1, "", "there is no tar on the host: install the package tar\n"),
+  );
+});
+
+describe("dumps of databases", () => {
+  const client = "echo dumped";
+  test.each<[string, string, string]>([
+    ["dump", "/srv/new.sql", "pg_dump|-w|-n|s|-d|INFO"],
+    ["dump", "/srv/new.dir", "pg_dump|-w|--format=d|-n|s|--file=/srv/new.dir|-d|INFO"],
+    ["restore", "/srv/a b.sql", "psql|-Xqw|-n|s|-d|INFO"],
+    ["restore", "/srv/a b.tar", "pg_restore|-w|--format=t|-n|s|-d|INFO"],
+    ["restore", "/srv/a b.dir", "pg_restore|-w|--format=d|-n|s|/srv/a b.dir|-d|INFO"],
+  ])("postgresql_db: %s of %s calls %s", async (state, target, call) => {
+    const files = { "/srv/a b.sql": "", "/srv/a b.tar": "", "/srv/a b.dir/": "" };
+    const host = machine(files, { pg_dump: client, pg_restore: client, psql: client });
+    const { runs } = await planned(
+      "postgresql_db",
+      { db: "d", state, target, target_opts: "-n s" },
+      { [`path ${target}`]: {} },
+    );
+    expect([host.act(runs[0]).code, host.calls()]).toEqual([
+      0,
+      [call.replace("INFO", "dbname='d' sslmode='prefer'")],
+    ]);
+  });
+
+  test.each<[string, string[], boolean, RegExp]>([
+    [
+      "dump",
+      ["mariadb-dump", "mysqldump"],
+      false,
+      /^mariadb-dump\|--defaults-extra-file=.*\|--quick\|--\|d$/,
+    ],
+    ["dump", ["mysqldump"], true, /^mysqldump\|--defaults-file=.*\|--quick\|--\|d$/],
+    ["import", ["mariadb", "mysql"], true, /^mariadb\|--defaults-file=.*\|--one-database\|--\|d$/],
+    ["import", ["mysql"], false, /^mysql\|--defaults-extra-file=.*\|--one-database\|--\|d$/],
+  ])(
+    "mysql_db: %s takes the first of %j, and its own options alone: %s",
+    async (state, names, restrict_config_file, call) => {
+      const host = machine({ "/srv/a.sql": "" }, Object.fromEntries(names.map((name) => [name, client])));
+      const args = {
+        name: "d",
+        state,
+        target: "/srv/a.sql",
+        config_file: "/srv/my.cnf",
+        restrict_config_file,
+      };
+      const { runs } = await planned("mysql_db", args, {
+        ...says("login 0", "d\texists"),
+        "path /srv/a.sql": {},
+      });
+      expect([host.act(runs[0]).code, host.calls()]).toEqual([0, [expect.stringMatching(call)]]);
+    },
+  );
+});
