@@ -19,6 +19,7 @@ import {
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const file = (content: string): Answers => ({ "path /f": { content } });
+const anywhere = contextOf({ claim: "", args: {} });
 const folder = { type: "directory" };
 const unbooted = { facts: { serviceManager: "none" } };
 const account = (...more: string[]) =>
@@ -765,6 +766,7 @@ test("template hands on how its text is to be read", async () => {
         lstrip_blocks: true,
         newline_sequence,
       }),
+      anywhere,
     );
   const syntax = {
     blockStart: "a",
@@ -832,7 +834,7 @@ describe("synchronize", () => {
       { far: { rsync: "r", path: "/s", sends: true } },
     ]);
     const module = await loadModule("synchronize");
-    expect(module.kind === "host" && module.sources?.(module.args.parse(bare))).toEqual({
+    expect(module.kind === "host" && module.sources?.(module.args.parse(bare), anywhere)).toEqual({
       src: { from: "place", path: "/s" },
       dest: { from: "place", path: "/d" },
     });
