@@ -431,8 +431,16 @@ describe("stat", () => {
     const host = machine(files, programs);
     const { blksize, blocks } = statSync(`${host.root}/srv/a b`);
     expect(await statOf(host, "/srv/a b", {})).toMatchObject({
-      ...{ readable: true, writeable: true, executable: false, block_size: blksize, blocks, device_type: 0 },
-      ...{ mimetype: "text/plain", charset: "us-ascii", version: "42", attributes: ["append", "extents"] },
+      readable: true,
+      writeable: true,
+      executable: false,
+      block_size: blksize,
+      blocks,
+      device_type: 0,
+      mimetype: "text/plain",
+      charset: "us-ascii",
+      version: "42",
+      attributes: ["append", "extents"],
       checksum: "a9993e364706816aba3e25717850c26c9cd0d89d",
     });
     expect(host.calls()).toEqual(["file|-b|--mime|--|/srv/a b", "lsattr|-vd|--|/srv/a b"]);

@@ -609,8 +609,13 @@ test("user registers the key that was made, from among what its steps print", as
   const { result, runs } = await planned("user", { name: "u", generate_ssh_key: true });
   const said = ["xu:x:1:1::/x:/x", "made ssh-rsa 1 a:", "3072 SHA256:f c", "ecdsa-sha2 K", "u:x:5:6::/h:/s"];
   expect(result({ steps: runs.slice(0, 1), printed: said.join("\n") })).toMatchObject({
-    ...{ uid: 5, group: 6, home: "/h", shell: "/s", ssh_key_file: "/h/.ssh/id_rsa" },
-    ...{ ssh_public_key: "ecdsa-sha2 K", ssh_fingerprint: "3072 SHA256:f c" },
+    uid: 5,
+    group: 6,
+    home: "/h",
+    shell: "/s",
+    ssh_key_file: "/h/.ssh/id_rsa",
+    ssh_public_key: "ecdsa-sha2 K",
+    ssh_fingerprint: "3072 SHA256:f c",
   });
 });
 
