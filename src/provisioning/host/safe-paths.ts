@@ -101,7 +101,7 @@ cd -P "./$w" 2>/dev/null && k=1 && [ "$PWD" = "$v" ] || fail "$v was changed mea
 [ -O . ] && case $(stat -c %a .) in *[2367]|*[2367]?) false;; esac || q=1
 [ -z "$q" ] || { [ "$(umask 077; set -C; exec 9>probe && stat -Lc %u:%a /proc/self/fd/9)" != "$(id -u):600" ] && rm -f probe; } ||
 fail "$v was changed meanwhile"; k=2; }
-clean() { [ -z "$w" ] || { [ $k != 0 ] || [ "$PWD" != "$v" ] || k=1; [ $k != 3 ] || cd -P ..; [ $k -lt 2 ] || rm -rf ./* ./.[!.]*; [ $k = 0 ] || cd -P ..
+clean() { [ -z "$w" ] || { [ $k != 0 ] || [ "$PWD" != "$v" ] || k=1; [ $k != 3 ] || cd -P ..; [ $k -lt 2 ] || rm -rf ./* ./.[!.]* ./..?*; [ $k = 0 ] || cd -P ..
 rmdir "$w"; w=; } 2>/dev/null; }`;
 
 /** publish NAME…: from the private folder to the names beside it, each whole or not at all. */
