@@ -23,6 +23,7 @@ import {
   planCopy,
   readCopy,
 } from "../../module-kit/copy-file.ts";
+import { chmodDigits } from "../../module-kit/file-mode.ts";
 import { baseName, hostPath, joinPath } from "../../module-kit/host-path.ts";
 import type {
   Answered,
@@ -56,6 +57,7 @@ export interface RemoteState {
  * $5 is -L where links stand for what they lead to.
  */
 const compareSh = `[ -d "$1" ] || exit 0
+case $2 in /*) ;; *) set -- "$1" "$PWD/$2" "$3" "$4" "$5";; esac
 cd -- "$1" || exit 1
 find $5 . -type f -exec sh -c '
   to=$1; shift
@@ -293,5 +295,5 @@ function copyFolder(args: RemoteArgs, src: string, path: string): readonly Step[
 
 const modeLetters = (mode: WantedAttributes["mode"]): string => {
   if (mode === undefined || mode.kind === "preserve") return "";
-  return mode.kind === "octal" ? mode.bits.toString(8) : mode.clauses;
+  return mode.kind === "octal" ? chmodDigits(mode.bits) : mode.clauses;
 };
