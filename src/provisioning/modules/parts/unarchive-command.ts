@@ -4,7 +4,7 @@ import { directSh, safeReadsSh, takeSh, vetSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Source, Step } from "../../host/step.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
-import { type Mode, octalDigits } from "../../module-kit/file-mode.ts";
+import { chmodDigits, type Mode } from "../../module-kit/file-mode.ts";
 import { joinPath } from "../../module-kit/host-path.ts";
 import type { ArchiveKind } from "./archive-listing.ts";
 
@@ -45,7 +45,7 @@ export const modeWord = (mode: Mode | undefined): string =>
   mode === undefined || mode.kind === "preserve"
     ? ""
     : mode.kind === "octal"
-      ? octalDigits(mode.bits)
+      ? chmodDigits(mode.bits)
       : mode.clauses;
 
 /** More words for GNU tar, which may give the members other names: as sh reads them. Other programs go without. */
@@ -115,11 +115,10 @@ if [ -n "$escapes" ]; then
 else
   { [ $k = zip ] && (whole) 2>/dev/null; } || printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
     */) [ -d "$d/$n" ] || exit 1;;
-    *) if [ -L "$d/$n" ]; then :; elif [ ! -f "$d/$n" ]; then exit 1; elif [ $k = zip ]; then
-         # To unzip a name is a pattern: pages/[id].js.
+    *) if [ -L "$d/$n" ]; then :; elif [ ! -f "$d/$n" ]; then exit 1; else
+         # To unzip and to these tars a name is a pattern: pages/[id].js.
          case $n in *[][*?\\\\]*) p=$(printf '%s\\n' "$n" | sed 's/[][*?\\\\]/\\\\&/g');; *) p=$n;; esac
-         unzip -p "$f" "$p" | cmp -s - "$d/$n" || exit 1
-       else tar -xOf "$f" "$n" | cmp -s - "$d/$n" || exit 1; fi;;
+         if [ $k = zip ]; then unzip -p "$f" "$p"; else tar -xOf "$f" "$p" 2>/dev/null; fi | cmp -s - "$d/$n" || exit 1; fi;;
   esac; done; } || { echo verdict differs; exit 0; }
   # Modes that unzip sets: those of a zip from Unix, but for the bits that it takes off. Folders inherit setgid.
   modes=; [ $k = tar ] || [ -n "$m" ] || modes=$(eval "unzip -Z \\"\\$f\\" $z" | while read -r p v s a t c y h n; do
