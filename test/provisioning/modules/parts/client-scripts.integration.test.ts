@@ -1,0 +1,250 @@
+/** The sh around docker and the clients of databases, which are played by programs that note their words. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../../src/base/json.ts";
+import { containerArgs } from "../../../../src/provisioning/modules/parts/docker-container-args.ts";
+import {
+  removal,
+  stateChange,
+  untilHealthy,
+} from "../../../../src/provisioning/modules/parts/docker-container-steps.ts";
+import { askDocker, requestStep } from "../../../../src/provisioning/modules/parts/docker-engine.ts";
+import { readDumpSh, writeDumpSh } from "../../../../src/provisioning/modules/parts/dump-file.ts";
+import {
+  askMysql,
+  mysqlStatements,
+  mysqlStep,
+} from "../../../../src/provisioning/modules/parts/mysql-login.ts";
+import {
+  askPostgresql,
+  postgresqlStep,
+  unlessDone,
+} from "../../../../src/provisioning/modules/parts/postgresql-login.ts";
+import { because, whyNotRoot } from "../../../support/because.ts";
+import { context } from "./given.ts";
+import { printed, scratch, silent } from "./scratch.ts";
+
+describe("docker", () => {
+  const web = (more: JsonObject = {}) => containerArgs.parse({ name: "web", ...more });
+  const inspect = "docker|container|inspect|--|web";
+
+  test("a question ends with 127 where there is none", () => {
+    const t = scratch();
+    t.only();
+    expect(t.ask(askDocker(web(), "ps"))).toEqual({ ...silent, code: 127 });
+    t.program("bin/docker", 'echo "$*"');
+    expect(t.ask(askDocker(web(), "ps", "-a"))).toEqual(printed("ps -a"));
+  });
+
+  test.each([
+    ["201 Created", '{"Id":"1"}', printed('{"Id":"1"}')],
+    ["409 Conflict", '{"message":"\\"web\\" is taken"}', { code: 1, out: "", err: '"web" is taken\n' }],
+  ])("the answer %s of the Engine is told without its head", (status, body, wanted) => {
+    const request =
+      'POST /make HTTP/1.0\r\nHost: docker\r\nContent-Type: application/json\r\nContent-Length: 10\r\n\r\n{"a":"é"}';
+    const t = scratch({ docker: `head -c ${Buffer.byteLength(request)} >got; cat answer` });
+    t.put("answer", `HTTP/1.0 ${status}\r\nServer: x\r\n\r\n${body}\n`);
+    expect(t.act(requestStep(web(), "", "/make", { a: "é" }))).toEqual(wanted);
+    expect([t.read("got"), t.calls(), t.tree("tmp")]).toEqual([request, ["docker|system|dial-stdio"], {}]);
+  });
+
+  test.each([
+    ["echo No such container; exit 1", 0, "", [inspect]],
+    ["echo removal is already in progress; exit 1", 0, "", [inspect]],
+    ["echo busy >&2; exit 1", 1, "busy\n", []],
+    ["", 1, "it is still being removed\n", [inspect, "sleep|1", inspect, "sleep|1", inspect]],
+  ])("a removal at which docker does `%s` ends with %i", (docker, code, err, calls) => {
+    const t = scratch({ docker, sleep: "" });
+    expect(t.act(removal(web({ removal_wait_timeout: 1.2, keep_volumes: false }), {})[0])).toEqual({
+      code,
+      out: "",
+      err,
+    });
+    expect(t.calls()).toEqual(["docker|rm|--force|--volumes|--|web", ...calls]);
+  });
+
+  test.each([
+    [false, []],
+    [true, ["docker|rm|--force|--|web", inspect]],
+  ])("a run to the end has the container's output and code; cleanup: %s", (cleanup, calls) => {
+    const t = scratch({ docker: "case $1 in start) echo said; exit 3;; container) exit 1;; esac" });
+    expect(t.act(stateChange(web({ detach: false, cleanup }), undefined).steps[0])).toEqual({
+      code: 3,
+      out: "said\n",
+      err: "",
+    });
+    expect(t.calls()).toEqual(["docker|start|--attach|--|web", ...calls]);
+  });
+
+  test.each([
+    ["echo healthy", 2, 0, "", 0],
+    ["echo starting", 1.2, 1, "it is still starting\n", 2],
+    ["[ -e slept ] && echo healthy || echo starting", 0, 0, "", 1],
+    ["", 2, 1, "it has no health check, or has ended\n", 0],
+    ["exit 4", 2, 4, "", 0],
+  ])(
+    "the wait for health where docker does `%s`, for %d s, ends with %i",
+    (docker, healthy_wait_timeout, code, err, pauses) => {
+      const t = scratch({ docker, sleep: ": >slept" });
+      expect(t.act(untilHealthy(web({ healthy_wait_timeout })))).toEqual({ code, out: "", err });
+      const asked =
+        "docker|container|inspect|--format|{{if .State.Health}}{{.State.Health.Status}}{{end}}|--|web";
+      expect(t.calls()).toEqual([asked, ...Array.from({ length: pauses }, () => ["sleep|1", asked]).flat()]);
+    },
+  );
+});
+
+describe("MySQL", () => {
+  const login = {
+    login_host: "localhost",
+    login_port: 3306,
+    config_file: "my cnf",
+    connect_timeout: 30,
+    check_implicit_admin: false,
+  };
+  const question = askMysql({ sql: "ONE;", more: "TWO;" }, login, context);
+  const batch = "--batch --binary-mode --local-infile=0 --default-character-set=utf8mb4";
+
+  test("the first login that works is told, and the answers to the second question are asked in turn", () => {
+    const t = scratch({
+      mysql: "exit 1",
+      mariadb: `grep -q tcp "\${1#*=}" || exit 1; shift; echo "$(tail -n 1) <$*>"`,
+    });
+    expect(t.ask(question)).toEqual(
+      printed("login 1", `ONE; <${batch}>`, "", `TWO; <${batch} -N --raw> <${batch} -N>`),
+    );
+    expect(t.tree("tmp")).toEqual({});
+  });
+
+  test.each([
+    [{}, 7, ""],
+    [{ mysql: "echo denied >&2; exit 1" }, 8, "denied\ndenied\n"],
+    [{ mysql: "grep -q 'DO 0'" }, 9, ""],
+  ])("with the clients %j a question ends with %i", (clients, code, err) => {
+    const t = scratch(clients);
+    t.only("mktemp", "rm", "cat", "grep");
+    expect(t.ask(question)).toMatchObject({ code, err });
+  });
+
+  test("the client reads defaults, config_file and the login in that order from a private file, and has no home", () => {
+    const t = scratch({ mariadb: `echo "\${1%%=*} $HOME $(stat -c %a "\${1#*=}")"; cat "\${1#*=}" -` });
+    t.put("my cnf", "user=b");
+    const session = { login: ' password="a\\\\b"\nport=2', files: ["port=1", t.at("my cnf")], lines: [] };
+    expect(t.act(mysqlStatements("", ["A", "B"], session))).toEqual(
+      printed(
+        "--defaults-extra-file / 600",
+        "[client]",
+        "port=1",
+        "user=b",
+        "[client]",
+        ' password="a\\\\b"',
+        "port=2",
+        "SET SESSION sql_mode = '';",
+        "A;",
+        "B;",
+      ),
+    );
+    const step = mysqlStep(
+      "",
+      { sh: 'echo "$#$1"', words: ["a b"], cwd: "/srv" },
+      { ...session, files: ["", "none"] },
+    );
+    expect([t.act(step), step, t.tree("tmp")]).toEqual([
+      printed("1a b"),
+      expect.objectContaining({ cwd: "/srv" }),
+      {},
+    ]);
+  });
+});
+
+describe("PostgreSQL", () => {
+  const psql = `echo "$PGHOST,$PGPORT,$PGUSER,$PGPASSWORD,$PGCLIENTENCODING"; cat \${PGPASSFILE:+"$PGPASSFILE"} -`;
+  const login = {
+    login_host: "db",
+    port: 5433,
+    login_user: "ann",
+    login_password: " a:b\\c:",
+    ssl_mode: "require",
+    session_role: "boss",
+    connect_params: { options: "it's\\", gone: null },
+  };
+
+  test("questions and steps give psql the place by its environment, and the password by a file that goes", () => {
+    const t = scratch({ psql });
+    t.env.PGPASSWORD = "other";
+    const wanted = printed("db,5433,ann,,UTF8", "*:*:*:*: a\\:b\\\\c\\:", 'SET ROLE "boss";', "A;");
+    expect(t.ask(askPostgresql("A;", login, "shop"))).toEqual(wanted);
+    expect(t.act(postgresqlStep("", { sh: "sql", statements: ["A"] }, login, "shop"))).toEqual(wanted);
+    const call = "psql|-XqAtw|-v|ON_ERROR_STOP=1|-d|dbname='shop' sslmode='require' options='it\\'s\\\\'";
+    expect([t.calls(), t.tree("tmp")]).toEqual([[call, call], {}]);
+  });
+
+  test("what the task does not say is left to the environment; without psql the code is 7", () => {
+    const t = scratch();
+    t.only("cat");
+    const question = askPostgresql("A;", { ssl_mode: "prefer", ca_cert: "" }, undefined);
+    expect(t.ask(question)).toEqual({ ...silent, code: 7 });
+    t.program("bin/psql", psql, "psql");
+    expect(t.ask(question)).toEqual(printed(",,postgres,,UTF8", "A;"));
+    Object.assign(t.env, { PGHOST: "h", PGPORT: "1", PGUSER: "u", PGPASSWORD: "p" });
+    expect([t.ask(question), t.calls()[0]]).toEqual([
+      printed("h,1,u,p,UTF8", "A;"),
+      "psql|-XqAtw|-v|ON_ERROR_STOP=1|-d|sslmode='prefer'",
+    ]);
+  });
+
+  test.each([
+    ["SELECT 1", 0],
+    ["SELECT 0", 3],
+  ])("a refused statement after which %s ends with %i", (check, code) => {
+    const t = scratch({ psql: 'read -r verb what; [ "$verb" = SELECT ] || exit 3; echo "$what"' });
+    expect(
+      t.act(
+        postgresqlStep(
+          "",
+          { sh: unlessDone, words: [check], statements: ["MAKE"] },
+          { ssl_mode: "prefer" },
+          "a",
+        ),
+      ).code,
+    ).toBe(code);
+  });
+});
+
+describe("a dump", () => {
+  const write = (target: string) => ({
+    sh: `own=$T/own; dump() { printf %s "$1"; }\n${writeDumpSh}`,
+    args: [target, "cat", "new"],
+  });
+
+  test("replaces the file whole, with its mode, takes the login's file away, and refuses a folder", () => {
+    const t = scratch();
+    t.sh("mkdir d; printf old >'d/a b'; chmod 640 'd/a b'; ln 'd/a b' d/twin; touch own");
+    expect([t.ask(write("d/a b")), t.ask(write("d/fresh")), t.ask(write("/dev/null"))]).toEqual([
+      silent,
+      silent,
+      silent,
+    ]);
+    expect(t.tree("d")).toEqual({ "a b": "640 new", twin: "640 old", fresh: expect.stringMatching(/ new$/) });
+    expect(t.tree(".")).not.toHaveProperty("own");
+    expect(t.ask(write("d")).err).toContain("d is a directory");
+  });
+
+  test("is unpacked on its way to the client", () => {
+    const t = scratch();
+    t.sh("echo rows | gzip >'a b.gz'");
+    expect(
+      t.ask({ sh: `load() { echo "$1"; cat; }\n${readDumpSh}`, args: ["a b.gz", "gzip", "shop"] }),
+    ).toEqual(printed("shop", "rows"));
+  });
+
+  test.skipIf(because(whyNotRoot))(
+    "keeps the file's owner, and neither goes into another user's pipe nor comes out of it",
+    () => {
+      const t = scratch();
+      t.sh("mkdir d; mkdir -m 1777 open; touch d/a; mkfifo open/p; chown 12:34 d/a open/p");
+      expect([t.ask(write("d/a")), t.owners("d")]).toEqual([silent, { a: "12:34" }]);
+      for (const script of [write("open/p"), { sh: readDumpSh, args: ["open/p", "cat"] }])
+        expect(t.ask(script).err).toContain("open/p is no regular file, and another user's");
+    },
+  );
+});

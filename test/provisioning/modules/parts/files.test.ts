@@ -1,0 +1,333 @@
+/** Plans for files, links, trees and archives, and the tables and bodies that modules write. */
+import { describe, expect, test } from "vitest";
+import type { JsonValue } from "../../../../src/base/json.ts";
+import { listArchive } from "../../../../src/provisioning/modules/parts/archive-listing.ts";
+import { argumentErrors } from "../../../../src/provisioning/modules/parts/argument-spec.ts";
+import { askTree, planTree, type TreeGoal } from "../../../../src/provisioning/modules/parts/copy-tree.ts";
+import { cronNames, editCron } from "../../../../src/provisioning/modules/parts/cron-table.ts";
+import { textAnswer } from "../../../../src/provisioning/modules/parts/file-address.ts";
+import { contentOf, stateDiff } from "../../../../src/provisioning/modules/parts/file-diff.ts";
+import { planLink, sourcePath, trimmed } from "../../../../src/provisioning/modules/parts/file-links.ts";
+import {
+  type Current,
+  existingAttributes,
+  planTouch,
+  withTimes,
+} from "../../../../src/provisioning/modules/parts/file-steps.ts";
+import {
+  differsInSource,
+  fstabLine,
+  isMountedAt,
+  removeEntry,
+  setEntry,
+} from "../../../../src/provisioning/modules/parts/fstab.ts";
+import { multipart } from "../../../../src/provisioning/modules/parts/multipart.ts";
+import { extractSteps, membersWords } from "../../../../src/provisioning/modules/parts/unarchive-command.ts";
+import { absent, argvOf, commandsOf, context, octal, there } from "./given.ts";
+
+describe("file", () => {
+  const args = {
+    path: "/d/f",
+    force: false,
+    follow: true,
+    modification_time_format: "%Y-%m-%d",
+    access_time_format: "%d.%m.%Y",
+  };
+  const current = (own = absent, followed = own): Current => ({
+    own,
+    followed,
+    above: [],
+    src: undefined,
+    times: [],
+    below: { owner: false, group: false, modes: [] },
+  });
+  const link = there({ type: "link", mode: 0o777 }, { linkTarget: "old" });
+
+  test("touch gives a file its attributes, and a new one of another owner is written with them", () => {
+    const now = { ...args, modification_time: "now", mode: octal(0o600) };
+    expect(commandsOf(planTouch(now, "/f", current(there())).steps)).toEqual([
+      "touch -- /f",
+      expect.stringMatching(/^chmod 0*600 -- \/f$/),
+    ]);
+    expect(planTouch({ ...now, owner: "a", group: "b" }, "/f", current()).steps).toMatchObject([
+      { do: "write", owner: "a", group: "b", mode: expect.stringMatching(/^0*600$/) },
+    ]);
+  });
+
+  test("each time has its own format", () => {
+    const { steps } = withTimes(
+      { ...args, modification_time: "2001-2-3", access_time: "4.5.2006" },
+      "/f",
+      current(),
+      { steps: [], diffs: [] },
+    );
+    expect([commandsOf(steps), steps]).toMatchObject([
+      ["touch -m -t 200102030000.00 -- /f", "touch -a -t 200605040000.00 -- /f"],
+      [{ touches: ["/f"] }, { touches: ["/f"] }],
+    ]);
+  });
+
+  test("a link that is not followed is itself given away, one without src stays, and paths lose their last slashes", () => {
+    const own = { ...args, follow: false, owner: "a", group: "b" };
+    expect(commandsOf(planLink({ ...own, src: "new" }, "/d/f", current(link), context).steps)).toEqual([
+      "ln -sfn -- new /d/f",
+      "chown -h a -- /d/f",
+      "chgrp -h b -- /d/f",
+    ]);
+    expect(planLink(args, "/d/f", current(link, absent), context)).toEqual({ steps: [], diffs: [] });
+    expect(existingAttributes(own, "/f", current(link, absent)).steps).not.toEqual([]);
+    expect([
+      trimmed("a/"),
+      trimmed("a//"),
+      trimmed("/"),
+      sourcePath({ ...args, src: "a/b" }, context),
+    ]).toEqual(["a", "a", "/", "/d/a/b"]);
+  });
+
+  test("a diff knows that X is for folders, and tells folders from files by their mark", () => {
+    const folder = current(there({ type: "directory", mode: 0o600 }));
+    expect(
+      stateDiff("/f", { mode: { kind: "symbolic", clauses: "u+X" }, src: "a" }, folder, {
+        state: "directory",
+        now: undefined,
+      }),
+    ).toEqual({ before: { path: "/f", mode: "0600" }, after: { path: "/f", mode: "0700" } });
+    expect(contentOf(["d/f", "f/d"])).toEqual({ directories: ["/f"], files: ["/d"] });
+    expect(textAnswer("file:///a", { ...absent, distrust: "a link of eve" }).failure).toBe("a link of eve");
+  });
+});
+
+test("each entry of a tree gets what the task says", () => {
+  const entries: TreeGoal["entries"] = [
+    { path: "l", mode: 0o777, entry: { type: "link", target: "new" } },
+    { path: "f", mode: 0o104751, entry: { type: "file", file: "/src/f", sha256: "sum", sizeBytes: 9 } },
+    { path: "d", mode: 0o755, entry: { type: "directory" } },
+  ];
+  const goal: TreeGoal = {
+    root: "/r",
+    entries,
+    owner: "ann",
+    group: "dev",
+    mode: { kind: "preserve" },
+    force: true,
+    backup: true,
+    validate: "check %s",
+    diff: false,
+  };
+  const folder = there({ type: "directory" });
+  const { steps, diffs } = planTree(goal, {
+    root: folder,
+    above: [],
+    entries: [there({ type: "link" }, { linkTarget: "old" }), there({}, { sha256: "other" }), folder],
+  });
+  expect(steps.slice(0, 2)).toMatchObject([
+    { argv: ["ln", "-sfn", "--", "new", "/r/l"], touches: ["/r/l"] },
+    {
+      path: "/r/f",
+      from: { file: "/src/f", sha256: "sum", sizeBytes: 9 },
+      mode: expect.stringMatching(/^0*4751$/),
+      backup: expect.anything(),
+      validate: expect.anything(),
+    },
+  ]);
+  expect(JSON.stringify(steps[1])).toContain("check");
+  expect(commandsOf(steps.slice(2)).join(" ")).toMatch(/ann.*dev.* \/r\/d$/);
+  expect([diffs[0], askTree(goal).entries.map(({ path }) => path)]).toEqual([
+    { path: "/r/l", before: "old", after: "new" },
+    ["/r/l", "/r/f", "/r/d"],
+  ]);
+});
+
+describe("archives", () => {
+  const given = { src: "a", exclude: ["x/y//"], include: ["i"], extra_opts: [], keep_newer: false };
+  const from = { bytes: Buffer.from("a"), uploadTo: "/d/up" };
+
+  test.each([
+    ["gzip", "-z"],
+    ["bzip2", "-j"],
+    ["xz", "-J"],
+    ["zstd", "--zstd"],
+  ] as const)("%s comes through a pipe with %s", (kind, flag) => {
+    const [step] = extractSteps({ given: { ...given, extra_opts: ["-p"] }, dest: "/d", kind, from });
+    expect(argvOf(step).slice(13).join(" ")).toBe(`tar ${flag} -x -f - -C /d --exclude=x/y -p -- i`);
+  });
+
+  test("a zip is brought as a private file, never through a link", () => {
+    expect(extractSteps({ given, dest: "/d", kind: "zip", from })[0]).toEqual({
+      do: "write",
+      why: "bring a to the host",
+      path: "/d/up",
+      from: { bytes: from.bytes },
+      mode: "0600",
+      follow: false,
+    });
+    expect(
+      [membersWords(given, "zip"), membersWords(given, "tar")].map((words) => words.replaceAll("'", "")),
+    ).toEqual(["i -x x/y//", "--exclude=x/y -- i"]);
+  });
+
+  test("options that look at what is there make it unpack in place", () => {
+    const heeding = [
+      "-B",
+      "-k",
+      "-U",
+      "-n",
+      "-vuv",
+      "-f",
+      "--backup",
+      "--suffix=a",
+      "--keep-old-files",
+      "--skip-old-files",
+      "--overwrite",
+      "--no-overwrite-dir",
+      "--unlink-first",
+      "--recursive-unlink",
+    ];
+    const placeOf = (word: string) =>
+      argvOf(
+        extractSteps({
+          given: { ...given, extra_opts: [word], creates: "/c" },
+          dest: "/d",
+          kind: "tar",
+          from,
+        })[0],
+      )[10];
+    expect([...heeding, "--no-same-owner", "-k=1"].map(placeOf)).toEqual([
+      ...heeding.map(() => "in place"),
+      "at once",
+      "at once",
+    ]);
+  });
+
+  function member(name: string, type: string, body = "", size = body.length) {
+    const bytes = Buffer.alloc(512 + Math.ceil(body.length / 512) * 512);
+    for (const [at, text] of [
+      [0, name],
+      [100, "644"],
+      [124, size.toString(8)],
+      [156, type],
+      [257, "ustar"],
+      [512, body],
+    ] as const)
+      bytes.write(text, at);
+    return bytes;
+  }
+  test.each([
+    [
+      [member("g", "g", "6 a=b\n"), member("/.//a.//", "5"), member(".", "5"), member(".b", "5")],
+      [{ path: "a." }, { path: ".b" }],
+    ],
+    [
+      [member("", "L", "long"), member("", "K", "far"), member("", "x", "6 a=b\n"), member("a", "2")],
+      [{ path: "long", target: "far" }],
+    ],
+    [[member("", "K", "far"), member("", "L", "long"), member("a", "2")], [{ path: "long", target: "far" }]],
+    [
+      [member("", "x", "6 a=b\n12 path=p=q\n9 size=3\n"), member("a", "0", "abc", 0)],
+      [{ path: "p=q", sizeBytes: 3 }],
+    ],
+  ])("a tar's further headers count for the next member: %#", (members, entries) =>
+    expect(listArchive(Buffer.concat(members))).toMatchObject(entries),
+  );
+});
+
+describe("fstab", () => {
+  test("every blank and backslash is escaped", () => {
+    const path = "/ \t\n\\ \t\n\\";
+    const line = fstabLine({ src: "a b", path, fstype: "t", opts: "c d", dump: "1", passno: "2" });
+    expect([line, isMountedAt(line, path)]).toEqual([
+      `a\\040b /${"\\040\\011\\012\\134".repeat(2)} t c\\040d 1 2`,
+      true,
+    ]);
+  });
+
+  test.each([
+    ["a /m/n t o 0 0", false, false],
+    ["b /m/n t o", true, true],
+    ["a /m/n u o", true, true],
+    ["a /m/n t p", true, false],
+  ])("%s is another entry: %s, of another source: %s", (line, isOther, isOtherSource) => {
+    const [table, key] = ["  a \t /m/n// t o\n", { path: "/m/n" }];
+    expect([
+      setEntry(table, key, line),
+      differsInSource(table, line, key),
+      differsInSource("", line, key),
+    ]).toEqual([isOther ? `${line}\n` : table, isOtherSource, false]);
+  });
+
+  test("swap is told by its source", () => {
+    expect(removeEntry("a none swap\nb none swap\n", { path: "none", src: "b" })).toBe("a none swap\n");
+  });
+});
+
+test("in a cron table only the start of a line names it, and only a pair of quotes is taken off", () => {
+  const entry = {
+    name: "A",
+    state: "present",
+    minute: "1",
+    hour: "2",
+    day: "3",
+    month: "4",
+    weekday: "5",
+    disabled: false,
+    env: true,
+  } as const;
+  expect(['""', '"a" b', 'a "b"'].map((job) => editCron("BA =1\n", { ...entry, job }))).toEqual([
+    'A=""\nBA =1\n',
+    'A=""a" b"\nBA =1\n',
+    'A="a "b""\nBA =1\n',
+  ]);
+  expect(editCron("#Ansible: A\nold #Ansible: B\n", { ...entry, env: false, job: "new" })).toBe(
+    "#Ansible: A\n1 2 3 4 5 new\n",
+  );
+  expect(cronNames(["#Ansible: A", "x #Ansible: B"])).toEqual(["A"]);
+});
+
+test("a form's parts stand between the boundary that its type names", () => {
+  const { bytes, type } = multipart({
+    'a"\n"\r\n': 1,
+    b: { content: "c", filename: "d", mime_type: "e/f" },
+    g: {},
+  });
+  const boundary = `--${type.replace("multipart/form-data; boundary=", "")}`;
+  const named = "Content-Disposition: form-data; name=";
+  expect(new TextDecoder().decode(bytes).split("\r\n")).toEqual([
+    boundary,
+    `${named}"a%22%0A%22%0A"`,
+    "",
+    "1",
+    boundary,
+    `${named}"b"; filename="d"`,
+    "Content-Type: e/f",
+    "",
+    "c",
+    boundary,
+    `${named}"g"`,
+    "Content-Type: text/plain",
+    "",
+    "",
+    `${boundary}--`,
+    "",
+  ]);
+});
+
+describe("a role's arguments", () => {
+  test.each<[string, JsonValue[], JsonValue[]]>([
+    ["int", ["12", " -3 "], ["1.5", "x1"]],
+    ["float", ["1e10", ".5"], ["1e"]],
+    ["bool", ["YES", "y", "on", "t", "1.0", "Off", "n", "f", "0.0"], ["ayes", "yess", "ano", "nope"]],
+    ["dict", ["{}", " {", "a=b"], ["a{", ["a=b"]]],
+    ["bytes", ["10.5 MB", "10k"], ["x1", "1.", "1x"]],
+    ["bits", ["10Mb", "10M"], ["x1", "1.", "1x"]],
+  ])("of type %s may be %j, and not %j", (type, good, bad) => {
+    expect([...good, ...bad].filter((a) => argumentErrors({ a: { type } }, { a }).length === 0)).toEqual(
+      good,
+    );
+  });
+
+  test("those that are missing are sorted, and one without a specification may be anything", () => {
+    expect(argumentErrors({ b: { required: "true" }, a: { required: "yes" }, c: null }, { c: 1 })).toEqual([
+      "missing required arguments: a, b",
+    ]);
+  });
+});

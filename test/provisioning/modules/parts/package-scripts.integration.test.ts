@@ -1,0 +1,340 @@
+/** The sh of apt, pip and git. Package managers are played by programs that note their words. */
+import { describe, expect, test } from "vitest";
+import { aptStep, listsSh, updateStep } from "../../../../src/provisioning/modules/parts/apt-command.ts";
+import { askDeb, planDeb } from "../../../../src/provisioning/modules/parts/apt-deb.ts";
+import { askPpa } from "../../../../src/provisioning/modules/parts/apt-ppa.ts";
+import {
+  orElseBack,
+  readSources,
+  sourcesSh,
+} from "../../../../src/provisioning/modules/parts/apt-sources.ts";
+import { askApt } from "../../../../src/provisioning/modules/parts/apt-state.ts";
+import { lookSh } from "../../../../src/provisioning/modules/parts/git-state.ts";
+import { listPackagesSh } from "../../../../src/provisioning/modules/parts/list-packages.ts";
+import { makeEnvironment } from "../../../../src/provisioning/modules/parts/python-environment.ts";
+import { because } from "../../../support/because.ts";
+import { aptArgs, argvOf, context } from "./given.ts";
+import { printed, scratch, silent, whyNo } from "./scratch.ts";
+
+describe("apt", () => {
+  const unasked = "-s|-o|Debug::NoLocking=true|-y|-o|DPkg::Lock::Timeout=60";
+
+  test.each([[{}], [{ "policy-rc.d": "700 own" }]])(
+    "policy_rc_d holds while the command runs, and leaves %j",
+    (left) => {
+      const t = scratch();
+      t.sh("mkdir -p usr/sbin");
+      if ("policy-rc.d" in left) t.put("usr/sbin/policy-rc.d", "own", 0o700);
+      const step = aptStep("", ["sh", "-c", "stat -c %a usr/sbin/policy-rc.d; usr/sbin/policy-rc.d"], {
+        ...aptArgs,
+        policy_rc_d: 101,
+      });
+      expect(t.run(step.argv.map(t.moved))).toEqual({ code: 101, out: "755\n", err: "" });
+      expect(t.tree("usr/sbin")).toEqual(left);
+    },
+  );
+
+  test("an update is tried again after pauses that double up to the longest; with lists only the first try is strict", () => {
+    const t = scratch({ "apt-get": "exit 1", sleep: "" });
+    const step = updateStep(
+      { lock_timeout: 7, update_cache_retries: 5, update_cache_retry_max_delay: 6 },
+      true,
+    );
+    expect(t.act(step)).toEqual({ ...silent, code: 100 });
+    expect(t.calls()).toEqual([
+      "apt-get|-o|APT::Update::Error-Mode=any|-o|DPkg::Lock::Timeout=7|update",
+      ...[1, 2, 4, 6].flatMap((pause) => [`sleep|${pause}`, "apt-get|-o|DPkg::Lock::Timeout=7|update"]),
+    ]);
+  });
+
+  test("the lists are counted and dated, and a holder of the lock and an interrupted dpkg are told", () => {
+    const t = scratch();
+    const ask = () => t.ask({ sh: t.moved(listsSh), args: [] });
+    expect(ask()).toEqual(printed("lists 0"));
+    t.sh(`mkdir -p var/lib/apt/lists var/lib/apt/periodic var/lib/dpkg/updates proc/1/fd proc/2/fd proc/3/fd proc/47/fd; cd var/lib
+      touch apt/lists/a_Packages apt/lists/b_Packages.lz4 apt/lists/c_Sources apt/lists/d_Release dpkg/lock-frontend dpkg/updates/0001 dpkg/updates/0002
+      touch -d @1000 apt/periodic/update-success-stamp; touch -d @999 apt/lists; i=$(stat -c %i dpkg/lock-frontend); cd ../../proc
+      for p in 1 2 47; do ln -s "$T/var/lib/dpkg/lock-frontend" $p/fd/3; done; ln -s "$T/var/lib/dpkg/lock.old" 3/fd/3; echo upgrader >47/comm
+      printf '1: POSIX ADVISORY %s 0 EOF\\n' "READ 1 08:01:$i" "WRITE 2 08:01:1$i" "WRITE 3 08:02:$i" "WRITE 47 08:01:$i" "WRITE 47 08:01:$i" >locks`);
+    expect(ask()).toEqual(printed("lists 3", "fetched 1000", "held 47 upgrader", "interrupted"));
+  });
+
+  test("of a rehearsal only what changes, what is refused and the sum are kept", () => {
+    const kept = ["Inst a (1)", "Remv b", "Purg c", "E: no", "12 upgraded, 0 newly installed"];
+    const t = scratch({
+      "apt-get": `printf '%s\\n' Installing 'Conf Inst a' '${kept.join("' '")}' "$LC_ALL" >&2; exit 100`,
+    });
+    const asked = askApt({ ...aptArgs, name: ["a*", "b>=2"] }, context);
+    expect([t.ask(asked.simulation), t.ask(asked.least)]).toEqual([printed(...kept), printed(...kept)]);
+    expect(t.calls()).toEqual([
+      `apt-get|${unasked}|-o|APT::Cmd::Pattern-Only=true|install|--no-upgrade|a*`,
+      `apt-get|${unasked}|satisfy|b (>= 2)`,
+    ]);
+  });
+
+  test("a removal by patterns is rehearsed with the packages that dpkg has", () => {
+    const t = scratch({
+      "apt-get": "",
+      "dpkg-query": "printf '%s\\n' 'installed bc' 'not-installed bd' 'config-files be'",
+    });
+    const asked = askApt({ ...aptArgs, state: "absent", purge: true, name: ["b*", "c=1", "d/sid"] }, context);
+    expect([t.ask(asked.simulation), t.ask(asked.configFiles)]).toEqual([silent, printed("be")]);
+    expect(t.calls()).toEqual([
+      `dpkg-query|-W|-f=\${db:Status-Status} \${binary:Package}\\n|--|b*`,
+      `apt-get|${unasked}|--purge|remove|bc|be|c=1|d/sid`,
+      `dpkg-query|-W|-f=\${db:Status-Status} \${Package}\\n|b*|c|d/sid`,
+    ]);
+  });
+
+  test("what is provided, what came by itself and what lies in the cache are told", () => {
+    const t = scratch({
+      "dpkg-query":
+        "printf '%s\\n' 'installed mta (= 1), awk:any, vi' 'installed ' 'config-files gone' 'installed awk'",
+      "apt-get": "printf '%s\\n' 'Del a' 'No Del' 'Del b'",
+    });
+    const ask = (script?: { sh: string }) => t.ask({ sh: t.moved(script?.sh ?? ""), args: [] });
+    const asked = askApt({ ...aptArgs, name: ["a"], clean: true }, context);
+    expect(ask(asked.archives)).toEqual(printed("0"));
+    t.put(
+      "var/lib/apt/extended_states",
+      "Package: a\nAuto-Installed: 1\n\nPackage: b\nAuto-Installed: 0\n\nPackage: c\nAuto-Installed: 1\n",
+    );
+    for (const name of ["a.deb", "b.deb", "c.deb", "lock"]) t.put(`var/cache/apt/archives/${name}`, "");
+    const old = askApt({ ...aptArgs, autoclean: true }, context).archives;
+    expect([asked.provided, asked.automatic, asked.archives, old].map(ask)).toEqual([
+      printed("awk", "mta", "vi"),
+      printed("a", "c"),
+      printed("3"),
+      printed("2"),
+    ]);
+    expect(t.calls()).toEqual([
+      `dpkg-query|-W|-f=\${db:Status-Status} \${Provides}\\n`,
+      "apt-get|-s|-o|Debug::NoLocking=true|autoclean",
+    ]);
+  });
+
+  const dpkgDeb = `[ "$1" = -f ] && [ -f "$2" ] && sed -n "s/^$3: //p" "$2"`;
+  const control = "Package: web\nVersion: 2\nArchitecture: all\n";
+  test.each([
+    ["needless", "installed 1", control, "name web\nversion 2\ninstalled 1\n", true],
+    ["needless", "installed 2", control, "name web\nversion 2\ninstalled 2\n", false],
+    [
+      "never",
+      "installed 2",
+      `${control}Recommends: x\n`,
+      "name web\nversion 2\ninstalled 2\nrecommends\n",
+      true,
+    ],
+    ["always", "config-files 2", control, "name web\nversion 2\ninstalled \n", false],
+    ["needless", "", "no package", "", false],
+  ])("a package file that goes when %s, with %j, is looked into", (drop, status, text, out, stays) => {
+    const t = scratch({ "dpkg-deb": dpkgDeb, "dpkg-query": `[ "$1 $3" = '-W web' ] && echo '${status}'` });
+    t.put("in/a b.deb", text);
+    const { file } = askDeb({ ...aptArgs, deb: "https://example.com/a.deb" }, { ...context, round: 2 });
+    expect(t.ask({ sh: file?.sh ?? "", args: ["in/a b.deb", drop] })).toEqual({ ...silent, out });
+    expect("a b.deb" in t.tree("in")).toBe(stays);
+  });
+
+  test("what a package file needs is installed first, and the file without what it recommends", () => {
+    const t = scratch({
+      "dpkg-deb": dpkgDeb,
+      "apt-get":
+        "printf '%s\\n' 'Inst web (2)' 'Inst web:all (2)' 'Inst web-data (1)' 'Inst old [1] (2)' 'Inst lib (1)' 'Conf lib (1)'",
+    });
+    t.put("a b.deb", control);
+    const state = { name: "web", version: "2", installed: "", recommends: true };
+    const [step] = planDeb({ ...aptArgs, deb: "a b.deb" }, { known: "package", state }, context).steps;
+    expect([step?.why, t.act(step).code]).toEqual(["install web", 0]);
+    expect(
+      t
+        .calls()
+        .filter((call) => call.startsWith("apt-get"))
+        .map((call) => call.split("|install|")[1]),
+    ).toEqual(["-s|--no-install-recommends|./a b.deb", "web-data|lib", "--no-install-recommends|./a b.deb"]);
+  });
+
+  test("all lists of sources are read, and are as before when the step fails", () => {
+    const t = scratch();
+    const names = [
+      "etc/apt/sources.list",
+      "etc/apt/sources.list.d/a b.list",
+      "etc/apt/sources.list.d/c.list",
+    ];
+    for (const name of [...names, "etc/apt/sources.list.d/d.save"]) t.put(name, "new");
+    expect(readSources(Buffer.from(t.ask({ sh: t.moved(sourcesSh), args: [] }).out))).toEqual(
+      names.map((name) => ({ path: t.at(name), text: "new" })),
+    );
+    const old = names.map((path, index) => ({ path, text: ["one", "%s 'two'\n", ""][index] ?? "" }));
+    expect(t.act(orElseBack({ do: "run", why: "", argv: ["sh", "-c", "exit 3"] }, old)).code).toBe(3);
+    expect(t.tree("etc/apt/sources.list.d")).toEqual({ "a b.list": "644 %s 'two'\n", "d.save": "644 new" });
+  });
+
+  test.each([
+    ["ID=ubuntu\nVERSION_CODENAME=noble", "noble\n"],
+    ["ID=mint\nID_LIKE='ubuntu debian'\nVERSION_CODENAME=wilma\nUBUNTU_CODENAME=noble", "noble\n"],
+    ["ID=notubuntu\nVERSION_CODENAME=other", ""],
+  ])("the release for a PPA of %j is %j", (release, out) => {
+    const t = scratch();
+    t.put("etc/os-release", release);
+    const sh = askPpa({ repo: "ppa:a/b", validate_certs: true }, context, undefined)?.release.sh ?? "";
+    expect(t.ask({ sh: t.moved(sh), args: [] })).toEqual({ ...silent, out });
+  });
+});
+
+describe("pip", () => {
+  const pip = 'echo "$* $PIP_DISABLE_PIP_VERSION_CHECK"';
+  const python = 'case $1$2 in -c*distributions*) echo a==1;; -c*"import pip") ;; *) exit 1;; esac';
+  const oldPython = `case $1$2 in -c*distributions*) exit 1;; -c*runpy*) shift 2; ${pip};; esac`;
+  const freeze = "list --format=freeze 1";
+  test.each<[string, string[], Record<string, string>, number | string[]]>([
+    ["no folder", ["", "", "", "none"], {}, 6],
+    ["no environment", ["e v", "", "", "."], { "e v/bin/pip": pip }, 5],
+    ["an environment without pip", ["e v", "", "", "."], { "e v/bin/activate": "" }, 7],
+    [
+      "an environment",
+      ["e v", "", "", "."],
+      { "e v/bin/activate": "", "e v/bin/pip3": pip, "e v/bin/pip": pip, "e v/bin/python": python },
+      ["word e v/bin/pip3", "a==1"],
+    ],
+    [
+      "an old environment",
+      ["e v", "", "", "."],
+      { "e v/bin/activate": "", "e v/bin/pip": pip },
+      ["word e v/bin/pip", freeze],
+    ],
+    ["a pip that is missing", ["", "pip9", "", "."], { "bin/pip": pip }, 7],
+    [
+      "a pip that is named",
+      ["", "pip9", "py", "."],
+      { "bin/pip9": pip, "bin/py": python },
+      ["word pip9", freeze],
+    ],
+    [
+      "the host's Python",
+      ["", "", "py", "."],
+      { "bin/py": python, "bin/python3": python },
+      ["word py", "word -m", "word pip", "a==1"],
+    ],
+    [
+      "the system's Python",
+      ["", "", "py", "."],
+      { "bin/py": "exit 1", "usr/bin/python3": python, "bin/python3": python },
+      ["word /usr/bin/python3", "word -m", "word pip", "a==1"],
+    ],
+    [
+      "an old Python",
+      ["", "", "", "."],
+      { "bin/python3": oldPython },
+      ["word python3", "word -m", "word pip", `pip ${freeze}`],
+    ],
+    ["two pips", ["", "", "", "."], { "bin/pip3": pip, "bin/pip": pip }, ["word /bin/pip3", freeze]],
+    ["one pip", ["", "", "", "."], { "bin/pip": pip }, ["word /bin/pip", freeze]],
+    ["nothing", ["", "", "", "."], {}, 7],
+  ])("packages are listed with %s", (_, args, programs, wanted) => {
+    const t = scratch();
+    t.only();
+    for (const [path, sh] of Object.entries(programs)) t.program(path, sh);
+    const { code, out } = t.ask({ sh: t.moved(listPackagesSh), args });
+    expect(code || out.replace(t.dir, "").trimEnd().split("\n")).toEqual(wanted);
+  });
+
+  test.skipIf(because(whyNo("python3")))(
+    "Python lists the first of each package, sorted, and nothing of the folder that it runs in",
+    () => {
+      const t = scratch();
+      t.program("e/bin/python", 'PYTHONPATH=$T/one:$T/two exec /usr/bin/python3 -S "$@"');
+      for (const name of ["activate", "pip"]) t.program(`e/bin/${name}`, "");
+      for (const [folder, name, version] of [
+        ["one", "b", 1],
+        ["two", "b", 2],
+        ["two", "a", 3],
+        [".", "c", 4],
+      ])
+        t.put(`${folder}/${name}-${version}.dist-info/METADATA`, `Name: ${name}\nVersion: ${version}\n`);
+      const { out } = t.ask({ sh: listPackagesSh, args: ["e", "", "", "."] });
+      expect(out).toBe("word e/bin/pip\na==3\nb==1\n");
+    },
+  );
+
+  test.each([
+    ["py", "virtualenv", "-p py e v"],
+    [undefined, "virtualenv", "-p python3 e v"],
+    ["py", "py", "-c venv e v"],
+  ])("an environment for %s is made by %s", (python, maker, words) => {
+    const t = scratch({ [maker]: 'case $2 in *runpy*) echo "$1 $3 $4";; *) echo "$*";; esac' });
+    t.only();
+    const step = makeEnvironment({
+      path: "e v",
+      command: undefined,
+      python,
+      hostPython: undefined,
+      seesSystem: false,
+      cwd: "/",
+      umask: "77",
+    });
+    expect(t.run(argvOf("refused" in step ? undefined : step).map(t.moved))).toEqual(printed(words));
+  });
+});
+
+describe("the look at a checkout", () => {
+  test.skipIf(because(whyNo("git")))(
+    "tells its commit, address, branches and changes, and what the repository offers",
+    () => {
+      const t = scratch();
+      const id = t
+        .sh(`git init -q -b main 'r p'; cd 'r p'; echo 1 >f; git add f; git -c user.name=a -c user.email=a@b commit -qm 1; git tag v1; git rev-parse HEAD
+      cd ..; git clone -q -o up 'r p' 'c o'; git clone -q --bare -o up 'r p' 'b r'; mkdir empty full; touch full/.a 'c o/untracked'`)
+        .trim();
+      const look = (folder: string, bare = "") =>
+        t.ask({ sh: lookSh, args: ["git", folder, "r p", "up", bare, "", ""] });
+      const refs = [
+        "refs",
+        "ref: refs/heads/main\tHEAD",
+        `${id}\tHEAD`,
+        `${id}\trefs/heads/main`,
+        `${id}\trefs/tags/v1`,
+      ];
+      const known = ["exists", `head ${id}`, expect.stringMatching(/^url .*r p$/) as string];
+      const lines = (folder: string, bare = "") => {
+        const { out, err } = look(folder, bare);
+        return (err + out).trimEnd().split("\n");
+      };
+      const main = `local refs/heads/main ${id}`;
+      expect([look("empty"), look("full")]).toEqual([printed(...refs), printed("occupied", ...refs)]);
+      expect(lines("c o")).toEqual([...known, "branch main", main, ...refs]);
+      expect(lines("b r", "bare")).toEqual([
+        ...known,
+        "branch main",
+        main,
+        `local refs/tags/v1 ${id}`,
+        ...refs,
+      ]);
+      t.sh("cd 'c o'; git checkout -qb own; echo 2 >f");
+      expect(lines("c o")).toEqual([
+        ...known,
+        "branch own",
+        "own-branch",
+        main,
+        `local refs/heads/own ${id}`,
+        "dirty",
+        ...refs,
+      ]);
+      t.sh("cd 'c o'; git checkout -qf --detach");
+      expect(lines("c o")).toEqual([...known, "branch ", main, `local refs/heads/own ${id}`, ...refs]);
+    },
+  );
+
+  test.each([
+    ["-1 sub", "lacks-submodule\n"],
+    [" 1 a-b", ""],
+  ])("hands ssh and settings to git, and reads the submodule %j", (status, told) => {
+    const t = scratch({
+      g: `case $* in '-C c submodule status --recursive') echo '${status}';; ls-remote*) echo "$GIT_TERMINAL_PROMPT,$GIT_SSH_COMMAND,$GIT_CONFIG_PARAMETERS";; esac`,
+    });
+    t.sh("mkdir -p c/.git; touch c/.gitmodules");
+    const look = (git: string) =>
+      t.ask({ sh: lookSh, args: [git, "c", "r", "o", "", "ssh -i k", "'a=b c'"] });
+    expect(look("g").out).toBe(`exists\nhead \nurl \nbranch \n${told}refs\n0,ssh -i k,'a=b c'\n`);
+    expect(look("no-git")).toEqual({ ...silent, code: 7 });
+  });
+});

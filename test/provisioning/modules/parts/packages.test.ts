@@ -1,0 +1,312 @@
+/** Names, versions, sources and keys for apt, pip and git. */
+import { createHash } from "node:crypto";
+import { describe, expect, test } from "vitest";
+import { defineArgs, text } from "../../../../src/provisioning/module-kit/arguments.ts";
+import type { AnyModule } from "../../../../src/provisioning/module-kit/module.ts";
+import { aptGet, simulated } from "../../../../src/provisioning/modules/parts/apt-command.ts";
+import { askDeb, planDeb, readDeb } from "../../../../src/provisioning/modules/parts/apt-deb.ts";
+import { askPpa, planPpaKey, samePpa } from "../../../../src/provisioning/modules/parts/apt-ppa.ts";
+import {
+  type AptRequest,
+  mainCommand,
+  namesOf,
+  simulates,
+  upgradesAll,
+} from "../../../../src/provisioning/modules/parts/apt-request.ts";
+import {
+  isSource,
+  normalSource,
+  suggestedName,
+} from "../../../../src/provisioning/modules/parts/apt-sources.ts";
+import { askApt, readApt } from "../../../../src/provisioning/modules/parts/apt-state.ts";
+import { noAnswer, readGit } from "../../../../src/provisioning/modules/parts/git-state.ts";
+import { targetOf, wrongVersion } from "../../../../src/provisioning/modules/parts/git-version.ts";
+import { argumentsBehind } from "../../../../src/provisioning/modules/parts/hand-on.ts";
+import { holdsKey, keyFingerprint } from "../../../../src/provisioning/modules/parts/openpgp-key.ts";
+import { requirementsIn } from "../../../../src/provisioning/modules/parts/pip-requirements.ts";
+import {
+  besideFolder,
+  makeEnvironment,
+} from "../../../../src/provisioning/modules/parts/python-environment.ts";
+import { absent, answered, aptArgs, context } from "./given.ts";
+
+describe("apt", () => {
+  test.each<[Partial<AptRequest>, string]>([
+    [
+      { name: [" a ", ""], allow_unauthenticated: true, autoremove: true },
+      "--allow-unauthenticated --auto-remove install a",
+    ],
+    [{ name: ["a"], upgrade: "dist" }, "install a"],
+    [{ name: ["a >= 1", "b=2"] }, "satisfy a (>= 1) b (= 2)"],
+    [{ name: ["?a", "b?[!c][!d]?=1", "e=1?"], state: "latest" }, "install ^.a$ ^b.[^c][^d].$=1 e=1?"],
+    [
+      { name: ["*g++.*?:i386"], state: "latest" },
+      "-o APT::Cmd::Pattern-Only=true install ^.*g\\+\\+\\..*.$:i386",
+    ],
+  ])("%j is apt-get … %s", (more, words) =>
+    expect(
+      mainCommand({ ...aptArgs, ...more })
+        ?.slice(4)
+        .join(" "),
+    ).toBe(words),
+  );
+
+  test("options of dpkg may have their dashes, and a rehearsal speaks English", () => {
+    expect(simulated(aptGet([], [], { ...aptArgs, dpkg_options: "--a,,b--c" })).join(" ")).toBe(
+      "env LC_ALL=C apt-get -s -o Debug::NoLocking=true -y -o Dpkg::Options::=--a -o Dpkg::Options::=--b--c -o DPkg::Lock::Timeout=60",
+    );
+  });
+
+  test("* is everything only to latest, and only plain names are looked up", () => {
+    const star = { ...aptArgs, name: ["*"] };
+    expect([upgradesAll(star), namesOf(star), simulates(star)]).toEqual([false, [], false]);
+    expect(askApt({ ...aptArgs, state: "latest", name: ["a=1", "b*"] }, context).packages).toEqual([
+      { of: "package", name: "a", wantCandidate: true },
+    ]);
+  });
+
+  test("lists that were renewed in one round stay so, and refusals are no changes", () => {
+    const read = (fetched: number, known?: ReturnType<typeof readApt>) =>
+      readApt(
+        {
+          lists: answered(`fetched ${fetched}\n`),
+          simulation: answered("Inst a E: b\nE: no\n1 upgraded, B\n"),
+          packages: [],
+        } as unknown as Parameters<typeof readApt>[0],
+        aptArgs,
+        known,
+      );
+    expect(
+      [read(1, read(1)), read(2, read(1)), read(2, read(2, read(1)))].map(({ isRenewed }) => isRenewed),
+    ).toEqual([false, true, true]);
+    expect(read(1)).toMatchObject({
+      simulation: ["Inst a E: b"],
+      refusals: ["E: no"],
+      summary: "1 upgraded, B",
+    });
+  });
+
+  const http = (body: string | Buffer, more = {}) => ({
+    status: 200,
+    headers: {},
+    url: "",
+    elapsedMs: 0,
+    body: Buffer.from(body),
+    ...more,
+  });
+  test("a package file has five minutes to come, and is not removed", () => {
+    expect(
+      askDeb({ ...aptArgs, deb: "http://example.com/a" }, { ...context, round: 1 }).fetched?.request
+        .timeoutMs,
+    ).toBe(300_000);
+    expect(askDeb({ ...aptArgs, deb: "a/http://b" }, context).file?.args).toEqual(["./a/http://b", "never"]);
+    expect(
+      readDeb({ fetched: http("", { status: -1, failure: "silent" }) } as Parameters<typeof readDeb>[0]),
+    ).toMatchObject({ failure: "silent" });
+    expect(
+      planDeb(
+        { ...aptArgs, state: "removed" },
+        { known: "fetched", body: Buffer.from(""), failure: undefined },
+        context,
+      ).fail,
+    ).toBe("a package file can only be installed");
+  });
+
+  test("a source is the same whatever its blanks, and names its file", () => {
+    expect(normalSource(" deb [ a=b ]  http://x y # c\n")).toBe("deb [a=b] http://x y");
+    expect(["deb-src a b", "xdeb a b", "deba b", "deb a"].map(isSource)).toEqual([true, false, false, false]);
+    expect(suggestedName(" deb-src  http://u:p@a.b/~c/ d")).toBe("a_b_c");
+    expect(["https://ppa.launchpad.net/", "http://ppa.launchpadcontent.net/"].map(samePpa)).toEqual([
+      "http://ppa.launchpad.net/",
+      "http://ppa.launchpad.net/",
+    ]);
+  });
+
+  const body = Buffer.alloc(600, 4);
+  const fingerprint = createHash("sha1")
+    .update(Buffer.from([0x99, 2, 88]))
+    .update(body)
+    .digest("hex")
+    .toUpperCase();
+  const packet = (...head: number[]) => Buffer.concat([Buffer.from(head), body]);
+  test("keys and subkeys are found behind lengths of every form", () => {
+    const heads = [
+      [0x99, 2, 88],
+      [0x9a, 0, 0, 2, 88],
+      [0xb9, 2, 88],
+      [0xc6, 193, 152],
+      [0xce, 255, 0, 0, 2, 88],
+      [0x19, 2, 88],
+      [0xc2, 193, 152],
+    ];
+    expect(heads.map((head) => keyFingerprint(packet(...head)) === fingerprint)).toEqual([
+      true,
+      true,
+      true,
+      true,
+      true,
+      false,
+      false,
+    ]);
+    expect(
+      [fingerprint.slice(-8), fingerprint.slice(0, 8)].map((id) => holdsKey(packet(0x99, 2, 88), id)),
+    ).toEqual([true, false]);
+    expect(keyFingerprint(Buffer.from([0xc6, 255, 0, 0, 0]))).toBeUndefined();
+  });
+
+  test("a PPA's key is fetched in the third round by the fingerprint that Launchpad told, for all to read", () => {
+    const ppa = { repo: "ppa:A/b.c", validate_certs: false };
+    const state = (told: string) => ({
+      codename: "",
+      keyFile: absent,
+      archive: http(`{"signing_key_fingerprint":"${told}"}`),
+      key: http(packet(0x99, 2, 88)),
+    });
+    const known = state(fingerprint.toLowerCase());
+    const request = { validateCerts: false, headers: { Accept: "application/json" } };
+    expect(askPpa(ppa, { ...context, round: 2 }, known)).toMatchObject({
+      archive: { request },
+      key: { request: { ...request, url: expect.stringContaining(`0x${fingerprint}`) } },
+    });
+    expect([
+      askPpa(ppa, { ...context, round: 1 }, known)?.key,
+      askPpa(ppa, { ...context, round: 2 }, state("x"))?.key,
+    ]).toEqual([undefined, undefined]);
+    expect(
+      ["ppa:-a/b", "ppa:a/b?", "deb a/b"].map((repo) => askPpa({ ...ppa, repo }, context, undefined)),
+    ).toEqual([undefined, undefined, undefined]);
+    expect(planPpaKey(ppa, known).steps).toMatchObject([
+      { path: "/etc/apt/trusted.gpg.d/A-ubuntu-b.c.asc", mode: expect.stringMatching(/^0*644$/) },
+    ]);
+    for (const told of [`0${fingerprint}`, `${fingerprint}&`])
+      expect(planPpaKey(ppa, state(told)).fail).toContain("Launchpad told no key");
+  });
+});
+
+test("a module that hands on takes its receivers' arguments, each name once", () => {
+  const receiver = (shape: Parameters<typeof defineArgs>[0]) =>
+    ({ name: "m", args: defineArgs(shape) }) as AnyModule;
+  const receivers = [
+    receiver({ pkg: text(""), a: text("", { aliases: ["b", "name"] }) }),
+    receiver({ b: text(""), c: text("") }),
+  ];
+  const behind = argumentsBehind(receivers, { name: text("", { aliases: ["pkg"] }) });
+  expect([Object.keys(behind), defineArgs(behind).parse({ b: 1 })]).toEqual([["a", "c"], { a: 1 }]);
+  expect(() => defineArgs(behind).parse({ name: 1 })).toThrow();
+});
+
+describe("pip", () => {
+  test.each([
+    [" A__b.c ", "a-b-c", true],
+    ["a.zipper", "a-zipper", true],
+    ["a.TAR", undefined, false],
+    ["./a", undefined, false],
+    ["a/b", undefined, false],
+    ["a==1.*", "a", false],
+    ["a[b,]==1", "a", false],
+    ["a>1,<2", "a", false],
+    ["a==", "a", false],
+  ])("%j is the package %s; plain: %s", (text, name, isPlain) =>
+    expect(requirementsIn([text], undefined)).toEqual([{ words: text.trim(), name, isPlain }]),
+  );
+
+  const wanted = {
+    path: "/e",
+    command: undefined,
+    python: undefined,
+    hostPython: "host",
+    seesSystem: false,
+    cwd: "/",
+    umask: "77",
+  };
+  test.each([
+    [
+      { command: "virtualenv -q", seesSystem: true },
+      ["virtualenv", "-q", "-phost", "--system-site-packages", "/e"],
+    ],
+    [{ command: "virtualenv", python: "own", cwd: "/tmp" }, ["virtualenv", "-pown", "/e"]],
+    [{ command: "py -mvenv" }, ["py", "-mvenv", "/e"]],
+    [{ command: "py -m venv", cwd: "/tmp" }, ["py", "-c", expect.stringContaining("runpy"), "venv", "/e"]],
+  ])("an environment with %j is made by %j", (more, argv) => {
+    expect(makeEnvironment({ ...wanted, ...more })).toEqual({
+      do: "run",
+      why: "make the environment /e",
+      argv,
+      cwd: { ...wanted, ...more }.cwd,
+      umask: "77",
+    });
+  });
+
+  test("venv takes no Python, and nobody can lay a module into /", () => {
+    expect(makeEnvironment({ ...wanted, command: "pyvenv", python: "py" })).toMatchObject({
+      fix: "virtualenv_command: py -m venv",
+    });
+    expect(besideFolder(["py", "-m", "pip"], "/")).toEqual(["py", "-m", "pip"]);
+  });
+});
+
+describe("git", () => {
+  const refs = {
+    HEAD: "h",
+    "refs/heads/main": "h",
+    "refs/heads/dev": "d",
+    "refs/tags/v1": "t",
+    "refs/tags/v2": "o",
+    "refs/tags/v2^{}": "a",
+    "refs/tags/up/x": "x",
+    "refs/pull/7/head": "p",
+  };
+  const offered = Object.entries(refs)
+    .map(([name, id]) => `${id}\t${name}\n`)
+    .join("");
+  const state = readGit(
+    answered(
+      `exists\nurl a branch b\nbranch dev\nlocal refs/heads/dev e\nrefs\nref: refs/heads/main\tHEAD\n${offered}`,
+    ),
+  );
+  const pull = { commit: "p", ref: "refs/pull/7/head" };
+
+  test("the checkout's own lines and the repository's are kept apart", () => {
+    expect([state.localRefs, state.refs, state.defaultBranch, state.branch]).toEqual([
+      new Map([["refs/heads/dev", "e"]]),
+      new Map(Object.entries(refs)),
+      "main",
+      "dev",
+    ]);
+    expect(readGit(answered("", 7)).hasGit).toBe(false);
+    expect(noAnswer(readGit(answered("refs\n", 128, "no\n")), "r")).toEqual({
+      refused: '"r" does not answer: no',
+      fix: "try it from there: provision exec HOST -- git ls-remote r",
+      registers: { rc: 128, stdout: "", stdout_lines: [], stderr: "no", cmd: "git ls-remote r", msg: "no" },
+    });
+  });
+
+  test.each<[string, object | undefined, string?]>([
+    ...["HEAD", "heads/dev", "refs/heads/dev", "up/dev", "remotes/up/dev", "refs/remotes/up/dev"].map(
+      (version): [string, object] => [version, { commit: "d", branch: "dev" }],
+    ),
+    ["tags/v1", { commit: "t" }],
+    ["v2", { commit: "a", annotatedTag: "refs/tags/v2" }],
+    ["up/x", { commit: "x" }],
+    ["refs/pull/7/head", pull],
+    ["up/pr/7/x", pull, "+refs/pull/*/head:refs/remotes/up/pr/*/x"],
+    ["mine", pull, "refs/pull/7/head:refs/heads/mine"],
+    ["abcdef0", { commit: "abcdef0" }],
+    ["abcdef", undefined],
+    ["xabcdef0", undefined],
+    ["abcdef0x", undefined],
+    ["xdev", undefined],
+  ])("the version %s is %j", (version, target, refspec) => {
+    expect(targetOf({ version, remote: "up", refspec }, new Map(Object.entries(refs)), state)).toEqual(
+      target,
+    );
+  });
+
+  test("only what a checkout alone can tell is no version", () => {
+    expect(
+      ["a~1", "a^", "a@{1}", "FETCH_HEAD", "MY_FETCH_HEAD", "FETCH_HEAD2"].filter(
+        (version) => wrongVersion(version) === undefined,
+      ),
+    ).toEqual(["MY_FETCH_HEAD", "FETCH_HEAD2"]);
+  });
+});

@@ -1,0 +1,416 @@
+/** The sh that compares, copies, unpacks and gives away whole folders. */
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import {
+  askRemote,
+  askRemoteAfter,
+  planRemote,
+  type RemoteArgs,
+} from "../../../../src/provisioning/modules/parts/copy-remote.ts";
+import { askFile } from "../../../../src/provisioning/modules/parts/file-address.ts";
+import { contentSh } from "../../../../src/provisioning/modules/parts/file-diff.ts";
+import {
+  askTimes,
+  modeBelowSh,
+  ownerBelowSh,
+} from "../../../../src/provisioning/modules/parts/file-steps.ts";
+import { offlineSh } from "../../../../src/provisioning/modules/parts/in-chroot.ts";
+import {
+  compareSh,
+  type ExtractArgs,
+  extractSteps,
+} from "../../../../src/provisioning/modules/parts/unarchive-command.ts";
+import { homeStep, planUser } from "../../../../src/provisioning/modules/parts/user-plan.ts";
+import { because, whyNotRoot } from "../../../support/because.ts";
+import { absent, argvOf, context, octal, there, userArgs, userState } from "./given.ts";
+import { printed, scratch, silent, whyNo } from "./scratch.ts";
+
+const asRoot = test.skipIf(because(whyNotRoot));
+const tree = "mkdir -p 's/a b' s/empty; printf one >'s/a b/f g'; printf two >s/.h; ln -s .h s/l";
+const whole = { "a b": "755", "a b/f g": "644 one", empty: "755", ".h": "644 two", l: "-> .h" };
+const all = (value: string) => Object.fromEntries(Object.keys(whole).map((name) => [name, value]));
+
+describe("copy of a folder of the host", () => {
+  const args = (more: Partial<RemoteArgs>) =>
+    ({ src: "s/", dest: "d", force: true, backup: false, follow: false, ...more }) as RemoteArgs;
+  const [owner, group] = [String(process.getuid?.()), String(process.getgid?.())];
+
+  test.each<[string, Partial<RemoteArgs>, boolean]>([
+    ["touch d/more", { owner, group }, false],
+    ["printf ONE >'d/a b/f g'", {}, true],
+    ["rm d/.h", {}, true],
+    ["rmdir d/empty; touch d/empty", {}, true],
+    ["ln -sfn other d/l", {}, true],
+    ["rm d/l; cp d/.h d/l", { local_follow: true }, false],
+    ["mkfifo s/p d/p", {}, false],
+    ["mkfifo s/p; touch d/p", {}, true],
+    [":", { owner: "54321" }, true],
+    [":", { group: "54321" }, true],
+    [":", { src: "s/.h" }, false],
+  ])("after `%s`, with %j, the copy differs: %s", (change, more, differs) => {
+    const t = scratch();
+    t.sh(`${tree}; cp -a s d; ${change}`);
+    const { code, out, err } = t.ask(askRemote(args(more), context).differs);
+    expect([code, out.slice(0, 8), differs ? "" : err]).toEqual([0, differs ? "differs\n" : "", ""]);
+  });
+
+  test("the sums that a task registers are of files only", () => {
+    const t = scratch();
+    t.put("a b", "abc");
+    const state = { src: there({ type: "directory" }) } as Parameters<typeof planRemote>[1];
+    const sums = (path: string) =>
+      [
+        askRemote(args({ src: path }), context).sha1,
+        askRemoteAfter(args({ dest: path }), state, context).md5,
+      ].map((script) => {
+        const { out, err } = t.ask(script);
+        return out + err;
+      });
+    expect(["a b", "tmp"].map(sums)).toEqual([
+      ["a9993e364706816aba3e25717850c26c9cd0d89d\n", "900150983cd24fb0d6963f7d28e17f72\n"],
+      ["", ""],
+    ]);
+  });
+
+  function copy(t: ReturnType<typeof scratch>, more: Partial<RemoteArgs>, dest = absent) {
+    const state = {
+      src: there({ type: "directory", mode: 0o750 }),
+      file: { dest },
+      differs: true,
+      insideDiffers: true,
+      sha1: "",
+    };
+    const { steps } = planRemote(
+      args({ src: t.at("s/"), dest: t.at("d"), ...more }),
+      state as Parameters<typeof planRemote>[1],
+      context,
+    );
+    expect(steps.map(t.act)).toEqual(steps.map(() => silent));
+  }
+
+  test("a new copy has the folder's mode and all special bits, and with local_follow files for links", () => {
+    const t = scratch();
+    t.sh(`${tree}; chmod 4755 s/.h; chmod 2775 s/empty; ln -sfn 'a b/f g' s/l`);
+    copy(t, { local_follow: true });
+    expect([t.shown("d"), t.tree("d")]).toEqual([
+      "750",
+      { ...whole, ".h": "4755 two", empty: "2775", l: "644 one" },
+    ]);
+  });
+
+  test("a mode takes off the setgid that a new copy has from the folder above it", () => {
+    const t = scratch();
+    t.sh("mkdir s; chmod g+s .");
+    copy(t, { mode: octal(0o751) });
+    expect(t.shown("d")).toBe("751");
+  });
+
+  test("a file that is the same stays as it is, one that differs is written into, and others are left", () => {
+    const t = scratch();
+    t.sh(
+      `${tree}; cp -a s d; printf old >'d/a b/f g'; chmod 600 'd/a b/f g' d/.h; ln 'd/a b/f g' d/twin; ln -sfn twin d/l`,
+    );
+    copy(t, {}, there({ type: "directory" }));
+    expect([t.shown("d"), t.tree("d")]).toEqual(["755", { ...whole, ".h": "600 two", twin: "644 one" }]);
+  });
+
+  asRoot.each([
+    [{ owner: "12", group: "34" }, "12:34"],
+    [{ owner: "12" }, "12:0"],
+    [{ group: "34" }, "0:34"],
+  ])("with %j all that is copied is given away, also what was there, and setuid goes", (more, whose) => {
+    const t = scratch();
+    t.sh(`${tree}; cp -a s d; rm d/.h d/l; chmod 4755 s/.h; touch d/other`);
+    copy(t, more, there({ type: "directory" }));
+    expect([t.owners("d"), t.shown("d/.h")]).toEqual([{ ...all(whose), other: "0:0" }, "755 two"]);
+  });
+});
+
+describe("file", () => {
+  test("what goes with a folder is listed, and nothing of a link to it or of a file", () => {
+    const t = scratch();
+    t.sh(`${tree}; mv s 's t'; ln -s 's t' link`);
+    const listed = (path: string) =>
+      t
+        .ask({ sh: contentSh, args: [path] })
+        .out.split(/[\0\n]+/)
+        .filter(Boolean)
+        .sort();
+    expect(["s t", "link", "s t/.h"].map(listed)).toEqual([
+      ["ds t/a b", "ds t/empty", "fs t/.h", "fs t/a b/f g", "fs t/l"],
+      [],
+      [],
+    ]);
+  });
+
+  test("times are read by their own formats, in the host's zone", () => {
+    const t = scratch();
+    t.env.TZ = "CET-1";
+    const times = {
+      follow: true,
+      modification_time: "2.1.1970",
+      modification_time_format: "%d.%m.%Y",
+      access_time: "197001010203.04",
+      access_time_format: "%Y%m%d%H%M.%S",
+    };
+    expect(t.ask(askTimes(times))).toEqual(printed("197001020000.00 82800", "197001010203.04 3784"));
+  });
+
+  test.each(["755", "777"])("modes below a folder with one of mode %s in it pass over links", (bits) => {
+    const t = scratch();
+    t.sh(
+      `${tree}; chmod ${bits} s/empty; printf x >out; ln -s ../out s/o; printf x >s/..x; printf x >'s/a b/.h'`,
+    );
+    const files = {
+      "a b/f g": "640 one",
+      ".h": "640 two",
+      "..x": "640 x",
+      "a b/.h": "640 x",
+      l: "-> .h",
+      o: "-> ../out",
+    };
+    expect(t.ask({ sh: modeBelowSh, args: ["s", "o=", "755=711"] })).toEqual(silent);
+    expect([t.shown("s"), t.shown("out"), t.tree("s")]).toEqual([
+      "710",
+      "644 x",
+      { ...files, "a b": "710", empty: bits === "777" ? "770" : "710" },
+    ]);
+    expect(t.ask({ sh: modeBelowSh, args: ["s", "", "710=700"] })).toEqual(silent);
+    expect(t.tree("s")).toMatchObject({ ...files, "a b": "700" });
+  });
+
+  asRoot.each([
+    ["chown", "12:0"],
+    ["chgrp", "0:12"],
+  ])("%s below a folder passes over what links lead to, and what is his already", (program, whose) => {
+    const t = scratch();
+    t.sh(
+      `${tree}; mkdir o; touch o/f; ln -sfn ../o/f s/l; ${program} 12 s/.h; chmod 4755 s/.h; ${program} 56 s/empty`,
+    );
+    expect(t.ask({ sh: ownerBelowSh, args: ["s", program, "12"] })).toEqual(silent);
+    expect([t.owners("s"), t.owners("o"), t.shown("s/.h")]).toEqual([all(whose), { f: "0:0" }, "4755 two"]);
+  });
+
+  test("a chown that knows no --from gets the whole folder", () => {
+    const t = scratch({ chown: "" });
+    t.sh("mkdir s");
+    t.ask({ sh: ownerBelowSh, args: ["s", "chown", "12"] });
+    expect(t.calls()).toEqual(["chown|--help", "chown|-R|-h|--|12|."]);
+  });
+
+  test("digests are of files only", () => {
+    const t = scratch();
+    t.put("a b", "abc");
+    expect(["a b", "tmp"].map((path) => t.ask(askFile(path, ["md5", "sha1"]).digests))).toEqual([
+      printed("md5 900150983cd24fb0d6963f7d28e17f72", "sha1 a9993e364706816aba3e25717850c26c9cd0d89d"),
+      silent,
+    ]);
+  });
+});
+
+test.each([
+  ["/", "", ""],
+  ["/", "1", "offline\n"],
+  ["tmp", "", "offline\n"],
+  ["none", "0", ""],
+])(
+  "where the first process has the root %s and SYSTEMD_OFFLINE is %j, the host says %j",
+  (root, offline, out) => {
+    const t = scratch();
+    t.env.SYSTEMD_OFFLINE = offline;
+    t.sh(`mkdir -p proc/1; ln -s "${root === "/" ? root : t.at(root)}" proc/1/root`);
+    expect(t.ask({ sh: t.moved(offlineSh), args: [] })).toEqual({ ...silent, out });
+  },
+);
+
+describe.skipIf(because(whyNo("zip", "unzip", "busybox")))("unarchive", () => {
+  const pack = {
+    tar: "tar -cf a -C s .",
+    busybox: "tar -cf a -C s .; ln -s /usr/bin/busybox bin/tar",
+    zip: "(cd s; zip -qr ../a.zip . -x l); mv a.zip a",
+  };
+  const compare = (
+    t: ReturnType<typeof scratch>,
+    [owner = "", group = "", mode = "", extra = "", ...rest]: readonly string[] = [],
+    archive = "a",
+  ) => t.ask({ sh: compareSh, args: [archive, "d", owner, group, mode, extra, "", ...rest] });
+
+  test.each<[keyof typeof pack, string, string[], string]>([
+    ["tar", "touch -d @1 d/.h", [], "same"],
+    ["tar", "printf longer >d/.h", [], "differs"],
+    ["tar", "mv d/.h d/o; ln -s o d/.h", [], "same"],
+    ["tar", "chmod -R 700 d", [String(process.getuid?.()), String(process.getgid?.()), "0700"], "same"],
+    ["tar", ":", ["", "", "0700"], "differs"],
+    ["tar", ":", ["54321"], "differs"],
+    ["tar", ":", ["", "54321"], "differs"],
+    ["busybox", ":", [], "same"],
+    ["busybox", "printf TWO >d/.h", [], "differs"],
+    ["zip", ":", [], "same"],
+    ["zip", "printf TWO >d/.h", [], "differs"],
+    ["zip", "rmdir d/empty", [], "differs"],
+    ["zip", "chmod 600 d/.h", [], "differs"],
+    ["zip", "chmod g+s d/empty", [], "same"],
+    ["zip", "rm d/.h; ln -s 'a b/f g' d/.h; chmod -R 700 d", ["", "", "0700"], "same"],
+  ])("a %s after `%s`, with %j: %s", (kind, change, words, verdict) => {
+    const t = scratch();
+    t.sh(`${tree}; printf x >'s/[i d].js'; cp -a s d; ${pack[kind]}; ${change}`);
+    const head = kind === "zip" ? ["kind zip", "packed 504b0304"] : ["kind tar", "packed 2e2f0000"];
+    expect(compare(t, words)).toEqual(printed(...head, `verdict ${verdict}`));
+  });
+
+  asRoot.each(["chown 12", "chgrp 12", "chmod 600"])("to root a tar differs after %s", (change) => {
+    const t = scratch();
+    t.sh(`${tree}; cp -a s d; ${pack.tar}; ${change} d/.h`);
+    expect(compare(t).out).toMatch(/verdict differs\n$/);
+  });
+
+  test("members are listed by the names that they get, and their modes where the task's is in letters", () => {
+    const t = scratch();
+    t.sh("mkdir -p top d; printf 1 >'top/é%s'; cp -a top/. d; tar -cf a top/é%s");
+    expect(compare(t, ["", "", "u+w", "--strip-components=1", "--list"])).toEqual(
+      printed("kind tar", "packed 746f702f", "\0member é%s", "\0mode -rw-r--r--", "verdict same"),
+    );
+  });
+
+  test("what cannot be compared is told by its reason", () => {
+    const t = scratch();
+    t.sh("printf PK >zip; printf text >tar");
+    const verdicts = (...names: string[]) =>
+      names.map((name) => /verdict (.*)\n$/.exec(compare(t, [], name).out)?.[1]);
+    expect(verdicts("none", "tmp", "zip", "tar")).toEqual(["missing", "no-file", "unreadable", "unreadable"]);
+    t.only("head", "od", "tr", "stat", "id", "readlink", "ls");
+    expect(verdicts("zip", "tar")).toEqual(["no-unzip", "no-tar"]);
+  });
+
+  const given = { src: "a", exclude: [], include: [], extra_opts: [], keep_newer: false };
+  function unpack(
+    t: ReturnType<typeof scratch>,
+    kind: "tar" | "zip",
+    more: Partial<ExtractArgs>,
+    isOurs = false,
+  ) {
+    const [step] = extractSteps({
+      given: { ...given, ...more },
+      dest: t.at("d"),
+      kind,
+      from: { file: t.at("a"), isOurs },
+    });
+    expect(t.act(step)).toMatchObject({ code: 0, err: "" });
+  }
+
+  asRoot.each([{}, { creates: "x" }, { keep_newer: true }])(
+    "with %j the members and the top get the attributes, and nothing else does",
+    (more) => {
+      const t = scratch();
+      t.sh(`${tree}; ln -sfn other s/l; mkdir d; printf x >d/other; tar -cf a s`);
+      unpack(
+        t,
+        "tar",
+        { owner: "12", group: "34", mode: octal(0o750), extra_opts: ["--strip-components=1"], ...more },
+        true,
+      );
+      expect(t.owners("d")).toEqual({ ...all("12:34"), other: "0:0" });
+      expect(t.tree("d")).toEqual({
+        "a b": "750",
+        "a b/f g": "750 one",
+        empty: "750",
+        ".h": "750 two",
+        l: "-> other",
+        other: "644 x",
+      });
+      expect([t.shown("d"), "a" in t.owners(".")]).toEqual(["750", false]);
+    },
+  );
+
+  asRoot("a folder that is there gets the archive's mode and owner only if the archive names it", () => {
+    const t = scratch();
+    t.sh(
+      `${tree}; chmod 751 s/empty; chown 12:34 s/empty; touch -d @1 s/empty; mkdir -m 700 d d/empty 'd/a b'; tar --numeric-owner -cf a -C s empty 'a b/f g'`,
+    );
+    unpack(t, "tar", { creates: "x" });
+    expect([t.tree("d"), t.owners("d").empty, "a" in t.owners(".")]).toEqual([
+      { "a b": "700", "a b/f g": "644 one", empty: "751" },
+      "12:34",
+      true,
+    ]);
+  });
+
+  test("of a zip only the chosen members come, and their top folder has the mode too", () => {
+    const t = scratch();
+    t.sh(`${tree}; touch 's/a b/no'; mkdir d; ${pack.zip}`);
+    unpack(t, "zip", { include: ["a b/?*"], exclude: ["*no"], mode: octal(0o700) });
+    expect(t.tree("d")).toEqual({ "a b": "700", "a b/f g": "700 one" });
+  });
+
+  test("a mode takes off the setgid that folders have from the one above them", () => {
+    const t = scratch();
+    t.sh(`${tree}; mkdir d; chmod g+s d; ${pack.zip}`);
+    unpack(t, "zip", { mode: octal(0o750) });
+    expect(t.tree("d")).toMatchObject({ "a b": "750", empty: "750" });
+  });
+
+  test("a packed tar comes through a pipe, and what is no tar fails", () => {
+    const t = scratch();
+    t.sh(`${tree}; mkdir d; tar -czf a -C s .`);
+    const piped = (bytes: Uint8Array) =>
+      t.act(
+        extractSteps({
+          given: { ...given, exclude: ["empty//"] },
+          dest: t.at("d"),
+          kind: "gzip",
+          from: { bytes, uploadTo: "" },
+        })[0],
+      ).code;
+    expect([piped(readFileSync(t.at("a"))), piped(Buffer.from("text"))]).toEqual([0, 1]);
+    expect(t.tree("d")).toEqual({ ...whole, empty: undefined });
+  });
+});
+
+describe.skipIf(because(whyNotRoot))("a user", () => {
+  const id = 'case $* in "-g -- 12") echo 34;; *) exec /usr/bin/id "$@";; esac';
+
+  test.each([
+    ["", undefined, "755"],
+    ["UMASK 027", undefined, "750"],
+    ["UMASK 027\nHOME_MODE 0700", undefined, "700"],
+    ["HOME_MODE 0700", "026", "751"],
+  ])(
+    "gets a missing home from the skeleton; with %j and the umask %s its mode is %s",
+    (defs, umask, mode) => {
+      const t = scratch({ id });
+      t.sh(tree);
+      t.put("etc/login.defs", defs);
+      const make = () =>
+        t.run(
+          argvOf(homeStep({ name: "12", umask, skeleton: t.at("s") }, t.at("h/a n"))).map((word, at) =>
+            at === 2 ? t.moved(word) : word,
+          ),
+        );
+      expect(make()).toEqual(silent);
+      t.put("s/late", "");
+      expect([make(), t.shown("h/a n"), t.tree("h/a n"), t.owners("h/a n")]).toEqual([
+        silent,
+        mode,
+        whole,
+        all("12:34"),
+      ]);
+    },
+  );
+
+  test.skipIf(because(whyNo("ssh-keygen")))(
+    "gets a key in a closed folder of his home, and is told its public half and fingerprint",
+    () => {
+      const t = scratch({ id, getent: 'echo "12:x:12:34::$T/h:/bin/sh"' });
+      t.sh("mkdir h");
+      const { out, ...end } = t.act(
+        planUser({ ...userArgs, name: "12", generate_ssh_key: true }, userState).steps[0],
+      );
+      expect(end).toEqual({ code: 0, err: "" });
+      expect(out).toMatch(/^ssh-ed25519 \S+ ansible-generated on web1\n256 SHA256:.*\(ED25519\)\n$/);
+      expect([t.shown("h/.ssh"), t.owners("h")]).toEqual([
+        "700",
+        { ".ssh": "12:34", ".ssh/id_ed25519": "12:34", ".ssh/id_ed25519.pub": "12:34" },
+      ]);
+    },
+  );
+});
