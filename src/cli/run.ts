@@ -75,7 +75,7 @@ function namedFiles(options: ParsedOptions, io: CliIo): { inventory?: string; fi
 /** A YAML inventory is a mapping, a playbook is a list. */
 export function holdsPlays(file: string): boolean {
   if (!/\.ya?ml$/.test(file) || !existsSync(file) || !statSync(file).isFile()) return false;
-  return /^(?:\s*\n|#.*\n|---.*\n)*-\s/.test(readFileSync(file, "utf8"));
+  return /^(?:\s*\n|#[^\n]*\n|---[^\n]*\n)*-\s/.test(readFileSync(file, "utf8"));
 }
 
 /** The errors of all playbooks, together. */
