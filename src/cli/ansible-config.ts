@@ -238,7 +238,9 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     vaultIds: read.words("defaults.vault_identity_list"),
     connection: read.text("defaults.transport"),
     forks: read.number("defaults.forks"),
-    taskTimeoutSeconds: read.number("defaults.task_timeout"),
+    // 0 is Ansible's default, and means no limit.
+    taskTimeoutSeconds:
+      read.text("defaults.task_timeout") === "0" ? undefined : read.number("defaults.task_timeout"),
     inventoryOptions: inventoryOptionsOf(read),
     timeoutSeconds: read.number("ssh_connection.timeout") ?? read.number("defaults.timeout"),
     remotePort: read.number("defaults.remote_port"),
