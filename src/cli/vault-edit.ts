@@ -31,7 +31,7 @@ function memoryFolder(io: CliIo): string {
 }
 
 function runEditor(file: string, io: CliIo): Promise<void> {
-  const command = io.env["VISUAL"] ?? io.env["EDITOR"] ?? "vi";
+  const command = io.env["VISUAL"] || io.env["EDITOR"] || "vi";
   const split = splitShellWords(command);
   if ("problem" in split) return Promise.reject(editorError(command, "its quotes do not end"));
   const [program = "vi", ...args] = split.words.map(({ text }) => text);
