@@ -30,3 +30,19 @@ test("a defect of ours is never gathered among a user's mistakes", () => {
   expect(() => errors.attempt(() => JSON.parse("{"))).toThrow(SyntaxError);
   expect(errors.errors).toEqual([]);
 });
+
+test("errors that were gathered are all in the log, the first with what stood in its way", async () => {
+  const errors = new ErrorCollector();
+  errors.add(new ProvisionError({ code: "bad-flag", action: "a", state: "b", obstacle: { port: 80 } }));
+  errors.add(
+    new ProvisionError({
+      code: "bad-config",
+      action: "c",
+      state: "d",
+      span: { file: "f", line: 12, column: 34 },
+    }),
+  );
+  const log = await (async () => errors.throwIfAny())().then(String, errorText);
+  expect(log).toBe("error[bad-flag]: Cannot a: b\n  port: 80\nf:12:34: error[bad-config]: Cannot c: d");
+  expect(lastErrorIn(`${log}\na task said error[other]: no`)?.code).toBe("bad-config");
+});

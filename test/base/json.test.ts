@@ -68,3 +68,7 @@ test.each<[Pair[], boolean]>([
 test("a whole number is a bigint only where a number would lose digits", () => {
   expect([2n ** 53n - 1n, 2n ** 53n].map(asWhole)).toEqual([2 ** 53 - 1, 2n ** 53n]);
 });
+
+test("keys of digits keep their places in JSON without blanks, too", () => {
+  expect(pythonJson(parseData('{"b":1,"22":2,"1":3}'))).toBe('{"b": 1, "22": 2, "1": 3}');
+});

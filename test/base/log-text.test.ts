@@ -5,3 +5,7 @@ test("a name that somebody made up writes no entry of its own, and moves no curs
   const hostname = "a\r\n2026-01-01T00:00:00.000Z leading\x1b[2J\x9b1A\u202e";
   expect(logText(`agent ${hostname} left`)).toBe("agent a\n  2026-01-01T00:00:00.000Z leading[2J1A left");
 });
+
+test("every further line is set in", () => {
+  expect(logText("a\nb\nc\td")).toBe("a\n  b\n  c\td");
+});

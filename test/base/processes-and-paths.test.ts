@@ -15,11 +15,14 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
+import { Script } from "node:vm";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { exit } from "../../src/base/exit.ts";
 import { fileFix } from "../../src/base/file-fix.ts";
+import { makeFolder } from "../../src/base/make-folder.ts";
 import { holdFile, holdFolder, isOurs, realPlace, writeNamedFile } from "../../src/base/named-place.ts";
 import { isAlive, markOf } from "../../src/base/process-mark.ts";
+import { SharedFolder } from "../../src/base/shared-folder.ts";
 import { statPath } from "../../src/base/stat-path.ts";
 import { withinTime } from "../../src/base/within-time.ts";
 
@@ -161,4 +164,49 @@ describe("in a folder", () => {
 test("ours is what is root's, or this user's", () => {
   vi.spyOn(process as { geteuid(): number }, "geteuid").mockReturnValue(1000);
   expect([0, 1000, 1001].map(isOurs)).toEqual([true, true, false]);
+});
+
+describe("with no umask", () => {
+  let dir = "";
+  beforeEach(() => {
+    dir = realpathSync(mkdtempSync(join(tmpdir(), "provision-modes-")));
+    const before = process.umask(0);
+    return () => {
+      process.umask(before);
+      rmSync(dir, { recursive: true });
+    };
+  });
+  const modes = (...names: string[]) => names.map((name) => statSync(join(dir, name)).mode & 0o7777);
+
+  test("a file that is held is made for its owner alone, and a named one as a shell makes it", () => {
+    holdFile(join(dir, "a/secret"), constants.O_CREAT)[Symbol.dispose]();
+    writeNamedFile(join(dir, "plain"), "");
+    expect(modes("a", "a/secret", "plain")).toEqual([0o700, 0o600, 0o666]);
+  });
+
+  test("folders and their parents get the mode that is named, or all rights", () => {
+    makeFolder(join(dir, "a/b"), 0o750);
+    makeFolder(join(dir, "c"));
+    expect(modes("a", "a/b", "c")).toEqual([0o750, 0o750, 0o777]);
+  });
+
+  test("a new file in a shared folder can be read by all, unless its mode says otherwise", async () => {
+    await using folder = await SharedFolder.open(dir);
+    for (const made of [await folder.create("a"), await folder.create("b.", 0o600)]) await made.close();
+    await using again = await folder.file("a", constants.O_WRONLY);
+    await again.write("x");
+    expect(modes("a", "b.")).toEqual([0o644, 0o600]);
+    await expect(SharedFolder.open(join(dir, "a"))).rejects.toMatchObject({ code: "ENOTDIR" });
+  });
+});
+
+test("a path that cannot be looked at is not said to be missing", () => {
+  expect(() => statPath(null as never)).toThrow(TypeError);
+});
+
+test("work that was stopped early begins again with twice the time", () => {
+  vi.spyOn(process, "cpuUsage").mockReturnValue({ user: 0, system: 0 });
+  const run = vi.spyOn(Script.prototype, "runInContext").mockReturnValue(undefined);
+  withinTime(10, () => 1);
+  expect(run.mock.calls.map(([, options]) => options?.timeout)).toEqual([10, 20, 40, 80]);
 });

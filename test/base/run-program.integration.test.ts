@@ -37,3 +37,8 @@ test("of much output the last 64 KiB are kept", async () => {
 test("input that it does not read is no failure", async () => {
   expect(await sh("echo fine", { stdin: Buffer.alloc(2 ** 20) })).toBe("fine\n");
 });
+
+test("it runs in the folder that is named, and ends with the signal", async () => {
+  expect(await sh("pwd", { cwd: "/" })).toBe("/\n");
+  await expect(sh("true", { signal: AbortSignal.abort() })).rejects.toMatchObject({ name: "AbortError" });
+});

@@ -1,7 +1,12 @@
 /** Text as hosts send it, and as a narrow window shows it. */
+
 import { describe, expect, test } from "vitest";
+import { expandHome } from "../../src/base/expand-home.ts";
 import { foldLines } from "../../src/base/fold-lines.ts";
 import { decodeHostText, encodeHostText } from "../../src/base/host-text.ts";
+import { isPort } from "../../src/base/is-port.ts";
+import { namedFields } from "../../src/base/named-fields.ts";
+import { proxyVariables } from "../../src/base/proxy-variables.ts";
 
 describe("a host's bytes are read as Python's surrogateescape reads them, and go back as they came", () => {
   test.each([
@@ -36,7 +41,30 @@ test.each([
     "provision x\n  [-i FILE]",
   ],
   ["a sentence about a command does not", "provision x does it.", 12, "provision x\ndoes it."],
+  ["two blanks within a line begin no column", "one two  six ten", 12, "one two six\nten"],
+  ["what only ends like a command is none", "see provision x y", 15, "see provision x\ny"],
   ["a long word is not broken", "a /very/long/path", 5, "a\n/very/long/path"],
 ])("in a narrow window %s", (_, text, columns, folded) => {
   expect(foldLines(text, columns)).toBe(folded);
+});
+
+test("a row of named fields keeps empty values, and a value may hold what looks like a field", () => {
+  expect(namedFields("one=a b=c\ttwo=\t=x\tno name=y\tsix=6")).toEqual({ one: "a b=c", two: "", six: "6" });
+});
+
+test("only a tilde that stands first, and alone, is the home", () => {
+  const paths = ["~", "~/a", "~ann/a", "a/~/b", "a~"];
+  expect(paths.map((path) => expandHome(path, "/$&"))).toEqual(["/$&", "/$&/a", "~ann/a", "a/~/b", "a~"]);
+});
+
+test("a port is a whole number from 1 to 65535", () => {
+  expect([0, 1, 1.5, 65_535, 65_536].filter(isPort)).toEqual([1, 65_535]);
+});
+
+test("proxies are named in lower or upper case, with a scheme or without; lower case wins, as with curl", () => {
+  const env = { http_proxy: "a:1", HTTP_PROXY: "b:2", HTTPS_PROXY: "https://c:3", NO_PROXY: "d,e" };
+  expect([proxyVariables(env), proxyVariables({})]).toEqual([
+    { http_proxy: "http://a:1", https_proxy: "https://c:3", no_proxy: "d,e" },
+    { http_proxy: "", https_proxy: "", no_proxy: "" },
+  ]);
 });

@@ -318,3 +318,80 @@ test("a value that cannot be read is told by its key, with one that can", () => 
     expect.objectContaining({ state: 'forks is "0"', fix: "forks = 10, or take the line out" }),
   );
 });
+
+test.each<[string, Given["env"], object]>([
+  ["[defaults]\ntask_timeout = 0", {}, { taskTimeoutSeconds: undefined }],
+  ["#\n;\n [defaults] ;\r\nremote_user = bob  #\r\nforks=12", {}, { remoteUser: "bob", forks: 12 }],
+  ["[defaults]\nansible_managed = see [docs]", {}, { ansibleManaged: "see [docs]" }],
+  ["[defaults]\nremote_user =\n  bob", { ANSIBLE_REMOTE_USER: "" }, { remoteUser: "bob" }],
+  ["[defaults]\ntimeout = 5\n[ssh_connection]\ntimeout = 6", {}, { timeoutSeconds: 6 }],
+  ["[defaults]\nlibrary = a : :b,", {}, { library: [`${work}/a`, `${work}/b,`] }],
+  ["[defaults]\nprivate_key_file = a:b,c", {}, { privateKeyFile: `${work}/a:b,c` }],
+  [`[defaults]\nlibrary = $AB/\${CD}/$NONE`, { AB: "x", CD: "y" }, { library: [`${work}/x/y/$NONE`] }],
+  ["[defaults]\nlibrary = {{ PWD }}{{CWD}}", {}, { library: [work + work] }],
+  ["[defaults]\nforce_valid_group_names = silently", {}, { inventoryOptions: { validGroupNames: true } }],
+  ["[defaults]\nforce_valid_group_names = never", {}, { inventoryOptions: { validGroupNames: false } }],
+  [
+    "[defaults]\ninventory_ignore_extensions = .a\ninventory_ignore_patterns = b",
+    {},
+    { inventoryOptions: { ignoredEndings: [".a"], ignoredPatterns: [/b/] } },
+  ],
+  [
+    "",
+    {
+      ANSIBLE_CACHE_PLUGIN: "ansible.builtin.jsonfile",
+      ANSIBLE_CACHE_PLUGIN_CONNECTION: "kept",
+      ANSIBLE_CACHE_PLUGIN_PREFIX: "of-",
+      ANSIBLE_CACHE_PLUGIN_TIMEOUT: "1",
+    },
+    { factCache: { folder: `${work}/kept`, prefix: "of-", keptMs: 1000 } },
+  ],
+  [
+    "[galaxy_server.a]\nurl = u\ntoken = t\nusername = n\npassword = p",
+    { ANSIBLE_GALAXY_SERVER_LIST: "a" },
+    { galaxyServers: { a: { url: "u", token: "t", username: "n", password: "p" } } },
+  ],
+  ["[defaults]\nforks = 3", { ANSIBLE_CONFIG: "~/../work" }, { forks: 3 }],
+])("%j with %j means %j, and no word is lost on it", (cfg, env, understood) => {
+  const { config, io } = read({ cfg, env });
+  expect([config, io.errors()]).toMatchObject([understood, ""]);
+});
+
+test.each([
+  ["yes TRUE on 1 y t", true],
+  ["no FALSE off 0 n f", false],
+])("the words %s are %s", (words, become) => {
+  for (const word of words.split(" "))
+    expect(read({ env: { ANSIBLE_BECOME: word } }).config.become).toBe(become);
+});
+
+test.each<[string, object]>([
+  [
+    " forks = 1\n\n forks = 2",
+    { why: "the first is in line 2", fix: "remove one of them", span: { line: 4, column: 1 } },
+  ],
+  [" a b = 1", { state: '"a b = 1" is neither a section nor a setting' }],
+  ["= 1", { why: "lines are [section] or name = value" }],
+  ["[tags] run", { why: "lines are [section] or name = value" }],
+  ["forks = 1\nstray", { state: '"stray" is neither a section nor a setting' }],
+  ["forks = 2x", { state: 'forks is "2x"' }],
+  ["forks = x2", { state: 'forks is "x2"' }],
+  ["ask_pass = yesno", { fix: "ask_pass = true, or take the line out" }],
+  ["ask_pass = noyes", { why: "it is true or false" }],
+  [
+    "inventory_ignore_patterns = (",
+    { fix: "inventory_ignore_patterns = ^README, \\.tf$, or take the line out" },
+  ],
+])("the lines %j are refused: %j", async (lines, told) => {
+  await expect(async () => read({ cfg: `[defaults]\n${lines}\n` })).rejects.toMatchObject({
+    code: "bad-config",
+    ...told,
+  });
+});
+
+test("a key is not taken for one of another section, nor for one that it begins with", () => {
+  const { io } = read({ cfg: "[tags]\nforks = 1\n[diff]\nrun = 1\n[galaxy_server.a]\nurls = u\n" });
+  expect(io.errors()).toBe(
+    `${work}/ansible.cfg: not used here: tags.forks, diff.run, galaxy_server.a.urls\n`,
+  );
+});

@@ -215,6 +215,20 @@ describe("a rollback", () => {
     );
   });
 
+  test("never goes to a version that was given up", async () => {
+    history("c:1 b:1 a:1");
+    answers["GET /v2/apps/www/versions"] = { versions: ["9", "8", "7"], givenUp: ["8"] };
+    expect(await aim()).toBe("7");
+  });
+
+  test.each([
+    ["www", /Cannot roll \/www back: \/www never had .*fix: mend its file/s],
+    ["www 3", /Cannot roll \/www back: \/www has no version "3"/],
+  ])("of %s, which has one version, says why not", async (words, told) => {
+    history("c:1");
+    expect((await app(`rollback ${words}`)).errors).toMatch(told);
+  });
+
   test("goes to the version that is named, if there is one, and says what becomes different", async () => {
     history("c:1 b:1 a:1");
     expect((await app("rollback www 1")).errors).toContain("the newest first: 9, 8, 7\n");
@@ -543,4 +557,31 @@ test.each([
   having(appOf("/shop/db"), appOf("/shop/web"), appOf("/x"));
   answers["GET /v2/apps/closed"] = refusal(403);
   expect([await app(words), sent]).toEqual([{ code: 1, out: "", errors: expect.stringMatching(told) }, []]);
+});
+
+test.each([
+  ["db", ["/db-old/x", "/shop/db", "/test/db"], /Cannot find \/db: .*fix: write \/shop\/db\n/s],
+  ["ab", ["/ac"], /fix: write \/ac\n/],
+  ["shop", ["/old/shop/a", "/shop/b"], /fix: name one of its apps, as \/shop\/b\n/],
+])("who asks for %s among %j is told what may be meant", async (word, ids, told) => {
+  having(...ids.map((id) => appOf(id)));
+  expect((await app(`show ${word}`)).errors).toMatch(told);
+});
+
+test("a group that is destroyed is followed by its own apps, and not by those of a namesake", async () => {
+  having(appOf("/shop/db"), appOf("/old/shop/db"));
+  await app("destroy shop --group");
+  expect(vi.mocked(follow).mock.lastCall?.[1].ids).toEqual(["/shop/db"]);
+});
+
+test("a file that says 0 instances means it", async () => {
+  having(appOf("/www", { instances: 3 }));
+  writeFileSync(join(dir, "none.json"), '{"id": "www", "cmd": "x", "instances": 0}');
+  await app("deploy none.json");
+  expect(bodies).toMatchObject([[{ id: "/www", instances: 0 }]]);
+});
+
+test("an instance that Marathon refuses to kill is not said to end", async () => {
+  answers["DELETE /v2/apps/www/tasks/www.1"] = refusal(409);
+  expect(await app("kill www 1")).toMatchObject({ code: 1, out: "" });
 });

@@ -41,6 +41,9 @@ const fresh = () => ({
   /** What slaves that can be reached call themselves. */
   ownNames: {} as Record<string, string>,
   mesosFailure: undefined as Error | undefined,
+  /** What looks at hosts, and words with the leaders, were given. */
+  looks: [] as object[],
+  drains: [] as object[],
 });
 let world = fresh();
 beforeEach(() => {
@@ -88,15 +91,20 @@ vi.mock("../../src/cli/open.ts", () => ({
   },
 }));
 vi.mock("../../src/cluster/operations/drain-agents.ts", () => ({
-  drainAgents: async ({ hosts, mesosUrl }: { hosts: string[]; mesosUrl: string }) => {
+  drainAgents: async ({ hosts, mesosUrl, ...more }: { hosts: string[]; mesosUrl: string }) => {
+    world.drains.push(more);
     await note(`drain ${hosts} at ${mesosUrl}`);
     return { offerAgain: () => note("offer again"), markGone: () => note("mark gone") };
   },
   markGone: ({ hosts }: { hosts: string[] }) => note(`mark ${hosts} gone`),
-  offerDrained: ({ hosts }: { hosts: string[] }) => note(`offer ${hosts}`),
+  offerDrained: ({ hosts, ...more }: { hosts: string[] }) => {
+    world.drains.push(more);
+    return note(`offer ${hosts}`);
+  },
 }));
 vi.mock("../../src/cluster/operations/look/look-at-hosts.ts", () => ({
-  lookAtHosts: async ({ hosts, services }: { hosts: { name: string }[]; services: { name: string }[] }) => {
+  lookAtHosts: async ({ hosts, services, ...more }: Record<"hosts" | "services", { name: string }[]>) => {
+    world.looks.push({ ...more, hosts });
     const ended = services.map(({ name }) => ({ service: name, state: "inactive", enabled: false }));
     const isAsked = (service: string) => services.some(({ name }) => name === service);
     return hosts.map(({ name }) =>
@@ -696,4 +704,79 @@ test.each([
   ["user remove constructor", 'nobody is called "constructor"'],
 ])("%s is a word like any other", async (words, said) => {
   expect(await provision(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
+});
+
+test.each([
+  [
+    "restart docker -l s2",
+    { service_name: "docker", service_unit: "docker", service_socket: "/run/docker.sock", limit: ["s2"] },
+  ],
+  [
+    "stop marathon -l m2 -e own=1",
+    { own: null, service_unit: "marathon", service_socket: "", service_restart_tasks: "restart" },
+  ],
+  ["restart haproxy-bridge", { service_role: "haproxy", service_restart_tasks: "restart-bridge" }],
+  ["restart docker", { limit: ["s2"] }],
+  [
+    "restore empty.backup",
+    {
+      backup_file: join(dir, "empty.backup"),
+      find_backup_program: expect.stringContaining("cluster-backup"),
+    },
+  ],
+])("the last run of %s is told %j", async (words, told) => {
+  await provision(words);
+  expect(world.told).toMatchObject(told);
+});
+
+test("who starts services within a limit keeps it, beside the hosts that have left", async () => {
+  world.left = ["m3"];
+  expect((await provision("start zookeeper -l m2,m3")).errors).toBe(
+    "m3 left the cluster (decommission): nothing is started there\n",
+  );
+  expect(world.told["limit"]).toEqual(["m2,m3", "!m3"]);
+  expect((await provision("start zookeeper -l m3")).errors).toMatch(
+    /Cannot start zookeeper: .*why: its services.*fix: a run brings it back/s,
+  );
+});
+
+test("a rival for a port is named by its unit, where it has one", async () => {
+  world.running = { m2: ["marathon"] };
+  world.rivals = { m2: { port: 8080, pid: 13, program: "java", unit: "tomcat" } };
+  expect((await provision("start marathon")).errors).toContain("of m2: tomcat (process 13) does");
+});
+
+test("users are listed in columns, and stay when the password of admin is made", async () => {
+  world.users = { ann: { rights: "read", groups: ["/a"], password: "hash" } };
+  await showAdminPassword(
+    parseOptions(inventoryOptions, ["-i", "hosts.ini"]),
+    capturedIo({ cwd: dir, packageRoot, env: { HOME: dir } }),
+  );
+  expect(await provision("user list")).toEqual({
+    code: 0,
+    out: "admin                admin   /\nann                  read    /a\n",
+    errors: "",
+  });
+});
+
+test("a user is stored with a hash of the password", async () => {
+  await provision("user add ann --password", "twelve chars", "twelve chars");
+  expect(world.users).toEqual({
+    ann: { rights: "read", groups: ["/"], password: expect.stringMatching(/^\S{40,}$/) },
+  });
+});
+
+test.each([
+  ["stop mesos-slave -l s2", ["services"], [120_000]],
+  ["start mesos-slave -l s2", ["services", "services"], [30_000]],
+  ["restart zookeeper", ["services", "election", "services"], []],
+  ["decommission m3", ["election", "services"], []],
+  ["restore empty.backup", ["services"], []],
+])("%s looks at %j, and gives the leaders %j ms", async (words, depths, times) => {
+  await provision(words);
+  const cluster = { masters: ["m1", "m2", "m3"], slaves: ["s1", "s2"], toldMs: 10_500 };
+  expect([world.looks, world.drains]).toMatchObject([
+    depths.map((depth) => ({ ...cluster, depth })),
+    times.map((patienceMs) => ({ patienceMs })),
+  ]);
 });

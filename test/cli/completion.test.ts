@@ -13,7 +13,11 @@ beforeAll(() => {
   dir = mkdtempSync(join(tmpdir(), "provision-completion-"));
   mkdirSync(join(dir, "more"));
   mkdirSync(join(dir, ".hidden"));
+  mkdirSync(join(dir, "inventories/prod"), { recursive: true });
+  for (const name of ["hosts", "hosts.old", "ghosts", "a.ini.old", "my-inventory", "a b.ini"])
+    writeFileSync(join(dir, "inventories/prod", name), "");
   const files = {
+    "more/tight.yml": "- {hosts: all, tags: 'a,b'}",
     "more/hosts": "",
     "more/own.yml": "- {hosts: all, tags: mine}",
     "inventory.ini": "[web]\nweb1\nweb2\n[db]\ndb1\nsolo\n'$(reboot)'\n",
@@ -36,7 +40,7 @@ describe("the words that may come", () => {
   test.each([
     ["a command", ["resta"], ["restart"]],
     ["an inventory where a command may stand", ["inventory."], ["inventory.ini"]],
-    ["an inventory", ["plan", "inv"], ["inventory.ini"]],
+    ["an inventory", ["plan", "inventory"], ["inventory.ini"]],
     ["a folder on the way to one", ["plan", "mo"], ["more/"]],
     ["an option of a run", ["inventory.ini", "--tag"], ["--tags"]],
     ["an option that one command has", ["logs", "--fo"], ["--follow"]],
@@ -58,7 +62,7 @@ describe("the words that may come", () => {
     ["nothing that merely stands in its help", ["completion", ""], ["bash", "zsh", "fish"]],
     ["no option behind --", ["exec", "db", "--", "--fo"], []],
     ["no host for a value that only its user knows", ["exec", "--private-key", "w"], []],
-    ["an inventory behind -i", ["exec", "all", "-i", "inv"], ["inventory.ini"]],
+    ["an inventory behind -i", ["exec", "all", "-i", "inventory"], ["inventory.ini"]],
     ["an inventory in a folder", ["plan", "more/"], ["more/hosts"]],
     ["no folder that is hidden", ["plan", "."], []],
     ["a host of an inventory behind =", ["exec", "--inventory=x1,", "x"], ["x1"]],
@@ -83,6 +87,24 @@ describe("the words that may come", () => {
       ],
     ],
     ["nothing for a value that only its user knows", ["inventory.ini", "--private-key", ""], []],
+    ["the last of the tags", ["inventory.ini", "-t", "one,l"], ["one,late"]],
+    ["the last of those to skip", ["inventory.ini", "--skip-tags=one,l"], ["--skip-tags=one,late"]],
+    ["a tag of a list without blanks", ["-i", "x,", "more/tight.yml", "-t", ""], ["a", "b"]],
+    ["a host behind = of the inventory before it", ["exec", "-i", "x1,", "--limit=x"], ["--limit=x1"]],
+    ["a host behind a comma", ["exec", "-i", "x1,", "a,"], ["a,all", "a,ungrouped", "a,x1"]],
+    ["a host to leave out", ["decommission", "web:&db:!so"], ["web:&db:!solo"]],
+    ["a host to print", ["inventory", "inventory.ini", "--host", "so"], ["solo"]],
+    ["no second pattern", ["exec", "my-web", "so"], []],
+    ["a service to start", ["start", "zoo"], ["zookeeper"]],
+    ["a service to stop", ["stop", "zoo"], ["zookeeper"]],
+    ["a service to look at", ["status", "zoo"], ["zookeeper"]],
+    [
+      "an inventory to forget in",
+      ["forget", ""],
+      ["broken.ini", "cloud.ini", "inventories/", "inventory.ini"],
+    ],
+    ["an inventory two folders down", ["plan", "inventories/prod/"], ["inventories/prod/hosts"]],
+    ["a module behind the long option", ["task", "all", "--module-name", "apt_r"], ["apt_repository"]],
     ["nothing of a broken inventory", ["exec", "-i", "broken.ini", ""], []],
     ["nothing of an inventory that is not there", ["exec", "-i", "gone.ini", ""], []],
   ])("%s", async (_name, words, found) => {
@@ -134,6 +156,9 @@ test("each shell hears it as it takes it, and what it has taken for a word befor
   expect(await completed("bash", "inventory.ini", "--limit", "=", "so")).toEqual(["solo"]);
   expect(await completed("bash", "inventory.ini", "--limit", "=")).toContain("solo");
   expect(await completed("zsh", "exec", "web:db1")).toEqual(["web\\:db1:host"]);
+  expect(await completed("zsh", "exec", "a:b:so")).toEqual(["a\\:b\\:solo:host"]);
+  expect(await completed("bash", "exec", "a", "::", "so")).toEqual(["solo"]);
+  expect(await completed("bash", "--limit", "=", "so")).toEqual(["solo"]);
   expect(await completed("fish", "exec", "db")).toEqual(["db\tgroup", "db1\thost"]);
 });
 

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, describe, expect, test } from "vitest";
 import { readAnsibleConfig } from "../../src/cli/ansible-config.ts";
 import { connectionOf } from "../../src/cli/connection-defaults.ts";
 import type { CliIo } from "../../src/cli/io.ts";
@@ -105,4 +105,67 @@ test("options of ssh that are typed win over those of ansible.cfg, and one secon
     sshArguments: { ssh_common_args: "-6 -A", ssh_extra_args: "-C" },
     timeoutMs: 1_000,
   });
+});
+
+describe("where ansible.cfg says all", () => {
+  const env = {
+    ANSIBLE_TRANSPORT: "docker",
+    ANSIBLE_TIMEOUT: "12",
+    ANSIBLE_REMOTE_PORT: "2222",
+    ANSIBLE_PRIVATE_KEY_FILE: "/key",
+    ANSIBLE_BECOME_METHOD: "su",
+    ANSIBLE_BECOME_USER: "app",
+    ANSIBLE_BECOME_EXE: "/bin/su",
+    ANSIBLE_BECOME_FLAGS: "-l -m",
+    ANSIBLE_EXECUTABLE: "/bin/bash",
+    ANSIBLE_PYTHON_INTERPRETER: "/py",
+    ANSIBLE_SSH_ARGS: "-A",
+    ANSIBLE_SSH_COMMON_ARGS: "-4",
+    ANSIBLE_SSH_EXTRA_ARGS: "-C",
+  };
+
+  test("hosts are reached by that", async () => {
+    expect(await read("", env)).toMatchObject({
+      connection: "docker",
+      timeoutMs: 12_000,
+      port: 2222,
+      privateKeyFile: "/key",
+      becomeMethod: "su",
+      becomeUser: "app",
+      becomeExe: "/bin/su",
+      becomeFlags: ["-l", "-m"],
+      shellExecutable: "/bin/bash",
+      pythonInterpreter: "/py",
+      sshArguments: { ssh_args: "-A", ssh_common_args: "-4", ssh_extra_args: "-C" },
+    });
+  });
+
+  test("what is typed wins", async () => {
+    const line = "-c local -T 3 --key-file /own --become-method sudo --become-user bob --ssh-extra-args=-q";
+    expect(await read(line, env)).toMatchObject({
+      connection: "local",
+      timeoutMs: 3000,
+      privateKeyFile: "/own",
+      becomeMethod: "sudo",
+      becomeUser: "bob",
+      sshArguments: { ssh_extra_args: "-q" },
+    });
+  });
+});
+
+test.each([
+  [{ ANSIBLE_CONNECTION_PASSWORD_FILE: "secret" }, ["from a file", undefined, []]],
+  [{ ANSIBLE_BECOME_PASSWORD_FILE: "secret" }, [undefined, "from a file", []]],
+  [{ ANSIBLE_ASK_PASS: "yes" }, ["typed", undefined, ["Login password: "]]],
+  [
+    {
+      ANSIBLE_CONNECTION_PASSWORD_FILE: "secret",
+      ANSIBLE_BECOME_ASK_PASS: "yes",
+      ANSIBLE_BECOME_METHOD: "su",
+    },
+    ["from a file", "typed", ["Password of su (Enter: the login password): "]],
+  ],
+])("with %j the two passwords, and the questions, are %j", async (env, wanted) => {
+  const { password, becomePassword, asked } = await read("", env, ["typed"]);
+  expect([password, becomePassword, asked]).toEqual(wanted);
 });

@@ -96,3 +96,17 @@ test("a module's page has its notes before its arguments, and says where there a
   expect(text()).toContain(`    ${noted?.notes.at(-1)?.replaceAll("`", "")}\n\nARGUMENTS\n`);
   expect(text()).toContain("ARGUMENTS\n    None.\n");
 });
+
+test("pages go on below where their text began: golden/module-pages.txt", async () => {
+  const { io, text } = reader(40);
+  await docsCommand(["ping", "script"], io);
+  await expect(text()).toMatchFileSnapshot("../golden/module-pages.txt");
+});
+
+test("the list fills the window, and goes on below its second column", async () => {
+  const { io, text } = reader(70);
+  await docsCommand([], io);
+  const lines = text().trimEnd().split("\n");
+  expect(Math.max(...lines.map(({ length }) => length))).toBe(69);
+  expect(new Set(lines.map((line) => /^\S* +/.exec(line)?.[0].length)).size).toBe(1);
+});

@@ -18,3 +18,15 @@ test("-e @~/FILE is read from the home folder, and later ones win", () => {
     ["b", { value: "2" }],
   ]);
 });
+
+test("blanks around a mapping do not count, and an @ within a value names no file", () => {
+  expect([...readExtraVars([' {"a": 1} ', "mail=ann@example.com"], "/").keys()]).toEqual(["a", "mail"]);
+});
+
+test.each([
+  ["a=1 vars.json", "-e @vars.json"],
+  ["port: 80 or so", "-e 'port=80 or so'"],
+  ["my-port: 80", `-e '{"name": "value"}'`],
+])("who types -e %j is told %s", (text, fix) => {
+  expect(() => readExtraVars([text], "/")).toThrow(expect.objectContaining({ fix }));
+});

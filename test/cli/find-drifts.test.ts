@@ -195,3 +195,26 @@ describe("by a clock that stands", () => {
     await expect(driftsOf("ping: ")).rejects.toThrow("a defect");
   });
 });
+
+test.each([
+  ["a.timer", { state: "started" }, { ActiveState: "active", UnitFileState: "static" }],
+  ["a.timer", { enabled: true }, { ActiveState: "inactive", UnitFileState: "enabled" }],
+  ["a.timer.service", { state: "started" }, { ActiveState: "inactive" }],
+  ["a.timer", { state: "started" }, undefined],
+])("%s, of which %j is wanted and %j is found, is no timer that is off", (name, wanted, status) => {
+  const changes = new Map<string, string[]>();
+  const note = noteChanges(changes, new Map());
+  const result = { name, ...wanted, status };
+  note({ type: "task-start", id: 1, module: "systemd" } as EngineEvent);
+  note({ type: "task-host", id: 1, host: "m1", status: "would-change", result } as unknown as EngineEvent);
+  expect([...changes]).toEqual([]);
+});
+
+test("nothing is compared on a host that has left", async () => {
+  const services = reportOf({}).hosts[0]?.services.map((one) => ({
+    ...one,
+    state: "inactive",
+    enabled: false,
+  }));
+  expect(await driftsOf("fail: {msg: compared}", { host: { services } })).toEqual({ drifts: [] });
+});

@@ -163,3 +163,27 @@ test("what a role depends on comes with it", async () => {
   expect((await galaxy("install ./src/web")).code).toBe(0);
   expect(existsSync(join(dir, ".ansible/roles/base/tasks/main.yml"))).toBe(true);
 });
+
+test("lists are found below roles/ and collections/, and -p of a collection is where collections go", async () => {
+  write({
+    "src/web/tasks/main.yml": "[]",
+    "src/tools/galaxy.yml": "namespace: acme\nname: tools\nversion: 1.2.0\n",
+    "roles/requirements.yml": `[{src: ${dir}/src/web}]`,
+    "collections/requirements.yml": `collections: [{name: ${dir}/src/tools, type: dir}]`,
+  });
+  await galaxy("collection install ./src/tools -p own");
+  await galaxy("install -p mine");
+  const made = [
+    "own/ansible_collections/acme/tools",
+    "mine/web",
+    ".ansible/collections/ansible_collections/acme/tools",
+  ];
+  expect(made.filter((path) => existsSync(join(dir, path)))).toEqual(made);
+});
+
+test.each([
+  [{ ANSIBLE_GALAXY_SERVER: "ftp://one" }, "ftp://one"],
+  [{ ANSIBLE_GALAXY_SERVER: "ftp://one", ANSIBLE_GALAXY_SERVER_LIST: "hub" }, "hub"],
+])("with %j the server is %s", async (env, name) => {
+  expect((await galaxy("install a.b", env)).errors).toContain(`ask the Galaxy server "${name}"`);
+});

@@ -16,3 +16,8 @@ test("they have the options of ssh too, by whichever name those were given", () 
   const type = howToType(parseOptions(specs, ["--ssh-extra-args", "-J gate"]));
   expect(type("doctor")).toBe("provision doctor --ssh-extra-args '-J gate'");
 });
+
+test("and its variables and vault passwords", () => {
+  const type = howToType(parseOptions(specs, ["-e", "a=b c", "--vault-id", "dev@pass"]));
+  expect(type("doctor")).toBe("provision doctor -e 'a=b c' --vault-id dev@pass");
+});

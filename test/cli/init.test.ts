@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { splitHosts } from "../../src/cli/init-files.ts";
+import { readName, readUser, splitHosts } from "../../src/cli/init-files.ts";
 import type { CliIo } from "../../src/cli/io.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
 import { capturedIo } from "../support/captured-io.ts";
@@ -84,7 +84,7 @@ describe("what is written", () => {
     expect([split.masters.length, split.slaves.length]).toEqual([masters, slaves]);
   });
 
-  test.each(["inventory.ini", "group_vars/all.yml", "group_vars/all", "site.yml"])(
+  test.each(["inventory.ini", "group_vars/all.yml", "group_vars/all", "group_vars/all.yaml", "site.yml"])(
     "never over %s",
     async (file) => {
       mkdirSync(join(dir, "group_vars"));
@@ -185,4 +185,25 @@ test("a full disk leaves nothing that would stand in the way of the next try", a
     });
   expect((await provision("init", "--hosts", "a")).err).toMatch(/all.yml": no space left/);
   expect((await provision("init", "--hosts", "a")).code).toBe(0);
+});
+
+test("answers count without their blanks, and one that cannot be taken is told in a line", async () => {
+  const { io } = answering("a a", "localhost", " ann ", " my cluster ");
+  expect((await provisionWith(io, "init")).err).toBe('"a" is named twice\n');
+  expect(written("inventory.ini")).toContain("\nlocalhost zoo_id=1 ansible_connection=local\n");
+  expect(written("group_vars/all.yml")).toMatch(/\nansible_user: ann\n#.*\nmesos_cluster: my cluster\n\n#/s);
+});
+
+test.each([
+  ["my  new (prod", "my-new-prod"],
+  [".prod", "mesos"],
+  ["x".repeat(65), "x".repeat(64)],
+])("a cluster in the folder %j is called %s", async (folder, name) => {
+  await provision("init", folder, "--hosts", "10.127.0.1,b");
+  expect(written(`${folder}/group_vars/all.yml`)).toContain(`\nmesos_cluster: ${name}\n`);
+});
+
+test.each([readUser, readName])("%o takes 64 characters, and no more", (read) => {
+  expect(read("x".repeat(64))).toHaveLength(64);
+  expect(() => read("x".repeat(65))).toThrow("is no name");
 });

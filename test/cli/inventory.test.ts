@@ -1,6 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { inventoryCommand } from "../../src/cli/inventory.ts";
 import {
@@ -153,7 +153,10 @@ describe("of an inventory with a group below two others", () => {
       "site.yml": "- {hosts: all}",
       ...more,
     };
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(cwd, name)), { recursive: true });
+      writeFileSync(join(cwd, name), text);
+    }
     const io = capturedIo({ cwd });
     await inventoryCommand(["hosts", ...words.split(" ")], io);
     return io.output();
@@ -185,6 +188,26 @@ describe("of an inventory with a group below two others", () => {
         "  |--{ansible_group_priority = 5}\n",
       ].join("\n"),
     );
+  });
+
+  test("a name comes before those that begin with it", async () => {
+    const names = (await shown("--graph low --vars -l b -e a1=1 -e a=1 -e A=1")).match(/\w+(?= =)/g);
+    expect(names).toEqual(["A", "a", "a1"]);
+  });
+
+  test("--explain goes by Ansible's precedence, and names the later play and the later role first", async () => {
+    const site = `- {name: one, hosts: a, vars: {level: 2}, roles: [{role: r, level: 3}, {role: r, level: 4, vars: {level: 5}}]}
+- {name: two, hosts: a, vars: {level: 6}}`;
+    const lines = await explained({ "site.yml": site, "roles/r/defaults/main.yml": "other: 1" });
+    expect(lines.map((line) => line.trim().replace(/ \(.*/, ""))).toEqual([
+      "level of a is 4",
+      'set by    parameters of role r in play "one"',
+      'overrides 3, parameters of role r in play "one"',
+      'overrides 5, vars of role r in play "one"',
+      'overrides 6, vars of play "two"',
+      'overrides 2, vars of play "one"',
+      expect.stringMatching(/^overrides 1, /),
+    ]);
   });
 
   test("--host takes a pattern that means one host", async () => {

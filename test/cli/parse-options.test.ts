@@ -172,3 +172,27 @@ test("an option is known by the beginning of another of its names", () => {
 test("an empty -e says nothing", () => {
   expect(readExtraVars(["", " "], "/").size).toBe(0);
 });
+
+test("an option that is taken away leaves all else", () => {
+  const left = parse("a--b", "-T3", "-b", "--", "c").without("timeout");
+  expect([left.has("timeout"), left.has("become"), left.rest, left.afterDashes]).toEqual([
+    false,
+    true,
+    ["a--b"],
+    ["c"],
+  ]);
+});
+
+test.each([
+  [64, `  -a, --all${" ".repeat(23)}${"x".repeat(28)} y\n${" ".repeat(34)}z`],
+  [63, `  -a, --all\n      ${"x".repeat(28)} y z`],
+  [20, `  -a, --all\n      ${"x".repeat(28)} y\n      z`],
+])(
+  "in %i columns what an option does stands beside or below it, and one that is refused is not named",
+  (columns, text) => {
+    const all = { long: "all", short: "a", help: `${"x".repeat(28)} y z` };
+    expect(describeOptions([all, { long: "no", help: "", refused: { why: "", fix: "" } }], columns)).toBe(
+      text,
+    );
+  },
+);

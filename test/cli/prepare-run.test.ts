@@ -1,14 +1,26 @@
 /** Options and ansible.cfg → what a run is asked to do, and what is said of a run that does nothing. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
+import { readAnsibleConfig } from "../../src/cli/ansible-config.ts";
+import { asRoot } from "../../src/cli/gather-cluster.ts";
+import { inventoryCommand } from "../../src/cli/inventory.ts";
+import { beginsOnController, usualInventory } from "../../src/cli/inventory-source.ts";
 import type { CliIo } from "../../src/cli/io.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { patienceOf } from "../../src/cli/patience.ts";
-import { installedCollectionsPath, installedRolesPath, prepareRun } from "../../src/cli/prepare-run.ts";
+import {
+  installedCollectionsPath,
+  installedRolesPath,
+  prepareRun,
+  rolePlaces,
+} from "../../src/cli/prepare-run.ts";
+import { noTerminal } from "../../src/cli/process-io.ts";
 import { runCommand } from "../../src/cli/run.ts";
 import { allRunOptions } from "../../src/cli/run-options.ts";
+import { encryptVault } from "../../src/provisioning/vars/vault/vault.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
 
@@ -169,3 +181,198 @@ test.each([
     ).toEqual(sources);
   },
 );
+
+test("what ansible.cfg says of a run gets there", async () => {
+  const env = {
+    ANSIBLE_FORKS: "7",
+    ANSIBLE_TASK_TIMEOUT: "8",
+    ANSIBLE_FACTS_MODULES: "rack",
+    ANSIBLE_STRATEGY: "free",
+    ANSIBLE_RUN_TAGS: "a",
+    ANSIBLE_SKIP_TAGS: "b",
+    ANSIBLE_CONFIG: "managed.cfg",
+  };
+  writeFileSync(join(dir, "managed.cfg"), "[defaults]\nansible_managed = by us\n");
+  expect(await requestOf("", { env })).toMatchObject({
+    forks: 7,
+    taskTimeoutSeconds: 8,
+    factsModules: ["rack"],
+    strategy: "free",
+    tags: { only: ["a"], skip: ["b"] },
+    templates: { managed: "by us" },
+    configFile: join(dir, "managed.cfg"),
+    secrets: new Set(),
+  });
+  expect(await requestOf("-f=2 -C -t c,\t,\td -t e --skip-tags f", { env })).toMatchObject({
+    forks: 2,
+    check: true,
+    tags: { only: ["c", "d", "e"], skip: ["f"] },
+  });
+});
+
+test.each([
+  ["ANSIBLE_ANY_ERRORS_FATAL", "yes", "anyErrorsFatal"],
+  ["ANSIBLE_GATHERING", "explicit", "gathersExplicitly"],
+  ["ANSIBLE_HASH_BEHAVIOUR", "merge", "mergesMaps"],
+  ["ANSIBLE_PRIVATE_ROLE_VARS", "yes", "hidesRoleVars"],
+  ["ANSIBLE_ERROR_ON_MISSING_HANDLER", "no", "allowsMissingHandlers"],
+  ["ANSIBLE_JINJA2_NATIVE", "yes", "native"],
+  ["ANSIBLE_ERROR_ON_UNDEFINED_VARS", "no", "allowsUndefined"],
+])("%s=%s turns on %s, and nothing else", async (name, value, field) => {
+  const request = await requestOf("--no-ask-ahead", { env: { [name]: value } });
+  const on = Object.entries({ ...request, ...request.templates }).filter(([, each]) => each === true);
+  expect(on).toEqual([[field, true]]);
+});
+
+test("facts of the cache are a run's, unless it is flushed", async () => {
+  const env = { ANSIBLE_CACHE_PLUGIN: "jsonfile", ANSIBLE_CACHE_PLUGIN_CONNECTION: "facts" };
+  const cacheOf = async (words: string) => (await requestOf(words, { env })).factCache;
+  (await cacheOf(""))?.write("a/b/c", { os: "x" });
+  const read = [(await cacheOf(""))?.read("a/b/c"), (await cacheOf("--flush-cache"))?.read("a/b/c")];
+  expect(read).toEqual([{ os: "x" }, undefined]);
+});
+
+test("a question of a play hides what is typed where the play says so", async () => {
+  const prompt = vi.fn<CliIo["prompt"]>(async () => "x");
+  await (await requestOf("", { prompt, canAsk: true })).prompt?.("Secret: ", true);
+  expect(prompt.mock.calls).toEqual([["Secret: ", { hidden: true }]]);
+});
+
+test.each([
+  ["-k", "Login password", "--connection-password-file FILE"],
+  ["-K", "Password of sudo", "--become-password-file FILE"],
+  [
+    "-J",
+    "Vault password",
+    "give the password by --vault-password-file FILE: a file, or a program that prints it",
+  ],
+  ["--step", 'Run "a: b"? (y)es, (n)o, (c)ontinue without asking', "leave --step out"],
+])("%s without a terminal says what to do instead", async (words, question, fix) => {
+  const prompt: CliIo["prompt"] = (text, { otherwise } = {}) => Promise.reject(noTerminal(text, otherwise));
+  await expect(
+    requestOf(words, { prompt }).then(({ confirmTask }) => confirmTask?.("a: b")),
+  ).rejects.toMatchObject({
+    action: `ask "${question}"`,
+    why: "questions are only put to a person",
+    fix,
+  });
+});
+
+test("roles are looked for where Ansible installs them, then here, then among the toolkit's", () => {
+  const io = ioWith();
+  expect(rolePlaces(io, readAnsibleConfig(io)).rolesPath).toEqual([
+    join(dir, ".ansible/roles"),
+    "/usr/share/ansible/roles",
+    "/etc/ansible/roles",
+    join(dir, "roles"),
+    join(packageRoot, "roles"),
+  ]);
+});
+
+test.each([
+  ["-M none:own", {}],
+  ["", { ANSIBLE_LIBRARY: "own" }],
+])("with %j and %j a playbook may name a module of that folder", async (words, env) => {
+  mkdirSync(join(dir, "own"), { recursive: true });
+  writeFileSync(join(dir, "own/greet.sh"), "#!/bin/sh\n# WANT_JSON\necho '{}'\n");
+  writeFileSync(join(dir, "greet.yml"), play("a", "{greet: {}}"));
+  const { load } = await prepareRun({
+    options: optionsOf(`-i a, ${words}`),
+    io: ioWith({ env }),
+    playbooks: () => [],
+  });
+  expect(load(join(dir, "greet.yml")).plays[0]?.tasks).toMatchObject([{ module: "greet" }]);
+});
+
+test.each([
+  ["localhost", true],
+  ["web,127.0.0.1", true],
+  ["web, localhost:db", true],
+  ["'::1'", true],
+  ["mylocalhost", false],
+  ["localhost2", false],
+])("a playbook whose first play is for %s begins on this machine: %s", async (hosts, begins) => {
+  writeFileSync(join(dir, "first.yml"), `- hosts: ${hosts}\n- hosts: localhost\n`);
+  const { load } = await prepareRun({ options: optionsOf("-i a,"), io: ioWith(), playbooks: () => [] });
+  expect(beginsOnController([load(join(dir, "first.yml"))])).toBe(begins);
+});
+
+test("the usual inventory is $PROVISION_INVENTORY, else that of ansible.cfg, else inventory.ini, else inventory/", () => {
+  const cwd = join(dir, "usual");
+  const usual = (PROVISION_INVENTORY: string, ...inventory: string[]) =>
+    usualInventory(ioWith({ cwd, env: { PROVISION_INVENTORY } }), { inventory });
+  mkdirSync(join(cwd, "inventory"), { recursive: true });
+  expect([usual("own", "cfg"), usual("", "cfg"), usual("")]).toEqual([["own"], ["cfg"], ["inventory"]]);
+  writeFileSync(join(cwd, "inventory.ini"), "");
+  expect(usual("")).toEqual(["inventory.ini"]);
+});
+
+describe("with files that are encrypted as a whole", () => {
+  const cwd = join(dir, "locked");
+  const secret = { id: "default", password: () => Buffer.from("sesame") };
+  mkdirSync(join(cwd, "plays/group_vars"), { recursive: true });
+  for (const [name, text] of Object.entries({
+    "hosts.ini": "[my-web]\na level=1\n",
+    "plays/group_vars/all.yml": "level: 2\nother: 3\n",
+    "plays/vars.yml": "level: 4\n",
+    "extra.yml": "level: 5\n",
+    "plays/site.yml": "- {name: p, hosts: all, vars_files: [vars.yml]}\n",
+  }))
+    writeFileSync(join(cwd, name), encryptVault(Buffer.from(text), secret));
+  writeFileSync(join(cwd, "pass"), "sesame\n");
+  writeFileSync(join(cwd, "wrong"), "other\n");
+  const env = { ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS: "silently" };
+  const words = "-i hosts.ini -e @extra.yml --vault-password-file pass";
+
+  test("a run opens inventory, variables and playbook by the password that is typed, and not by that of ansible.cfg", async () => {
+    const io = ioWith({ cwd, env: { ...env, ANSIBLE_VAULT_PASSWORD_FILE: "wrong" } });
+    const { request } = await prepareRun({
+      options: optionsOf(words),
+      io,
+      playbooks: (load) => [load(join(cwd, "plays/site.yml"))],
+    });
+    const text = readFileSync(join(cwd, "extra.yml"), "utf8");
+    const span = { file: "f", line: 2, column: 3 };
+    expect([...((await request.reloadInventory?.())?.groups.keys() ?? [])]).toContain("my_web");
+    expect(request.extraVars.get("level")).toMatchObject({
+      node: { value: 5 },
+      origin: { span: { line: 1 } },
+    });
+    expect(request.openVault?.(text, span)).toBe("level: 5\n");
+    expect(Buffer.from(request.openVaultFile?.(text, span) ?? []).toString()).toBe("level: 5\n");
+    for (const open of [request.openVault, request.openVaultFile])
+      expect(() => open?.("$ANSIBLE_VAULT;1.1;AES256\n30\n", span)).toThrow(
+        expect.objectContaining({ span }),
+      );
+  });
+
+  test("provision inventory opens them too, by an id of ansible.cfg", async () => {
+    const io = ioWith({ cwd, env: { ...env, ANSIBLE_VAULT_IDENTITY_LIST: "dev@pass" } });
+    const asked =
+      "-i hosts.ini -e @extra.yml --host my_web --explain level --playbook-dir plays --playbook plays/site.yml";
+    await inventoryCommand(asked.split(" "), io);
+    expect(io.output().match(/(?<=is |overrides )\d/g)).toEqual(["5", "4", "1", "2"]);
+  });
+});
+
+test.each([
+  ["-t tagged", "- {hosts: a, tasks: [{ping: , tags: one}]}", ""],
+  ["-t untagged", "- {hosts: a, tasks: [{ping: }, {ping: , tags: one}]}", ""],
+  ["-t whole", "- {hosts: a, tags: whole}", ""],
+  [
+    "-t x",
+    "- {hosts: a, tasks: [{ping: , tags: [always, one]}]}",
+    '--tags: no task has the tag "x" (the tags are one)\n',
+  ],
+  ["-t x --skip-tags y", "- {hosts: a, tasks: [{ping: }]}\n- {hosts: a, vars_prompt: [{name: v}]}", ""],
+  ["-t x --skip-tags y", "- {hosts: a, tasks: [{include_tasks: '{{ f }}', tags: always}]}", ""],
+])("%s on %j is told %j", async (words, text, told) => {
+  writeFileSync(join(dir, "tagged.yml"), `${text}\n`);
+  const io = ioWith();
+  await runCommand(`hosts.ini tagged.yml --list-hosts ${words}`.split(" "), io);
+  expect(io.errors()).toBe(told);
+});
+
+test("hosts of a cluster are looked at as root, whether -b is typed or not", () => {
+  expect(asRoot("a", ioWith()).plays).toMatchObject([{ hosts: { value: "a" }, become: { value: "true" } }]);
+});

@@ -28,6 +28,7 @@ const fresh = () => ({
   instances: 3,
   access: "usable",
   passed: [] as string[],
+  argv: [] as string[],
   playbooks: [] as string[],
 });
 let world = fresh();
@@ -102,12 +103,14 @@ vi.mock("../../src/cli/playbook-runner.ts", () => ({
 }));
 vi.mock("../../src/cli/cluster.ts", () => ({
   clusterCommand: async (argv: string[]) => {
+    world.argv = argv.map((word) => basename(word));
     await note(argv.slice(0, 2).join(" "));
     return world.restartCode;
   },
 }));
 vi.mock("../../src/cli/through-sudo.ts", () => ({
   throughSudo: async (argv: string[]) => {
+    world.argv = argv;
     await note(`sudo ${argv[0]}`);
     return 0;
   },
@@ -357,4 +360,28 @@ test("an inventory is rehearsed with its own site.yml, and the usual one with th
     );
     expect(world.playbooks[0]).toBe(join(folder, "site.yml"));
   }
+});
+
+test("the playbook that is named provisions, and the restart has the containers' inventory and the same options", async () => {
+  await rehearse("--playbook", "own.yml", "-v", "--plain");
+  expect([world.playbooks[0], world.argv.join(" ")]).toEqual([
+    join(dir, "own.yml"),
+    "restart zookeeper -i hosts.ini -i containers.ini -v --plain",
+  ]);
+});
+
+test("sudo gets the whole command line", async () => {
+  using _user = vi.spyOn(process as { getuid(): number }, "getuid").mockReturnValue(1000);
+  world.access = "missing";
+  await rehearse("--keep");
+  expect(world.argv).toEqual(["rehearse", "hosts.ini", "--name", "t", "--keep"]);
+});
+
+test.each([
+  [["--name", "a_b"], '--name is "a_b"'],
+  [["--name", "x".repeat(32)], "it is made of a-z, 0-9 and -"],
+  [["--check", "https://shop/"], "fix: --check http://www.example.com/"],
+  [["more.ini"], "why: a rehearsal takes one inventory"],
+])("%j starts nothing", async (words, told) => {
+  expect([(await rehearse(...words)).errors, world.done]).toEqual([expect.stringContaining(told), []]);
 });

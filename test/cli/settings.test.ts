@@ -1,4 +1,5 @@
 /** Wrong values of the roles' variables end a run of the toolkit's site before any host is asked. */
+
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +12,7 @@ import { allRunOptions } from "../../src/cli/run-options.ts";
 import { settings } from "../../src/cluster/operations/settings.ts";
 import { parseYaml } from "../../src/provisioning/source/parse-yaml.ts";
 import { toPlain } from "../../src/provisioning/source/to-plain.ts";
+import { encryptVault } from "../../src/provisioning/vars/vault/vault.ts";
 import { capturedIo } from "../support/captured-io.ts";
 
 const packageRoot = join(import.meta.dirname, "../..");
@@ -157,4 +159,22 @@ test("the run ends with all that is wrong, and where it stands", async () => {
   expect(await runCommandLine([inventory, site, "-e", "mesos_slave_port=0"], own)).not.toBe(0);
   expect(own.output()).toBe("");
   expect(own.errors()).toMatch(/hosts\.ini:6.*daemon or cron or none.*mesos_slave_port/s);
+});
+
+test("variables beside the playbook count, in a vault too", async () => {
+  mkdirSync(join(dir, "plays/group_vars"), { recursive: true });
+  const secret = { id: "default", password: () => Buffer.from("pw") };
+  writeFileSync(join(dir, "plays/group_vars/all.yml"), encryptVault(Buffer.from("backup_kept: 0\n"), secret));
+  const playbooks = request.playbooks.map((one) => ({ ...one, file: join(dir, "plays/site.yml") }));
+  writeFileSync(join(dir, "pw"), "pw\n");
+  const options = parseOptions(allRunOptions, ["--vault-password-file", "pw"]);
+  const prepared = await prepareRun({
+    options,
+    io,
+    inventory: inventoryWith(""),
+    playbooks: () => playbooks,
+  });
+  expect(checkCluster(prepared.request, io)).toMatchObject([
+    { message: 'Cannot use backup_kept for "m1.invalid": it is 0' },
+  ]);
 });

@@ -33,6 +33,11 @@ test.each([
 
 test.each(["close", "error"])("a sudo that refuses or is missing (%s) runs nothing", async (event) => {
   sudoEnds([event, 1]);
-  await expect(throughSudo(["rehearse"], capturedIo())).rejects.toThrow('Cannot run "provision rehearse"');
+  await expect(throughSudo(["rehearse"], capturedIo())).rejects.toMatchObject({
+    code: "no-docker",
+    action: 'run "provision rehearse"',
+    why: expect.stringContaining("root or the group docker"),
+    fix: expect.stringContaining("usermod -aG docker $USER"),
+  });
   expect(spawn).toHaveBeenCalledTimes(1);
 });

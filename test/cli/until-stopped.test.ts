@@ -118,7 +118,11 @@ describe("open", () => {
 
   test("takes no other port than the one that is named, and leaves nothing half open", async () => {
     taken.add(7).add(5050).add(0);
-    await expect(ran(openCommand, "mesos -i c.ini --port 7")).rejects.toThrow("port 7: another program does");
+    await expect(ran(openCommand, "mesos -i c.ini --port 7")).rejects.toMatchObject({
+      code: "system-error",
+      message: "Cannot listen on port 7: another program does",
+      fix: "--port PORT for another one",
+    });
     await expect(ran(openCommand, "-i c.ini")).rejects.toThrow("in use");
     expect(done).toEqual(["8080 to 81"]);
   });
@@ -146,6 +150,16 @@ describe("standalone", () => {
       "ending the tasks",
     ])
       expect(io.output()).toContain(words);
+  });
+
+  test("takes a free port for each daemon that is given 0", async () => {
+    const io = await ran(standaloneCommand, "--master-port 0 --agent-port 0 --marathon-port 65535");
+    expect(
+      io
+        .output()
+        .match(/http:.*/g)
+        ?.slice(0, 3),
+    ).toEqual(["http://marathon:65535/ui/", "http://master:0/", "http://agent:0/"]);
   });
 
   test("may leave the tasks, and say what the daemons say", async () => {

@@ -300,3 +300,30 @@ test.each([
 ])("vault %s says what is in the way", async (words, told) => {
   expect(await vault(`${words} ${first}`)).toMatchObject({ code: 1, said: expect.stringMatching(told) });
 });
+
+test.each([
+  [{ VISUAL: "false", EDITOR: "true" }, 'edit with "false": it ended with 1; nothing was changed'],
+  [{ VISUAL: "", EDITOR: "sh -c 'kill -9 $$'" }, "it ended with SIGKILL; nothing was changed"],
+  [{ EDITOR: "a 'b" }, `edit with "a 'b": its quotes do not end`],
+])("of %j the editor is the first that is set, and its failure is told", async (env, told) => {
+  const { said } = await vault(`create out ${first}`, { env });
+  expect(said).toContain(told);
+  expect(said).toMatch(/error\[bad-vault\].*fix: set EDITOR/s);
+});
+
+test("the text in the editor, and a new file, are their owner's alone", async () => {
+  await vault(`create out ${first}`, { env: { EDITOR: `sh -c 'ls -l "$0" >"$0"'` } });
+  expect((await vault(`view out ${first}`)).out).toMatch(/^-rw-------/);
+  rmSync(join(folder, "out"));
+  await vault(`encrypt clear.yml --output out ${first}`);
+  expect(statSync(join(folder, "out")).mode & 0o7777).toBe(0o600);
+});
+
+test("a text that looks like an option stands behind --, and values may go into a file", async () => {
+  await vault(`encrypt_string ${first} --output out -n a -n b - -- -x`);
+  expect(read("out")).toMatch(/^a: !vault \|\n( {10}\S+\n)+b: !vault \|\n( {10}\S+\n)+$/);
+});
+
+test("a verb with --help does nothing", async () => {
+  expect([(await vault(`encrypt clear.yml ${first} --help`)).code, read("clear.yml")]).toEqual([0, text]);
+});

@@ -63,6 +63,7 @@ test.each<[string[], object]>([
   [["exec", "h", "--list-hosts"], { shell: { cmd: "true" } }],
   [["task", "h", "-a", " ls "], { command: "ls" }],
   [["task", "h", "-m", "file", "-a", '{"path": "/a"}'], { file: { path: "/a" } }],
+  [["task", "h", "-a", "ls [ab]"], { command: "ls [ab]" }],
   [["task", "h", "--list-hosts"], { ping: {} }],
   [["task", "h", "-m", "ping", "-B", "9"], { ping: {}, async: "9", poll: "15" }],
   [["task", "h", "-m", "ping", "-B", "1", "-P", "0"], { ping: {}, async: "1", poll: "0" }],
@@ -112,6 +113,9 @@ describe("logs", () => {
     ["marathon /a -n 0", { lines: 0 }],
     ["marathon /a --grep x", { lines: undefined, appLines: 10_000 }],
     ["marathon --since 10m", { lines: undefined, since: "-10min" }],
+    ["marathon --since 1m2m", { since: "-1min2min" }],
+    ["marathon --since 1w2d10min", { since: "-1w2d10min" }],
+    ["marathon /a --grep x -n 20000", { appLines: 20_000 }],
     ["marathon --since 2h", { since: "-2h" }],
     ["marathon --since 1h30m5s", { since: "-1h30min5s" }],
   ])("%s asks for %j", async (words, wanted) => {
@@ -311,6 +315,9 @@ test("hosts count as failed until a run that they take part in goes well", () =>
   rememberFailed(io, place, { failed: ["a", "b"], tookPart: ["a", "b", "c"] });
   rememberFailed(io, place, { failed: ["c"], tookPart: ["a", "c"] });
   expect(resolveFailed(io, ["./p.yml"], ["c.ini"])).toEqual(["b", "c"]);
+  expect(() => resolveFailed(io, ["other.yml"], ["c.ini"])).toThrow("no host failed");
+  rememberFailed(io, place, { failed: [], tookPart: ["b"] });
+  expect(resolveFailed(io, ["p.yml"], ["c.ini"])).toEqual(["c"]);
   expect(() => resolveFailed(io, ["p.yml"], ["other.ini"])).toThrow("no host failed");
   rememberFailed(io, place, { failed: [], tookPart: ["b", "c"] });
   expect(() => resolveFailed(io, ["p.yml"], ["c.ini"])).toThrow("no host failed");
@@ -320,6 +327,9 @@ test.each([
   ["a.yml", "# c\n\n---\n- hosts: a\n", true],
   ["a.yaml", "-\n  hosts: a\n", true],
   ["a.yml", "all:\n- a\n", false],
+  ["a.yml", "#\r\n\r\n--- # c\r\n- hosts: a\r\n", true],
+  ["a.yml", "#\n- hosts: a\n", true],
+  ["a.yml.old", "- a\n", false],
   ["a.ini", "- a\n", false],
 ])("%s with %j holds plays: %s", (name, text, wanted) => {
   writeFileSync(join(dir, name), text);
@@ -339,11 +349,17 @@ test("who wants a quick answer waits no longer for hosts, but as long as it take
     const [alone, secret, key] = [quick(), quick(), quick()];
     await secret.request.connection.askSecret?.("?");
     await key.request.connection.confirmHostKey?.("?");
-    vi.advanceTimersByTime(2000);
+    vi.advanceTimersByTime(1999);
+    expect(alone.signal.aborted).toBe(false);
+    vi.advanceTimersByTime(1);
     expect([secret.signal.aborted, key.signal.aborted]).toEqual([false, false]);
-    expect(alone.signal.reason).toMatchObject({ state: "there was no answer within 2 s" });
+    expect(alone.signal.reason).toMatchObject({
+      code: "host-timeout",
+      state: "there was no answer within 2 s",
+    });
     for (const connectTimeoutMs of [10, 90])
       await alone.request.environment.openSession(part({ connectTimeoutMs }), alone.signal);
+    expect(openSession.mock.lastCall?.[1]).toBe(alone.signal);
     expect(openSession.mock.calls.map(([plan]) => plan)).toEqual([
       { connectTimeoutMs: 10, isTimeoutGiven: true },
       { connectTimeoutMs: 50, isTimeoutGiven: true },
@@ -351,4 +367,20 @@ test("who wants a quick answer waits no longer for hosts, but as long as it take
   } finally {
     vi.useRealTimers();
   }
+});
+
+test("programs are told how each service fares, and nothing else of what was gathered", async () => {
+  const service = { service: "docker", state: "failed", said: "exit-code", enabled: true, restarts: 3 };
+  const host = { host: "m1", zooKeeper: "leader", trouble: { kind: "silent" } };
+  const details = { upSince: 2000, packages: { docker: "28" }, isLocked: true };
+  const hosts = [{ ...host, details, services: [{ ...service, rival: {} }] }];
+  vi.mocked(gatherCluster).mockResolvedValue(part({ at: 0, hosts }));
+  expect(JSON.parse((await provision("status -i c.ini --json")).out)).toEqual({
+    hosts: [
+      { ...host, upSince: "1970-01-01T00:00:02.000Z", packages: { docker: "28" }, services: [service] },
+    ],
+    mesos: null,
+    marathon: null,
+  });
+  expect(vi.mocked(gatherCluster).mock.lastCall?.[1].depth).toBe("status");
 });
