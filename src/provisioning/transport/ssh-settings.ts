@@ -68,10 +68,10 @@ export async function sshSettings(plan: ConnectionPlan): Promise<SshSettings> {
     certificateFiles: paths("certificatefile"),
     identitiesOnly: isOn("identitiesonly"),
     agent: agentOf(text("identityagent"), names),
-    forwardsAgent: !/^no$/i.test(text("forwardagent") ?? "no"),
+    forwardsAgent: !isNo(text("forwardagent") ?? "no"),
     logins: loginsOf(options),
     ...wayOf(options, names),
-    hostKeyChecking: checking(text("stricthostkeychecking")),
+    hostKeyChecking: checking(text("stricthostkeychecking")?.toLowerCase() ?? ""),
     hostKeyAlias: text("hostkeyalias"),
     hashesKnownHosts: isOn("hashknownhosts"),
     knownHostsFiles: knownHostsFiles(paths("userknownhostsfile"), paths("globalknownhostsfile")),
@@ -100,6 +100,8 @@ export async function sshSettings(plan: ConnectionPlan): Promise<SshSettings> {
     warn: plan.warn,
   };
 }
+
+const isNo = (word: string): boolean => /^(no|false)$/i.test(word);
 
 /** ssh_args stand before what the inventory says, ssh_common_args and the like behind it. */
 function linesOf(plan: ConnectionPlan): readonly OptionLines[] {
@@ -179,7 +181,7 @@ function jumpIn(command: string): string | undefined {
 
 function loginsOf(options: SshOptions): readonly string[] {
   const usual = "publickey,password,keyboard-interactive";
-  const isOff = (keyword: string): boolean => options.text(keyword)?.toLowerCase() === "no";
+  const isOff = (keyword: string): boolean => isNo(options.text(keyword) ?? "");
   const off = [
     ...(isOff("pubkeyauthentication") ? ["publickey"] : []),
     ...(isOff("kbdinteractiveauthentication") ? ["keyboard-interactive"] : []),
@@ -227,7 +229,7 @@ function agentOf(configured: string | undefined, names: TokenValues): string | u
     : expandPath(configured, names);
 }
 
-function checking(configured: string | undefined): SshSettings["hostKeyChecking"] {
+function checking(configured: string): SshSettings["hostKeyChecking"] {
   if (configured === "accept-new") return "accept-new";
-  return configured === "no" || configured === "off" ? "off" : "strict";
+  return isNo(configured) || configured === "off" ? "off" : "strict";
 }

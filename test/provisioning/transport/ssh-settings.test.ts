@@ -266,3 +266,13 @@ describe("of the user's home and environment", () => {
     await expect(settingsOf("Include in0")).rejects.toThrow("files include each other 16 deep");
   });
 });
+
+test.each<[string, Partial<SshSettings>]>([
+  ["ForwardAgent false", { forwardsAgent: false }],
+  ["ForwardAgent NO", { forwardsAgent: false }],
+  ["PasswordAuthentication False\nPubkeyAuthentication No", { logins: ["keyboard-interactive"] }],
+  ["StrictHostKeyChecking false", { hostKeyChecking: "off" }],
+  ["StrictHostKeyChecking Accept-New", { hostKeyChecking: "accept-new" }],
+])("false is no, and case does not matter: %j", async (config, settings) => {
+  expect(await settingsOf(config)).toMatchObject(settings);
+});
