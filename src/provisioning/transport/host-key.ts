@@ -104,12 +104,12 @@ const badKeys: ReadonlySet<string> = new Set(["host-key-changed", "host-key-revo
 
 async function judge(settings: SshSettings, key: Buffer): Promise<boolean> {
   const name = nameOf(settings);
-  for (const { file, lines } of await readKnownHosts(settings.knownHostsFiles)) {
-    const verdict = judgeHostKey(lines, name, key);
-    if (verdict.is === "known") return true;
-    if (verdict.is === "changed") throw changedKey({ settings, key, file, line: verdict.line });
-    if (verdict.is === "revoked") throw revokedKey({ settings, key, file, line: verdict.line });
-  }
+  const files = await readKnownHosts(settings.knownHostsFiles);
+  const verdicts = files.map(({ file, lines }) => ({ file, ...judgeHostKey(lines, name, key) }));
+  // As for ssh, the files are one list: in which of them a line stands does not matter.
+  for (const each of verdicts) if (each.is === "revoked") throw revokedKey({ settings, key, ...each });
+  if (verdicts.some(({ is }) => is === "known")) return true;
+  for (const each of verdicts) if (each.is === "changed") throw changedKey({ settings, key, ...each });
   return false;
 }
 

@@ -136,3 +136,12 @@ test.each([
     expect(warn.mock.calls).toEqual(told.map((words) => [expect.stringMatching(words)]));
   },
 );
+
+test.each([
+  ["host-key-revoked", line("web1"), line("@revoked *")],
+  ["trusted", line("web1", other), line("web1")],
+  ["host-key-changed", "", line("web1", other)],
+])("the user's file and the machine's count as one: %s", async (end, ofUser, ofAll) => {
+  const { settings } = knowing("", { knownHostsFiles: [knowing(ofUser).file, knowing(ofAll).file] });
+  expect(await acceptHostKey(settings, key).catch(({ code }: { code: string }) => code)).toBe(end);
+});
