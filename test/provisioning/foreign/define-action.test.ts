@@ -53,3 +53,21 @@ test("its command runs in check mode too, is not shown, and changes nothing by i
     unchanged: true,
   });
 });
+
+test("a command of an action gets its input, may end with any code, and is shown to nobody", () => {
+  const stdin = Buffer.from("secret");
+  const module = outcomeOf({ onHost: { sh: "cat", stdin }, goOn: () => says({}) }).onHost?.module;
+  const plan =
+    module?.kind === "host" ? module.plan({} as never, undefined as never, {} as never) : undefined;
+  expect(plan?.steps).toEqual([
+    {
+      do: "run",
+      why: "run greet",
+      argv: ["sh", "-c", "cat"],
+      stdin,
+      okCodes: [...Array(256).keys()],
+      secret: true,
+    },
+  ]);
+  expect(outcomeOf(says({ my_ansible_x: 1 })).result).toEqual({ my_ansible_x: 1 });
+});

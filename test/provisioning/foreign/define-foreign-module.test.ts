@@ -1,4 +1,5 @@
 /** How a module of others is run, by what stands in its file and what the host has; and groups of modules. */
+import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -135,4 +136,89 @@ test("its result is what the module has printed, whatever other steps say", () =
   expect(
     module.kind === "host" && module.result?.(undefined as never, outcome as never, {} as never, {} as never),
   ).toEqual({ changed: true, failed: false });
+});
+
+test("it hears all that Ansible tells a module, and its name as tasks write it", () => {
+  const { told } = planned("#!/bin/sh\n# WANT_JSON", ready, {}, { name: "n.c.m" });
+  expect(JSON.parse(told)).toMatchObject({
+    _ansible_module_name: "n.c.m",
+    _ansible_version: "2.14.0",
+    _ansible_verbosity: 0,
+    _ansible_socket: null,
+    _ansible_tmpdir: null,
+    _ansible_selinux_special_fs: ["fuse", "nfs", "vboxsf", "ramfs", "9p", "vfat"],
+  });
+});
+
+test("it is run from where it was brought, which only its user can read", () => {
+  const { plan, argv } = planned("#!/bin/sh\n", []);
+  const path = `/f/${createHash("sha256").update("#!/bin/sh\n").digest("hex").slice(0, 40)}`;
+  expect(plan.steps).toMatchObject([
+    { argv: ["sh", "-c", expect.any(String), "sh", "/f"] },
+    { path, mode: "0700" },
+    {},
+  ]);
+  expect(argv.slice(3)).toEqual(["sh", "/bin/sh", path]);
+});
+
+test("each mark stands for the arguments, and the script is read from stdin", () => {
+  const { argv, told } = planned(`#!/bin/sh\n${"<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>\n".repeat(2)}`, ready);
+  expect([argv, told.match(/^\{"a"/gm)?.length]).toEqual([["sh", "-c", "$1 /dev/stdin", "sh", "/bin/sh"], 2]);
+});
+
+test("Python is told the module's name in its package, and is asked for where there is none", () => {
+  const source = "import ansible.module_utils.basic";
+  const { argv, told } = planned(
+    source,
+    ready,
+    { ansible_remote_tmp: "'" },
+    { pythonName: "ansible.modules.m" },
+  );
+  expect(argv.slice(4, 8)).toEqual([
+    "/py",
+    "/f",
+    expect.stringMatching(/^[0-9a-f]{40}$/),
+    "ansible.modules.m",
+  ]);
+  expect(told).not.toContain("'");
+  expect(planned(`${source}\n`, ready, {}, { pythonName: "ansible.modules.m" }).argv[6]).not.toBe(argv[6]);
+  expect(planned(source, []).plan.fix).toBe("provision exec web1 -b -- apt-get install -y python3");
+  for (const path of ["/opt/auto", "autopython"])
+    expect(planned(source, [], { ansible_python_interpreter: path }).plan).toMatchObject({
+      fail: `there is no "${path}" on the host`,
+      fix: "set ansible_python_interpreter to a Python that is there",
+    });
+});
+
+test("a file that a module reads on the host is brought before it, and removed behind it", () => {
+  const file = join(dir, "uri");
+  writeFileSync(file, "#!/bin/sh\n# WANT_JSON");
+  const module = defineForeignModule({
+    name: "uri",
+    file,
+    pythonName: "ansible.modules.uri",
+    moduleUtils: [],
+    places,
+    companion: "c.py",
+  });
+  if (module.kind !== "host") throw new Error("it asks no host");
+  const args = { src: "a.txt" } as never;
+  const planWith = (src: object) =>
+    module.plan(
+      args,
+      { folder: "/f", hasArchive: true } as never,
+      { ...contextOf({ claim: "", args: {} } as never), sources: { src } } as never,
+    );
+  const [write, run, remove] = planWith({ kind: "file", bytes: Buffer.from("a") }).steps;
+  const path = write?.do === "write" ? write.path : "";
+  expect(path).toMatch(/^\/f\/.+-a\.txt$/);
+  expect(run?.do === "run" && JSON.parse(new TextDecoder().decode(run.stdin))).toMatchObject({
+    src: path,
+    _ansible_check_mode: false,
+    _ansible_diff: true,
+  });
+  expect(remove).toMatchObject({ argv: ["rm", "-f", "--", path] });
+  expect(planWith({ kind: "folder" }).fail).toBe('"a.txt" is no file');
+  expect(module).toMatchObject({ name: "uri", freeForm: "_raw_params", reads: "host" });
+  expect(module.sources?.(args)).toEqual({ src: { from: "file", path: "a.txt", in: "files" } });
 });

@@ -1,16 +1,20 @@
-import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import {
   ansibleVersion,
   findModule,
+  hasCode,
+  isOwnModule,
   type RolesWithCode,
   rolesBeside,
 } from "../../../src/provisioning/foreign/find-module.ts";
+import { ForeignModules } from "../../../src/provisioning/foreign/foreign-modules.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
 import { PythonPlugins } from "../../../src/provisioning/foreign/python-plugins.ts";
 import { groupIn, routeIn } from "../../../src/provisioning/foreign/routing.ts";
+import { folderWith } from "../written-files.ts";
 
 const root = mkdtempSync(join(tmpdir(), "provision-modules-"));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -186,4 +190,188 @@ test("routes may be written in braces", () => {
     { tombstone: "Use a." },
     {},
   ]);
+});
+
+const emptyFiles = (...names: string[]) => folderWith(Object.fromEntries(names.map((name) => [name, ""])));
+
+test("an action is found beside the playbook, in roles, and in the configured folders", () => {
+  const folders = ["play/action_plugins", "used/action_plugins", "play/roles/r/action_plugins", "set"];
+  const dir = emptyFiles(...folders.map((folder, at) => `${folder}/a${at}.py`));
+  const search = { near: [`${dir}/play`], used: [`${dir}/used`], collections: [] };
+  const collections = [`${dir}/play/collections/ansible_collections`, join(root, "shared")];
+  expect(
+    folders.map((_, at) => findModule(`a${at}`, search, { ...places, actionPlugins: [`${dir}/set`] })),
+  ).toMatchObject(
+    folders.map((folder, at) => ({
+      found: { companion: `${dir}/${folder}/a${at}.py`, places: { collections } },
+    })),
+  );
+});
+
+test("a module imports from its own role first, and from the collections beside the playbook", () => {
+  const dir = emptyFiles(
+    "far/role/library/m.py",
+    "far/a/library/m.py",
+    "play/library/__pycache__/m.py",
+    "play/library/m.yml",
+  );
+  const near = [`${dir}/far/role`, `${dir}/play`];
+  const collections = [
+    ...near.map((each) => `${each}/collections/ansible_collections`),
+    join(root, "shared"),
+  ];
+  const find = (name: string) => findModule(name, { near, collections: [] }, places);
+  expect(find("m")).toMatchObject({
+    found: {
+      file: `${dir}/far/role/library/m.py`,
+      moduleUtils: ["far/role", "play", "far/role", "far/a"].map((each) => `${dir}/${each}/module_utils`),
+    },
+  });
+  expect(["m", "single", "core"].map(find)).toMatchObject(
+    Array(3).fill({ found: { places: { collections } } }),
+  );
+  expect(find("acme.builtin.core")).toBeUndefined();
+});
+
+test("a module of the user's replaces a built-in one by its bare name only", () => {
+  const dir = emptyFiles(
+    "play/library/near.py",
+    "play/library/a.b.py",
+    "used/library/used",
+    "set/one.py",
+    "set/two",
+    "set/folder/x",
+  );
+  const search = { near: [`${dir}/role`, `${dir}/play`], used: [`${dir}/used`], collections: [] };
+  const isOwn = (name: string) => isOwnModule(name, search, { ...places, library: ["/none", `${dir}/set`] });
+  expect(["near", "used", "one", "two", "folder", "a.b", "none"].filter(isOwn)).toEqual([
+    "near",
+    "used",
+    "one",
+    "two",
+  ]);
+});
+
+test("a role has code by a folder of it, or a link to one", () => {
+  const dir = emptyFiles(
+    "a/tasks/x",
+    "a/test_plugins/x",
+    "b/module_utils/x",
+    "c/my_library/x",
+    "c/library2/x",
+    "d/library",
+    "e/x",
+  );
+  symlinkSync("../a", `${dir}/e/library`);
+  expect([..."abcde"].filter((role) => hasCode(join(dir, role)))).toEqual([..."abe"]);
+  expect(rolesBeside([`${dir}/c`, `${dir}/play`], new Map()).toSorted()).toEqual(
+    [..."abe"].map((role) => join(dir, role)),
+  );
+});
+
+test.runIf(process.getuid?.() === 0)(
+  "roles of root count beside anybody's, as do those of the same owner",
+  () => {
+    const dir = emptyFiles("mine/library/x", "root/library/x", "other/library/x");
+    chownSync(`${dir}/mine`, 4242, 0);
+    chownSync(`${dir}/other`, 1, 0);
+    expect(rolesBeside([`${dir}/mine`, `${dir}/none`], new Map()).toSorted()).toEqual([
+      `${dir}/mine`,
+      `${dir}/root`,
+    ]);
+  },
+);
+
+test("five redirects are followed, and no more", () => {
+  const hops = Array.from({ length: 6 }, (_, at) => `    m${at}:\n      redirect: n.c.m${at + 1}\n`).join("");
+  const dir = folderWith({
+    "n/c/meta/runtime.yml": `plugin_routing:\n  modules:\n${hops}`,
+    "n/c/plugins/modules/m6.py": "",
+  });
+  const found = ["n.c.m0", "n.c.m1"].map((name) =>
+    findModule(name, { near: [], collections: [] }, { ...places, collections: [dir] }),
+  );
+  expect(found).toMatchObject([undefined, { found: { name: "n.c.m6" } }]);
+});
+
+test.each<[string, object]>([
+  ["modules:\n    a.b.c: {redirect: 'n.c.x'}", { redirect: "n.c.x" }],
+  [
+    "modules:\n    a.b_c:\n      redirect: n.c.y\n    a.b.c:\n      x: y\n      redirect: n.c.x",
+    { redirect: "n.c.x" },
+  ],
+  ["modules:\n    a.b.c:\n      old_redirect: n.c.x", {}],
+  [
+    'modules:\n    a.b.c:\n      tombstone:\n        warning_text: "It\'s\n          gone  now."',
+    { tombstone: "It's gone now." },
+  ],
+  [
+    'modules:\n    a.b.c: {tombstone: {warning_text: "One\\n\\ntwo\\nthree"}}',
+    { tombstone: "One two three" },
+  ],
+  ["filter:\n    a.b.c:\n      redirect: n.c.x", {}],
+])("the routes %j say %j", (text, route) => {
+  expect(routeIn(join(folderWith({ r: `plugin_routing:\n  ${text}\n` }), "r"), "modules", "a.b.c")).toEqual(
+    route,
+  );
+});
+
+test("groups may stand anywhere in their file", () => {
+  const text = "old_action_groups: {g: [x]}\naction_groups: {g: [a, null]}";
+  expect(groupIn(join(folderWith({ r: text }), "r"), "g")).toEqual({ modules: ["a"], groups: [] });
+});
+
+test("a module takes what it declares, with all aliases, and the task of one that is gone says why", async () => {
+  const dir = folderWith({ "library/m.py": "spec = dict(path=dict(aliases=['dest', 'name']), mode=dict())" });
+  const [modules, search] = [new ForeignModules(places), { near: [dir], collections: [] }];
+  modules.find("m", search);
+  expect(
+    [
+      ["path", "dest", "name", "mode"],
+      ["path", "owner"],
+    ].map((names) => modules.takes("m", names)),
+  ).toEqual([true, false]);
+  expect(await modules.load(modules.find("acme.tools.gone", search) ?? "")).toMatchObject({
+    missing: { refused: 'module "acme.tools.gone" has been removed: Use new.' },
+  });
+});
+
+test("plugins may be Ansible's, a collection's beside the playbook, or in the configured folders", () => {
+  const dir = emptyFiles(
+    "ansible/plugins/lookup/dig.py",
+    "play/collections/ansible_collections/acme/net/plugins/test/x.py",
+    "play/test_plugins/x.pyc",
+    "set/x.py",
+  );
+  const plugins = new PythonPlugins({
+    ...places,
+    ansible: `${dir}/ansible`,
+    plugins: { filter: [`${dir}/set`], test: [], lookup: [] },
+  });
+  const names = ["dig", "urlize", "ansible.builtin.to_yaml", "acme.net.up", "a b"];
+  const kinds = ["filter", "test", "lookup"] as const;
+  expect(kinds.map((kind) => names.filter((name) => plugins.mayHave(kind, name, [`${dir}/play`])))).toEqual([
+    ["dig", "urlize", "ansible.builtin.to_yaml"],
+    ["acme.net.up"],
+    ["dig"],
+  ]);
+});
+
+test("own plugins are those of used roles and configured folders too, by Python files alone", () => {
+  const dir = folderWith({
+    "used/test_plugins/t.py": "def tests(self):\n  return {'one': a, \"two\" : b}",
+    "used/test_plugins/t.py.orig": "def tests(self):\n  return {'old': a}",
+    "set/t.py":
+      "def tests(self):\n  t = dict(three=f(a, no=1),four=g(b, nor=2))\n\n  t['five']=a\n  t['six'] = b\nt['late'] = c",
+    "used/lookup_plugins/seven.py": "",
+  });
+  const plugins = new PythonPlugins(
+    { ...places, plugins: { filter: [], test: ["/none", `${dir}/set`], lookup: [] } },
+    new Set([`${dir}/used`]),
+  );
+  const own = ["one", "two", "three", "four", "five", "six"];
+  expect(
+    [...own, "old", "no", "nor", "late", "seven"].filter((name) => plugins.hasOwn("test", name, [])),
+  ).toEqual(own);
+  expect(plugins.hasOwn("lookup", "seven", [])).toBe(true);
 });

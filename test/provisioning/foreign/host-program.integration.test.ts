@@ -1,17 +1,18 @@
 /** The program that runs Python modules on a host, in the shells that hosts have, called as the engine calls it. */
-import { spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { pythonArchive } from "../../../src/provisioning/foreign/archive.ts";
-import { livePythonArgv, pythonArgv } from "../../../src/provisioning/foreign/host-program.ts";
+import { livePythonArgv, programArgv, pythonArgv } from "../../../src/provisioning/foreign/host-program.ts";
 import { compileStep } from "../../../src/provisioning/host/compile-step.ts";
 import type { BaseSession } from "../../../src/provisioning/transport/base-session.ts";
 import type { Frame, Shell } from "../../../src/provisioning/transport/session.ts";
 import { shells } from "../host/shells.ts";
 import { ask, brief, shellSession } from "../transport/sessions.ts";
+import { folderWith } from "../written-files.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "provision-host-program-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -215,4 +216,24 @@ test("what goes away while old archives are looked for fails no module", () => {
   const [program = "", ...argv] = pythonArgv(callOf(digest));
   const ran = spawnSync(program, argv, { input: "{}", encoding: "utf8" });
   expect([ran.stdout, ran.stderr, ran.status]).toEqual(["alone\n", "", 3]);
+});
+
+const outputOf = ([program = "", ...args]: readonly string[], input = "") =>
+  execFileSync(program, args, { input, encoding: "utf8" });
+
+test("a program can read its arguments twice, from a file that goes with it", () => {
+  const file = join(folderWith({ "my module": 'cat "$1" "$1" -; echo "$1"' }), "my module");
+  const [first, second, given = ""] = outputOf(programArgv("sh -e", file), "a=1\n").split("\n");
+  expect([first, second, outputOf(["sh", "-c", '[ -e "$0" ] || echo gone', given])]).toEqual([
+    "a=1",
+    "a=1",
+    "gone\n",
+  ]);
+});
+
+test("the Python of a job is told folder, archive and module, and that nobody stays", () => {
+  const python = `${folderWith({ python: '#!/bin/sh\nprintf "<%s>" "$1" "$2"; shift 3; printf "<%s>" "$@"' })}/python -E`;
+  expect(outputOf(pythonArgv({ python, folder: "/a b", digest: "d", pythonName: "m" }))).toBe(
+    "<-E><-c></a b><d><m><><>",
+  );
 });

@@ -41,3 +41,28 @@ test.each([
   if (fix === undefined) expect(missing?.fix).toBeUndefined();
   else expect(missing?.fix).toContain(fix);
 });
+
+test.each([
+  [
+    "community.general.x",
+    `collection "community.general" in ${collections}/community/general has no module "community.general.x"`,
+    undefined,
+  ],
+  [
+    "acme.tools.x",
+    'module "acme.tools.x" is not installed',
+    "provision galaxy collection install acme.tools",
+  ],
+  [
+    "acme.x",
+    'module "acme.x" is not built in, and no Ansible is installed to take it from',
+    "apt-get install ansible",
+  ],
+])("the task of %s fails: %s", (name, msg, fix) => {
+  const module = missingModule(name, undefined, places());
+  expect(module.kind === "controller" && module.run({} as never, {} as never)).toEqual({
+    result: { msg },
+    failed: true,
+    fix,
+  });
+});

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { moduleFiles } from "../../../src/provisioning/foreign/module-files.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { folderWith } from "../written-files.ts";
 
 const root = mkdtempSync(join(tmpdir(), "provision-module-files-"));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -93,4 +94,14 @@ test("without an installed Ansible there is what the user has", () => {
     true,
     false,
   ]);
+});
+
+test("a role's parts count before all others, and both of Ansible's JSON profiles travel", () => {
+  const profiles = ["c2m", "m2c"].map((way) => `_internal/_json/_profiles/_module_legacy_${way}.py`);
+  const names = ["urls.py", ...profiles];
+  const role = folderWith(Object.fromEntries(names.map((name) => [name, `# ${name}`])));
+  const found = moduleFiles({ pythonName, source: "import ansible.module_utils.urls" }, places, [role]);
+  expect(names.map((name) => found.get(`ansible/module_utils/${name}`))).toEqual(
+    names.map((name) => `# ${name}`),
+  );
 });

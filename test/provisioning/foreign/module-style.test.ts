@@ -13,3 +13,35 @@ test.each([
 ])("%j is run as %j", (text, style) => {
   expect(styleOf(Buffer.from(text))).toMatchObject(style);
 });
+
+test.each([
+  ["x\n\tfrom  ..module_utils.api  import a", "python"],
+  ["import  ansible.module_utils.basic", "python"],
+  ["import ansible_collections.acme.tools.plugins.module_utils.api", "python"],
+  ["from ansible_collections.acme.tools.plugins.module_utils import api", "python"],
+  ["# from ansible.module_utils.basic import *", "program"],
+  [
+    "from .module_utils import a\nfrom ..module_utils2 import a\nfrom ansible.module_utils2 import a",
+    "program",
+  ],
+  ["import ansible_collections.a.b.plugins.module_utils2", "program"],
+  ["#!powershell\n#ansiblerequires -CSharpUtil Basic", "powershell"],
+  ["# POWERSHELL\n#<<INCLUDE_ANSIBLE_MODULE_POWERSHELL>>", "powershell"],
+  ["echo '#Requires -x'", "program"],
+  ["<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>\n#!/bin/sh", "program"],
+])("%j is of the kind %s", (text, kind) => expect(styleOf(Buffer.from(text)).kind).toBe(kind));
+
+test("each mark of the oldest modules becomes an import", () => {
+  expect(styleOf(Buffer.from("#<<INCLUDE_ANSIBLE_MODULE_COMMON>>\n".repeat(2)))).toEqual({
+    kind: "python",
+    source: "from ansible.module_utils.basic import *\n".repeat(2),
+  });
+});
+
+test("a binary is known by its first 1024 bytes, and a script's interpreter stands without blanks around it", () => {
+  const styleWith = (at: number) => styleOf(Buffer.from(`${"#! /bin/sh -e \r\n".padEnd(at)}\0`));
+  expect([styleWith(1023), styleWith(1024)]).toEqual([
+    { kind: "program", takes: "json" },
+    { kind: "program", interpreter: "/bin/sh -e", takes: "pairs" },
+  ]);
+});

@@ -29,3 +29,14 @@ except ImportError:
     "ansible.module_utils.common text",
   ]);
 });
+
+test("comments, stars and the middle of a line name nothing, and any number of lines may be continued", () => {
+  const source =
+    "from a import (b, # c, d\n e, # f, g\n h)\nfrom i \\\n import j, \\\r\n k\nx = 1 # import l\nfrom m import *, n-o";
+  expect(importsOf(source)).toEqual([
+    { level: 0, from: ["a"], names: ["b", "e", "h"] },
+    { level: 0, from: ["i"], names: ["j", "k"] },
+    { level: 0, from: ["m"], names: [] },
+  ]);
+  expect(importsOf("from a import (b, c)")[0]?.names).toEqual(["b", "c"]);
+});

@@ -62,3 +62,62 @@ test("one process answers all calls, and is given what it asks for", () => {
   expect(() => call("hostvars", fails)).toThrow("undefined variable");
   expect(call("last")).toEqual({ heard: { number: 1, reply: null } });
 });
+
+/** Answers with its environment, the vault ids and the question. */
+const telling = `#!/bin/sh
+read -r ids; read -r line
+echo "{\\"env\\": \\"$ANSIBLE_COLLECTIONS_PATH $ANSIBLE_VARS_ENABLED $ANSIBLE_FILTER_PLUGINS $ANSIBLE_TEST_PLUGINS $ANSIBLE_LOOKUP_PLUGINS $ANSIBLE_ACTION_PLUGINS $ANSIBLE_LIBRARY\\", \\"ids\\": $ids, \\"heard\\": $line}"
+read -r line; printf 'Traceback\\nlast words\\n' >&2
+`;
+
+test("the process is told where plugins lie, is started only where one may set variables, and its end is told", () => {
+  const dir = folderWith({
+    python: telling,
+    "used/vars_plugins/v.py": "",
+    "play/roles/beside/vars_plugins/v.py": "",
+  });
+  const two = (name: string) => [`/${name}1`, `/${name}2`];
+  const places: ForeignPlaces = {
+    ansible: dir,
+    python: join(dir, "python"),
+    collections: ["/c"],
+    library: two("m"),
+    moduleUtils: [],
+    varsPlugins: ["/none"],
+    enabledVarsPlugins: [],
+    actionPlugins: two("a"),
+    plugins: { filter: two("f"), test: two("t"), lookup: two("l") },
+  };
+  const wanted = {
+    of: "host",
+    name: "h",
+    folder: "/inventory",
+    near: [`${dir}/play`],
+    inventory: () => "",
+  } as const;
+  const used = new Set([`${dir}/bare`]);
+  const plugins = new PythonPlugins(places, used, [{ id: "prod", password: () => Buffer.from("") }]);
+  expect(plugins.variables(wanted)).toBeUndefined();
+  used.add(`${dir}/used`);
+  expect(plugins.variables(wanted)).toEqual({
+    env: `${dir}/play/collections/ansible_collections:/c  /f1:/f2 /t1:/t2 /l1:/l2 /a1:/a2 /m1:/m2`,
+    ids: ["prod"],
+    heard: {
+      kind: "vars",
+      name: "host",
+      args: ["/inventory", "h", 1],
+      variables: null,
+      options: { sources: [`${dir}/play/vars_plugins`, `${dir}/used/vars_plugins`] },
+      near: ["play", "bare", "used", "play/roles/beside"].map((each) => join(dir, each)),
+    },
+  });
+  const ended = { problem: "the Python that calls plugins has ended: last words" };
+  expect([plugins.variables(wanted), plugins.variables(wanted)]).toEqual([ended, ended]);
+  for (const more of [{ enabledVarsPlugins: ["a", "b"] }, { varsPlugins: [`${dir}/used/vars_plugins`] }]) {
+    const other = new PythonPlugins({ ...places, ...more });
+    expect([other.variables(wanted), other.variables(wanted)]).toMatchObject([
+      { env: expect.stringContaining(`:/c ${more.enabledVarsPlugins ?? ""} /f1`) },
+      ended,
+    ]);
+  }
+});

@@ -68,3 +68,26 @@ test.each([
 ])("%s with the exit code %i has failed: %s", (stdout, code, failed) => {
   expect(read(stdout, code)).toMatchObject({ failed, changed: false });
 });
+
+test.each<[string, object]>([
+  ['say {this}\n{"n": NaN}\nbye', { n: null }],
+  [`{"n": 1}\n${"}\n".repeat(49)}${"} x\n".repeat(9)}`, { n: 1 }],
+  ['{"stderr": "a\\nb", "my_ansible_x": 1}', { stderr: "a\nb", stderr_lines: ["a", "b"], my_ansible_x: 1 }],
+  ['{"changed": "True", "failed": "empty"}', { changed: true }],
+  ['{"changed": "truly"}', {}],
+  ['{"failed": false, "rc": 2}', { rc: 2 }],
+])("%j is the result %j", (stdout, result) => {
+  expect(read(stdout)).toEqual({ changed: false, failed: false, ...result });
+});
+
+test("without an answer both outputs are shown, and blanks on stderr say nothing", () => {
+  expect(read("one\nno Traceback\n", 3, " \n")).toEqual({
+    changed: false,
+    failed: true,
+    rc: 3,
+    msg: "MODULE FAILURE: the module gave no answer: no Traceback",
+    module_stdout: "one\nno Traceback\n",
+    module_stderr: " \n",
+  });
+  expect(read('{"rc": null, "msg": "m"}', 1)["failed"]).toBe(true);
+});

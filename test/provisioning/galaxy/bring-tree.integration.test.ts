@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { chmodSync, readdirSync, symlinkSync } from "node:fs";
+import { chmodSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
@@ -181,3 +181,109 @@ test.each([302, 404, 500])(
     expect(await Promise.all(closed)).toHaveLength(1);
   },
 );
+
+test.each([
+  ["../tool", true],
+  [".//../files/a..b", true],
+  ["..", true],
+  ["../..", false],
+  ["../../tool", false],
+  ["../files/..", false],
+])("a link in a folder to %s is let in: %s", async (target, isLetIn) => {
+  const path = folderWith({ tool: "", "files/a..b": "" });
+  symlinkSync(target, join(path, "files/link"));
+  const workFolder = folderWith({});
+  expect(
+    await bringTree({ from: "folder", path }, { ...network, workFolder }).catch(
+      (error: Error) => error.message,
+    ),
+  ).toBe(
+    isLetIn
+      ? join(workFolder, "tree")
+      : 'Cannot take what came: "files/link" in it is a link that leads out of it',
+  );
+});
+
+test("a program with its group's rights is not let in, nor a pipe, and a folder that is missing is named", async () => {
+  const path = folderWith({ tool: "" });
+  chmodSync(join(path, "tool"), 0o2755);
+  await expect(bring({ from: "folder", path })).rejects.toThrow('"tool" in it is a program with');
+  execFileSync("sh", ["-c", "mkfifo pipe && tar -cf a.tar pipe"], { cwd: path });
+  await expect(bring({ from: "archive", address: join(path, "a.tar") })).rejects.toThrow(
+    '"pipe" in it is neither file nor folder',
+  );
+  await expect(bring({ from: "folder", path: `${path}/none` })).rejects.toThrow(`Cannot copy ${path}/none: `);
+});
+
+test("a download is asked for with the server's headers, and its files come whole", async () => {
+  const archive = archiveOf({ a: "text" });
+  const address = await serving(({ headers }, response) =>
+    response.writeHead(headers.authorization === "Token t" ? 200 : 401).end(archive),
+  );
+  const options = { ...network, workFolder: folderWith({}), headers: { Authorization: "Token t" } };
+  expect(readFileSync(join(await bringTree({ from: "archive", address }, options), "a"), "utf8")).toBe(
+    "text",
+  );
+  await expect(bring({ from: "archive", address })).rejects.toThrow(
+    `Cannot download ${address}: it answered 401 Unauthorized`,
+  );
+});
+
+test("a redirect to another server goes without the token", async () => {
+  const other = await serving(({ headers }, response) =>
+    response.writeHead(headers.authorization ? 400 : 200).end(),
+  );
+  const own = await serving((_, response) => response.writeHead(302, { location: other }).end());
+  expect((await get(new URL(own), network, { Authorization: "Token t" })).resume().statusCode).toBe(200);
+});
+
+test("git speaks only the usual protocols, and a version that it lacks is named", async () => {
+  await expect(bring({ from: "git", url: "own::x" })).rejects.toThrow(/^Cannot bring own::x: .*'own'/);
+  const url = folderWith({});
+  execFileSync("git", ["init", "--quiet", url], { stdio: "pipe" });
+  await expect(bring({ from: "git", url }, { version: "v1-rc" })).rejects.toThrow(
+    `Cannot bring "v1-rc" of ${url}: `,
+  );
+});
+
+test("a Galaxy server is asked where it says its APIs are, and versions are sorted by their numbers", async () => {
+  const role = (id: number, github_branch?: string) => ({
+    results: [{ id, github_user: "u", github_repo: "r", github_branch }],
+  });
+  const answers: Record<string, unknown> = {
+    "/api/": { available_versions: { v1: "old/", v3: "new/" } },
+    "/api/old/roles/?owner__username=ann.lee&name=web": role(1, "dev"),
+    "/api/old/roles/?owner__username=ann&name=db": role(2),
+    "/api/new/collections/a/b/versions/?limit=100": {
+      results: ["1.9.0", "2.0.0", "1.10.0"].map((version) => ({ version })),
+    },
+    "/api/new/collections/a/b/versions/2.0.0/": {
+      version: "2.0.0",
+      download_url: "http://files.invalid/b.tgz",
+      artifact: { sha256: "ab" },
+      metadata: { dependencies: { "a.c": "*" } },
+    },
+  };
+  const url = await serving(({ url = "" }, response) =>
+    response.writeHead(url in answers ? 200 : 404).end(JSON.stringify(answers[url])),
+  );
+  const server = new GalaxyServer({ url, token: "t" }, network);
+  expect([await server.role("ann.lee.web", undefined), await server.role("ann.db", undefined)]).toEqual(
+    ["dev", "master"].map((version) => ({
+      version,
+      address: `https://github.com/u/r/archive/${version}.tar.gz`,
+    })),
+  );
+  expect(await server.versions("a.b")).toEqual(["2.0.0", "1.10.0", "1.9.0"]);
+  expect(await server.collection("a.b", "2.0.0")).toEqual({
+    version: "2.0.0",
+    address: "http://files.invalid/b.tgz",
+    sha256: "ab",
+    dependencies: { "a.c": "*" },
+  });
+  await expect(server.collection("a.b", "3.0.0")).rejects.toMatchObject({
+    action: `ask ${url}`,
+    why: expect.stringContaining("Galaxy server"),
+    fix: expect.stringContaining("--server URL"),
+  });
+});

@@ -27,6 +27,15 @@ const trees: Readonly<Record<string, Record<string, string>>> = {
   "a.base 1": { "meta/main.yaml": "dependencies: [a.web]" },
   "a.needy 1": { "tasks/main.yml": "", "meta/requirements.yml": "collections: [a.lib]" },
   "a.outer 1.0.0": { "galaxy.yml": collection("outer", "1.0.0", "{a.lib: '*'}") },
+  "a.many 1": {
+    "x.meta/main.yml": "",
+    "tasks/main.yml.orig": "",
+    "top/a/tasks/main.yml": "",
+    "top/meta/main.yaml": "dependencies: [acme.base, acme.tools.role, local, {src: 'http://x/db.tgz'}]",
+    "top/meta/requirements.yml": "{roles: [other], collections: [a.lib]}",
+  },
+  "acme.base 1": { "tasks/main.yml": "" },
+  "http://x/db.tgz": { "tasks/main.yml": "" },
   "a.empty 1": { README: "" },
   "a.tools 1.0.0": { "MANIFEST.json": `{collection_info: ${collection("tools", "1.0.0", "{a.lib: '*'}")}}` },
   "a.tools 2.0.0": { "galaxy.yml": collection("tools", "2.0.0") },
@@ -210,4 +219,51 @@ test("what has come from an archive is not replaced by a server's", async () => 
   await expect(courseOf([archive, want("collection", "a.tools", "2.0.0")])).rejects.toThrow(
     "there is none that is 2.0.0",
   );
+});
+
+test("a role brings all that is not the playbook's own, from the folder that is nearest to the top", async () => {
+  const course = await courseOf([want("role", "a.many")]);
+  expect(course.filter((line) => line.startsWith("bring"))).toEqual([
+    "bring a.many 1",
+    "bring acme.base 1",
+    "bring http://x/db.tgz",
+    "bring a.lib 1.0.0",
+  ]);
+  expect(readdirSync(join(folder, "roles/a.many")).sort()).toEqual(["a", "meta"]);
+});
+
+test("what is brought is told its version, the proxies, what to believe and when to stop", async () => {
+  const network = { env: { http_proxy: "p" }, ignoreCerts: true, signal: new AbortController().signal };
+  await courseOf(
+    [{ ...want("role", "web", "v2"), origin: { from: "archive", address: "a.web 2" } }],
+    network,
+  );
+  expect(bringTree.mock.lastCall?.[1]).toMatchObject({ ...network, version: "v2" });
+});
+
+test("a role is looked for at the server that it names", async () => {
+  const servers = vi.fn(() => []);
+  const role: Requirement = {
+    ...want("role", "a.web"),
+    origin: { from: "server", name: "a.web", server: "hub" },
+  };
+  await expect(courseOf([role], { servers })).rejects.toMatchObject({
+    code: "unknown-role",
+    why: expect.stringContaining("AUTHOR.NAME"),
+  });
+  expect(servers.mock.calls).toEqual([["hub"]]);
+  await expect(courseOf([want("role", "a.empty")])).rejects.toMatchObject({
+    code: "bad-role",
+    why: "one of them makes a folder a role",
+  });
+});
+
+test("a collection that is there gives way to one that fits, and of two that exclude each other the first may stay", async () => {
+  const [one, two] = [want("collection", "a.tools", "1.0.0"), want("collection", "a.tools", "2.0.0")];
+  await courseOf([one]);
+  expect(await courseOf([two, one], { ignoreErrors: true })).toEqual([
+    "error: there is none that is 2.0.0 and 1.0.0",
+    "bring a.tools 2.0.0",
+    "a.tools 2.0.0 is installed: a/tools",
+  ]);
 });

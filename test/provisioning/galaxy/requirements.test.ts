@@ -1,8 +1,13 @@
+import { homedir } from "node:os";
 import { describe, expect, test } from "vitest";
 import { collectionRoots, readCollection } from "../../../src/provisioning/galaxy/collection-files.ts";
 import { fits } from "../../../src/provisioning/galaxy/galaxy-server.ts";
-import { readRequirements } from "../../../src/provisioning/galaxy/requirements.ts";
-import { folderWith, refusalFrom } from "../written-files.ts";
+import {
+  collectionNamed,
+  readRequirements,
+  roleNamed,
+} from "../../../src/provisioning/galaxy/requirements.ts";
+import { folderWith, refusalFrom, refusalOf } from "../written-files.ts";
 
 const read = (text: string, others: Readonly<Record<string, string>> = {}) =>
   readRequirements("/p/requirements.yml", {
@@ -137,4 +142,111 @@ test("a folder without a manifest holds no collection", async () => {
   await expect(collectionRoots(folderWith({ "docs/README": "" }), "a.b")).rejects.toThrow(
     "neither MANIFEST.json nor galaxy.yml",
   );
+});
+
+const git = (url: string, subfolder?: string) => ({ from: "git", url, subfolder });
+const archive = (address: string) => ({ from: "archive", address });
+const here = (path: string) => (path.startsWith("/") ? path : `/p/${path}`);
+
+test.each<[string, string, object]>([
+  [" ann.web ", "ann.web", { from: "server", name: "ann.web" }],
+  ["ann.gitlab", "ann.gitlab", { from: "server", name: "ann.gitlab" }],
+  ["ann.tgzip", "ann.tgzip", { from: "server", name: "ann.tgzip" }],
+  ["git@x.org:web", "web", git("git@x.org:web")],
+  ["ssh://x.org/web//", "web", git("ssh://x.org/web//")],
+  ["git://x.org/web#", "web", git("git://x.org/web")],
+  ["https://x.org/web.git#//one/two//", "web", git("https://x.org/web.git", "one/two")],
+  ["/r/git+/web.git#one/two", "web", git("/r/git+/web.git", "one/two")],
+  ["http://www.github.com/a/web.tgz.d", "web.tgz.d", git("http://www.github.com/a/web.tgz.d")],
+  ["https://github.com/a/web.tar.gz", "web", archive("https://github.com/a/web.tar.gz")],
+  ["https://github.com/a/web.tgz", "web", archive("https://github.com/a/web.tgz")],
+  [
+    "http://git@x.org/git+/web.tar?via=ssh://git://",
+    "web",
+    archive("http://git@x.org/git+/web.tar?via=ssh://git://"),
+  ],
+  ["web.tar.bz2", "web", archive("/p/web.tar.bz2")],
+  ["~/web.tar", "web", archive(`${homedir()}/web.tar`)],
+  ["old.tgz/web", "web", { from: "folder", path: "/p/old.tgz/web" }],
+])("the role %j is called %s, and comes from %j", (text, name, origin) => {
+  expect(roleNamed(text, here)).toEqual({ kind: "role", name, origin });
+});
+
+test.each<[string, string, object, string?]>([
+  ["acme.tools:>=1,<2", "acme.tools", { from: "server", name: "acme.tools" }, ">=1,<2"],
+  ["git+https://x.org/a,b/c,v10", "git+https://x.org/a,b/c", git("https://x.org/a,b/c"), "v10"],
+  ["my-acme.tools", "my-acme.tools", { from: "server", name: "my-acme.tools" }],
+  ["acme.tools-old", "acme.tools-old", { from: "server", name: "acme.tools-old" }],
+])("the collection %j is %s from %j", (text, name, origin, version?: string) => {
+  expect(collectionNamed(text, here)).toEqual({ kind: "collection", name, origin, version });
+});
+
+test.each<[string, object]>([
+  ["roles: [{name: a.b}]", { kind: "role", name: "a.b", origin: { from: "server", name: "a.b" } }],
+  [
+    "roles: [{name: c, role: a.b, src: d.e}]",
+    { kind: "role", name: "c", origin: { from: "server", name: "d.e" } },
+  ],
+  [
+    "collections: [{name: 'a.b:2', type: galaxy}]",
+    { name: "a.b", origin: { from: "server", name: "a.b" }, version: "2" },
+  ],
+  ["collections: [{source: ./c}]", { name: "./c", origin: { from: "folder", path: "/p/c" } }],
+  [
+    "collections: [{name: a.b, source: 'http://x/c', type: url, version: v1}]",
+    { name: "a.b", origin: archive("http://x/c"), version: "v1" },
+  ],
+  ["collections: [{source: c, type: subdirs}]", { name: "c", origin: { from: "folder", path: "/p/c" } }],
+])("%s means %j", (text, wanted) => expect(read(text)).toEqual([{ kind: "collection", ...wanted }]));
+
+test("each requirement knows its line", () => {
+  const text = "roles:\n- a.b\n- src: a.c\ncollections:\n- a.d\n- name: a.e\n- {name: f, type: dir}";
+  const found = readRequirements("/r.yml", { cwd: "/", exists: () => false, read: () => text });
+  expect(found.map(({ span }) => span?.line)).toEqual([2, 3, 5, 6, 7]);
+});
+
+test.each([
+  [
+    "roles: []\nrolls: []",
+    "unknown-keyword",
+    "2:1",
+    "it takes roles, collections",
+    'write "roles" instead of "rolls"',
+  ],
+  ["- {name: a/b, src: a.b}", "bad-role", "1:3", expect.stringContaining("the role's folder"), undefined],
+  ["- {src: x, scm: hg}", "bad-keyword", "1:3", "roles come from git, or as archives", undefined],
+  ["- include: requirements.yml", "bad-keyword", "1:12", undefined, undefined],
+  ...[
+    ["subdir", "subdirs"],
+    ["galaxi", "galaxy"],
+    ["mercurial", "git"],
+  ].map(([type, meant]) => [
+    `collections: [{name: a, type: ${type}}]`,
+    "bad-keyword",
+    "1:15",
+    '"type" is one of galaxy, git, url, file, dir, subdirs',
+    `write "type: ${meant}"`,
+  ]),
+])("%j is a %s at %s", (text, code, at, why, fix) => {
+  expect(refusalOf(() => read(text)).code).toBe(code);
+  expect(refusalFrom(() => read(text))).toMatchObject({ at, why, fix });
+});
+
+test("files that include each other are refused", () => {
+  const files = { "/p/a.yml": "- include: b.yml", "/p/b.yml": "- include: a.yml" };
+  expect(() => read("- include: a.yml", files)).toThrow('include "/p/a.yml": it includes itself');
+});
+
+test("a collection without a version has 0.0.0, and its names are words", () => {
+  const of = (text: string) => readCollection(folderWith({ "galaxy.yml": text }));
+  expect(of("{namespace: acme, name: tools, version: , build_ignore: }")).toEqual({
+    namespace: "acme",
+    name: "tools",
+    version: "0.0.0",
+    dependencies: {},
+    buildIgnore: [],
+  });
+  for (const names of ["namespace: ../a, name: b", "namespace: a, name: b/..", "namespace: '', name: b"])
+    expect(() => of(`{${names}}`)).toThrow("is no name of a collection");
+  expect(() => of("collection_info: []")).toThrow("it says nothing about a collection");
 });

@@ -241,3 +241,48 @@ describe("a file that is fetched", () => {
     expect(await fetched(folder, pieces, code)).toEqual({ problem, files: [["key", "old"]], isClosed: true });
   });
 });
+
+test.each([
+  [undefined, "docker:@box", "root"],
+  ["ann", "docker:ann@box", "ann"],
+])("a container's session as %s is %s, and leads to no socket", async (user, key, login) => {
+  vi.mocked(spawnChannel).mockResolvedValue(new ScriptedHost());
+  const session = await openSession({ ...localPlan, connection: "docker", host: "box", user });
+  onTestFinished(() => session.close());
+  expect([session.key, (await session.shell(null)).user]).toEqual([key, login]);
+  expect(
+    await session.http({ url: "http://a/", unixSocket: "/s", timeoutMs: 60_000 } as HttpRequest),
+  ).toMatchObject({
+    url: "http://a/",
+    failure: "docker exec does not lead to the socket /s",
+    failedBy: "connection",
+  });
+});
+
+test("a local shell begins in the plan's folder", async () => {
+  const spawn = vi.mocked(spawnChannel).mockReset().mockResolvedValue(new ScriptedHost());
+  await (await openSession({ ...localPlan, cwd: "/project" })).program({ script: "id" }, null);
+  expect(spawn.mock.calls).toEqual([["/bin/sh", ["-c", "exec /bin/sh"], "/project"]]);
+});
+
+test("a file that is being fetched is closed to others, and a failure names it and its host", async () => {
+  const [{ session, hostAt }, folder] = [played(), folderWith({})];
+  const done = session.download("/etc/my key", join(folder, "key"), { maxBytes: 2 });
+  const host = await hostAt(0);
+  expect(readdirSync(folder).map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual([0o600]);
+  expect(host.written).toContain("; take '/etc/my key'; ");
+  host.goes("abc");
+  await expect(done).rejects.toThrow(
+    'Cannot fetch "/etc/my key" from "web1": the file is longer than 2 bytes',
+  );
+});
+
+test("a refusal of sudo names user and host, for a shell and for a program", async () => {
+  const { session, hostAt } = played();
+  const sent = (await session.shell(sudo("www"))).exchange([ask(":")]).catch(String);
+  const { ready } = await session.program({ script: ":" }, sudo("www"));
+  for (const at of [0, 1]) (await hostAt(at)).ends(1);
+  expect([await sent, await ready.catch(String)]).toEqual(
+    Array(2).fill(expect.stringContaining('Cannot become "www" on "web1"')),
+  );
+});

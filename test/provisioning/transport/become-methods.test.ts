@@ -1,5 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { becomeFailed, isAsked, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
+import { splitWords } from "../../../src/provisioning/python/split-words.ts";
+import {
+  becomeFailed,
+  becomeWords,
+  isAsked,
+  launchOf,
+} from "../../../src/provisioning/transport/become-methods.ts";
 
 const become = { user: "root", method: "sudo" } as const;
 const refused = (stderr: string, more = {}) =>
@@ -77,4 +83,76 @@ describe("sudo-rs", () => {
       state,
     );
   });
+});
+
+test.each([
+  [
+    { method: "sudo", password: "x", exe: "env sudo", flags: ["-i"] },
+    [
+      "env",
+      "sudo",
+      "-i",
+      "-S",
+      "-p",
+      expect.stringMatching(/^\[provision [0-9a-f]{24}\] password:$/),
+      "-u",
+      "www",
+      "--",
+    ],
+  ],
+  [{ method: "su", flags: ["-l"] }, ["su", "-l", "www", "-s"]],
+  [{ method: "su", password: "x", exe: "/bin/sudo su" }, ["/bin/sudo", "-S", "su", "www", "-s"]],
+  [{ method: "su", exe: "pseudosudo" }, ["pseudosudo", "www", "-s"]],
+  [{ method: "su", exe: "/sudo/su" }, ["/sudo/su", "www", "-s"]],
+] as const)("with %j the user's shell says first that it is there", (how, words) => {
+  const { command, ready } = launchOf({ user: "www", ...how });
+  expect(ready).toMatch(/^[0-9a-f]{32}$/);
+  expect(splitWords(command)).toEqual({
+    words: ["exec", ...words, "/bin/sh", "-c", `printf '%s\\n' ${ready}; exec /bin/sh`],
+  });
+});
+
+test("a prompt is the last thing that was said", () => {
+  const su = launchOf({ user: "www", method: "su", password: "x" }).prompt?.text ?? "";
+  expect(["Password:", "密码： ", "su: failure"].map((heard) => isAsked(su, heard))).toEqual([
+    true,
+    true,
+    false,
+  ]);
+  const heard = [
+    "a\n[sudo: P] Password: \n[sudo: P] Password: ",
+    "[sudo: P] Password: no",
+    "[sudo: P2] Password: ",
+  ];
+  expect(heard.map((each) => isAsked("P", each))).toEqual([true, false, false]);
+});
+
+test.each([
+  [
+    "a\nb\nc\nd\n",
+    {
+      action: 'become "root" on "web1"',
+      state: "sudo ended: 'b; c; d'",
+      why: "a shell of that user was expected",
+    },
+  ],
+  ["Password is expired", { why: undefined, fix: expect.stringContaining("chage") }],
+  ["sh: /opt/sudo: No such file", { state: "the host has no /opt/sudo" }],
+  ...["no password was provided", "no askpass", "su: Authentication failure"].map(
+    (said): [string, object] => [
+      said,
+      { state: "sudo wants a password", fix: expect.stringContaining("-K") },
+    ],
+  ),
+  ...["No passwd entry", "su: user root does not exist"].map((said): [string, object] => [
+    said,
+    { state: 'the host has no user "root"' },
+  ]),
+  ["ann may not run sudo", { fix: expect.stringContaining("sudo group") }],
+])("%j is told as %j", (stderr, told) => {
+  expect(refused(stderr, { become: { ...become, exe: "/opt/sudo" } })).toMatchObject(told);
+});
+
+test("a quote that does not end is refused in become_exe", () => {
+  expect(() => becomeWords("sudo 'a")).toThrow(expect.objectContaining({ code: "bad-argument" }));
 });

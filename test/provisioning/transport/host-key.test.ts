@@ -145,3 +145,17 @@ test.each([
   const { settings } = knowing("", { knownHostsFiles: [knowing(ofUser).file, knowing(ofAll).file] });
   expect(await acceptHostKey(settings, key).catch(({ code }: { code: string }) => code)).toBe(end);
 });
+
+test("a refusal shows both keys, and what to type", async () => {
+  const { settings, file } = knowing(line("[web1]:2", other), { port: 2 });
+  await expect(acceptHostKey(settings, key)).rejects.toMatchObject({
+    action: 'trust "web"',
+    state: `its key has changed: it shows ${fingerprint(key)}, but ${file}:1 knows ${fingerprint(other)}`,
+    why: expect.stringContaining("installed anew"),
+    fix: `if you know why, type: ssh-keygen -f ${file} -R '[web1]:2'`,
+  });
+  await expect(acceptHostKey(knowing(line("@revoked web1", other)).settings, key)).rejects.toMatchObject({
+    why: expect.stringMatching(/^a host is trusted only/),
+    fix: expect.stringContaining("--accept-new-host-keys"),
+  });
+});

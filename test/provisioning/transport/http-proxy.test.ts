@@ -83,3 +83,12 @@ test("a silent proxy is left when the request is given up", async () => {
   request.abort(new Error("too late"));
   await expect(opened).rejects.toThrow("too late");
 });
+
+test.each([
+  ["example.com", "http://example.com/", undefined],
+  [".example.com", "http://example.com/", undefined],
+  ["example.com", "http://a.example.com.evil/", "p 8080"],
+  ["a,", "http://example.com./", "p 8080"],
+])("with no_proxy=%s, %s goes by %s", (list, url, proxy) =>
+  expect(takenFor(url, { http_proxy: "p", no_proxy: list })).toBe(proxy),
+);

@@ -1,6 +1,6 @@
 /** One request, on a socket whose far end is played. Real servers, with TLS, are in http.integration.test.ts. */
 
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { Duplex, Readable } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
@@ -14,7 +14,7 @@ import { dropSpooled, readBody } from "../../../src/provisioning/transport/spool
 vi.mock("node:tls", async (real) => ({ ...(await real<object>()), connect: vi.fn() }));
 
 const ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi";
-const env = { http_proxy: "proxy:3128", https_proxy: "proxy:3129" };
+const env = { http_proxy: "me:pw@proxy:3128", https_proxy: "proxy:3129" };
 
 /** Each request's head gets the next of `answers`; `null` hangs up. TLS leaves the socket as it is. */
 function asked(
@@ -161,6 +161,7 @@ test("a body stays in memory up to its limit, then goes into a file up to the ne
   const { file: { file = "", ...rest } = {} } = await read("abc", spool);
   // It would go at the exit of the process, but a worker is killed.
   if (file !== "") onTestFinished(() => rmSync(dirname(file), { recursive: true }));
+  expect(statSync(file).mode & 0o777).toBe(0o600);
   expect([readFileSync(file, "utf8"), rest]).toEqual([
     "abc",
     { sizeBytes: 3, digests: { md5: "900150983cd24fb0d6963f7d28e17f72" } },
@@ -184,4 +185,28 @@ test("long bodies that nobody has dropped go with the process", async () => {
   const { file: { file = "" } = {} } = await fresh.readBody(Readable.from([Buffer.from("a")]), wanted);
   for (const [event, clearUp] of once.mock.calls) if (event === "exit") clearUp();
   expect(existsSync(dirname(file))).toBe(false);
+});
+
+test("method, headers and the body's length are sent, and a proxy hears its password", async () => {
+  const { answer, heard } = asked(
+    "http://a:81/b",
+    { method: "DELETE", headers: { "x-own": "1" }, body: Buffer.from("abc"), useProxy: true },
+    ["HTTP/1.1 200 OK\r\nSet-Cookie: a\r\nSet-Cookie: b\r\nContent-Length: 0\r\n\r\n"],
+  );
+  expect((await answer).headers["set-cookie"]).toBe("a, b");
+  expect(heard).toEqual([
+    "DELETE http://a:81/b HTTP/1.1",
+    "host: a:81",
+    "connection: close",
+    "content-length: 3",
+    `Proxy-Authorization: Basic ${btoa("me:pw")}`,
+    "x-own: 1",
+    "abc",
+  ]);
+});
+
+test("a body that is too long ends the request", async () => {
+  await expect(asked("http://a/", { maxBodyBytes: 1 }).answer).rejects.toThrow(
+    "the answer is longer than 1 bytes",
+  );
 });

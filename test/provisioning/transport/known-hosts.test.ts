@@ -2,6 +2,7 @@ import { createHmac } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import {
   fingerprint,
+  hashedName,
   isListed,
   judgeHostKey,
   keyTypeOf,
@@ -80,4 +81,16 @@ describe("known_hosts", () => {
       }),
     );
   });
+});
+
+test.each([
+  ["known", line("WEB1", key).replaceAll(" ", " \t")],
+  ["unknown", line("!web1,web*", key)],
+  ["unknown", line("web1", other, "@revoked ")],
+  ["known", `${line("web1", other, "@revoked ")}\n${line("web2", key, "@revoked ")}\n${line("web1", key)}`],
+  ["unknown", line("web1", key, "@cert-authority ")],
+])("the key is %s by %j", (is, text) => expect(judgeHostKey(parseKnownHosts(text), "web1", key).is).toBe(is));
+
+test("a hashed name has a salt of twenty bytes, as ssh demands", () => {
+  expect(hashedName("web1")).toMatch(/^\|1\|[\w+/]{27}=\|[\w+/]{27}=$/);
 });

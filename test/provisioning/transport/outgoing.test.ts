@@ -6,6 +6,7 @@ import { describe, expect, test, vi } from "vitest";
 import type { Channel } from "../../../src/provisioning/transport/channel.ts";
 import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { Outgoing } from "../../../src/provisioning/transport/outgoing.ts";
+import { folderWith } from "../written-files.ts";
 
 /** Takes a write and says when there is room for more. */
 function slowChannel() {
@@ -130,4 +131,18 @@ describe("what leaves for a shell", () => {
     for (let i = 0; i < 5; i++) await take();
     expect(written).toHaveLength(1);
   });
+});
+
+test("a file leaves in pieces of a MiB, and as long as it was said to be", async () => {
+  const [from, heads] = [join(folderWith({ file: "x".repeat(1_048_580) }), "file"), [] as string[]];
+  const ended = Promise.withResolvers<void>();
+  const write = async (bytes: Uint8Array) => {
+    heads.push(String(bytes).split("\n")[0] ?? "");
+    if (String(bytes) === ".") ended.resolve();
+  };
+  const out = new Outgoing({ ...slowChannel().channel, write }, "n", events());
+  out.allow("all");
+  out.push([{ id: 1, stream: { from, sizeBytes: 1_048_579 } }, text(".")]);
+  await ended.promise;
+  expect(heads).toEqual(["n 1048576", "n 3", "n 0", "."]);
 });

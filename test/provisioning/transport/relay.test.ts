@@ -95,3 +95,25 @@ test("new connections take turns, and one that is given up while it waits is nev
   await turn();
   expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true, ...Array(limits.youngRelays).fill(false)]);
 });
+
+test("bash runs in the C locale, and its words are read however they are cut", async () => {
+  const host = new ScriptedHost();
+  const open = vi.fn(async (_: { command: string }) => host);
+  const opened = dialByRelay(open, "no other way")("db", 5432, new AbortController().signal);
+  await turn();
+  expect(open.mock.lastCall?.[0].command).toMatch(
+    /^exec env '?LC_ALL=C'? bash -c '.*' provision-relay db 5432 \S+$/,
+  );
+  for (const piece of ["provision-relay: connect: Conn", "ection refused\n"]) host.err(piece);
+  host.ends(1);
+  await expect(opened).rejects.toThrow(/^Connection refused$/);
+});
+
+test("the peer's end ends both ways, and a write that fails is the connection's error", async () => {
+  const [ended, broken] = [await dial(), await dial()];
+  for (const { print, mark } of [ended, broken]) print(mark);
+  ended.host.closed(0, "ended");
+  await once((await ended.opened).resume(), "close");
+  broken.channel.write.mockRejectedValue(new Error("gone"));
+  expect(await once((await broken.opened).end("x"), "error")).toEqual([new Error("gone")]);
+});

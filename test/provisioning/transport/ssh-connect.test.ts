@@ -17,6 +17,7 @@ import {
   leaveKeysUnproven,
   signAtOnce,
 } from "../../../src/provisioning/transport/ssh-ahead.ts";
+import { algorithmsOf } from "../../../src/provisioning/transport/ssh-algorithms.ts";
 import { connectSsh, isUnsafe } from "../../../src/provisioning/transport/ssh-client.ts";
 import { forward, forwardBack, forwardSocket } from "../../../src/provisioning/transport/ssh-forward.ts";
 import { holdJump } from "../../../src/provisioning/transport/ssh-jumps.ts";
@@ -355,4 +356,32 @@ describe("forwarding", () => {
     expect(open.mock.lastCall?.slice(0, 2)).toEqual(listens);
     expect(warn.mock.calls.flat()).toEqual(warnings.map((words) => expect.stringContaining(words)));
   });
+});
+
+test("the name is looked up in its family, dialled from the address that is set, and asked for life every ten seconds", async () => {
+  const algorithms = { cipher: ["aes128-ctr" as const] };
+  vi.mocked(algorithmsOf).mockReturnValue(algorithms);
+  vi.mocked(lookup).mockResolvedValue({ address: "fd00::1", family: 6 } as never);
+  const server = vi.fn(ready);
+  const { client, dial } = connecting(server, { host: "db", port: 2222, family: 6, localAddress: "fd00::2" });
+  await client;
+  expect(vi.mocked(lookup).mock.calls).toEqual([["db", { family: 6 }]]);
+  expect(dial.mock.calls).toEqual([["fd00::1", 2222, expect.any(AbortSignal), "fd00::2"]]);
+  expect(server.mock.lastCall?.[1]).toMatchObject({
+    username: "ann",
+    readyTimeout: 0,
+    keepaliveInterval: 10_000,
+    keepaliveCountMax: 3,
+    algorithms,
+  });
+});
+
+test("a silent host has its whole time, and an interrupt does not wait for a name server", async () => {
+  const { end, socket } = connecting(silent);
+  await vi.advanceTimersByTimeAsync(59_999);
+  expect(socket.destroyed).toBe(false);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(await end).toContain("no answer within 60 s");
+  vi.mocked(lookup).mockReturnValueOnce(new Promise(() => undefined));
+  expect(await connecting(ready, {}, AbortSignal.abort("interrupted")).end).toBe("interrupted");
 });

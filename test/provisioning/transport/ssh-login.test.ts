@@ -1,7 +1,8 @@
 /** What a login is tried with, and how the way there leads from host to host: decided before anybody is connected to. */
+
 import { EventEmitter } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import ssh2Module from "ssh2";
 import { afterAll, describe, expect, test, vi } from "vitest";
@@ -194,4 +195,48 @@ describe("a jump host", () => {
     await expect(hold("ProxyJump a:b:c")).rejects.toThrow('"a:b:c" is no jump host');
     expect(made).toEqual([]);
   });
+});
+
+test("a jump host gets the options of the way, and nothing that is said of the host behind it", async () => {
+  const alone =
+    'HostName real\n "Port" 7\nUSER=bob\nHostKeyAlias k\nRemoteForward 1 a:2\nSetEnv A=b\nSendEnv PATH';
+  const wanted = plan({
+    port: 9,
+    password: "x",
+    sshOptions: {
+      before: [{ from: "first", text: `${alone}\nIdentityFile /my user key\nTunnel yes` }],
+      behind: [{ from: "last", text: `ProxyJump ssh://[fd00::1]\nConnectionAttempts 4\n${alone}` }],
+    },
+  });
+  const [settings, warn] = [await sshSettings(wanted), vi.fn()];
+  const connect = vi.fn(async (_: SshSettings) => Promise.reject("enough"));
+  await expect(holdJump(settings, { ...wanted, warn }, connect)).rejects.toBe("enough");
+  expect(connect.mock.lastCall?.[0]).toEqual(
+    expect.objectContaining({
+      host: "fd00::1",
+      port: 22,
+      user: userInfo().username,
+      password: undefined,
+      hostKeyAlias: undefined,
+      jumps: [],
+      remoteForwards: [],
+      environment: {},
+      identityFiles: ["/my", "user", "key"],
+      connectAttempts: 4,
+    }),
+  );
+  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/^first: /));
+});
+
+test("each way logs in as the user, and keys that are left out stay told without the password", async () => {
+  const identityFiles = [join(folder, "usual"), good];
+  const login = await planLogin(
+    loadSsh2(),
+    await settingsOf({ identityFiles, namedIdentities: false, agent: "/a", password: "x" }),
+  );
+  expect(login.attempts.map(({ method }) => method.username)).toEqual(["ann", "ann", "ann", "ann"]);
+  expect(withoutPassword(login).leftOut).toEqual([
+    expect.stringMatching(/^key ".*\/usual"$/),
+    expect.stringMatching(/^the password/),
+  ]);
 });

@@ -92,11 +92,30 @@ describe("Match exec", () => {
     onTestFinished(() => void vi.unstubAllEnvs());
     const { run, command, holds } = ending("exit", code, null);
     expect([await holds(), await holds()]).toEqual([wanted, wanted]);
-    expect(run.mock.calls).toEqual([["/bin/own", ["-c", `${command} web1`], expect.anything()]]);
+    expect(run.mock.calls).toEqual([
+      ["/bin/own", ["-c", `${command} web1`], { stdio: "ignore", timeout: 30_000 }],
+    ]);
   });
 
   test("that is killed, or cannot be started, is an error and no answer", async () => {
     await expect(ending("exit", null, "SIGTERM").holds()).rejects.toThrow("the command was ended by SIGTERM");
     await expect(ending("error", new Error("no shell")).holds()).rejects.toThrow("no shell");
   });
+});
+
+test.each([
+  ["*.*.l??", "a.b.LAN", true],
+  ["a.b.c", "a.bxc", false],
+  ["!db* *", "db1", false],
+  ["a!b", "a!b", true],
+])("Host %s is for %s: %s", (patterns, host, wanted) =>
+  expect(isForHost(lineOf(`Host ${patterns}`), host)).toBe(wanted),
+);
+
+test("criteria are read in any case, and a refusal shows the line and its place", async () => {
+  const holds = (text: string) =>
+    isMatched(lineOf(text), { names, tag: undefined, isFinal: true, wantFinal: () => undefined });
+  expect(await holds("Match CANONICAL OriginalHost=web1 All")).toBe(true);
+  for (const text of ["Match all user", "Match colour red"])
+    await expect(holds(text)).rejects.toMatchObject({ action: `read "${text}" (a test)` });
 });

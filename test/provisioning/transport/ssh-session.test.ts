@@ -1,10 +1,12 @@
 /** A session over ssh, with its connections played: where channels go, and what ends with what. */
+
 import { EventEmitter } from "node:events";
 import { PassThrough } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
 import type { Client } from "ssh2";
 import { describe, expect, test, vi } from "vitest";
 import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
+import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import { openSshSession } from "../../../src/provisioning/transport/ssh.ts";
 import { connectSsh, isUnsafe } from "../../../src/provisioning/transport/ssh-client.ts";
 import { localPlan, options } from "./sessions.ts";
@@ -204,4 +206,23 @@ test("a port is reached by sshd, and by the host's bash only where sshd forwards
     failure: "the host's sshd forwards no TCP connection, and there is no bash that could open one",
     failedBy: "connection",
   });
+});
+
+test("a session is named by its login and way, its shell by the user, and an interrupt reaches the connect", async () => {
+  const connect = vi
+    .mocked(connectSsh)
+    .mockReset()
+    .mockResolvedValue(new PlayedClient() as unknown as Client);
+  const { signal } = new AbortController();
+  const plan = {
+    ...localPlan,
+    connection: "ssh",
+    user: "ann",
+    sshConfigFile: "none",
+    sshOptions: options("ProxyJump a,b"),
+  } as const;
+  const session = await openSession(plan, signal);
+  expect([session.key, (await session.shell(null)).user]).toEqual(["ssh:ann@localhost:22>a>b", "ann"]);
+  expect(connect.mock.lastCall?.[2]).toBe(signal);
+  await session.close();
 });

@@ -3,7 +3,9 @@ import { homedir, tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
+import { readSshConfig } from "../../../src/provisioning/transport/ssh-config.ts";
 import { type SshSettings, sshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
+import { folderWith } from "../written-files.ts";
 import { options } from "./sessions.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "provision-ssh-config-"));
@@ -275,4 +277,113 @@ test.each<[string, Partial<SshSettings>]>([
   ["StrictHostKeyChecking Accept-New", { hostKeyChecking: "accept-new" }],
 ])("false is no, and case does not matter: %j", async (config, settings) => {
   expect(await settingsOf(config)).toMatchObject(settings);
+});
+
+test.each<[string, Partial<SshSettings>]>([
+  [
+    "IdentitiesOnly YES\nHashKnownHosts true\nAddressFamily INET6",
+    { identitiesOnly: true, hashesKnownHosts: true, family: 6 },
+  ],
+  ["AddressFamily Inet\nHashKnownHosts no", { identitiesOnly: false, hashesKnownHosts: false, family: 4 }],
+  ["ForwardAgent /run/no", { forwardsAgent: true }],
+  ["ServerAliveInterval 12h10M", { aliveIntervalMs: 43_800_000 }],
+  ["", { aliveIntervalMs: undefined, aliveCountMax: undefined, connectAttempts: 1 }],
+  ["ProxyJump None", { jumps: [] }],
+  ['ProxyJump "a, b"', { jumps: ["a", "b"] }],
+  ["ProxyCommand ssh  -W%h:%p  my-gate", { jumps: ["my-gate"] }],
+  ["ProxyCommand ssh -W %h:%p0 gate", { jumps: [], proxyCommand: "ssh -W web1:220 gate" }],
+  [
+    "Ciphers a\nMACs b\nKexAlgorithms c\nHostKeyAlgorithms d",
+    { algorithms: { cipher: "a", hmac: "b", kex: "c", serverHostKey: "d" } },
+  ],
+  ["BindInterface lo\nBindAddress 10.0.0.9", { localAddress: "10.0.0.9" }],
+  [
+    "HostKeyAlias k\nCertificateFile /%k\nCertificateFile /%r\nUser u",
+    { hostKeyAlias: "k", certificateFiles: ["/k", "/u"] },
+  ],
+  ["IdentityFile /a#b # /c\r\nIdentityFile2 = /d", { identityFiles: ["/a#b", "/d"] }],
+  ...["ChallengeResponse", "Skey", "Tis"].map((old): [string, Partial<SshSettings>] => [
+    `${old}Authentication no\nDsaAuthentication no`,
+    { logins: ["password"] },
+  ]),
+  ["Match final\n User late", { user: "late" }],
+  [
+    'Match exec "test %p:%k = 22:web1"\n Port 2\n HostKeyAlias k\nMatch exec "test %p:%k = 2:k"\n User u',
+    { port: 2, user: "u" },
+  ],
+  [`Match user ${userInfo().username}\n Tag t\nMatch tagged t\n Port 2`, { port: 2 }],
+])("%j comes to %j", async (config, settings) => expect(await settingsOf(config)).toMatchObject(settings));
+
+test("the inventory's words arrive as they are", async () => {
+  const given = { user: 'a "b" c\\', password: "secret" };
+  expect(await settingsOf("", given)).toMatchObject(given);
+  expect((await settingsOf("ProxyCommand None")).proxyCommand).toBeUndefined();
+  expect((await settingsOf("", { connectTimeoutMs: 1_500 })).connectTimeoutMs).toBe(1_500);
+});
+
+test.each(["port 0x16", "port 2e1", "connecttimeout x1", "serveraliveinterval 1x"])(
+  "%s is refused, with who said it",
+  async (text) => {
+    await expect(settingsOf("", { sshOptions: options(text) })).rejects.toMatchObject({
+      action: `read "${text}" (the test)`,
+      why: "an option of ssh is written NAME VALUE, or NAME=VALUE",
+    });
+  },
+);
+
+test("only the locale's own variables stay here, and each SendEnv counts", async () => {
+  const sent = { LANGUAGE_X: "a", MY_LC_X: "b" };
+  for (const [name, value] of Object.entries(sent)) vi.stubEnv(name, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { environment } = await settingsOf("SendEnv LANGUAGE_X\nSendEnv MY_LC_X\nSetEnv A=1\nSetEnv B=2");
+  expect(environment).toEqual({ ...sent, A: "1" });
+});
+
+test("the usual keys are tried in their order, and the agent may be named by a variable", async () => {
+  const keys = ["id_ed25519", "id_ecdsa", "id_rsa"];
+  const home = folderWith({
+    ...Object.fromEntries(keys.map((name) => [`.ssh/${name}`, ""])),
+    ".ssh/config": "User own",
+  });
+  for (const [name, value] of Object.entries({ HOME: home, SSH_AUTH_SOCK: "/usual", A: "/a" }))
+    vi.stubEnv(name, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await settingsOf("", { sshConfigFile: undefined })).user).toBe("own");
+  expect(await settingsOf("GlobalKnownHostsFile none", {})).toMatchObject({
+    identityFiles: keys.map((name) => `${home}/.ssh/${name}`),
+    knownHostsFiles: [`${home}/.ssh/known_hosts`, `${home}/.ssh/known_hosts2`],
+  });
+  for (const [text, agent] of [
+    ["SSH_AUTH_SOCK", "/usual"],
+    [`\${A}`, "/a"],
+    [`/run\${A}\${A}`, "/run/a/a"],
+  ])
+    expect((await settingsOf(`IdentityAgent ${text}`)).agent).toBe(agent);
+});
+
+test("included files are read in the order of their names, and one that is missing is named", async () => {
+  const dir = folderWith({ b: "LocalForward 2\nDynamicForward 2", a: "LocalForward 1\nDynamicForward 1" });
+  const found = await readSshConfig({
+    host: "h",
+    options: [{ from: "x", text: `Include ${dir}/*` }],
+    files: [],
+  });
+  expect([...found.all("localforward"), ...found.all("dynamicforward")]).toEqual(["1", "2", "1", "2"]);
+  await expect(settingsOf("", { sshConfigFile: `${dir}/c` })).rejects.toMatchObject({
+    action: `read "${dir}/c"`,
+    cause: { code: "ENOENT" },
+  });
+});
+
+test.each<[string, string[]]>([
+  ["Tunnel No\nLocalCommand NONE\nRequiredRSASize 0\nIgnoreUnknown Mine\nMine 1", []],
+  ["RequiredRSASize 2040", ["ssh's option requiredrsasize has no effect here: short keys are not refused"]],
+  ["LocalCommand notify", ["ssh's option localcommand has no effect here: run it before"]],
+  ["Compresion yes", ['"compresion" is no option of ssh: is compression meant?']],
+  ["LocalForwrd 1", ['"localforwrd" is no option of ssh: is localforward meant?']],
+  ["IgnoreUnknown q*,zqqz\nZqqq 1", ['"zqqq" is no option of ssh']],
+])("%j is warned of by %j", async (text, said) => {
+  const warn = vi.fn();
+  await settingsOf("", { warn, sshOptions: options(text) });
+  expect(warn.mock.calls).toEqual(said.map((words) => [`the test: ${words}`]));
 });
