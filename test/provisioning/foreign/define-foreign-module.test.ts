@@ -220,5 +220,5 @@ test("a file that a module reads on the host is brought before it, and removed b
   expect(remove).toMatchObject({ argv: ["rm", "-f", "--", path] });
   expect(planWith({ kind: "folder" }).fail).toBe('"a.txt" is no file');
   expect(module).toMatchObject({ name: "uri", freeForm: "_raw_params", reads: "host" });
-  expect(module.sources?.(args)).toEqual({ src: { from: "file", path: "a.txt", in: "files" } });
+  expect(module.sources?.(args, {} as never)).toEqual({ src: { from: "file", path: "a.txt", in: "files" } });
 });

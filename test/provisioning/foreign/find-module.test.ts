@@ -375,3 +375,21 @@ test("own plugins are those of used roles and configured folders too, by Python 
   ).toEqual(own);
   expect(plugins.hasOwn("lookup", "seven", [])).toBe(true);
 });
+
+test.runIf(process.getuid?.() === 0)(
+  "a role of another user does not count where it is the only one either",
+  () => {
+    const dir = emptyFiles("play/roles/one/library/m.py");
+    chownSync(`${dir}/play/roles/one`, 4242, 0);
+    expect(rolesBeside([`${dir}/play`], new Map())).toEqual([]);
+  },
+);
+
+test("two playbooks keep their own modules of one name", async () => {
+  const modules = new ForeignModules(places);
+  const dirs = [emptyFiles("library/m"), emptyFiles("library/m")];
+  const names = dirs.map((dir) => modules.find("m", { near: [dir], collections: [] }) ?? "");
+  expect(await Promise.all(names.map((name) => modules.load(name)))).toMatchObject(
+    dirs.map((dir) => ({ summary: `A module that is not built in: ${dir}/library/m` })),
+  );
+});

@@ -83,3 +83,8 @@ describe("where no way is left", () => {
     expect(offered).toBe(5001);
   });
 });
+
+test("any version will do for a star, also one that is no release; a conflict says how to get out of it", async () => {
+  expect([suits("1.0.0-rc1", "*"), suits("1.0.0-rc1", ">0.1.0")]).toEqual([true, false]);
+  expect((await refusalAwaited(choose("base 9.0.0"))).fix).toContain("--no-deps");
+});

@@ -89,3 +89,7 @@ test.each([
 ])("the range %j has %j", (range, versions) => {
   expect(["1.9.0", "1.10.0", "2.0.0-rc1", "2.0.0"].filter((each) => fits(each, range))).toEqual(versions);
 });
+
+test("== is that version alone", () => {
+  expect(["1.0.0", "1.1.0", "1.2.0"].map((each) => fits(each, "==1.1.0"))).toEqual([false, true, false]);
+});

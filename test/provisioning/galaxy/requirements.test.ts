@@ -205,7 +205,8 @@ test("each requirement knows its line", () => {
   expect(found.map(({ span }) => span?.line)).toEqual([2, 3, 5, 6, 7]);
 });
 
-test.each([
+type Refused = [string, string, string, unknown, string | undefined];
+test.each<Refused>([
   [
     "roles: []\nrolls: []",
     "unknown-keyword",
@@ -220,13 +221,15 @@ test.each([
     ["subdir", "subdirs"],
     ["galaxi", "galaxy"],
     ["mercurial", "git"],
-  ].map(([type, meant]) => [
-    `collections: [{name: a, type: ${type}}]`,
-    "bad-keyword",
-    "1:15",
-    '"type" is one of galaxy, git, url, file, dir, subdirs',
-    `write "type: ${meant}"`,
-  ]),
+  ].map(
+    ([type, meant]): Refused => [
+      `collections: [{name: a, type: ${type}}]`,
+      "bad-keyword",
+      "1:15",
+      '"type" is one of galaxy, git, url, file, dir, subdirs',
+      `write "type: ${meant}"`,
+    ],
+  ),
 ])("%j is a %s at %s", (text, code, at, why, fix) => {
   expect(refusalOf(() => read(text)).code).toBe(code);
   expect(refusalFrom(() => read(text))).toMatchObject({ at, why, fix });

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { paced } from "../../../src/provisioning/transport/connect-gate.ts";
-import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { DroppedError } from "../../../src/provisioning/transport/ssh-problems.ts";
 
 test("a server that drops connects is asked by as many at once as it takes", async () => {
@@ -26,8 +25,8 @@ test("a server that drops connects is asked by as many at once as it takes", asy
 });
 
 test.each([
-  [1, limits.connectsInFlight - 1],
-  [limits.connectsInFlight + 1, 1],
+  [1, 7],
+  [9, 1],
 ])("after %d drops %d connect at once, and all again when none is under way", async (drops, most) => {
   const address = `${drops} drops`;
   const mostAtOnce = async (): Promise<number> => {
@@ -50,5 +49,5 @@ test.each([
   slow.resolve();
   expect(await crowd).toBe(most);
   await Promise.all([first, ...dropped]);
-  expect(await mostAtOnce()).toBe(limits.connectsInFlight);
+  expect(await mostAtOnce()).toBe(8);
 });

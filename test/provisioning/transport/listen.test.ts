@@ -1,6 +1,5 @@
 import { PassThrough } from "node:stream";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { listenTo } from "../../../src/provisioning/transport/listen.ts";
 
 const hear = (pattern: string, forMs: number, talk: (peer: PassThrough) => void) => {
@@ -44,8 +43,8 @@ describe("listening to what a peer says by itself", () => {
     const said = await hear("ready", longMs, (peer) => {
       for (let at = 0; at < 20; at++) peer.write(piece);
     });
-    expect(said.length).toBeGreaterThan(limits.listenBytes);
-    expect(said.length).toBeLessThanOrEqual(limits.listenBytes + piece.length);
+    expect(said.length).toBeGreaterThan(1024 * 1024);
+    expect(said.length).toBeLessThanOrEqual(1024 * 1024 + piece.length);
   });
 
   test("a pattern that cannot be read, or takes too long, ends it: its module says so", async () => {
@@ -53,4 +52,14 @@ describe("listening to what a peer says by itself", () => {
     const slow = `${"a".repeat(40)}!`;
     expect(await hear("^(a+)+$", longMs, (peer) => peer.write(slow))).toBe(slow);
   });
+});
+
+test("a silent peer is listened to for all of its time", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const peer = new PassThrough();
+  const heard = listenTo(peer, { pattern: "ready", forMs: 5_000 });
+  await vi.advanceTimersByTimeAsync(4_999);
+  peer.write("ready");
+  expect(String(await heard)).toBe("ready");
 });

@@ -1,7 +1,6 @@
 /** A user's shell stays there for the engine, whatever becomes of the connections behind it. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { launchOf } from "../../../src/provisioning/transport/become-methods.ts";
-import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { LiveShell } from "../../../src/provisioning/transport/live-shell.ts";
 import { ShellConnection } from "../../../src/provisioning/transport/shell-connection.ts";
 import { ScriptedHost } from "./scripted-host.ts";
@@ -76,7 +75,7 @@ describe("a frame that hangs", () => {
     expect(hosts[1]?.written).toMatch(/^\{ kill -TERM -40 42 .*\nkill -KILL -40 42 /);
     expect(hosts[0]?.isClosed).toBe(false);
     hosts[1]?.marks("end 1 0");
-    await elapse(limits.lateWordsMs - 1);
+    await elapse(49);
     expect(hosts[0]?.isClosed).toBe(false);
     await elapse(1);
     expect(hosts[0]?.isClosed).toBe(true);
@@ -95,7 +94,7 @@ describe("a frame that hangs", () => {
     hosts[0]?.finishes(1);
     hosts[0]?.marks("begin 2 0");
     hosts[1]?.marks("end 1 0");
-    await elapse(limits.lateWordsMs);
+    await elapse(50);
     await sent;
     expect(hosts[1]?.written).not.toContain("_s 2 b");
   });
@@ -107,7 +106,7 @@ describe("a frame that hangs", () => {
     hosts[0]?.marks("end 1 0");
     await elapse(100);
     hosts[1]?.marks("end 1 0");
-    await elapse(limits.lateWordsMs);
+    await elapse(50);
     expect(hosts.map(({ written }) => written.match(/^_ok=\d/gm))).toEqual([["_ok=1"], ["_ok=1", "_ok=0"]]);
     hosts[1]?.ends(null);
     await sent;
@@ -122,7 +121,7 @@ describe("a daemon that holds a step's output", () => {
     const sent = shell.exchange([step("daemon &")]);
     await elapse(0);
     hosts.at(-1)?.marks("end 1 0");
-    await elapse(limits.cleanTimeoutMs);
+    await elapse(500);
     expect(brief(await sent)).toEqual(["0:|"]);
   };
 
@@ -141,10 +140,10 @@ describe("a daemon that holds a step's output", () => {
     const sent = shell.exchange([step("daemon &"), step("next")]);
     await elapse(0);
     for (const mark of ["begin 1 0", "end 1 0"]) hosts[0]?.marks(mark);
-    await elapse(limits.cleanTimeoutMs);
+    await elapse(500);
     expect(hosts[1]?.written).toMatch(/^\{ kill -KILL 42 /);
     hosts[1]?.marks("end 1 0");
-    await elapse(limits.lateWordsMs);
+    await elapse(50);
     expect(hosts[1]?.written).toContain("_ok=1\n{ _s 2 next");
     hosts[1]?.finishes(2);
     expect(brief(await sent)).toEqual(["0:|", "0:|"]);
@@ -156,22 +155,22 @@ describe("a daemon that holds a step's output", () => {
     const sent = shell.exchange([step("daemon &"), step("next")]);
     await elapse(0);
     hosts[0]?.marks("end 1 0");
-    await elapse(limits.cleanTimeoutMs);
+    await elapse(500);
     for (const mark of ["clean 1 0", "begin 2 0"]) hosts[0]?.marks(mark);
     hosts[1]?.marks("end 1 0");
-    await elapse(limits.lateWordsMs);
+    await elapse(50);
     shell.interrupt();
     await elapse(0);
     expect(hosts[2]?.written).toMatch(/^\{ kill -TERM -40 42 /);
     hosts[2]?.marks("end 1 0");
-    await elapse(limits.lateWordsMs);
+    await elapse(50);
     expect(brief(await sent)).toEqual(["0:|", "T:"]);
     expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true, true, false]);
   });
 
   test("loses it once there are too many: sshd has room for ten", async () => {
     const made = live();
-    for (let daemon = 0; daemon <= limits.parkedShells; daemon++) await hold(made);
+    for (let daemon = 0; daemon <= 3; daemon++) await hold(made);
     expect(made.hosts.map(({ isClosed }) => isClosed)).toEqual([true, false, false, false]);
   });
 });

@@ -1,7 +1,11 @@
 /** A program of this machine as a channel. */
+import { text } from "node:stream/consumers";
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { spawnChannel } from "../../../src/provisioning/transport/local-channel.ts";
+import { openSession } from "../../../src/provisioning/transport/open-session.ts";
+import { folderWith } from "../written-files.ts";
+import { localPlan } from "./sessions.ts";
 
 async function run(script: string) {
   const channel = await spawnChannel("sh", ["-c", script]);
@@ -86,4 +90,13 @@ test("a channel that is closed ends the program's input, and nothing more is hea
   await endOf(pid);
   await turn();
   expect([heard, closed.mock.calls]).toEqual([{ stdout: `${pid}\n`, stderr: "" }, []]);
+});
+
+test("a local program runs in the plan's folder, and not at all where its preparation fails", async () => {
+  const cwd = folderWith({});
+  const session = await openSession({ ...localPlan, cwd });
+  onTestFinished(() => session.close());
+  expect(await text((await session.program({ script: "pwd -P" }, null)).output())).toBe(`${cwd}\n`);
+  const unprepared = await session.program({ prepare: "false", script: "exit 7" }, null);
+  expect(await unprepared.code()).toBe(1);
 });

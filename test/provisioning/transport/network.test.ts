@@ -5,7 +5,6 @@ import { PassThrough } from "node:stream";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
 import { requestOnce } from "../../../src/provisioning/transport/http-request.ts";
-import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { dialDirectly, networkOver, unlessAborted } from "../../../src/provisioning/transport/network.ts";
 import { noShell } from "../../../src/provisioning/transport/shell-problems.ts";
 import {
@@ -92,8 +91,8 @@ describe("a redirect", () => {
 
   test("without end is given up", async () => {
     const { last, count } = await followed(302, {}, "/", true);
-    expect(last).toMatchObject({ status: -1, failure: `more than ${limits.redirects} redirects` });
-    expect(count).toBe(limits.redirects + 1);
+    expect(last).toMatchObject({ status: -1, failure: "more than 10 redirects" });
+    expect(count).toBe(11);
   });
 });
 
@@ -114,7 +113,7 @@ test.each<[unknown, object]>([
 test.each([
   ["is answered", { status: 200, headers: {} }, 7],
   ["fails", undefined, 7],
-  ["is led in a circle", { status: 302, headers: { location: "/" } }, 7 * (limits.redirects + 1)],
+  ["is led in a circle", { status: 302, headers: { location: "/" } }, 7 * 11],
 ])("a request that %s is told how long all of it took", async (_how, answer, elapsedMs) => {
   vi.useFakeTimers({ toFake: ["performance"] });
   onTestFinished(() => void vi.useRealTimers());
@@ -232,4 +231,32 @@ describe("what users are told", () => {
   ])("a shell that ends with %j and %j is quoted by its last lines", (stdout, stderr, quoted) => {
     expect(noShell("h", 1, { stdout, stderr }).state).toBe(`it ended with exit code 1${quoted}`);
   });
+});
+
+test("a direct connection is made to that host and port, from the address that is given", async () => {
+  const socket = new PassThrough();
+  vi.mocked(connect).mockReturnValue(socket as never);
+  const dialled = dialDirectly("db", 5432, new AbortController().signal, "10.0.0.9");
+  socket.emit("connect");
+  expect([await dialled, vi.mocked(connect).mock.lastCall]).toEqual([
+    socket,
+    [{ host: "db", port: 5432, localAddress: "10.0.0.9" }],
+  ]);
+});
+
+test("a redirect is asked at its new address, and a failure there names it", async () => {
+  const moved = { status: 302, headers: { location: "/next" }, body: new Uint8Array() };
+  const once = vi.mocked(requestOnce).mockReset().mockResolvedValueOnce(moved).mockRejectedValue("broke");
+  const request = {
+    url: "https://a/",
+    method: "GET",
+    headers: {},
+    timeoutMs: 60_000,
+    followRedirects: "all",
+  };
+  expect(await failing("unused").http(request as HttpRequest, {})).toMatchObject({
+    url: "https://a/next",
+    failure: "broke",
+  });
+  expect(once.mock.calls.map(([, { url }]) => url)).toEqual(["https://a/", "https://a/next"]);
 });

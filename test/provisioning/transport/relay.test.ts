@@ -5,7 +5,6 @@ import { setImmediate as turn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Channel } from "../../../src/provisioning/transport/channel.ts";
 import { NoWayOut } from "../../../src/provisioning/transport/dial.ts";
-import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { dialByRelay } from "../../../src/provisioning/transport/relay.ts";
 import { ScriptedHost } from "./scripted-host.ts";
 
@@ -86,14 +85,14 @@ test("new connections take turns, and one that is given up while it waits is nev
   onTestFinished(() => patience.mockRestore());
   const hosts: ScriptedHost[] = [];
   const relay = dialByRelay(async () => hosts[hosts.push(new ScriptedHost()) - 1] as ScriptedHost, "");
-  const callers = Array.from({ length: limits.youngRelays + 3 }, () => new AbortController());
+  const callers = Array.from({ length: 9 }, () => new AbortController());
   for (const { signal } of callers) relay("db", 1, signal).catch(String);
   await turn();
-  expect(hosts).toHaveLength(limits.youngRelays);
-  callers[limits.youngRelays]?.abort();
+  expect(hosts).toHaveLength(6);
+  callers[6]?.abort();
   hosts[0]?.ends(1);
   await turn();
-  expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true, ...Array(limits.youngRelays).fill(false)]);
+  expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true, ...Array(6).fill(false)]);
 });
 
 test("bash runs in the C locale, and its words are read however they are cut", async () => {

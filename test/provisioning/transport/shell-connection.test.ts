@@ -153,7 +153,7 @@ describe("a step whose output a daemon holds", () => {
     host.marks("begin 1 0");
     host.out("started");
     host.marks("end 1 0");
-    await elapse(limits.cleanTimeoutMs - 1);
+    await elapse(499);
     expect(killing).not.toHaveBeenCalled();
     await elapse(1);
     expect(killing).toHaveBeenCalledExactlyOnceWith("42");
@@ -219,7 +219,7 @@ describe("an interrupt", () => {
     const sent = shell.send([step("cat >f", streaming(Buffer.from("file"))), step("next")], true, kill);
     await elapse(0);
     shell.interrupt();
-    await elapse(limits.clearUpMs - 1);
+    await elapse(1_999);
     expect(shell.isUsable).toBe(true);
     host.finishes(1);
     expect(brief((await sent).results)).toEqual(["0:|", "T:"]);
@@ -251,7 +251,7 @@ describe("a shell that does not come", () => {
   test("is waited for, but not for ever", async () => {
     const { host, shell } = connect();
     const sent = refused(shell).toMatchObject({ code: "connection-timeout" });
-    await elapse(limits.shellOpenTimeoutMs - 1);
+    await elapse(29_999);
     expect(shell.isUsable).toBe(true);
     await elapse(1);
     await sent;
@@ -306,3 +306,32 @@ describe("becoming another user", () => {
     expect(host.written).toBe(`${password}\n`);
   });
 });
+
+test("a frame keeps all of a long output, and no mark of another frame ends it", async () => {
+  const { host, shell } = connected();
+  const sent = shell.send([ask("one")], true, kill);
+  host.marks("end 7 3");
+  for (const piece of ["x".repeat(100_000), "y"]) host.out(piece);
+  host.marks("end 1 0");
+  expect((await sent).results.map(({ code, stdout }) => [code, stdout.length])).toEqual([[0, 100_001]]);
+});
+
+test("a script is sent without any NUL, and one byte is an input", () => {
+  const { host, shell } = connected();
+  void shell.send([ask("a\0b\0c", { stdin: Buffer.from("x") })], true, kill);
+  expect(host.written).toMatch(/\n_i='?x'?\n\{ _A 1 '?abc'? '0'\n\}\n$/);
+});
+
+test.each([sudo(), sudo({ password })])(
+  "no file leaves before the shell itself has spoken: %j",
+  async (become) => {
+    const { host, launch, shell } = connect(become);
+    void shell.send([step("cat", streaming(Buffer.from("its content")))], true, kill);
+    host.out(`${launch.ready}\n`);
+    await elapse(1);
+    expect([host.written.includes("_S 1"), host.written.includes("its content")]).toEqual([true, false]);
+    host.greets();
+    await elapse(1);
+    expect(host.written).toContain("its content");
+  },
+);

@@ -2,7 +2,6 @@ import { Writable } from "node:stream";
 import { setImmediate as soon } from "node:timers/promises";
 import type { Client } from "ssh2";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { limits } from "../../../src/provisioning/transport/limits.ts";
 import {
   EarlyInput,
   gatherWrites,
@@ -208,7 +207,9 @@ describe("a goodbye", () => {
   test("that cannot leave is given up, with its socket", async () => {
     const sock = open();
     const hasLeft = await leaving(sock);
-    await vi.advanceTimersByTimeAsync(limits.closeTimeoutMs);
+    await vi.advanceTimersByTimeAsync(999);
+    expect([hasLeft(), sock.destroyed]).toEqual([false, false]);
+    await vi.advanceTimersByTimeAsync(1);
     expect([hasLeft(), sock.destroyed]).toEqual([true, true]);
   });
 });

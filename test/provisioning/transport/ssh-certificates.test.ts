@@ -1,4 +1,5 @@
 /** Certificates of users, byte by byte as PROTOCOL.certkeys and RFC 4252 have them. The agent's socket is played. */
+
 import { generateKeyPairSync, verify } from "node:crypto";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import {
   certificatesOfAgent,
   certified,
   isCertified,
+  readCertificate,
 } from "../../../src/provisioning/transport/ssh-certificates.ts";
 import type { SshSettings } from "../../../src/provisioning/transport/ssh-settings.ts";
 import { folderWith } from "../written-files.ts";
@@ -201,4 +203,12 @@ describe("the message that logs in", () => {
       true,
     );
   });
+});
+
+test("an Ed25519 key has one part in its certificate, whose line may have blanks around its words", () => {
+  const [type, point] = ["ssh-ed25519-cert-v01@openssh.com", Buffer.alloc(32, 7)];
+  const certificate = strings(type, "nonce", point, "what the authority says");
+  const key = ssh2.parseKey(strings("ssh-ed25519", point)) as ParsedKey;
+  const read = readCertificate(` ${type} \t${certificate.toString("base64")}\n`);
+  expect(read && certified(key, read)?.getPublicSSH()).toEqual(certificate);
 });

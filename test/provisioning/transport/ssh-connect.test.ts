@@ -385,3 +385,29 @@ test("a silent host has its whole time, and an interrupt does not wait for a nam
   vi.mocked(lookup).mockReturnValueOnce(new Promise(() => undefined));
   expect(await connecting(ready, {}, AbortSignal.abort("interrupted")).end).toBe("interrupted");
 });
+
+test("a pause between two tries is waited for, and an interrupt ends it", async () => {
+  const { signal } = new AbortController();
+  vi.mocked(sleep).mockRejectedValue("interrupted");
+  const { end, dial } = connecting({ code: "ECONNREFUSED" }, { connectAttempts: 3 }, signal);
+  expect([await end, dial.mock.calls.length, vi.mocked(sleep).mock.lastCall?.[2]]).toEqual([
+    "interrupted",
+    1,
+    { signal },
+  ]);
+});
+
+test("more tries than five are made where they are asked for, and end with the host's own refusal", async () => {
+  expect(await connected({ code: "ECONNREFUSED" }, { connectAttempts: 7 })).toEqual([
+    expect.stringContaining("nothing listens"),
+    7,
+  ]);
+});
+
+test.each(["80 h:81x", "x80 h:81"])("RemoteForward %s is named in its warning", async (forwarding) => {
+  const warn = vi.fn();
+  await forwardBack({} as Client, forwarding, { name: "web", warn });
+  expect(warn.mock.calls).toEqual([
+    [`web: RemoteForward ${forwarding}: only [ADDRESS:]PORT HOST:PORT is understood here`],
+  ]);
+});

@@ -6,7 +6,6 @@ import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import ssh2Module from "ssh2";
 import { afterAll, describe, expect, test, vi } from "vitest";
-import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { loadSsh2 } from "../../../src/provisioning/transport/load-ssh2.ts";
 import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
 import { planLogin, withoutPassword } from "../../../src/provisioning/transport/ssh-auth.ts";
@@ -176,8 +175,8 @@ describe("a jump host", () => {
   test("has only so many before it", async () => {
     const { hold } = jumping();
     const way = (length: number) => `ProxyJump ${Array.from({ length }, (_, at) => `hop${at}`)}`;
-    (await hold(way(limits.proxyJumps))).release();
-    await expect(hold(way(limits.proxyJumps + 1))).rejects.toThrow("more than 8 jump hosts");
+    (await hold(way(8))).release();
+    await expect(hold(way(9))).rejects.toThrow("more than 8 jump hosts");
   });
 
   test("is the last of several, with the others on the way to it", async () => {

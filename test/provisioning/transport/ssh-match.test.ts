@@ -1,10 +1,12 @@
 import { spawn } from "node:child_process";
 import { EventEmitter } from "node:events";
+import { networkInterfaces } from "node:os";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { parseConfigLines } from "../../../src/provisioning/transport/ssh-config-lines.ts";
 import { isForHost, isMatched } from "../../../src/provisioning/transport/ssh-match.ts";
 
 vi.mock("node:child_process", () => ({ spawn: vi.fn() }));
+vi.mock("node:os", { spy: true });
 
 const lineOf = (text: string) => {
   const [line] = parseConfigLines(text, "a test");
@@ -118,4 +120,16 @@ test("criteria are read in any case, and a refusal shows the line and its place"
   expect(await holds("Match CANONICAL OriginalHost=web1 All")).toBe(true);
   for (const text of ["Match all user", "Match colour red"])
     await expect(holds(text)).rejects.toMatchObject({ action: `read "${text}" (a test)` });
+});
+
+test.each([
+  ["fd00::/64", true],
+  ["fd00::5", true],
+  ["fd00::6", false],
+])("a machine at fd00::5 is in the network %s: %s", async (network, wanted) => {
+  vi.mocked(networkInterfaces).mockReturnValueOnce({
+    eth0: [{ address: "fd00::5", family: "IPv6" }],
+  } as never);
+  const request = { names, tag: undefined, isFinal: false, wantFinal: () => undefined };
+  expect(await isMatched(lineOf(`Match localnetwork ${network}`), request)).toBe(wanted);
 });

@@ -1,6 +1,7 @@
 import { homedir, hostname } from "node:os";
 import { expect, test, vi } from "vitest";
 import { expandPath } from "../../../src/provisioning/transport/ssh-tokens.ts";
+import { wildcard } from "../../../src/provisioning/transport/ssh-wildcard.ts";
 
 vi.mock("node:os", async (real) => ({ ...(await real<object>()), hostname: () => "desk.example.com" }));
 
@@ -23,4 +24,10 @@ test.each([
 test("%C tells apart connections that differ in host, port, user or jump", () => {
   const others = [{}, { host: "h" }, { port: 1 }, { user: "u" }, { jump: "j" }];
   expect(new Set(others.map((other) => expandPath("%C", { ...values, ...other }))).size).toBe(others.length);
+});
+
+test("in a pattern every star and question mark is wild, and nothing else", () => {
+  const names = ["[a.bc]:22", "[A.BC]:22", "[axbc]:22", "[a.bc]:2", "x[a.bc]:22", "[a.bc]:222"];
+  expect(names.filter((name) => wildcard("[*.*]:??").test(name))).toEqual(["[a.bc]:22", "[A.BC]:22"]);
+  expect(["", "i"].map((flags) => wildcard("a", flags).test("A"))).toEqual([false, true]);
 });
