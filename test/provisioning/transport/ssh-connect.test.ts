@@ -17,6 +17,7 @@ import {
   leaveKeysUnproven,
   signAtOnce,
 } from "../../../src/provisioning/transport/ssh-ahead.ts";
+import { algorithmsOf } from "../../../src/provisioning/transport/ssh-algorithms.ts";
 import { connectSsh, isUnsafe } from "../../../src/provisioning/transport/ssh-client.ts";
 import { forward, forwardBack, forwardSocket } from "../../../src/provisioning/transport/ssh-forward.ts";
 import { holdJump } from "../../../src/provisioning/transport/ssh-jumps.ts";
@@ -355,4 +356,58 @@ describe("forwarding", () => {
     expect(open.mock.lastCall?.slice(0, 2)).toEqual(listens);
     expect(warn.mock.calls.flat()).toEqual(warnings.map((words) => expect.stringContaining(words)));
   });
+});
+
+test("the name is looked up in its family, dialled from the address that is set, and asked for life every ten seconds", async () => {
+  const algorithms = { cipher: ["aes128-ctr" as const] };
+  vi.mocked(algorithmsOf).mockReturnValue(algorithms);
+  vi.mocked(lookup).mockResolvedValue({ address: "fd00::1", family: 6 } as never);
+  const server = vi.fn(ready);
+  const { client, dial } = connecting(server, { host: "db", port: 2222, family: 6, localAddress: "fd00::2" });
+  await client;
+  expect(vi.mocked(lookup).mock.calls).toEqual([["db", { family: 6 }]]);
+  expect(dial.mock.calls).toEqual([["fd00::1", 2222, expect.any(AbortSignal), "fd00::2"]]);
+  expect(server.mock.lastCall?.[1]).toMatchObject({
+    username: "ann",
+    readyTimeout: 0,
+    keepaliveInterval: 10_000,
+    keepaliveCountMax: 3,
+    algorithms,
+  });
+});
+
+test("a silent host has its whole time, and an interrupt does not wait for a name server", async () => {
+  const { end, socket } = connecting(silent);
+  await vi.advanceTimersByTimeAsync(59_999);
+  expect(socket.destroyed).toBe(false);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(await end).toContain("no answer within 60 s");
+  vi.mocked(lookup).mockReturnValueOnce(new Promise(() => undefined));
+  expect(await connecting(ready, {}, AbortSignal.abort("interrupted")).end).toBe("interrupted");
+});
+
+test("a pause between two tries is waited for, and an interrupt ends it", async () => {
+  const { signal } = new AbortController();
+  vi.mocked(sleep).mockRejectedValue("interrupted");
+  const { end, dial } = connecting({ code: "ECONNREFUSED" }, { connectAttempts: 3 }, signal);
+  expect([await end, dial.mock.calls.length, vi.mocked(sleep).mock.lastCall?.[2]]).toEqual([
+    "interrupted",
+    1,
+    { signal },
+  ]);
+});
+
+test("more tries than five are made where they are asked for, and end with the host's own refusal", async () => {
+  expect(await connected({ code: "ECONNREFUSED" }, { connectAttempts: 7 })).toEqual([
+    expect.stringContaining("nothing listens"),
+    7,
+  ]);
+});
+
+test.each(["80 h:81x", "x80 h:81"])("RemoteForward %s is named in its warning", async (forwarding) => {
+  const warn = vi.fn();
+  await forwardBack({} as Client, forwarding, { name: "web", warn });
+  expect(warn.mock.calls).toEqual([
+    [`web: RemoteForward ${forwarding}: only [ADDRESS:]PORT HOST:PORT is understood here`],
+  ]);
 });

@@ -1,11 +1,11 @@
 /** What a login is tried with, and how the way there leads from host to host: decided before anybody is connected to. */
+
 import { EventEmitter } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import ssh2Module from "ssh2";
 import { afterAll, describe, expect, test, vi } from "vitest";
-import { limits } from "../../../src/provisioning/transport/limits.ts";
 import { loadSsh2 } from "../../../src/provisioning/transport/load-ssh2.ts";
 import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
 import { planLogin, withoutPassword } from "../../../src/provisioning/transport/ssh-auth.ts";
@@ -175,8 +175,8 @@ describe("a jump host", () => {
   test("has only so many before it", async () => {
     const { hold } = jumping();
     const way = (length: number) => `ProxyJump ${Array.from({ length }, (_, at) => `hop${at}`)}`;
-    (await hold(way(limits.proxyJumps))).release();
-    await expect(hold(way(limits.proxyJumps + 1))).rejects.toThrow("more than 8 jump hosts");
+    (await hold(way(8))).release();
+    await expect(hold(way(9))).rejects.toThrow("more than 8 jump hosts");
   });
 
   test("is the last of several, with the others on the way to it", async () => {
@@ -194,4 +194,48 @@ describe("a jump host", () => {
     await expect(hold("ProxyJump a:b:c")).rejects.toThrow('"a:b:c" is no jump host');
     expect(made).toEqual([]);
   });
+});
+
+test("a jump host gets the options of the way, and nothing that is said of the host behind it", async () => {
+  const alone =
+    'HostName real\n "Port" 7\nUSER=bob\nHostKeyAlias k\nRemoteForward 1 a:2\nSetEnv A=b\nSendEnv PATH';
+  const wanted = plan({
+    port: 9,
+    password: "x",
+    sshOptions: {
+      before: [{ from: "first", text: `${alone}\nIdentityFile /my user key\nTunnel yes` }],
+      behind: [{ from: "last", text: `ProxyJump ssh://[fd00::1]\nConnectionAttempts 4\n${alone}` }],
+    },
+  });
+  const [settings, warn] = [await sshSettings(wanted), vi.fn()];
+  const connect = vi.fn(async (_: SshSettings) => Promise.reject("enough"));
+  await expect(holdJump(settings, { ...wanted, warn }, connect)).rejects.toBe("enough");
+  expect(connect.mock.lastCall?.[0]).toEqual(
+    expect.objectContaining({
+      host: "fd00::1",
+      port: 22,
+      user: userInfo().username,
+      password: undefined,
+      hostKeyAlias: undefined,
+      jumps: [],
+      remoteForwards: [],
+      environment: {},
+      identityFiles: ["/my", "user", "key"],
+      connectAttempts: 4,
+    }),
+  );
+  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/^first: /));
+});
+
+test("each way logs in as the user, and keys that are left out stay told without the password", async () => {
+  const identityFiles = [join(folder, "usual"), good];
+  const login = await planLogin(
+    loadSsh2(),
+    await settingsOf({ identityFiles, namedIdentities: false, agent: "/a", password: "x" }),
+  );
+  expect(login.attempts.map(({ method }) => method.username)).toEqual(["ann", "ann", "ann", "ann"]);
+  expect(withoutPassword(login).leftOut).toEqual([
+    expect.stringMatching(/^key ".*\/usual"$/),
+    expect.stringMatching(/^the password/),
+  ]);
 });
