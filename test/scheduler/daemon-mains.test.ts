@@ -128,6 +128,7 @@ describe("a master", () => {
       played.put(`/${name}`, data, { ephemeralOwner: 1n });
     const electorate = zookeeperElectorate({ client: played.client, path: "/", log });
     const standing = electorate.stand(info("A"), watcher);
+    expect(election()).toMatchObject({ prefix: "json.info_", content: encodeMasterInfo(info("A")) });
     const others = [
       info("B"),
       info("A"),
@@ -166,6 +167,15 @@ test("masters and agents are told who leads until they leave, and a master knows
   expect(stops).toHaveBeenCalledTimes(2);
 });
 
+test("the contenders are told in the order in which they came", async () => {
+  for (const number of [2, 1])
+    played.put(`/own/json.info_000000000${number}`, encodeMasterInfo(info(`M${number}`)), {
+      ephemeralOwner: 1n,
+    });
+  const electorate = zookeeperElectorate({ client: played.client, path: "/own", log: vi.fn() });
+  expect(await electorate.contenders?.()).toEqual([info("M1"), info("M2")]);
+});
+
 describe("an agent", () => {
   test.each([
     ["m:7", 7, ["daemon"]],
@@ -178,6 +188,17 @@ describe("an agent", () => {
     expect(await leader.promise).toMatchObject({ port });
     await unwatch();
     expect([await stop(), closed]).toEqual([0, ends]);
+  });
+
+  test("logs where it is told to, and comes to ZooKeeper with its login and its session's time", async () => {
+    const words = `--work_dir=${dir} --log_dir=${dir}/logs --master=zk://u:secret@z:2181/own --zk_session_timeout=7secs`;
+    const { options, stop } = await started(agentMain, runAgent, words);
+    await options.leaders.watch(vi.fn())();
+    await stop();
+    expect(options).toMatchObject({ logFile: `${dir}/logs/mesos-slave.INFO`, flags: { work_dir: dir } });
+    expect(vi.mocked(ZooKeeperClient.open).mock.lastCall).toMatchObject([
+      { auth: { credentials: "u:secret" }, sessionTimeoutMs: 7_000, log: options.log },
+    ]);
   });
 
   test("makes its work_dir, and has it for itself until it stops", async () => {

@@ -17,6 +17,22 @@ test.each(["master", "agent"])("each number of the %s says what it means", (daem
   );
 });
 
+test("the type and the meaning of every number", async () => {
+  const goldens = ["master", "agent"].map(
+    (daemon) =>
+      goldenSchema.parse(
+        JSON.parse(readFileSync(new URL(`../../golden/mesos/${daemon}.json`, import.meta.url), "utf8")),
+      ).metrics,
+  );
+  const asked = { "zookeeper/servers": 0, "zookeeper/servers_serving": 0 };
+  const numbers = allMetrics({ flags: {}, metrics: () => Object.assign(asked, ...goldens) });
+  const told = prometheusText("mesos", numbers, mesosMeanings).replaceAll(
+    /# HELP (\S+) (.*)\n# TYPE \1 (.*)\n.*/g,
+    "$1 $3: $2",
+  );
+  await expect(told).toMatchFileSnapshot("../../golden/mesos/metric-meanings.txt");
+});
+
 test("a number comes with its meaning and its type", () => {
   expect(prometheusText("mesos", { "master/tasks_gone_by_operator": 2 }, mesosMeanings).split("\n")).toEqual([
     "# HELP mesos_master_tasks_gone_by_operator Tasks that ended as: gone by operator",

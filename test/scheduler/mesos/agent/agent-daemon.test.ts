@@ -12,6 +12,7 @@ import { fixedMasterInfo } from "../../../../src/scheduler/mesos/daemon/addresse
 import type { AgentCommand } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
 import { encodeCheckChange } from "../../../../src/scheduler/mesos/protocol/check-change.ts";
 import type { TaskInfo } from "../../../../src/scheduler/mesos/protocol/task.ts";
+import { pullMessages } from "../../../../src/scheduler/mesos/protocol/task.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 import { Desk } from "./desk.ts";
 
@@ -235,6 +236,37 @@ describe("between a master, a disk and containers that are played, an agent", ()
       [false, 3_000],
       [true, 0],
     ]);
+  });
+
+  test("tells of a pull and of where a task runs, under the name of its app, in the order in which it heard of them", async () => {
+    const { containers, begin, task } = scene();
+    containers.start.mockImplementation((_task, _framework, observer) => {
+      observer.pulling(false);
+      observer.pulling(true);
+      observer.started({ executor_pid: 8 });
+    });
+    await begin("t");
+    expect(task()?.statuses).toMatchObject([
+      { message: pullMessages.begun },
+      { container_status: { executor_pid: 8 } },
+    ]);
+    expect(link.send.mock.lastCall?.[2]).toBe("app");
+  });
+
+  test("fails a task of a kind that it has no containerizer for", async () => {
+    const { begin, task } = scene();
+    await begin("t", { container: { type: "DOCKER", docker: { image: "i" } } });
+    expect(task()?.statuses.at(-1)?.message).toContain("no containerizer for docker tasks");
+  });
+
+  test("looks twice a second whether a grace is over", async () => {
+    const { containers, obey, begin } = scene();
+    await begin("t");
+    obey({ type: "KILL", ...about, kill_policy: { grace_period: { nanoseconds: 0 } } });
+    await pass(498);
+    expect(containers.stop).toHaveBeenCalledTimes(1);
+    await pass(1);
+    expect(containers.stop).toHaveBeenCalledTimes(2);
   });
 
   test("says hello anew once it was given up", () => {

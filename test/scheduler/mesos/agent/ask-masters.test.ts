@@ -1,11 +1,14 @@
 /** Which master an agent asks when, and when it turns to ZooKeeper instead. The masters' streams are played. */
+
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { StreamRefused } from "../../../../src/scheduler/http/open-stream.ts";
 import { askMasters } from "../../../../src/scheduler/mesos/agent/ask-masters.ts";
+import { leaderNewsEveryMs } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
 import { masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
 
 let course: string[] = [];
 let asked: string[] = [];
+let limits = {};
 /** The end of each stream. */
 let done = Promise.resolve();
 /** The leaders that each stream names before it ends, or why there is no stream. */
@@ -13,8 +16,16 @@ let answer: readonly (string | undefined)[] | Error = [];
 
 vi.mock("../../../../src/scheduler/http/open-stream.ts", async (real) => ({
   ...(await real<object>()),
-  openRecordStream: async ({ url, onRecord }: { url: string; onRecord: (record: Buffer) => void }) => {
+  openRecordStream: async ({
+    url,
+    onRecord,
+    ...rest
+  }: {
+    url: string;
+    onRecord: (record: Buffer) => void;
+  }) => {
     asked.push(`${Date.now()} ${new URL(url).hostname}`);
+    limits = rest;
     if (answer instanceof Error) throw answer;
     for (const id of answer) {
       const leader = id && masterInfo({ id, hostname: id, ip: "10.0.0.1", port: 5050 });
@@ -79,4 +90,16 @@ test("no other master is asked as long as one tells", async () => {
   done = new Promise((resolve) => setTimeout(resolve, 2_000));
   await rounds([], [], []);
   expect(asked.filter((line) => !line.startsWith("2000 "))).toEqual(["0 b"]);
+});
+
+test("a master has 3 s to be reached and two and a half of its intervals to speak, until the agent stops", async () => {
+  await rounds([]);
+  const silenceMs = 2.5 * leaderNewsEveryMs;
+  expect(limits).toEqual({
+    signal: expect.objectContaining({ aborted: true }),
+    connectTimeoutMs: 3_000,
+    answerTimeoutMs: silenceMs,
+    silenceTimeoutMs: silenceMs,
+    maxRecordBytes: 65_536,
+  });
 });

@@ -67,6 +67,9 @@ const mb = 1024 * 1024;
 test.each([
   ["v1", { cpus: 1.5, memMb: 64 }, split(1536, 150_000, 64 * mb)],
   ["v2", { cpus: 1.5, memMb: 64 }, unified(150, 150_000, 64 * mb)],
+  // In binary 0.29 is a little less.
+  ["v1", { cpus: 0.29, memMb: 63.5 }, split(296, 29_000, 64 * mb)],
+  ["v2", { cpus: 0.29, memMb: 63.5 }, unified(29, 29_000, 64 * mb)],
   // What the kernel takes at least, and what a program needs to start at all.
   ["v1", { cpus: 0.001, memMb: 1 }, split(2, 1000, 32 * mb)],
   ["v2", { cpus: 0.001, memMb: 1 }, unified(1, 1000, 32 * mb)],
@@ -193,4 +196,31 @@ test("one that never empties is given up after two seconds, which is said", () =
     [expect.stringContaining(`${folder} could not be removed`)],
     0,
   ]);
+});
+
+test.each([
+  ["v1", { "memory/mesos/c1/memory.stat": "rss 7", "cpu/mesos/c1/cpuacct.stat": "user 300" }],
+  ["v2", { "mesos/c1/memory.stat": "anon 7", "mesos/c1/cpu.stat": "user_usec 3000000" }],
+])("cgroups %s tell what each container uses", (kind, files) => {
+  const cgroups = opened(kind);
+  cgroups.enter("c1", 7, { cpus: 1, memMb: 64 });
+  for (const [path, text] of Object.entries(files)) writeFileSync(join(hierarchy, path), text);
+  expect([cgroups.usage("c1"), cgroups.usage("c2")]).toMatchObject([
+    { mem_rss_bytes: 7, cpus_user_time_secs: 3 },
+    undefined,
+  ]);
+});
+
+test.each(["cpu", "memory"])("the controller %s alone is not enough", (controller) => {
+  mkdirSync(join(hierarchy, controller));
+  expect(open()).toBeUndefined();
+});
+
+test("those who are left in a cgroup of v2 are killed at once", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const cgroups = opened("v2");
+  cgroups.enter("c1", 7, { cpus: 1, memMb: 64 });
+  cgroups.leave("c1");
+  expect(written("c1")["cgroup.kill"]).toBe("1");
 });

@@ -1,6 +1,8 @@
+import { createHash } from "node:crypto";
 import {
   accessSync,
   closeSync,
+  constants,
   existsSync,
   fsyncSync,
   mkdirSync,
@@ -123,7 +125,11 @@ test.each([
   for (const path of damaged) place(path, text);
   const log: string[] = [];
   const found = new Checkpoint(workDir).recover(present, (line) => log.push(line));
-  expect(log).toEqual(damaged.map((path) => expect.stringContaining(`${path} cannot be understood`)));
+  expect(log).toEqual(
+    damaged.map((path) =>
+      expect.stringContaining(`${path} cannot be understood, and is now ${path}.damaged: `),
+    ),
+  );
   expect(found.tasks).toMatchObject([{ info: { task_id: id("one") } }]);
   // What its tasks know: the agent is still itself, and its framework is waited for.
   expect(found.identity).toEqual(identity);
@@ -240,4 +246,32 @@ test("a start writes nothing where all is as it should be", () => {
   new Checkpoint(workDir).keepIdentity({ ...present, agentId: "A" });
   recover();
   expect(fsyncSync).toHaveBeenCalledOnce();
+});
+
+test("a task is kept with its health and its newest check, where only the agent reads it", () => {
+  const task = {
+    ...taskOf("F", "a.b.c"),
+    kind: "docker",
+    healthy: false,
+    kill: undefined,
+    checkChange: { mark: "m", isTrusted: true },
+  } as const;
+  new Checkpoint(workDir).keepTask({ ...task, evicted: "too large" });
+  expect(recover().tasks).toEqual([{ ...task, retryAt: 0, retryMs: 0 }]);
+  expect(statSync(inMeta("tasks/F/a%2Eb%2Ec.json")).mode & 0o777).toBe(0o600);
+});
+
+test("an id of up to 200 letters is its file's name, as agents before have written it; a longer one is hashed", () => {
+  for (const length of [200, 201]) new Checkpoint(workDir).keepTask(taskOf("F", "x".repeat(length)));
+  const hash = createHash("sha256").update("x".repeat(201)).digest("hex");
+  expect(readdirSync(inMeta("tasks/F")).sort()).toEqual([`${hash}.json`, `${"x".repeat(200)}.json`]);
+});
+
+test("both the work_dir and meta must be open to writing, and the one that is not is named", () => {
+  vi.mocked(accessSync).mockReturnValueOnce().mockImplementationOnce(failing("EPERM"));
+  expect(() => new Checkpoint(workDir).checkWritable()).toThrow(`keep tasks in ${inMeta()}`);
+  expect(vi.mocked(accessSync).mock.calls).toEqual([
+    [workDir, constants.W_OK],
+    [inMeta(), constants.W_OK],
+  ]);
 });

@@ -1,10 +1,10 @@
 /** The course of a container and the questions to Docker, with the processes played: each turn that a race can take. */
 
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { EventEmitter } from "node:events";
 import type { FileHandle } from "node:fs/promises";
 import { setImmediate as turn } from "node:timers/promises";
-import { beforeEach, describe, expect, test, vi } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { pause } from "../../../../src/base/timers.ts";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import { containerName } from "../../../../src/scheduler/mesos/agent/docker-command.ts";
@@ -16,11 +16,16 @@ import {
 } from "../../../../src/scheduler/mesos/agent/docker-engine.ts";
 import { pastShell } from "../../../../src/scheduler/mesos/agent/past-shell.ts";
 import { type ContainerWays, RunContainers } from "../../../../src/scheduler/mesos/agent/run-container.ts";
-import { askTool, runTool } from "../../../../src/scheduler/mesos/agent/run-tool.ts";
+import { askTool, firstLine, lastLine, runTool } from "../../../../src/scheduler/mesos/agent/run-tool.ts";
 import { exitOf, supervise, waitUntilGone } from "../../../../src/scheduler/mesos/agent/supervisor.ts";
 import { logsWritten, openTaskLogs } from "../../../../src/scheduler/mesos/agent/task-logs.ts";
+import { agentRestarted } from "../../../../src/scheduler/mesos/protocol/task.ts";
 
-vi.mock("node:child_process", async (real) => ({ ...(await real<object>()), spawn: vi.fn() }));
+vi.mock("node:child_process", async (real) => ({
+  ...(await real<object>()),
+  spawn: vi.fn(),
+  execFile: vi.fn(),
+}));
 
 vi.mock("../../../../src/scheduler/mesos/agent/supervisor.ts");
 vi.mock("../../../../src/scheduler/mesos/agent/task-logs.ts");
@@ -148,6 +153,27 @@ describe("a container", () => {
     expect(supervise).toHaveBeenCalledTimes(5);
   });
 
+  test("takes turns with other frameworks, and goes after 5 s where those before it hang", async () => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const awaitStart = vi.fn((_task: AgentTask) => new Promise(() => undefined));
+    const { containers, observer } = course({ awaitStart });
+    for (const name of "abcdefgh") {
+      const task = taskWith({ containerId: name, frameworkId: name === "h" ? "G" : "F", info: { name } });
+      containers.start(task, { user: "u", name: "f" }, observer);
+    }
+    const begunAfter = async (ms: number) => {
+      vi.advanceTimersByTime(ms);
+      await turn();
+      return awaitStart.mock.calls.map(([{ containerId }]) => containerId).join("");
+    };
+    expect([await begunAfter(0), await begunAfter(4_999), await begunAfter(1)]).toEqual([
+      "abcd",
+      "abcd",
+      "abcdehfg",
+    ]);
+  });
+
   test("is neither prepared nor watched any longer once the agent stops", async () => {
     const signals: AbortSignal[] = [];
     const { containers, start } = course({
@@ -184,7 +210,11 @@ describe("a container", () => {
   });
 
   test.each<[object, { exitCode: number } | undefined, unknown[]]>([
-    [{}, undefined, ["tidy", { problem: expect.stringContaining("restarted before") }]],
+    [
+      {},
+      undefined,
+      ["tidy", { problem: expect.stringContaining("restarted before"), reason: agentRestarted }],
+    ],
     [{ process: {}, state: "TASK_STARTING" }, { exitCode: 0 }, ["started", "tidy", { exitCode: 0 }]],
     [{ process: {}, state: "TASK_RUNNING" }, undefined, ["tidy", { problem: "salvaged" }]],
     [{ process: {}, state: "TASK_KILLING" }, { exitCode: 0 }, ["tidy", { exitCode: 0 }]],
@@ -240,18 +270,21 @@ describe("the Docker engine", () => {
     ]);
   });
 
+  let closed: number[] = [];
   /** All that is done for a container that runs at the first look, and has ended at the second. */
   async function followed({ times = "", task = {}, logsCode = null as number | null, stopsAgent = false }) {
+    closed = [];
     const done: string[] = [];
     const stop = new AbortController();
     const logs = Object.assign(new EventEmitter(), {
       exitCode: logsCode,
       kill: () => done.push("logs ended"),
     });
-    const end = { [Symbol.asyncDispose]: async () => undefined } as FileHandle;
+    const end = (fd: number) =>
+      ({ fd, [Symbol.asyncDispose]: async () => void closed.push(fd) }) as FileHandle;
     answering(askTool, says(`running=true ${times}`), says("running=false"));
     vi.mocked(logsWritten).mockImplementation(async () => void done.push("written"));
-    vi.mocked(openTaskLogs).mockResolvedValue([end, end]);
+    vi.mocked(openTaskLogs).mockResolvedValue([end(11), end(12)]);
     vi.mocked(spawn).mockImplementation((_docker, words) => (done.push(words.join(" ")) && logs) as never);
     vi.mocked(runTool).mockImplementation(async (_docker, words) => {
       done.push(words.join(" "));
@@ -261,7 +294,7 @@ describe("the Docker engine", () => {
       return says("");
     });
     vi.mocked(pause).mockImplementation(async () => void done.push("pause"));
-    const around = { ...engine.around, runFolder: () => "/nowhere" };
+    const around = { ...engine.around, runFolder: (id: string) => `/nowhere/${id}` };
     await watchToEnd(taskWith(task), { ...engine, around }, stop.signal);
     // A client that cannot be started must not end the agent.
     logs.emit("error", new Error("no client"));
@@ -284,6 +317,34 @@ describe("the Docker engine", () => {
     expect(await followed(scene)).toEqual(wanted);
   });
 
+  test("every question names its container, and ends with the agent or in time; the output goes to the task's logs", async () => {
+    await followed({ task: { directory: "/sandbox", kill: { hard: true } } });
+    const signal = expect.any(AbortSignal);
+    const format =
+      "running={{.State.Running}} started={{.State.StartedAt}} finished={{.State.FinishedAt}} pid={{.State.Pid}} code={{.State.ExitCode}} oom={{.State.OOMKilled}} {{range .NetworkSettings.Networks}}ip={{.IPAddress}} {{end}}\n{{.State.Error}}";
+    expect(askTool).toHaveBeenLastCalledWith("d", ["container", "inspect", "-f", format, "mesos-c"], {
+      signal,
+      timeoutMs: 10_000,
+    });
+    expect(vi.mocked(runTool).mock.calls).toEqual([
+      ["d", ["kill", "mesos-c"], { signal }],
+      ["d", ["wait", "mesos-c"], { signal, timeoutMs: 86_400_000 }],
+    ]);
+    expect(pause).toHaveBeenLastCalledWith(200, signal);
+    expect(openTaskLogs).toHaveBeenCalledWith({ runFolder: "/nowhere/c", sandbox: "/sandbox" });
+    expect([vi.mocked(spawn).mock.lastCall?.[2], closed]).toEqual([{ stdio: ["ignore", 11, 12] }, [12, 11]]);
+  });
+
+  test("is asked for whole names of this agent's containers, and no longer once the agent stops", async () => {
+    const stopped = AbortSignal.abort();
+    answering(runTool, refuses("down"), says("mesos-lost"), says("other-mesos-x"));
+    for (const each of [stopped, stopped, signal]) await removeOrphans(engine, "me", () => false, each);
+    const words = "ps -a --no-trunc --filter label=provision.agent=me --format {{.Names}}".split(" ");
+    expect(vi.mocked(runTool).mock.calls).toEqual(
+      [stopped, stopped, signal].map((signal) => ["d", words, { signal }]),
+    );
+  });
+
   test.each([
     ["1970-01-01T00:00:02Z", 3],
     ["1970-01-01T00:00:04Z", 0],
@@ -303,4 +364,43 @@ test("only variables that a shell would lose go past it, and never in the argume
   expect(Object.values(env)).toEqual(["1", "b.c=secret", "PWD=/"]);
   expect(argv.slice(3)).toEqual(["/usr/bin/nice", "-n0", "--", "/a=b", "x"]);
   expect(argv.join()).not.toContain("secret");
+});
+
+test("each variable that a shell sets by itself gets its name back, and none that is only like one", () => {
+  const names = "_ IFS PWD OLDPWD PPID OPTIND OPTARG LINENO RANDOM SHLVL PS1 PS2 PS4 go code".split(" ");
+  const isWrapped = (name: string) => !(name in pastShell({ argv: ["p"], env: { [name]: "" } }).env);
+  expect([...names, "MY_PWD", "PWD_2", "PS3", "GO"].filter(isWrapped)).toEqual(names);
+  expect(
+    pastShell({ argv: ["p"], env: { go: "1", code: "2" } })
+      .argv.join(" ")
+      .replaceAll("PROVISION_VARIABLE_", "V"),
+  ).toMatch(/^\/usr\/bin\/env -S -u V0 -u V1 -- \$\{V0\} \$\{V1\} p$/);
+});
+
+test.each([
+  [undefined, 60_000],
+  [0.5, 1],
+  [1e12, 2_147_483_647],
+])("a tool that is given %s ms is killed after %d", async (timeoutMs, timeout) => {
+  const real = await vi.importActual<{ askTool: typeof askTool }>(
+    "../../../../src/scheduler/mesos/agent/run-tool.ts",
+  );
+  vi.mocked(execFile).mockImplementation(((...all: ((...answer: unknown[]) => void)[]) =>
+    all[3]?.(new Error("killed"), "out", "err")) as never);
+  expect(await real.askTool("t", ["a"], { cwd: "/s", ...(timeoutMs && { timeoutMs }) })).toEqual({
+    exitCode: undefined,
+    isMissing: false,
+    stdout: "out",
+    stderr: "err",
+  });
+  expect(vi.mocked(execFile).mock.lastCall?.[2]).toEqual({
+    cwd: "/s",
+    timeout,
+    maxBuffer: 4_194_304,
+    killSignal: "SIGKILL",
+  });
+});
+
+test("of what a tool says one line is told, without blanks around it", () => {
+  expect([firstLine, lastLine].map((line) => line("\n a \r\nb\n c \n\n"))).toEqual(["a", "c"]);
 });

@@ -155,3 +155,33 @@ test.each([
     expect(await vi.mocked(commandWays).mock.lastCall?.[0].remark({} as AgentTask)).toBe(remark);
   },
 );
+
+test("containers are told the address that others dial, and have limits of time and of logs", () => {
+  const [log, cgroups] = [vi.fn(), { cfsQuota: true }];
+  const options = {
+    containerizers: ["docker"],
+    ip: "10.0.0.2",
+    bindIp: "::",
+    log,
+    cgroups,
+    diskReserveBytes: 0,
+  };
+  openContainerizers(
+    options as unknown as AgentOptions,
+    { workDir: "/w", kindsLeft: [] } as unknown as Shared,
+  );
+  expect(vi.mocked(dockerWays).mock.lastCall).toMatchObject([
+    { ip: "10.0.0.2", log, diskReserveBytes: 0, logLimits: { stdout: { maxBytes: 10_485_760 } } },
+    { docker: "docker", cfsQuota: true, pullTimeoutMs: 1_800_000, removeDelayMs: 60_000 },
+  ]);
+});
+
+test("a command task that comes to an agent of containers alone has failed to launch", async () => {
+  const { command } = openWith(["docker"], { kindsLeft: ["command"] }).containerizers;
+  expect(
+    await new Promise((ended) => command?.start({} as AgentTask, { name: "", user: "" }, { ended } as never)),
+  ).toEqual({
+    problem: "this agent has no containerizer for command tasks: see --containerizers",
+    reason: "REASON_CONTAINER_LAUNCH_FAILED",
+  });
+});

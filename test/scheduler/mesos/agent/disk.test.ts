@@ -1,7 +1,8 @@
 /** What the agent makes of a disk that fills, by numbers in the test's hand. A real one is in full-disk.integration.test.ts. */
-import { rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { lstat } from "node:fs/promises";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { HeldRoom } from "../../../../src/scheduler/held-room.ts";
 import { detectResources } from "../../../../src/scheduler/mesos/agent/agent-resources.ts";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
@@ -23,7 +24,10 @@ import { inNewFolders } from "../../../support/run-playbook.ts";
 
 const { statfs, totalmem } = vi.hoisted(() => ({ statfs: vi.fn(), totalmem: vi.fn() }));
 vi.mock("node:os", async (original) => ({ ...(await original<object>()), totalmem }));
-vi.mock("node:fs/promises", async (original) => ({ ...(await original<object>()), statfs }));
+vi.mock("node:fs/promises", async (original) => {
+  const fs = await original<typeof import("node:fs/promises")>();
+  return { ...fs, statfs, lstat: vi.fn(fs.lstat) };
+});
 
 const mb = 1024 * 1024;
 const has = (bytes: number, more = {}) =>
@@ -317,4 +321,52 @@ test.each([
   const written = logsWritten(folder).then(Date.now);
   await pass(5_000);
   expect(await written).toBe(waitedMs);
+});
+
+test.each([
+  ["", 1],
+  ["/stdout", 1],
+  ["/stderr", 1],
+  ["/other", 0],
+])("an old sandbox whose %j has just changed is kept %d times", async (name, kept) => {
+  vi.useRealTimers();
+  const sandbox = join(folder, "slaves/A/frameworks/F/executors/t/runs/c");
+  mkdirSync(sandbox, { recursive: true });
+  vi.mocked(lstat).mockImplementation(
+    async (path) => ({ ctimeMs: path === sandbox + name ? Date.now() : 1 }) as never,
+  );
+  onTestFinished(() => void vi.mocked(lstat).mockReset());
+  has(0, { blocks: 100, bavail: 100 });
+  await sweep(vi.fn());
+  expect(chores.keptSandboxes).toBe(kept);
+});
+
+test("a disk without a file left has no room, whatever blocks it has", async () => {
+  has(100 * mb, { files: 10, ffree: 0 });
+  expect(await freeBytes("/")).toBe(0);
+});
+
+test.each([
+  [50, 0],
+  [49, 1],
+])("of 1000 MB with %d free, and far more than the reserve, %d tasks are looked for", async (free, times) => {
+  const evictOne = vi.fn(async () => false);
+  const collect = vi.fn(async () => undefined);
+  has(free * mb, { blocks: 500 * mb, bfree: (free * mb) / 2 });
+  const checkpoint = { takeRoom: vi.fn(), checkWritable: vi.fn() } as unknown as Checkpoint;
+  const watch = watchDisk({
+    workDir: "/w",
+    reserveBytes: mb,
+    checkpoint,
+    collect,
+    evictor: { ...evictor, evictOne },
+    log: expect.fail,
+  });
+  await pass(10_000);
+  watch.stop();
+  expect([evictOne.mock.calls.length, collect.mock.calls.length, statfs.mock.lastCall]).toEqual([
+    2 * times,
+    1 + times,
+    ["/w"],
+  ]);
 });

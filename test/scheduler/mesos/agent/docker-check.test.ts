@@ -62,3 +62,13 @@ test("parents of a child that does not go are killed after a second", async () =
     "1000 ms: SIGKILL 12",
   ]);
 });
+
+test("a check is executed in its container, with its variables by name and a mark", () => {
+  const { argv } = dockerCheck("d", "c", {
+    value: "check",
+    environment: { variables: [{ name: "A", value: "secret" }] },
+  });
+  expect(argv.join("|")).toMatch(
+    /^d\|exec\|-e\|A\|-e\|PROVISION_CHECK=[\w-]{36}\|mesos-c\|\/bin\/sh\|-c\|trap 'wait; exit 1' ALRM; check$/,
+  );
+});

@@ -4,6 +4,7 @@ import {
   dockerRunArgv,
   execWords,
   publishExposed,
+  steersClient,
   variablesAmong,
   variablesFile,
 } from "../../../../src/scheduler/mesos/agent/docker-command.ts";
@@ -198,4 +199,35 @@ test("a variable without a name is none, and one too long for a line goes into n
     true,
     false,
   ]);
+});
+
+test("the names that steer a shell, the loader or a program in Go, and no name that only holds one", () => {
+  const names =
+    "PATH HOME IFS ENV PS4 SHELLOPTS BASH BASH_ENV XDG_A SSL_CERT_FILE SSL_CERT_DIR SSLKEYLOGFILE DOCKER_A LD_A no_proxy HTTP_PROXY GODEBUG GOLANG_A".split(
+      " ",
+    );
+  expect([...names, "MY_PATH", "PATHS", "GO_A", "OLD_A", "A_PROXY_PORT"].filter(steersClient)).toEqual(names);
+});
+
+test("a relative path may have folders, a protocol capitals, and the host's network no name of its own", () => {
+  const docker = {
+    image: "img",
+    port_mappings: [{ host_port: 1, container_port: 2, protocol: "UDP" }],
+    parameters: [{ key: "a-log-b", value: "x" }],
+  };
+  const container = {
+    type: "DOCKER" as const,
+    hostname: "h",
+    volumes: [{ host_path: "a/b", container_path: "c/d" }],
+    docker,
+  };
+  expect(run({ container, logBytes: 9 })).toContain(
+    "-v /s/a/b:/mnt/mesos/sandbox/c/d -v /s:/mnt/mesos/sandbox --net host --log-opt",
+  );
+  expect(run({ container: { type: "DOCKER", docker: { ...docker, network: "USER" } } })).toContain(
+    "--net bridge -p 1:2/udp ",
+  );
+  expect(run({ resources: parseResources("cpus:0.29;mem:64"), cfsQuota: true })).toContain(
+    "--cpu-quota 29000 ",
+  );
 });

@@ -57,7 +57,7 @@ test.each([
 
 test.each([
   [
-    "warning: x\ndocker: Error response from daemon: no.\nSee 'docker run --help'.",
+    "warning of docker: x\ndocker: Error response from daemon: no.\nSee 'docker run --help'.",
     "Error response from daemon: no.",
   ],
   ["unknown flag: --x\nSee 'docker run --help'.", "unknown flag: --x"],
@@ -81,6 +81,8 @@ test("a supervisor leaves its task's status in a file; blanks mean that it left 
     expect(await exitOf(folder)).toBeUndefined();
     for (const [text, exit] of [
       ["    ", undefined],
+      [" 1\n ", undefined],
+      ["13  ", undefined],
       ["0\n  ", { exitCode: 0 }],
       ["137\n", { signal: "Killed" }],
     ] as const) {
@@ -90,4 +92,13 @@ test("a supervisor leaves its task's status in a file; blanks mean that it left 
   } finally {
     rmSync(folder, { recursive: true });
   }
+});
+
+test("signals are named as strsignal names them", () => {
+  const names = Array.from({ length: 16 }, (_, index) => exitOfCode(129 + index)).map(
+    ({ signal, exitCode }) => signal ?? exitCode,
+  );
+  expect(names.join()).toBe(
+    "Hangup,Interrupt,Quit,Illegal instruction,133,Aborted,Bus error,Floating point exception,Killed,138,Segmentation fault,140,Broken pipe,Alarm clock,Terminated,144",
+  );
 });

@@ -150,3 +150,10 @@ test("files that others took while a task ran are not laid at its door", async (
   duSays({ "/a": 50_000 });
   expect(await evictor.evictOne()).toBe(false);
 });
+
+test("du has ten minutes", async () => {
+  start("a");
+  duSays({ "/a": 1 });
+  await evictorAt(disk(1000)).evictOne();
+  expect(runTool).toHaveBeenCalledExactlyOnceWith("du", expect.any(Array), { timeoutMs: 600_000 });
+});

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import {
   chmodSync,
   chownSync,
+  lstatSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -354,4 +355,54 @@ test("an answer that is not the file is hung up on, however long it goes on", as
   const value = `http://127.0.0.1:${(server.address() as AddressInfo).port}/file`;
   await expect(fetchInto([{ value }], { stallTimeoutMs: 3_600_000 })).rejects.toThrow("answered 500");
   await hungUp.promise;
+});
+
+test.each(["/head", "/body"])(
+  "a server that falls silent before its %s is given up, and knows who asked",
+  async (path) => {
+    await using server = createServer(({ url }, answer) => url === "/body" && answer.write("half"));
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const value = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
+    const stop = new AbortController();
+    const ended = fetchInto([{ value }], { stallTimeoutMs: 3_600_000, signal: stop.signal }).catch(String);
+    const [{ headers }] = await once(server, "request");
+    stop.abort();
+    expect([await ended, headers]).toMatchObject([
+      expect.stringContaining("FetchFailed"),
+      { accept: "*/*", "user-agent": "mesos-fetcher" },
+    ]);
+    await expect(fetchInto([{ value }], { stallTimeoutMs: 50 })).rejects.toThrow("Failed to fetch");
+    server.closeAllConnections();
+  },
+);
+
+test.each([
+  ["HTTPS://127.0.0.1:1/y?key=/x", "HTTPS://127.0.0.1:1/y?…"],
+  ["http://127.0.0.1:1/x", "http://127.0.0.1:1/x"],
+  [`ftp://h/${"a".repeat(492)}`, `ftp://h/${"a".repeat(492)}`],
+  [`ftp://h/${"a".repeat(492)}\nbc`, `ftp://h/${"a".repeat(492)}…`],
+])("a failure names its URI without a query, and by 500 letters at most (%#)", async (value, shown) => {
+  const [before, named, why] = String(await fetchInto([{ value }]).catch(String)).split("'");
+  expect([before, named, why]).toEqual([
+    "FetchFailed: Failed to fetch all URIs for container: ",
+    shown,
+    expect.not.stringContaining("/x"),
+  ]);
+});
+
+test("a copy of a link has the mode of its file, in folders that all may enter, and two dots may be part of a name", async () => {
+  const value = made("link", "echo >file; chmod 640 file; ln -s file link");
+  await fetchInto([{ value, output_file: "a b/c/..d" }]);
+  expect(["a b/c", "a b/c/..d"].map((name) => statSync(join(sandbox, name)).mode & 0o777)).toEqual([
+    0o755, 0o640,
+  ]);
+});
+
+test.skipIf(because(whyNotRoot)).each([
+  [undefined, "0:0"],
+  [{ uid: 33, gid: 44 }, "33:44"],
+])("what is fetched and unpacked for %j belongs to %s, links too", async (account, owner) => {
+  await fetchInto([{ value: made("a.tar", "mkdir d; ln -s /nowhere d/link; tar -cf a.tar d") }], { account });
+  const found = [".", "a.tar", "d", "d/link"].map((name) => lstatSync(join(sandbox, name)));
+  expect(found.map(({ uid, gid }) => `${uid}:${gid}`)).toEqual(Array(4).fill(owner));
 });

@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
 import { chores } from "../../../../src/scheduler/mesos/agent/chores.ts";
 import { collectGarbage } from "../../../../src/scheduler/mesos/agent/garbage.ts";
@@ -225,4 +225,18 @@ test.skipIf(because(whyNotRoot))("a sandbox belongs to its task's user, and is c
   makeSandbox(path, { uid: 33, gid: 44 });
   const { uid, gid, mode } = statSync(path);
   expect([uid, gid, mode & 0o007]).toEqual([33, 44, 0]);
+});
+
+test("a sandbox is open to its group, and the folders above it to all, whatever the umask allows", () => {
+  const umask = process.umask(0);
+  onTestFinished(() => void process.umask(umask));
+  const path = sandbox("t");
+  expect([path, dirname(path)].map((each) => statSync(each).mode & 0o777)).toEqual([0o750, 0o755]);
+});
+
+test("nothing goes that lies in a folder of another name", async () => {
+  const other = join(workDir, "slaves/A/frameworks/F/executors/t/kept/c");
+  mkdirSync(other, { recursive: true });
+  await collect(atOnce);
+  expect(existsSync(other)).toBe(true);
 });

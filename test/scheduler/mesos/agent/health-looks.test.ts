@@ -245,3 +245,16 @@ test("a command that gave its status late is not run again", async () => {
   const { told } = await watch({ command: { value: "x" }, timeout_seconds: 1 }, { run, seconds: 2.5 });
   expect([told, run.mock.calls.length]).toEqual([["exited with status 3"], 1]);
 });
+
+test("of a task that always fails in another way, five causes are told", async () => {
+  const outside = [..."abcdefg"].map((failure) => ({ failure }));
+  expect((await watch(tcp, { outside, seconds: 6.5 })).told).toEqual([..."abcde", false, false]);
+});
+
+test("a look from inside has the time that the one from outside has left, and a path may have folders", async () => {
+  const scene = { ...bridged, outside: [{ ...refused, takesMs: 300 }], inside: [{ status: 200 }] };
+  expect(await watch({ http: { port: 1, path: "a/b" }, timeout_seconds: 2 }, scene)).toMatchObject({
+    looks: ["HTTP 172.17.0.2 1/a/b", "inside HTTP 127.0.0.1 1/a/b"],
+    limits: [2_000, 1_700],
+  });
+});

@@ -45,3 +45,28 @@ test("a log may be as small as 4KB, and no smaller", () => {
   expect(bytesOf("4KB")).toBe(4_096);
   expect(() => bytesOf("4095B")).toThrow("no size of 4KB or more");
 });
+
+test.each([
+  ["4096B", 2 ** 12],
+  ["3GB", 3 * 2 ** 30],
+  ["1TB", 2 ** 40],
+  ["123456789B", 123_456_789],
+])("the size %s is %d bytes", (max_stderr_size, bytes) => {
+  expect(logLimitsOf(modulesOf(logger, { max_stderr_size }), logger).stderr.maxBytes).toBe(bytes);
+});
+
+test.each(["1.5MB", "10MBit", "10mb"])("%s is no size", (max_stdout_size) => {
+  expect(() => logLimitsOf(modulesOf(logger, { max_stdout_size }), logger)).toThrow(
+    expect.objectContaining({ fix: "write it like 10MB" }),
+  );
+});
+
+test.each([
+  ["rotate  120", 120],
+  ["rotate 0", 0],
+  ["# rotate 7", 4],
+  ["rotate 1234", 4],
+  ["rotate7", 4],
+])("%j keeps %d older files", (logrotate_stderr_options, count) => {
+  expect(logLimitsOf(modulesOf(logger, { logrotate_stderr_options }), logger).stderr.olderFiles).toBe(count);
+});

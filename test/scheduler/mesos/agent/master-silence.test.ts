@@ -61,7 +61,7 @@ beforeEach(async () => {
         return async () => void course.push("unwatched");
       },
     },
-    hello: () => ({}) as never,
+    hello: (boot, attempt) => ({ boot, attempt }) as never,
     onLinked: (session) => course.push(`linked ${session}`),
     onUnlinked: () => void lost++,
     onCommand: (session, { type }) => course.push(`${type} ${session}`),
@@ -239,6 +239,7 @@ describe("messages", () => {
     const request = {
       url: "http://127.0.0.1:5050/api/v1/agent-link/messages",
       json: pong,
+      timeoutMs: 10_000,
       headers: { [streamIdHeader]: "s1" },
     };
     expect(vi.mocked(requestJson).mock.calls).toMatchObject([[request], [request]]);
@@ -264,7 +265,7 @@ describe("messages", () => {
       update("A", "4"),
       update("B", "1"),
     ];
-    for (const message of [a1, a2, a3, a4, b]) link.send("s2", message);
+    for (const message of [a1, a2, a3, a4, b]) link.send("s2", message, message === a2 ? "other" : "app");
     await pass(5);
     expect(bodies()).toEqual([[a1, b, a2]]);
     await pass(100);
@@ -294,4 +295,25 @@ describe("messages", () => {
     sendPongs(1);
     expect(course).toEqual(["link to the master lost: too many messages wait to be sent", "closed s1"]);
   });
+});
+
+test("a hello is JSON that counts the attempts of one boot, and its stream has no limit of silence but the master's", () => {
+  link.relink();
+  const [first, second] = vi.mocked(openRecordStream).mock.calls.map(([options]) => options);
+  const { boot } = JSON.parse(String(first?.body));
+  expect(second).toMatchObject({
+    headers: { "Content-Type": "application/json", Accept: "application/json" },
+    body: JSON.stringify({ boot, attempt: 2 }),
+    connectTimeoutMs: 3_000,
+    silenceTimeoutMs: 0,
+  });
+  expect([first?.signal?.aborted, second?.signal?.aborted]).toEqual([true, false]);
+});
+
+test("a master that has not said how long it may be silent has 90 s", async () => {
+  link.relink();
+  await pass(90_999);
+  expect(lost).toBe(1);
+  await pass(1);
+  expect(course).toContain("link to the master lost: no word for 90000 ms");
 });

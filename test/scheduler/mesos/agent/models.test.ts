@@ -1,7 +1,8 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import type { AgentDaemon } from "../../../../src/scheduler/mesos/agent/agent-daemon.ts";
 import { agentMetrics } from "../../../../src/scheduler/mesos/agent/agent-metrics.ts";
 import { agentStateModel, containersModel } from "../../../../src/scheduler/mesos/agent/agent-models.ts";
+import { chores } from "../../../../src/scheduler/mesos/agent/chores.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 import { Desk } from "./desk.ts";
@@ -82,4 +83,105 @@ test.each([
   expect(containersModel(desk as unknown as AgentDaemon, undefined)).toMatchObject([
     { executor_name: `Command Executor (Task: t) (Command: sh -c '${shown}')` },
   ]);
+});
+
+test("what a framework and its task say of themselves is shown, and what each role has and uses", () => {
+  const desk = new Desk();
+  desk.link();
+  const framework = {
+    id: id("F"),
+    name: "f",
+    user: "u",
+    role: "db",
+    hostname: "fh",
+    principal: "p",
+    checkpoint: true,
+    failover_timeout: 9,
+  };
+  const own = {
+    discovery: { visibility: "FRAMEWORK", name: "d" },
+    container: { type: "DOCKER", docker: { image: "i" } },
+  } as const;
+  const command = { shell: false, value: "prog", arguments: ["prog", "a long one"] };
+  const resources = parseResources("cpus:1;cpus(db):2").toWire();
+  desk.command({
+    type: "LAUNCH",
+    framework,
+    task: { name: "n", task_id: id("t"), agent_id: id("A"), resources, command, ...own },
+  });
+  const daemon = {
+    state: desk.state,
+    master: { ip: 0x0403_0201, port: 1, id: "M" },
+  } as unknown as AgentDaemon;
+  const all = parseResources("cpus:4;cpus(db):5;cpus(web):6");
+  const around = { hostname: "", pid: "", logDir: undefined, flags: {}, attributes: [] };
+  expect(agentStateModel({ ...around, resources: all, daemon })).toMatchObject({
+    master_hostname: "1.2.3.4",
+    reserved_resources: { db: { cpus: 5 }, web: { cpus: 6 } },
+    reserved_resources_allocated: { db: { cpus: 2 }, web: { cpus: 0 } },
+    unreserved_resources_allocated: { cpus: 1 },
+    frameworks: [
+      {
+        ...framework,
+        id: "F",
+        executors: [
+          {
+            name: "Command Executor (Task: t) (Command: prog, prog, ...)",
+            tasks: [{ id: "t", name: "n", ...own }],
+          },
+        ],
+      },
+    ],
+  });
+});
+
+test("each metric counts its own", () => {
+  const before = { ...chores };
+  onTestFinished(() => void Object.assign(chores, before));
+  Object.assign(chores, {
+    recoverySeconds: 11,
+    sandboxSeconds: 12,
+    keptSandboxes: 13,
+    removed: 14,
+    notRemoved: 15,
+    fetched: 16,
+    notFetched: 17,
+  });
+  const desk = new Desk();
+  desk.link();
+  const steps = {
+    staging: (name: string) => desk.lineUp(name),
+    starting: (name: string) => [
+      desk.launch(name),
+      desk.happen({
+        is: "process",
+        ...desk.container(name),
+        process: { pid: 7, startTicks: "", bootId: "" },
+      }),
+    ],
+    running: (name: string) => [desk.launch(name), desk.started(name)],
+    killing: (name: string) => [desk.launch(name), desk.started(name), desk.kill(name)],
+    finished: (name: string) => [desk.launch(name), desk.ended(name, { exitCode: 0 })],
+    failed: (name: string) => [desk.launch(name), desk.ended(name, { exitCode: 1 })],
+    killed: (name: string) => [desk.lineUp(name), desk.kill(name)],
+  };
+  for (const [index, step] of Object.values(steps).entries())
+    for (let count = 0; count <= index; count++) step(`${index}.${count}`);
+  desk.happen({ is: "unlinked", session: "s1" });
+  expect(agentMetrics(desk as unknown as AgentDaemon, parseResources("cpus:40"))).toMatchObject({
+    ...Object.fromEntries(Object.keys(steps).map((state, index) => [`slave/tasks_${state}`, index + 1])),
+    "slave/registered": 0,
+    "slave/executors_registering": 8,
+    "slave/executors_running": 2,
+    "slave/executors_terminating": 4,
+    "slave/executors_terminated": 18,
+    "slave/cpus_percent": 0.25,
+    "slave/recovery_time_secs": 11,
+    "slave/executor_directory_max_allowed_age_secs": 12,
+    "gc/path_removals_pending": 13,
+    "gc/path_removals_succeeded": 14,
+    "gc/path_removals_failed": 15,
+    "containerizer/fetcher/task_fetches_succeeded": 16,
+    "containerizer/fetcher/task_fetches_failed": 17,
+  });
 });

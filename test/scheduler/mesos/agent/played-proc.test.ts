@@ -1,4 +1,5 @@
 /** What the agent reads of its host, and whom it sends signals. /proc, /sys and /etc are played, and no signal is sent. */
+
 import { spawn } from "node:child_process";
 import { EventEmitter } from "node:events";
 import { Socket } from "node:net";
@@ -8,6 +9,8 @@ import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-stat
 import { mostProcesses, mostProcessesOfAll } from "../../../../src/scheduler/mesos/agent/most-processes.ts";
 import { listensInside, probeInside } from "../../../../src/scheduler/mesos/agent/probe-inside.ts";
 import {
+  allPids,
+  childrenOf,
   findOrphan,
   groupOf,
   hasStartedOne,
@@ -288,7 +291,15 @@ describe("a container", () => {
     expect(spawn).not.toHaveBeenCalled();
     expect(await looking).toEqual({ status: 200 });
     expect(vi.mocked(spawn).mock.calls).toMatchObject([
-      ["nsenter", ["-t", "7", "-n", "bash", "-c", expect.any(String), "80"], { detached: true }],
+      [
+        "nsenter",
+        ["-t", "7", "-n", "bash", "-c", expect.any(String), "80"],
+        {
+          detached: true,
+          env: { PATH: expect.stringContaining("/usr/bin") },
+          stdio: ["ignore", "ignore", "ignore", "pipe"],
+        },
+      ],
     ]);
     expect([socket.destroyed, host.signals]).toEqual([true, signals]);
   });
@@ -340,4 +351,20 @@ test("an account that is added is known at once; a host without the file has num
     { name: "www", uid: 33, gid: 44, home: "/srv" },
     "44",
   ]);
+});
+
+test("processes are the numbers in /proc, and their children are those of all their threads", () => {
+  host.run(120);
+  for (const name of ["self", "a1", "1a"]) host.files.set(`/proc/${name}/stat`, "");
+  host.files
+    .set("/proc/120/task/120/children", "130 131 ")
+    .set("/proc/120/task/121/children", "132 ")
+    .set("/proc/120/task/122/children", "");
+  expect([allPids(), childrenOf(120), childrenOf(9)]).toEqual([["120"], [130, 131, 132], []]);
+});
+
+test("a port is found in a container's table in whatever letters the kernel writes it", () => {
+  host.files.set("/proc/self/ns/net", "net:[1]").set("/proc/7/ns/net", "net:[2]");
+  host.sockets("/proc/7/net/tcp", [[8080, "0A", 5]]);
+  expect([listensInside(7, 8080), listensInside(7, 0xf90)]).toEqual([true, false]);
 });

@@ -12,12 +12,19 @@ import {
   commandWays,
 } from "../../../../src/scheduler/mesos/agent/command-container.ts";
 import { dockerWays, stopContainer } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
+import { fetchAll } from "../../../../src/scheduler/mesos/agent/fetcher.ts";
 import { runCheck } from "../../../../src/scheduler/mesos/agent/run-check.ts";
+import { makeSandbox } from "../../../../src/scheduler/mesos/agent/sandbox.ts";
 import { usageBySession, usageOfProcess } from "../../../../src/scheduler/mesos/agent/usage.ts";
+import { findAccount } from "../../../../src/scheduler/mesos/daemon/account-names.ts";
+import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { errno } from "../../../support/errno.ts";
 import { Desk } from "./desk.ts";
 
 vi.mock("node:child_process", async (real) => ({ ...(await real<object>()), spawn: vi.fn() }));
+vi.mock("../../../../src/scheduler/mesos/agent/fetcher.ts");
+vi.mock("../../../../src/scheduler/mesos/agent/sandbox.ts");
+vi.mock("../../../../src/scheduler/mesos/daemon/account-names.ts");
 
 const fresh = () => ({
   alive: new Set([7]),
@@ -207,9 +214,9 @@ describe("what a task uses", () => {
     // As proc(5) counts after the name: the session is the fourth field, the four times begin at the twelfth.
     const stat = (session: number, times: string) => `S 1 2 ${session} 0 0 0 9 9 9 9 ${times} 20 0`;
     host.stats = { 7: stat(7, "100 20 300 40"), 8: stat(7, "50 10 0 0"), 9: stat(9, "1 1 1 1") };
-    host.files = { "/proc/7/status": "VmRSS:\t 9 kB\nRssAnon:\t    2 kB\n" };
+    host.files = { "/proc/7/status": "VmRSS:\t 9 kB\nRssAnon:\t   20 kB\n" };
     expect([...usageBySession(new Set([7]))]).toEqual([
-      [7, { mem_rss_bytes: 2048, cpus_user_time_secs: 4.5, cpus_system_time_secs: 0.7 }],
+      [7, { mem_rss_bytes: 20_480, cpus_user_time_secs: 4.5, cpus_system_time_secs: 0.7 }],
     ]);
   });
 
@@ -314,4 +321,117 @@ describe("the command of a check", () => {
     const fail = (shell: EventEmitter) => shell.emit("error", errno(code));
     expect(await checked(fail, { hasPid: false })).toEqual([result]);
   });
+});
+
+describe("a command task of the user www", () => {
+  const account = { name: "www", uid: 33, gid: 44, home: "/srv" };
+  const framework = { name: "f", user: "www" };
+  const variables = (values: Record<string, string>) => ({
+    variables: Object.entries(values).map(([name, value]) => ({ name, value })),
+  });
+  const command = { value: "x", uris: [{ value: "/u" }], environment: variables({ A: "task", B: "task" }) };
+  const resources = parseResources("cpus:2;mem:3;ports:[7-9,11-11]").toWire();
+  const task = taskWith({ directory: "/s", info: { task_id: { value: "t" }, resources, command } });
+  const [enter, takeBackPorts] = [vi.fn(), vi.fn()];
+  const given = {
+    frameworksHome: "/f",
+    fetchStallTimeoutMs: 4,
+    diskReserveBytes: 5,
+    switchUser: true,
+    takeBackPorts,
+  };
+  const ways = commandWays(
+    {
+      ...around,
+      ...given,
+      instancesBeside: () => 6,
+      environment: () => ({ agentId: "A", endpoint: "h:1", given: {} }),
+    },
+    { enter } as unknown as Cgroups,
+  );
+  beforeEach(() => {
+    const root = vi.spyOn(process as { getuid: () => number }, "getuid").mockReturnValue(0);
+    vi.mocked(findAccount).mockImplementation((name) => (name === "www" ? account : undefined));
+    return () => root.mockRestore();
+  });
+
+  test("has its sandbox, its files and its ports before it begins, and its user's home", async () => {
+    const slowly = (word: string, ms: number) => () =>
+      new Promise<void>((done) => setTimeout(() => done(void host.done.push(word)), ms));
+    vi.mocked(fetchAll).mockImplementation(slowly("fetched", 20));
+    takeBackPorts.mockImplementation(slowly("ports", 10));
+    const preparing = ways
+      .prepare({ task, framework, signal, onPull: vi.fn() })
+      .finally(() => host.done.push("prepared"));
+    await vi.runAllTimersAsync();
+    expect(await preparing).toMatchObject({
+      argv: ["/bin/sh", "-c", "x"],
+      directory: "/s",
+      account,
+      env: { HOME: "/srv", USER: "www", A: "task" },
+    });
+    expect(host.done).toEqual(["fetched", "ports", "prepared"]);
+    expect(makeSandbox).toHaveBeenLastCalledWith("/s", account);
+    expect(fetchAll).toHaveBeenLastCalledWith({
+      uris: [{ value: "/u" }],
+      directory: "/s",
+      account,
+      frameworksHome: "/f",
+      signal,
+      stallTimeoutMs: 4,
+      diskReserveBytes: 5,
+    });
+    expect(takeBackPorts).toHaveBeenLastCalledWith([7, 8, 9, 11]);
+  });
+
+  test("is checked as that user and under its limits, with the check's variables over its own", () => {
+    const check = ways.beside(task, framework, {
+      shell: false,
+      value: "/p",
+      arguments: ["p", "a"],
+      environment: variables({ B: "check" }),
+    });
+    check.confine(9);
+    expect(check).toMatchObject({
+      argv: ["/p", "a"],
+      directory: "/s",
+      account,
+      env: { A: "task", B: "check" },
+    });
+    expect(enter).toHaveBeenLastCalledWith("c", 9, { cpus: 2, memMb: 3, instances: 6 });
+  });
+
+  test("whose supervisor left nothing was killed", async () => {
+    expect(await commandWays(around, undefined).salvage(task, signal)).toEqual({ signal: "Killed" });
+  });
+});
+
+test("a check runs in its folder as its user, prints nowhere, and is cut short when its task ends", async () => {
+  const stdin = Object.assign(new EventEmitter(), { end: vi.fn() });
+  vi.mocked(spawn).mockReturnValue(
+    Object.assign(new EventEmitter(), { pid: 9, exitCode: null, signalCode: null, stdin }) as never,
+  );
+  const command = {
+    argv: ["x"],
+    directory: "/s",
+    env: { A: "1" },
+    account: { uid: 3, gid: 4 },
+    confine: vi.fn(),
+  };
+  void runCheck(command, { timeoutMs: 9_000, signal: AbortSignal.abort() });
+  await vi.advanceTimersByTimeAsync(10);
+  expect(host.done).toEqual(["SIGKILL 9"]);
+  expect(spawn).toHaveBeenLastCalledWith("/bin/sh", ["-c", expect.any(String), "provision-check", "x"], {
+    cwd: "/s",
+    env: { A: "1" },
+    detached: true,
+    stdio: ["pipe", "ignore", "ignore"],
+    uid: 3,
+    gid: 4,
+  });
+});
+
+test("a container that is ended hard is killed by its name", async () => {
+  await stopContainer(taskWith(), { docker: "d", hard: true, graceMs: 0 });
+  expect(host.done).toEqual(["kill mesos-c within 15000"]);
 });

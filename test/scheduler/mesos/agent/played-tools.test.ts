@@ -1,4 +1,5 @@
 /** What the agent asks of docker, tar and unzip, and makes of their answers: the tools are played. */
+
 import {
   existsSync,
   mkdirSync,
@@ -11,7 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, describe, expect, test, vi } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import type { ContainerSurroundings } from "../../../../src/scheduler/mesos/agent/command-container.ts";
 import { dockerWays } from "../../../../src/scheduler/mesos/agent/docker-container.ts";
@@ -21,6 +22,7 @@ import {
   makeImageReady,
   workingDirectoryOf,
 } from "../../../../src/scheduler/mesos/agent/docker-image.ts";
+import { mostProcesses } from "../../../../src/scheduler/mesos/agent/most-processes.ts";
 import {
   askTool,
   runTool,
@@ -243,6 +245,7 @@ describe("the preparation of a container", () => {
       0o600,
       undefined,
     ]);
+    expect(statSync(runFolder).mode & 0o777).toBe(0o700);
     expect(existsSync(join((await prepare()).runFolder, "variables"))).toBe(false);
   });
 
@@ -271,4 +274,120 @@ describe("the preparation of a container", () => {
     const preparing = engine().prepare({ volumes: [{ host_path, container_path: "/d" }] });
     expect(await preparing.then(() => "taken", String)).toContain(outcome);
   });
+});
+
+test("each step of unpacking waits for the one before, runs as the writer, and has ten minutes", async () => {
+  const seen: unknown[] = [];
+  answering({});
+  vi.mocked(runTool).mockImplementation(async (program, words, options) => {
+    seen.push(program === "find" ? words.join(" ") : options);
+    await new Promise(setImmediate);
+    seen.push(program);
+    return { exitCode: 0, stdout: "", stderr: "" };
+  });
+  await unpack("a.tar", { cwd: "/s", uid: 3 }, false);
+  const how = { cwd: "/s", uid: 3, timeoutMs: 600_000 };
+  expect(seen).toEqual([
+    how,
+    "mkdir",
+    how,
+    "tar",
+    ". -type d ! -perm -700 -exec chmod u+rwx {} ;",
+    "find",
+    how,
+    "cp",
+    how,
+    "rm",
+  ]);
+});
+
+test.each(["a.zip.txt", "a.gz.sig", "atar", "azip"])("%s is no archive", async (name) => {
+  const commands = answering({});
+  await unpack(name, {}, true);
+  expect(commands()).toEqual([]);
+});
+
+test("all that Docker is asked and told for an image of the Mesos containerizer", async () => {
+  const [directory, runFolder] = [join(root, "whole"), join(root, "whole.run")];
+  const theirs = {
+    PATH: "/p",
+    HOME: "/h",
+    DOCKER_HOST: "a",
+    DOCKER_CONFIG: "b",
+    DOCKER_TLS_VERIFY: "c",
+    DOCKER_CERT_PATH: "d",
+  };
+  for (const [name, value] of Object.entries(theirs)) vi.stubEnv(name, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  answering({});
+  vi.mocked(askTool).mockReset();
+  for (const stdout of ["local\n", undefined, '{"80/tcp":{}}', "\n"])
+    vi.mocked(askTool).mockResolvedValueOnce({
+      exitCode: stdout === undefined ? 1 : 0,
+      stdout: stdout ?? "",
+      stderr: "",
+    });
+  const around = {
+    environment: () => ({ agentId: "A", endpoint: "h:1" }),
+    takeBackPorts: vi.fn(),
+    instancesBeside: () => 50,
+    runFolder: () => runFolder,
+    logLimits: { stdout: { maxBytes: 5 }, stderr: { maxBytes: 6 } },
+  } as unknown as ContainerSurroundings;
+  const docker = { image: "my-i", network: "BRIDGE", parameters: [{ key: "env", value: "P=q" }] };
+  const labels = { labels: [{ key: "provision.exposed-ports", value: "7" }] };
+  const info = { task_id: { value: "t" }, resources: [], labels, container: { docker, mesos: {} } };
+  const task = { kind: "docker", containerId: "c", directory, info } as unknown as AgentTask;
+  const ways = dockerWays(around, {
+    docker: "d",
+    owner: "o",
+    cfsQuota: true,
+    pullTimeoutMs: 8,
+    removeDelayMs: 9,
+    logins: { h: "x" },
+  });
+  const { argv, ...rest } = await ways.prepare({
+    task,
+    framework: { name: "", user: "" },
+    signal,
+    onPull: vi.fn(),
+  });
+  const inspect = (format: string) => ["image", "inspect", "-f", format, "my-i"];
+  expect(vi.mocked(askTool).mock.calls).toEqual([
+    ["d", ["info", "-f", "{{.LoggingDriver}}"], { signal }],
+    ["d", inspect("{{.Id}}"), { signal, env: theirs }],
+    ["d", inspect("{{json .Config.ExposedPorts}}"), { signal }],
+    ["d", inspect("{{.Config.WorkingDir}}"), { signal }],
+  ]);
+  const logins = join(runFolder, "docker");
+  expect(vi.mocked(runTool).mock.calls).toEqual([
+    ["d", ["pull", "my-i"], { signal, timeoutMs: 8, env: { ...theirs, DOCKER_CONFIG: logins } }],
+  ]);
+  expect(statSync(logins).mode & 0o777).toBe(0o700);
+  expect(rest).toMatchObject({
+    directory,
+    runFolder,
+    env: { ...theirs, P: "q" },
+    logLimits: around.logLimits,
+  });
+  const user = `${process.getuid?.()}:${process.getgid?.()}`;
+  for (const words of [
+    "--cpu-quota",
+    `--pids-limit ${mostProcesses(50)} `,
+    "provision.agent=o ",
+    `-p 7:80/tcp --user ${user} --workdir /mnt/mesos/sandbox --log-opt max-size=5 `,
+  ])
+    expect(argv.join(" ")).toContain(words);
+});
+
+test("an ended container is removed with its volumes once its delay is over", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const options = { docker: "d", owner: "o", cfsQuota: false, pullTimeoutMs: 1, removeDelayMs: 9 };
+  vi.mocked(askTool).mockClear();
+  dockerWays({} as ContainerSurroundings, options).tidy({ containerId: "c" } as AgentTask);
+  vi.advanceTimersByTime(8);
+  expect(askTool).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(1);
+  expect(askTool).toHaveBeenCalledExactlyOnceWith("d", ["rm", "-f", "-v", "mesos-c"]);
 });

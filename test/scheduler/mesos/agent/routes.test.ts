@@ -137,3 +137,50 @@ test("latest leads to the sandbox of the task that the agent knows", () => {
   const leadsTo = vi.mocked(filesRoutes).mock.lastCall?.[0];
   expect(leadsTo?.(`/w${old.replace(/r$/, "latest")}`)).toBe(`/w${old}`);
 });
+
+const long = "/w/slaves/A1/frameworks/F1/executors/t1/runs/r1";
+test.each([
+  [long, long],
+  [`${long}/below`, undefined],
+  [`/other${long}`, undefined],
+  ["/x/frameworks/F/executors/runs/runs/latest", undefined],
+  ["/frameworks/F/executors/runs/runs/latest/below", undefined],
+])("only a sandbox itself is attached: %s is %s", (path, wanted) => expect(attached?.(path)).toBe(wanted));
+
+test("latest leads to the sandbox of a task that is over, and of no other", () => {
+  const state = { tasks: new Map(), completed: new Map([["F1\0t1", { directory: long }]]) };
+  agentRoutes({ daemon: () => ({ state }), workDir: "/w" } as unknown as AgentRoutes);
+  const latest = "/frameworks/F1/executors/t1/runs/latest";
+  const paths = [latest, `/w/slaves/A1${latest}`, `/w/slaves/A2${latest}`];
+  expect(paths.map((path) => vi.mocked(filesRoutes).mock.lastCall?.[0](path))).toEqual([
+    long,
+    long,
+    paths[2],
+  ]);
+});
+
+test.each(["/state", "/containers", "/monitor/statistics"])(
+  "%s is there with .json too, and below the agent's name",
+  async (path) => {
+    for (const each of [path, `${path}.json`, `/slave(1)${path}`])
+      expect((await asked("", each)).status).toBe(200);
+  },
+);
+
+test("a task of the operator API is whole, a call that is no JSON is refused, and blanks beside its type are none", async () => {
+  expect((await asked('{"type": "GET_TASKS"}')).json).toMatchObject({
+    get_tasks: {
+      launched_tasks: [
+        {
+          name: "runs",
+          state: "TASK_RUNNING",
+          agent_id: { value: "A" },
+          resources: [{ name: "cpus" }, { name: "mem" }],
+          statuses: [{ state: "TASK_STARTING" }, { state: "TASK_RUNNING" }],
+        },
+      ],
+    },
+  });
+  const request = { method: "POST", header: () => "application/json ; a=b", text: async () => "{" };
+  expect(await answerTo("/api/v1", request)).toMatchObject({ status: 400 });
+});

@@ -1,6 +1,7 @@
 /** What an agent tells those who remove sandboxes, logs and containers: never what a living task needs. */
 
 import { existsSync, mkdirSync } from "node:fs";
+import { get } from "node:http";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { AgentDaemon } from "../../../../src/scheduler/mesos/agent/agent-daemon.ts";
@@ -168,4 +169,56 @@ test("tasks are limited by cgroups only where that is asked for", async () => {
     undefined,
     1,
   ]);
+});
+
+test("it listens on one address and is known by another, and each part gets what it was started with", async () => {
+  const clock = { now: () => 1, monotonic: () => 2 };
+  const { agent, shared } = await start({
+    ip: "10.0.0.2",
+    advertisePort: 7,
+    logDir: "/logs",
+    logFile: "/logs/file",
+    flags: { a: "b" },
+    attributes: "rack:r",
+    executorEnvironment: { C: "d" },
+    settings: { killGraceMs: 8 },
+    registrationBackoffMs: 0,
+    clock,
+  });
+  const ask = async (path: string) => (await fetch(`http://127.0.0.1:${agent.port}${path}`)).json();
+  const state = {
+    pid: "slave(1)@10.0.0.2:7",
+    log_dir: "/logs",
+    flags: { a: "b" },
+    attributes: { rack: "r" },
+  };
+  expect([await ask("/ui/mesos/agents/self/state"), await ask("/flags")]).toMatchObject([
+    state,
+    { flags: { a: "b" } },
+  ]);
+  await expect(fetch(`http://127.0.0.2:${agent.port}/health`)).rejects.toThrow();
+  expect(vi.mocked(AgentDaemon).mock.lastCall?.[0]).toMatchObject({
+    info: { hostname: "s1", ip: "10.0.0.2", port: 7, attributes: [{ name: "rack" }, withoutDocker] },
+    settings: { killGraceMs: 8, firstRetryMs: 10_000, longestRetryMs: 600_000, maxCompletedTasks: 1_000 },
+    firstBackoffMs: 0,
+    clock,
+  });
+  expect([shared.environment(), shared.runFolder("c")]).toEqual([
+    { agentId: "A", endpoint: "10.0.0.2:7", given: { C: "d" } },
+    join(workDir, "meta/runs/c"),
+  ]);
+});
+
+test("it answers a browser under the names that it was given, and under no other", async () => {
+  const { agent } = await start({ allowedHosts: ["given.example.com"] });
+  const statusAs = (host: string) =>
+    new Promise((resolve) =>
+      get(
+        `${agent.url}/health`,
+        { agent: false, headers: { host, "user-agent": "Mozilla/5.0", "sec-fetch-site": "same-origin" } },
+        (answer) => resolve(answer.resume().statusCode),
+      ),
+    );
+  expect([await statusAs("given.example.com"), await statusAs("other.example.com")]).toEqual([200, 403]);
+  expect(vi.mocked(AgentDaemon).mock.lastCall?.[0].firstBackoffMs).toBe(1_000);
 });

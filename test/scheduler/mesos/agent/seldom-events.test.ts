@@ -1,5 +1,8 @@
 /** What an agent decides when an image is pulled, a disk runs full, or a task gets another health check. */
+
 import { beforeEach, expect, test } from "vitest";
+import { decide } from "../../../../src/scheduler/mesos/agent/decide.ts";
+import { helloOf } from "../../../../src/scheduler/mesos/agent/hello.ts";
 import { encodeCheckChange, markIn } from "../../../../src/scheduler/mesos/protocol/check-change.ts";
 import { pullMessages } from "../../../../src/scheduler/mesos/protocol/task.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
@@ -144,4 +147,81 @@ test("an agent that was given up takes tasks again once it has begun anew", () =
   desk.command({ type: "SHUTDOWN", message: "gone" });
   desk.link("s2");
   expect(desk.lineUp("u").map((action) => action.do)).toEqual(["keep-framework", "line-up"]);
+});
+
+test("an update bears the sixteen bytes of its uuid", () => {
+  const around = {
+    monotonic: 0,
+    date: 0,
+    newUuid: () => "00010203-0405-0607-0809-0a0b0c0d0e0f",
+    directoryOf: String,
+  };
+  decide(desk.state, { is: "pull", ...desk.container("t"), isUnderWay: true }, around);
+  expect(lastUpdate()).toMatchObject({ uuid: "AAECAwQFBgcICQoLDA0ODw==", source: "SOURCE_EXECUTOR" });
+});
+
+test("news of another container of the same task are none of this one", () => {
+  expect(
+    desk.happen({ is: "ended", ...desk.container("t"), containerId: "earlier", ending: { exitCode: 0 } }),
+  ).toEqual([]);
+});
+
+test("a new cause of the same verdict is told, and nothing of a task that is being killed", () => {
+  desk.started("t");
+  const fail = (cause: string) =>
+    desk.happen({ is: "health", ...desk.container("t"), healthy: false, killAsUnhealthy: false, cause });
+  for (const cause of ["first", "second"]) fail(cause);
+  expect(lastUpdate()?.message).toBe("second");
+  desk.kill("t");
+  expect(fail("third")).toEqual([]);
+});
+
+test.each([
+  [{ exitCode: 1, remark: "known", guess: "perhaps" }, "Command exited with status 1 (known)"],
+  [{ signal: "Killed", guess: "perhaps" }, "Command terminated with signal Killed (perhaps)"],
+  [{ exitCode: 0, problem: "no memory" }, "no memory"],
+])("the end %j is a failure: %s", (ending, message) => {
+  desk.ended("t", ending);
+  expect(lastUpdate()).toMatchObject({ state: "TASK_FAILED", message });
+});
+
+test("a task has the grace of its own policy unless the kill names one, and is not killed after its end", () => {
+  desk.launch("u", "x", { kill_policy: { grace_period: { nanoseconds: 7e9 } } });
+  expect([...desk.kill("u"), ...desk.kill("u", 2_000)]).toMatchObject([
+    { graceMs: 7_000 },
+    { graceMs: 2_000 },
+  ]);
+  desk.ended("u", { exitCode: 0 });
+  desk.monotonic += 3_000;
+  expect(desk.happen({ is: "tick" })).toEqual([]);
+});
+
+test("a framework that does not know TASK_KILLING is not told it, its task gets no new check then, and it is forgotten beside others", () => {
+  desk.started("t");
+  desk.state.frameworks.set("F", { name: "f", user: "u" });
+  expect(desk.kill("t")).toMatchObject([{ do: "stop" }]);
+  expect(message(encodeCheckChange(change))).toEqual([]);
+  const task = { name: "g", task_id: id("g"), agent_id: id("A"), resources: [] };
+  desk.command({ type: "LAUNCH", framework: { id: id("G"), name: "g", user: "u" }, task });
+  desk.lineUp("u");
+  const kept = ["t", "u"].map((name) => {
+    desk.ended(name, { exitCode: 0 });
+    desk.acknowledgeAll(name);
+    return [...desk.state.frameworks.keys()];
+  });
+  expect(kept).toEqual([["F", "G"], ["G"]]);
+});
+
+test("an agent that is being given up takes no task", () => {
+  desk.command({ type: "SHUTDOWN", message: "gone" });
+  expect(desk.lineUp("u")).toMatchObject([{ do: "log" }]);
+});
+
+test("a hello tells as whom a task runs, and the states that were acknowledged too", () => {
+  desk.launch("u", "x", { command: { value: "secret", user: "www" } });
+  const [t, u] = helloOf(desk.state, {} as never, "boot", 1).tasks;
+  expect([t?.statuses.map(({ state }) => state), u?.info.command]).toEqual([
+    ["TASK_STARTING"],
+    { user: "www" },
+  ]);
 });

@@ -81,3 +81,31 @@ test("of the agent's own variables a task gets those of language and time, and n
   );
   expect(seen).toEqual([["LANG", "de_DE.UTF-8"]]);
 });
+
+test("all that a task is told of itself and of its agent", () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const passed = { PATH: "/p", LANG: "l", LC_ALL: "a", TZ: "UTC" };
+  for (const [name, value] of Object.entries(passed)) vi.stubEnv(name, value);
+  expect(environment({})).toEqual({
+    ...passed,
+    LIBPROCESS_IP: "10.0.0.7",
+    LIBPROCESS_PORT: "0",
+    MESOS_CONTAINER_IP: "10.0.0.7",
+    MESOS_SANDBOX: "/sandbox",
+    MESOS_DIRECTORY: "/sandbox",
+    MESOS_CONTAINER_NAME: "mesos-c",
+    MESOS_ALLOCATION_ROLE: "*",
+    MESOS_FRAMEWORK_ID: "F",
+    MESOS_EXECUTOR_ID: "t",
+    MESOS_TASK_ID: "t",
+    MESOS_SLAVE_ID: "A",
+    MESOS_AGENT_ENDPOINT: "10.0.0.7:5051",
+    MESOS_CHECKPOINT: "0",
+    MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD: "5secs",
+    MESOS_RECOVERY_TIMEOUT: "15mins",
+  });
+  expect(environment({ given: {} })["PATH"]).toBe(
+    "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+  );
+  expect(environment({ kind: "docker" })["MESOS_DIRECTORY"]).toBe("/sandbox");
+});

@@ -1,6 +1,7 @@
 import { ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import {
+  chmodSync,
   chownSync,
   existsSync,
   mkdirSync,
@@ -15,6 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { sessionOf } from "../../../../src/scheduler/mesos/agent/process-table.ts";
+import type { SupervisedCommand } from "../../../../src/scheduler/mesos/agent/supervisor.ts";
 import { exitOf, supervise } from "../../../../src/scheduler/mesos/agent/supervisor.ts";
 import {
   logsWritten,
@@ -205,3 +207,60 @@ test.skipIf(because(hasOneDisk && "there is no second file system"))(
     await expect(openTaskLogs({ ...place(), sandbox: apart })).rejects.toThrow("must lie on one file system");
   },
 );
+
+async function runToEnd(script: string, more: Partial<SupervisedCommand> = {}) {
+  const folder = join(runFolder(), "new");
+  const command = {
+    argv: ["/bin/sh", "-c", script],
+    directory: sandbox(),
+    runFolder: folder,
+    env: { A: "given" },
+  };
+  const task = await supervise({
+    ...command,
+    account: undefined,
+    logLimits: usualLogLimits,
+    ...more,
+  });
+  task.go();
+  await task.gone;
+  await expect.poll(() => readdirSync(folder).join(), { interval: 5 }).not.toContain(".pipe");
+  return folder;
+}
+
+test("a task runs in its sandbox with its variables alone, and cannot reach its status, which outlives its signals", async () => {
+  const signals = "for name in TERM INT HUP QUIT; do kill -$name $PPID; done";
+  const folder = await runToEnd(
+    `echo "$A,$HOME" >here; readlink /proc/$$/fd/0 /proc/$$/fd/3; ${signals}; exit 7`,
+  );
+  expect([read("here"), read("stdout"), await exitOf(folder)]).toEqual([
+    "given,\n",
+    "/dev/null\n",
+    { exitCode: 7 },
+  ]);
+  expect([folder, join(folder, "status")].map((path) => statSync(path).mode & 0o777)).toEqual([0o700, 0o600]);
+});
+
+test.skipIf(because(whyNotRoot))("a task runs as its user and group, and its logs are theirs", async () => {
+  chmodSync(base, 0o755);
+  chownSync(sandbox(), 33, 44);
+  await runToEnd("id -u; id -g; stat -Lc %u:%g:%a /proc/$$/fd/1; stat -c %u:%g stdout", {
+    account: { uid: 33, gid: 44 },
+  });
+  expect(read("stdout")).toBe("33\n44\n33:44:600\n33:44\n");
+});
+
+test("each stream has its own limits, in a sandbox of any name", async () => {
+  const directory = join(base, "a b*");
+  mkdirSync(directory);
+  const logLimits = {
+    stdout: { maxBytes: 1_000, olderFiles: 2 },
+    stderr: { maxBytes: 100_000, olderFiles: 1 },
+  };
+  await runToEnd("head -c 200000 /dev/zero; head -c 400000 /dev/zero >&2", { directory, logLimits });
+  expect(readdirSync(directory).sort()).toEqual(["stderr", "stderr.1", "stdout", "stdout.1", "stdout.2"]);
+  expect(["stdout.1", "stderr.1"].map((name) => statSync(join(directory, name)).size >= 100_000)).toEqual([
+    false,
+    true,
+  ]);
+});

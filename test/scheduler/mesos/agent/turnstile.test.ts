@@ -23,3 +23,12 @@ test("so many pass at once, and hundreds of one name hold up no other", async ()
   await Promise.all([...batch, pass("other"), pass("another")]);
   expect(passed.indexOf("another")).toBeLessThan(10);
 });
+
+test("a place that was left is one place again", async () => {
+  const turnstile = new Turnstile(1);
+  await turnstile.pass("f", "a", async () => undefined);
+  const inside: string[] = [];
+  for (const name of "bc") void turnstile.pass("f", name, () => new Promise(() => inside.push(name)));
+  await new Promise(setImmediate);
+  expect(inside).toEqual(["b"]);
+});

@@ -5,6 +5,7 @@ import {
   mkdtempSync,
   readdirSync,
   readlinkSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -13,7 +14,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { SharedFolder } from "../../../../src/base/shared-folder.ts";
 import { createServer, type HttpServer } from "../../../../src/scheduler/http/http-server.ts";
 import { groupName, userName } from "../../../../src/scheduler/mesos/daemon/account-names.ts";
 import { filesRoutes } from "../../../../src/scheduler/mesos/daemon/files-api.ts";
@@ -180,4 +182,39 @@ test("an empty file is downloaded as well", async () => {
   writeFileSync(join(base, "sandbox/stdout"), "");
   const answer = await ask("download", "/log");
   expect([answer.status, await answer.text()]).toEqual([200, ""]);
+});
+
+test("links in a folder below are shown as what they lead to, also where the sandbox itself is reached by one", async () => {
+  renameSync(join(base, "sandbox"), join(base, "real"));
+  symlinkSync("real", join(base, "sandbox"));
+  const logs = join(base, "real/app-1/logs");
+  mkdirSync(join(base, "real/..in"));
+  for (const [name, target] of Object.entries({ a: "../../..in", b: "../../..", c: "../../stdout" }))
+    symlinkSync(target, join(logs, name));
+  const entries = await entriesOf("/box/app-1/logs//");
+  expect(entries.map(({ path, mode }) => `${mode[0]} ${path}`)).toEqual([
+    "d /box/app-1/logs/a",
+    "l /box/app-1/logs/b",
+    "- /box/app-1/logs/c",
+    "- /box/app-1/logs/today",
+  ]);
+  expect([await dataOf("/log//"), (await ask("browse", "/box/app-1/logs/b")).status]).toEqual(["said", 404]);
+});
+
+test("a download says its type, its length and a plain name", async () => {
+  writeFileSync(join(base, "sandbox", 'é😀"\\ x'), "1");
+  const answer = await ask("download", '/box/é😀"\\ x');
+  expect([await answer.text(), Object.fromEntries(answer.headers)]).toMatchObject([
+    "1",
+    {
+      "content-type": "application/octet-stream",
+      "content-length": "1",
+      "content-disposition": `attachment; filename="____ x"; filename*=UTF-8''%C3%A9%F0%9F%98%80%22%5C%20x`,
+    },
+  ]);
+});
+
+test("no more than 10,000 entries of a folder are asked for", async () => {
+  using entries = vi.spyOn(SharedFolder.prototype, "entries");
+  expect([(await ask("browse", "/box")).status, entries.mock.calls]).toEqual([200, [[10_000]]]);
 });

@@ -1,15 +1,24 @@
 /** What master and agent share, piece by piece. */
+
 import { hostname, networkInterfaces, userInfo } from "node:os";
 import { describe, expect, test, vi } from "vitest";
+import { emptyResponse, jsonResponse, textResponse } from "../../../../src/scheduler/http/response.ts";
 import { findAccount, groupName, userName } from "../../../../src/scheduler/mesos/daemon/account-names.ts";
 import { addressesOf, fixedMasterInfo } from "../../../../src/scheduler/mesos/daemon/addresses.ts";
 import { BufferedStream } from "../../../../src/scheduler/mesos/daemon/buffered-stream.ts";
+import { commonRoutes, withHelp } from "../../../../src/scheduler/mesos/daemon/common-routes.ts";
 import { soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
 import { masterHostPort } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
 
 vi.mock("node:os", async (real) => {
   const os = await real<typeof import("node:os")>();
-  return { ...os, networkInterfaces: vi.fn(os.networkInterfaces) };
+  const host = {
+    loadavg: () => [1, 5, 15],
+    availableParallelism: () => 2,
+    freemem: () => 3,
+    totalmem: () => 4,
+  };
+  return { ...os, ...host, networkInterfaces: vi.fn(os.networkInterfaces) };
 });
 
 describe("a stream that may not be open yet", () => {
@@ -118,4 +127,62 @@ test("a master that stands alone is told that it is the leader, and then that it
   expect(told).not.toHaveBeenCalled();
   await Promise.resolve();
   expect(told.mock.calls).toEqual([[own], ["elected"]]);
+});
+
+test("a master's address is whole, and one that is none is told how to be written", () => {
+  expect(fixedMasterInfo("me@m:17")).toEqual({
+    id: "me@m:17",
+    ip: 0,
+    port: 17,
+    hostname: "m",
+    address: { hostname: "m", ip: "m", port: 17 },
+  });
+  expect(fixedMasterInfo("m:1").port).toBe(1);
+  expect(() => fixedMasterInfo(":7", "masters")).toThrow(
+    expect.objectContaining({ fix: expect.stringMatching(/ --masters=host:5050$/) }),
+  );
+});
+
+describe("every daemon", () => {
+  const routes = withHelp(commonRoutes({ flags: { a: "b" }, metrics: () => ({ own: 7 }) }));
+  const answerAt = (path: string) => routes.find((route) => route.path === path)?.handle({} as never);
+  const system = {
+    "system/load_1min": 1,
+    "system/load_5min": 5,
+    "system/load_15min": 15,
+    "system/cpus_total": 2,
+    "system/mem_free_bytes": 3,
+    "system/mem_total_bytes": 4,
+  };
+  const own = {
+    "process/resident_set_bytes": expect.any(Number),
+    "process/uptime_secs": expect.any(Number),
+    own: 7,
+  };
+
+  test.each([
+    ["/flags", jsonResponse(200, { flags: { a: "b" } })],
+    ["/health", emptyResponse(200)],
+    ["/metrics/snapshot", jsonResponse(200, { ...system, ...own })],
+    [
+      "/system/stats.json",
+      jsonResponse(200, {
+        avg_load_1min: 1,
+        avg_load_5min: 5,
+        avg_load_15min: 15,
+        cpus_total: 2,
+        mem_free_bytes: 3,
+        mem_total_bytes: 4,
+      }),
+    ],
+    [
+      "/help",
+      textResponse(
+        200,
+        "/flags\n/health\n/logging/toggle\n/metrics\n/metrics/snapshot\n/system/stats.json\n/version\n",
+      ),
+    ],
+  ])("answers %s", async (path, answer) => {
+    expect(await answerAt(path)).toEqual(answer);
+  });
 });
